@@ -36,6 +36,8 @@ class Instant {
     return Instant(a.nanos_ + span);
   }
   friend absl::Duration operator-(Instant a, Instant b) {
+    // Two of one sign can't overflow, and need no call into Abseil.
+    if ((a.nanos_ < 0) == (b.nanos_ < 0)) return absl::Nanoseconds(a.nanos_ - b.nanos_);
     return absl::Nanoseconds(a.nanos_) - absl::Nanoseconds(b.nanos_);
   }
 

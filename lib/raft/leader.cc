@@ -92,7 +92,9 @@ void CoreImpl::On(const Message& message, const BeginEpochResponse& response) {
   raft::Progress& replica = role->replicas.ForVoter(voter->key);
   if (message.request_id != replica.begin_id) return;
   replica.begin_acknowledged = true;
-  replica.Hears(now_);
+  // M-09: the answer came on the leader's connection, and fetches come on the voter's, which a firewall may refuse. A
+  // voter that only answers acknowledges nothing, so it counts for a limited time after its last fetch.
+  replica.Hears(std::min(now_, replica.last_fetch.value_or(role->since) + timing_.FetchGrace()));
 }
 
 // ---- Fetch sessions ---------------------------------------------------------------------------------

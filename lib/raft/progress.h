@@ -88,9 +88,9 @@ class Progress {
     last_fetch = now;
     if (hears_) last_contact = now;
   }
-  void Hears(Instant now) {
+  void Hears(Instant contact) {
     hears_ = true;
-    last_contact = now;
+    last_contact = contact;
   }
   [[nodiscard]] bool hears() const { return hears_; }
 

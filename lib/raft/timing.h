@@ -61,14 +61,16 @@ class Timing {
     return std::clamp(t_.silence_min, absl::Milliseconds(1), t_.fetch);
   }
   // A follower with nothing else to say asks for a sign of life: five times within the shortest silence that counts.
-  [[nodiscard]] absl::Duration KeepAlive() const { return std::min(SilenceMin() / 5, Resend()); }
+  [[nodiscard]] absl::Duration KeepAlive() const { return keep_alive_; }
   // Without fetches of a majority for so long, a leader resigns (M-09).
   [[nodiscard]] absl::Duration CheckQuorum() const { return t_.fetch; }
+  // For so long a voter that answers BeginEpoch counts without a fetch: its own connection may still be on its way.
+  [[nodiscard]] absl::Duration FetchGrace() const { return 2 * t_.fetch; }
   // A leader reminds voters that don't fetch that it leads.
-  [[nodiscard]] absl::Duration BeginEpochPeriod() const { return t_.fetch / 2; }
+  [[nodiscard]] absl::Duration BeginEpochPeriod() const { return begin_epoch_period_; }
   // Messages get lost: what has no answer is sent again, and a silent follower asks for a sign of life. Several
   // tries fit into each timeout that they prevent.
-  [[nodiscard]] absl::Duration Resend() const { return t_.fetch / 6; }
+  [[nodiscard]] absl::Duration Resend() const { return resend_; }
   // A leader whose disk accepted nothing for so long resigns (F-D12).
   [[nodiscard]] absl::Duration DiskStall() const { return t_.disk_stall; }
   // When, and how often, a leader whose state machine is stuck looks for somebody to hand over to (F-H02): the others
@@ -95,7 +97,7 @@ class Timing {
     return std::min(t_.retry_backoff * (int64_t{1} << std::min<uint64_t>(rounds, 10)), t_.fetch / 2);
   }
   // Between two events of a node that wasn't paused pass less than this (F-P06).
-  [[nodiscard]] absl::Duration Pause() const { return t_.election / 2; }
+  [[nodiscard]] absl::Duration Pause() const { return pause_; }
   // A leader that leaves waits no longer than this for its successors to know.
   [[nodiscard]] absl::Duration HandOver() const { return t_.election; }
   [[nodiscard]] absl::Duration RetryBackoff() const { return t_.retry_backoff; }
@@ -115,6 +117,11 @@ class Timing {
 
   const QuorumTimeouts t_;
   Random* const random_;
+  // Nearly every event asks for these, and to divide a duration takes arithmetic of 128 bits.
+  const absl::Duration resend_ = t_.fetch / 6;
+  const absl::Duration keep_alive_ = std::min(SilenceMin() / 5, resend_);
+  const absl::Duration begin_epoch_period_ = t_.fetch / 2;
+  const absl::Duration pause_ = t_.election / 2;
 };
 
 }  // namespace quorate::raft

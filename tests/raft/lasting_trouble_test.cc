@@ -101,5 +101,19 @@ TEST_CASE("an endpoint under another listener's name is the same address: nobody
   CHECK(one.peers.size() == 1);
 }
 
+TEST_CASE("M-09: voters that answer the leader and never fetch keep it for a limited time") {
+  OneCore one;
+  one.Elect();
+  const Instant elected = one.now;
+  const absl::Duration fetch = QuorumTimeouts().fetch;
+  while (one.core->role() == ReplicaRole::kLeader && one.now - elected < 20 * fetch) {
+    for (const int voter : {2, 3}) one.Respond(voter, BeginEpochResponse{PeerError::kNone, one.core->epoch(), {}});
+    one.Wait(fetch / 10);
+  }
+  CHECK(one.core->role() == ReplicaRole::kResigned);
+  CHECK(one.now - elected > 2 * fetch);  // a connection that is only slow has had its time
+  CHECK(one.now - elected < 4 * fetch);
+}
+
 }  // namespace
 }  // namespace quorate::raft
