@@ -20,7 +20,13 @@ void PrintFailure(const SimulationPlan& plan, const RunResult& failed, const Arg
   RunOptions quiet = OptionsOf(arguments);
   quiet.trace = nullptr;
   Shrunk shrunk{plan, failed, 0};
-  if (arguments.shrink) shrunk = Shrink(plan, failed, [&](const SimulationPlan& p) { return RunOwn(p, quiet); });
+  if (arguments.shrink) {
+    // Shrinking can take minutes, and a run that is stopped meanwhile must have said what it found.
+    std::printf("\n%s\n    %s\nLooking for a smaller plan ...\n", FailureReport(plan, failed, shrunk).c_str(),
+                replay.c_str());
+    std::fflush(stdout);
+    shrunk = Shrink(plan, failed, [&](const SimulationPlan& p) { return RunOwn(p, quiet); });
+  }
   std::printf(
       "\n%s\nAgain, with every message:\n    %s\nThe short one: the plan above in a file, and\n"
       "    quorate-sim --replay FILE --trace\nOnce it is fixed, the file belongs into tests/simulator/seeds/.\n\n",

@@ -37,7 +37,8 @@ void LastingTrouble::BuryAMinority() {
 }
 
 void LastingTrouble::Begin() {
-  if (plan_.config.lasting_cuts != 0) CutSomeLinks();
+  if (plan_.config.lasting_cuts == 1) CutSomeLinks();
+  if (plan_.config.lasting_cuts == 2) RaiseFirewalls();
   if (plan_.config.lasting_disk_ms != 0) {
     for (int i = 0; i < cluster_->size(); ++i) {
       cluster_->At(i).machine.SlowDisk(absl::Milliseconds(plan_.config.lasting_disk_ms));
@@ -59,6 +60,13 @@ void LastingTrouble::CutSomeLinks() {
     }
   }
   if (random_.Below(2) == 0) network.BreakCutConnections();
+}
+
+void LastingTrouble::RaiseFirewalls() {
+  for (const int index : Dispensable()) {
+    cluster_->network().RaiseFirewall(index, /*noticed=*/random_.Below(2) == 0);
+    kinds_.insert("nobody can connect to a minority");
+  }
 }
 
 bool LastingTrouble::TakesPart(int node, int leader) const {

@@ -43,6 +43,7 @@ class LastingTrouble {
 
  private:
   void CutSomeLinks();
+  void RaiseFirewalls();
   // Voters that the others can do without, all together.
   std::vector<int> Dispensable();
 

@@ -78,7 +78,7 @@ void SimNetwork::Close(const std::shared_ptr<Port>& port, absl::Duration noticed
   for (const std::shared_ptr<Port>& other : ports_) {
     if (other == nullptr) continue;
     for (const auto& [id, peer] : other->peers) {
-      if (peer.connected && NodeAt(peer.endpoint) == port->node) {
+      if (peer.connected && NodeAt(peer.address) == port->node) {
         ScheduleBreak(other, id, noticed_after / 10 + noticed_after * static_cast<int64_t>(random_.Below(100)) / 100);
       }
     }
@@ -96,7 +96,7 @@ void SimNetwork::BreakCutConnections() {
   for (const std::shared_ptr<Port>& port : ports_) {
     if (port == nullptr) continue;
     for (const auto& [id, peer] : port->peers) {
-      const int to = NodeAt(peer.endpoint);
+      const int to = NodeAt(peer.address);
       if (!peer.connected || to < 0 || (!IsCut(port->node, to) && !IsCut(to, port->node))) continue;
       ScheduleBreak(port, id,
                     absl::Nanoseconds(random_.Below(static_cast<uint64_t>(kKeepalive / absl::Nanoseconds(1)))));
@@ -104,11 +104,16 @@ void SimNetwork::BreakCutConnections() {
   }
 }
 
+void SimNetwork::RaiseFirewall(int node, bool noticed) {
+  for (int from = 0; from < nodes_; ++from) link(from, node).firewalled = true;
+  if (noticed) BreakConnections(node);
+}
+
 void SimNetwork::BreakConnections(int node) {
   for (const std::shared_ptr<Port>& port : ports_) {
     if (port == nullptr) continue;
     for (const auto& [id, peer] : port->peers) {
-      const int to = NodeAt(peer.endpoint);
+      const int to = NodeAt(peer.address);
       if (peer.connected && (port->node == node || to == node)) ScheduleBreak(port, id, kConnectTime);
     }
   }
@@ -122,7 +127,7 @@ void SimNetwork::SwapAddresses(int a, int b) {
   for (const std::shared_ptr<Port>& port : ports_) {
     if (port == nullptr) continue;
     for (const auto& [id, peer] : port->peers) {
-      const int to = NodeAt(peer.endpoint);
+      const int to = NodeAt(peer.address);
       if (peer.connected && (to == a || to == b)) ScheduleBreak(port, id, kConnectTime);
     }
   }
@@ -133,7 +138,7 @@ void SimNetwork::Heal() {
   conditions_.tail_permille = conditions_.loss_permille = 0;
   conditions_.duplicate_permille = conditions_.tamper_permille = 0;
   // What is on its way may take seconds yet, but nothing waits behind it.
-  for (Link& link : links_) link = {false, scheduler_->now(), scheduler_->now()};
+  for (Link& link : links_) link = {.clogged_until = scheduler_->now(), .last_arrival = scheduler_->now()};
   for (auto& [address, node] : listeners_) node = owners_.at(address);
 }
 
@@ -152,8 +157,8 @@ size_t SimNetwork::waiting() const {
   return sum;
 }
 
-int SimNetwork::NodeAt(const Endpoint& endpoint) const {
-  const auto found = listeners_.find(endpoint.Address());
+int SimNetwork::NodeAt(const std::string& address) const {
+  const auto found = listeners_.find(address);
   return found == listeners_.end() ? -1 : found->second;
 }
 
@@ -184,7 +189,7 @@ void SimNetwork::Send(const std::shared_ptr<Port>& port, Message message) {
     if (path != port->return_path.end() && path->first.Matches(message.to)) to = path->second;
   } else {
     const auto peer = port->peers.find(message.to.id);
-    if (peer != port->peers.end() && peer->second.connected) to = NodeAt(peer->second.endpoint);
+    if (peer != port->peers.end() && peer->second.connected) to = NodeAt(peer->second.address);
   }
   if (to < 0 || to == port->node) {
     ++counters_.unconnected;
@@ -196,7 +201,7 @@ void SimNetwork::Send(const std::shared_ptr<Port>& port, Message message) {
 void SimNetwork::Transmit(int from, int to, Message message) {
   scheduler_->trace().Mix(MessageDigest(message));
   Link& way = link(from, to);
-  if (way.cut) {
+  if (way.cut || (way.firewalled && !message.IsResponse())) {
     ++counters_.cut_off;
     return;
   }
@@ -260,6 +265,7 @@ void SimNetwork::SetPeer(const std::shared_ptr<Port>& port, NodeId id, const End
   Peer& peer = at->second;
   if (!fresh && SameAddress(peer.endpoint, endpoint)) return;
   peer.endpoint = endpoint;
+  peer.address = endpoint.Address();
   peer.loss_reported = false;
   if (std::exchange(peer.connected, false)) ScheduleBreak(port, id, absl::ZeroDuration());
   ScheduleAttempt(port, id, kConnectTime);
@@ -279,8 +285,9 @@ void SimNetwork::ScheduleAttempt(const std::shared_ptr<Port>& port, NodeId id, a
 }
 
 bool SimNetwork::CanConnect(const Port& port, NodeId id, const Peer& peer) const {
-  const int to = NodeAt(peer.endpoint);
+  const int to = NodeAt(peer.address);
   if (to < 0 || to == port.node || IsCut(port.node, to) || IsCut(to, port.node) || hooks_.is_paused(to)) return false;
+  if (link(port.node, to).firewalled) return false;
   const std::shared_ptr<Port>& target = ports_[static_cast<size_t>(to)];
   return target != nullptr && transport::CheckIntroduction(target->identity, port.identity, id).ok();
 }

@@ -69,6 +69,8 @@ class SimNetwork {
   [[nodiscard]] bool IsCut(int from, int to) const { return link(from, to).cut; }
   // Connections over cut links break, but not before a keepalive has noticed.
   void BreakCutConnections();
+  // No request reaches this node any more, while its own are answered. `noticed`: the connections to it break.
+  void RaiseFirewall(int node, bool noticed);
   // `message` reaches `node` now, as if somebody had sent it.
   void Inject(int node, const Message& message);
   void Clog(int from, int to, Instant until) { link(from, to).clogged_until = until; }
@@ -91,6 +93,7 @@ class SimNetwork {
   class SimTransport;
   struct Peer {
     Endpoint endpoint;
+    std::string address;  // of the endpoint
     bool connected = false;
     bool loss_reported = false;
     uint64_t attempt = 0;  // the latest; older ones are void
@@ -106,6 +109,7 @@ class SimNetwork {
   };
   struct Link {
     bool cut = false;
+    bool firewalled = false;
     Instant clogged_until = Instant::FromNanos(0);
     Instant last_arrival = Instant::FromNanos(0);
   };
@@ -118,7 +122,7 @@ class SimNetwork {
   void SetPeer(const std::shared_ptr<Port>& port, NodeId id, const Endpoint& endpoint);
   void Send(const std::shared_ptr<Port>& port, Message message);
 
-  [[nodiscard]] int NodeAt(const Endpoint& endpoint) const;  // -1: nobody
+  [[nodiscard]] int NodeAt(const std::string& address) const;  // -1: nobody
   void Transmit(int from, int to, Message message);
   void Schedule(int from, int to, Instant when, const std::shared_ptr<const Message>& message);
   void Deliver(int from, int to, const std::shared_ptr<const Message>& message);

@@ -46,7 +46,7 @@ struct SimulationConfig {
   int64_t unnamed_voters = 0;  // 1: the first voter set has endpoints without the listener's name
   // What stays while the quorum is asked whether it lives (lasting_trouble.h).
   int64_t minority_dead = 0;    // 1: a minority of the voters is gone for good
-  int64_t lasting_cuts = 0;     // 1: links of a minority lose what goes one way
+  int64_t lasting_cuts = 0;     // 1: links of a minority lose what goes one way; 2: nobody can connect to it
   int64_t lasting_disk_ms = 0;  // a disk's write and sync take half to one and a half times this, everywhere
   int64_t event_us = 0;         // each event costs the processor this much, from the start on
   // The network.

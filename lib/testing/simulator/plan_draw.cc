@@ -200,8 +200,8 @@ void DrawLasting(SimulationPlan* plan) {
   Lots lots(plan->seed * 0x9e3779b97f4a7c15 + 0x1a57);
   SimulationConfig& config = plan->config;
   config.unnamed_voters = lots.OneIn(4) ? 1 : 0;
-  if (config.voters >= 3 && lots.OneIn(4)) {
-    config.lasting_cuts = 1;
+  if (config.voters >= 3 && lots.OneIn(3)) {
+    config.lasting_cuts = lots.OneIn(3) ? 2 : 1;
     std::erase_if(plan->faults, [](const FaultAction& fault) {
       return fault.kind == FaultKind::kReplaceDisk || fault.kind == FaultKind::kRollBack;
     });
@@ -221,7 +221,7 @@ SimulationPlan DrawPlan(uint64_t seed) {
   DrawNodes(&lots, &plan.config);
   DrawWorld(&lots, &plan.config);
   std::vector<FaultKind> enabled;
-  const bool all_disks_matter = plan.config.minority_dead != 0 || plan.config.lasting_cuts != 0;
+  const bool all_disks_matter = plan.config.minority_dead != 0;
   for (int kind = 0; kind < kFaultKinds; ++kind) {
     const bool loses_disk =
         kind == static_cast<int>(FaultKind::kReplaceDisk) || kind == static_cast<int>(FaultKind::kRollBack);
