@@ -61,9 +61,10 @@ inline constexpr int16_t kMetadataVersionMax = 25;
 //
 //   0: what 0.1 knows
 //   1: records beyond those of brokers, topics and features; requests beyond 0.1's
+//   2: leaders wake their followers, so a partition is dormant on all brokers until it is used
 inline constexpr absl::string_view kQuorateVersionFeature = "quorate.version";
 inline constexpr int16_t kQuorateVersionMin = 0;
-inline constexpr int16_t kQuorateVersionMax = 1;
+inline constexpr int16_t kQuorateVersionMax = 2;
 
 // Kafka's codes for the security of a listener.
 enum class SecurityProtocol : int16_t { kPlaintext = 0, kSsl = 1, kSaslPlaintext = 2, kSaslSsl = 3 };

@@ -17,7 +17,6 @@ namespace {
 using partition::Effects;
 using partition::Replica;
 
-constexpr absl::Duration kErrorPauseMin = absl::Milliseconds(2);
 // Requests to one leader that may wait there. Each further one gathers news for eight times as long before it goes.
 constexpr int kInFlightMax = 4;
 constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
@@ -41,10 +40,6 @@ bool HasBytes(const wire::Records& records) {
 
 std::shared_ptr<Fetchers> Fetchers::Make(std::shared_ptr<HostContext> context, ReplicaChannel* channel) {
   return std::shared_ptr<Fetchers>(new Fetchers(std::move(context), channel));
-}
-
-absl::Duration Fetchers::PauseAfter(int errors) const {
-  return std::min(kErrorPauseMin * (1 << std::min(errors, 16)), context_->options.fetch_backoff);
 }
 
 void Fetchers::SetBrokerEpoch(BrokerEpoch epoch) {
@@ -250,7 +245,7 @@ void Fetchers::OnAnswer(NodeId id, uint64_t number, absl::StatusOr<Received<wire
     }
     if (verdict == Verdict::kGood) leader.failures = 0;
     if (verdict == Verdict::kRefused || verdict == Verdict::kForgotten) {
-      leader.not_before = context_->clock->Now() + PauseAfter(leader.failures);
+      leader.not_before = context_->clock->Now() + context_->BackoffAfter(leader.failures);
       if (++leader.failures > 1) problem = absl::OkStatus();  // one line for each outage
     }
   }
@@ -275,7 +270,7 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
       Follower& to = follower->second;
       to.errors = data.error_code == 0 ? 0 : to.errors + 1;
       if (HasBytes(data.records)) SetWriting(to, true);  // until the host says what became of it
-      deliveries.push_back({to.host, *asked, &data, PauseAfter(std::max(to.errors - 1, 0))});
+      deliveries.push_back({to.host, *asked, &data, context_->BackoffAfter(std::max(to.errors - 1, 0))});
     }
   }
   return deliveries;

@@ -85,8 +85,6 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   Fetchers(std::shared_ptr<HostContext> context, ReplicaChannel* channel)
       : context_(std::move(context)), channel_(channel) {}
 
-  [[nodiscard]] absl::Duration PauseAfter(int errors) const;
-
   // ---- With mutex_ held ----
   Leader& LeaderOf(NodeId id);
   void Update(Follower& follower, const PartitionId& id, const partition::Replica& replica);

@@ -37,7 +37,7 @@ void Fetchers::AskOffsets(NodeId id) {
     for (const auto& [partition, position] : leader.lost) {
       const auto follower = followers_.find(partition);
       if (!QUORATE_INVARIANT(follower != followers_.end(), "partition=", partition.partition)) continue;
-      question->entries.push_back({follower->second.host, position, PauseAfter(follower->second.errors)});
+      question->entries.push_back({follower->second.host, position, context_->BackoffAfter(follower->second.errors)});
     }
     leader.lost.clear();
   }

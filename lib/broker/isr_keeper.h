@@ -4,9 +4,8 @@
 // controller (AlterPartition, KIP-497) to take a replica back in once it is in sync. Shrinking is the controller's
 // part: it takes out who is fenced or leaves.
 //
-// Until partitions have data, there is nothing that a replica could lack: a replica that is assigned, registered,
-// unfenced and not leaving is in sync. What decides is one function (Wanted); the data plane will replace
-// "alive" by "has caught up" there and nowhere else.
+// It serves at level 0 of quorate.version, where partitions have no records, and a replica that is assigned,
+// registered, unfenced and not leaving is in sync. From level 1 on isr_proposals.h does.
 //
 // Proposals are optimistic. Each names the leader epoch and the partition epoch that it is based on, and the epoch
 // of each member's registration, so a proposal that was overtaken is refused and never does harm (F-B05). The

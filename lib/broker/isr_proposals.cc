@@ -24,6 +24,23 @@ absl::Duration PauseAfter(int failures) { return std::min(kPauseMin * (1 << std:
 // Only these say for certain that nothing was changed.
 bool IsRefusal(int16_t error) { return error == wire::kIneligibleReplica || error == wire::kOperationNotAttempted; }
 
+// The partition has changed, by this proposal or before it, and the metadata will say how.
+bool IsOvertaken(int16_t error) {
+  return error == wire::kNone || error == wire::kInvalidUpdateVersion || error == wire::kFencedLeaderEpoch ||
+         error == wire::kUnknownTopicId;
+}
+
+void AddChange(const PartitionId& id, const Replica::IsrProposal& proposal, IsrChangeRequest* request) {
+  IsrChange& change = request->changes.emplace_back();
+  change.id = id;
+  change.leader_epoch = proposal.leader_epoch;
+  change.partition_epoch = proposal.partition_epoch;
+  change.isr.reserve(proposal.isr.size());
+  for (const Replica::IsrMember& member : proposal.isr) {
+    change.isr.push_back({member.id, member.id == request->broker ? request->epoch : member.epoch});
+  }
+}
+
 }  // namespace
 
 struct IsrProposals::Round {
@@ -33,18 +50,24 @@ struct IsrProposals::Round {
     std::optional<Proposal> proposal;
   };
   std::vector<Entry> entries;
-  std::atomic<size_t> unanswered{0};  // by their hosts
+  std::vector<DormantIsrs::Entry> dormant;  // behind them in the request
+  std::atomic<size_t> unanswered{0};        // by their hosts
   BrokerEpoch epoch;
   Instant sent_at;
+
+  [[nodiscard]] size_t size() const { return entries.size() + dormant.size(); }
 };
 
-std::shared_ptr<IsrProposals> IsrProposals::Make(std::shared_ptr<HostContext> context, ControllerChannel* channel) {
-  return std::shared_ptr<IsrProposals>(new IsrProposals(std::move(context), channel));
+std::shared_ptr<IsrProposals> IsrProposals::Make(std::shared_ptr<HostContext> context, ControllerChannel* channel,
+                                                 std::shared_ptr<PartitionTable> table) {
+  return std::shared_ptr<IsrProposals>(new IsrProposals(std::move(context), channel, std::move(table)));
 }
 
-IsrProposals::IsrProposals(std::shared_ptr<HostContext> context, ControllerChannel* channel)
+IsrProposals::IsrProposals(std::shared_ptr<HostContext> context, ControllerChannel* channel,
+                           std::shared_ptr<PartitionTable> table)
     : context_(std::move(context)),
       channel_(channel),
+      table_(std::move(table)),
       request_timeout_(std::min(context_->options.request_timeout, kRequestTimeoutMax)) {}
 
 void IsrProposals::OnChange(const std::shared_ptr<PartitionHost>& host) {
@@ -126,8 +149,9 @@ void IsrProposals::SendDue() {
   auto round = std::make_shared<Round>();
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    if (stopped_ || busy_ || due_.empty() || epoch_ == kNoBrokerEpoch) return;
+    if (stopped_ || busy_ || epoch_ == kNoBrokerEpoch) return;
     const Instant now = context_->clock->Now();
+    if (due_.empty() && !HasDormantDue(now)) return;
     if (not_before_ > now) return ArmTimer(not_before_);
     if (!checks_lag_) {
       checks_lag_ = true;
@@ -140,10 +164,11 @@ void IsrProposals::SendDue() {
       due_.erase(due_.begin());
       if (leader != leaders_.end()) round->entries.push_back({leader->second.host, false, std::nullopt});
     }
-    if (round->entries.empty()) return;
     busy_ = true;
     round->epoch = epoch_;
   }
+  if (round->entries.empty())
+    return context_->executor->Post([self = shared_from_this(), round] { self->Send(round); });
   round->unanswered = round->entries.size();
   for (Round::Entry& entry : round->entries) {
     entry.host->Tell([self = shared_from_this(), round, &entry](Replica& replica, Effects* out) {
@@ -152,6 +177,12 @@ void IsrProposals::SendDue() {
       if (--round->unanswered == 0) self->context_->executor->Post([self, round] { self->Send(round); });
     });
   }
+}
+
+bool IsrProposals::HasDormantDue(Instant now) {
+  if (table_ == nullptr || !table_->HasDormantIsrs()) return false;
+  if (dormant_not_before_ > now) ArmTimer(dormant_not_before_);
+  return dormant_not_before_ <= now;
 }
 
 bool IsrProposals::MayPropose(const PartitionId& id, const Proposal& proposal, Instant now) {
@@ -177,18 +208,12 @@ void IsrProposals::Send(const std::shared_ptr<Round>& round) {
       if (!entry.leads) leaders_.erase(id);
       return !entry.proposal.has_value() || !MayPropose(id, *entry.proposal, round->sent_at);
     });
-    if (round->entries.empty()) busy_ = false;
+    if (HasDormantDue(round->sent_at)) round->dormant = table_->TakeDormantIsrs(kChangesPerRequest - round->size());
+    if (round->size() == 0) busy_ = false;
   }
-  if (round->entries.empty()) return SendDue();
-  for (const Round::Entry& entry : round->entries) {
-    IsrChange& change = request.changes.emplace_back();
-    change.id = entry.host->id();
-    change.leader_epoch = entry.proposal->leader_epoch;
-    change.partition_epoch = entry.proposal->partition_epoch;
-    for (const Replica::IsrMember& member : entry.proposal->isr) {
-      change.isr.push_back({member.id, member.id == request.broker ? request.epoch : member.epoch});
-    }
-  }
+  if (round->size() == 0) return SendDue();
+  for (const Round::Entry& entry : round->entries) AddChange(entry.host->id(), *entry.proposal, &request);
+  for (const DormantIsrs::Entry& entry : round->dormant) AddChange(entry.id, entry.proposal, &request);
   channel_->AlterPartition(std::move(request), request_timeout_,
                            [self = shared_from_this(), round](absl::StatusOr<IsrChangeReply> reply) {
                              self->OnAnswer(round, std::move(reply));
@@ -196,10 +221,10 @@ void IsrProposals::Send(const std::shared_ptr<Round>& round) {
 }
 
 void IsrProposals::OnAnswer(const std::shared_ptr<Round>& round, absl::StatusOr<IsrChangeReply> reply) {
-  if (reply.ok() && reply->outcomes.size() != round->entries.size()) {
-    reply = MakeError(Reason::kCorruption, Outcome::kUnknown,
-                      absl::StrCat("the controller answered ", reply->outcomes.size(), " of ", round->entries.size(),
-                                   " ISR changes"));
+  if (reply.ok() && reply->outcomes.size() != round->size()) {
+    reply = MakeError(
+        Reason::kCorruption, Outcome::kUnknown,
+        absl::StrCat("the controller answered ", reply->outcomes.size(), " of ", round->size(), " ISR changes"));
   }
   if (!reply.ok()) {
     OnFailure(*round, reply.status());
@@ -213,6 +238,7 @@ void IsrProposals::OnAnswer(const std::shared_ptr<Round>& round, absl::StatusOr<
     QUORATE_INVARIANT(busy_, "answered=", round->entries.size());  // one request at a time
     busy_ = false;
     failures_ = 0;
+    OnDormantOutcomes(*round, *reply, now);
     for (size_t i = 0; i < round->entries.size(); ++i) {
       const Round::Entry& entry = round->entries[i];
       const auto found = leaders_.find(entry.host->id());
@@ -223,7 +249,7 @@ void IsrProposals::OnAnswer(const std::shared_ptr<Round>& round, absl::StatusOr<
       leader.partition_epoch = entry.proposal->partition_epoch;
       leader.again_at = now + (is_refusal ? PauseAfter(leader.refusals) : kPauseMax);
       leader.refusals = is_refusal ? leader.refusals + 1 : 0;
-      tells[i] = !is_refusal || leader.uncertain_until <= now;
+      tells[i] = !is_refusal || std::max(leader.uncertain_until, dormant_uncertain_until_) <= now;
       later_.emplace(leader.again_at, entry.host->id());
     }
     if (!later_.empty()) ArmTimer(later_.begin()->first);
@@ -235,6 +261,19 @@ void IsrProposals::OnAnswer(const std::shared_ptr<Round>& round, absl::StatusOr<
                          Replica& replica, Effects* out) { replica.OnIsrAnswer(now, proposal, error, out); });
   }
   SendDue();
+}
+
+void IsrProposals::OnDormantOutcomes(const Round& round, const IsrChangeReply& reply, Instant now) {
+  if (round.dormant.empty()) return;
+  bool repeats = false;
+  for (size_t i = 0; i < round.dormant.size(); ++i) {
+    const int16_t error = reply.outcomes[round.entries.size() + i].kafka_error;
+    if (IsOvertaken(error)) continue;
+    table_->RepeatDormantIsr(round.dormant[i].id, /*is_void=*/IsRefusal(error) && dormant_uncertain_until_ <= now);
+    repeats = true;
+  }
+  if (repeats) dormant_not_before_ = now + PauseAfter(dormant_refusals_);
+  dormant_refusals_ = repeats ? dormant_refusals_ + 1 : 0;
 }
 
 void IsrProposals::OnFailure(const Round& round, const absl::Status& why) {
@@ -250,6 +289,10 @@ void IsrProposals::OnFailure(const Round& round, const absl::Status& why) {
       due_.insert(leader->first);
       if (OutcomeOf(why) == Outcome::kUnknown) leader->second.uncertain_until = round.sent_at + 2 * request_timeout_;
     }
+    for (const DormantIsrs::Entry& entry : round.dormant) table_->RepeatDormantIsr(entry.id, /*is_void=*/false);
+    if (!round.dormant.empty() && OutcomeOf(why) == Outcome::kUnknown) {
+      dormant_uncertain_until_ = round.sent_at + 2 * request_timeout_;
+    }
     // Until we are registered again, every proposal would meet the same answer.
     if (KafkaErrorOf(why) == wire::kStaleBrokerEpoch && epoch_ == round.epoch) epoch_ = kNoBrokerEpoch;
     not_before_ = now + PauseAfter(failures_);
@@ -258,7 +301,7 @@ void IsrProposals::OnFailure(const Round& round, const absl::Status& why) {
   if (!is_first) return;  // one line for each outage
   context_->log_sink->Write(LogLevel::kWarning, "broker",
                             absl::StrCat("event=alter_partition_failed broker=", context_->options.self.value(),
-                                         " partitions=", round.entries.size(), " cause=\"", ShownStatus(why), "\""));
+                                         " partitions=", round.size(), " cause=\"", ShownStatus(why), "\""));
 }
 
 }  // namespace quorate::broker

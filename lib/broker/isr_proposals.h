@@ -18,6 +18,8 @@
 // A request whose answer got lost may still be on its way. Until it can't be any more, a refusal of the same proposal
 // is kept from the leader: it would stop waiting for a follower that the first request may yet take in.
 //
+// The room that is left in a request goes to dormant partitions (dormant_isrs.h), by the same rules.
+//
 // All leaders are asked every half of replica.lag.time.max.ms, too, because a follower that does nothing makes no news.
 //
 // Thread-safe. Hosts and the channel are called without a lock held.
@@ -35,6 +37,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
 #include "broker/controller_channel.h"
+#include "broker/partition_table.h"
 #include "broker/replicas_host.h"
 #include "quorate/environment.h"
 
@@ -45,11 +48,14 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   using Proposal = partition::Replica::IsrProposal;
   static constexpr size_t kChangesPerRequest = 1000;
 
-  // `channel` outlives the answers to its calls.
-  static std::shared_ptr<IsrProposals> Make(std::shared_ptr<HostContext> context, ControllerChannel* channel);
+  // `channel` outlives the answers to its calls. Without a `table` no partition is dormant.
+  static std::shared_ptr<IsrProposals> Make(std::shared_ptr<HostContext> context, ControllerChannel* channel,
+                                            std::shared_ptr<PartitionTable> table = nullptr);
 
   // The replica leads and may have something to propose. From anywhere.
   void OnChange(const std::shared_ptr<PartitionHost>& host);
+  // The table may have something to propose.
+  void OnDormantIsrs() { SendDue(); }
   // Our registration; kNoBrokerEpoch while there is none or we are leaving: then nothing is proposed.
   void SetBrokerEpoch(BrokerEpoch epoch);
   void OnControllerChanged();
@@ -68,11 +74,13 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   // The leaders that are asked for one request.
   struct Round;
 
-  IsrProposals(std::shared_ptr<HostContext> context, ControllerChannel* channel);
+  IsrProposals(std::shared_ptr<HostContext> context, ControllerChannel* channel, std::shared_ptr<PartitionTable> table);
 
   // ---- With mutex_ held ----
   void AskAll();
   void ArmTimer(Instant when);
+  bool HasDormantDue(Instant now);
+  void OnDormantOutcomes(const Round& round, const IsrChangeReply& reply, Instant now);
   // False if it has to wait.
   bool MayPropose(const PartitionId& id, const Proposal& proposal, Instant now);
 
@@ -86,6 +94,7 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
 
   const std::shared_ptr<HostContext> context_;
   ControllerChannel* const channel_;
+  const std::shared_ptr<PartitionTable> table_;
   const absl::Duration request_timeout_;
 
   std::mutex mutex_;  // guards what follows
@@ -98,6 +107,9 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   bool busy_ = false;  // with a round
   Instant not_before_;
   int failures_ = 0;  // in a row
+  Instant dormant_not_before_;
+  int dormant_refusals_ = 0;         // requests in a row that had some
+  Instant dormant_uncertain_until_;  // as a leader's, and for each of them: it may have inherited its proposal
   bool stopped_ = false;
 };
 

@@ -13,6 +13,14 @@ namespace {
 
 std::shared_ptr<LogSink> SinkOrNone(std::shared_ptr<LogSink> sink) { return sink != nullptr ? sink : NullLogSink(); }
 
+// Hosts keep the context, and the parts keep hosts: so the context knows the parts only weakly.
+template <typename Part, typename... Arguments>
+auto CallWeakly(const std::shared_ptr<Part>& part, void (Part::*method)(Arguments...)) {
+  return [weak = std::weak_ptr<Part>(part), method](Arguments... arguments) {
+    if (const std::shared_ptr<Part> alive = weak.lock()) (*alive.*method)(arguments...);
+  };
+}
+
 }  // namespace
 
 std::unique_ptr<Replicas> Replicas::Make(ReplicasOptions options, ReplicasDependencies dependencies) {
@@ -40,20 +48,16 @@ NodeReplicas::NodeReplicas(ReplicasOptions options, ReplicasDependencies depende
       intake_(std::make_shared<RecordIntake>(context_, table_)),
       sessions_(std::make_shared<ReadSessions>(context_, table_, dependencies_.random)),
       upkeep_(std::make_shared<Upkeep>(context_, table_)) {
-  // Hosts keep the context, and these keep hosts: the context knows them only weakly.
   if (dependencies_.channel != nullptr) {
     fetchers_ = Fetchers::Make(context_, dependencies_.channel);
-    context_->on_fetch = [weak = std::weak_ptr<Fetchers>(fetchers_)](const std::shared_ptr<PartitionHost>& host,
-                                                                     const partition::Replica& replica) {
-      if (const std::shared_ptr<Fetchers> fetchers = weak.lock()) fetchers->OnChange(host, replica);
-    };
+    context_->on_fetch = CallWeakly(fetchers_, &Fetchers::OnChange);
+    wakeups_ = std::make_shared<Wakeups>(context_, dependencies_.channel);
+    context_->on_followers = CallWeakly(wakeups_, &Wakeups::OnChange);
   }
   if (dependencies_.controller != nullptr) {
-    isr_proposals_ = IsrProposals::Make(context_, dependencies_.controller);
-    context_->on_isr = [weak =
-                            std::weak_ptr<IsrProposals>(isr_proposals_)](const std::shared_ptr<PartitionHost>& host) {
-      if (const std::shared_ptr<IsrProposals> proposals = weak.lock()) proposals->OnChange(host);
-    };
+    isr_proposals_ = IsrProposals::Make(context_, dependencies_.controller, table_);
+    context_->on_isr = CallWeakly(isr_proposals_, &IsrProposals::OnChange);
+    context_->on_dormant_isrs = CallWeakly(isr_proposals_, &IsrProposals::OnDormantIsrs);
   }
   if (dependencies_.make_coordinator != nullptr) {
     groups_ = std::make_shared<GroupHosts>(GroupContext{context_, table_, dependencies_.make_coordinator});
@@ -142,6 +146,7 @@ void NodeReplicas::SetBrokerEpoch(BrokerEpoch epoch) {
   if (groups_ != nullptr) groups_->SetBrokerEpoch(epoch);
   producer_ids_->SetBrokerEpoch(epoch);
   if (fetchers_ != nullptr) fetchers_->SetBrokerEpoch(epoch);
+  if (wakeups_ != nullptr && epoch != kNoBrokerEpoch) wakeups_->Start();
   if (isr_proposals_ != nullptr) isr_proposals_->SetBrokerEpoch(epoch);
 }
 
@@ -153,6 +158,7 @@ void NodeReplicas::End() {
   upkeep_->Stop();
   if (groups_ != nullptr) groups_->Stop();
   if (fetchers_ != nullptr) fetchers_->Stop();
+  if (wakeups_ != nullptr) wakeups_->Stop();
   if (isr_proposals_ != nullptr) isr_proposals_->Stop();
   producer_ids_->Stop();
   table_->Close();

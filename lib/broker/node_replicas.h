@@ -19,6 +19,7 @@
 #include "broker/record_intake.h"
 #include "broker/replicas.h"
 #include "broker/upkeep.h"
+#include "broker/wakeups.h"
 
 namespace quorate::broker {
 
@@ -70,6 +71,7 @@ class NodeReplicas final : public Replicas {
   const std::shared_ptr<Upkeep> upkeep_;
   std::shared_ptr<GroupHosts> groups_;           // null: no groups are looked after
   std::shared_ptr<Fetchers> fetchers_;           // null without a channel to other brokers
+  std::shared_ptr<Wakeups> wakeups_;             // likewise
   std::shared_ptr<IsrProposals> isr_proposals_;  // null without one to the controller
 };
 

@@ -16,13 +16,53 @@ bool HasReplica(const metadata::PartitionState& partition, NodeId broker) {
   return false;
 }
 
-bool HasReplica(const MetadataImage& image, const PartitionId& id, NodeId broker) {
-  const metadata::TopicsState& topics = image.state().topics();
-  const std::optional<metadata::Slot> slot = topics.FindTopicSlot(id.topic);
-  if (!slot.has_value()) return false;
-  const metadata::TopicState& topic = topics.topics[*slot];
-  return id.partition < topic.partition_count && HasReplica(topics.partitions[topic.SlotOf(id.partition)], broker);
-}
+// Looks at partitions of one image where they lie. Neighbours are mostly of one topic, which is looked up once.
+class PartitionSieve {
+ public:
+  PartitionSieve(const MetadataImage& image, NodeId self, const PartitionNews::IsUsed& is_used)
+      : image_(image),
+        topics_(image.state().topics()),
+        self_(self),
+        level_(image.quorate_version()),
+        is_used_(is_used) {}
+
+  // Null: there is no such partition, or not on this node.
+  const metadata::PartitionState* FindOurs(const PartitionId& id) {
+    if (id.topic != found_) {
+      found_ = id.topic;
+      const std::optional<metadata::Slot> slot = topics_.FindTopicSlot(id.topic);
+      topic_ = slot.has_value() ? &topics_.topics[*slot] : nullptr;
+    }
+    if (topic_ == nullptr || id.partition >= topic_->partition_count) return nullptr;
+    const metadata::PartitionState& partition = topics_.partitions[topic_->SlotOf(id.partition)];
+    return HasReplica(partition, self_) ? &partition : nullptr;
+  }
+
+  bool Matters(const metadata::PartitionState& partition) {
+    if (partition.topic() != asked_) {
+      asked_ = partition.topic();
+      used_ = is_used_(topics_.topics[partition.topic()].id);
+    }
+    if (used_ || !MayBeDormant(level_, partition.replica_count(), partition.recovery())) return true;
+    if (partition.leader() != self_) return false;
+    for (size_t i = 0; i < partition.replica_count(); ++i) {
+      const BrokerInfo* outside = partition.in_isr(i) ? nullptr : image_.FindBroker(partition.replica(i));
+      if (outside != nullptr && outside->active()) return true;
+    }
+    return false;
+  }
+
+ private:
+  const MetadataImage& image_;
+  const metadata::TopicsState& topics_;
+  const NodeId self_;
+  const int16_t level_;
+  const PartitionNews::IsUsed& is_used_;
+  TopicId found_;
+  const metadata::TopicState* topic_ = nullptr;  // of found_
+  std::optional<metadata::Slot> asked_;
+  bool used_ = false;  // of asked_
+};
 
 }  // namespace
 
@@ -75,9 +115,12 @@ void PartitionNews::Take(size_t looks, std::vector<PartitionId>* found) {
 size_t PartitionNews::LookAt(Changed& changed, size_t looks, std::vector<PartitionId>* found) const {
   const size_t begin = changed.next;
   const size_t end = std::min(changed.partitions.size(), begin + looks);
+  PartitionSieve now(*changed.now, self_, is_used_);
+  PartitionSieve before(*changed.before, self_, is_used_);
   for (; changed.next < end; ++changed.next) {
     const PartitionId& id = changed.partitions[changed.next];
-    if (HasReplica(*changed.now, id, self_) || HasReplica(*changed.before, id, self_)) found->push_back(id);
+    const metadata::PartitionState* ours = now.FindOurs(id);
+    if (ours != nullptr ? now.Matters(*ours) : before.FindOurs(id) != nullptr) found->push_back(id);
   }
   return end - begin;
 }
@@ -106,7 +149,9 @@ size_t PartitionNews::GoOnWithSweep(size_t looks, std::vector<PartitionId>* foun
   lock.unlock();
 
   const metadata::TopicsState& topics = image->state().topics();
+  PartitionSieve sieve(*image, self_, is_used_);
   const auto is_concerned = [&](const metadata::PartitionState& partition) {
+    if (!sieve.Matters(partition)) return false;
     // One that nobody shares and nothing is wrong with sleeps until somebody asks for it.
     if (sweep.everything)
       return partition.replica_count() > 1 || partition.recovery() != LeaderRecoveryState::kRecovered;

@@ -8,6 +8,9 @@
 // Partitions that changed come first, because clients may wait for their new leaders; then those of deleted topics;
 // then those of which another replica came or went. A partition may be found more than once.
 //
+// A topic of which this node has opened nothing is passed over, but for the partitions that can't be left dormant, and
+// those whose ISR this node has to complete. That costs nanoseconds for each.
+//
 // Add and empty() from any thread; Take from one at a time.
 #ifndef QUORATE_BROKER_PARTITION_NEWS_H_
 #define QUORATE_BROKER_PARTITION_NEWS_H_
@@ -15,7 +18,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <mutex>
+#include <utility>
 #include <vector>
 
 #include "absl/container/btree_set.h"
@@ -24,9 +29,20 @@
 
 namespace quorate::broker {
 
+// The level of quorate.version from which on leaders wake their followers.
+inline constexpr int16_t kDormancyLevel = 2;
+
+// Whether a replica that has no log on this node can stay closed until somebody asks for it.
+inline bool MayBeDormant(int16_t level, size_t replicas, LeaderRecoveryState recovery) {
+  return recovery == LeaderRecoveryState::kRecovered && (replicas == 1 || level >= kDormancyLevel);
+}
+
 class PartitionNews {
  public:
-  explicit PartitionNews(NodeId self) : self_(self) {}
+  // Whether this node has a host or a log of any partition of the topic. Asked inside Take, without a lock held.
+  using IsUsed = std::function<bool(const TopicId&)>;
+
+  PartitionNews(NodeId self, IsUsed is_used) : self_(self), is_used_(std::move(is_used)) {}
 
   // `now` follows `before`, and `delta` says how. Costs a copy of what it lists.
   void Add(const MetadataImagePtr& before, const MetadataImagePtr& now, const MetadataDelta& delta);
@@ -62,6 +78,7 @@ class PartitionNews {
   size_t GoOnWithSweep(size_t looks, std::vector<PartitionId>* found);
 
   const NodeId self_;
+  const IsUsed is_used_;
   mutable std::mutex mutex_;  // guards what follows
   std::deque<Changed> changed_;
   std::deque<Gone> gone_;

@@ -54,6 +54,14 @@ std::shared_ptr<const TopicRules> TopicRules::Make(const partition::Settings& se
   return rules;
 }
 
+PartitionTable::PartitionTable(std::shared_ptr<HostContext> context, SettingsOf settings)
+    : context_(std::move(context)),
+      settings_(std::move(settings)),
+      dormant_isrs_(context_->options.self),
+      news_(context_->options.self, [this](const TopicId& topic) { return IsUsed(topic); }) {
+  for (const journal::KnownPartition& known : context_->journal->Partitions()) stored_topics_.emplace(known.key.topic);
+}
+
 // ---- Finding ----
 
 PartitionTable::Found PartitionTable::Find(absl::string_view topic, int32_t partition) {
@@ -82,7 +90,7 @@ PartitionTable::Found PartitionTable::FindIn(const std::shared_ptr<Topic>& topic
   if (has_host) return {0, topic->hosts[static_cast<size_t>(partition)], topic->rules};
   const std::optional<PartitionInfo> info = image_->FindPartition(topic->id, partition);
   if (!info.has_value()) return {.error = wire::kUnknownTopicOrPartition};
-  if (!info->HasReplica(context_->options.self)) return {.rules = topic->rules};
+  if (!info->HasReplica(context_->options.self) || MustWaitToLead(*info)) return {.rules = topic->rules};
   return {0, MakeHost(*topic, partition, *info), topic->rules};
 }
 
@@ -104,7 +112,7 @@ std::shared_ptr<PartitionHost> PartitionTable::MakeHost(Topic& topic, int32_t pa
   const partition::Settings& settings = topic.rules->settings;
   const PartitionId id{topic.id, partition};
   auto host = std::make_shared<PartitionHost>(context_, id, topic.name, settings.min_insync_replicas);
-  host->Prepare(info, PeersOf(info));
+  host->Prepare(info, PeersOf(info), dormant_isrs_.HandOver(id));
   const auto index = static_cast<size_t>(partition);
   if (topic.hosts.size() <= index) topic.hosts.resize(index + 1);
   // Two state machines over one log would give two records the same offset.
@@ -161,6 +169,55 @@ std::shared_ptr<const TopicRules> PartitionTable::RulesOf(const TopicId& topic) 
   return info.has_value() && !closed_ ? TopicOf(*info)->rules : nullptr;
 }
 
+// ---- Dormant partitions ----
+
+bool PartitionTable::IsUsed(const TopicId& topic) const {
+  std::lock_guard<std::mutex> lock(mutex_);
+  return topics_.contains(topic) || stored_topics_.contains(topic);
+}
+
+// A log that others share is opened at once: it may lack records, or have some that they lack.
+bool PartitionTable::StaysDormant(const PartitionId& id, const PartitionInfo& info) const {
+  if (!MayBeDormant(level_, info.replicas.size(), info.recovery)) return false;
+  return info.replicas.size() == 1 || !stored_topics_.contains(id.topic) ||
+         !context_->journal->Has({id.topic.value(), id.partition});
+}
+
+// A broker that starts reads its metadata from the past on. A leader epoch through which a partition was dormant has
+// left no trace in its log, so the replica itself would lead it again (K-R6), and acknowledge by an ISR that has grown
+// since.
+bool PartitionTable::MustWaitToLead(const PartitionInfo& info) {
+  const bool waits =
+      !registered_ && level_ >= kDormancyLevel && info.leader == context_->options.self && info.replicas.size() > 1;
+  waited_to_lead_ = waited_to_lead_ || waits;
+  return waits;
+}
+
+void PartitionTable::NoteRegistration() {
+  const BrokerInfo* self = image_->FindBroker(context_->options.self);
+  if (registered_ || self == nullptr || self->epoch != epoch_) return;
+  registered_ = true;
+  if (!waited_to_lead_) return;
+  MetadataDelta all;
+  all.everything = true;
+  news_.Add(image_, image_, all);
+}
+
+bool PartitionTable::HasDormantIsrs() const {
+  std::lock_guard<std::mutex> lock(mutex_);
+  return dormant_isrs_.has_due();
+}
+
+std::vector<DormantIsrs::Entry> PartitionTable::TakeDormantIsrs(size_t looks) {
+  std::lock_guard<std::mutex> lock(mutex_);
+  return dormant_isrs_.Take(*image_, looks, [this](const PartitionId& id) { return HostOf(id) != nullptr; });
+}
+
+void PartitionTable::RepeatDormantIsr(const PartitionId& id, bool is_void) {
+  std::lock_guard<std::mutex> lock(mutex_);
+  dormant_isrs_.Repeat(id, is_void);
+}
+
 // ---- News ----
 
 void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) {
@@ -169,7 +226,8 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
     std::lock_guard<std::mutex> lock(mutex_);
     if (closed_) return;
     const MetadataImagePtr before = std::exchange(image_, std::move(image));
-    takes_records_.store(image_->quorate_version() >= kRecordsLevel, std::memory_order_relaxed);
+    level_ = image_->quorate_version();
+    takes_records_.store(level_ >= kRecordsLevel, std::memory_order_relaxed);
     if (delta.everything) {
       names_.swap(former_names);
       look_at_all_hosts_ = true;
@@ -180,6 +238,7 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
       if (named != names_.end() && named->second->id == gone.id) names_.erase(named);
     }
     news_.Add(before, image_, delta);
+    NoteRegistration();
     Schedule();
   }
   // There may be a million.
@@ -195,6 +254,7 @@ void PartitionTable::OnSettingsChanged() {
 void PartitionTable::SetBrokerEpoch(BrokerEpoch epoch) {
   std::lock_guard<std::mutex> lock(mutex_);
   epoch_ = epoch;
+  NoteRegistration();
   Schedule();
 }
 
@@ -217,6 +277,12 @@ void PartitionTable::Work() {
   const InvariantWatch watch(context_.get(), "partition table");
   RemoveStrays();
   TakeNews();
+  const bool has_more = UpdateSome();
+  if (context_->on_dormant_isrs && HasDormantIsrs()) context_->on_dormant_isrs();
+  if (has_more) context_->executor->Post([self = shared_from_this()] { self->Work(); });
+}
+
+bool PartitionTable::UpdateSome() {
   for (int i = 0; i < kPartitionsPerSlice; ++i) {
     PartitionId partition;
     TopicId topic;
@@ -226,7 +292,7 @@ void PartitionTable::Work() {
       if (closed_ || (to_update_.empty() && to_set_.empty())) {
         if (closed_ || (news_.empty() && !look_at_all_hosts_ && !look_at_all_settings_)) {
           scheduled_ = false;
-          return;
+          return false;
         }
         break;
       }
@@ -241,7 +307,7 @@ void PartitionTable::Work() {
     }
     has_partition ? Update(partition) : UpdateSettings(topic);
   }
-  context_->executor->Post([self = shared_from_this()] { self->Work(); });
+  return true;
 }
 
 // What was found before comes first: so the list stays short, and a new leader waits for little else.
@@ -277,8 +343,11 @@ void PartitionTable::Update(const PartitionId& id) {
     info = image_->FindPartition(id.topic, id.partition);
     is_ours = info.has_value() && info->HasReplica(context_->options.self);
     if (is_ours) {
-      const bool sleeps = info->replicas.size() == 1 && info->recovery == LeaderRecoveryState::kRecovered;
-      if (host == nullptr && sleeps) return;
+      if (MustWaitToLead(*info)) return;
+      if (host == nullptr && StaysDormant(id, *info)) {
+        if (info->leader == context_->options.self && info->isr.size() < info->replicas.size()) dormant_isrs_.Note(id);
+        return;
+      }
       if (host == nullptr) {
         const std::optional<TopicInfo> topic = image_->FindTopic(id.topic);
         if (!QUORATE_INVARIANT(topic.has_value(), "topic=", id.topic.ToString(), " partition=", id.partition)) return;
@@ -295,7 +364,8 @@ void PartitionTable::Update(const PartitionId& id) {
   Forget(id);
   info = image_->FindPartition(id.topic, id.partition);
   if (info.has_value() && info->HasReplica(context_->options.self)) return;  // again; another update is on its way
-  context_->journal->Remove({id.topic.value(), id.partition}, [](const absl::Status& /*status*/) {});
+  const journal::PartitionKey key{id.topic.value(), id.partition};
+  if (context_->journal->Has(key)) context_->journal->Remove(key, [](const absl::Status& /*status*/) {});
 }
 
 std::shared_ptr<PartitionHost> PartitionTable::HostOf(const PartitionId& id) const {

@@ -3,10 +3,11 @@
 // Which partitions this node holds, by the metadata: whoever has a request finds the host of each here, and what the
 // topic's configuration says.
 //
-// A partition that nobody follows costs nothing until somebody asks for it: its host is made by the first request.
-// Others get theirs when the metadata name them, since they have to lead or to follow. That, and what becomes of
-// partitions that are gone, happens in the background in slices; a request never meets a topic that the newest image
-// doesn't have, and always finds one that it has.
+// A partition is dormant, and costs nothing, until somebody asks for it: its host is made by the first request, be that
+// a client's, a follower's fetch or its leader's call (wakeups.h). One that has a log here and other replicas gets its
+// host when the metadata name it, since it has to lead or to follow. That, and what becomes of partitions that are
+// gone, happens in the background in slices; a request never meets a topic that the newest image doesn't have, and
+// always finds one that it has.
 //
 // Thread-safe. Hosts are called without the lock held.
 #ifndef QUORATE_BROKER_PARTITION_TABLE_H_
@@ -22,7 +23,9 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "absl/strings/string_view.h"
+#include "broker/dormant_isrs.h"
 #include "broker/partition_news.h"
 #include "broker/replicas_host.h"
 #include "partition/settings.h"
@@ -52,8 +55,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
  public:
   using SettingsOf = std::function<partition::Settings(const MetadataImage& image, const TopicInfo& topic)>;
 
-  PartitionTable(std::shared_ptr<HostContext> context, SettingsOf settings)
-      : context_(std::move(context)), settings_(std::move(settings)), news_(context_->options.self) {}
+  PartitionTable(std::shared_ptr<HostContext> context, SettingsOf settings);
 
   // Who has a request for a partition. `error`: 3, or 100 for an id that no topic has. Neither an error nor a host: it
   // is on other brokers.
@@ -83,6 +85,11 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   }
   [[nodiscard]] std::shared_ptr<const TopicRules> RulesOf(const TopicId& topic);
 
+  // As DormantIsrs::has_due, Take and Repeat.
+  [[nodiscard]] bool HasDormantIsrs() const;
+  std::vector<DormantIsrs::Entry> TakeDormantIsrs(size_t looks);
+  void RepeatDormantIsr(const PartitionId& id, bool is_void);
+
   // On the strand that applies metadata: whatever many partitions cost is left to the background.
   void OnMetadata(MetadataImagePtr image, const MetadataDelta& delta);
   void OnSettingsChanged();
@@ -107,11 +114,16 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   [[nodiscard]] std::shared_ptr<PartitionHost> HostOf(const PartitionId& id) const;
   void Forget(const PartitionId& id);
   [[nodiscard]] std::vector<partition::Peer> PeersOf(const PartitionInfo& info) const;
+  [[nodiscard]] bool StaysDormant(const PartitionId& id, const PartitionInfo& info) const;
+  bool MustWaitToLead(const PartitionInfo& info);
+  void NoteRegistration();
   void Schedule();
 
   // ---- In the background ----
   void Work();
+  [[nodiscard]] bool IsUsed(const TopicId& topic) const;
   void TakeNews();
+  bool UpdateSome();  // false: nothing is left
   void Update(const PartitionId& id);
   void UpdateSettings(const TopicId& id);
   void RemoveStrays();
@@ -119,11 +131,14 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   const std::shared_ptr<HostContext> context_;
   const SettingsOf settings_;
   std::atomic<bool> takes_records_{false};
+  absl::flat_hash_set<TopicId> stored_topics_;  // in the journal at the start; never changes
 
   mutable std::mutex mutex_;  // guards what follows
   MetadataImagePtr image_ = MetadataImage::Empty();
   absl::flat_hash_map<TopicId, std::shared_ptr<Topic>> topics_;
   absl::flat_hash_map<std::string, std::shared_ptr<Topic>> names_;
+  int16_t level_ = 0;  // of quorate.version, in image_
+  DormantIsrs dormant_isrs_;
   PartitionNews news_;              // what to update, not looked up yet; guards itself
   bool look_at_all_hosts_ = false;  // their topics may be gone
   bool look_at_all_settings_ = false;
@@ -132,6 +147,8 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   bool scheduled_ = false;
   bool closed_ = false;
   BrokerEpoch epoch_ = kNoBrokerEpoch;
+  bool registered_ = false;      // image_ has had a registration of this life
+  bool waited_to_lead_ = false;  // some partition, for that
   bool strays_are_gone_ = false;
 };
 

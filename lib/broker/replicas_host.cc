@@ -18,6 +18,10 @@ constexpr size_t kNoteEveryBytes = 1 << 20;
 
 }  // namespace
 
+absl::Duration HostContext::BackoffAfter(int tries) const {
+  return std::min(absl::Milliseconds(2) * (1 << std::min(tries, 16)), options.fetch_backoff);
+}
+
 void HostContext::OnBroken(absl::string_view where, absl::Status broken) {
   log_sink->Write(LogLevel::kError, "broker",
                   absl::StrCat("event=invariant_broken where=\"", where, "\" cause=\"", broken.message(), "\""));
@@ -38,7 +42,9 @@ PartitionHost::PartitionHost(std::shared_ptr<HostContext> context, PartitionId i
       replica_options_{context_->options.self, context_->options.replica_lag_time_max, min_insync_replicas},
       replica_(replica_options_) {}
 
-void PartitionHost::Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers) {
+void PartitionHost::Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers,
+                            std::optional<Replica::IsrProposal> proposed) {
+  if (proposed.has_value()) replica_.InheritProposal(*std::move(proposed));
   assigned_ = partition;
   peers_ = std::move(peers);
   replica_.OnAssignment(context_->clock->Now(), partition, peers_, &effects_);
@@ -100,6 +106,7 @@ void PartitionHost::CarryOut() {
   effects_.clear();
   if (fetch && context_->on_fetch) context_->on_fetch(shared_from_this(), replica_);
   if (isr && context_->on_isr) context_->on_isr(shared_from_this());
+  if (isr && context_->on_followers) context_->on_followers(shared_from_this(), replica_);
   ArmTimer();
 }
 

@@ -17,6 +17,7 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -42,11 +43,17 @@ struct HostContext {
   // A follower may have something new to ask its leader; a leader may have an ISR to propose. On the host's strand.
   std::function<void(const std::shared_ptr<PartitionHost>&, const partition::Replica&)> on_fetch;
   std::function<void(const std::shared_ptr<PartitionHost>&)> on_isr;
+  // A leader may have followers to wake. On the host's strand.
+  std::function<void(const std::shared_ptr<PartitionHost>&, const partition::Replica&)> on_followers;
+  // Dormant partitions may have ISRs to propose. On the executor.
+  std::function<void()> on_dormant_isrs;
   // An invariant of the data path broke: the node has to stop. From any thread, perhaps more than once.
   std::function<void(absl::Status)> on_broken;
   std::atomic<uint64_t> last_token{0};
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
+  // How long to wait before another broker is asked again, after so many tries in vain (K-R36).
+  [[nodiscard]] absl::Duration BackoffAfter(int tries) const;
   // Whether something broke in this thread's invariant scope; then the node hears of it, and the log says `where`.
   bool StopIfBroken(absl::string_view where) {
     absl::Status broken = InvariantScope::Take();
@@ -92,8 +99,10 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   [[nodiscard]] const std::string& topic() const { return topic_; }
   [[nodiscard]] journal::PartitionKey key() const { return {id_.topic.value(), id_.partition}; }
 
-  // What the metadata say of it, before anybody else has the host: no request finds it without.
-  void Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers);
+  // What the metadata say of it, before anybody else has the host: no request finds it without. `proposed`: the
+  // ISR that was asked for while it was dormant.
+  void Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers,
+               std::optional<Replica::IsrProposal> proposed = std::nullopt);
 
   // Once the log is open. An action that finds the replica closed hears so from the state machine.
   template <typename F>

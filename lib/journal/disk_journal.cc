@@ -140,6 +140,11 @@ void DiskJournal::Enqueue(Body body, uint64_t bytes) {
   runner_->Post([this] { Drain(); });
 }
 
+bool DiskJournal::Has(PartitionKey key) {
+  std::lock_guard<std::mutex> lock(mutex_);
+  return FindPartition(key) != nullptr;
+}
+
 void DiskJournal::Create(PartitionKey key, std::string topic, Done done) {
   std::lock_guard<std::mutex> lock(mutex_);
   ChangeCall call{key, std::nullopt, std::move(done), dead_};

@@ -173,6 +173,8 @@ class Journal {
   // ---- What is there ----
   // All partitions, by key. At the start this is what the directory holds; later it is what is on disk by now.
   [[nodiscard]] virtual std::vector<KnownPartition> Partitions() const = 0;
+  // Whether the partition was created and not removed since, be that on disk yet or not.
+  [[nodiscard]] virtual bool Has(PartitionKey key) = 0;
   // The last one that SetBrokerEpoch stored, if this directory has everything that it ever acknowledged; else nullopt.
   [[nodiscard]] virtual std::optional<int64_t> LastBrokerEpoch() const = 0;
 

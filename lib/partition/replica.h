@@ -27,6 +27,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -137,6 +138,11 @@ class Replica {
   std::optional<IsrProposal> ProposeIsr(Instant now, Effects* out);
   // `error` is Kafka's number for this partition.
   void OnIsrAnswer(Instant now, const IsrProposal& proposal, int16_t error, Effects* out);
+  // Before the log is open: this was proposed while the partition was dormant, and counts like the replica's own.
+  void InheritProposal(IsrProposal proposal) { inherited_ = std::move(proposal); }
+  // Followers in service that may not know that the partition is in use: they haven't fetched from this leader in their
+  // present life, and nothing proves that they have records. Changes for the worse come with Effects::isr.
+  [[nodiscard]] ReplicaList FollowersToWake() const;
 
   // ---- Reading (replica_reads.cc) ----
   struct ReadPlan {
@@ -266,10 +272,11 @@ class Replica {
   Offset epoch_start_;         // the end when this leader epoch began
   bool epoch_durable_ = true;  // that it began
   std::optional<IsrProposal> proposal_;
-  int16_t refused_with_ = 0;        // the last batch whose sender had better try again,
-  Instant successors_until_;        // and until when those may arrive that it had sent behind it
-  WaitingWrites committed_writes_;  // acks=all
-  WaitingWrites durable_writes_;    // acks=1
+  std::optional<IsrProposal> inherited_;  // until it leads
+  int16_t refused_with_ = 0;              // the last batch whose sender had better try again,
+  Instant successors_until_;              // and until when those may arrive that it had sent behind it
+  WaitingWrites committed_writes_;        // acks=all
+  WaitingWrites durable_writes_;          // acks=1
   WaitingWrites deletions_;
   Offset durable_start_;  // what others are told, so that no deleted record comes back
   WaitingReaders readers_;

@@ -24,6 +24,8 @@ void Replica::BeginLeading(Instant now, Effects* out) {
   role_ = Role::kLeader;
   followers_.Reset(now, assignment_, options_.self);
   QUORATE_INVARIANT(followers_.Find(options_.self) == nullptr, "self=", options_.self.value());
+  if (inherited_.has_value() && inherited_->partition_epoch == assignment_.partition_epoch) proposal_ = inherited_;
+  inherited_.reset();
   epoch_start_ = led_before.value_or(end_);
   if (!led_before.has_value()) {
     epochs_.Begin(assignment_.leader_epoch, end_);
@@ -206,6 +208,19 @@ void Replica::OnIsrAnswer(Instant now, const IsrProposal& proposal, int16_t erro
   if (!current || (error != wire::kIneligibleReplica && error != wire::kOperationNotAttempted)) return;
   proposal_.reset();
   AdvanceWatermark(now, out);
+}
+
+ReplicaList Replica::FollowersToWake() const {
+  ReplicaList silent;
+  if (role_ != Role::kLeader) return silent;
+  for (const Peer& peer : peers_) {
+    const Follower* follower = followers_.Find(peer.id);
+    if (follower == nullptr || !peer.active) continue;
+    const bool has_records = high_watermark_ > Offset(0) && Contains(assignment_.isr, peer.id);
+    const bool of_this_life = follower->epoch == kNoBrokerEpoch || follower->epoch >= peer.epoch;
+    if (!has_records && (follower->end == kNoOffset || !of_this_life)) silent.push_back(peer.id);
+  }
+  return silent;
 }
 
 // ---- Deletion of records ----

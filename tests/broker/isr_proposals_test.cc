@@ -2,32 +2,13 @@
 // followers.
 #include "broker/isr_proposals.h"
 
-#include <deque>
-
 #include "broker/hosts_fixture.h"
+#include "broker/scripted_controller.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 
 namespace quorate::broker {
 namespace {
-
-class ScriptedController final : public ControllerChannel {
- public:
-  struct Asked {
-    IsrChangeRequest request;
-    ChannelDone<IsrChangeReply> done;
-  };
-  void Register(Registration, absl::Duration, ChannelDone<BrokerEpoch> done) override {
-    std::move(done)(absl::UnimplementedError("not part of this"));
-  }
-  void SendHeartbeat(Heartbeat, absl::Duration, ChannelDone<HeartbeatReply> done) override {
-    std::move(done)(absl::UnimplementedError("not part of this"));
-  }
-  void AlterPartition(IsrChangeRequest request, absl::Duration, ChannelDone<IsrChangeReply> done) override {
-    open.push_back({std::move(request), std::move(done)});
-  }
-  std::deque<Asked> open;
-};
 
 // Broker 1 leads; 3 isn't in the ISR.
 struct ProposalsFixture : Hosts {

@@ -67,7 +67,8 @@ struct Node {
   }
 
   MetadataImagePtr image = MetadataImage::Empty();
-  PartitionNews news{kSelf};
+  std::set<TopicId> used;
+  PartitionNews news{kSelf, [this](const TopicId& topic) { return used.contains(topic); }};
 };
 
 // Of topic 1 this node has all, of topic 2 none; brokers 1 and 2 share it, broker 3 has one of them.
@@ -122,6 +123,23 @@ TEST_CASE("A broker that goes while a former change is looked at is missed nowhe
   node.news.Take(1, &found);
   CHECK(found == std::vector<PartitionId>{{Topic(1), 499}});
   CHECK(node.All(100).count({Topic(1), 7}) == 1);
+}
+
+TEST_CASE("Of a dormant topic a node looks only at the ISRs that it has to complete") {
+  Node node;
+  node.Apply({metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kDormancyLevel}});
+  node.Apply(TwoTopics());
+  CHECK(node.All(64).empty());
+  metadata::PartitionChangeRecord change;
+  change.id = {Topic(1), 3};
+  change.isr = ReplicaList{kSelf};
+  node.Apply({Fenced(2, true), change});
+  CHECK(node.All(64).empty());
+  node.Apply({Fenced(2, false)});
+  CHECK(node.All(64) == std::set<PartitionId>{change.id});
+  node.used.insert(Topic(1));
+  node.Apply({Fenced(2, true)});
+  CHECK(node.All(64).size() == 499);
 }
 
 }  // namespace

@@ -43,6 +43,7 @@ struct ClusterOptions {
   absl::Duration metadata_delay_max = absl::Milliseconds(20);
   absl::Duration lag_time_max = absl::Milliseconds(500);
   absl::Duration fetch_wait_max = absl::Milliseconds(100);
+  int idle_steps = 0;  // of a random life: faults come, and nobody uses the partitions yet
   // Mistakes that the referee has to notice.
   bool answers_before_sync = false;  // the journals do
   bool fetches_blindly = false;      // followers don't say of which epoch their last record is, as before KIP-320
@@ -74,6 +75,7 @@ class ReplicasCluster {
 
   // ---- What came of it ----
   [[nodiscard]] PartitionInfo Partition(int index) const;
+  [[nodiscard]] size_t LogsOn(int broker) { return node(broker).journal->Partitions().size(); }
   [[nodiscard]] bool all_acknowledged() const;
   // Everybody is in sync and shows the same, with all that was acknowledged, and every producer was answered.
   [[nodiscard]] bool Settled();

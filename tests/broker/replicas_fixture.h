@@ -88,6 +88,7 @@ class OneBroker final : public ProducerIdSource {
     needs.random = &random_;
     needs.executors = &machine.executors;
     needs.journal = machine.journal.get();
+    needs.controller = controller;
     needs.producer_ids = this;
     needs.settings = [this](const MetadataImage&, const TopicInfo& topic) { return settings[std::string(topic.name)]; };
     needs.make_coordinator = make_coordinator_;
@@ -96,7 +97,7 @@ class OneBroker final : public ProducerIdSource {
     everything.base = MetadataImage::Empty();
     everything.everything = true;
     replicas->OnMetadata(image_, everything);
-    replicas->SetBrokerEpoch(BrokerEpoch(1));
+    replicas->SetBrokerEpoch(epoch);
     machine.Run();
   }
   void Stop() {
@@ -220,6 +221,9 @@ class OneBroker final : public ProducerIdSource {
   }
 
   journal::Machine machine;
+  // Of the next start.
+  ControllerChannel* controller = nullptr;
+  BrokerEpoch epoch{1};
   std::unique_ptr<Replicas> replicas;
   std::map<std::string, partition::Settings> settings;
   CallContext context = [] {

@@ -29,6 +29,7 @@ inline ClusterOptions PlanLife(uint64_t seed) {
   options.disk_max = absl::Microseconds(100 + random.Below(5'000));
   options.metadata_delay_max = absl::Microseconds(1000 + random.Below(60'000));
   options.lag_time_max = absl::Milliseconds(200 + random.Below(600));
+  if (random.Below(2) == 0) options.idle_steps = static_cast<int>(random.Below(20));
   return options;
 }
 
@@ -61,8 +62,12 @@ inline void OneFault(ReplicasCluster& cluster, Xoshiro& random, int brokers) {
 inline Life LiveOnce(const ClusterOptions& options) {
   Xoshiro random(options.seed);
   ReplicasCluster cluster(options);
+  for (int step = 0; step < options.idle_steps; ++step) {
+    cluster.RunFor(absl::Milliseconds(random.Below(600)));
+    OneFault(cluster, random, options.brokers);
+  }
   for (int step = 0; step < 50; ++step) {
-    cluster.RunFor(absl::Milliseconds(random.Below(step % 10 == 0 ? 1000 : 60)));
+    cluster.RunFor(absl::Milliseconds(random.Below(step % 10 == 9 ? 1000 : 60)));
     for (int producer = 0; producer < options.producers; ++producer) {
       if (random.Below(2) == 0) cluster.Produce(producer);
     }

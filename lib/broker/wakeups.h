@@ -1,0 +1,65 @@
+// File: broker/wakeups.h
+//
+// A leader's calls to followers whose replicas may be dormant (docs/partitions.md). Any request for a partition opens
+// its replica, which then fetches by itself; so the call is an ordinary ListOffsets, the cheapest that there is.
+//
+// The answer proves nothing: the follower may not know the topic yet, or know an older one of that name. Only its fetch
+// does. So a call is repeated until the leader has seen one, after 2 ms at first, then twice as long each time, up to
+// replica.fetch.backoff.ms. One request to a broker at a time, for up to a thousand partitions.
+//
+// Thread-safe. Hosts and the channel are called without a lock held.
+#ifndef QUORATE_BROKER_WAKEUPS_H_
+#define QUORATE_BROKER_WAKEUPS_H_
+
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
+#include "broker/replica_channel.h"
+#include "broker/replicas_host.h"
+
+namespace quorate::broker {
+
+class Wakeups : public std::enable_shared_from_this<Wakeups> {
+ public:
+  // `channel` outlives the answers to its calls.
+  Wakeups(std::shared_ptr<HostContext> context, ReplicaChannel* channel)
+      : context_(std::move(context)), channel_(channel) {}
+
+  // The replica may have followers to wake. On the host's strand.
+  void OnChange(const std::shared_ptr<PartitionHost>& host, const partition::Replica& replica);
+  // Nothing is sent before: until this broker may lead, the others may be of a release that keeps no records.
+  void Start();
+  void Stop();
+
+ private:
+  struct Call {
+    std::shared_ptr<PartitionHost> host;
+    int tries = 0;
+  };
+  struct Follower {
+    std::deque<Call> due;
+    absl::btree_set<PartitionId> called;  // due, on their way, or to be looked at again
+    bool busy = false;                    // with a request
+  };
+
+  void SendDue(NodeId id);
+  void OnAnswer(NodeId id, std::vector<Call> calls);
+  void RepeatIfSilent(NodeId id, Call call, const partition::Replica& replica);
+
+  const std::shared_ptr<HostContext> context_;
+  ReplicaChannel* const channel_;
+
+  std::mutex mutex_;  // guards what follows
+  absl::btree_map<NodeId, Follower> followers_;
+  bool started_ = false;
+  bool stopped_ = false;
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_WAKEUPS_H_

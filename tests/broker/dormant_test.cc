@@ -1,0 +1,136 @@
+// Partitions that nobody has used: they cost no log and no fetch, keep their ISRs, and wake with every promise kept.
+#include "broker/replicas_cluster.h"
+#include "broker/replicas_fixture.h"
+#include "broker/scripted_controller.h"
+#include "quorate/status.h"
+#include "support/catch.h"
+#include "wire/batch_builder.h"
+#include "wire/errors.h"
+
+namespace quorate::broker {
+namespace {
+
+constexpr int kDormant = 30;
+
+bool IsrsBecome(ReplicasCluster& cluster, size_t size) {
+  return cluster.RunUntil(
+      [&] {
+        for (int index = 0; index < kDormant; ++index) {
+          if (cluster.Partition(index).isr.size() != size) return false;
+        }
+        return true;
+      },
+      absl::Seconds(10));
+}
+
+TEST_CASE("A broker leaves the ISRs of dormant partitions and joins them again, and none is opened") {
+  const uint64_t seed = GENERATE(range(1u, 11u));
+  ReplicasCluster cluster({.seed = seed, .partitions = kDormant, .break_permille = seed > 5 ? 200 : 0});
+  cluster.Crash(2, testing::Survival::kNone);
+  REQUIRE(IsrsBecome(cluster, 2));
+  cluster.Start(2);
+  REQUIRE(IsrsBecome(cluster, 3));
+  for (int id = 1; id <= 3; ++id) CHECK(cluster.LogsOn(id) == 0);
+  CHECK(cluster.totals().fetches == 0);
+}
+
+TEST_CASE("The first record wakes its partition on all brokers, also on those that hear of the topic late") {
+  const uint64_t seed = GENERATE(range(1u, 21u));
+  ReplicasCluster cluster(
+      {.seed = seed, .partitions = kDormant, .min_insync_replicas = 3, .metadata_delay_max = absl::Milliseconds(100)});
+  cluster.Produce(0);
+  REQUIRE(cluster.RunUntil([&] { return cluster.all_acknowledged(); }, absl::Milliseconds(450)));
+  for (int id = 1; id <= 3; ++id) CHECK(cluster.LogsOn(id) == 1);
+  CHECK(cluster.totals().isr_changes == 0);
+}
+
+TEST_CASE("A broker that was away when a partition woke is woken when it is back") {
+  ReplicasCluster cluster({.partitions = kDormant});
+  cluster.Crash(2, testing::Survival::kNone);
+  REQUIRE(IsrsBecome(cluster, 2));
+  cluster.Produce(0);
+  REQUIRE(cluster.RunUntil([&] { return cluster.all_acknowledged(); }, absl::Seconds(1)));
+  cluster.Start(2);
+  REQUIRE(IsrsBecome(cluster, 3));
+  CHECK(cluster.LogsOn(2) == 1);
+}
+
+// Broker 1 leads a dormant partition, alone in its ISR, and broker 2 is in service.
+struct DormantLeader {
+  DormantLeader() {
+    one.Stop();
+    one.machine.options.create = false;
+    one.controller = &controller;
+    one.Start();
+    metadata::PartitionChangeRecord shrink;
+    shrink.id = {one.CreateTopic("orders", 1, {NodeId(1), NodeId(2)}), 0};
+    shrink.isr = ReplicaList{NodeId(1)};
+    one.Apply({shrink});
+    one.machine.Run();
+  }
+  ~DormantLeader() {
+    for (auto& asked : controller.open) std::move(asked.done)(absl::CancelledError("the test is over"));
+  }
+  void Reply(absl::StatusOr<int16_t> error) {
+    REQUIRE(one.machine.executor.RunUntilTrue([&] { return !controller.open.empty(); }, absl::Seconds(1)));
+    ScriptedController::Asked asked = std::move(controller.open.front());
+    controller.open.pop_front();
+    const IsrChange& change = asked.request.changes.at(0);
+    CHECK(change.isr.size() == 2);
+    IsrChangeReply reply;
+    reply.outcomes.push_back({change.id, error.value_or(0), ""});
+    error.ok() ? std::move(asked.done)(reply) : std::move(asked.done)(error.status());
+    one.machine.Run();
+  }
+  // Nothing: the record waits for broker 2.
+  std::optional<int16_t> Write() {
+    wire::BatchBuilder batch({});
+    batch.Add({.timestamp = absl::ToUnixMillis(one.machine.clock.WallNow()), .value = "first"});
+    const auto answer = one.Send("orders", batch.Build());
+    one.machine.Run();
+    if (!answer->has_value()) return std::nullopt;
+    return answer->value().responses.at(0).partition_responses.at(0).error_code;
+  }
+
+  ScriptedController controller;
+  OneBroker one;
+};
+
+TEST_CASE("K-R22: a follower that was proposed while the partition was dormant counts once it wakes") {
+  DormantLeader leader;
+  REQUIRE(leader.controller.open.size() == 1);
+  SECTION("the request is on its way") { CHECK(leader.Write() == std::nullopt); }
+  SECTION("it was taken, and the metadata don't say so yet") {
+    leader.Reply(wire::kNone);
+    CHECK(leader.Write() == std::nullopt);
+  }
+  SECTION("it was refused") {
+    leader.Reply(wire::kIneligibleReplica);
+    CHECK(leader.Write() == wire::kNone);
+  }
+  SECTION("it was refused, but an earlier copy may still arrive") {
+    leader.Reply(MakeError(Reason::kUnreachable, Outcome::kUnknown, "the connection broke"));
+    leader.Reply(wire::kIneligibleReplica);
+    CHECK(leader.Write() == std::nullopt);
+  }
+}
+
+TEST_CASE("K-R6: a broker that starts doesn't lead a dormant partition by metadata from before its registration") {
+  DormantLeader leader;
+  leader.Reply(wire::kNone);
+  leader.one.Crash();
+  leader.one.epoch = BrokerEpoch(9);
+  leader.one.Start();
+  CHECK(leader.Write() == wire::kNotLeaderOrFollower);
+}
+
+TEST_CASE("Replicated partitions are opened at once while some leader may not know how to wake its followers") {
+  const int16_t level = GENERATE(int16_t{1}, int16_t{2});
+  OneBroker one({}, level);
+  one.CreateTopic("orders", 3, {NodeId(2), NodeId(1)});
+  one.machine.Run();
+  CHECK(one.machine.journal->Partitions().size() == (level == 1 ? 3 : 0));
+}
+
+}  // namespace
+}  // namespace quorate::broker
