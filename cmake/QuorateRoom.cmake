@@ -11,10 +11,6 @@ set(CMAKE_CXX_VISIBILITY_PRESET default)
 if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
   set(CMAKE_BUILD_TYPE Release CACHE STRING "" FORCE)
 endif()
-find_program(QUORATE_CCACHE ccache)
-if(QUORATE_CCACHE AND PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${QUORATE_CCACHE})
-endif()
 
 find_package(absl REQUIRED)
 find_package(Threads REQUIRED)
@@ -38,6 +34,8 @@ endif()
 add_library(quorate_build_flags INTERFACE)
 # -pthread for everybody: precompiled headers fit only what is compiled with the same flags.
 target_compile_options(quorate_build_flags INTERFACE -pthread -Wall -Wextra $<$<BOOL:${QUORATE_WERROR}>:-Werror>)
+# Position-independent code may be inlined, too: nobody replaces a function of ours when a program is loaded.
+target_compile_options(quorate_build_flags INTERFACE -fno-semantic-interposition)
 # Where one develops, and under the sanitizers, the standard library looks at its indexes, iterators and optionals, too.
 target_compile_definitions(quorate_build_flags
                            INTERFACE $<$<OR:$<CONFIG:Debug>,$<BOOL:${QUORATE_SANITIZE}>>:_GLIBCXX_ASSERTIONS>)
@@ -78,42 +76,7 @@ if(QUORATE_FUZZ)
   target_compile_options(quorate_build_flags INTERFACE -fsanitize=fuzzer-no-link)
 endif()
 
-# What nearly every file includes is parsed once. Each file still includes what it uses, so a build without it works.
-option(QUORATE_PRECOMPILE "Use precompiled headers" ${PROJECT_IS_TOP_LEVEL})
-if(QUORATE_PRECOMPILE AND QUORATE_CCACHE)
-  # ccache keeps what was compiled with them only if it may look at the headers' names and not at their times.
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros ${QUORATE_CCACHE})
-endif()
-
-# quorate_precompile(NAME HEADERS): a library whose precompiled headers others take with quorate_use_precompiled.
-function(quorate_precompile name)
-  if(NOT QUORATE_PRECOMPILE)
-    return()
-  endif()
-  file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/${name}.cc CONTENT "")
-  add_library(${name} OBJECT ${CMAKE_BINARY_DIR}/${name}.cc)
-  target_compile_features(${name} PUBLIC cxx_std_20)
-  target_link_libraries(${name} PRIVATE quorate_build_flags)
-  target_precompile_headers(${name} PRIVATE ${ARGN})
-endfunction()
-
-function(quorate_use_precompiled target name)
-  if(NOT QUORATE_PRECOMPILE)
-    return()
-  endif()
-  target_precompile_headers(${target} REUSE_FROM ${name})
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    target_compile_options(${target} PRIVATE -fpch-preprocess -Winvalid-pch)
-  endif()
-endfunction()
-
-set(QUORATE_COMMON_HEADERS <algorithm> <cstdint> <functional> <map> <memory> <mutex> <optional> <string> <utility> <vector>
-  <absl/functional/any_invocable.h> <absl/status/statusor.h> <absl/strings/str_cat.h> <absl/time/time.h>
-  <absl/types/span.h>)
-quorate_precompile(quorate_common_headers ${QUORATE_COMMON_HEADERS})
-if(QUORATE_PRECOMPILE)
-  target_link_libraries(quorate_common_headers PRIVATE absl::statusor absl::any_invocable absl::strings absl::time absl::span)
-endif()
+include(QuorateBuildTime)
 
 set_property(GLOBAL PROPERTY QUORATE_ROOMS "")
 
@@ -160,20 +123,39 @@ function(quorate_proto name)
   set_property(GLOBAL APPEND PROPERTY QUORATE_ROOMS ${target})
 endfunction()
 
-# A test program tests/<name>, linked with Catch2's main. LABELS select what a short run leaves out.
-function(quorate_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT" "SOURCES;DEPENDS;LABELS" ${ARGN})
-  set(target test_${name})
-  add_executable(${target} ${ARG_SOURCES})
-  target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
-  target_link_libraries(${target} PRIVATE ${ARG_DEPENDS} quorate_catch_main quorate_build_flags)
-  # What is tested is built as users get it; the tests themselves need not be: this saves a third of a clean build.
-  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
+# What is tested is built as users get it; the tests themselves need not be. -Og compiles faster even than -O0.
+function(quorate_test_code target)
+  target_link_libraries(${target} PRIVATE quorate_catch_main quorate_processes quorate_build_flags)
+  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-Og>)
   quorate_use_precompiled(${target} quorate_test_headers)
-  add_test(NAME ${name} COMMAND ${target})
+endfunction()
+
+# A test program tests/<name>, linked with Catch2's main. LABELS select what a short run leaves out. With PARTS, each
+# <part>_test.cc is a test <PREFIX><part> of its own.
+function(quorate_test name)
+  cmake_parse_arguments(ARG "" "TIMEOUT;PREFIX;PROCESSORS" "SOURCES;PARTS;DEPENDS;LABELS" ${ARGN})
+  set(target test_${name})
+  list(TRANSFORM ARG_PARTS APPEND _test.cc OUTPUT_VARIABLE parts)
+  add_executable(${target} ${ARG_SOURCES} ${parts})
+  target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
+  target_link_libraries(${target} PRIVATE ${ARG_DEPENDS})
+  quorate_test_code(${target})
+  set(tests)
+  foreach(part IN LISTS ARG_PARTS)
+    add_test(NAME ${ARG_PREFIX}${part} COMMAND ${target} --filenames-as-tags "[#${part}_test]")
+    set_tests_properties(${ARG_PREFIX}${part} PROPERTIES FAIL_REGULAR_EXPRESSION "No test cases matched")
+    list(APPEND tests ${ARG_PREFIX}${part})
+  endforeach()
+  if(NOT tests)
+    add_test(NAME ${name} COMMAND ${target})
+    set(tests ${name})
+  endif()
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 300)
   endif()
-  quorate_timeout(${name} ${ARG_TIMEOUT})
-  set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}")
+  quorate_timeout("${tests}" ${ARG_TIMEOUT})
+  set_tests_properties(${tests} PROPERTIES LABELS "${ARG_LABELS}")
+  if(ARG_PROCESSORS)
+    set_tests_properties(${tests} PROPERTIES PROCESSORS ${ARG_PROCESSORS})
+  endif()
 endfunction()

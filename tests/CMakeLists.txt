@@ -7,13 +7,12 @@ target_compile_features(quorate_catch_main PUBLIC cxx_std_20)
 if(Catch2_VERSION VERSION_GREATER_EQUAL 3)
   target_compile_definitions(quorate_catch_main PUBLIC QUORATE_CATCH2_V3)
 endif()
-quorate_precompile(quorate_test_headers ${QUORATE_COMMON_HEADERS} ${CMAKE_CURRENT_SOURCE_DIR}/support/catch.h)
+target_compile_options(quorate_catch_main PRIVATE $<$<CONFIG:Release>:-Og>)
+quorate_precompile(quorate_test_headers ${QUORATE_COMMON_HEADERS} <filesystem> <fstream>
+  ${CMAKE_CURRENT_SOURCE_DIR}/support/catch.h)
 if(QUORATE_PRECOMPILE)
-  target_link_libraries(quorate_test_headers PRIVATE quorate_catch_main absl::statusor absl::any_invocable absl::strings absl::time
-    absl::span)
-  # As programs are compiled.
-  set_target_properties(quorate_test_headers PROPERTIES POSITION_INDEPENDENT_CODE OFF)
-  target_compile_options(quorate_test_headers PRIVATE -fPIE $<$<CONFIG:Release>:-O1>)
+  target_link_libraries(quorate_test_headers PRIVATE quorate_catch_main)
+  target_compile_options(quorate_test_headers PRIVATE $<$<CONFIG:Release>:-Og>)
 endif()
 
 include(QuorateSimulated)

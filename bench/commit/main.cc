@@ -9,7 +9,6 @@
 
 #include <unistd.h>
 
-#include <CLI/CLI.hpp>
 #include <cstdio>
 #include <map>
 
@@ -19,6 +18,7 @@
 #include "host/cleanup.h"
 #include "member.h"
 #include "proofs.h"
+#include "support/flags.h"
 #include "support/machine.h"
 #include "support/results.h"
 
@@ -244,27 +244,25 @@ absl::Status Run(const Flags& flags, const Settings& settings, Results* results)
 int Main(int argc, char** argv) {
   if (argc > 1 && absl::string_view(argv[1]) == "member") return RunMember(argc - 1, argv + 1);
   Flags flags;
-  CLI::App app("Measures commits: latency, throughput, and what they cost");
-  app.add_option(
-         "--path", flags.paths,
-         "in_process, in_process_async, engine, grpc_unary, grpc_stream, grpc_echo (no commit, only the calls), "
-         "forward, read_leader, read_follower; default: all but the echo")
-      ->delimiter(',');
-  app.add_option("--callers", flags.callers, "calls under way in closed loops")
-      ->delimiter(',')
-      ->check(CLI::Range(1, 16'000));
-  app.add_option("--bytes", flags.bytes, "sizes of the values")->delimiter(',')->check(CLI::Range(1, 1 << 20));
-  app.add_option("--rate", flags.rates, "calls per second of open loops")->delimiter(',')->check(CLI::PositiveNumber);
-  app.add_option("--keys", flags.keys, "how many registers are written")->check(CLI::Range(1, 9'999'999));
-  app.add_option("--connections", flags.connections, "of the clients together")->check(CLI::Range(1, 1000));
-  app.add_option("--seconds", flags.seconds, "for each cell; default 5");
-  app.add_option("--storage", flags.storage, "file or memory")->check(CLI::IsMember({"file", "memory"}));
-  app.add_option("--directory", flags.directory, "where data goes; a folder is made in it and removed again");
-  app.add_option("--out", flags.out, "folder for JSON and pictures");
-  app.add_flag("--quick", flags.quick, "a fraction of a second for each cell, and fewer of them");
-  app.add_flag("--check", flags.check, "records a history and checks that it is linearizable");
-  app.add_flag("--strace", flags.strace, "counts the nodes' fdatasync calls; needs strace");
-  CLI11_PARSE(app, argc, argv);
+  testing::FlagParser parser("Measures commits: latency, throughput, and what they cost");
+  parser
+      .Add("--path", &flags.paths,
+           "in_process, in_process_async, engine, grpc_unary, grpc_stream, grpc_echo (no commit, only the calls), "
+           "forward, read_leader, read_follower; default: all but the echo")
+      .WithCommas();
+  parser.Add("--callers", &flags.callers, "calls under way in closed loops").WithCommas().Range(1, 16'000);
+  parser.Add("--bytes", &flags.bytes, "sizes of the values").WithCommas().Range(1, 1 << 20);
+  parser.Add("--rate", &flags.rates, "calls per second of open loops").WithCommas().Positive();
+  parser.Add("--keys", &flags.keys, "how many registers are written").Range(1, 9'999'999);
+  parser.Add("--connections", &flags.connections, "of the clients together").Range(1, 1000);
+  parser.Add("--seconds", &flags.seconds, "for each cell; default 5");
+  parser.Add("--storage", &flags.storage, "file or memory").OneOf({"file", "memory"});
+  parser.Add("--directory", &flags.directory, "where data goes; a folder is made in it and removed again");
+  parser.Add("--out", &flags.out, "folder for JSON and pictures");
+  parser.Add("--quick", &flags.quick, "a fraction of a second for each cell, and fewer of them");
+  parser.Add("--check", &flags.check, "records a history and checks that it is linearizable");
+  parser.Add("--strace", &flags.strace, "counts the nodes' fdatasync calls; needs strace");
+  if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
 
   CleanUpOnSignals();
   Settings settings;

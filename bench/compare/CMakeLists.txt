@@ -1,6 +1,5 @@
 # quorate beside its peers. The program drives etcd and ZooKeeper through their own protocols and needs none of their
 # libraries; the host around Canonical's raft is only built where libraft and libuv are.
-find_package(CLI11 REQUIRED)
 set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
 add_custom_command(
   OUTPUT ${generated}/etcd.pb.cc ${generated}/etcd.pb.h ${generated}/etcd.grpc.pb.cc ${generated}/etcd.grpc.pb.h
@@ -21,7 +20,7 @@ target_link_libraries(quorate_compare PUBLIC quorate_bench_support quorate_bench
                       quorate::service quorate::storage quorate::system absl::flat_hash_set Threads::Threads
                       PRIVATE quorate_build_flags)
 add_executable(compare main.cc)
-target_link_libraries(compare PRIVATE quorate_compare CLI11::CLI11 quorate_build_flags)
+target_link_libraries(compare PRIVATE quorate_compare quorate_flags quorate_build_flags)
 
 # What run.sh builds.
 add_custom_target(compare_all DEPENDS commit compare register_host report)
@@ -32,7 +31,7 @@ if(TARGET PkgConfig::LIBRAFT AND TARGET PkgConfig::LIBUV)
   add_executable(craft_host craft_host.cc)
   target_include_directories(craft_host PRIVATE ${PROJECT_SOURCE_DIR}/lib)
   target_link_libraries(craft_host PRIVATE quorate_register_client absl::flat_hash_map PkgConfig::LIBRAFT
-                        PkgConfig::LIBUV CLI11::CLI11 quorate_build_flags)
+                        PkgConfig::LIBUV quorate_flags quorate_build_flags)
   add_dependencies(compare_all craft_host)
 else()
   message(STATUS "libraft-dev and libuv1-dev are missing: bench/compare is built without its C raft host")

@@ -14,7 +14,6 @@ extern "C" {  // written for C only
 #include <raft/uv.h>
 }
 
-#include <CLI/CLI.hpp>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -31,6 +30,7 @@ extern "C" {  // written for C only
 #include "absl/strings/str_format.h"
 #include "base/little_endian.h"
 #include "host/protocol.h"
+#include "support/flags.h"
 
 namespace quorate::compare {
 namespace {
@@ -394,14 +394,14 @@ std::string Host::Status() {
 
 int Main(int argc, char** argv) {
   Flags flags;
-  CLI::App app("A member of a Canonical raft cluster whose state is a set of named registers.");
-  app.add_option("--id", flags.id, "this member, from 1 on")->required()->check(CLI::PositiveNumber);
-  app.add_option("--directory", flags.directory, "an existing folder for log and snapshots")->required();
-  app.add_option("--client-port", flags.client_port, "on 127.0.0.1")->required();
-  app.add_option("--peer", flags.peers, "127.0.0.1:PORT of each member, in the order of the ids")->required();
-  app.add_option("--election-timeout-ms", flags.election_timeout_ms, "raft_set_election_timeout");
-  app.add_option("--heartbeat-ms", flags.heartbeat_ms, "raft_set_heartbeat_timeout");
-  CLI11_PARSE(app, argc, argv);
+  testing::FlagParser parser("A member of a Canonical raft cluster whose state is a set of named registers.");
+  parser.Add("--id", &flags.id, "this member, from 1 on").Required().Positive();
+  parser.Add("--directory", &flags.directory, "an existing folder for log and snapshots").Required();
+  parser.Add("--client-port", &flags.client_port, "on 127.0.0.1").Required();
+  parser.Add("--peer", &flags.peers, "127.0.0.1:PORT of each member, in the order of the ids").Required();
+  parser.Add("--election-timeout-ms", &flags.election_timeout_ms, "raft_set_election_timeout");
+  parser.Add("--heartbeat-ms", &flags.heartbeat_ms, "raft_set_heartbeat_timeout");
+  if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   if (flags.id > flags.peers.size()) {
     absl::FPrintF(stderr, "error: --id %d, but there are only %d --peer\n", flags.id, flags.peers.size());
     return 1;

@@ -5,7 +5,6 @@
 //
 // Started by bench/compare/run.sh, which installs the peers and builds the hosts. bench/README.md says what is measured
 // how, and what bounds it.
-#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
@@ -19,6 +18,7 @@
 #include "compare/rounds.h"
 #include "compare/system.h"
 #include "host/cleanup.h"
+#include "support/flags.h"
 #include "support/machine.h"
 #include "support/results.h"
 
@@ -164,23 +164,24 @@ absl::Status Run(const Flags& flags, const std::string& command) {
 
 int Main(int argc, char** argv) {
   Flags flags;
-  CLI::App app("The same failovers, transfers, commits and starts on etcd, ZooKeeper, C raft and quorate, in turn.");
-  app.add_option("--only", flags.only, "of etcd, zookeeper, craft, quorate, quorate_unary, quorate_stream; with commas")
-      ->delimiter(',');
-  app.add_flag("--quick", flags.quick, "few trials, in under ten minutes");
-  app.add_option("--out", flags.out, "write compare.json, compare.md and SVGs into this folder");
-  app.add_option("--directory", flags.directory, "where the nodes' data goes");
-  app.add_option("--figures", flags.figures, "JSON of bench/commit, for the columns of quorate that it measures");
-  app.add_option("--programs", flags.programs, "the build folder with the hosts (default: where this program is)");
-  app.add_option("--rounds", flags.overrides.rounds, "how often every system gets its turn");
-  app.add_option("--seconds", flags.overrides.seconds, "length of a commit cell");
-  app.add_option("--connections", flags.overrides.connections, "of the client program, at most");
-  app.add_option("--kills", flags.overrides.kills, "SIGKILLs of a leader, each round and setting");
-  app.add_option("--pauses", flags.overrides.pauses, "SIGSTOPs of a leader, each round and setting");
-  app.add_option("--transfers", flags.overrides.transfers, "transfers, each round");
-  app.add_option("--entries", flags.overrides.entries, "written before memory and restart are measured; 0: leave out");
-  app.add_flag("--require-all", flags.require_all, "fail when a system isn't installed");
-  CLI11_PARSE(app, argc, argv);
+  testing::FlagParser parser(
+      "The same failovers, transfers, commits and starts on etcd, ZooKeeper, C raft and quorate, in turn.");
+  parser.Add("--only", &flags.only, "of etcd, zookeeper, craft, quorate, quorate_unary, quorate_stream; with commas")
+      .WithCommas();
+  parser.Add("--quick", &flags.quick, "few trials, in under ten minutes");
+  parser.Add("--out", &flags.out, "write compare.json, compare.md and SVGs into this folder");
+  parser.Add("--directory", &flags.directory, "where the nodes' data goes");
+  parser.Add("--figures", &flags.figures, "JSON of bench/commit, for the columns of quorate that it measures");
+  parser.Add("--programs", &flags.programs, "the build folder with the hosts (default: where this program is)");
+  parser.Add("--rounds", &flags.overrides.rounds, "how often every system gets its turn");
+  parser.Add("--seconds", &flags.overrides.seconds, "length of a commit cell");
+  parser.Add("--connections", &flags.overrides.connections, "of the client program, at most");
+  parser.Add("--kills", &flags.overrides.kills, "SIGKILLs of a leader, each round and setting");
+  parser.Add("--pauses", &flags.overrides.pauses, "SIGSTOPs of a leader, each round and setting");
+  parser.Add("--transfers", &flags.overrides.transfers, "transfers, each round");
+  parser.Add("--entries", &flags.overrides.entries, "written before memory and restart are measured; 0: leave out");
+  parser.Add("--require-all", &flags.require_all, "fail when a system isn't installed");
+  if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   if (flags.programs.empty()) {
     flags.programs = std::filesystem::canonical("/proc/self/exe").parent_path().parent_path().parent_path().string();
   }

@@ -5,7 +5,6 @@
 //   compacted --kafka FOLDER_WITH_JARS          Apache Kafka instead
 //
 // bench/README.md says what the figures mean.
-#include <CLI/CLI.hpp>
 #include <cstdio>
 #include <memory>
 #include <string>
@@ -15,6 +14,7 @@
 #include "data/broker.h"
 #include "data/compacted_topic.h"
 #include "host/cleanup.h"
+#include "support/flags.h"
 #include "support/machine.h"
 #include "support/results.h"
 
@@ -69,20 +69,21 @@ absl::Status Measure(const Flags& flags, Results* results) {
 
 int Main(int argc, char** argv) {
   Flags flags;
-  CLI::App app("Writes to a compacted topic for a long time, reads it, and checks each key's newest value");
-  app.add_option("--seconds", flags.seconds, "of the whole run")->check(CLI::Range(1.0, 1e7));
-  app.add_option("--periods", flags.load.periods, "rows of the table")->check(CLI::Range(1, 1000));
-  app.add_option("--rate", flags.load.records_per_second, "records a second")->check(CLI::Range(1.0, 1e6));
-  app.add_option("--keys", flags.load.keys)->check(CLI::Range(1, 10'000'000));
-  app.add_option("--bytes", flags.load.value_bytes, "of a value")->check(CLI::Range(50, 900'000));
-  app.add_option("--partitions", flags.load.partitions)->check(CLI::Range(1, 1000));
-  app.add_option("--segment-bytes", flags.load.file_bytes, "the topic's segment.bytes");
-  app.add_option("--nodes", flags.nodes, "each has a replica; figures are the first one's")->check(CLI::Range(1, 9));
-  app.add_option("--kafka", flags.kafka, "folder with Kafka's jars: Kafka is measured instead");
-  app.add_option("--program", flags.program, "the quorate program");
-  app.add_option("--directory", flags.directory, "where the data go; on a disk, or syncs cost nothing");
-  app.add_option("--out", flags.out, "folder for compacted.json");
-  CLI11_PARSE(app, argc, argv);
+  testing::FlagParser parser(
+      "Writes to a compacted topic for a long time, reads it, and checks each key's newest value");
+  parser.Add("--seconds", &flags.seconds, "of the whole run").Range(1.0, 1e7);
+  parser.Add("--periods", &flags.load.periods, "rows of the table").Range(1, 1000);
+  parser.Add("--rate", &flags.load.records_per_second, "records a second").Range(1.0, 1e6);
+  parser.Add("--keys", &flags.load.keys).Range(1, 10'000'000);
+  parser.Add("--bytes", &flags.load.value_bytes, "of a value").Range(50, 900'000);
+  parser.Add("--partitions", &flags.load.partitions).Range(1, 1000);
+  parser.Add("--segment-bytes", &flags.load.file_bytes, "the topic's segment.bytes");
+  parser.Add("--nodes", &flags.nodes, "each has a replica; figures are the first one's").Range(1, 9);
+  parser.Add("--kafka", &flags.kafka, "folder with Kafka's jars: Kafka is measured instead");
+  parser.Add("--program", &flags.program, "the quorate program");
+  parser.Add("--directory", &flags.directory, "where the data go; on a disk, or syncs cost nothing");
+  parser.Add("--out", &flags.out, "folder for compacted.json");
+  if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   flags.load.time = absl::Seconds(flags.seconds);
   CleanUpOnSignals();
   Results results;

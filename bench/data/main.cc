@@ -4,7 +4,6 @@
 //   data                                 quorate alone
 //
 // bench/data/run.sh brings the jars. bench/README.md says what the rows mean.
-#include <CLI/CLI.hpp>
 #include <cstdio>
 #include <functional>
 #include <string>
@@ -15,6 +14,7 @@
 #include "absl/strings/str_format.h"
 #include "data/rows.h"
 #include "host/cleanup.h"
+#include "support/flags.h"
 #include "support/machine.h"
 #include "support/results.h"
 
@@ -137,15 +137,15 @@ int Run(const Flags& flags, Results* results) {
 
 int Main(int argc, char** argv) {
   Flags flags;
-  CLI::App app("Measures how records go through a broker: quorate's, and Kafka's beside it");
-  app.add_option("--kafka", flags.kafka, "folder with Kafka's jars; without it quorate is measured alone");
-  app.add_option("--program", flags.program, "the quorate program");
-  app.add_option("--megabytes", flags.megabytes, "written in each row that writes")->check(CLI::Range(10, 100'000));
-  app.add_option("--only", flags.only, "rows whose figure's name has this in it, such as write or gap");
-  app.add_option("--directory", flags.directory, "where the data go; on a disk, or syncs cost nothing");
-  app.add_option("--out", flags.out, "folder for data.json");
-  app.add_flag("--quick", flags.quick, "fewer records");
-  CLI11_PARSE(app, argc, argv);
+  testing::FlagParser parser("Measures how records go through a broker: quorate's, and Kafka's beside it");
+  parser.Add("--kafka", &flags.kafka, "folder with Kafka's jars; without it quorate is measured alone");
+  parser.Add("--program", &flags.program, "the quorate program");
+  parser.Add("--megabytes", &flags.megabytes, "written in each row that writes").Range(10, 100'000);
+  parser.Add("--only", &flags.only, "rows whose figure's name has this in it, such as write or gap");
+  parser.Add("--directory", &flags.directory, "where the data go; on a disk, or syncs cost nothing");
+  parser.Add("--out", &flags.out, "folder for data.json");
+  parser.Add("--quick", &flags.quick, "fewer records");
+  if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   if (flags.quick) flags.megabytes = std::min<uint64_t>(flags.megabytes, 100);
   CleanUpOnSignals();
   Results results;

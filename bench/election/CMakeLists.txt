@@ -1,10 +1,8 @@
-find_package(CLI11 REQUIRED)
 add_executable(election main.cc cluster.cc failover.cc lasting.cc member.cc member_faults.cc member_trace.cc plain_raft.cc
-               report.cc sim_cluster.cc sim_world.cc stability.cc stability_real.cc sweep.cc unequal_logs.cc waiting_reads.cc
-               ${PROJECT_SOURCE_DIR}/tests/support/process.cc ${PROJECT_SOURCE_DIR}/tests/support/wait.cc)
+               report.cc sim_cluster.cc sim_world.cc stability.cc stability_real.cc sweep.cc unequal_logs.cc waiting_reads.cc)
 target_include_directories(election PRIVATE ${PROJECT_SOURCE_DIR}/lib ${CMAKE_CURRENT_SOURCE_DIR}
                            ${PROJECT_SOURCE_DIR}/tests)
-target_link_libraries(election PRIVATE quorate_bench_support quorate::quorum quorate::grpc CLI11::CLI11
+target_link_libraries(election PRIVATE quorate_bench_support quorate::quorum quorate::grpc quorate_flags quorate_processes
                       quorate_build_flags)
 # That the program works, whatever the machine is doing; never how fast.
 if(QUORATE_BUILD_TESTS)

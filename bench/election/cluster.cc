@@ -80,6 +80,7 @@ std::vector<std::string> Cluster::ArgumentsOf(const Member& member) const {
       cluster_id_.ToString(), "--id",           absl::StrCat(member.voter.key.id.value()),
       "--directory",          member.directory, "--timeouts",
       options_.timeouts,      "--load",         absl::StrCat(options_.load)};
+  if (!options_.advertise.empty()) arguments.push_back("--advertise=" + options_.advertise);
   if (options_.log) arguments.push_back("--log");
   for (const Member& other : members_) {
     const Voter& voter = other.voter;

@@ -29,6 +29,7 @@ struct ClusterOptions {
   int voters = 3;
   std::string timeouts = "default";
   int load = 0;
+  std::string advertise;  // as in MemberOptions
   bool log = false;
   const std::atomic<bool>* cancelled = nullptr;
 };

@@ -13,7 +13,6 @@
 
 #include <unistd.h>
 
-#include <CLI/CLI.hpp>
 #include <csignal>
 #include <cstdio>
 #include <filesystem>
@@ -27,6 +26,7 @@
 #include "report.h"
 #include "stability.h"
 #include "stability_real.h"
+#include "support/flags.h"
 #include "support/machine.h"
 #include "support/results.h"
 #include "sweep.h"
@@ -45,6 +45,7 @@ struct MemberFlags {
   std::string timeouts = "default";
   int load = 0;
   std::vector<std::string> voters;  // id@port:directory-id
+  std::string advertise;
   bool log = false;
 };
 
@@ -58,6 +59,7 @@ absl::StatusOr<MemberOptions> ReadMemberFlags(const MemberFlags& flags) {
   options.timeouts = *timeouts;
   options.directory = flags.directory;
   options.load = flags.load;
+  options.advertise = flags.advertise;
   options.log = flags.log;
   for (const std::string& text : flags.voters) {
     const std::vector<std::string> parts = absl::StrSplit(text, absl::ByAnyChar("@:"));
@@ -77,14 +79,15 @@ absl::StatusOr<MemberOptions> ReadMemberFlags(const MemberFlags& flags) {
   return options;
 }
 
-void AddMemberFlags(CLI::App* member, MemberFlags* flags) {
-  member->add_option("--cluster-id", flags->cluster_id)->required();
-  member->add_option("--id", flags->id)->required();
-  member->add_option("--directory", flags->directory)->required();
-  member->add_option("--timeouts", flags->timeouts);
-  member->add_option("--load", flags->load);
-  member->add_option("--voter", flags->voters)->required();
-  member->add_flag("--log", flags->log);
+void AddMemberFlags(testing::FlagParser* member, MemberFlags* flags) {
+  member->Add("--cluster-id", &flags->cluster_id).Required();
+  member->Add("--id", &flags->id).Required();
+  member->Add("--directory", &flags->directory).Required();
+  member->Add("--timeouts", &flags->timeouts);
+  member->Add("--load", &flags->load);
+  member->Add("--voter", &flags->voters).Required();
+  member->Add("--advertise", &flags->advertise);
+  member->Add("--log", &flags->log);
 }
 
 struct Flags {
@@ -93,6 +96,7 @@ struct Flags {
   std::vector<int> voters = {3};
   std::string timeouts = "default";
   int load = 0;
+  std::string advertise;
   int settle_ms = 1000;
   int virtual_elections = 0;
   bool unequal_logs = false;
@@ -106,33 +110,30 @@ struct Flags {
   std::string out;
 };
 
-void AddFlags(CLI::App* app, Flags* flags) {
-  app->add_flag("--kill", flags->kill, "the leader is killed with SIGKILL");
-  app->add_flag("--hang", flags->hang, "it is stopped with SIGSTOP, and goes on afterwards");
-  app->add_flag("--cut", flags->cut, "nothing it sends arrives any more, nor does it hear anything");
-  app->add_flag("--disk-stall", flags->disk_stall, "its disk's writes stand still");
-  app->add_flag("--stop", flags->stop, "it is shut down in order");
-  app->add_flag("--transfer", flags->transfer, "it hands leadership over on request");
-  app->add_option("--trials", flags->trials, "of each of these")->check(CLI::Range(1, 1'000'000));
-  app->add_option("--voters", flags->voters, "how many voters: 1 to 7, several with commas")
-      ->delimiter(',')
-      ->check(CLI::Range(1, 7));
-  app->add_option("--timeouts", flags->timeouts, "default, tuned or both")
-      ->check(CLI::IsMember({"default", "tuned", "both"}));
-  app->add_option("--load", flags->load, "callers that write beside it, 100 bytes each")->check(CLI::Range(0, 10'000));
-  app->add_option("--settle", flags->settle_ms, "milliseconds between two trials, about")->check(CLI::Range(1, 60'000));
-  app->add_option("--virtual", flags->virtual_elections, "so many elections under virtual time")
-      ->check(CLI::Range(0, 10'000'000));
-  app->add_flag("--unequal-logs", flags->unequal_logs, "Ongaro's experiment under virtual time, beside plain Raft");
-  app->add_flag("--stability", flags->stability, "an hour of virtual time in each of six noisy worlds");
-  app->add_option("--stability-real", flags->stability_real, "so many minutes with every core saturated")
-      ->check(CLI::Range(0.0, 10'000.0));
-  app->add_flag("--lasting", flags->lasting, "slow disks, pauses, a last resort, callers that wait: a minute");
-  app->add_option("--seed", flags->seed, "of what runs under virtual time");
-  app->add_flag("--quick", flags->quick, "every work for a second or so: does the program work?");
-  app->add_flag("--log", flags->log, "members write their events to standard error, with times");
-  app->add_option("--directory", flags->directory, "where data goes (default: a new folder in QUORATE_BENCH_FOLDER)");
-  app->add_option("--out", flags->out, "a folder for JSON and pictures");
+void AddFlags(testing::FlagParser* parser, Flags* flags) {
+  parser->Add("--kill", &flags->kill, "the leader is killed with SIGKILL");
+  parser->Add("--hang", &flags->hang, "it is stopped with SIGSTOP, and goes on afterwards");
+  parser->Add("--cut", &flags->cut, "nothing it sends arrives any more, nor does it hear anything");
+  parser->Add("--disk-stall", &flags->disk_stall, "its disk's writes stand still");
+  parser->Add("--stop", &flags->stop, "it is shut down in order");
+  parser->Add("--transfer", &flags->transfer, "it hands leadership over on request");
+  parser->Add("--trials", &flags->trials, "of each of these").Range(1, 1'000'000);
+  parser->Add("--voters", &flags->voters, "how many voters: 1 to 7, several with commas").WithCommas().Range(1, 7);
+  parser->Add("--timeouts", &flags->timeouts, "default, tuned or both").OneOf({"default", "tuned", "both"});
+  parser->Add("--load", &flags->load, "callers that write beside it, 100 bytes each").Range(0, 10'000);
+  parser->Add("--advertise", &flags->advertise, "members advertise this listener name; the voter set has CONTROLLER");
+  parser->Add("--settle", &flags->settle_ms, "milliseconds between two trials, about").Range(1, 60'000);
+  parser->Add("--virtual", &flags->virtual_elections, "so many elections under virtual time").Range(0, 10'000'000);
+  parser->Add("--unequal-logs", &flags->unequal_logs, "Ongaro's experiment under virtual time, beside plain Raft");
+  parser->Add("--stability", &flags->stability, "an hour of virtual time in each of six noisy worlds");
+  parser->Add("--stability-real", &flags->stability_real, "so many minutes with every core saturated")
+      .Range(0.0, 10'000.0);
+  parser->Add("--lasting", &flags->lasting, "slow disks, pauses, a last resort, callers that wait: a minute");
+  parser->Add("--seed", &flags->seed, "of what runs under virtual time");
+  parser->Add("--quick", &flags->quick, "every work for a second or so: does the program work?");
+  parser->Add("--log", &flags->log, "members write their events to standard error, with times");
+  parser->Add("--directory", &flags->directory, "where data goes (default: a new folder in QUORATE_BENCH_FOLDER)");
+  parser->Add("--out", &flags->out, "a folder for JSON and pictures");
 }
 
 std::vector<Fault> FaultsOf(const Flags& flags) {
@@ -191,6 +192,7 @@ ClusterOptions Program::ClusterFor(int voters, const std::string& timeouts) cons
   options.voters = voters;
   options.timeouts = timeouts;
   options.load = flags_.load;
+  options.advertise = flags_.advertise;
   options.log = flags_.log;
   options.cancelled = &cancelled;
   return options;
@@ -285,18 +287,22 @@ int Fail(const absl::Status& status) {
 
 }  // namespace
 
+int MemberMain(int argc, char** argv) {
+  testing::FlagParser parser("One voter; started by the benchmark itself");
+  MemberFlags flags;
+  AddMemberFlags(&parser, &flags);
+  if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
+  absl::StatusOr<MemberOptions> options = ReadMemberFlags(flags);
+  return options.ok() ? RunMember(*options) : Fail(options.status());
+}
+
 int Main(int argc, char** argv) {
-  CLI::App app("Measures elections: from the loss of a leader to the first acknowledged write of the next");
+  if (argc > 1 && absl::string_view(argv[1]) == "member") return MemberMain(argc - 1, argv + 1);
+  testing::FlagParser parser(
+      "Measures elections: from the loss of a leader to the first acknowledged write of the next");
   Flags flags;
-  AddFlags(&app, &flags);
-  MemberFlags member;
-  CLI::App* as_member = app.add_subcommand("member", "one voter; started by the benchmark itself")->group("");
-  AddMemberFlags(as_member, &member);
-  CLI11_PARSE(app, argc, argv);
-  if (as_member->parsed()) {
-    absl::StatusOr<MemberOptions> options = ReadMemberFlags(member);
-    return options.ok() ? RunMember(*options) : Fail(options.status());
-  }
+  AddFlags(&parser, &flags);
+  if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
 
   struct sigaction on_signal = {};
   on_signal.sa_handler = OnSignal;

@@ -127,6 +127,11 @@ absl::Status Member::Start() {
   quorum.cluster_id = options_.cluster_id;
   quorum.self = options_.self;
   quorum.initial_voters = options_.voters;
+  for (const Voter& voter : options_.voters) {
+    if (voter.key != options_.self || options_.advertise.empty()) continue;
+    quorum.advertised_endpoints = voter.endpoints;
+    quorum.advertised_endpoints.front().listener = options_.advertise;
+  }
   quorum.timeouts = options_.timeouts;
   absl::StatusOr<std::unique_ptr<QuorumNode>> node = QuorumNode::Create(std::move(quorum), *std::move(dependencies));
   if (!node.ok()) return node.status();

@@ -29,8 +29,9 @@ struct MemberOptions {
   std::vector<Voter> voters;
   std::string directory;
   QuorumTimeouts timeouts;
-  int load = 0;      // callers that write in a closed loop wherever the leader is, 100 bytes each
-  bool log = false;  // events to standard error
+  std::string advertise;  // the listener name under which it tells its address; empty: that of the voter set
+  int load = 0;           // callers that write in a closed loop wherever the leader is, 100 bytes each
+  bool log = false;       // events to standard error
 };
 
 // Runs until standard input ends, or "stop". Returns the exit code.

@@ -1,10 +1,9 @@
 #include "host/options.h"
 
-#include <CLI/CLI.hpp>
-
 #include "absl/strings/numbers.h"
 #include "quorate/quorum_node.h"
 #include "quorate/storage_adapters.h"
+#include "support/flags.h"
 
 namespace quorate::host {
 namespace {
@@ -34,24 +33,22 @@ std::optional<HostOptions> ParseOptions(int argc, char** argv, int* exit_code) {
   int64_t fetch_ms = absl::ToInt64Milliseconds(options.timeouts.fetch);
   int64_t request_ms = 2000;
 
-  CLI::App app("A quorum member whose state is a set of named registers, served over a plain TCP port.");
-  app.add_option("--directory", options.directory, "formatted data directory")->required();
-  app.add_option("--client-port", options.client_port, "on 127.0.0.1")->required();
-  app.add_option("--listen", listen, "where peers reach it, unless the directory says so")->check(CheckEndpoint);
-  app.add_option("--bootstrap-server", bootstrap, "a member to join through")->check(CheckEndpoint);
-  app.add_flag("--auto-join", options.auto_join, "asks to become a voter");
-  app.add_option("--segment-bytes", options.segment_bytes, "size of a log segment");
-  app.add_option("--tail-cache-bytes", options.tail_cache_bytes, "newest log kept in memory");
-  app.add_flag("--memory-storage", options.memory_storage, "keeps the log in memory: nothing survives");
-  app.add_option("--snapshot-bytes", options.snapshots.log_bytes, "log between two snapshots; 0: none");
-  app.add_option("--election-timeout-ms", election_ms, "controller.quorum.election.timeout.ms");
-  app.add_option("--fetch-timeout-ms", fetch_ms, "controller.quorum.fetch.timeout.ms");
-  app.add_option("--request-timeout-ms", request_ms, "every request is answered within it");
-  app.add_flag("--log-debug", options.log_debug, "logs more than events that matter");
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    *exit_code = app.exit(error) == 0 ? 0 : 1;
+  testing::FlagParser parser("A quorum member whose state is a set of named registers, served over a plain TCP port.");
+  parser.Add("--directory", &options.directory, "formatted data directory").Required();
+  parser.Add("--client-port", &options.client_port, "on 127.0.0.1").Required();
+  parser.Add("--listen", &listen, "where peers reach it, unless the directory says so").Check(CheckEndpoint);
+  parser.Add("--bootstrap-server", &bootstrap, "a member to join through").Check(CheckEndpoint);
+  parser.Add("--auto-join", &options.auto_join, "asks to become a voter");
+  parser.Add("--segment-bytes", &options.segment_bytes, "size of a log segment");
+  parser.Add("--tail-cache-bytes", &options.tail_cache_bytes, "newest log kept in memory");
+  parser.Add("--memory-storage", &options.memory_storage, "keeps the log in memory: nothing survives");
+  parser.Add("--snapshot-bytes", &options.snapshots.log_bytes, "log between two snapshots; 0: none");
+  parser.Add("--election-timeout-ms", &election_ms, "controller.quorum.election.timeout.ms");
+  parser.Add("--fetch-timeout-ms", &fetch_ms, "controller.quorum.fetch.timeout.ms");
+  parser.Add("--request-timeout-ms", &request_ms, "every request is answered within it");
+  parser.Add("--log-debug", &options.log_debug, "logs more than events that matter");
+  if (const std::optional<int> ended = parser.Parse(argc, argv)) {
+    *exit_code = *ended == 0 ? 0 : 1;
     return std::nullopt;
   }
   if (!listen.empty()) options.listen = ParseEndpoint(listen);

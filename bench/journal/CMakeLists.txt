@@ -1,8 +1,7 @@
 # What an append costs, and how long a start takes.
-find_package(CLI11 REQUIRED)
 add_executable(journal compaction.cc counting_files.cc load.cc main.cc)
 target_include_directories(journal PRIVATE ${PROJECT_SOURCE_DIR}/lib ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(journal PRIVATE quorate_bench_support quorate::journal quorate::system CLI11::CLI11
+target_link_libraries(journal PRIVATE quorate_bench_support quorate::journal quorate::system quorate_flags
                                       quorate_build_flags)
 if(QUORATE_BUILD_TESTS)
   add_test(NAME bench_journal COMMAND journal --quick)

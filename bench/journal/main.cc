@@ -5,7 +5,6 @@
 //
 // bench/README.md says what the figures mean and what bounds them.
 
-#include <CLI/CLI.hpp>
 #include <cstdio>
 #include <filesystem>
 
@@ -13,6 +12,7 @@
 #include "absl/strings/str_format.h"
 #include "compaction.h"
 #include "load.h"
+#include "support/flags.h"
 #include "support/machine.h"
 #include "support/results.h"
 
@@ -127,17 +127,17 @@ absl::Status Starts(const Flags& flags, Results* results) {
 
 int Main(int argc, char** argv) {
   Flags flags;
-  CLI::App app("Measures the journal of records: appends, and a start after a crash");
-  app.add_option("--batch", flags.batches, "bytes of a batch; several")->check(CLI::Range(200, 64 << 20));
-  app.add_option("--partitions", flags.partitions)->check(CLI::Range(1, 100'000));
-  app.add_option("--in-flight", flags.in_flight, "appends that wait for their answers")->check(CLI::Range(1, 100'000));
-  app.add_option("--seconds", flags.seconds, "of each cell")->check(CLI::Range(0.01, 3600.0));
-  app.add_option("--restart-mb", flags.restart_megabytes, "written before the start; 0 leaves it out");
-  app.add_option("--compacted-seconds", flags.compacted_seconds, "of a compacted topic's load; 0 leaves it out");
-  app.add_option("--directory", flags.directory, "where data goes; a folder is made in it and removed again");
-  app.add_option("--out", flags.out, "folder for JSON");
-  app.add_flag("--quick", flags.quick, "a tenth of a second each");
-  CLI11_PARSE(app, argc, argv);
+  testing::FlagParser parser("Measures the journal of records: appends, and a start after a crash");
+  parser.Add("--batch", &flags.batches, "bytes of a batch; several").Range(200, 64 << 20);
+  parser.Add("--partitions", &flags.partitions).Range(1, 100'000);
+  parser.Add("--in-flight", &flags.in_flight, "appends that wait for their answers").Range(1, 100'000);
+  parser.Add("--seconds", &flags.seconds, "of each cell").Range(0.01, 3600.0);
+  parser.Add("--restart-mb", &flags.restart_megabytes, "written before the start; 0 leaves it out");
+  parser.Add("--compacted-seconds", &flags.compacted_seconds, "of a compacted topic's load; 0 leaves it out");
+  parser.Add("--directory", &flags.directory, "where data goes; a folder is made in it and removed again");
+  parser.Add("--out", &flags.out, "folder for JSON");
+  parser.Add("--quick", &flags.quick, "a tenth of a second each");
+  if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   if (flags.quick) {
     flags.seconds = 0.1;
     flags.restart_megabytes = 20;

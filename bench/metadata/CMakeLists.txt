@@ -1,8 +1,7 @@
 # What events that touch many partitions cost the strand on which Raft lives.
-find_package(CLI11 REQUIRED)
 add_executable(metadata events.cc main.cc model.cc)
 target_include_directories(metadata PRIVATE ${PROJECT_SOURCE_DIR}/lib ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(metadata PRIVATE quorate_bench_support quorate::controller quorate::metadata CLI11::CLI11
+target_link_libraries(metadata PRIVATE quorate_bench_support quorate::controller quorate::metadata quorate_flags
                                        quorate_build_flags)
 if(QUORATE_BUILD_TESTS)
   add_test(NAME bench_metadata COMMAND metadata --quick)
@@ -13,7 +12,7 @@ endif()
 # A real cluster.
 if(TARGET quorate AND QUORATE_GRPC)
   add_executable(large large.cc)
-  target_link_libraries(large PRIVATE quorate_bench_brokers quorate::requests CLI11::CLI11 quorate_build_flags)
+  target_link_libraries(large PRIVATE quorate_bench_brokers quorate::requests quorate_flags quorate_build_flags)
   target_compile_definitions(large PRIVATE QUORATE_PROGRAM="$<TARGET_FILE:quorate>")
   add_dependencies(large quorate)
 endif()

@@ -6,7 +6,6 @@
 //
 // bench/README.md says what the figures mean and what bounds them.
 
-#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdio>
 #include <memory>
@@ -21,6 +20,7 @@
 #include "quorate/admin_client.h"
 #include "quorate/environment.h"
 #include "quorate/system.h"
+#include "support/flags.h"
 #include "support/machine.h"
 #include "support/results.h"
 #include "support/wait.h"
@@ -209,12 +209,12 @@ int Main(int argc, char** argv) {
   std::string program = QUORATE_PROGRAM;
   std::string directory = BenchFolder();
   std::string out;
-  CLI::App app("Measures a real cluster of three nodes with many partitions");
-  app.add_option("--partitions", sizes, "how many, each with three replicas")->check(CLI::Range(100, 8'000'000));
-  app.add_option("--program", program, "the quorate program");
-  app.add_option("--directory", directory, "where data go");
-  app.add_option("--out", out, "folder for JSON");
-  CLI11_PARSE(app, argc, argv);
+  testing::FlagParser parser("Measures a real cluster of three nodes with many partitions");
+  parser.Add("--partitions", &sizes, "how many, each with three replicas").Range(100, 8'000'000);
+  parser.Add("--program", &program, "the quorate program");
+  parser.Add("--directory", &directory, "where data go");
+  parser.Add("--out", &out, "folder for JSON");
+  if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   CleanUpOnSignals();
 
   Results results;

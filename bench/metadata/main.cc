@@ -5,11 +5,11 @@
 //
 // bench/README.md says what the figures mean and what bounds them.
 
-#include <CLI/CLI.hpp>
 #include <cstdio>
 
 #include "absl/strings/str_format.h"
 #include "events.h"
+#include "support/flags.h"
 #include "support/results.h"
 
 namespace quorate::bench {
@@ -18,13 +18,13 @@ int Main(int argc, char** argv) {
   ClusterSize size;
   std::string out;
   bool quick = false;
-  CLI::App app("Measures the turns of the controller, and of a node that follows it, in a large cluster");
-  app.add_option("--partitions", size.partitions)->check(CLI::Range(1000, 8'000'000));
-  app.add_option("--brokers", size.brokers)->check(CLI::Range(3, 1000));
-  app.add_option("--per-topic", size.partitions_per_topic)->check(CLI::Range(1, 100));
-  app.add_option("--out", out, "folder for JSON");
-  app.add_flag("--quick", quick, "5,000 partitions");
-  CLI11_PARSE(app, argc, argv);
+  testing::FlagParser parser("Measures the turns of the controller, and of a node that follows it, in a large cluster");
+  parser.Add("--partitions", &size.partitions).Range(1000, 8'000'000);
+  parser.Add("--brokers", &size.brokers).Range(3, 1000);
+  parser.Add("--per-topic", &size.partitions_per_topic).Range(1, 100);
+  parser.Add("--out", &out, "folder for JSON");
+  parser.Add("--quick", &quick, "5,000 partitions");
+  if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   if (quick) size.partitions = 5000;
 
   Results results;

@@ -1,12 +1,11 @@
 # The pieces by themselves, with Google Benchmark; and the fixed work that bench/guard counts.
 find_package(benchmark REQUIRED)
-find_package(CLI11 REQUIRED)
 add_executable(micro allocations.cc codec_works.cc commit_works.cc core_trio.cc core_works.cc image_works.cc
                log_works.cc main.cc)
 set_source_files_properties(allocations.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # it replaces operator new
 target_include_directories(micro PRIVATE ${PROJECT_SOURCE_DIR}/lib ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(micro PRIVATE quorate_bench_support quorate::testing quorate::grpc quorate::metadata
-                      benchmark::benchmark CLI11::CLI11 quorate_build_flags)
+                      benchmark::benchmark quorate_flags quorate_build_flags)
 if(QUORATE_BUILD_TESTS)
   add_test(NAME bench_micro COMMAND micro --quick --out ${CMAKE_CURRENT_BINARY_DIR}/quick)
   set_tests_properties(bench_micro PROPERTIES LABELS bench PROCESSORS 2)

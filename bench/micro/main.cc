@@ -10,7 +10,6 @@
 #include <benchmark/benchmark.h>
 #include <unistd.h>
 
-#include <CLI/CLI.hpp>
 #include <cstdio>
 #include <filesystem>
 
@@ -18,6 +17,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "allocations.h"
+#include "support/flags.h"
 #include "support/machine.h"
 #include "support/results.h"
 #include "work.h"
@@ -167,15 +167,16 @@ absl::Status MeasureAll(const Flags& flags, const std::vector<WorkSpec>& specs, 
 }
 
 int Main(int argc, char** argv) {
-  CLI::App app("What the pieces of quorate's commit path cost: time and allocations per operation, on one thread.");
+  testing::FlagParser parser(
+      "What the pieces of quorate's commit path cost: time and allocations per operation, on one thread.");
   Flags flags;
-  app.add_option("--only", flags.only, "only these works, separated by commas")->delimiter(',');
-  app.add_option("--fixed", flags.fixed, "do a fixed number of operations of this work (or \"all\"), and count only");
-  app.add_option("--out", flags.out, "write micro.json into this folder");
-  app.add_option("--seconds", flags.seconds, "how long to repeat each work")->check(CLI::Range(0.001, 600.0));
-  app.add_option("--directory", flags.directory, "where the log goes that is written to a disk");
-  app.add_flag("--quick", flags.quick, "a moment for each: shows that it works, not how fast");
-  CLI11_PARSE(app, argc, argv);
+  parser.Add("--only", &flags.only, "only these works, separated by commas").WithCommas();
+  parser.Add("--fixed", &flags.fixed, "do a fixed number of operations of this work (or \"all\"), and count only");
+  parser.Add("--out", &flags.out, "write micro.json into this folder");
+  parser.Add("--seconds", &flags.seconds, "how long to repeat each work").Range(0.001, 600.0);
+  parser.Add("--directory", &flags.directory, "where the log goes that is written to a disk");
+  parser.Add("--quick", &flags.quick, "a moment for each: shows that it works, not how fast");
+  if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
 
   const Folder folder(flags.directory);
   const absl::StatusOr<std::vector<WorkSpec>> specs =

@@ -1,6 +1,6 @@
 # One page of a folder of results. The page is a library of its own for its test (tests/report).
-find_package(CLI11 REQUIRED)
 add_library(quorate_bench_page STATIC page.cc)
 target_link_libraries(quorate_bench_page PUBLIC quorate_bench_support PRIVATE quorate_build_flags)
 add_executable(report main.cc)
-target_link_libraries(report PRIVATE quorate_bench_page CLI11::CLI11 quorate_build_flags)
+target_link_libraries(report PRIVATE quorate_bench_page quorate_flags quorate_build_flags)
+quorate_optimize_lightly(quorate_bench_page report)

@@ -2,12 +2,12 @@
 //
 //   report results                    writes results/index.html
 //   report results --out page.html
-#include <CLI/CLI.hpp>
 #include <cstdio>
 #include <fstream>
 
 #include "absl/strings/str_format.h"
 #include "report/page.h"
+#include "support/flags.h"
 
 namespace quorate::bench {
 namespace {
@@ -26,12 +26,12 @@ absl::Status Run(const std::string& folder, const std::string& out) {
 }
 
 int Main(int argc, char** argv) {
-  CLI::App app("Makes one self-contained HTML page of the results that benchmarks wrote with --out.");
+  testing::FlagParser parser("Makes one self-contained HTML page of the results that benchmarks wrote with --out.");
   std::string folder;
   std::string out;
-  app.add_option("folder", folder, "with the JSON of one or several benchmarks")->required();
-  app.add_option("--out", out, "where the page goes (default: index.html in the folder)");
-  CLI11_PARSE(app, argc, argv);
+  parser.Add("folder", &folder, "with the JSON of one or several benchmarks").Required();
+  parser.Add("--out", &out, "where the page goes (default: index.html in the folder)");
+  if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   const absl::Status status = Run(folder, out.empty() ? folder + "/index.html" : out);
   if (status.ok()) return 0;
   absl::FPrintF(stderr, "report: %s\n", status.message());

@@ -1,8 +1,7 @@
 # How long until a cluster serves.
-find_package(CLI11 REQUIRED)
 add_executable(start main.cc trials.cc)
 target_include_directories(start PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(start PRIVATE quorate_bench_load quorate_bench_cluster CLI11::CLI11 quorate_build_flags)
+target_link_libraries(start PRIVATE quorate_bench_load quorate_bench_cluster quorate_flags quorate_build_flags)
 target_compile_definitions(start PRIVATE QUORATE_REGISTER_HOST="$<TARGET_FILE:register_host>")
 add_dependencies(start register_host)
 if(QUORATE_BUILD_TESTS)

@@ -5,12 +5,12 @@
 //
 // bench/README.md says what the figures mean and what bounds them.
 
-#include <CLI/CLI.hpp>
 #include <cstdio>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "host/cleanup.h"
+#include "support/flags.h"
 #include "support/machine.h"
 #include "support/results.h"
 #include "trials.h"
@@ -113,16 +113,16 @@ absl::Status Run(const Flags& flags, Results* results) {
 int Main(int argc, char** argv) {
   Flags flags;
   flags.host = QUORATE_REGISTER_HOST;
-  CLI::App app("Measures starts: cold, after a crash with much to recover, and with an empty disk");
-  app.add_option("--trials", flags.trials, "cold starts")->check(CLI::Range(1, 100'000));
-  app.add_option("--restarts", flags.restarts, "restarts, and empty nodes")->check(CLI::Range(1, 100'000));
-  app.add_option("--entries", flags.entries, "written before the restarts; 0 leaves those out");
-  app.add_option("--keys", flags.keys, "registers that they are spread over")->check(CLI::Range(1, 9'999'999));
-  app.add_option("--host", flags.host, "the program that is a node")->check(CLI::ExistingFile);
-  app.add_option("--directory", flags.directory, "where data goes; a folder is made in it and removed again");
-  app.add_option("--out", flags.out, "folder for JSON and pictures");
-  app.add_flag("--quick", flags.quick, "three cold starts, one restart with 20,000 entries");
-  CLI11_PARSE(app, argc, argv);
+  testing::FlagParser parser("Measures starts: cold, after a crash with much to recover, and with an empty disk");
+  parser.Add("--trials", &flags.trials, "cold starts").Range(1, 100'000);
+  parser.Add("--restarts", &flags.restarts, "restarts, and empty nodes").Range(1, 100'000);
+  parser.Add("--entries", &flags.entries, "written before the restarts; 0 leaves those out");
+  parser.Add("--keys", &flags.keys, "registers that they are spread over").Range(1, 9'999'999);
+  parser.Add("--host", &flags.host, "the program that is a node").ExistingFile();
+  parser.Add("--directory", &flags.directory, "where data goes; a folder is made in it and removed again");
+  parser.Add("--out", &flags.out, "folder for JSON and pictures");
+  parser.Add("--quick", &flags.quick, "three cold starts, one restart with 20,000 entries");
+  if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   if (flags.quick) {
     flags.trials = 3;
     flags.restarts = 1;

@@ -4,4 +4,4 @@ add_library(quorate_bench_support STATIC histogram.cc machine.cc results.cc samp
 target_include_directories(quorate_bench_support PUBLIC ${PROJECT_SOURCE_DIR}/bench)
 target_link_libraries(quorate_bench_support PUBLIC absl::status absl::statusor absl::strings absl::str_format absl::time
                       nlohmann_json::nlohmann_json PRIVATE quorate_build_flags)
-set_source_files_properties(results.cc PROPERTIES COMPILE_DEFINITIONS "QUORATE_VERSION=\"${PROJECT_VERSION}\"")
+target_compile_definitions(quorate_bench_support PRIVATE "QUORATE_VERSION=\"${PROJECT_VERSION}\"")

@@ -3,3 +3,4 @@ quorate_room(config
   SOURCES broker_keys.cc endpoint_text.cc fields.cc idle_keys.cc kafka_keys.cc keys.cc listener_security.cc options_check.cc properties.cc
           properties_reader.cc server_properties.cc topic_keys.cc topic_settings.cc values.cc
   DEPENDS quorate::base quorate::wire)
+quorate_optimize_lightly(quorate_config)

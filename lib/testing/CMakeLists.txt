@@ -13,3 +13,5 @@ quorate_room(testing
           simulator/run.cc simulator/run_simulation.cc simulator/scheduler.cc simulator/shrink.cc simulator/spies.cc simulator/state_table.cc
           simulator/store_workload.cc simulator/stranger.cc simulator/tamper.cc
   DEPENDS quorate::quorum absl::flat_hash_map)
+# An object by itself: tests/simulator links the same archive behind hooks of its own.
+set_source_files_properties(simulator/hooks.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

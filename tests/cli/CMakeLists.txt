@@ -12,4 +12,4 @@ quorate_test(cli
   DEPENDS quorate_cli nlohmann_json::nlohmann_json)
 get_property(tools GLOBAL PROPERTY QUORATE_KAFKA_TOOLS)
 list(JOIN tools " " tools)
-set_source_files_properties(program_test.cc PROPERTIES COMPILE_DEFINITIONS QUORATE_KAFKA_TOOLS="${tools}")
+target_compile_definitions(test_cli PRIVATE QUORATE_KAFKA_TOOLS="${tools}")

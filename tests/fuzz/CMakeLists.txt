@@ -5,6 +5,10 @@
 #   build/fuzz/tests/fuzz/fuzz_batch -max_total_time=60 tests/fuzz/corpus/batch
 #
 # A crash that it finds becomes a file of the corpus.
+add_library(quorate_fuzz_replay OBJECT replay_main.cc)
+target_include_directories(quorate_fuzz_replay PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+target_link_libraries(quorate_fuzz_replay PRIVATE quorate_build_flags)
+
 function(fuzz_target name)
   cmake_parse_arguments(ARG "" "" "DEPENDS" ${ARGN})
   add_executable(fuzz_${name} ${name}_fuzz.cc)
@@ -14,7 +18,9 @@ function(fuzz_target name)
     target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
     set(arguments -runs=0)
   else()
-    target_sources(fuzz_${name} PRIVATE replay_main.cc)
+    target_link_libraries(fuzz_${name} PRIVATE quorate_fuzz_replay)
+    quorate_optimize_lightly(fuzz_${name})
+    quorate_use_precompiled(fuzz_${name} quorate_common_headers)
     set(arguments)
   endif()
   add_test(NAME fuzz_${name} COMMAND fuzz_${name} ${arguments} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})

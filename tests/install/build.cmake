@@ -40,7 +40,7 @@ else()
   endif()
   run(${CMAKE_COMMAND} -S ${PROJECT} -B ${BUILD} -G ${GENERATOR} -DCMAKE_PREFIX_PATH=${PREFIX}
     -DCMAKE_CXX_COMPILER=${CXX} -DCMAKE_BUILD_TYPE=${BUILD_TYPE} "-DCMAKE_CXX_FLAGS=${CXX_FLAGS}" ${launcher}
-    ${objects}
+    "-DCMAKE_CXX_FLAGS_RELEASE=-Og -DNDEBUG" ${objects}
     -DQUORATE_SOURCE_DIR=${QUORATE_SOURCE_DIR})
   run(${CMAKE_COMMAND} --build ${BUILD} --target ${PROGRAM})
 endif()

@@ -3,5 +3,5 @@ quorate_test(node
           groups_test.cc host_test.cc load_test.cc membership_test.cc metadata_applier_test.cc node_cluster.cc
           node_test.cc power_cut_test.cc producer_test.cc publisher_hub_test.cc real_node_test.cc
           records_crash_test.cc requests_test.cc rolling_restart_test.cc snapshot_test.cc test_cluster_test.cc
-          upgrade_test.cc ../support/wait.cc
+          upgrade_test.cc
   DEPENDS quorate::node quorate::testing)

@@ -1,6 +1,6 @@
 # What the last release left behind goes on working: its data, its hosts' programs, its nodes.
 quorate_test(release
-  SOURCES data_test.cc host_test.cc protocol_test.cc ../node/node_cluster.cc ../support/process.cc ../support/wait.cc
+  SOURCES data_test.cc host_test.cc protocol_test.cc ../node/node_cluster.cc
   DEPENDS quorate::node quorate::testing protobuf::libprotobuf)
 target_compile_definitions(test_release PRIVATE QUORATE_RELEASE_DIR="${CMAKE_CURRENT_SOURCE_DIR}/0.1"
   QUORATE_RELEASE_SCHEMAS="${CMAKE_CURRENT_BINARY_DIR}/schemas.pb")

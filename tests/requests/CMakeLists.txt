@@ -1,4 +1,3 @@
 quorate_test(requests
   SOURCES admin_client_test.cc codec_test.cc config_test.cc forwarder_test.cc quorum_admin_test.cc requests_test.cc rows_test.cc
-          ../support/wait.cc
   DEPENDS quorate::admin_proto quorate::requests quorate::service quorate::testing)

@@ -7,5 +7,5 @@ get_property(rooms GLOBAL PROPERTY QUORATE_ROOMS)
 list(REMOVE_ITEM rooms quorate_proposals_proto)
 set_property(GLOBAL PROPERTY QUORATE_ROOMS ${rooms})
 quorate_test(service
-  SOURCES codec_test.cc failover_test.cc flow_test.cc message_queue_test.cc proposal_cluster.cc proposal_test.cc shared_port_test.cc ../support/wait.cc
+  SOURCES codec_test.cc failover_test.cc flow_test.cc message_queue_test.cc proposal_cluster.cc proposal_test.cc shared_port_test.cc
   DEPENDS quorate::service quorate::proposals_proto)

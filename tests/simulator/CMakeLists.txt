@@ -1,18 +1,12 @@
 # The library with hooks and seeded bugs in it.
-set(rooms base system raft storage transport quorum testing)
-set(linked)
-foreach(room IN LISTS rooms)
-  get_target_property(of_room quorate_${room} LINK_LIBRARIES)
-  list(APPEND linked ${of_room})
-endforeach()
-list(FILTER linked EXCLUDE REGEX "quorate")
-list(REMOVE_DUPLICATES linked)
-quorate_simulated(quorate_simulated ROOMS ${rooms} DEPENDS ${linked} Threads::Threads)
+quorate_simulated(quorate_simulated ROOMS raft storage transport quorum DEPENDS quorate::system)
 
-find_package(CLI11 REQUIRED)
-add_executable(quorate-sim batch.cc cover.cc main.cc mutants.cc replay.cc sections.cc tally.cc)
-target_include_directories(quorate-sim PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-target_link_libraries(quorate-sim PRIVATE quorate_simulated CLI11::CLI11 quorate_build_flags)
+# Of the simulator itself only the hooks differ. The rest comes from its archive, without the rooms that the target brings.
+add_executable(quorate-sim batch.cc cover.cc main.cc mutants.cc replay.cc sections.cc tally.cc
+  ${PROJECT_SOURCE_DIR}/lib/testing/simulator/hooks.cc)
+target_link_libraries(quorate-sim PRIVATE $<TARGET_FILE:quorate_testing> quorate_simulated quorate_flags quorate_build_flags)
+add_dependencies(quorate-sim quorate_testing)
+quorate_use_precompiled(quorate-sim quorate_common_headers)
 
 file(GLOB stored CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/seeds/*.txt)
 function(simulator_test name)

@@ -4,13 +4,13 @@
 #include <string>
 #include <vector>
 
-#include "CLI/CLI.hpp"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "simulator/arguments.h"
 #include "simulator/batch.h"
 #include "simulator/mutants.h"
 #include "simulator/replay.h"
+#include "support/flags.h"
 
 namespace quorate::testing::simulator {
 namespace {
@@ -23,27 +23,27 @@ bool ParseRange(const std::string& text, uint64_t* first, uint64_t* last) {
 
 int Main(int argc, char** argv) {
   Arguments arguments;
-  CLI::App app("Runs quorate's quorum under a simulated network, disks and clocks that fail (docs/simulator.md).");
-  app.add_option("--seeds", arguments.seeds, "A..B: these seeds");
-  app.add_option("--fresh", arguments.fresh, "this many seeds that nobody ran before: from the day's date on");
-  app.add_option("--minutes", arguments.minutes, "stop taking new seeds after so long");
-  app.add_option("--mutant", arguments.mutant, "switch this seeded bug on, e.g. M-13");
-  app.add_flag("--mutants", arguments.mutants, "hunt for those seeded bugs that are found in a few seeds");
-  app.add_flag("--mutants-all", arguments.mutants_all, "hunt for every seeded bug, or for that of --mutant");
-  app.add_option("--seeds-per-mutant", arguments.seeds_per_mutant, "give up after so many");
-  app.add_flag("--trace", arguments.trace, "print every message and log line");
-  app.add_option("--jobs", arguments.jobs, "threads")->check(CLI::Range(1, 256));
-  app.add_option("--report", arguments.report, "replace the generated section in this page");
-  app.add_option("--commit", arguments.commit, "what the report is of");
-  app.add_option("--cover", arguments.cover,
-                 "write few plans that together reach what the seeds reached into this folder");
-  app.add_option("--replay", arguments.replay, "run the plans in these files")->expected(1, 10'000);
-  app.add_flag("!--no-shrink", arguments.shrink, "report failures as they were drawn");
-  app.add_flag("--hashes", arguments.hashes, "print the trace hash of each seed");
-  app.add_flag("--lasting", arguments.lasting, "in half of the seeds trouble stays while the quorum is asked to live");
-  app.add_flag("--canary", arguments.canary, "make the referee forget a write: every run must fail");
-  app.add_option("--failures", arguments.failures_max, "stop after so many");
-  CLI11_PARSE(app, argc, argv);
+  FlagParser parser("Runs quorate's quorum under a simulated network, disks and clocks that fail (docs/simulator.md).");
+  parser.Add("--seeds", &arguments.seeds, "A..B: these seeds");
+  parser.Add("--fresh", &arguments.fresh, "this many seeds that nobody ran before: from the day's date on");
+  parser.Add("--minutes", &arguments.minutes, "stop taking new seeds after so long");
+  parser.Add("--mutant", &arguments.mutant, "switch this seeded bug on, e.g. M-13");
+  parser.Add("--mutants", &arguments.mutants, "hunt for those seeded bugs that are found in a few seeds");
+  parser.Add("--mutants-all", &arguments.mutants_all, "hunt for every seeded bug, or for that of --mutant");
+  parser.Add("--seeds-per-mutant", &arguments.seeds_per_mutant, "give up after so many");
+  parser.Add("--trace", &arguments.trace, "print every message and log line");
+  parser.Add("--jobs", &arguments.jobs, "threads").Range(1, 256);
+  parser.Add("--report", &arguments.report, "replace the generated section in this page");
+  parser.Add("--commit", &arguments.commit, "what the report is of");
+  parser.Add("--cover", &arguments.cover,
+             "write few plans that together reach what the seeds reached into this folder");
+  parser.Add("--replay", &arguments.replay, "run the plans in these files");
+  parser.Add("!--no-shrink", &arguments.shrink, "report failures as they were drawn");
+  parser.Add("--hashes", &arguments.hashes, "print the trace hash of each seed");
+  parser.Add("--lasting", &arguments.lasting, "in half of the seeds trouble stays while the quorum is asked to live");
+  parser.Add("--canary", &arguments.canary, "make the referee forget a write: every run must fail");
+  parser.Add("--failures", &arguments.failures_max, "stop after so many");
+  if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   if (!arguments.replay.empty()) return Replay(arguments);
   const bool hunts = arguments.mutants || arguments.mutants_all;
   uint64_t first = 1;

@@ -16,7 +16,6 @@ set_target_properties(quorate_headers_alone PROPERTIES UNITY_BUILD OFF)
 target_compile_features(quorate_headers_alone PRIVATE cxx_std_20)
 target_link_libraries(quorate_headers_alone PRIVATE quorate::quorum quorate_build_flags)
 target_compile_options(quorate_headers_alone PRIVATE -O0)
-set_target_properties(quorate_headers_alone PROPERTIES UNITY_BUILD OFF)
 add_dependencies(test_tidy quorate_headers_alone)
 
 # clang-format and clang-tidy are optional: a test that can't run says so instead of passing.
@@ -31,6 +30,7 @@ endif()
 find_program(QUORATE_RUN_CLANG_TIDY NAMES run-clang-tidy run-clang-tidy-14)
 if(QUORATE_RUN_CLANG_TIDY)
   add_custom_target(clang_tidy
-    COMMAND ${QUORATE_RUN_CLANG_TIDY} -quiet -extra-arg=-Wno-unknown-warning-option -p ${PROJECT_BINARY_DIR} "^${PROJECT_SOURCE_DIR}/(lib|examples|bench|tests)/.*"
+    COMMAND ${QUORATE_RUN_CLANG_TIDY} -quiet -extra-arg=-Wno-unknown-warning-option
+      -extra-arg=-Wno-unused-command-line-argument -p ${PROJECT_BINARY_DIR} "^${PROJECT_SOURCE_DIR}/(lib|examples|bench|tests)/.*"
     WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} USES_TERMINAL VERBATIM)
 endif()

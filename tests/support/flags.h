@@ -1,0 +1,64 @@
+// The command line of a benchmark or of the simulator.
+//
+//   FlagParser parser("Measures something");
+//   parser.Add("--trials", &trials, "how often").Range(1, 1000);
+//   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
+//
+// CLI11 does the work. It is all headers, which cost each file that includes them a quarter of a minute; so one file
+// does.
+#ifndef QUORATE_TESTS_SUPPORT_FLAGS_H_
+#define QUORATE_TESTS_SUPPORT_FLAGS_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace CLI {
+class App;
+class Option;
+}  // namespace CLI
+
+namespace quorate::testing {
+
+class Flag {
+ public:
+  explicit Flag(CLI::Option* option) : option_(option) {}
+  Flag Required();
+  Flag WithCommas();  // between several values
+  Flag Range(int least, int most);
+  Flag Range(double least, double most);
+  Flag Positive();
+  Flag ExistingFile();
+  Flag OneOf(const std::vector<std::string>& words);
+  // `find_fault` says what is wrong with a value; empty: nothing.
+  Flag Check(const std::function<std::string(const std::string&)>& find_fault);
+
+ private:
+  CLI::Option* option_;
+};
+
+class FlagParser {
+ public:
+  // A flag for a bool takes no value, one for a vector several.
+  using Variable =
+      std::variant<bool*, int*, int64_t*, uint16_t*, uint32_t*, uint64_t*, double*, std::string*, std::vector<int>*,
+                   std::vector<uint64_t>*, std::vector<double>*, std::vector<std::string>*>;
+
+  explicit FlagParser(const std::string& description);
+  ~FlagParser();
+
+  Flag Add(const std::string& name, Variable variable, const std::string& help = "");
+  // The exit code, if the program is to end here: help or an error has been printed.
+  std::optional<int> Parse(int argc, const char* const* argv);
+
+ private:
+  std::unique_ptr<CLI::App> app_;
+};
+
+}  // namespace quorate::testing
+
+#endif  // QUORATE_TESTS_SUPPORT_FLAGS_H_
