@@ -2,12 +2,12 @@
 if(NOT TARGET quorate)
   return()
 endif()
-add_library(quorate_bench_brokers STATIC broker.cc client.cc)
+add_library(quorate_bench_brokers STATIC broker.cc client.cc rows.cc)
 target_include_directories(quorate_bench_brokers PUBLIC ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/bench)
 target_link_libraries(quorate_bench_brokers PUBLIC quorate::wire quorate_bench_cluster quorate_bench_support
                       PRIVATE quorate_build_flags)
 set(programs data)
-add_executable(data main.cc rows.cc)
+add_executable(data main.cc)
 # With an ordinary client of Kafka's.
 pkg_check_modules(RDKAFKAPP IMPORTED_TARGET rdkafka++)
 if(RDKAFKAPP_FOUND)

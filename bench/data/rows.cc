@@ -1,6 +1,7 @@
 #include "data/rows.h"
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -101,6 +102,27 @@ absl::Status WriteOnce(const Brokers& brokers, int nodes, int dead, const std::s
 }
 
 }  // namespace
+
+absl::Status WriteToEachPartition(const Brokers& brokers, int asked, const std::string& topic) {
+  const auto first = KafkaClient::Connect(brokers.port(asked));
+  if (!first.ok()) return first.status();
+  const wire::MetadataRequest request{.topics = {{{.topic_id = {}, .name = topic}}}};
+  const auto answer = (*first)->Call<wire::MetadataResponse>(request, kMetadataVersion);
+  if (!answer.ok()) return answer.status();
+  if (answer->topics.empty() || answer->topics[0].partitions.empty()) return absl::NotFoundError("no such topic yet");
+  std::map<int, std::vector<int>> led_by;
+  for (const auto& partition : answer->topics[0].partitions)
+    led_by[partition.leader_id].push_back(partition.partition_index);
+  const std::string batch = Batch(100);
+  for (const auto& [leader, partitions] : led_by) {
+    if (leader < 1) return absl::UnavailableError("no leader is known");
+    const auto client = KafkaClient::Connect(brokers.port(leader));
+    if (!client.ok()) return client.status();
+    if (absl::Status sent = (*client)->Send(ProduceFrame(topic, partitions, batch)); !sent.ok()) return sent;
+    if (absl::Status written = ReceiveProduced(**client); !written.ok()) return written;
+  }
+  return absl::OkStatus();
+}
 
 absl::StatusOr<Throughput> Write(Brokers& brokers, size_t batch_bytes, uint64_t bytes) {
   const std::string topic = TopicOf(batch_bytes);

@@ -32,6 +32,9 @@ absl::Status PrepareFirstRecord(Brokers& brokers);
 // A topic with so many partitions is created, and each of them takes a record.
 absl::StatusOr<double> CreateAndFillMs(Brokers& brokers, int partitions);
 
+// One try: each partition of the topic takes a record with acks=-1, at the leader that node `asked` names.
+absl::Status WriteToEachPartition(const Brokers& brokers, int asked, const std::string& topic);
+
 // The longest time between two acknowledgements, for a client that asks again at once, while the partition's leader is
 // killed. Of three nodes.
 absl::StatusOr<double> GapOfKilledLeaderMs(Brokers& brokers);

@@ -2,7 +2,8 @@
 // leader, and how long a cluster takes that is killed as a whole.
 //
 //   large                                 10,000 and 100,000 partitions with three replicas, on three nodes
-//   large --partitions 1000000            needs some gigabytes
+//   large --partitions 2000000
+//   large --used                          each partition has a record, and so is open on all brokers
 //
 // bench/README.md says what the figures mean and what bounds them.
 
@@ -16,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "data/broker.h"
+#include "data/rows.h"
 #include "host/cleanup.h"
 #include "quorate/admin_client.h"
 #include "quorate/environment.h"
@@ -70,25 +72,33 @@ class LargeCluster {
     });
   }
 
+  absl::StatusOr<Took> UseAll() {
+    return Measured([&] {
+      absl::Status written;
+      for (int topic = 0; topic < topics_ && written.ok(); ++topic) written = WriteTo(topic);
+      return written;
+    });
+  }
+
   // Until others lead all that it led. It isn't the active controller, whose end costs an election, too.
   absl::StatusOr<Took> LoseBroker() {
     const auto admin = Admin({1, 2, 3});
     if (!admin.ok()) return admin.status();
     const auto cluster = (*admin)->DescribeCluster();
     if (!cluster.ok()) return cluster.status();
-    const int victim = cluster->controller.value() % kNodes + 1;
+    victim_ = cluster->controller.value() % kNodes + 1;
     const auto survivors = Admin({cluster->controller.value()});
     if (!survivors.ok()) return survivors.status();
     const auto is_led = [&](const std::vector<TopicDescription>& topics) {
       return std::all_of(topics.begin(), topics.end(), [&](const TopicDescription& topic) {
         return std::all_of(topic.partitions.begin(), topic.partitions.end(),
                            [&](const PartitionDescription& partition) {
-                             return partition.leader != kNoNode && partition.leader != NodeId(victim);
+                             return partition.leader != kNoNode && partition.leader != NodeId(victim_);
                            });
       });
     };
     absl::StatusOr<Took> took = Measured([&]() -> absl::Status {
-      Kill(victim);
+      Kill(victim_);
       // The newest topic is the last to be looked after.
       const std::vector<std::string> last = {Name(topics_ - 1)};
       const bool done = testing::WaitUntil(
@@ -103,29 +113,48 @@ class LargeCluster {
     const auto all = (*survivors)->DescribeTopics(std::nullopt);
     if (!all.ok()) return all.status();
     if (!is_led(*all)) return absl::InternalError("the newest topic was not the last to get leaders");
-    if (absl::Status started = Start(victim); !started.ok()) return started;
-    if (absl::Status served = WaitUntilServing(); !served.ok()) return served;
+    if (absl::Status written = WriteTo(topics_ - 1); !written.ok()) return written;
     return took;
   }
 
-  // All are killed at one moment, and started again: until each serves, and the first and the last topic have leaders.
+  // The broker that was lost is started, until it is in the ISRs of the newest topic, which is the last to be looked
+  // after.
+  absl::StatusOr<Took> Rejoin() {
+    return Measured([&]() -> absl::Status {
+      if (absl::Status started = Start(victim_); !started.ok()) return started;
+      if (absl::Status served = WaitUntilServing(); !served.ok()) return served;
+      const auto admin = Admin({1, 2, 3});
+      if (!admin.ok()) return admin.status();
+      // The very newest has records by now, and goes before those that are dormant.
+      const std::vector<std::string> last = {Name(std::max(topics_ - 2, 0))};
+      const auto is_whole = [](const PartitionDescription& partition) { return partition.isr.size() == kNodes; };
+      const bool done = testing::WaitUntil(
+          [&] {
+            const auto topics = (*admin)->DescribeTopics(last);
+            return topics.ok() &&
+                   std::all_of(topics->front().partitions.begin(), topics->front().partitions.end(), is_whole);
+          },
+          kPatience);
+      return done ? absl::OkStatus() : absl::DeadlineExceededError("a broker that came back isn't in sync");
+    });
+  }
+
+  // The same broker is killed, and started at once: until it serves.
+  absl::StatusOr<Took> Bounce() {
+    Kill(victim_);
+    return Measured([&] {
+      const absl::Status started = Start(victim_);
+      return started.ok() ? WaitUntilServing() : started;
+    });
+  }
+
+  // All are killed at one moment, and started again: until each serves, and the first and the last topic take records.
   absl::StatusOr<Took> Restart() {
     for (int id = 1; id <= kNodes; ++id) Kill(id);
     return Measured([&]() -> absl::Status {
       if (absl::Status started = StartAll(); !started.ok()) return started;
-      const auto admin = Admin({1, 2, 3});
-      if (!admin.ok()) return admin.status();
-      const bool done = testing::WaitUntil(
-          [&] {
-            const auto topics = (*admin)->DescribeTopics(std::vector<std::string>{Name(0), Name(topics_ - 1)});
-            return topics.ok() && std::all_of(topics->begin(), topics->end(), [](const TopicDescription& topic) {
-                     return topic.partitions.size() == kPartitionsPerTopic &&
-                            std::all_of(topic.partitions.begin(), topic.partitions.end(),
-                                        [](const auto& partition) { return partition.leader != kNoNode; });
-                   });
-          },
-          kPatience);
-      return done ? absl::OkStatus() : absl::DeadlineExceededError("partitions have no leader after a restart");
+      const absl::Status written = WriteTo(0);
+      return written.ok() ? WriteTo(topics_ - 1) : written;
     });
   }
 
@@ -145,6 +174,14 @@ class LargeCluster {
       options.servers.push_back({"PLAINTEXT", "localhost", static_cast<uint16_t>(brokers_->port(id))});
     }
     return AdminClient::Create(std::move(options));
+  }
+
+  absl::Status WriteTo(int topic) {
+    absl::Status written;
+    const int asked = running_[1] ? 1 : 2;
+    (void)testing::WaitUntil([&] { return (written = WriteToEachPartition(*brokers_, asked, Name(topic))).ok(); },
+                             kPatience);
+    return written;
   }
 
   absl::Status WaitUntilServing() {
@@ -182,9 +219,10 @@ class LargeCluster {
   const std::unique_ptr<Brokers> brokers_;
   std::vector<bool> running_ = std::vector<bool>(kNodes + 1);
   int topics_ = 0;
+  int victim_ = 0;
 };
 
-absl::Status Run(const std::string& program, const std::string& folder, int partitions, Table* table) {
+absl::Status Run(const std::string& program, const std::string& folder, int partitions, bool used, Table* table) {
   absl::StatusOr<std::unique_ptr<Brokers>> brokers = Brokers::Make(Quorate(program, folder, kNodes, true));
   if (!brokers.ok()) return brokers.status();
   LargeCluster cluster(*std::move(brokers));
@@ -198,8 +236,13 @@ absl::Status Run(const std::string& program, const std::string& folder, int part
     return absl::OkStatus();
   };
   if (absl::Status s = note("created", cluster.Create(partitions)); !s.ok()) return s;
+  if (used) {
+    if (absl::Status s = note("each takes a record", cluster.UseAll()); !s.ok()) return s;
+  }
   if (absl::Status s = note("a broker dies: led by others", cluster.LoseBroker()); !s.ok()) return s;
-  return note("all are killed: serving again", cluster.Restart());
+  if (absl::Status s = note("it is started: in sync again", cluster.Rejoin()); !s.ok()) return s;
+  if (absl::Status s = note("all are killed: serving again", cluster.Restart()); !s.ok()) return s;
+  return note("one is killed and started: serving again", cluster.Bounce());
 }
 
 }  // namespace
@@ -209,8 +252,10 @@ int Main(int argc, char** argv) {
   std::string program = QUORATE_PROGRAM;
   std::string directory = BenchFolder();
   std::string out;
+  bool used = false;
   testing::FlagParser parser("Measures a real cluster of three nodes with many partitions");
   parser.Add("--partitions", &sizes, "how many, each with three replicas").Range(100, 8'000'000);
+  parser.Add("--used", &used, "each partition takes a record first; else they are dormant");
   parser.Add("--program", &program, "the quorate program");
   parser.Add("--directory", &directory, "where data go");
   parser.Add("--out", &out, "folder for JSON");
@@ -227,7 +272,7 @@ int Main(int argc, char** argv) {
               {}};
   absl::Status status;
   for (const int partitions : sizes) {
-    if (status.ok()) status = Run(program, directory, partitions, &table);
+    if (status.ok()) status = Run(program, directory, partitions, used, &table);
   }
   results.tables.push_back(std::move(table));
   const absl::Status published = Publish(results, out);
