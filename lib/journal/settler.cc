@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
 #include "journal/free_space.h"
+#include "journal/kafka_checkpoints.h"
 #include "journal/names.h"
 #include "quorate/status.h"
 
@@ -27,11 +28,10 @@ Settler::Settler(const JournalOptions& options, JournalSegments* segments, Share
     : options_(options),
       segments_(segments),
       catalog_(catalog),
-      reader_(reader),
       executor_(executor),
       hooks_(std::move(hooks)),
-      directories_(options.files, options.path),
-      catalogs_(std::move(catalogs)) {}
+      catalogs_(std::move(catalogs)),
+      round_(options, catalog, reader, &limits_) {}
 
 void Settler::Wake() {
   if (awake_.exchange(true) || stopping_) return;
@@ -44,17 +44,6 @@ void Settler::WantCatalogs() {
 }
 
 void Settler::Stop() { stopping_ = true; }
-
-void Settler::SetFileLimits(const PartitionKey& key, const FileLimits& limits) {
-  std::lock_guard<std::mutex> lock(mutex_);
-  limits_[key] = limits;
-}
-
-FileLimits Settler::LimitsOf(const PartitionKey& key) const {
-  std::lock_guard<std::mutex> lock(mutex_);
-  const auto found = limits_.find(key);
-  return found == limits_.end() ? FileLimits() : found->second;
-}
 
 void Settler::Schedule(absl::Duration delay) {
   timer_ = executor_->PostAt(options_.clock->Now() + delay, [this] { Step(); });
@@ -75,7 +64,7 @@ void Settler::Step() {
     // was a sync, is written anew.
     status = ExplainFull(options_.files, options_.path, kRoomToWork, std::move(status));
     if (ReasonOf(status) == Reason::kDiskFull) {
-      DropRound();
+      round_.Drop();
       if (hurry_until_.has_value() && options_.clock->Now() >= *hurry_until_) FinishAll(std::move(status));
       return Schedule(kTick);
     }
@@ -83,7 +72,7 @@ void Settler::Step() {
     hooks_.failed(status);
     return FinishAll(std::move(status));
   }
-  if (!visits_.empty()) return Schedule(Pause(begun));
+  if (!round_.empty()) return Schedule(Pause(begun));
   // Until the journal has moved on. Whoever waits for room appends nothing that would wake us.
   if (hurry_until_.has_value() || catalogs_wanted_ > 0 || MustFree()) return Schedule(kShortTick);
   const bool idle =
@@ -93,6 +82,55 @@ void Settler::Step() {
   // What came between the look and this line would not have woken us.
   const bool missed = catalog_->With([](const Catalog& catalog) { return !catalog.unsettled.empty(); });
   if (missed) Wake();
+}
+
+absl::Status Settler::Work() {
+  if (absl::Status status = round_.RemoveDirectories(); !status.ok()) return status;
+  while (step_bytes_ < SettlerRound::kStepBytes) {
+    if (!round_.visiting()) {
+      const std::optional<PartitionKey> next = NextPartition();
+      // A partition has one visit in a round: what the first one did must count before the next.
+      if (!next.has_value() || round_.Has(*next) || round_.IsFull()) {
+        if (absl::Status status = FinishRound(); !status.ok()) return status;
+      }
+      if (!next.has_value()) break;
+      if (absl::Status status = round_.BeginVisit(*next); !status.ok()) return status;
+    }
+    if (round_.visiting()) {
+      if (absl::Status status = round_.ContinueVisit(&step_bytes_); !status.ok()) return status;
+    }
+  }
+  if (CatalogIsDue()) {
+    if (absl::Status status = WriteNewCatalog(); !status.ok()) return status;
+  }
+  if (!hurry_until_.has_value() || !round_.empty()) return absl::OkStatus();
+  const bool finished = catalogs_wanted_ == 0 || options_.clock->Now() >= *hurry_until_;
+  if (!finished) return absl::OkStatus();
+  absl::Status status = WriteKafkaCheckpoints(options_.files, options_.path, *catalog_);
+  FinishAll(std::move(status));
+  return absl::OkStatus();
+}
+
+std::optional<PartitionKey> Settler::NextPartition() {
+  return catalog_->With([&](Catalog& catalog) -> std::optional<PartitionKey> {
+    while (!catalog.unsettled.empty()) {
+      const Catalog::Unsettled first = catalog.unsettled.front();
+      PartitionLog* log = catalog.Find(first.key);
+      if (log != nullptr && !IsDue(catalog, first.position)) return std::nullopt;
+      catalog.unsettled.pop_front();
+      if (log == nullptr) continue;
+      log->queued = false;
+      return first.key;
+    }
+    return std::nullopt;
+  });
+}
+
+absl::Status Settler::FinishRound() {
+  if (round_.empty()) return absl::OkStatus();
+  absl::Status status = round_.Finish(catalogs_written_);
+  if (status.ok()) catalogs_to_free_ = kCatalogsKept;
+  return status;
 }
 
 void Settler::TakeTick() {
@@ -126,7 +164,7 @@ absl::Duration Settler::Pause(Instant begun) const {
 bool Settler::MustFree() const { return catalogs_to_free_ > 0 && segments_->used_bytes() > options_.journal_bytes / 2; }
 
 bool Settler::CatalogIsDue() {
-  if (!visits_.empty()) return false;
+  if (!round_.empty()) return false;
   const uint64_t applied = catalog_->With([](const Catalog& catalog) { return catalog.applied; });
   const WrittenCatalog& last = catalogs_.back();
   const uint64_t grown = applied - last.replay_from;

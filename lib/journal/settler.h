@@ -4,9 +4,7 @@
 // catalog on disk young, so that a start has little to read.
 //
 // It takes the partition whose oldest batch has waited longest, and then all that the partition has, so that a file is
-// visited once per round of the journal. What was written counts only when all of a round is synced with one call;
-// until then a crash, or a truncation, leaves bytes behind the end of a file, which are cut before the next write. A
-// file's bytes below its end are written once and never changed: whoever sends them never sends a mixture.
+// visited once per round of the journal. This class decides when; settler_round.h does the writing.
 //
 // It works in steps of a few MiB, no faster than it must: a disk that is busy with this makes every flush of the
 // journal slow. All methods may be called from any thread; the work is done on `executor`.
@@ -17,11 +15,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <map>
-#include <memory>
-#include <mutex>
 #include <optional>
-#include <string>
 #include <vector>
 
 #include "journal/catalog.h"
@@ -29,8 +23,7 @@
 #include "journal/journal.h"
 #include "journal/journal_segments.h"
 #include "journal/log_reader.h"
-#include "journal/log_writer.h"
-#include "journal/partition_directory.h"
+#include "journal/settler_round.h"
 
 namespace quorate::journal {
 
@@ -50,8 +43,8 @@ class Settler {
   // There is something in the journal. Cheap; it sleeps while there is nothing.
   void Wake();
   void Stop();  // no further step begins
-  void SetFileLimits(const PartitionKey& key, const FileLimits& limits);
-  [[nodiscard]] FileLimits LimitsOf(const PartitionKey& key) const;
+  void SetFileLimits(const PartitionKey& key, const FileLimits& limits) { limits_.Set(key, limits); }
+  [[nodiscard]] FileLimits LimitsOf(const PartitionKey& key) const { return limits_.Of(key); }
   // On the executor's thread: catalogs that this life has written; and two new ones, soon.
   [[nodiscard]] uint64_t catalogs_written() const { return catalogs_written_; }
   void WantCatalogs();
@@ -59,18 +52,6 @@ class Settler {
   void SettleAll(absl::Duration limit, Journal::Done done);
 
  private:
-  // A partition that is being settled in this round.
-  struct Visit {
-    PartitionKey key;
-    std::string topic;
-    uint64_t generation = 0;
-    bool renamed = false;  // files that a compaction made
-    std::unique_ptr<LogWriter> writer;
-    size_t runs = 0;         // that it has taken
-    uint64_t run_bytes = 0;  // in them
-    std::vector<Note> notes;
-    std::string damage;
-  };
   struct Tick {
     Instant when;
     uint64_t position = 0;  // of the journal then
@@ -82,22 +63,9 @@ class Settler {
   void TakeTick();
   [[nodiscard]] bool IsDue(const Catalog& catalog, uint64_t position) const;
   [[nodiscard]] absl::Duration Pause(Instant begun) const;
-
-  // ---- A round (settler_round.cc) ----
   // The partition that comes next, if it is time.
   std::optional<PartitionKey> NextPartition();
-  absl::Status BeginVisit(const PartitionKey& key);
-  absl::Status ContinueVisit();
-  // Neither cut nor removed since the visit began.
-  [[nodiscard]] bool IsCurrent(const Visit& visit) const;
-  [[nodiscard]] bool RoundIsFull() const;
-  absl::Status SettleRun(Visit* visit, const Run& run);
-  absl::Status SettleNotes(Visit* visit);
   absl::Status FinishRound();
-  absl::Status SyncRound();
-  void Apply(Catalog* catalog, Visit* visit) const;
-  absl::Status RemoveDirectories();
-  void DropRound();  // it is done again
 
   // What has settled fills the journal, until two more catalogs know that it has.
   [[nodiscard]] bool MustFree() const;
@@ -108,24 +76,18 @@ class Settler {
   const JournalOptions& options_;
   JournalSegments* const segments_;
   SharedCatalog* const catalog_;
-  const LogReader* const reader_;
   Executor* const executor_;
   const Hooks hooks_;
-  const PartitionDirectories directories_;
 
-  mutable std::mutex mutex_;
-  std::map<PartitionKey, FileLimits> limits_;  // guarded by mutex_
-  std::atomic<bool> awake_{false};             // a step is to come
+  FileLimitsTable limits_;
+  std::atomic<bool> awake_{false};  // a step is to come
   std::atomic<bool> stopping_{false};
 
   // The executor's thread only.
   Executor::TimerId timer_ = Executor::kNoTimer;  // of the next step
   std::vector<WrittenCatalog> catalogs_;          // on disk, oldest first
   std::deque<Tick> ticks_;
-  std::vector<Visit> visits_;  // of this round
-  bool visiting_ = false;      // the last of them isn't done
-  uint64_t round_bytes_ = 0;
-  size_t round_files_ = 0;  // that are open until it is synced
+  SettlerRound round_;
   uint64_t step_bytes_ = 0;
   int catalogs_to_free_ = 0;  // until both on disk know what has settled, and its room in the journal is free
   bool dead_ = false;

@@ -1,68 +1,42 @@
-// A round of the settler: partitions one after the other, then one sync for all, and only then the catalog.
+#include "journal/settler_round.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
-#include "journal/kafka_checkpoints.h"
 #include "journal/names.h"
-#include "journal/settler.h"
 #include "quorate/status.h"
 
 namespace quorate::journal {
 namespace {
 
-constexpr uint64_t kStepBytes = 4u << 20;
 constexpr uint64_t kRoundBytes = 64u << 20;
 
 }  // namespace
 
-absl::Status Settler::Work() {
-  if (absl::Status status = RemoveDirectories(); !status.ok()) return status;
-  while (step_bytes_ < kStepBytes) {
-    if (!visiting_) {
-      const std::optional<PartitionKey> next = NextPartition();
-      const bool again = next.has_value() && std::any_of(visits_.begin(), visits_.end(),
-                                                         [&](const Visit& visit) { return visit.key == *next; });
-      // A partition has one visit in a round: what the first one did must count before the next.
-      if (!next.has_value() || again || RoundIsFull()) {
-        if (absl::Status status = FinishRound(); !status.ok()) return status;
-      }
-      if (!next.has_value()) break;
-      if (absl::Status status = BeginVisit(*next); !status.ok()) return status;
-    }
-    if (visiting_) {
-      if (absl::Status status = ContinueVisit(); !status.ok()) return status;
-    }
-  }
-  if (CatalogIsDue()) {
-    if (absl::Status status = WriteNewCatalog(); !status.ok()) return status;
-  }
-  if (!hurry_until_.has_value() || !visits_.empty()) return absl::OkStatus();
-  const bool finished = catalogs_wanted_ == 0 || options_.clock->Now() >= *hurry_until_;
-  if (!finished) return absl::OkStatus();
-  absl::Status status = WriteKafkaCheckpoints(options_.files, options_.path, *catalog_);
-  FinishAll(std::move(status));
-  return absl::OkStatus();
+void FileLimitsTable::Set(const PartitionKey& key, const FileLimits& limits) {
+  std::lock_guard<std::mutex> lock(mutex_);
+  limits_[key] = limits;
 }
 
-std::optional<PartitionKey> Settler::NextPartition() {
-  return catalog_->With([&](Catalog& catalog) -> std::optional<PartitionKey> {
-    while (!catalog.unsettled.empty()) {
-      const Catalog::Unsettled first = catalog.unsettled.front();
-      PartitionLog* log = catalog.Find(first.key);
-      if (log != nullptr && !IsDue(catalog, first.position)) return std::nullopt;
-      catalog.unsettled.pop_front();
-      if (log == nullptr) continue;
-      log->queued = false;
-      return first.key;
-    }
-    return std::nullopt;
-  });
+FileLimits FileLimitsTable::Of(const PartitionKey& key) const {
+  std::lock_guard<std::mutex> lock(mutex_);
+  const auto found = limits_.find(key);
+  return found == limits_.end() ? FileLimits() : found->second;
 }
 
-absl::Status Settler::BeginVisit(const PartitionKey& key) {
+void FileLimitsTable::Forget(const PartitionKey& key) {
+  std::lock_guard<std::mutex> lock(mutex_);
+  limits_.erase(key);
+}
+
+bool SettlerRound::Has(const PartitionKey& key) const {
+  return std::any_of(visits_.begin(), visits_.end(), [&](const Visit& visit) { return visit.key == key; });
+}
+
+absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   QUORATE_INVARIANT(!visiting_, "partition=", key.partition);
   const auto copy_log = [&] {
     return catalog_->With([&](Catalog& catalog) -> std::optional<PartitionLog> {
@@ -98,7 +72,7 @@ absl::Status Settler::BeginVisit(const PartitionKey& key) {
   LogWriter::Options options;
   options.files = options_.files;
   options.directory = directories_.PathOf(key, log->topic);
-  options.limits = LimitsOf(key);
+  options.limits = limits_->Of(key);
   options.now_ms = absl::ToUnixMillis(options_.clock->WallNow());
   options.roll = log->roll;
   visit.writer = std::make_unique<LogWriter>(std::move(options), log->files);
@@ -107,22 +81,22 @@ absl::Status Settler::BeginVisit(const PartitionKey& key) {
   return absl::OkStatus();
 }
 
-bool Settler::IsCurrent(const Visit& visit) const {
+bool SettlerRound::IsCurrent(const Visit& visit) const {
   return catalog_->With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(visit.key);
     return log != nullptr && log->generation == visit.generation;
   });
 }
 
-bool Settler::RoundIsFull() const {
+bool SettlerRound::IsFull() const {
   const size_t open = round_files_ + (visiting_ ? visits_.back().writer->files_written() : 0);
   return round_bytes_ >= kRoundBytes || open >= std::max<size_t>(options_.open_files / 2, 1);
 }
 
-absl::Status Settler::ContinueVisit() {
+absl::Status SettlerRound::ContinueVisit(uint64_t* step_bytes) {
   Visit& visit = visits_.back();
-  while (step_bytes_ < kStepBytes) {
-    const bool enough = visit.runs > 0 && RoundIsFull();
+  while (*step_bytes < kStepBytes) {
+    const bool enough = visit.runs > 0 && IsFull();
     const std::optional<Run> run = catalog_->With([&](const Catalog& catalog) -> std::optional<Run> {
       if (enough) return std::nullopt;  // the rest has its turn in the next round
       const PartitionLog* log = catalog.Find(visit.key);
@@ -140,13 +114,13 @@ absl::Status Settler::ContinueVisit() {
       return absl::OkStatus();
     }
     if (absl::Status status = SettleRun(&visit, *run); !status.ok()) return status;
-    step_bytes_ += run->bytes;
+    *step_bytes += run->bytes;
     round_bytes_ += run->bytes;
   }
   return absl::OkStatus();
 }
 
-absl::Status Settler::SettleRun(Visit* visit, const Run& run) {
+absl::Status SettlerRound::SettleRun(Visit* visit, const Run& run) {
   std::string raw;
   absl::StatusOr<std::string> batches = reader_->ReadToSettle(run, &raw);
   if (!batches.ok() && ReasonOf(batches.status()) != Reason::kCorruption) return batches.status();
@@ -160,7 +134,7 @@ absl::Status Settler::SettleRun(Visit* visit, const Run& run) {
   return visit->writer->AppendDamaged(run.first, raw);
 }
 
-absl::Status Settler::SettleNotes(Visit* visit) {
+absl::Status SettlerRound::SettleNotes(Visit* visit) {
   const std::vector<Note> notes = catalog_->With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(visit->key);
     return log == nullptr || log->generation != visit->generation ? std::vector<Note>() : log->notes;
@@ -177,7 +151,7 @@ absl::Status Settler::SettleNotes(Visit* visit) {
   return absl::OkStatus();
 }
 
-absl::Status Settler::SyncRound() {
+absl::Status SettlerRound::SyncRound() {
   const absl::Status common = options_.files->SyncAll(options_.path);
   if (!absl::IsUnimplemented(common)) {
     if (!common.ok()) return common;
@@ -193,23 +167,21 @@ absl::Status Settler::SyncRound() {
   return options_.files->SyncDirectory(options_.path);
 }
 
-absl::Status Settler::FinishRound() {
-  if (visits_.empty()) return absl::OkStatus();
+absl::Status SettlerRound::Finish(uint64_t catalogs_written) {
   const bool wrote = std::any_of(visits_.begin(), visits_.end(),
                                  [](const Visit& visit) { return visit.renamed || visit.writer->files_written() > 0; });
   if (wrote) {
     if (absl::Status status = SyncRound(); !status.ok()) return status;
   }
   catalog_->With([&](Catalog& catalog) {
-    for (Visit& visit : visits_) Apply(&catalog, &visit);
+    for (Visit& visit : visits_) Apply(&catalog, &visit, catalogs_written);
   });
   visits_.clear();
   round_bytes_ = round_files_ = 0;
-  catalogs_to_free_ = 2;
   return absl::OkStatus();
 }
 
-void Settler::DropRound() {
+void SettlerRound::Drop() {
   catalog_->With([&](Catalog& catalog) {
     for (const Visit& visit : visits_) {
       PartitionLog* log = catalog.Find(visit.key);
@@ -223,7 +195,7 @@ void Settler::DropRound() {
   round_bytes_ = round_files_ = 0;
 }
 
-void Settler::Apply(Catalog* catalog, Visit* visit) const {
+void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_written) {
   PartitionLog* log = catalog->Find(visit->key);
   if (log == nullptr) return;
   if (log->generation != visit->generation || log->cutting) {
@@ -241,7 +213,7 @@ void Settler::Apply(Catalog* catalog, Visit* visit) const {
   }
   log->files = visit->writer->files();
   for (size_t i = 0; i + 1 < log->files.size(); ++i) {
-    if (log->files[i].complete_at == UINT64_MAX) log->files[i].complete_at = catalogs_written_;
+    if (log->files[i].complete_at == UINT64_MAX) log->files[i].complete_at = catalogs_written;
   }
   log->runs.erase(log->runs.begin(), log->runs.begin() + static_cast<ptrdiff_t>(visit->runs));
   for (Note& note : log->notes) {
@@ -255,7 +227,7 @@ void Settler::Apply(Catalog* catalog, Visit* visit) const {
   if (oldest != UINT64_MAX) catalog->Queue(visit->key, log, oldest);
 }
 
-absl::Status Settler::RemoveDirectories() {
+absl::Status SettlerRound::RemoveDirectories() {
   const std::vector<Removal> removals = catalog_->With([](const Catalog& catalog) { return catalog.removals; });
   for (const Removal& removal : removals) {
     if (absl::Status status = directories_.Remove(removal); !status.ok()) return status;
@@ -263,8 +235,7 @@ absl::Status Settler::RemoveDirectories() {
   if (removals.empty()) return absl::OkStatus();
   for (const Removal& removal : removals) {
     const bool is_back = catalog_->With([&](const Catalog& catalog) { return catalog.Find(removal.key) != nullptr; });
-    const std::lock_guard<std::mutex> lock(mutex_);
-    if (!is_back) limits_.erase(removal.key);
+    if (!is_back) limits_->Forget(removal.key);
   }
   catalog_->With([&](Catalog& catalog) {
     if (!QUORATE_INVARIANT(catalog.removals.size() >= removals.size(), "removed=", removals.size())) return;

@@ -1,0 +1,103 @@
+// File: journal/settler_round.h
+//
+// A round of the settler: partitions one after the other, then one sync for all, and only then the catalog.
+//
+// What was written counts only when all of a round is synced; until then a crash, or a truncation, leaves bytes behind
+// the end of a file, which are cut before the next write. A file's bytes below its end are written once and never
+// changed: whoever sends them never sends a mixture.
+//
+// The settler's thread only.
+#ifndef QUORATE_JOURNAL_SETTLER_ROUND_H_
+#define QUORATE_JOURNAL_SETTLER_ROUND_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "journal/catalog.h"
+#include "journal/journal.h"
+#include "journal/log_reader.h"
+#include "journal/log_writer.h"
+#include "journal/partition_directory.h"
+
+namespace quorate::journal {
+
+// The partitions whose files aren't rolled by the defaults. Thread-safe.
+class FileLimitsTable {
+ public:
+  void Set(const PartitionKey& key, const FileLimits& limits);
+  [[nodiscard]] FileLimits Of(const PartitionKey& key) const;
+  void Forget(const PartitionKey& key);
+
+ private:
+  mutable std::mutex mutex_;
+  std::map<PartitionKey, FileLimits> limits_;  // guarded by mutex_
+};
+
+class SettlerRound {
+ public:
+  // The settler pauses after so much.
+  static constexpr uint64_t kStepBytes = 4u << 20;
+
+  // All that is pointed to outlives it.
+  SettlerRound(const JournalOptions& options, SharedCatalog* catalog, const LogReader* reader, FileLimitsTable* limits)
+      : options_(options),
+        catalog_(catalog),
+        reader_(reader),
+        limits_(limits),
+        directories_(options.files, options.path) {}
+
+  // Of partitions that were removed.
+  absl::Status RemoveDirectories();
+  absl::Status BeginVisit(const PartitionKey& key);
+  // Until the visit is over, or `*step_bytes`, to which it adds, are kStepBytes.
+  absl::Status ContinueVisit(uint64_t* step_bytes);
+  // Syncs, and tells the catalog. Then it is empty, and the next round.
+  absl::Status Finish(uint64_t catalogs_written);
+  // Likewise, but nothing counts: its partitions are queued again.
+  void Drop();
+
+  [[nodiscard]] bool empty() const { return visits_.empty(); }
+  [[nodiscard]] bool visiting() const { return visiting_; }
+  [[nodiscard]] bool Has(const PartitionKey& key) const;
+  [[nodiscard]] bool IsFull() const;
+
+ private:
+  // A partition that is being settled in this round.
+  struct Visit {
+    PartitionKey key;
+    std::string topic;
+    uint64_t generation = 0;
+    bool renamed = false;  // files that a compaction made
+    std::unique_ptr<LogWriter> writer;
+    size_t runs = 0;         // that it has taken
+    uint64_t run_bytes = 0;  // in them
+    std::vector<Note> notes;
+    std::string damage;
+  };
+
+  // Neither cut nor removed since the visit began.
+  [[nodiscard]] bool IsCurrent(const Visit& visit) const;
+  absl::Status SettleRun(Visit* visit, const Run& run);
+  absl::Status SettleNotes(Visit* visit);
+  absl::Status SyncRound();
+  static void Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_written);
+
+  const JournalOptions& options_;
+  SharedCatalog* const catalog_;
+  const LogReader* const reader_;
+  FileLimitsTable* const limits_;
+  const PartitionDirectories directories_;
+
+  std::vector<Visit> visits_;
+  bool visiting_ = false;  // the last of them isn't done
+  uint64_t round_bytes_ = 0;
+  size_t round_files_ = 0;  // that are open until it is synced
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_SETTLER_ROUND_H_
