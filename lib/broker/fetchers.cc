@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
 #include "broker/fetched_batches.h"
+#include "broker/leader_range.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 #include "wire/messages/fetch.h"
@@ -218,6 +219,35 @@ void Fetchers::WaitForRoom() {
     }
     for (const NodeId id : leaders) self->SendDue(id);
   });
+}
+
+void Fetchers::AskOffsets(NodeId id) {
+  std::vector<LeaderRangeLookup::Entry> entries;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    Leader& leader = LeaderOf(id);
+    if (stopped_ || leader.asking_offsets || leader.lost.empty()) return;
+    leader.asking_offsets = true;
+    for (const auto& [partition, position] : leader.lost) {
+      const auto follower = followers_.find(partition);
+      if (!QUORATE_INVARIANT(follower != followers_.end(), "partition=", partition.partition)) continue;
+      entries.push_back({follower->second.host, position, context_->BackoffAfter(follower->second.errors)});
+    }
+    leader.lost.clear();
+  }
+  LeaderRangeLookup::Hooks hooks;
+  hooks.is_stopped = [self = shared_from_this()] {
+    const std::lock_guard<std::mutex> lock(self->mutex_);
+    return self->stopped_;
+  };
+  hooks.done = [self = shared_from_this(), id] {
+    {
+      const std::lock_guard<std::mutex> lock(self->mutex_);
+      self->LeaderOf(id).asking_offsets = false;
+    }
+    self->AskOffsets(id);
+  };
+  std::make_shared<LeaderRangeLookup>(context_, channel_, id, std::move(entries))->Begin(std::move(hooks));
 }
 
 // ---- Answers ----

@@ -79,8 +79,6 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
     const wire::FetchResponse::PartitionData* data = nullptr;
     absl::Duration pause;  // if it is an error
   };
-  // Where logs begin and end, for replicas that are out of their leader's range.
-  struct OffsetQuestion;
 
   Fetchers(std::shared_ptr<HostContext> context, ReplicaChannel* channel)
       : context_(std::move(context)), channel_(channel) {}
@@ -103,9 +101,6 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   void OnAnswer(NodeId id, uint64_t number, absl::StatusOr<Received<wire::FetchResponse>> answer);
   void Deliver(Delivery delivery);
   void AskOffsets(NodeId id);
-  void AskOffsetsAt(std::shared_ptr<OffsetQuestion> question, int64_t timestamp);
-  void OnOffsets(std::shared_ptr<OffsetQuestion> question, int64_t timestamp,
-                 absl::StatusOr<Received<wire::ListOffsetsResponse>> answer);
 
   const std::shared_ptr<HostContext> context_;
   ReplicaChannel* const channel_;

@@ -1,6 +1,8 @@
 #include "broker/group_host.h"
 
 #include <algorithm>
+#include <optional>
+#include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -10,6 +12,9 @@
 
 namespace quorate::broker {
 namespace {
+
+using partition::ReadLimit;
+using partition::Replica;
 
 constexpr size_t kHeldMax = 10'000;
 constexpr size_t kAskedMax = 100'000;  // members that wait for others
@@ -83,7 +88,7 @@ void GroupHost::Take(Question question) {
     if (state_ == State::kIdle) BeginLoading();
     return ArmTimer();
   }
-  const bool is_full = asked_.size() >= kAskedMax || uncommitted_bytes_ >= kUncommittedBytesMax;
+  const bool is_full = asked_.size() >= kAskedMax || batches_.uncommitted_bytes() >= kUncommittedBytesMax;
   if (is_full || (OnlyWrites(question.request) && !HasMinIsr())) {
     return Refuse(std::move(question), wire::kCoordinatorNotAvailable);
   }
@@ -110,8 +115,8 @@ void GroupHost::CarryOut() {
   if (!effects.append.empty()) Append(effects.append);
   const Instant deadline = context_->hosts->clock->Now() + context_->hosts->options.groups_commit_timeout;
   for (groups::Answer& answer : effects.answers) {
-    if (answer.after_log && committed_ < appended_) {
-      due_.push_back({appended_, answer.token, std::move(answer.response), deadline});
+    if (answer.after_log && batches_.committed() < batches_.appended()) {
+      due_.push_back({batches_.appended(), answer.token, std::move(answer.response), deadline});
     } else {
       Send(answer.token, std::move(answer.response));
     }
@@ -139,6 +144,108 @@ void GroupHost::RefuseHeld(int16_t error) {
   for (Question& question : std::exchange(held_, {})) Refuse(std::move(question), error);
 }
 
+// ---- Loading ----
+
+void GroupHost::BeginLoading() {
+  state_ = State::kLoading;
+  ++life_;
+  PartitionTable::Found found = context_->table->Find(id_.topic, id_.partition);
+  if (found.host == nullptr) return Fail(wire::kNotCoordinator, "this broker doesn't have the partition");
+  partition_ = std::move(found.host);
+  rules_ = std::move(found.rules);
+  LookAtLog();
+}
+
+// The partition may hear later than we do that it leads. And what it has above the high watermark is committed only
+// when the watermark is there: until then it mustn't be shown.
+void GroupHost::LookAtLog() {
+  auto again = InThisLife([](GroupHost& host) { host.LookAtLog(); });
+  auto read = InThisLife([](GroupHost& host, Offset start, Offset end) { host.ReadLog(start, end); });
+  auto closed = InThisLife([](GroupHost& host) { host.Fail(wire::kNotCoordinator, "the partition is closed"); });
+  partition_->Do([partition = partition_.get(), epoch = leader_epoch_, again = std::move(again), read = std::move(read),
+                  closed = std::move(closed)](Replica& replica, partition::Effects* /*out*/) mutable {
+    if (!replica.open()) return closed();
+    const bool leads = replica.CheckLeader(epoch) == 0;
+    if (leads && replica.high_watermark() >= replica.end()) return read(replica.start(), replica.end());
+    // A change of its role ends this wait, too.
+    const Offset after = leads ? replica.end() - 1 : Offset(INT64_MAX);
+    partition->WaitForData(ReadLimit::kHighWatermark, after, std::move(again));
+  });
+}
+
+void GroupHost::ReadLog(Offset start, Offset end) {
+  cancel_loading_ = std::make_shared<std::atomic<bool>>(false);
+  LoadGroups(
+      context_->hosts->journal, partition_->key(), start, end, context_->make_coordinator(), cancel_loading_,
+      InThisLife([](GroupHost& host, absl::StatusOr<LoadedGroups> loaded) { host.OnLoaded(std::move(loaded)); }));
+}
+
+void GroupHost::OnLoaded(absl::StatusOr<LoadedGroups> loaded) {
+  if (!loaded.ok()) return Fail(wire::kCoordinatorNotAvailable, loaded.status().message());
+  if (loaded->records > 0) {
+    std::string line = absl::StrCat("event=groups_loaded partition=", id_.partition, " leader_epoch=", leader_epoch_,
+                                    " records=", loaded->records);
+    if (loaded->unreadable > 0) {
+      absl::StrAppend(&line, " ignored=", loaded->unreadable, " reason=\"", loaded->first_reason, "\"");
+    }
+    context_->hosts->log_sink->Write(loaded->unreadable > 0 ? LogLevel::kWarning : LogLevel::kInfo, "groups", line);
+  }
+  cancel_loading_.reset();
+  QUORATE_INVARIANT(state_ == State::kLoading && coordinator_ == nullptr, "leader_epoch=", leader_epoch_);
+  coordinator_ = std::move(loaded->coordinator);
+  state_ = State::kActive;
+  coordinator_->Start(Now(), context_->table->image(), &effects_);
+  CarryOut();
+  for (Question& question : std::exchange(held_, {})) Take(std::move(question));
+}
+
+// ---- Appending ----
+
+void GroupHost::Append(const std::vector<groups::Record>& records) {
+  // With acks=0 the answer is where the batch goes. That it is committed says the high watermark.
+  Replica::Write write;
+  write.acks = 0;
+  write.wall_ms = context_->hosts->WallMs();
+  partition_->Append(batches_.Make(records, write.wall_ms), write,
+                     InThisLife([](GroupHost& host, int16_t error, Offset base) { host.OnAppended(error, base); }));
+}
+
+void GroupHost::OnAppended(int16_t error, Offset base) {
+  if (error == wire::kNotLeaderOrFollower) return Fail(wire::kNotCoordinator, "another broker leads the partition");
+  if (error != 0) return Fail(wire::kCoordinatorNotAvailable, absl::StrCat("an append was refused with error ", error));
+  batches_.Placed(base);
+  Watch();
+}
+
+void GroupHost::Watch() {
+  if (watching_ || !batches_.needed().has_value()) return;
+  watching_ = true;
+  auto again = InThisLife([](GroupHost& host) {
+    host.watching_ = false;
+    host.Watch();
+  });
+  auto look = InThisLife([](GroupHost& host, bool leads, Offset watermark) { host.OnWatermark(leads, watermark); });
+  partition_->Do([partition = partition_.get(), epoch = leader_epoch_, needed = *batches_.needed(),
+                  again = std::move(again),
+                  look = std::move(look)](Replica& replica, partition::Effects* /*out*/) mutable {
+    const bool leads = replica.open() && replica.CheckLeader(epoch) == 0;
+    if (!leads || replica.high_watermark() >= needed) return look(leads, replica.high_watermark());
+    partition->WaitForData(ReadLimit::kHighWatermark, needed - 1, std::move(again));
+  });
+}
+
+void GroupHost::OnWatermark(bool leads, Offset watermark) {
+  watching_ = false;
+  if (!leads) return Fail(wire::kNotCoordinator, "another broker leads the partition");
+  batches_.CommitUpTo(watermark);
+  while (!due_.empty() && due_.front().batch <= batches_.committed()) {
+    Due due = std::move(due_.front());
+    due_.pop_front();
+    Send(due.token, std::move(due.response));
+  }
+  Watch();
+}
+
 // ---- Ends ----
 
 void GroupHost::Drop(int16_t error) {
@@ -149,10 +256,8 @@ void GroupHost::Drop(int16_t error) {
   coordinator_.reset();
   partition_.reset();
   effects_ = {};
-  batches_.clear();
+  batches_ = {};
   due_.clear();
-  appended_ = committed_ = 0;
-  uncommitted_bytes_ = 0;
   watching_ = false;
   while (!asked_.empty()) RefuseAsked(asked_.begin()->first, error);
 }

@@ -30,6 +30,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/strand.h"
+#include "broker/group_batches.h"
 #include "broker/group_coordinators.h"
 #include "broker/group_loader.h"
 #include "broker/partition_table.h"
@@ -81,11 +82,6 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
     groups::Response response;
     Instant deadline;
   };
-  struct Batch {
-    uint64_t number = 0;
-    Offset end;
-    size_t bytes = 0;
-  };
 
   template <typename F>
   void Enter(F task) {
@@ -105,15 +101,15 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
     };
   }
 
-  // ---- On the strand: loading (group_host_log.cc) ----
+  // ---- On the strand: loading ----
   void BeginLoading();
   void LookAtLog();
   void ReadLog(Offset start, Offset end);
   void OnLoaded(absl::StatusOr<LoadedGroups> loaded);
 
-  // ---- On the strand: appending (group_host_log.cc) ----
+  // ---- On the strand: appending ----
   void Append(const std::vector<groups::Record>& records);
-  void OnAppended(const Batch& batch, int16_t error);
+  void OnAppended(int16_t error, Offset base);
   void Watch();
   void OnWatermark(bool leads, Offset watermark);
 
@@ -152,10 +148,7 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
   std::vector<Question> held_;  // until the log is read
   uint64_t last_token_ = 0;
   std::map<uint64_t, Asked> asked_;  // by token
-  uint64_t appended_ = 0;            // batches of this life
-  uint64_t committed_ = 0;
-  std::deque<Batch> batches_;  // appended, and not committed yet
-  size_t uncommitted_bytes_ = 0;
+  GroupBatches batches_;             // of this life
   bool watching_ = false;
   std::deque<Due> due_;  // in the order of their batches, and of their deadlines
   Instant timer_at_ = Instant::Infinite();

@@ -4,9 +4,12 @@
 #include <utility>
 
 #include "broker/pending_answer.h"
+#include "broker/replicas_offsets.h"
 #include "wire/errors.h"
 #include "wire/messages/delete_records.h"
 #include "wire/messages/init_producer_id.h"
+#include "wire/messages/list_offsets.h"
+#include "wire/messages/offset_for_leader_epoch.h"
 
 namespace quorate::broker {
 namespace {
@@ -79,6 +82,17 @@ void NodeReplicas::Produce(const CallContext& context, int16_t version, wire::Pr
 void NodeReplicas::Fetch(const CallContext& context, int16_t version, wire::FetchRequest request,
                          Answer<wire::FetchResponse> answer) {
   sessions_->Fetch(context, version, std::move(request), std::move(answer));
+}
+
+void NodeReplicas::ListOffsets(const CallContext& /*context*/, int16_t version, wire::ListOffsetsRequest request,
+                               Answer<wire::ListOffsetsResponse> answer) {
+  AnswerListOffsets(*table_, dependencies_.journal, version, request, std::move(answer));
+}
+
+void NodeReplicas::OffsetForLeaderEpoch(const CallContext& /*context*/, int16_t /*version*/,
+                                        wire::OffsetForLeaderEpochRequest request,
+                                        Answer<wire::OffsetForLeaderEpochResponse> answer) {
+  AnswerOffsetForLeaderEpoch(*table_, request, std::move(answer));
 }
 
 void NodeReplicas::DeleteRecords(const CallContext& context, int16_t /*version*/, wire::DeleteRecordsRequest request,

@@ -10,6 +10,7 @@ namespace quorate::broker {
 namespace {
 
 constexpr int16_t kFetchVersionFromFollowers = 11;
+constexpr size_t kSpentMax = 100;
 
 // Without partitions: whoever asks again learns the rest then.
 void AnswerNothing(Reader::Question question) {
@@ -45,7 +46,7 @@ void Reader::Close() {
     closed_ = true;
     if (question_.has_value()) AnswerNothing(EndQuestion());
     if (next_.has_value()) AnswerNothing(*std::exchange(next_, std::nullopt));
-    for (const auto& [key, entry] : entries_) StopWaiting(entry);
+    for (const auto& [key, entry] : entries_) entry->StopWaiting();
     entries_.clear();
     queue_.clear();
     queue_begin_ = 0;
@@ -63,13 +64,13 @@ void Reader::BeginNext() {
   const bool has_state = version >= kFetchVersionWithReplicaState;
   const NodeId follower(has_state ? request.replica_state.replica_id : request.replica_id);
   const bool stable_only = request.isolation_level == 1;
-  const bool is_other = stable_only != stable_only_ || (follower.value() < 0) != (follower_ == kNoNode);
-  follower_ = follower.value() < 0 ? kNoNode : follower;
-  follower_epoch_ = has_state ? BrokerEpoch(request.replica_state.replica_epoch) : kNoBrokerEpoch;
-  stable_only_ = stable_only;
-  may_follow_ = version >= kFetchVersionFromFollowers;
+  const bool is_other = stable_only != terms_.stable_only || (follower.value() < 0) != (terms_.follower == kNoNode);
+  terms_.follower = follower.value() < 0 ? kNoNode : follower;
+  terms_.follower_epoch = has_state ? BrokerEpoch(request.replica_state.replica_epoch) : kNoBrokerEpoch;
+  terms_.stable_only = stable_only;
+  terms_.may_follow = version >= kFetchVersionFromFollowers;
   const bool has_time = question_->deadline > context_->clock->Now();
-  waits_ = question_->session_id != 0 || has_time;
+  terms_.waits = question_->session_id != 0 || has_time;
   // It may see other things than it waits for. And who has no time gets all that there is, though news may still be on
   // their way here: a record that was acknowledged a moment ago is read.
   if (is_other || !has_time) {
@@ -89,7 +90,7 @@ void Reader::TakeNames(wire::FetchRequest* request) {
     for (const wire::FetchRequest::FetchPartition& partition : topic.partitions) {
       EntryPtr& entry = entries_[key_of(topic, partition.partition)];
       if (entry == nullptr) {
-        entry = std::make_shared<Entry>();
+        entry = std::make_shared<ReadEntry>();
         entry->topic = topic.topic;
         entry->topic_id = TopicId(topic.topic_id);
         entry->by_id = by_id;
@@ -107,7 +108,7 @@ void Reader::TakeNames(wire::FetchRequest* request) {
       const auto found = entries_.find(key_of(topic, partition));
       if (found == entries_.end()) continue;
       found->second->gone = true;
-      StopWaiting(found->second);
+      found->second->StopWaiting();
       entries_.erase(found);
     }
   }
@@ -124,8 +125,9 @@ void Reader::Turn() {
     bytes_ -= entry->bytes;
     entry->result = {};
     entry->bytes = 0;
-    if (FindPlace(*entry)) {
-      Read(entry);
+    if (entry->FindHost(*table_)) {
+      busy_ = entry;  // what one gives, the next may not
+      entry->Read(shared_from_this(), Left());
     } else if (entry->result.error_code == wire::kNotLeaderOrFollower) {
       urgent_ = true;
     } else {
@@ -159,7 +161,7 @@ void Reader::GiveAnswer() {
   Question question = EndQuestion();
   const bool is_last = question.session_id == 0;
   if (is_last) {
-    for (const auto& [key, entry] : entries_) StopWaiting(entry);
+    for (const auto& [key, entry] : entries_) entry->StopWaiting();
   }
   const bool is_empty = !is_last && entries_.empty();
   response.session_id = is_empty ? 0 : question.session_id;
@@ -204,6 +206,60 @@ wire::FetchResponse Reader::MakeResponse() {
     response.responses.back().partitions.push_back(std::move(data));
   }
   return response;
+}
+
+// ---- Partitions ----
+
+void Reader::Queue(const EntryPtr& entry) {
+  if (entry->gone || std::exchange(entry->queued, true)) return;
+  if (queue_begin_ * 2 > queue_.size() + kSpentMax) {
+    queue_.erase(queue_.begin(), queue_.begin() + static_cast<ptrdiff_t>(queue_begin_));
+    queue_begin_ = 0;
+  }
+  queue_.push_back(entry);
+}
+
+Reader::Budget Reader::Left() const {
+  const auto max = static_cast<uint64_t>(std::max(question_->request.max_bytes, 0));
+  return {max - std::min(max, bytes_), bytes_ == 0};
+}
+
+Reader::EntryPtr Reader::TakeFromQueue() {
+  while (queue_begin_ < queue_.size()) {
+    const Budget left = Left();
+    if (question_->incremental && left.bytes == 0 && !left.first) return nullptr;
+    EntryPtr entry = std::move(queue_[queue_begin_++]);
+    entry->queued = false;
+    if (!entry->gone) return entry;
+  }
+  queue_.clear();
+  queue_begin_ = 0;
+  return nullptr;
+}
+
+void Reader::OnRead(const EntryPtr& entry) {
+  bytes_ += entry->bytes;
+  // A follower's consumers wait for the watermark (KIP-392).
+  const bool has_news = terms_.follower != kNoNode && entry->HasNewOffsets();
+  if (has_news || entry->result.error_code != 0 || entry->result.diverging_epoch.end_offset >= 0) urgent_ = true;
+  if (entry->result.error_code != 0) entry->LeaveHost();
+}
+
+void Reader::OnEntryRead() {
+  Enter([this] {
+    const EntryPtr entry = std::exchange(busy_, nullptr);
+    if (!QUORATE_INVARIANT(entry != nullptr, "question=", number_)) return;
+    if (closed_) return entry->StopWaiting();
+    OnRead(entry);
+    next_.has_value() ? BeginNext() : Turn();
+  });
+}
+
+void Reader::OnEntryWakes(const EntryPtr& entry) {
+  Enter([this, entry] {
+    Queue(entry);
+    Turn();
+  });
 }
 
 }  // namespace quorate::broker

@@ -26,6 +26,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "base/strand.h"
 #include "broker/partition_table.h"
+#include "broker/read_entry.h"
 #include "broker/replicas.h"
 #include "wire/messages/fetch.h"
 
@@ -35,7 +36,7 @@ namespace quorate::broker {
 inline constexpr int16_t kFetchVersionWithTopicIds = 13;
 inline constexpr int16_t kFetchVersionWithReplicaState = 15;
 
-class Reader : public std::enable_shared_from_this<Reader> {
+class Reader final : public ReadEntry::Owner, public std::enable_shared_from_this<Reader> {
  public:
   struct Question {
     int16_t version = 0;
@@ -58,44 +59,8 @@ class Reader : public std::enable_shared_from_this<Reader> {
 
  private:
   using Key = std::tuple<std::string, TopicId, int32_t>;  // as clients name it: without the id or without the name
-  // Where an entry waits, and what for; 0: for nothing. The numbers belong to the host's strand.
-  struct Place {
-    std::shared_ptr<PartitionHost> host;
-    uint64_t data_wait = 0;
-    uint64_t watermark_wait = 0;
-  };
-  struct Entry {
-    std::string topic;
-    TopicId topic_id;
-    bool by_id = false;  // that is how clients name it
-    wire::FetchRequest::FetchPartition asked;
-    std::shared_ptr<Place> place;  // null: the host is still to be found
-    int64_t told_watermark = -1;
-    int64_t told_start = -1;
-    bool named = false;      // by the question: a follower says up to where it is durable
-    bool queued = false;     // in queue_
-    bool in_answer = false;  // in read_
-    bool gone = false;       // taken from the session
-
-    // What the host gave for the question.
-    wire::FetchResponse::PartitionData result;
-    uint64_t bytes = 0;                // of the result's records
-    bool has_more = false;             // there was something to read, and no room for it
-    Offset nothing_below = kNoOffset;  // from the offset asked for up to here there is no batch
-
-    [[nodiscard]] bool HasNewOffsets() const {
-      return result.high_watermark != told_watermark || result.log_start_offset != told_start;
-    }
-    // What an incremental answer says, and an unchanged partition doesn't.
-    [[nodiscard]] bool HasNews() const {
-      return bytes > 0 || result.error_code != 0 || result.diverging_epoch.end_offset >= 0 || HasNewOffsets();
-    }
-  };
-  using EntryPtr = std::shared_ptr<Entry>;
-  struct Budget {
-    uint64_t bytes = 0;
-    bool first = false;  // a batch is given even if it is larger (K-F2)
-  };
+  using EntryPtr = std::shared_ptr<ReadEntry>;
+  using Budget = ReadEntry::Budget;
 
   template <typename F>
   void Enter(F task) {
@@ -118,18 +83,13 @@ class Reader : public std::enable_shared_from_this<Reader> {
   // Null: there is none, or no room for what it has.
   EntryPtr TakeFromQueue();
   [[nodiscard]] Budget Left() const;
-  bool FindPlace(Entry& entry);
-  void Read(const EntryPtr& entry);
   void OnRead(const EntryPtr& entry);
-  void OnWake(const EntryPtr& entry);
-  static void StopWaiting(const EntryPtr& entry);
 
-  // ---- On the host's strand ----
-  void ReadHere(const EntryPtr& entry, Budget budget, partition::Replica& replica, partition::Effects* out);
-  void WaitHere(const EntryPtr& entry, const partition::Replica::ReadPlan& plan);
-  static void TakePieces(const EntryPtr& entry, Budget budget, std::vector<Piece> pieces);
-  void ReadFromDisk(const EntryPtr& entry, Budget budget, Offset limit);
-  void Deliver();
+  // ---- For the entries ----
+  [[nodiscard]] const HostContext& context() const override { return *context_; }
+  [[nodiscard]] const ReadTerms& terms() const override { return terms_; }
+  void OnEntryRead() override;
+  void OnEntryWakes(const EntryPtr& entry) override;
 
   const std::shared_ptr<HostContext> context_;
   const std::shared_ptr<PartitionTable> table_;
@@ -152,13 +112,7 @@ class Reader : public std::enable_shared_from_this<Reader> {
   uint64_t number_ = 0;           // of the question
   std::shared_ptr<Reader> self_;  // while there is one: nobody else may hold who waits
   Executor::TimerId timer_ = Executor::kNoTimer;
-
-  // What the question says, for the hosts; changes only while none is busy.
-  NodeId follower_ = kNoNode;
-  BrokerEpoch follower_epoch_ = kNoBrokerEpoch;
-  bool stable_only_ = false;
-  bool may_follow_ = false;  // K-F20
-  bool waits_ = false;
+  ReadTerms terms_;  // of the question; change only while no entry is busy
 };
 
 }  // namespace quorate::broker

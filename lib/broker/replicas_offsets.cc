@@ -1,11 +1,11 @@
-// ListOffsets and OffsetForLeaderEpoch: where a time, or a leader epoch, is in a log.
+#include "broker/replicas_offsets.h"
+
 #include <algorithm>
 #include <map>
 #include <memory>
 #include <set>
 #include <utility>
 
-#include "broker/node_replicas.h"
 #include "broker/offset_search.h"
 #include "broker/pending_answer.h"
 #include "wire/errors.h"
@@ -107,8 +107,8 @@ int16_t ErrorOf(const PartitionTable::Found& found) {
 
 }  // namespace
 
-void NodeReplicas::ListOffsets(const CallContext& /*context*/, int16_t version, wire::ListOffsetsRequest request,
-                               Answer<wire::ListOffsetsResponse> answer) {
+void AnswerListOffsets(PartitionTable& table, journal::Journal* journal, int16_t version,
+                       const wire::ListOffsetsRequest& request, Answer<wire::ListOffsetsResponse> answer) {
   auto pending = PendingAnswer<wire::ListOffsetsResponse>::Make(std::move(answer));
   Twice twice = FindTwice(request);
   pending->response.topics.resize(request.topics.size());
@@ -122,7 +122,7 @@ void NodeReplicas::ListOffsets(const CallContext& /*context*/, int16_t version, 
       if (named_twice != twice.end() && std::exchange(named_twice->second, true)) continue;
       OffsetSlot* slot = &out.partitions.emplace_back();
       slot->partition_index = asked.partition_index;
-      const PartitionTable::Found found = table_->Find(absl::string_view(topic.name), asked.partition_index);
+      const PartitionTable::Found found = table.Find(absl::string_view(topic.name), asked.partition_index);
       slot->error_code = ErrorOf(found);
       if (named_twice != twice.end()) slot->error_code = wire::kInvalidRequest;
       if (slot->error_code == 0 && !IsKnown(asked.timestamp, version)) slot->error_code = wire::kUnsupportedVersion;
@@ -130,8 +130,8 @@ void NodeReplicas::ListOffsets(const CallContext& /*context*/, int16_t version, 
       const Question question{version, request.isolation_level == 1, request.replica_id >= 0, asked.timestamp,
                               asked.current_leader_epoch};
       pending->Expect();
-      found.host->Do([pending, slot, question, journal = dependencies_.journal, key = found.host->key()](
-                         Replica& replica, partition::Effects* /*out*/) {
+      found.host->Do([pending, slot, question, journal, key = found.host->key()](Replica& replica,
+                                                                                 partition::Effects* /*out*/) {
         Offset limit;
         if (AnswerFromState(question, replica, slot, &limit)) return pending->Done();
         const std::optional<int64_t> time =
@@ -152,9 +152,8 @@ void NodeReplicas::ListOffsets(const CallContext& /*context*/, int16_t version, 
   pending->Done();
 }
 
-void NodeReplicas::OffsetForLeaderEpoch(const CallContext& /*context*/, int16_t /*version*/,
-                                        wire::OffsetForLeaderEpochRequest request,
-                                        Answer<wire::OffsetForLeaderEpochResponse> answer) {
+void AnswerOffsetForLeaderEpoch(PartitionTable& table, const wire::OffsetForLeaderEpochRequest& request,
+                                Answer<wire::OffsetForLeaderEpochResponse> answer) {
   auto pending = PendingAnswer<wire::OffsetForLeaderEpochResponse>::Make(std::move(answer));
   pending->response.topics.resize(request.topics.size());
   for (size_t t = 0; t < request.topics.size(); ++t) {
@@ -166,7 +165,7 @@ void NodeReplicas::OffsetForLeaderEpoch(const CallContext& /*context*/, int16_t 
       const wire::OffsetForLeaderEpochRequest::OffsetForLeaderPartition& asked = topic.partitions[p];
       wire::OffsetForLeaderEpochResponse::EpochEndOffset* slot = &out.partitions[p];
       slot->partition = asked.partition;
-      const PartitionTable::Found found = table_->Find(absl::string_view(topic.topic), asked.partition);
+      const PartitionTable::Found found = table.Find(absl::string_view(topic.topic), asked.partition);
       slot->error_code = ErrorOf(found);
       if (slot->error_code != 0) continue;
       pending->Expect();

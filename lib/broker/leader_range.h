@@ -1,0 +1,54 @@
+// File: broker/leader_range.h
+//
+// Where a leader's logs begin and end, for replicas whose own end lies outside of them (K-R32): one lookup for all
+// partitions that are lost at the same moment. First their ends are asked for, then their starts; then each replica is
+// told, or pauses.
+//
+// Used once. The channel's answers keep it alive.
+#ifndef QUORATE_BROKER_LEADER_RANGE_H_
+#define QUORATE_BROKER_LEADER_RANGE_H_
+
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "broker/replica_channel.h"
+#include "broker/replicas_host.h"
+
+namespace quorate::broker {
+
+class LeaderRangeLookup : public std::enable_shared_from_this<LeaderRangeLookup> {
+ public:
+  struct Entry {
+    std::shared_ptr<PartitionHost> host;
+    partition::Replica::FetchPosition asked;
+    absl::Duration pause;
+    Offset start = kNoOffset;
+    Offset end = kNoOffset;
+  };
+  struct Hooks {
+    absl::AnyInvocable<bool()> is_stopped;  // then answers are dropped, and the channel isn't used any more
+    Task done;
+  };
+
+  // `entries`: those of a topic together.
+  LeaderRangeLookup(std::shared_ptr<HostContext> context, ReplicaChannel* channel, NodeId leader,
+                    std::vector<Entry> entries)
+      : context_(std::move(context)), channel_(channel), leader_(leader), entries_(std::move(entries)) {}
+
+  void Begin(Hooks hooks);
+
+ private:
+  void Ask(int64_t timestamp);
+  void OnAnswer(int64_t timestamp, const absl::StatusOr<Received<wire::ListOffsetsResponse>>& answer);
+
+  const std::shared_ptr<HostContext> context_;
+  ReplicaChannel* const channel_;
+  const NodeId leader_;
+  std::vector<Entry> entries_;
+  Hooks hooks_;
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_LEADER_RANGE_H_

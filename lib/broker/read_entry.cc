@@ -1,0 +1,174 @@
+#include "broker/read_entry.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "broker/replicas_log.h"
+#include "quorate/status.h"
+#include "wire/errors.h"
+
+namespace quorate::broker {
+namespace {
+
+using partition::ReadLimit;
+using PartitionData = wire::FetchResponse::PartitionData;
+
+PartitionData Failure(int32_t partition, int16_t error) {
+  PartitionData data;
+  data.partition_index = partition;
+  data.error_code = error;
+  data.high_watermark = -1;
+  data.aborted_transactions.reset();
+  return data;
+}
+
+int16_t ErrorOf(const absl::Status& status) {
+  if (ReasonOf(status) == Reason::kCorruption) return wire::kCorruptMessage;
+  // Retention took the beginning away since the replica was asked.
+  if (status.code() == absl::StatusCode::kInvalidArgument) return wire::kOffsetOutOfRange;
+  return wire::kKafkaStorageError;
+}
+
+}  // namespace
+
+bool ReadEntry::FindHost(PartitionTable& table) {
+  if (place_ != nullptr) return true;
+  const int32_t partition = asked.partition;
+  PartitionTable::Found found =
+      by_id ? table.Find(topic_id, partition) : table.Find(absl::string_view(topic), partition);
+  if (found.host == nullptr) {
+    result = Failure(partition, found.error != 0 ? found.error : wire::kNotLeaderOrFollower);
+    return false;
+  }
+  place_ = std::make_shared<Place>();
+  place_->host = std::move(found.host);
+  return true;
+}
+
+void ReadEntry::Read(OwnerPtr owner, Budget budget) {
+  place_->host->Do(
+      [self = shared_from_this(), owner = std::move(owner), budget](
+          partition::Replica& replica, partition::Effects* out) { self->ReadHere(owner, budget, replica, out); });
+}
+
+void ReadEntry::LeaveHost() {
+  StopWaiting();
+  place_.reset();
+}
+
+void ReadEntry::StopWaiting() {
+  if (place_ == nullptr) return;
+  place_->host->Tell([place = place_](partition::Replica&, partition::Effects*) {
+    if (place->data_wait != 0) place->host->ForgetWait(std::exchange(place->data_wait, 0));
+    if (place->watermark_wait != 0) place->host->ForgetWait(std::exchange(place->watermark_wait, 0));
+  });
+}
+
+// ---- On the host's strand ----
+
+void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica, partition::Effects* out) {
+  const ReadTerms& terms = owner->terms();
+  const Offset from(asked.fetch_offset);
+  partition::Replica::ReadPlan plan;
+  if (terms.follower != kNoNode) {
+    const partition::Replica::FollowerFetch fetch{
+        terms.follower,          terms.follower_epoch, from, Offset(asked.log_start_offset), asked.current_leader_epoch,
+        asked.last_fetched_epoch};
+    if (std::exchange(named, false)) replica.OnFollowerFetch(owner->context().clock->Now(), fetch, out);
+    plan = replica.PlanFollowerRead(fetch);
+  } else {
+    plan = replica.PlanRead(
+        {from, asked.current_leader_epoch, asked.last_fetched_epoch, terms.stable_only, terms.may_follow});
+  }
+  if (plan.error != 0) {
+    result = Failure(asked.partition, plan.error);
+    return owner->OnEntryRead();
+  }
+  PartitionData& data = result;
+  data.partition_index = asked.partition;
+  data.high_watermark = plan.high_watermark.value();
+  data.last_stable_offset = plan.last_stable.value();
+  data.log_start_offset = plan.start.value();
+  data.aborted_transactions.reset();
+  has_more = false;
+  if (plan.diverging.has_value()) {
+    data.diverging_epoch = {plan.diverging->epoch, plan.diverging->end.value()};
+    return owner->OnEntryRead();
+  }
+  if (terms.stable_only) {
+    data.aborted_transactions.emplace();
+    for (const partition::Producers::Aborted& aborted : replica.producers().AbortedIn(from, plan.limit)) {
+      data.aborted_transactions->push_back({aborted.producer_id, aborted.first.value()});
+    }
+  }
+  if (plan.limit <= from || plan.limit <= nothing_below) {
+    WaitHere(owner, plan);
+    return owner->OnEntryRead();
+  }
+  const auto wanted = static_cast<uint64_t>(std::max(asked.partition_max_bytes, 0));
+  budget.bytes = std::min(budget.bytes, wanted);
+  if (budget.bytes == 0 && !budget.first) {
+    has_more = true;
+    return owner->OnEntryRead();
+  }
+  std::optional<std::vector<Piece>> pieces =
+      owner->context().journal->ReadTail(place_->host->key(), from, budget.bytes);
+  if (!pieces.has_value()) return ReadFromDisk(owner, budget, plan.limit);
+  if (plan.limit < replica.end()) CutAt(plan.limit, &*pieces);
+  TakePieces(budget, *std::move(pieces));
+  if (bytes == 0 && !has_more) WaitHere(owner, plan);
+  owner->OnEntryRead();
+}
+
+void ReadEntry::TakePieces(Budget budget, std::vector<Piece> pieces) {
+  const uint64_t size = SizeOf(pieces);
+  QUORATE_INVARIANT(bytes == 0, "partition=", asked.partition, " bytes=", bytes);
+  if (size > budget.bytes && !budget.first) {
+    has_more = true;  // the first batch alone is too large
+    return;
+  }
+  bytes = size;
+  result.records = std::move(pieces);
+}
+
+void ReadEntry::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit) {
+  owner->context().journal->Read(
+      place_->host->key(), Offset(asked.fetch_offset), budget.bytes,
+      [self = shared_from_this(), owner, budget, limit](absl::StatusOr<std::vector<Piece>> pieces) {
+        if (!pieces.ok()) {
+          self->result = Failure(self->asked.partition, ErrorOf(pieces.status()));
+          return owner->OnEntryRead();
+        }
+        CutAt(limit, &*pieces);
+        if (!pieces->empty()) {
+          self->TakePieces(budget, *std::move(pieces));
+          return owner->OnEntryRead();
+        }
+        // A gap up to the end: it has to wait after all, unless there is more by now.
+        self->nothing_below = limit;
+        self->Read(owner, budget);
+      });
+}
+
+void ReadEntry::WaitHere(const OwnerPtr& owner, const partition::Replica::ReadPlan& plan) {
+  const ReadTerms& terms = owner->terms();
+  if (!terms.waits) return;
+  const std::shared_ptr<Place>& place = place_;
+  const auto wait = [&](ReadLimit limit, Offset after, uint64_t Place::*token) {
+    if ((*place).*token != 0) place->host->ForgetWait((*place).*token);
+    (*place).*token = place->host->WaitForData(
+        limit, after, [weak = std::weak_ptr<Owner>(owner), self = shared_from_this(), place, token] {
+          (*place).*token = 0;
+          if (const OwnerPtr alive = weak.lock()) alive->OnEntryWakes(self);
+        });
+  };
+  if (terms.follower != kNoNode) {
+    wait(ReadLimit::kEnd, plan.limit, &Place::data_wait);
+    wait(ReadLimit::kHighWatermark, plan.high_watermark, &Place::watermark_wait);
+  } else {
+    wait(terms.stable_only ? ReadLimit::kLastStable : ReadLimit::kHighWatermark, plan.limit, &Place::data_wait);
+  }
+}
+
+}  // namespace quorate::broker
