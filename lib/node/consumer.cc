@@ -28,9 +28,11 @@ class ConsumerHandle final : public Consumer {
     return core_->Position(partition);
   }
   absl::StatusOr<Polled> Poll(absl::Duration timeout) override { return core_->Poll(timeout); }
-  void Commit(Positions positions, CommitDone done) override { core_->Commit(std::move(positions), std::move(done)); }
+  void Commit(Positions positions, CommitDone done) override {
+    core_->offsets().Commit(std::move(positions), std::move(done));
+  }
   void Committed(std::vector<TopicPartition> partitions, CommittedDone done) override {
-    core_->Committed(partitions, std::move(done));
+    core_->offsets().Committed(partitions, std::move(done));
   }
 
  private:

@@ -13,7 +13,6 @@
 namespace quorate::node {
 namespace {
 
-constexpr size_t kCallsMax = 10'000;
 constexpr absl::Duration kLateReadMax =
     absl::Seconds(35);                                  // beyond a read's wait: what it has to ask for may take a while
 constexpr absl::Duration kPollWait = absl::Seconds(5);  // of one read for Poll: it is asked again
@@ -25,93 +24,26 @@ std::string NameOf(const TopicPartition& partition) { return absl::StrCat(partit
 }  // namespace
 
 ConsumerCore::ConsumerCore(std::shared_ptr<RecordAccess> access, ConsumerOptions options)
-    : access_(std::move(access)), options_(options), calls_(std::make_shared<HostCalls<Task>>(access_)) {}
-
-std::optional<Instant> ConsumerCore::Now() {
-  std::optional<Instant> now;
-  access_->Enter([&now](const RecordAccess::Parts& node) { now = node.clock->Now(); });
-  return now;
-}
+    : access_(std::move(access)),
+      options_(options),
+      calls_(std::make_shared<ConsumerCalls>(access_)),
+      offsets_(std::make_shared<ConsumerOffsets>(access_, options_, calls_)) {}
 
 // ---- One read ------------------------------------------------------------------------------------------
 
 void ConsumerCore::Read(const TopicPartition& partition, ReadFrom from, ReadOptions options, Consumer::ReadDone done) {
   const auto told = std::make_shared<Consumer::ReadDone>(std::move(done));
-  const uint64_t id = Expect(options.wait_max + kLateReadMax, [told](absl::Status why) {
+  const uint64_t id = calls_->Expect(options.wait_max + kLateReadMax, [told](absl::Status why) {
     if (*told) std::move (*told)(std::move(why));
   });
   if (id == 0) return;
   PartitionRead::Begin(access_, {partition, from, options.bytes_max, options.wait_max, options_.read_committed},
-                       [self = shared_from_this(), id, told](absl::StatusOr<RawRecords> raw) {
-                         self->Finish(id, [told, raw = std::move(raw)]() mutable {
+                       [calls = calls_, id, told](absl::StatusOr<RawRecords> raw) {
+                         calls->Finish(id, [told, raw = std::move(raw)]() mutable {
                            if (!*told) return;
                            std::move (*told)(raw.ok() ? Unpack(*raw) : raw.status());
                          });
                        });
-}
-
-// ---- Calls ---------------------------------------------------------------------------------------------
-
-uint64_t ConsumerCore::Expect(absl::Duration patience, absl::AnyInvocable<void(absl::Status) &&> fail) {
-  const std::optional<Instant> now = Now();
-  absl::Status refused;
-  {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    refused = ended_;
-    if (refused.ok() && !now.has_value()) {
-      refused = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node was shut down");
-    }
-    if (refused.ok() && calls_under_way_.size() >= kCallsMax) {
-      refused = MakeError(Reason::kOverloaded, Outcome::kNotApplied, absl::StrCat(kCallsMax, " calls are under way"));
-    }
-    if (refused.ok()) {
-      const Instant late = *now + patience;
-      calls_under_way_.emplace(++last_call_, Pending{std::move(fail), late});
-      Watch(late);
-      return last_call_;
-    }
-  }
-  calls_->Add([fail = std::move(fail), refused]() mutable { std::move(fail)(refused); });
-  return 0;
-}
-
-void ConsumerCore::Finish(uint64_t id, Task call) {
-  {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    if (calls_under_way_.erase(id) == 0) return;
-    calls_->Put(std::move(call));
-  }
-  calls_->Start();
-}
-
-void ConsumerCore::Watch(Instant late) {
-  if (std::exchange(watched_, true)) return;
-  access_->PostAt(late, [weak = weak_from_this()] {
-    if (const std::shared_ptr<ConsumerCore> self = weak.lock()) self->FinishLate();
-  });
-}
-
-void ConsumerCore::FinishLate() {
-  const std::optional<Instant> now = Now();
-  if (!now.has_value()) return;
-  {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    watched_ = false;
-    Instant earliest = Instant::Infinite();
-    for (auto call = calls_under_way_.begin(); call != calls_under_way_.end();) {
-      if (*now < call->second.late) {
-        earliest = std::min(earliest, call->second.late);
-        ++call;
-        continue;
-      }
-      calls_->Put([fail = std::move(call->second.fail)]() mutable {
-        std::move(fail)(MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown, "there was no answer in time"));
-      });
-      call = calls_under_way_.erase(call);
-    }
-    if (!earliest.is_infinite()) Watch(earliest);
-  }
-  calls_->Start();
 }
 
 // ---- Several partitions --------------------------------------------------------------------------------
@@ -159,7 +91,7 @@ std::optional<Offset> ConsumerCore::Position(const TopicPartition& partition) {
 }
 
 void ConsumerCore::ReadAhead() {
-  const std::optional<Instant> now = Now();
+  const std::optional<Instant> now = calls_->Now();
   if (!now.has_value()) return;
   std::vector<std::pair<uint64_t, PartitionRead::Question>> questions;
   {
@@ -199,7 +131,7 @@ void ConsumerCore::OnReady(const TopicPartition& partition, uint64_t round, absl
 }
 
 void ConsumerCore::GoOn(const TopicPartition& partition, uint64_t round, ReadFrom from, absl::Duration pause) {
-  const std::optional<Instant> now = Now();
+  const std::optional<Instant> now = calls_->Now();
   const std::lock_guard<std::mutex> lock(mutex_);
   const auto found = assigned_.find(partition);
   if (found == assigned_.end() || found->second.round != round || !now.has_value()) return;
@@ -272,17 +204,12 @@ absl::StatusOr<Consumer::Polled> ConsumerCore::Poll(absl::Duration timeout) {
 void ConsumerCore::End(const absl::Status& why) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    if (!ended_.ok()) return;
-    ended_ = why;
-    for (auto& [id, call] : calls_under_way_) {
-      calls_->Put([fail = std::move(call.fail), why]() mutable { std::move(fail)(why); });
-    }
-    calls_under_way_.clear();
-    commits_.clear();
+    if (ended_.ok()) ended_ = why;
     assigned_.clear();
     changed_.notify_all();
   }
-  calls_->Start();
+  calls_->End(why);
+  offsets_->End();
 }
 
 }  // namespace quorate::node

@@ -1,9 +1,8 @@
-// Where a consumer's group goes on, as its coordinator keeps it.
+#include "node/consumer_offsets.h"
+
 #include <map>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "node/consumer_core.h"
 #include "node/record_errors.h"
 #include "wire/errors.h"
 
@@ -63,7 +62,7 @@ absl::StatusOr<Positions> TakePositions(const std::string& group, const std::vec
 
 }  // namespace
 
-absl::Status ConsumerCore::CheckGroup(const std::vector<TopicPartition>& partitions) const {
+absl::Status ConsumerOffsets::CheckGroup(const std::vector<TopicPartition>& partitions) const {
   absl::string_view wrong;
   if (options_.group_id.empty()) wrong = "positions are kept for a group: ConsumerOptions::group_id names it";
   if (partitions.empty()) wrong = "no partition is named";
@@ -73,7 +72,7 @@ absl::Status ConsumerCore::CheckGroup(const std::vector<TopicPartition>& partiti
   return wrong.empty() ? absl::OkStatus() : MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, wrong);
 }
 
-void ConsumerCore::Commit(Positions positions, Consumer::CommitDone done) {
+void ConsumerOffsets::Commit(Positions positions, Consumer::CommitDone done) {
   std::vector<TopicPartition> partitions;
   for (const auto& [partition, offset] : positions) partitions.push_back(partition);
   const auto told = std::make_shared<Consumer::CommitDone>(std::move(done));
@@ -81,7 +80,7 @@ void ConsumerCore::Commit(Positions positions, Consumer::CommitDone done) {
     if (*told) std::move (*told)(std::move(status));
   };
   const absl::Status wrong = CheckGroup(partitions);
-  if (!wrong.ok()) return calls_->Add([tell, wrong] { tell(wrong); });
+  if (!wrong.ok()) return calls_->Refuse([tell, wrong] { tell(wrong); });
   QueuedCommit commit;
   commit.request.group_id = options_.group_id;
   access_->Enter([&](const RecordAccess::Parts& node) {
@@ -96,7 +95,7 @@ void ConsumerCore::Commit(Positions positions, Consumer::CommitDone done) {
       }
     }
   });
-  commit.id = Expect(options_.commit_timeout + kLateMax, tell);
+  commit.id = calls_->Expect(options_.commit_timeout + kLateMax, tell);
   if (commit.id == 0) return;
   commit.done = [self = shared_from_this(), id = commit.id, tell](absl::StatusOr<groups::Response> answer) {
     absl::Status status = answer.status();
@@ -104,7 +103,7 @@ void ConsumerCore::Commit(Positions positions, Consumer::CommitDone done) {
       const int16_t error = ErrorIn(*answer);
       if (error != 0) status = GroupError(self->options_.group_id, error);
     }
-    self->Finish(id, [tell, status] { tell(status); });
+    self->calls_->Finish(id, [tell, status] { tell(status); });
     {
       const std::lock_guard<std::mutex> lock(self->mutex_);
       self->commits_now_ = false;
@@ -113,18 +112,17 @@ void ConsumerCore::Commit(Positions positions, Consumer::CommitDone done) {
   };
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    if (!ended_.ok()) return;
     commits_.push_back(std::move(commit));
   }
   BeginNextCommit();
 }
 
-void ConsumerCore::BeginNextCommit() {
+void ConsumerOffsets::BeginNextCommit() {
   QueuedCommit next;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    // Those that took too long were told so.
-    while (!commits_.empty() && !calls_under_way_.contains(commits_.front().id)) commits_.pop_front();
+    // Those that took too long, or whose consumer has ended, were told so.
+    while (!commits_.empty() && !calls_->IsUnderWay(commits_.front().id)) commits_.pop_front();
     if (commits_.empty() || std::exchange(commits_now_, true)) return;
     next = std::move(commits_.front());
     commits_.pop_front();
@@ -132,13 +130,13 @@ void ConsumerCore::BeginNextCommit() {
   CoordinatorCall::Begin(access_, std::move(next.request), next.deadline, std::move(next.done));
 }
 
-void ConsumerCore::Committed(const std::vector<TopicPartition>& partitions, Consumer::CommittedDone done) {
+void ConsumerOffsets::Committed(const std::vector<TopicPartition>& partitions, Consumer::CommittedDone done) {
   const auto told = std::make_shared<Consumer::CommittedDone>(std::move(done));
   const auto tell = [told](absl::StatusOr<Positions> positions) {
     if (*told) std::move (*told)(std::move(positions));
   };
   const absl::Status wrong = CheckGroup(partitions);
-  if (!wrong.ok()) return calls_->Add([tell, wrong] { tell(wrong); });
+  if (!wrong.ok()) return calls_->Refuse([tell, wrong] { tell(wrong); });
   const Places places = PlacesOf(partitions);
   wire::OffsetFetchRequest request;
   request.require_stable = true;
@@ -156,7 +154,8 @@ void ConsumerCore::Committed(const std::vector<TopicPartition>& partitions, Cons
       for (const size_t i : indexes) topic.partition_indexes.push_back(partitions[i].partition);
     }
   });
-  const uint64_t id = Expect(options_.commit_timeout + kLateMax, [tell](absl::Status why) { tell(std::move(why)); });
+  const uint64_t id =
+      calls_->Expect(options_.commit_timeout + kLateMax, [tell](absl::Status why) { tell(std::move(why)); });
   if (id == 0) return;
   CoordinatorCall::Begin(
       access_, std::move(request), deadline,
@@ -166,7 +165,7 @@ void ConsumerCore::Committed(const std::vector<TopicPartition>& partitions, Cons
           return TakePositions(self->options_.group_id, partitions, places,
                                std::get<wire::OffsetFetchResponse>(*answer));
         };
-        self->Finish(id, [tell, positions = take()]() mutable { tell(std::move(positions)); });
+        self->calls_->Finish(id, [tell, positions = take()]() mutable { tell(std::move(positions)); });
       });
 }
 
