@@ -18,6 +18,7 @@
 #include <initializer_list>
 
 #include "absl/status/status.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 
 namespace quorate {
@@ -80,25 +81,25 @@ constexpr Cure CureOf(Reason reason) {
 // The same for Kafka's numbers, as partitions and coordinators answer them.
 constexpr Cure CureOfKafkaError(int16_t error) {
   switch (error) {
-    case 5:   // LEADER_NOT_AVAILABLE
-    case 6:   // NOT_LEADER_OR_FOLLOWER
-    case 13:  // NETWORK_EXCEPTION
-    case 15:  // COORDINATOR_NOT_AVAILABLE
-    case 16:  // NOT_COORDINATOR
-    case 56:  // KAFKA_STORAGE_ERROR: a broker whose disk fails hands over
-    case 74:  // FENCED_LEADER_EPOCH
-    case 75:  // UNKNOWN_LEADER_EPOCH
+    case kafka_errors::kLeaderNotAvailable:
+    case kafka_errors::kNotLeaderOrFollower:
+    case kafka_errors::kNetworkException:
+    case kafka_errors::kCoordinatorNotAvailable:
+    case kafka_errors::kNotCoordinator:
+    case kafka_errors::kKafkaStorageError:  // a broker whose disk fails hands over
+    case kafka_errors::kFencedLeaderEpoch:
+    case kafka_errors::kUnknownLeaderEpoch:
       return Cure::kPlace;
-    case 14:  // COORDINATOR_LOAD_IN_PROGRESS
-    case 19:  // NOT_ENOUGH_REPLICAS
-    case 20:  // NOT_ENOUGH_REPLICAS_AFTER_APPEND
-    case 78:  // OFFSET_NOT_AVAILABLE
-    case 88:  // UNSTABLE_OFFSET_COMMIT
+    case kafka_errors::kCoordinatorLoadInProgress:
+    case kafka_errors::kNotEnoughReplicas:
+    case kafka_errors::kNotEnoughReplicasAfterAppend:
+    case kafka_errors::kOffsetNotAvailable:
+    case kafka_errors::kUnstableOffsetCommit:
       return Cure::kTurn;
-    case 7:  // REQUEST_TIMED_OUT
+    case kafka_errors::kRequestTimedOut:
       return Cure::kTime;
-    case 3:   // UNKNOWN_TOPIC_OR_PARTITION
-    case 35:  // UNSUPPORTED_VERSION: brokers of the last release, who keep no records, are being updated
+    case kafka_errors::kUnknownTopicOrPartition:
+    case kafka_errors::kUnsupportedVersion:  // brokers of the last release, who keep no records, are being updated
       return Cure::kNews;
     default:
       return Cure::kNone;

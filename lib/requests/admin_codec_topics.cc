@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/v1/admin.pb.h"
@@ -166,7 +167,8 @@ std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& c
     } else {
       v1::TopicState* unknown = out.add_topics();
       unknown->set_name(*name);
-      ToWire(MakeKafkaError(3, absl::StrCat("there is no topic '", *name, "'")), unknown->mutable_error());
+      ToWire(MakeKafkaError(kafka_errors::kUnknownTopicOrPartition, absl::StrCat("there is no topic '", *name, "'")),
+             unknown->mutable_error());
     }
   }
   return out.SerializeAsString();
