@@ -186,12 +186,42 @@ void CheckStaleReads(const History& history, const Clients& clients, Referee* re
   }
 }
 
+// Where an operation took effect: a read at an offset sees the records below it.
+struct LogPlace {
+  Offset offset;
+  bool writes = false;
+  size_t operation = 0;
+  friend auto operator<=>(const LogPlace&, const LogPlace&) = default;
+};
+
+// Whether one copy gives these answers in this order, and no operation comes behind one that was called after its
+// return.
+bool IsLinearization(const std::vector<LogPlace>& order, const std::vector<Operation>& operations,
+                     const SequentialModel& model) {
+  absl::flat_hash_map<std::string, std::string> states;
+  Instant last_call;
+  for (const LogPlace& place : order) {
+    const Operation& operation = operations[place.operation];
+    last_call = std::max(last_call, operation.called);
+    std::string& state = states.try_emplace(operation.key, model.InitialState()).first->second;
+    std::optional<std::string> next = model.Apply(state, operation);
+    if (!next.has_value() || operation.returned < last_call) return false;
+    state = *std::move(next);
+  }
+  return true;
+}
+
 void CheckWithModel(const History& history, const Clients& clients, const SequentialModel& model, Referee* referee) {
-  absl::flat_hash_map<std::string, bool> committed;
+  absl::flat_hash_map<absl::string_view, Offset> committed;
   for (const History::Committed& batch : history.committed()) {
-    for (absl::string_view record : batch.records) committed.emplace(std::string(record), true);
+    Offset offset = batch.entry.base;
+    for (absl::string_view record : batch.records) {
+      committed.emplace(record, offset);
+      ++offset;
+    }
   }
   std::vector<Operation> operations;
+  std::vector<LogPlace> order;
   for (const Call& call : clients.calls()) {
     if (call.kind == Call::Kind::kReadStale || call.end == Call::End::kNotApplied) continue;
     const bool answered = call.end == Call::End::kOk;
@@ -204,8 +234,13 @@ void CheckWithModel(const History& history, const Clients& clients, const Sequen
     if (answered) operation.output = call.answer;
     operation.called = call.called;
     if (answered) operation.returned = call.returned;
+    order.push_back(
+        {answered ? call.offset : committed.at(call.call.record), call.kind != Call::Kind::kRead, operations.size()});
     operations.push_back(std::move(operation));
   }
+  // Any order that works is a proof, and the log suggests one. The search is exponential in the unknown outcomes.
+  std::sort(order.begin(), order.end());
+  if (IsLinearization(order, operations, model)) return;
   const LinearizabilityVerdict verdict = CheckLinearizable(operations, model, 2'000'000);
   if (verdict.decided && !verdict.linearizable) referee->Fail("I-20", verdict.explanation);
 }

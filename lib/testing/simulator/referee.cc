@@ -54,7 +54,7 @@ std::unique_ptr<raft::Observer> Referee::LifeBegins(int node, const LifeFacts& f
   replica.leads.reset();
   replica.core = nullptr;
   replica.followed = {Epoch(-1), kNoNode};
-  nodes_[node] = key;
+  nodes_[node] = &replica;
   return std::make_unique<Watch>(this, node);
 }
 
@@ -94,8 +94,7 @@ void Referee::Trims(int node, LogPosition start) {
     Fail("I-13", absl::StrCat("node ", node, " trims its log to offset ", start.end.value(), ", its high watermark is ",
                               replica.high_watermark.value()));
   }
-  bool covered = false;
-  for (const auto& [id, digest] : snapshots_) covered = covered || id.first >= start.end;
+  const bool covered = !snapshots_.empty() && snapshots_.rbegin()->first.first >= start.end;
   if (!covered && start.end > Offset(0)) {
     Fail("I-13", absl::StrCat("node ", node, " trims its log to offset ", start.end.value(),
                               ", and no snapshot reaches that far"));

@@ -131,7 +131,7 @@ class Referee {
   // ---- What is known ----
   [[nodiscard]] const std::optional<Violation>& violation() const { return violation_; }
   [[nodiscard]] const History& history() const { return history_; }
-  [[nodiscard]] Replica& At(int node) { return *replicas_.at(nodes_.at(node)); }
+  [[nodiscard]] Replica& At(int node) { return *nodes_.at(node); }
   [[nodiscard]] bool Has(int node) const { return nodes_.contains(node); }
   [[nodiscard]] Epoch newest_epoch() const { return leaders_.empty() ? Epoch(0) : leaders_.rbegin()->first; }
   [[nodiscard]] size_t elections() const { return leaders_.size(); }
@@ -182,7 +182,7 @@ class Referee {
   uint64_t writes_ = 0;
   History history_;
   std::map<ReplicaKey, std::unique_ptr<Replica>> replicas_;
-  std::map<int, ReplicaKey> nodes_;                         // whose disk is in which machine
+  std::map<int, Replica*> nodes_;                           // whose disk is in which machine
   std::map<Epoch, ReplicaKey> leaders_;                     // I-01
   std::map<std::pair<Offset, Epoch>, uint64_t> snapshots_;  // position -> digest
   std::set<ReplicaKey> asked_;                              // to vote, by an operator
