@@ -160,7 +160,9 @@ class LargeCluster {
 
   [[nodiscard]] double PeakMemoryMib() const {
     double most = 0;
-    for (int id = 1; id <= kNodes; ++id) most = std::max(most, brokers_->PeakMemoryMib(id));
+    for (int id = 1; id <= kNodes; ++id) {
+      if (running_[id]) most = std::max(most, brokers_->PeakMemoryMib(id));
+    }
     return most;
   }
 
