@@ -185,6 +185,7 @@ void CoreImpl::On(const Message& message, const VoteRequest& request) {
   if (request.epoch < epoch_) return reply(PeerError::kFencedEpoch);
   if (request.epoch > epoch_) BecomeUnattached(request.epoch);
   if (!message.to.Matches(config_.self)) return reply(PeerError::kWrongVoter);  // F-N10
+  if (lost_records_.listens_to_askers()) lost_records_.Asked(message.from, request.log_end, OtherVoters());
 
   // M-06: also a node that knows itself for an observer answers: the record that made it a voter may be on its way.
   // This node may be the only one that has the last committed record. Another one that has it, too, stands within a

@@ -1,19 +1,24 @@
 #include "raft/lost_records.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "base/simulation.h"
 
 namespace quorate::raft {
 
 LostRecords::LostRecords(const RecoveredState& recovered)
-    : lost_end_(recovered.lost_end), blank_(recovered.log.end.end == Offset(0)) {
-  // An empty log has voted for nobody but those as empty.
+    : lost_end_(recovered.lost_end),
+      blank_(recovered.log.end.end == Offset(0)),
+      ran_before_(recovered.election.has_value() && recovered.election->epoch > Epoch(0)) {
+  // An empty log gives no vote before it may.
   const std::optional<ElectionState>& election = recovered.election;
   if (blank_ && election.has_value() && election->voted_for.id != kNoNode) there_since_ = election->epoch;
 }
 
 bool LostRecords::IsBlankBefore(const LogPosition& asker) const {
   if (!blank_ || asker.end == Offset(0)) return false;
+  if (best_other_.has_value() && asker >= *best_other_) return false;
   return !there_since_.has_value() || asker.epoch < *there_since_;
 }
 
@@ -21,6 +26,19 @@ bool LostRecords::MayHaveForgotten(const LogPosition& log_end, const LogPosition
   const bool forgotten = (Lacks(log_end) && asker < *lost_end_) || IsBlankBefore(asker);
   if (forgotten) QUORATE_MARK("C-03");
   return forgotten;
+}
+
+void LostRecords::Asked(const ReplicaKey& by, const LogPosition& asker, const std::vector<ReplicaKey>& other_voters) {
+  LogPosition best;
+  size_t heard = 0;
+  for (const ReplicaKey& voter : other_voters) {
+    if (voter.Matches(by)) others_[voter.id] = std::max(others_[voter.id], asker);
+    const auto known = others_.find(voter.id);
+    if (known == others_.end()) continue;
+    best = std::max(best, known->second);
+    ++heard;
+  }
+  if (heard > 0 && heard == other_voters.size()) best_other_ = best;
 }
 
 void LostRecords::VotedFor(const LogPosition& asker, Epoch epoch) {

@@ -16,12 +16,18 @@
 // there from the beginning. What it can't tell any more is that it was killed while it caught up: then it is taken for
 // one that lags.
 //
+// Only the newest epoch's vote is stored, so a replica that is started again may have forgotten that it was there from
+// the beginning, and a new cluster of two or four would wait for ever with all its members alive. So once each of the
+// other voters has said where its log ends, such a replica votes for the best of them: nobody has more.
+//
 // Single-threaded, like everything here.
 #ifndef QUORATE_RAFT_LOST_RECORDS_H_
 #define QUORATE_RAFT_LOST_RECORDS_H_
 
+#include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "quorate/raft/core.h"
 #include "quorate/types.h"
@@ -41,6 +47,8 @@ class LostRecords {
   // This replica may have had more than the asker, and not know it any more: it must not vote for it.
   [[nodiscard]] bool MayHaveForgotten(const LogPosition& log_end, const LogPosition& asker) const;
 
+  // Another replica asked for a vote or a pre-vote. Only while listens_to_askers().
+  void Asked(const ReplicaKey& by, const LogPosition& asker, const std::vector<ReplicaKey>& other_voters);
   // A vote was given in `epoch`.
   void VotedFor(const LogPosition& asker, Epoch epoch);
   // By the pre-votes that were granted. Then nobody has what was lost.
@@ -48,6 +56,7 @@ class LostRecords {
   // The leader of `epoch` has committed up to `high_watermark`; `log` is the leader's as far as it goes.
   void Followed(const ReplicaLog& log, Epoch epoch, Offset high_watermark);
 
+  [[nodiscard]] bool listens_to_askers() const { return blank_ && ran_before_; }
   // Where the log had ended; nullopt: nothing is known to be lost.
   [[nodiscard]] const std::optional<LogPosition>& lost_end() const { return lost_end_; }
   // For people; empty: nothing is missing.
@@ -55,8 +64,11 @@ class LostRecords {
 
  private:
   std::optional<LogPosition> lost_end_;
-  bool blank_;                        // empty: new, or formatted in the place of one that had records
-  std::optional<Epoch> there_since_;  // ... but it has voted for somebody as blank, in this epoch
+  bool blank_;                             // empty: new, or formatted in the place of one that had records
+  std::optional<Epoch> there_since_;       // ... but it has voted for somebody as blank, in this epoch
+  const bool ran_before_;                  // ... or may have, in an earlier life
+  std::map<NodeId, LogPosition> others_;   // where the logs of the other voters end
+  std::optional<LogPosition> best_other_;  // once all of them have said so
 };
 
 }  // namespace quorate::raft

@@ -62,6 +62,17 @@ TEST_CASE("R-05: who voted while all logs were empty has been there from the beg
   }
 }
 
+TEST_CASE("R-05: an empty log that may have forgotten its first vote votes for the best of all others", "[raft]") {
+  const bool ran_before = GENERATE(true, false);
+  OneCore::Setup setup;
+  if (ran_before) setup.election = ElectionState{Epoch(2), {}, kNoNode};
+  OneCore one(setup);
+  CHECK_FALSE(GrantsPreVote(one, EndAt(1, 3)));  // node 3 may have more
+  one.Request(3, VoteRequest{.epoch = Epoch(2), .log_end = EndAt(1, 4), .pre_vote = true});
+  CHECK_FALSE(VotesFor(one, EndAt(1, 3)));
+  CHECK(VotesFor(one, EndAt(1, 4)) == ran_before);
+}
+
 TEST_CASE("R-05: a log that lost its end votes for nobody who has less", "[raft]") {
   OneCore one(
       {.log = OneCore::Log(0, 4, 2), .election = ElectionState{Epoch(2), {}, kNoNode}, .lost_end = EndAt(2, 5)});

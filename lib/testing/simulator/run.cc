@@ -195,8 +195,10 @@ class OneRun {
 
   void StayQuiet() {
     // What is still on its way from before - a late duplicate may take two minutes - has no part in this. But a
-    // connection whose end is noticed only now costs somebody the sight of its leader: those are waited for.
-    RunFor(std::max(cluster_.network().last_break() - scheduler_.now(), absl::ZeroDuration()));
+    // connection whose end is noticed only now costs somebody the sight of its leader: those are waited for, and so is
+    // the election that the last of them may bring about.
+    const Instant calm = cluster_.network().last_break() + (HealTime(1) + lasting_.Delay()) / 10;
+    RunFor(std::max(calm - scheduler_.now(), absl::ZeroDuration()));
     if (!RunUntil([&] { return IsSettled(); }, HealTime(1) + lasting_.Delay())) {
       return referee_.Fail("I-26",
                            absl::StrCat("the leader that all agreed on was lost again, or doesn't hand over to ",
