@@ -196,6 +196,8 @@ void NodeImpl::MakeEngine() {
   auto engine = std::make_unique<quorum::Engine>(std::move(options), std::move(quorum), &applier_);
   applier_.Attach(engine.get());
   engine->versions().set_own(kQuorateVersionMax);
+  // A bound that somebody chose is kept to the letter.
+  if (options_.snapshots.log_bytes == SnapshotPolicy().log_bytes) engine->ScaleSnapshotsWithState();
   active_controller_.Attach(engine.get());
   requests_->Attach(engine.get());
   const std::lock_guard<std::mutex> lock(life_);

@@ -121,7 +121,10 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   applied_end_ = Offset();
   const std::optional<raft::RecoveredState::Snapshot> snapshot = recovered.snapshot;
   core_ = raft::Core::Make(std::move(config), std::move(recovered), dependencies_.random);
-  if (snapshot.has_value()) Install(snapshot->info.id);
+  if (snapshot.has_value()) {
+    snapshot_schedule_.NoteSize(snapshot->info.bytes);
+    Install(snapshot->info.id);
+  }
   // Both in one task: what the transport says meanwhile waits behind it. The core doesn't hear before its start, and
   // a connection that it never heard of is one whose break means nothing to it.
   absl::Status started = dependencies_.transport->Start(identity, this);

@@ -123,6 +123,8 @@ class Engine final : private PeerHandler {
   QuorumDescription Describe();
   HostVersion LowestHostVersion();
   PeerVersions& versions() { return versions_; }
+  // Before Start: as SnapshotSchedule::ScaleWithState.
+  void ScaleSnapshotsWithState() { snapshot_schedule_.ScaleWithState(); }
 
   // ---- On the strand ---------------------------------------------------------------------------------
   [[nodiscard]] Instant Now() const { return dependencies_.clock->Now(); }

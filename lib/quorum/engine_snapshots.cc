@@ -99,6 +99,7 @@ void Engine::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
   const LogPosition previous = core_->snapshot();
   core_->SnapshotTaken(Now(), *written, previous);
   if (previous.end > Offset()) TrimLog(previous);
+  snapshot_schedule_.NoteSize(written->bytes);
   snapshot_schedule_.Succeed(Now(), written->id);
 }
 

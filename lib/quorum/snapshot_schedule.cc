@@ -31,8 +31,9 @@ bool SnapshotSchedule::WantedByPolicy(Instant now) const {
 }
 
 Instant SnapshotSchedule::DueAt(int factor) const {
+  const uint64_t bound = std::max(policy_.log_bytes, scales_ ? snapshot_bytes_ : 0);
   // Divided, because a policy's bytes times something may be more than there are numbers.
-  if (policy_.log_bytes > 0 && bytes_ / static_cast<uint64_t>(factor) >= policy_.log_bytes) return Instant();
+  if (policy_.log_bytes > 0 && bytes_ / static_cast<uint64_t>(factor) >= bound) return Instant();
   if (policy_.interval <= absl::ZeroDuration()) return Instant::Infinite();
   return last_ + std::min(policy_.interval, kIntervalMax) * factor;
 }

@@ -42,6 +42,10 @@ class SnapshotSchedule {
 
   SnapshotSchedule(SnapshotPolicy policy, Instant now) : policy_(policy), last_(now) {}
 
+  // From now on the log may also grow as large as the last snapshot (thesis section 5.1.2). A fixed bound makes the
+  // cost of a record grow with the state: a hundred megabytes would be written for each twenty of log.
+  void ScaleWithState() { scales_ = true; }
+  void NoteSize(uint64_t snapshot_bytes) { snapshot_bytes_ = snapshot_bytes; }
   // So much was committed.
   void Committed(uint64_t bytes) { bytes_ += bytes; }
   // Until then somebody is taken to be loading a snapshot from here. Requests aren't postponed.
@@ -88,6 +92,8 @@ class SnapshotSchedule {
   Instant last_;                   // the last one began, or the node did
   uint64_t bytes_ = 0;             // committed since
   uint64_t bytes_in_capture_ = 0;  // of them, those that the running one will stand for
+  uint64_t snapshot_bytes_ = 0;
+  bool scales_ = false;
   bool running_ = false;
   int failures_ = 0;  // in a row
   Instant retry_at_;

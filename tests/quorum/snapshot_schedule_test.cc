@@ -207,5 +207,16 @@ TEST_CASE("a policy of any size is not too large to be multiplied", "[quorum][sn
   CHECK(schedule.NextDeadline(true) > AtSecond(1'000'000));
 }
 
+TEST_CASE("a schedule that scales lets the log grow as large as the last snapshot", "[quorum][snapshot]") {
+  SnapshotSchedule schedule(Policy(100, absl::ZeroDuration()), AtSecond(1));
+  schedule.NoteSize(500);
+  schedule.Committed(499);
+  CHECK(schedule.IsDue(AtSecond(1)));
+  schedule.ScaleWithState();
+  CHECK_FALSE(schedule.IsDue(AtSecond(1)));
+  schedule.Committed(1);
+  CHECK(schedule.IsDue(AtSecond(1)));
+}
+
 }  // namespace
 }  // namespace quorate::quorum
