@@ -82,6 +82,7 @@ void IsrKeeper::Stop() {
 
 std::optional<ReplicaList> IsrKeeper::Wanted(const MetadataImage& image, const PartitionInfo& partition) {
   ReplicaList wanted;
+  wanted.reserve(partition.replicas.size());
   // A leader from outside the ISR says when it has recovered (KIP-704); without data that is at once.
   bool differs = partition.recovery != LeaderRecoveryState::kRecovered;
   for (const NodeId replica : partition.replicas) {

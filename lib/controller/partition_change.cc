@@ -1,11 +1,13 @@
 #include "controller/partition_change.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorate::controller {
 
 ReplicaList InReplicaOrder(const ReplicaList& replicas, const ReplicaList& members) {
   ReplicaList ordered;
+  ordered.reserve(members.size());
   for (NodeId replica : replicas) {
     if (std::find(members.begin(), members.end(), replica) != members.end()) ordered.push_back(replica);
   }
@@ -27,7 +29,7 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
   }
   if (isr.empty()) isr = current.isr;  // its last member stays
   if (election.leader != current.leader) record.leader = election.leader;
-  if (isr != current.isr) record.isr = isr;
+  if (isr != current.isr) record.isr = std::move(isr);
   if (recovery != current.recovery) record.recovery = recovery;
   if (record.changes_nothing()) return std::nullopt;
   return record;

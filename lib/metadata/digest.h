@@ -36,7 +36,7 @@ class EntryHash {
  public:
   explicit EntryHash(EntryKind kind);
   // In place, because a large fence hashes millions of numbers.
-  EntryHash& Add(uint64_t value) {
+  [[gnu::always_inline]] EntryHash& Add(uint64_t value) {
     high_ = Mix(high_ + 0x9e3779b97f4a7c15 + value);
     low_ = Mix((low_ ^ value) * 0xd1342543de82ef95 + 0x2545f4914f6cdd1d);
     return *this;

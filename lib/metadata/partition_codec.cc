@@ -98,7 +98,7 @@ class Writer {
     List(kIds, *ids);
   }
   // With what stands in front of the fields.
-  [[nodiscard]] std::string Take(uint8_t type) {
+  [[nodiscard]] absl::string_view Take(uint8_t type) {
     const size_t length = size_ - kHeadBytes;
     const bool is_short = length < 0x80;
     char* head = bytes_ + (is_short ? 1 : 0);
@@ -106,7 +106,7 @@ class Writer {
     head[1] = static_cast<char>(type);
     head[2] = static_cast<char>(is_short ? length : (length & 0x7f) | 0x80);
     if (!is_short) head[3] = static_cast<char>(length >> 7);
-    return std::string(head, static_cast<size_t>(bytes_ + size_ - head));
+    return absl::string_view(head, static_cast<size_t>(bytes_ + size_ - head));
   }
 
  private:
@@ -114,10 +114,10 @@ class Writer {
   size_t size_ = kHeadBytes;
 };
 
-std::string Encode(const PartitionRecord& record) {
+// The result lies in `out`.
+absl::string_view Encode(const PartitionRecord& record, Writer& out) {
   const PartitionInfo& info = record.info;
   if (info.replicas.size() > limits::kReplicasMax || info.isr.size() > limits::kReplicasMax) return {};
-  Writer out;
   out.Id(record.id);
   out.List(kReplicas, info.replicas);
   out.List(kIsr, info.isr);
@@ -128,12 +128,11 @@ std::string Encode(const PartitionRecord& record) {
   return out.Take(kPartition);
 }
 
-std::string Encode(const PartitionChangeRecord& record) {
+absl::string_view Encode(const PartitionChangeRecord& record, Writer& out) {
   if ((record.isr && record.isr->size() > limits::kReplicasMax) ||
       (record.replicas && record.replicas->size() > limits::kReplicasMax)) {
     return {};
   }
-  Writer out;
   out.Id(record.id);
   out.Message(kNewIsr, record.isr);
   if (record.leader) out.Leader(kNewLeader, *record.leader);
@@ -245,15 +244,17 @@ PartitionChangeRecord ReadPartitionChange(Reader& in) {
 
 template <typename R>
 std::optional<Record> Checked(R record, const Reader& in, absl::string_view bytes) {
-  if (!in.AtEnd() || Encode(record) != bytes) return std::nullopt;
-  return Record(std::move(record));
+  Writer out;
+  if (!in.AtEnd() || Encode(record, out) != bytes) return std::nullopt;
+  return std::optional<Record>(std::in_place, std::move(record));
 }
 
 }  // namespace
 
 std::string EncodePartitionRecord(const Record& record) {
-  if (const auto* change = std::get_if<PartitionChangeRecord>(&record)) return Encode(*change);
-  if (const auto* partition = std::get_if<PartitionRecord>(&record)) return Encode(*partition);
+  Writer out;
+  if (const auto* change = std::get_if<PartitionChangeRecord>(&record)) return std::string(Encode(*change, out));
+  if (const auto* partition = std::get_if<PartitionRecord>(&record)) return std::string(Encode(*partition, out));
   return {};
 }
 

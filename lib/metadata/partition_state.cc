@@ -154,6 +154,8 @@ absl::StatusOr<PartitionState> PartitionState::Pack(Slot topic, int32_t partitio
 
 PartitionInfo PartitionState::Unpack() const {
   PartitionInfo info;
+  info.replicas.reserve(replica_count_);
+  info.isr.reserve(replica_count_);
   const int32_t* all = ids();
   for (size_t i = 0; i < replica_count_; ++i) {
     info.replicas.push_back(NodeId(all[i]));

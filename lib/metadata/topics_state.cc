@@ -19,6 +19,26 @@ absl::Status TooMany(absl::string_view what, size_t limit) {
                    absl::StrCat("There is no room for another ", what, ": ", limit, " is the limit."));
 }
 
+// The first half of a partition's hash, which a change of leader or ISR leaves as it is; and the rest.
+EntryHash HashReplicas(const PartitionId& id, const PartitionState& partition) {
+  EntryHash hash(EntryKind::kPartition);
+  hash.Add(id.topic.value()).Add(static_cast<uint64_t>(id.partition)).Add(partition.replica_count());
+  for (size_t i = 0; i < partition.replica_count(); ++i) hash.Add(static_cast<uint64_t>(partition.replica(i).value()));
+  return hash;
+}
+
+MetadataDigest HashLeadership(EntryHash hash, const PartitionState& partition) {
+  size_t isr_size = 0;
+  for (size_t i = 0; i < partition.replica_count(); ++i) isr_size += partition.in_isr(i) ? 1 : 0;
+  hash.Add(isr_size);
+  for (size_t i = 0; i < partition.replica_count(); ++i) {
+    if (partition.in_isr(i)) hash.Add(static_cast<uint64_t>(partition.replica(i).value()));
+  }
+  hash.Add(static_cast<uint64_t>(partition.leader().value())).Add(static_cast<uint64_t>(partition.leader_epoch()));
+  hash.Add(static_cast<uint64_t>(partition.partition_epoch())).Add(static_cast<uint64_t>(partition.recovery()));
+  return hash.Finish();
+}
+
 }  // namespace
 
 std::string CollisionKey(absl::string_view name) {
@@ -188,8 +208,8 @@ void TopicsState::ReplacePartition(Slot slot, const PartitionState& now) {
   } else if (old.leader() == kNoNode) {
     leaderless.Erase(slot);
   }
-  const PartitionId id = IdOf(now);
-  Rehash(now.topic(), HashPartition(id, old), HashPartition(id, now));
+  const EntryHash replicas = HashReplicas(IdOf(now), now);
+  Rehash(now.topic(), HashLeadership(replicas, old), HashLeadership(replicas, now));
 }
 
 void TopicsState::Rehash(Slot topic, const MetadataDigest& old, const MetadataDigest& now) {
@@ -277,21 +297,7 @@ MetadataDigest HashPartition(const PartitionId& id, const PartitionInfo& info) {
 }
 
 MetadataDigest HashPartition(const PartitionId& id, const PartitionState& partition) {
-  EntryHash hash(EntryKind::kPartition);
-  const size_t count = partition.replica_count();
-  size_t isr_size = 0;
-  hash.Add(id.topic.value()).Add(static_cast<uint64_t>(id.partition)).Add(count);
-  for (size_t i = 0; i < count; ++i) {
-    hash.Add(static_cast<uint64_t>(partition.replica(i).value()));
-    if (partition.in_isr(i)) ++isr_size;
-  }
-  hash.Add(isr_size);
-  for (size_t i = 0; i < count; ++i) {
-    if (partition.in_isr(i)) hash.Add(static_cast<uint64_t>(partition.replica(i).value()));
-  }
-  hash.Add(static_cast<uint64_t>(partition.leader().value())).Add(static_cast<uint64_t>(partition.leader_epoch()));
-  hash.Add(static_cast<uint64_t>(partition.partition_epoch())).Add(static_cast<uint64_t>(partition.recovery()));
-  return hash.Finish();
+  return HashLeadership(HashReplicas(id, partition), partition);
 }
 
 }  // namespace quorate::metadata
