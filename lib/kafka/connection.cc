@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
 #include "base/utf8.h"
@@ -153,9 +154,12 @@ bool Connection::OnFrame(net::Frame frame, net::BudgetShare share) {
 
 bool Connection::MayBeginLocked(const Request& request) const {
   if (under_way_.empty()) return true;
-  const Request& before = *under_way_.back();
-  return request.row != nullptr && request.row == before.row && request.row->options.pipelined &&
-         under_way_.size() < kPipelinedRequestsMax && under_way_bytes_ + request.bytes() <= kPipelinedBytesMax;
+  if (request.row == nullptr || request.row != under_way_.back()->row) return false;
+  const bool pipelined =
+      request.row->options.pipelined ||
+      (request.row->options.pipelined_for_brokers && absl::StartsWith(request.call.context.client_id, kBrokerClientId));
+  return pipelined && under_way_.size() < kPipelinedRequestsMax &&
+         under_way_bytes_ + request.bytes() <= kPipelinedBytesMax;
 }
 
 void Connection::BeginLocked(const std::shared_ptr<Request>& request) {

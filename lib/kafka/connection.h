@@ -1,7 +1,8 @@
 // File: kafka/connection.h
 //
 // One client's connection. Requests are worked on one at a time, and answers leave in the order of the requests (K-B4);
-// only requests of a pipelined API (Produce) may begin while those of the same API before them wait for their answers.
+// only requests of a pipelined API (Produce, and a follower's Fetch) may begin while those of the same API before them
+// wait for their answers.
 //
 // Whoever gives an answer writes it. The I/O thread is only woken when the next request has come in the meantime, which
 // a client that waits for its answers never makes happen.

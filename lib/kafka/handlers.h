@@ -99,7 +99,11 @@ struct ServeOptions {
   // The next request of this API may begin before this one is answered. Its handler sees the requests of a connection
   // in their order all the same. Without it one request of a connection is worked on at a time (K-B4).
   bool pipelined = false;
+  bool pipelined_for_brokers = false;  // the same, only for clients whose id begins with kBrokerClientId
 };
+
+// Brokers give each other this client id, with their number behind it.
+inline constexpr absl::string_view kBrokerClientId = "broker-";
 
 class ApiTable {
  public:

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kafka/client_connection.h"
+#include "kafka/handlers.h"
 #include "quorate/status.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/group_offsets.h"
@@ -100,7 +101,7 @@ std::shared_ptr<ClientConnection> ClientImpl::ConnectionTo(Key key) {
   std::shared_ptr<ClientConnection>& connection = connections_[key];
   if (connection != nullptr) return connection;
   ClientConnectionOptions options;
-  options.client_id = absl::StrCat("broker-", options_.self.value());
+  options.client_id = absl::StrCat(kBrokerClientId, options_.self.value());
   options.connect_timeout = options_.connect_timeout;
   options.locate = [this, broker = key.first] { return Locate(broker); };
   if (key.second == Lane::kFetch && options_.on_broker_gone != nullptr)

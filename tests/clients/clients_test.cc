@@ -84,5 +84,22 @@ TEST_CASE("Kafka's Java client writes records and reads them back in order", "[c
   CHECK(output.text.find("ok: 500 records") != std::string::npos);
 }
 
+TEST_CASE("The first record of a partition doesn't wait for the fetches that its followers have parked", "[clients]") {
+  if (!Have("kcat", {"/usr/bin/env", "kcat", "-V"})) return;
+  Cluster cluster(3, 3, "replica.fetch.wait.max.ms=200000\nreplica.lag.time.max.ms=400000\n");
+  for (int id = 1; id <= 3; ++id) cluster.Start(id);
+  REQUIRE(cluster.WaitUntilInService({1, 2, 3}));
+  // Each broker leads two of them, and its followers wait for the first when the second is written to.
+  REQUIRE(cluster.Create(NewTopic{.name = "wide", .partitions = 6, .replication_factor = 3}, {1, 2, 3}).ok());
+  REQUIRE(cluster.WaitUntilKnown("wide", {1, 2, 3}));
+  for (int partition = 0; partition < 6; ++partition) {
+    const std::string script = absl::StrCat("echo mail | kcat -P -X message.timeout.ms=20000 -t wide -p ", partition,
+                                            " -b ", ServersOf(cluster));
+    const CommandOutput written = RunCommand({"/bin/sh", "-c", script}, kPatience);
+    INFO(written.text);
+    REQUIRE(written.exit_code == 0);
+  }
+}
+
 }  // namespace
 }  // namespace quorate::testing

@@ -40,9 +40,9 @@ broker::Answer<ProduceResponse> WithoutAnswer(Reply<ProduceResponse> reply) {
 
 // An API whose requests and answers go to the replicas and back as they are.
 template <typename Request, typename Response, typename Method>
-void Pass(const Backend& backend, Method method, ApiTable* table) {
+void Pass(const Backend& backend, Method method, ApiTable* table, ServeOptions options = {}) {
   table->Serve<Request, Response>(
-      {}, [replicas = backend.replicas, method](const Call& call, Request request, Reply<Response> reply) {
+      options, [replicas = backend.replicas, method](const Call& call, Request request, Reply<Response> reply) {
         (replicas->*method)(call.context, call.version(), std::move(request), std::move(reply));
       });
 }
@@ -60,7 +60,8 @@ void ServeRecords(const Backend& backend, ApiTable* table) {
             call.context, call.version(), std::move(request), call.frame,
             wants_answer ? broker::Answer<ProduceResponse>(std::move(reply)) : WithoutAnswer(std::move(reply)));
       });
-  Pass<wire::FetchRequest, wire::FetchResponse>(backend, &Replicas::Fetch, table);
+  // A follower that has a further partition to name doesn't wait for its parked fetch: the new one ends it (K-F11).
+  Pass<wire::FetchRequest, wire::FetchResponse>(backend, &Replicas::Fetch, table, {.pipelined_for_brokers = true});
   Pass<wire::ListOffsetsRequest, wire::ListOffsetsResponse>(backend, &Replicas::ListOffsets, table);
   Pass<wire::OffsetForLeaderEpochRequest, wire::OffsetForLeaderEpochResponse>(backend, &Replicas::OffsetForLeaderEpoch,
                                                                               table);
