@@ -87,6 +87,7 @@ class StripedPlacer {
       placed_ = 0;
     }
     ReplicaList replicas;
+    replicas.reserve(static_cast<size_t>(count));
     // The leader is of the rack whose turn it is, or of the next one that has an unfenced broker.
     size_t leader_rack = offset_;
     replicas.push_back(racks_[leader_rack].unfenced.Next(at_));

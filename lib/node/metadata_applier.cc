@@ -28,6 +28,11 @@ void MetadataApplier::Commit(quorum::CommittedChunk chunk) {
 
 void MetadataApplier::Begin() {
   const WorkPtr work = waiting_.front();
+  if (decided_ != nullptr) {
+    std::optional<metadata::BuiltImage> known =
+        decided_->Take(slot_->Load(), {work->chunk.end(), work->chunk.batches.back().epoch()});
+    if (known.has_value()) return Show(work, *std::move(known));
+  }
   size_t records = 0;
   for (const Batch& batch : work->chunk.batches) records += batch.record_count();
   if (records <= kRecordsPerTurn || worker_ == nullptr) return Show(work, ReplayChunk(work->chunk, slot_->Load()));

@@ -32,6 +32,7 @@
 #include "quorate/log_sink.h"
 #include "quorate/metadata.h"
 #include "quorum/engine.h"
+#include "requests/decided_images.h"
 
 namespace quorate::node {
 
@@ -52,8 +53,11 @@ class MetadataApplier final : public quorum::CommitSink {
   MetadataApplier(ImageSlot* slot, ApplierEvents events, std::unique_ptr<Executor> worker = nullptr)
       : slot_(slot), events_(std::move(events)), worker_(std::move(worker)) {}
 
-  // Before the engine starts.
-  void Attach(quorum::Engine* engine) { engine_ = engine; }
+  // Before the engine starts. `decided`: the images that this node's controller has made already; may be null.
+  void Attach(quorum::Engine* engine, requests::DecidedImages* decided = nullptr) {
+    engine_ = engine;
+    decided_ = decided;
+  }
 
   void Commit(quorum::CommittedChunk chunk) override;
   void Capture(quorum::CaptureDone done) override;
@@ -91,6 +95,7 @@ class MetadataApplier final : public quorum::CommitSink {
   ImageSlot* const slot_;
   ApplierEvents events_;
   std::unique_ptr<Executor> worker_;
+  requests::DecidedImages* decided_ = nullptr;
   quorum::Engine* engine_ = nullptr;
   std::deque<WorkPtr> waiting_;   // in order; the first one is under way
   std::optional<Loaded> loaded_;  // takes its place when nothing waits any more

@@ -194,7 +194,7 @@ void NodeImpl::MakeEngine() {
     hub_.CallHost("the fault callback", [&] { std::exchange(dependencies_.on_fault, nullptr)(std::move(cause)); });
   };
   auto engine = std::make_unique<quorum::Engine>(std::move(options), std::move(quorum), &applier_);
-  applier_.Attach(engine.get());
+  applier_.Attach(engine.get(), active_controller_.decided());
   engine->versions().set_own(kQuorateVersionMax);
   // A bound that somebody chose is kept to the letter.
   if (options_.snapshots.log_bytes == SnapshotPolicy().log_bytes) engine->ScaleSnapshotsWithState();

@@ -68,6 +68,7 @@ void ActiveController::Claim(Epoch epoch, const MetadataImagePtr& committed) {
 void ActiveController::Renounce(const absl::Status& why) {
   if (!controller_.active()) return;
   controller_.Renounce();
+  decided_.Clear();
   Log(LogLevel::kInfo, absl::StrCat("event=controller_renounced node=", self_.value(),
                                     " epoch=", claimed_epoch_.value(), " cause=\"", ShownStatus(why), "\""));
   std::deque<Deferred> deferred = std::exchange(deferred_, {});
@@ -134,6 +135,8 @@ absl::Status ActiveController::Propose(absl::Span<const metadata::Record> record
     // The controller decided something that no node can apply; it is in the log all the same.
     engine_->Halt(MakeError(Reason::kCorruption, Outcome::kUnknown,
                             absl::StrCat("the controller can't replay its own decision: ", replayed.message())));
+  } else {
+    decided_.Add(records, controller_.uncommitted());
   }
   return absl::OkStatus();
 }

@@ -42,6 +42,7 @@
 #include "quorate/environment.h"
 #include "quorate/log_sink.h"
 #include "quorum/engine.h"
+#include "requests/decided_images.h"
 
 namespace quorate::requests {
 
@@ -65,6 +66,8 @@ class ActiveController {
   void OnLeadership(const Leadership& leadership, const MetadataImagePtr& committed);
   // A newer image was committed. Before the proposals in it are completed.
   void OnCommitted(const MetadataImagePtr& committed);
+  // For the applier, which takes them out.
+  DecidedImages* decided() { return &decided_; }
   // What was committed was replaced by a snapshot. A leader never gets one (M-23), so nothing of ours is in its way;
   // should the impossible happen, no decision outlives the image that it was made on.
   void OnLoaded(const MetadataImagePtr& committed);
@@ -178,6 +181,7 @@ class ActiveController {
   Epoch claimed_epoch_;
   uint64_t term_ = 0;  // counts claims: an epoch may have several
   MetadataImagePtr committed_ = MetadataImage::Empty();
+  DecidedImages decided_;
   std::deque<Deferred> deferred_;              // ascending
   std::deque<Task> turns_;                     // see InAnotherTurn
   std::mutex contacts_mutex_;                  // guards the one below

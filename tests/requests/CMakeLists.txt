@@ -1,3 +1,4 @@
 quorate_test(requests
-  SOURCES admin_client_test.cc codec_test.cc config_test.cc forwarder_test.cc quorum_admin_test.cc requests_test.cc rows_test.cc
+  SOURCES admin_client_test.cc codec_test.cc config_test.cc decided_images_test.cc
+          forwarder_test.cc quorum_admin_test.cc requests_test.cc rows_test.cc
   DEPENDS quorate::admin_proto quorate::requests quorate::service quorate::testing)
