@@ -205,7 +205,7 @@ void IsrProposals::Send(const std::shared_ptr<Round>& round) {
     round->sent_at = context_->clock->Now();
     std::erase_if(round->entries, [&](const Round::Entry& entry) {
       const PartitionId& id = entry.host->id();
-      if (!entry.leads) leaders_.erase(id);
+      if (!entry.leads && !due_.contains(id)) leaders_.erase(id);  // else it may have begun to lead since it was asked
       return !entry.proposal.has_value() || !MayPropose(id, *entry.proposal, round->sent_at);
     });
     if (HasDormantDue(round->sent_at)) round->dormant = table_->TakeDormantIsrs(kChangesPerRequest - round->size());

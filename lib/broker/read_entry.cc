@@ -75,8 +75,11 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
     const partition::Replica::FollowerFetch fetch{
         terms.follower,          terms.follower_epoch, from, Offset(asked.log_start_offset), asked.current_leader_epoch,
         asked.last_fetched_epoch};
-    if (std::exchange(named, false)) replica.OnFollowerFetch(owner->context().clock->Now(), fetch, out);
+    if (named) replica.OnFollowerFetch(owner->context().clock->Now(), fetch, out);
     plan = replica.PlanFollowerRead(fetch);
+    // A refused position wasn't counted. If the next request takes the place of this one, the follower never hears of
+    // that.
+    named = named && plan.error != 0;
   } else {
     plan = replica.PlanRead(
         {from, asked.current_leader_epoch, asked.last_fetched_epoch, terms.stable_only, terms.may_follow});

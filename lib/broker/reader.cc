@@ -35,9 +35,9 @@ Reader::Reader(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTa
 void Reader::Ask(Question question) {
   Enter([this, question = std::move(question)]() mutable {
     if (closed_) return AnswerNothing(std::move(question));
-    if (next_.has_value()) AnswerNothing(*std::exchange(next_, std::nullopt));  // it never had its turn
-    next_ = std::move(question);
-    if (busy_ == nullptr) BeginNext();
+    if (busy_ != nullptr) return next_.push_back(std::move(question));
+    Begin(std::move(question));
+    Turn();
   });
 }
 
@@ -45,7 +45,7 @@ void Reader::Close() {
   Enter([this] {
     closed_ = true;
     if (question_.has_value()) AnswerNothing(EndQuestion());
-    if (next_.has_value()) AnswerNothing(*std::exchange(next_, std::nullopt));
+    for (Question& question : std::exchange(next_, {})) AnswerNothing(std::move(question));
     for (const auto& [key, entry] : entries_) entry->StopWaiting();
     entries_.clear();
     queue_.clear();
@@ -53,10 +53,10 @@ void Reader::Close() {
   });
 }
 
-void Reader::BeginNext() {
-  QUORATE_INVARIANT(next_.has_value() && busy_ == nullptr, "question=", number_);
+void Reader::Begin(Question question) {
+  QUORATE_INVARIANT(busy_ == nullptr, "question=", number_);
   if (question_.has_value()) AnswerNothing(EndQuestion());
-  question_ = std::exchange(next_, std::nullopt);
+  question_ = std::move(question);
   self_ = shared_from_this();
   ++number_;
   wire::FetchRequest& request = question_->request;
@@ -78,7 +78,6 @@ void Reader::BeginNext() {
   }
   TakeNames(&request);
   size_.store(entries_.size(), std::memory_order_relaxed);
-  Turn();
 }
 
 void Reader::TakeNames(wire::FetchRequest* request) {
@@ -251,7 +250,9 @@ void Reader::OnEntryRead() {
     if (!QUORATE_INVARIANT(entry != nullptr, "question=", number_)) return;
     if (closed_) return entry->StopWaiting();
     OnRead(entry);
-    next_.has_value() ? BeginNext() : Turn();
+    // Each is begun, though the next one ends it at once: a session is told of a change only once.
+    for (Question& question : std::exchange(next_, {})) Begin(std::move(question));
+    Turn();
   });
 }
 

@@ -69,7 +69,7 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
   }
 
   // ---- Questions ----
-  void BeginNext();
+  void Begin(Question question);
   void TakeNames(wire::FetchRequest* request);
   void Turn();
   void Decide();
@@ -102,7 +102,7 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
   std::vector<EntryPtr> queue_;  // those before `queue_begin_` are spent
   size_t queue_begin_ = 0;
   std::optional<Question> question_;  // that is being answered
-  std::optional<Question> next_;      // waits only for a partition that is just being read
+  std::vector<Question> next_;        // wait only for a partition that is just being read
   std::vector<EntryPtr> read_;        // for the question, in order
   uint64_t bytes_ = 0;                // of these
   size_t unknown_ = 0;                // of these, partitions that there aren't

@@ -303,5 +303,65 @@ TEST_CASE("a follower reads what isn't committed, and its next fetch commits it"
   CHECK(Values(broker.ReadNow("orders", 0).records) == Strings{"a"});
 }
 
+// Broker 2 follows four partitions in one session, which has the first of them.
+struct FollowerSession {
+  FollowerSession() {
+    topic = one.CreateTopic("orders", 4, {NodeId(1), NodeId(2)});
+    wire::FetchRequest first = Naming(0, 0);
+    first.max_wait_ms = 0;
+    id = one.FetchNow(std::move(first)).session_id;
+    REQUIRE(id != 0);
+  }
+  wire::FetchRequest Naming(int partition, int64_t offset) {
+    wire::FetchRequest request = OneBroker::From("orders", offset, partition);
+    request.replica_id = 2;
+    request.session_id = id;
+    request.session_epoch = epoch++;
+    return request;
+  }
+  // A record that only broker 1 has so far.
+  void Write(int partition) {
+    wire::BatchBuilder batch({});
+    batch.Add({.timestamp = absl::ToUnixMillis(one.machine.clock.WallNow()), .value = "first"});
+    REQUIRE(one.SendNow("orders", batch.Build(), /*acks=*/1, partition).error_code == 0);
+  }
+  int64_t HighWatermark(int partition) {
+    wire::FetchRequest request = OneBroker::From("orders", 0, partition);
+    request.max_wait_ms = 0;
+    return one.FetchNow(std::move(request)).responses.at(0).partitions.at(0).high_watermark;
+  }
+
+  OneBroker one;
+  TopicId topic;
+  int32_t id = 0;
+  int32_t epoch = 0;
+};
+
+TEST_CASE("A fetch that is overtaken before it has begun still changes its session") {
+  FollowerSession s;
+  s.Write(2);
+  (void)s.one.Fetch(s.Naming(1, 0));  // the reader is busy until this log is open
+  (void)s.one.Fetch(s.Naming(2, 1));
+  (void)s.one.Fetch(s.Naming(3, 0));
+  s.one.machine.Run();
+  CHECK(s.HighWatermark(2) == 1);
+}
+
+TEST_CASE("A follower's position that came before the leader knew its epoch counts when it does") {
+  FollowerSession s;
+  s.Write(0);
+  wire::FetchRequest early = s.Naming(0, 1);
+  early.topics[0].partitions[0].current_leader_epoch = 1;
+  (void)s.one.Fetch(std::move(early));
+  metadata::PartitionChangeRecord change;
+  change.id = {s.topic, 0};
+  change.leader = NodeId(1);
+  s.one.Apply({change});
+  s.one.machine.Run();
+  (void)s.one.Fetch(s.Naming(1, 0));
+  s.one.machine.Run();
+  CHECK(s.HighWatermark(0) == 1);
+}
+
 }  // namespace
 }  // namespace quorate::broker
