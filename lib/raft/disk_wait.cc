@@ -62,6 +62,11 @@ void DisksElsewhere::Stored(Instant now, Offset end) {
   }
 }
 
+void DisksElsewhere::Committed(const DiskWait& own, Instant now, Offset from, Offset to) {
+  const DiskWait::Append* const oldest = own.oldest_append();
+  if (oldest != nullptr && from < oldest->end && oldest->end <= to) took_ = std::max(took_, now - oldest->since);
+}
+
 bool DisksElsewhere::AreAheadOf(const DiskWait& own, Instant now, absl::Duration stall) const {
   const DiskWait::Append* const oldest = own.oldest_append();
   if (oldest == nullptr || now - oldest->since < std::max(stall, kFaster * took_)) return false;

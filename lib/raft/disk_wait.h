@@ -70,6 +70,9 @@ class DisksElsewhere {
   void Appended(Instant now, Offset end);
   // Another voter that may lead has all below `end` on disk.
   void Stored(Instant now, Offset end);
+  // The high watermark moves. If it passes an append that the leader still waits for, that is how long a majority of
+  // the others took: the first of them may only have been lucky, with a sync that was about to begin.
+  void Committed(const DiskWait& own, Instant now, Offset from, Offset to);
   // The leader's own disk hangs: its oldest append has waited for `stall`, others have it, and never took nearly as
   // long for any.
   [[nodiscard]] bool AreAheadOf(const DiskWait& own, Instant now, absl::Duration stall) const;

@@ -294,6 +294,7 @@ void CoreImpl::AdvanceHighWatermark(Leader& role) {
                          " log_end=", log_.end_offset().value())) {
     return;
   }
+  role.disks_elsewhere.Committed(disk_wait_, now_, high_watermark_, reached);
   high_watermark_ = reached;
   effects_.high_watermark = high_watermark_;
   role.watermark_pace.Moved(now_);

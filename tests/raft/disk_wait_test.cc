@@ -82,6 +82,18 @@ TEST_CASE("F-D12: a leader's disk hangs when the others' have stored what it has
   CHECK_FALSE(hangs(9000));
 }
 
+TEST_CASE("F-D12: one follower that was lucky doesn't make the leader's disk a slow one") {
+  DiskWait own;
+  DisksElsewhere others;
+  own.Appended(AtMillis(0), Offset(1));
+  others.Appended(AtMillis(0), Offset(1));
+  others.Stored(AtMillis(400), Offset(1));
+  others.Committed(own, AtMillis(1200), Offset(0), Offset(1));
+  others.Committed(own, AtMillis(4000), Offset(1), Offset(2));  // says nothing of that append
+  CHECK_FALSE(others.AreAheadOf(own, AtMillis(4799), absl::Milliseconds(600)));
+  CHECK(others.AreAheadOf(own, AtMillis(4800), absl::Milliseconds(600)));
+}
+
 TEST_CASE("F-D12: the core's figure is that of its votes and appends, in any role") {
   OneCore core;
   REQUIRE(core.WaitForRole(ReplicaRole::kProspective));

@@ -127,7 +127,8 @@ class OneRun {
   }
   bool IsSettled() {
     const int leader = AgreedLeader();
-    return leader >= 0 && !OughtToHandOver(leader);
+    // While its own disk is at the last write, a leader may still find that the others' are faster (F-D12).
+    return leader >= 0 && !OughtToHandOver(leader) && referee_.At(leader).durable == referee_.At(leader).log.end();
   }
 
   // Calls until it succeeds or time is up.
