@@ -66,6 +66,11 @@ bool Referee::HoldsCommitted(const Replica& replica) const {
 }
 
 bool Referee::CommittedIsSafeWithout(const std::set<ReplicaKey>& without) const {
+  // a voter that began with an empty log may withhold its vote until it has caught up with a leader.
+  if (history_.committed().empty()) return false;
+  const auto votes = [](const Replica& replica) {
+    return replica.core == nullptr || replica.core->missing_records().empty();
+  };
   bool judged = false;
   for (const auto& [key, judge] : replicas_) {
     if (without.contains(key) || judge->voters().empty() || !HoldsCommitted(*judge)) continue;
@@ -74,7 +79,7 @@ bool Referee::CommittedIsSafeWithout(const std::set<ReplicaKey>& without) const 
     for (const Voter& voter : judge->voters().voters()) {
       if (without.contains(voter.key)) continue;
       for (const auto& [other, replica] : replicas_) {
-        holding += other.Matches(voter.key) && HoldsCommitted(*replica) ? 1 : 0;
+        holding += other.Matches(voter.key) && HoldsCommitted(*replica) && votes(*replica) ? 1 : 0;
       }
     }
     if (holding <= judge->voters().size() / 2) return false;

@@ -146,6 +146,23 @@ class OneRun {
     return false;
   }
 
+  // A node that is far behind has time for as long as its log grows: a slow disk gives it one small fetch a second. And
+  // the leadership may pass to one that it is cut off from.
+  bool Serves(int node, Instant end, absl::Duration time) {
+    const Offset committed = referee_.history().committed_end();
+    Offset log_end = referee_.At(node).log.end();
+    while (Fine() && lasting_.TakesPart(node, AgreedLeader())) {
+      if (Succeeds(ClientCall::Kind::kRead, node, scheduler_.now())) return true;
+      if (referee_.At(node).log.end() > log_end && referee_.At(node).log.end() <= committed) {
+        log_end = referee_.At(node).log.end();
+        end = scheduler_.now() + time;
+      }
+      if (scheduler_.now() >= end) return false;
+      RunFor(absl::Milliseconds(20));
+    }
+    return true;
+  }
+
   void Heal() {
     lasting_.BuryAMinority();
     nemesis_.End();
@@ -166,7 +183,7 @@ class OneRun {
                                                 " after the last fault", Who()));
     }
     for (int i = 0; i < cluster_.size(); ++i) {
-      if (lasting_.TakesPart(i, AgreedLeader()) && !Succeeds(ClientCall::Kind::kRead, i, end)) {
+      if (!Serves(i, end, time)) {
         return referee_.Fail("I-26", absl::StrCat("node ", i, " answers no read within ", absl::FormatDuration(time),
                                                   " after the last fault", Who()));
       }
