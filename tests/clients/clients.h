@@ -9,6 +9,9 @@
 
 namespace quorate::testing {
 
+// For one run of a client. type_page.py gives up before.
+inline constexpr absl::Duration kClientPatience = absl::Seconds(300);
+
 // The brokers of a cluster of three, as clients want to be told.
 std::string ServersOf(const Cluster& cluster);
 

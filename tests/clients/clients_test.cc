@@ -16,8 +16,6 @@
 namespace quorate::testing {
 namespace {
 
-constexpr absl::Duration kPatience = absl::Seconds(240);
-
 // Three nodes for all cases: what is tested here is what clients see, and each case has a topic of its own.
 Cluster& ThreeNodes() {
   static Cluster* const cluster = [] {
@@ -48,13 +46,13 @@ TEST_CASE("kcat writes records with each codec and reads them back in order", "[
     for (int i = 0; i < 20; ++i) lines.push_back(absl::StrCat("mail ", i, " packed with ", codec));
     const std::string script = absl::StrCat("printf '%s\\n' '", absl::StrJoin(lines, "' '"), "' | kcat -P -b ", servers,
                                             " -t ", topic, " -z ", codec);
-    const CommandOutput written = RunCommand({"/bin/sh", "-c", script}, kPatience);
+    const CommandOutput written = RunCommand({"/bin/sh", "-c", script}, kClientPatience);
     INFO(written.text);
     REQUIRE(written.exit_code == 0);
     sent.insert(sent.end(), lines.begin(), lines.end());
   }
   const CommandOutput read =
-      RunCommand({"/usr/bin/env", "kcat", "-C", "-q", "-e", "-b", servers, "-t", topic}, kPatience);
+      RunCommand({"/usr/bin/env", "kcat", "-C", "-q", "-e", "-b", servers, "-t", topic}, kClientPatience);
   CHECK(read.exit_code == 0);
   CHECK(std::vector<std::string>(absl::StrSplit(read.text, '\n', absl::SkipEmpty())) == sent);
 }
@@ -64,7 +62,7 @@ TEST_CASE("Python's confluent-kafka writes records and reads them back in order"
   if (!Have("python3-confluent-kafka", {"/usr/bin/python3", "-c", "import confluent_kafka"})) return;
   const std::string topic = MakeTopic("from-python");
   const CommandOutput output = RunCommand(
-      {"/usr/bin/python3", CLIENTS_DIR "/python_client.py", ServersOf(ThreeNodes()), topic, "500"}, kPatience);
+      {"/usr/bin/python3", CLIENTS_DIR "/python_client.py", ServersOf(ThreeNodes()), topic, "500"}, kClientPatience);
   INFO(output.text);
   CHECK(output.exit_code == 0);
   CHECK(output.text.find("ok: 500 records") != std::string::npos);
@@ -78,7 +76,7 @@ TEST_CASE("Kafka's Java client writes records and reads them back in order", "[c
   const CommandOutput output =
       RunCommand({"/usr/bin/env", "java", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", libraries,
                   CLIENTS_DIR "/java/JavaClient.java", ServersOf(ThreeNodes()), topic, "500"},
-                 kPatience);
+                 kClientPatience);
   INFO(output.text);
   CHECK(output.exit_code == 0);
   CHECK(output.text.find("ok: 500 records") != std::string::npos);
@@ -95,7 +93,7 @@ TEST_CASE("The first record of a partition doesn't wait for the fetches that its
   for (int partition = 0; partition < 6; ++partition) {
     const std::string script = absl::StrCat("echo mail | kcat -P -X message.timeout.ms=20000 -t wide -p ", partition,
                                             " -b ", ServersOf(cluster));
-    const CommandOutput written = RunCommand({"/bin/sh", "-c", script}, kPatience);
+    const CommandOutput written = RunCommand({"/bin/sh", "-c", script}, kClientPatience);
     INFO(written.text);
     REQUIRE(written.exit_code == 0);
   }

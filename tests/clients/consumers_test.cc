@@ -12,10 +12,8 @@
 namespace quorate::testing {
 namespace {
 
-constexpr absl::Duration kPatience = absl::Seconds(300);
-
 // Three nodes for all cases; each case has a topic and a group of its own.
-Cluster& ThreeNodes() {
+Cluster& NodesForGroups() {
   static Cluster* const cluster = [] {
     static Cluster made(3, 3, "group.initial.rebalance.delay.ms=0\n");
     for (int id = 1; id <= 3; ++id) made.Start(id);
@@ -24,30 +22,30 @@ Cluster& ThreeNodes() {
   return *cluster;
 }
 
-std::string MakeTopic(const std::string& name) {
-  REQUIRE(ThreeNodes().WaitUntilInService({1, 2, 3}));
+std::string MakeSharedTopic(const std::string& name) {
+  REQUIRE(NodesForGroups().WaitUntilInService({1, 2, 3}));
   NewTopic topic;
   topic.name = name;
   topic.partitions = 4;
   topic.replication_factor = 3;
-  const absl::Status created = ThreeNodes().Create(topic, {1, 2, 3});
+  const absl::Status created = NodesForGroups().Create(topic, {1, 2, 3});
   INFO(created.ToString());
   REQUIRE(created.ok());
-  REQUIRE(ThreeNodes().WaitUntilKnown(name, {1, 2, 3}));
+  REQUIRE(NodesForGroups().WaitUntilKnown(name, {1, 2, 3}));
   return name;
 }
 
 TEST_CASE("kcat reads a topic once as a group, and only what is new when it comes again", "[clients]") {
   if (!Have("kcat", {"/usr/bin/env", "kcat", "-V"})) return;
-  const std::string topic = MakeTopic("group-kcat");
-  const std::string servers = ServersOf(ThreeNodes());
+  const std::string topic = MakeSharedTopic("group-kcat");
+  const std::string servers = ServersOf(NodesForGroups());
   for (int round = 0; round < 2; ++round) {
     const std::string write = absl::StrCat("seq ", round * 100 + 1, " ", round * 100 + 100, " | kcat -P -b ", servers,
                                            " -t ", topic, " -X partitioner=murmur2_random");
-    REQUIRE(RunCommand({"/bin/sh", "-c", write}, kPatience).exit_code == 0);
+    REQUIRE(RunCommand({"/bin/sh", "-c", write}, kClientPatience).exit_code == 0);
     const std::string read = absl::StrCat("kcat -b ", servers, " -G readers ", topic,
                                           " -c 100 -q -X auto.offset.reset=earliest 2>/dev/null | sort -n | uniq");
-    const CommandOutput output = RunCommand({"/bin/sh", "-c", read}, kPatience);
+    const CommandOutput output = RunCommand({"/bin/sh", "-c", read}, kClientPatience);
     std::vector<std::string> expected;
     for (int i = 1; i <= 100; ++i) expected.push_back(absl::StrCat(round * 100 + i));
     CHECK(std::vector<std::string>(absl::StrSplit(output.text, '\n', absl::SkipEmpty())) == expected);
@@ -58,12 +56,12 @@ void ShareInJava(const std::string& protocol) {
   const std::string libraries = JAVA_LIBRARIES "/*";
   if (!Have("Kafka's Java client", {"/bin/sh", "-c", "java -version && ls " JAVA_LIBRARIES "/kafka-clients-*.jar"}))
     return;
-  const std::string topic = MakeTopic(absl::StrCat("group-java-", protocol));
+  const std::string topic = MakeSharedTopic(absl::StrCat("group-java-", protocol));
   const CommandOutput output =
       RunCommand({"/usr/bin/env", "java", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", libraries,
-                  CLIENTS_DIR "/java/GroupClient.java", ServersOf(ThreeNodes()), topic,
+                  CLIENTS_DIR "/java/GroupClient.java", ServersOf(NodesForGroups()), topic,
                   absl::StrCat("readers-", protocol), protocol},
-                 kPatience);
+                 kClientPatience);
   INFO(output.text);
   CHECK(output.exit_code == 0);
   CHECK(output.text.find("ok: 400 records in 4 partitions") != std::string::npos);

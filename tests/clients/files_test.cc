@@ -17,8 +17,6 @@
 namespace quorate::testing {
 namespace {
 
-constexpr absl::Duration kPatience = absl::Seconds(240);
-
 class OneNode {
  public:
   explicit OneNode(std::string more = "") : cluster(1, 1, std::move(more)) { Start(); }
@@ -70,7 +68,7 @@ std::string Dump(const std::vector<std::string>& files, std::vector<std::string>
                                    "org.apache.kafka.tools.DumpLogSegments"};
   args.insert(args.end(), flags.begin(), flags.end());
   args.insert(args.end(), {"--files", absl::StrJoin(files, ",")});
-  const CommandOutput output = RunCommand(args, kPatience);
+  const CommandOutput output = RunCommand(args, kClientPatience);
   INFO(output.text);
   CHECK(output.exit_code == 0);
   for (const char* complaint : {"ismatch", "out of order", "isvalid: false", "invalid", "not found", "Exception"}) {
@@ -91,7 +89,7 @@ TEST_CASE("kafka-dump-log finds nothing wrong with files of ours, compacted ones
         RunCommand({"/usr/bin/env", "java", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", JAVA_LIBRARIES "/*",
                     CLIENTS_DIR "/java/JavaClient.java", node.server(), topic, "500", "compression.type=" + codec,
                     "batch.size=600"},
-                   kPatience);
+                   kClientPatience);
     INFO(output.text);
     return output.exit_code;
   };
@@ -110,8 +108,8 @@ TEST_CASE("kafka-dump-log finds nothing wrong with files of ours, compacted ones
   // Whoever asks for it opens it, and then it is compacted, if it wasn't already. Both topics got the same.
   RunCommand({"/usr/bin/env", "java", "-cp", JAVA_LIBRARIES "/*", "org.apache.kafka.tools.GetOffsetShell",
               "--bootstrap-server", node.server(), "--topic", "table"},
-             kPatience);
-  REQUIRE(WaitUntil([&] { return size_of("table") < size_of("orders") * 3 / 4; }, kPatience));
+             kClientPatience);
+  REQUIRE(WaitUntil([&] { return size_of("table") < size_of("orders") * 3 / 4; }, kClientPatience));
   node.Stop();
 
   const auto of_both = [&](const std::string& suffix) {
@@ -130,7 +128,7 @@ TEST_CASE("A partition's directory is imported, whole or not at all", "[clients]
   if (!Have("kcat", {"/usr/bin/env", "kcat", "-V"})) return;
   OneNode node;
   const auto shell = [&](const std::string& command) {
-    const CommandOutput output = RunCommand({"/bin/sh", "-c", command}, kPatience);
+    const CommandOutput output = RunCommand({"/bin/sh", "-c", command}, kClientPatience);
     INFO(output.text);
     REQUIRE(output.exit_code == 0);
     return output.text;

@@ -23,9 +23,9 @@ namespace quorate::testing {
 namespace {
 
 constexpr char kTopic[] = "group-kills";
-constexpr int kPartitions = 12;
+constexpr int kGroupPartitions = 12;
 constexpr int kMembers = 3;
-constexpr int kKills = 4;
+constexpr int kGroupKills = 4;
 
 absl::Duration Wanted() {
   double seconds = 0;
@@ -77,7 +77,7 @@ std::vector<int64_t> EndsOf(const Cluster& cluster) {
       RunCommand({Program(), "get-offsets", "--bootstrap-server", ServersOf(cluster), "--topic", kTopic});
   INFO(output.text);
   REQUIRE(output.exit_code == 0);
-  std::vector<int64_t> ends(kPartitions, -1);
+  std::vector<int64_t> ends(kGroupPartitions, -1);
   for (const absl::string_view line : absl::StrSplit(output.text, '\n', absl::SkipEmpty())) {
     const std::vector<absl::string_view> words = absl::StrSplit(line, ':');
     size_t partition = 0;
@@ -96,21 +96,21 @@ TEST_CASE("A group processes each record, and in order, whoever is killed", "[cl
   REQUIRE(cluster.WaitUntilInService({1, 2, 3}));
   std::vector<NewTopic> topics(1);
   topics[0].name = kTopic;
-  topics[0].partitions = kPartitions;
+  topics[0].partitions = kGroupPartitions;
   topics[0].replication_factor = 3;
   const auto created = cluster.Admin({1, 2, 3})->CreateTopics(topics, false);
   INFO(created.status().ToString());
   REQUIRE(created.ok());
 
-  SteadyProducer producer(cluster, kTopic, 20 * kPartitions, {kSoonAgain});
-  SteadyGroup group(cluster, kTopic, kPartitions);
+  SteadyProducer producer(cluster, kTopic, 20 * kGroupPartitions, {kSoonAgain});
+  SteadyGroup group(cluster, kTopic, kGroupPartitions);
   for (int member = 1; member <= kMembers; ++member) group.Start(member, SettingsOf(member));
   group.AwaitProgress();
   Gaps gaps;
   std::mt19937 random(20261223);  // NOLINT(cert-msc32-c,cert-msc51-cpp): the same kills each time
   const Instant began = SystemClock()->Now();
   int kills = 0;
-  for (; kills < kKills || SystemClock()->Now() < began + Wanted(); ++kills) {
+  for (; kills < kGroupKills || SystemClock()->Now() < began + Wanted(); ++kills) {
     const Blow blow = Draw(kills, &random);
     CAPTURE(kills, blow.name);
     gaps.Note(blow.name);
@@ -122,7 +122,7 @@ TEST_CASE("A group processes each record, and in order, whoever is killed", "[cl
     REQUIRE(cluster.WaitUntilInService({1, 2, 3}));
     group.AwaitProgress();
   }
-  producer.AwaitMore(kPartitions * 10);
+  producer.AwaitMore(kGroupPartitions * 10);
   const std::string written = producer.Finish();
   const std::vector<int64_t> ends = EndsOf(cluster);
   group.AwaitCommitted(ends);

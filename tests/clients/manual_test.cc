@@ -12,8 +12,6 @@
 namespace quorate::testing {
 namespace {
 
-constexpr absl::Duration kPatience = absl::Seconds(280);  // type_page.py gives up before
-
 TEST_CASE("The commands of the page for those who come from Kafka do what it says", "[clients]") {
   if (!Have("python3", {"/usr/bin/python3", "--version"})) return;
   if (!Have("quorate's console-producer", {Program(), "console-producer", "--help"})) return;
@@ -25,7 +23,7 @@ TEST_CASE("The commands of the page for those who come from Kafka do what it say
     command.push_back(absl::StrCat(9092 + 100 * node, "=", ports[2 * node]));
     command.push_back(absl::StrCat(9093 + 100 * node, "=", ports[2 * node + 1]));
   }
-  const CommandOutput typed = RunCommand(command, kPatience);
+  const CommandOutput typed = RunCommand(command, kClientPatience);
   INFO(typed.text);
   CHECK(typed.exit_code == 0);
 }

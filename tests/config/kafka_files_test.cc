@@ -32,7 +32,7 @@ std::string TextOf(const std::string& name) {
   return {std::istreambuf_iterator<char>(in), {}};
 }
 
-Read Parse(const std::string& name, const std::string& more = "") {
+Read ParseKafkaFile(const std::string& name, const std::string& more = "") {
   Read read;
   absl::StatusOr<NodeOptions> options = ParseServerProperties(TextOf(name) + more, name, {}, &read.warnings);
   INFO(name << ": " << options.status());
@@ -44,7 +44,7 @@ Read Parse(const std::string& name, const std::string& more = "") {
 TEST_CASE("Twelve files that Kafka takes are taken") {
   int count = 0;
   for (const auto& entry : std::filesystem::directory_iterator(QUORATE_KAFKA_FILES)) {
-    const Read read = Parse(entry.path().filename().string());
+    const Read read = ParseKafkaFile(entry.path().filename().string());
     CHECK(read.options.metadata_dir() == "/var/lib/kafka");
     CHECK(read.Lines("keys have no effect here") <= 1);
     ++count;
@@ -53,22 +53,22 @@ TEST_CASE("Twelve files that Kafka takes are taken") {
 }
 
 TEST_CASE("Keys of others share one line of warnings") {
-  const Read vendor = Parse("vendor.properties");
+  const Read vendor = ParseKafkaFile("vendor.properties");
   REQUIRE(vendor.warnings.size() == 1);
   CHECK(absl::StartsWith(vendor.warnings[0], "vendor.properties: 12 keys have no effect here: "));
   CHECK(absl::StrContains(vendor.warnings[0], "confluent.balancer.enable (line 13), "));
 
-  const Read container = Parse("container.properties");
+  const Read container = ParseKafkaFile("container.properties");
   CHECK(container.Lines("cluster.id (line 3)") == 1);
   CHECK(container.Lines("jmx.port (line 9)") == 1);
 
-  const Read alone = Parse("no_host.properties", "jmx.port=9101\n");
+  const Read alone = ParseKafkaFile("no_host.properties", "jmx.port=9101\n");
   REQUIRE(alone.warnings.size() == 1);
   CHECK(alone.warnings[0] == "no_host.properties:10: the key 'jmx.port' has no effect here");
 
   std::string many;
   for (int i = 0; i < 100; ++i) absl::StrAppend(&many, "my.own.key.", i, "=1\n");
-  CHECK(Parse("no_host.properties", many).Lines(" and 70 more") == 1);
+  CHECK(ParseKafkaFile("no_host.properties", many).Lines(" and 70 more") == 1);
 }
 
 TEST_CASE("A file of Kafka's doesn't hide a slip of the pen") {
@@ -88,21 +88,21 @@ TEST_CASE("A file of Kafka's doesn't hide a slip of the pen") {
 }
 
 TEST_CASE("Controllers may listen everywhere without saying where they are; brokers may not") {
-  const Read controller = Parse("controller.properties");
+  const Read controller = ParseKafkaFile("controller.properties");
   CHECK(controller.options.listeners[0] == Endpoint{"CONTROLLER", "0.0.0.0", 9093});
   CHECK(controller.options.advertised_listeners.empty());
   const auto broker = ParseServerProperties(TextOf("container.properties"), "f",
                                             {{"advertised.listeners", "CONTROLLER://localhost:9093"}}, nullptr);
   REQUIRE_FALSE(broker.ok());
   CHECK(absl::StrContains(broker.status().message(), "must have an address for PLAINTEXT, which listens on 0.0.0.0"));
-  CHECK(Parse("no_host.properties").options.advertised_listeners[0] == Endpoint{"PLAINTEXT", "", 9092});
+  CHECK(ParseKafkaFile("no_host.properties").options.advertised_listeners[0] == Endpoint{"PLAINTEXT", "", 9092});
 }
 
 TEST_CASE("A file is UTF-8 or Latin-1, with or without a mark at its beginning") {
-  CHECK(Parse("latin1.properties").options.rack == "Z\xc3\xbcrich");
-  CHECK(Parse("broker.properties", "broker.rack=\xe6\x9d\xb1\xe4\xba\xac\n").options.rack ==
+  CHECK(ParseKafkaFile("latin1.properties").options.rack == "Z\xc3\xbcrich");
+  CHECK(ParseKafkaFile("broker.properties", "broker.rack=\xe6\x9d\xb1\xe4\xba\xac\n").options.rack ==
         "\xe6\x9d\xb1\xe4\xba\xac");
-  const Read windows = Parse("windows.properties");
+  const Read windows = ParseKafkaFile("windows.properties");
   CHECK(windows.warnings.empty());
   CHECK(windows.options.num_partitions == 3);
   const auto marked = ParseServerProperties("\xef\xbb\xbfnode.id=x", "f", {}, nullptr);

@@ -15,7 +15,7 @@ namespace quorate::tidy {
 namespace {
 
 // Folders whose files aren't compiled together: they are several programs, or left out in CMakeLists.txt.
-const std::set<std::string> kApart = {"tests/clients", "tests/fuzz", "tests/install"};
+const std::set<std::string> kApart = {"tests/fuzz", "tests/install"};
 
 // The types of "const std::string& name, int count = 1)…": "const std::string&,int".
 std::string ParameterTypes(const std::string& from) {
