@@ -1,0 +1,33 @@
+#include "broker/group_batches.h"
+
+#include "support/broken_invariant.h"
+#include "support/catch.h"
+
+namespace quorate::broker {
+namespace {
+
+TEST_CASE("A coordinator's batches are committed in order, each when the watermark is at its end") {
+  GroupBatches batches;
+  const groups::Record record{"key", "value"};
+  (void)batches.Make({record, record}, 0);
+  const size_t second = batches.Make({record}, 0).size;
+  CHECK(batches.appended() == 2);
+  CHECK_FALSE(batches.needed().has_value());
+  batches.Placed(Offset(10));
+  CHECK(batches.needed() == Offset(12));
+  batches.CommitUpTo(Offset(11));
+  CHECK(batches.committed() == 0);
+
+  SECTION("one without a place waits, wherever the watermark is") {
+    batches.CommitUpTo(Offset(99));
+    CHECK(batches.committed() == 1);
+    CHECK(batches.uncommitted_bytes() == second);
+  }
+  SECTION("places that overlap, and one too many, are bugs") {
+    CHECK(BrokenInvariant([&] { batches.Placed(Offset(11)); }).find("base >=") != std::string::npos);
+    CHECK(BrokenInvariant([&] { batches.Placed(Offset(20)); }).find("placed_ <") != std::string::npos);
+  }
+}
+
+}  // namespace
+}  // namespace quorate::broker
