@@ -43,7 +43,7 @@ class Leaders {
   Epoch newest_;
 };
 
-struct Member final : StateMachine {
+struct ReadingMember final : StateMachine {
   absl::Status Apply(absl::Span<const CommittedRecord>) override { return absl::OkStatus(); }
   void OnLeadership(const Leadership& leadership) override {
     if (leadership.is_self) leaders->Note(leadership.epoch);
@@ -65,7 +65,7 @@ class Quorum {
       for (int voter = 1; voter <= kMembers; ++voter) {
         options.initial_voters.push_back({KeyOf(voter), {AddressOf(voter)}, 0, 1});
       }
-      Member& member = members_[id];
+      ReadingMember& member = members_[id];
       member.leaders = &leaders;
       QuorumDependencies dependencies;
       dependencies.log = NewMemoryLogStore(disk_.get());
@@ -97,7 +97,7 @@ class Quorum {
   std::unique_ptr<Executor> wire_ = ThreadExecutorFactory()->MakeSerial("wire");
   std::unique_ptr<Executor> disk_ = ThreadExecutorFactory()->MakeSerial("disk");
   std::unique_ptr<InProcessNetwork> network_ = InProcessNetwork::Create(wire_.get(), SystemClock());
-  std::map<int, Member> members_;
+  std::map<int, ReadingMember> members_;
 };
 
 }  // namespace

@@ -46,7 +46,7 @@ class FlagParser {
   // A flag for a bool takes no value, one for a vector several.
   using Variable =
       std::variant<bool*, int*, int64_t*, uint16_t*, uint32_t*, uint64_t*, double*, std::string*, std::vector<int>*,
-                   std::vector<uint64_t>*, std::vector<double>*, std::vector<std::string>*>;
+                   std::vector<int64_t>*, std::vector<uint64_t>*, std::vector<double>*, std::vector<std::string>*>;
 
   explicit FlagParser(const std::string& description);
   ~FlagParser();
