@@ -40,7 +40,7 @@ constexpr unsigned kSnapshotTrailing = 10'000;
 constexpr size_t kReadBytes = 64u << 10;
 
 struct Flags {
-  raft_id id = 0;
+  uint64_t id = 0;
   std::string directory;
   int client_port = 0;
   std::vector<std::string> peers;

@@ -147,8 +147,8 @@ class TakenByKafka final : public ConnectionHandler {
  public:
   void OnConnection(AcceptedConnection connection) override {
     first_bytes = connection.first_bytes;
+    ++taken;  // before the client sees the end and looks
     ::close(connection.fd);
-    ++taken;
   }
   std::string first_bytes;
   std::atomic<int> taken{0};

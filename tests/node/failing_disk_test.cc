@@ -1,8 +1,10 @@
 // A broker whose disk takes no records any more makes room for the others.
+#include <memory>
 #include <string>
 
 #include "absl/strings/match.h"
 #include "node/node_cluster.h"
+#include "quorate/producer.h"
 #include "quorate/status.h"
 #include "support/catch.h"
 
@@ -34,9 +36,11 @@ TEST_CASE("F-D08: a broker that can't keep records any more hands over what it l
     return false;
   };
   REQUIRE(cluster.Await(leads));
+  const absl::StatusOr<std::unique_ptr<Producer>> producer = Producer::Create(cluster.At(controller).node.get(), {});
+  REQUIRE(producer.ok());
   FailRecords(cluster, kVictim);
   const Instant began = cluster.clock().Now();
-  REQUIRE(cluster.Create(controller, "more", kDiskPartitions, 4).ok());
+  (*producer)->Send({.topic = "orders", .value = "meets the disk"}, [](const absl::StatusOr<RecordPosition>&) {});
   REQUIRE(cluster.Await([&] { return !leads(); }));
   CHECK(cluster.clock().Now() - began < absl::Seconds(1));  // and not when its session ends
   REQUIRE(cluster.Await([&] { return !cluster.At(kVictim).fault.ok(); }));
