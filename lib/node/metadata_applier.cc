@@ -11,6 +11,18 @@
 namespace quorate::node {
 namespace {
 
+constexpr absl::Duration kBusyAfterSlice = absl::Seconds(1);
+
+// Whether a broker that is out of service still leads: the controller is handing its partitions over, slice by slice.
+bool IsFailingOver(const MetadataImage& image) {
+  bool found = false;
+  image.ForEachBroker([&](const BrokerInfo& broker) {
+    found = !broker.active() && image.LeaderCount(broker.id) > 0;
+    return !found;
+  });
+  return found;
+}
+
 absl::StatusOr<metadata::BuiltImage> ReplayChunk(const quorum::CommittedChunk& chunk, MetadataImagePtr base) {
   metadata::ImageBuilder builder(std::move(base));
   for (const Batch& batch : chunk.batches) {
@@ -50,6 +62,7 @@ void MetadataApplier::Show(const WorkPtr& work, absl::StatusOr<metadata::BuiltIm
     return;
   }
   append_time_ms_ = work->chunk.batches.back().header().append_time_ms;
+  if (IsFailingOver(*next->image)) busy_until_ = engine_->Now() + kBusyAfterSlice;
   slot_->Store(next->image);
   events_.on_image(next->image, std::move(next->delta));
   Answer(work);

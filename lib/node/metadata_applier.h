@@ -61,6 +61,8 @@ class MetadataApplier final : public quorum::CommitSink {
 
   void Commit(quorum::CommittedChunk chunk) override;
   void Capture(quorum::CaptureDone done) override;
+  // While partitions wait for new leaders: a snapshot would take a core from that, and be out of date at once.
+  [[nodiscard]] Instant busy_until() const override { return busy_until_; }
   absl::Status Load(quorum::SnapshotToLoad snapshot) override;
   // At once: a controller that leads no more must not go on while there is something to apply. Whoever leads is told so
   // when all that is before it is applied; that is the engine's part.
@@ -100,6 +102,7 @@ class MetadataApplier final : public quorum::CommitSink {
   std::deque<WorkPtr> waiting_;   // in order; the first one is under way
   std::optional<Loaded> loaded_;  // takes its place when nothing waits any more
   int64_t append_time_ms_ = 0;    // of the last batch in the image
+  Instant busy_until_;
 };
 
 }  // namespace quorate::node

@@ -76,6 +76,8 @@ class CommitSink {
   virtual void Commit(CommittedChunk chunk) = 0;
   // Captures what is applied by now, or a little later; `done` runs once, on any thread. An error is tried again.
   virtual void Capture(CaptureDone done) { std::move(done)(CapturedState()); }
+  // Until then it applies something urgent, and a snapshot that the policy asks for waits, within bounds.
+  [[nodiscard]] virtual Instant busy_until() const { return {}; }
   // Begins to replace everything by a snapshot, after all chunks handed out before; calls Engine::Loaded when it is
   // done, or Halt. No chunk comes before that, and the next one begins at the snapshot's end (I-23). An error: it
   // can't.

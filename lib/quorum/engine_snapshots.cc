@@ -30,8 +30,8 @@ bool Engine::MayTakeSnapshot() const {
 void Engine::AdvanceSnapshots() {
   // Between two questions a follower writes a piece, which its disk may hold up for a while.
   const std::optional<Instant> asked_at = core_->snapshot_asked_at();
-  snapshot_schedule_.ServingUntil(
-      Now(), asked_at.has_value() ? *asked_at + kServingFetches * options_.timeouts.fetch : Instant());
+  const Instant serving = asked_at.has_value() ? *asked_at + kServingFetches * options_.timeouts.fetch : Instant();
+  snapshot_schedule_.ServingUntil(Now(), std::max(serving, sink_->busy_until()));
   if (!MayTakeSnapshot() || !snapshot_schedule_.IsDue(Now())) return;
   snapshot_schedule_.Begin();
   capture_end_ = Offset(INT64_MAX);

@@ -48,7 +48,8 @@ class SnapshotSchedule {
   void NoteSize(uint64_t snapshot_bytes) { snapshot_bytes_ = snapshot_bytes; }
   // So much was committed.
   void Committed(uint64_t bytes) { bytes_ += bytes; }
-  // Until then somebody is taken to be loading a snapshot from here. Requests aren't postponed.
+  // Until then somebody is taken to be loading a snapshot from here, or clients wait for what is being applied.
+  // Requests aren't postponed.
   void ServingUntil(Instant now, Instant until) {
     serving_until_ = until;
     if (now >= until) patience_ = kPatience;

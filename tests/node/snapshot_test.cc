@@ -188,5 +188,21 @@ TEST_CASE("A new controller gets the snapshot, becomes a voter, and leads") {
   CHECK(cluster.Voters(joiner) == std::vector<int>{1, 2, 3, 4});
 }
 
+TEST_CASE("a snapshot waits while the partitions of a dead broker get new leaders") {
+  NodeCluster cluster(3, 1);
+  cluster.Configure([](NodeOptions& options) { SnapshotEvery(options, 32 << 10); });
+  cluster.StartAll();
+  const int controller = cluster.AwaitController();
+  REQUIRE(cluster.Create(controller, "wide", 9000, 2).ok());
+  const absl::StatusOr<LogPosition> before = cluster.TakeSnapshot(controller);
+  REQUIRE(before.ok());
+
+  cluster.Crash(4);
+  REQUIRE(cluster.Await([&] { return cluster.Image(controller)->LeaderCount(NodeId(4)) == 0; }));
+  const auto took_another = [&] { return Describe(cluster, controller).snapshot.end > before->end; };
+  CHECK_FALSE(cluster.Await(took_another, absl::Milliseconds(500)));
+  CHECK(cluster.Await(took_another, absl::Seconds(1)));
+}
+
 }  // namespace
 }  // namespace quorate::node
