@@ -15,10 +15,12 @@ constexpr absl::Duration kLoadAllInterval = absl::Minutes(10);
 // Whether there is a topic or a partition that wasn't there before, or isn't any more.
 bool TopicsChanged(const MetadataDelta& delta) {
   if (delta.everything || !delta.topics_created.empty() || !delta.topics_deleted.empty()) return true;
-  return delta.base != nullptr &&
-         std::any_of(delta.partitions.begin(), delta.partitions.end(), [&](const PartitionId& id) {
-           return !delta.base->FindPartition(id.topic, id.partition).has_value();
-         });
+  if (delta.base == nullptr) return false;
+  // A topic grows at its end, so the last of its changed partitions tells.
+  TopicId topic;
+  return std::any_of(delta.partitions.rbegin(), delta.partitions.rend(), [&](const PartitionId& id) {
+    return std::exchange(topic, id.topic) != id.topic && !delta.base->FindPartition(id.topic, id.partition).has_value();
+  });
 }
 
 }  // namespace

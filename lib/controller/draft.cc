@@ -8,6 +8,8 @@ namespace quorate::controller {
 
 void Draft::Add(metadata::Record record) { records_.push_back(std::move(record)); }
 
+void Draft::Reserve(size_t records) { records_.reserve(records); }
+
 absl::Status Draft::Settle() {
   if (settled_ == records_.size()) return absl::OkStatus();
   metadata::ImageBuilder builder(image_, metadata::ImageBuilder::Delta::kNone);

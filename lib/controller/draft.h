@@ -32,6 +32,7 @@ class Draft {
 
   // Not inline: gcc 12 takes the moves of the variant, once inlined, for reads of uninitialized memory.
   void Add(metadata::Record record);
+  void Reserve(size_t records);
   // Applies what was added since the last call. An error is a bug of the controller: it decided something
   // that no applier would accept.
   absl::Status Settle();

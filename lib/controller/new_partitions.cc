@@ -46,10 +46,11 @@ absl::Status CheckAssignment(int32_t partition, const ReplicaList& brokers, size
   return absl::OkStatus();
 }
 
-absl::StatusOr<PartitionInfo> NewPartition(const ReplicaList& replicas, const MetadataImage& image) {
+absl::StatusOr<PartitionInfo> NewPartition(ReplicaList replicas, const MetadataImage& image) {
   PartitionInfo info;
-  info.replicas = replicas;
-  for (NodeId replica : replicas) {
+  info.replicas = std::move(replicas);
+  info.isr.reserve(info.replicas.size());
+  for (NodeId replica : info.replicas) {
     if (IsActive(image, replica)) info.isr.push_back(replica);
   }
   if (info.isr.empty()) {

@@ -27,7 +27,7 @@ absl::Status CheckAssignment(int32_t partition, const ReplicaList& brokers, size
                              const MetadataImage& image);
 
 // All replicas in service are in sync, and the first of them leads. An error if there is none.
-absl::StatusOr<PartitionInfo> NewPartition(const ReplicaList& replicas, const MetadataImage& image);
+absl::StatusOr<PartitionInfo> NewPartition(ReplicaList replicas, const MetadataImage& image);
 
 // More partitions for topics that exist; each topic of the request succeeds or fails by itself. An error refuses the
 // whole request. Adds the records to the draft even if the request only validates.

@@ -5,6 +5,7 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/strings/str_cat.h"
+#include "base/xoshiro.h"
 #include "controller/errors.h"
 #include "quorate/status.h"
 
@@ -147,7 +148,8 @@ absl::StatusOr<std::vector<ReplicaList>> PlaceReplicas(const std::vector<Placeme
   if (std::all_of(brokers.begin(), brokers.end(), [](const PlacementBroker& b) { return b.fenced; })) {
     return MakeKafkaError(kInvalidReplicationFactor, "All brokers are currently fenced.");
   }
-  StripedPlacer placer(brokers, random);
+  Xoshiro shuffles(random.Next());  // each draw of the system's generator is a system call
+  StripedPlacer placer(brokers, shuffles);
   std::vector<ReplicaList> placed;
   placed.reserve(static_cast<size_t>(partitions));
   for (int32_t i = 0; i < partitions; ++i) placed.push_back(placer.Place(replication_factor));

@@ -122,8 +122,10 @@ absl::StatusOr<CreateTopicsResponse::Topic> CreateOne(const AskedTopic& asked, c
 
   const TopicId id = NewTopicId(image, random);
   std::vector<PartitionInfo> partitions;
-  for (const ReplicaList& replicas : *placed) {
-    absl::StatusOr<PartitionInfo> partition = NewPartition(replicas, image);
+  partitions.reserve(placed->size());
+  const auto replication_factor = static_cast<int32_t>(placed->front().size());
+  for (ReplicaList& replicas : *placed) {
+    absl::StatusOr<PartitionInfo> partition = NewPartition(std::move(replicas), image);
     if (!partition.ok()) return partition.status();
     partitions.push_back(*std::move(partition));
   }
@@ -137,7 +139,7 @@ absl::StatusOr<CreateTopicsResponse::Topic> CreateOne(const AskedTopic& asked, c
   }
   if (std::string key = metadata::CollisionKey(asked.name); !key.empty()) taken.emplace(std::move(key), asked.name);
   return CreateTopicsResponse::Topic{asked.name, absl::OkStatus(), id, static_cast<int32_t>(placed->size()),
-                                     static_cast<int32_t>(placed->front().size())};
+                                     replication_factor};
 }
 
 // Whether each part of the request can be decided by itself: not if all of it together might be too much.

@@ -88,11 +88,12 @@ class Upkeep::Look {
   bool Change(const Sweep& sweep, Slot slot, const PartitionState& partition,
               absl::FunctionRef<bool(Slot, PartitionChangeRecord)> take) {
     const PartitionId id = topics_.IdOf(partition);
-    const PartitionInfo current = partition.Unpack();
-    PartitionTarget target{current.isr, unclean_.ModeOf(id.topic), std::nullopt};
-    if (sweep.kind == Kind::kIsDropped) std::erase(target.isr, sweep.broker);
+    partition.UnpackInto(current_);
+    target_.isr = current_.isr;
+    target_.mode = unclean_.ModeOf(id.topic);
+    if (sweep.kind == Kind::kIsDropped) std::erase(target_.isr, sweep.broker);
     auto record =
-        BuildPartitionChange(id, current, target, [this](NodeId replica) { return active_.contains(replica); });
+        BuildPartitionChange(id, current_, target_, [this](NodeId replica) { return active_.contains(replica); });
     return !record.has_value() || take(slot, *std::move(record));
   }
 
@@ -101,6 +102,9 @@ class Upkeep::Look {
   UncleanElections unclean_;
   absl::flat_hash_set<NodeId> active_;
   size_t left_ = 0;  // looks
+  // Of the partition at hand. Members, so that their lists are allocated once.
+  PartitionInfo current_;
+  PartitionTarget target_;
 };
 
 void Upkeep::Clear() {
@@ -165,6 +169,7 @@ bool Upkeep::IsLeaving(NodeId broker) const {
 void Upkeep::Decide(Draft& draft) const {
   if (sweeps_.empty()) return;
   const size_t end = draft.size() + config_.slice_records;
+  draft.Reserve(end);
   Look(config_, draft.image()).Walk(sweeps_.front(), [&](Slot, PartitionChangeRecord record) {
     draft.Add(std::move(record));
     return draft.size() < end;

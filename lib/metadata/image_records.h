@@ -25,13 +25,14 @@ class ImageRecords {
  public:
   // `image` outlives it.
   explicit ImageRecords(const MetadataImage& image) : state_(image.state()) {}
-  // nullopt: that was all. Costs O(log n).
-  std::optional<Record> Next();
+  // Valid until the next call; null: that was all. Costs O(log n).
+  const Record* Next();
 
  private:
   const ImageState& state_;
   ImageSections::Cursors cursors_;
   size_t section_ = 0;  // whose records come next
+  std::optional<Record> record_;
 };
 
 // visit(record) -> false to stop.

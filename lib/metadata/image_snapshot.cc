@@ -33,8 +33,8 @@ absl::Status LoadOne(absl::string_view bytes, ImageBuilder& builder) {
 }  // namespace
 
 absl::StatusOr<std::optional<std::string>> ImageSnapshotSource::Next() {
-  std::optional<Record> record = records_.Next();
-  if (!record.has_value()) return std::optional<std::string>();
+  const Record* const record = records_.Next();
+  if (record == nullptr) return std::optional<std::string>();
   std::string bytes = EncodeRecord(*record);
   if (bytes.size() > limits::kSnapshotRecordBytesMax) {
     return MakeError(

@@ -154,6 +154,13 @@ absl::StatusOr<PartitionState> PartitionState::Pack(Slot topic, int32_t partitio
 
 PartitionInfo PartitionState::Unpack() const {
   PartitionInfo info;
+  UnpackInto(info);
+  return info;
+}
+
+void PartitionState::UnpackInto(PartitionInfo& info) const {
+  info.replicas.clear();
+  info.isr.clear();
   info.replicas.reserve(replica_count_);
   info.isr.reserve(replica_count_);
   const int32_t* all = ids();
@@ -165,7 +172,6 @@ PartitionInfo PartitionState::Unpack() const {
   info.leader_epoch = leader_epoch_;
   info.partition_epoch = partition_epoch_;
   info.recovery = recovery();
-  return info;
 }
 
 }  // namespace quorate::metadata

@@ -31,6 +31,7 @@ class PartitionState {
   // ISR member that is no replica, a leader outside the ISR, negative epochs.
   static absl::StatusOr<PartitionState> Pack(Slot topic, int32_t partition, const PartitionInfo& info);
   [[nodiscard]] PartitionInfo Unpack() const;
+  void UnpackInto(PartitionInfo& info) const;  // allocates nothing where the lists have room
   // In place, with the epochs that follow; null: as it is. False, and nothing changed: it can't be.
   [[nodiscard]] bool Change(const ReplicaList* isr, const NodeId* leader, const LeaderRecoveryState* recovery);
 

@@ -74,7 +74,11 @@ class SlotSet {
     std::vector<Child> children;
 
     [[nodiscard]] static uint64_t Bit(Slot slot) { return uint64_t{1} << ((slot >> kShift) % 64); }
-    [[nodiscard]] size_t Rank(Slot slot) const { return std::popcount(mask & (Bit(slot) - 1)); }
+    [[nodiscard]] size_t Rank(Slot slot) const {
+      // Most sets have no gaps, and counting bits is a call where the processor's instruction can't be relied on.
+      const uint64_t gaps = ~mask & (Bit(slot) - 1);
+      return (slot >> kShift) % 64 - (gaps == 0 ? 0 : std::popcount(gaps));
+    }
   };
   using Words = Level<uint64_t, 6>;
   using Middle = Level<Ref<Words>, 12>;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/types/span.h"
 #include "metadata/image_state.h"
 
 namespace quorate::metadata {
@@ -21,9 +22,24 @@ PartitionInfo Changed(PartitionInfo partition, const PartitionChangeRecord& chan
   return partition;
 }
 
+void SortUnique(std::vector<PartitionId>& partitions) {
+  // The partitions of a topic mostly come in a row and in order: then sorting the rows is all that it takes.
+  std::vector<absl::Span<const PartitionId>> rows;
+  for (size_t begin = 0, end = 0; begin < partitions.size(); begin = end) {
+    while (end < partitions.size() && partitions[end].topic == partitions[begin].topic) ++end;
+    rows.emplace_back(&partitions[begin], end - begin);
+  }
+  std::sort(rows.begin(), rows.end(), [](auto a, auto b) { return a.front() < b.front(); });
+  std::vector<PartitionId> sorted;
+  sorted.reserve(partitions.size());
+  for (const auto row : rows) sorted.insert(sorted.end(), row.begin(), row.end());
+  if (!std::is_sorted(sorted.begin(), sorted.end())) std::sort(sorted.begin(), sorted.end());
+  sorted.erase(std::unique(sorted.begin(), sorted.end()), sorted.end());
+  partitions = std::move(sorted);
+}
+
 void TopicsSection::Changes::Describe(const ImageState& after, MetadataDelta* delta) {
-  std::sort(partitions.begin(), partitions.end());
-  partitions.erase(std::unique(partitions.begin(), partitions.end()), partitions.end());
+  SortUnique(partitions);
   // There are thousands, of few topics.
   TopicId topic;
   bool exists = false;
@@ -95,15 +111,18 @@ std::optional<Slot> TopicsSection::SlotOf(const TopicId& id) {
   return slot;
 }
 
+bool TopicsSection::Cursor::NextPartition(const ImageState& image, PartitionRecord& record) {
+  if (!topic_.has_value()) return false;
+  const TopicState& topic = image.topics().topics[*topic_];
+  if (partition_ == topic.partition_count) return false;
+  image.topics().partitions[topic.SlotOf(partition_)].UnpackInto(record.info);
+  record.id = {topic.id, partition_++};
+  return true;
+}
+
 std::optional<Record> TopicsSection::Cursor::Next(const ImageState& image) {
+  if (PartitionRecord record; NextPartition(image, record)) return record;
   const TopicsSection& section = image.topics();
-  if (topic_.has_value()) {
-    const TopicState& topic = section.topics[*topic_];
-    if (partition_ < topic.partition_count) {
-      const PartitionState& partition = section.partitions[topic.SlotOf(partition_)];
-      return PartitionRecord{{topic.id, partition_++}, partition.Unpack()};
-    }
-  }
   std::optional<Slot> next;
   const auto take = [&](const SharedString&, Slot slot) {
     if (slot == topic_) return true;

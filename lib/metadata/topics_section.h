@@ -19,6 +19,9 @@
 
 namespace quorate::metadata {
 
+// Makes the list what MetadataDelta::partitions promises: in order, each once.
+void SortUnique(std::vector<PartitionId>& partitions);
+
 class TopicsSection final : public TopicsState {
  public:
   using Applied = RecordTypes<TopicRecord, RemoveTopicRecord, PartitionRecord, PartitionChangeRecord>;
@@ -35,6 +38,8 @@ class TopicsSection final : public TopicsState {
   class Cursor {
    public:
     std::optional<Record> Next(const ImageState& image);
+    // The same into a record that is used again. False: the next record isn't a partition's.
+    bool NextPartition(const ImageState& image, PartitionRecord& record);
 
    private:
     std::optional<Slot> topic_;  // given last

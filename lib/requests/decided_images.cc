@@ -5,6 +5,8 @@
 #include <utility>
 #include <variant>
 
+#include "metadata/topics_section.h"
+
 namespace quorate::requests {
 
 void DecidedImages::Add(absl::Span<const metadata::Record> records, MetadataImagePtr image) {
@@ -40,8 +42,7 @@ std::optional<metadata::BuiltImage> DecidedImages::Take(const MetadataImagePtr& 
   // Two logs that have a record of the same epoch at one offset are the same up to there.
   const MetadataProvenance reached = built.image->provenance();
   if (reached.end != end.end || reached.epoch != end.epoch) return std::nullopt;
-  std::sort(delta.partitions.begin(), delta.partitions.end());
-  delta.partitions.erase(std::unique(delta.partitions.begin(), delta.partitions.end()), delta.partitions.end());
+  metadata::SortUnique(delta.partitions);
   return built;
 }
 
