@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "data/broker.h"
@@ -40,6 +41,21 @@ struct Took {
   absl::Duration wall;
   double cpu_seconds = 0;
 };
+
+// A question is a read of the quorum, on the cores that are being measured. So the pauses grow with the time that has
+// passed, which makes a figure up to a twentieth too long.
+bool AskUntil(absl::FunctionRef<bool()> is_done) {
+  const Instant began = SystemClock()->Now();
+  Instant next = began;
+  return testing::WaitUntil(
+      [&] {
+        const Instant now = SystemClock()->Now();
+        if (now < next) return false;
+        next = now + (now - began) / 20;
+        return is_done();
+      },
+      kPatience);
+}
 
 class LargeCluster {
  public:
@@ -101,12 +117,10 @@ class LargeCluster {
       Kill(victim_);
       // The newest topic is the last to be looked after.
       const std::vector<std::string> last = {Name(topics_ - 1)};
-      const bool done = testing::WaitUntil(
-          [&] {
-            const auto described = (*survivors)->DescribeTopics(last);
-            return described.ok() && is_led(*described);
-          },
-          kPatience);
+      const bool done = AskUntil([&] {
+        const auto described = (*survivors)->DescribeTopics(last);
+        return described.ok() && is_led(*described);
+      });
       return done ? absl::OkStatus() : absl::DeadlineExceededError("partitions of a dead broker have no leader");
     });
     if (!took.ok()) return took;
@@ -128,13 +142,11 @@ class LargeCluster {
       // The very newest has records by now, and goes before those that are dormant.
       const std::vector<std::string> last = {Name(std::max(topics_ - 2, 0))};
       const auto is_whole = [](const PartitionDescription& partition) { return partition.isr.size() == kNodes; };
-      const bool done = testing::WaitUntil(
-          [&] {
-            const auto topics = (*admin)->DescribeTopics(last);
-            return topics.ok() &&
-                   std::all_of(topics->front().partitions.begin(), topics->front().partitions.end(), is_whole);
-          },
-          kPatience);
+      const bool done = AskUntil([&] {
+        const auto topics = (*admin)->DescribeTopics(last);
+        return topics.ok() &&
+               std::all_of(topics->front().partitions.begin(), topics->front().partitions.end(), is_whole);
+      });
       return done ? absl::OkStatus() : absl::DeadlineExceededError("a broker that came back isn't in sync");
     });
   }
