@@ -137,15 +137,17 @@ void Catalog::QueueAll() {
   unsettled.clear();
   unsettled_bytes = 0;
   for (auto& [key, log] : partitions) {
-    log.queued = log.roll = log.cut_later = false;
+    log.roll = log.cut_later = false;
     for (size_t i = 0; i + 1 < log.files.size(); ++i) log.files[i].complete_at = 0;
     log.generation = ++generations_;
     unsettled_bytes += log.RunBytes();
     const uint64_t oldest = log.OldestPosition();
-    if (oldest != UINT64_MAX || log.sweep) Queue(key, &log, std::min(oldest, applied));
+    log.queued = oldest != UINT64_MAX || log.sweep;
+    // Not by Queue: keys are in no order of positions, and each would be inserted in the middle.
+    if (log.queued) unsettled.push_back({key, std::min(oldest, applied)});
   }
-  std::sort(unsettled.begin(), unsettled.end(),
-            [](const Unsettled& a, const Unsettled& b) { return a.position < b.position; });
+  std::stable_sort(unsettled.begin(), unsettled.end(),
+                   [](const Unsettled& a, const Unsettled& b) { return a.position < b.position; });
 }
 
 void Catalog::Queue(const PartitionKey& key, PartitionLog* log, uint64_t position) {
