@@ -8,6 +8,9 @@ namespace quorate::broker {
 namespace {
 
 constexpr size_t kWakeupsPerRequest = 1000;
+// A follower that was called for thousands needs this long for each, and calling again only keeps it from its work.
+constexpr absl::Duration kTimeToWake = absl::Microseconds(100);
+constexpr absl::Duration kTimeToWakeAllMax = absl::Seconds(5);
 
 }  // namespace
 
@@ -71,14 +74,17 @@ void Wakeups::SendDue(NodeId id) {
 }
 
 void Wakeups::OnAnswer(NodeId id, std::vector<Call> calls) {
+  absl::Duration needed;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (stopped_) return;
-    followers_[id].busy = false;
+    Follower& follower = followers_[id];
+    follower.busy = false;
+    needed = std::min(kTimeToWake * follower.called.size(), kTimeToWakeAllMax);
   }
   int tries = calls.front().tries;
   for (const Call& call : calls) tries = std::min(tries, call.tries);
-  const Instant when = context_->clock->Now() + context_->BackoffAfter(tries);
+  const Instant when = context_->clock->Now() + std::max(context_->BackoffAfter(tries), needed);
   context_->executor->PostAt(when, [self = shared_from_this(), id, calls = std::move(calls)] {
     for (const Call& call : calls) {
       call.host->Tell([self, id, call](partition::Replica& replica, partition::Effects* /*out*/) {

@@ -5,7 +5,8 @@
 //
 // The answer proves nothing: the follower may not know the topic yet, or know an older one of that name. Only its fetch
 // does. So a call is repeated until the leader has seen one, after 2 ms at first, then twice as long each time, up to
-// replica.fetch.backoff.ms. One request to a broker at a time, for up to a thousand partitions.
+// replica.fetch.backoff.ms; later where many are waited for. One request to a broker at a time, for up to a thousand
+// partitions.
 //
 // Thread-safe. Hosts and the channel are called without a lock held.
 #ifndef QUORATE_BROKER_WAKEUPS_H_
