@@ -38,6 +38,7 @@
 #include "quorate/raft/core.h"
 #include "quorate/status.h"
 #include "raft/disk_wait.h"
+#include "raft/futile_terms.h"
 #include "raft/leader_watch.h"
 #include "raft/lost_records.h"
 #include "raft/membership_rules.h"
@@ -383,7 +384,8 @@ class CoreImpl final : public Core {
   struct PastRounds {
     absl::Duration round_trip;  // of the last pre-votes that were won
     absl::Duration stored_for;  // the last epoch or vote took so long
-    int failed = 0;             // in a row
+    FutileTerms futile;
+    int failed = 0;  // in a row
   };
   PastRounds past_rounds_;
   // Unattached, Follower: when a last resort stands. It runs on when hearsay makes this node follow a leader that is

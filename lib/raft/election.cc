@@ -43,6 +43,7 @@ void CoreImpl::CountPreVotes(Prospective& role) {
   if (tally.Won() && lost_records_.OthersHaveNoMore(tally, log_.end())) {
     const absl::Duration round_trip = std::min(now_ - role.round.began, timing_.RoundTripMax());
     past_rounds_.round_trip = round_trip;
+    if (past_rounds_.futile.MustYield(now_, high_watermark_)) return PreElectionFailed();
     absl::Duration wait = tally.size() == 1 ? absl::ZeroDuration() : timing_.PriorityStagger(Priority(), round_trip);
     // Two stand at the same moment and both would ask for real votes: the better one goes first.
     if (role.saw_better_asker) wait = std::max(wait, timing_.Stagger(round_trip));

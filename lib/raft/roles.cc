@@ -113,6 +113,7 @@ void CoreImpl::BecomeLeader(const std::vector<ReplicaKey>& granting) {
   ForgetDownload();  // M-23: whoever leads has everything that a snapshot stands for
   leader_.Found(LeaderInfo{config_.self.id, EndpointsOf(config_.self.id)});
   past_rounds_.failed = 0;
+  past_rounds_.futile.Elected(now_, high_watermark_, voters_in_force().voters().size(), timing_.FutileTerm());
   Leader& role = role_.emplace<Leader>();
   role.epoch_start = log_.end_offset();
   role.since = now_;

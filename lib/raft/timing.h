@@ -66,6 +66,8 @@ class Timing {
   [[nodiscard]] absl::Duration CheckQuorum() const { return t_.fetch; }
   // For so long a voter that answers BeginEpoch counts without a fetch: its own connection may still be on its way.
   [[nodiscard]] absl::Duration FetchGrace() const { return 2 * t_.fetch; }
+  // So a leader that nobody can fetch from lasts this long, with its election.
+  [[nodiscard]] absl::Duration FutileTerm() const { return t_.election + FetchGrace() + CheckQuorum(); }
   // A leader reminds voters that don't fetch that it leads.
   [[nodiscard]] absl::Duration BeginEpochPeriod() const { return begin_epoch_period_; }
   // Messages get lost: what has no answer is sent again, and a silent follower asks for a sign of life. Several
