@@ -23,10 +23,13 @@ bool IsFailingOver(const MetadataImage& image) {
   return found;
 }
 
-absl::StatusOr<metadata::BuiltImage> ReplayChunk(const quorum::CommittedChunk& chunk, MetadataImagePtr base) {
+// Nullopt: it is more work than `work_max`.
+std::optional<absl::StatusOr<metadata::BuiltImage>> ReplayChunk(const quorum::CommittedChunk& chunk,
+                                                                MetadataImagePtr base, size_t work_max) {
   metadata::ImageBuilder builder(std::move(base));
   for (const Batch& batch : chunk.batches) {
-    if (absl::Status applied = ReplayBatch(batch, &builder); !applied.ok()) return applied;
+    if (absl::Status applied = ReplayBatch(batch, &builder, work_max); !applied.ok()) return applied;
+    if (builder.work() > work_max) return std::nullopt;
   }
   return std::move(builder).Build({chunk.end(), chunk.batches.back().epoch()});
 }
@@ -47,9 +50,13 @@ void MetadataApplier::Begin() {
   }
   size_t records = 0;
   for (const Batch& batch : work->chunk.batches) records += batch.record_count();
-  if (records <= kRecordsPerTurn || worker_ == nullptr) return Show(work, ReplayChunk(work->chunk, slot_->Load()));
+  const size_t work_max = worker_ == nullptr ? SIZE_MAX : kRecordsPerTurn;
+  if (records <= work_max) {
+    // A few records turn out to be much work if they delete wide topics. Then the worker begins anew.
+    if (auto next = ReplayChunk(work->chunk, slot_->Load(), work_max)) return Show(work, *std::move(next));
+  }
   worker_->Post([this, work, base = slot_->Load()]() mutable {
-    absl::StatusOr<metadata::BuiltImage> next = ReplayChunk(work->chunk, std::move(base));
+    absl::StatusOr<metadata::BuiltImage> next = *ReplayChunk(work->chunk, std::move(base), SIZE_MAX);
     engine_->RunOnStrand([this, work, next = std::move(next)]() mutable { Show(work, std::move(next)); });
   });
 }

@@ -36,10 +36,11 @@ absl::StatusOr<std::vector<Batch>> Read(LogStore* log, Offset from) {
 
 }  // namespace
 
-absl::Status ReplayBatch(const Batch& batch, metadata::ImageBuilder* builder) {
+absl::Status ReplayBatch(const Batch& batch, metadata::ImageBuilder* builder, size_t work_max) {
   if (batch.kind() != BatchKind::kData) return absl::OkStatus();
   Offset offset = batch.base_offset();
   for (absl::string_view bytes : batch.Records()) {
+    if (builder->work() > work_max) break;
     const absl::StatusOr<metadata::Record> record = metadata::DecodeRecord(bytes);
     const absl::Status applied = record.ok() ? builder->Replay(*record) : record.status();
     if (!applied.ok()) {

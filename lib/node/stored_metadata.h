@@ -17,8 +17,9 @@
 
 namespace quorate::node {
 
-// The records of a batch take effect in `builder`. kCorruption: one can't be applied.
-absl::Status ReplayBatch(const Batch& batch, metadata::ImageBuilder* builder);
+// The records of a batch take effect in `builder`, until its work is above `work_max`. kCorruption: one can't be
+// applied.
+absl::Status ReplayBatch(const Batch& batch, metadata::ImageBuilder* builder, size_t work_max = SIZE_MAX);
 
 // `directory` is open, and no store has been made of it yet.
 absl::StatusOr<MetadataImagePtr> ReadStoredMetadata(DataDirectory* directory, LogSink* log_sink);

@@ -100,6 +100,21 @@ TEST_CASE("Thousands of records that are committed at once become an image while
   CHECK(turns > 0);
 }
 
+TEST_CASE("One record that deletes thousands of partitions is applied while other events have their turns") {
+  Lone node;
+  const auto ignore = [](const absl::StatusOr<Proposed>&) {};
+  node.Propose(WideTopic(), ignore);
+  REQUIRE(node.executor.RunUntilTrue([&] { return node.slot.Load()->partition_count() > 0; }, absl::Seconds(10)));
+  node.executor.RunUntilIdle();
+  node.Propose({metadata::RemoveTopicRecord{TopicId(Uuid(7, 1))}}, ignore);
+  int turns = 0;
+  while (node.slot.Load()->partition_count() > 0 && node.executor.RunOne()) {
+    node.engine->RunOnStrand([&] { turns += node.engine->high_watermark() > node.engine->applied_end() ? 1 : 0; });
+  }
+  CHECK(node.slot.Load()->partition_count() == 0);
+  CHECK(turns > 0);
+}
+
 TEST_CASE("Whoever waits for a commit is answered once, though the node stops while it applies it") {
   const bool halts = GENERATE(false, true);
   int answers = 0;
