@@ -115,13 +115,13 @@ bool ReadSessions::MakeRoom(bool follower, size_t partitions) {
 }
 
 std::shared_ptr<Reader> ReadSessions::MakeReader(int32_t id) {
-  std::function<void()> on_empty;
+  std::function<void()> on_end;
   if (id != 0) {
-    on_empty = [weak = weak_from_this(), id] {
+    on_end = [weak = weak_from_this(), id] {
       if (const std::shared_ptr<ReadSessions> self = weak.lock()) self->Remove(id);
     };
   }
-  return std::make_shared<Reader>(context_, table_, std::move(on_empty));
+  return std::make_shared<Reader>(context_, table_, std::move(on_end));
 }
 
 void ReadSessions::Remove(int32_t id) {

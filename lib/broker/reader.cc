@@ -11,6 +11,7 @@ namespace {
 
 constexpr int16_t kFetchVersionFromFollowers = 11;
 constexpr size_t kSpentMax = 100;
+constexpr size_t kQuestionsWaitingMax = 32;  // as many as one connection can bring
 
 // Without partitions: whoever asks again learns the rest then.
 void AnswerNothing(Reader::Question question) {
@@ -22,10 +23,10 @@ void AnswerNothing(Reader::Question question) {
 }  // namespace
 
 Reader::Reader(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table,
-               std::function<void()> on_empty)
+               std::function<void()> on_end)
     : context_(std::move(context)),
       table_(std::move(table)),
-      on_empty_(std::move(on_empty)),
+      on_end_(std::move(on_end)),
       strand_(
           context_->executor, [this] { context_->StopIfBroken("reader"); }, nullptr,
           [this] { return shared_from_this(); }) {}
@@ -35,6 +36,12 @@ Reader::Reader(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTa
 void Reader::Ask(Question question) {
   Enter([this, question = std::move(question)]() mutable {
     if (closed_) return AnswerNothing(std::move(question));
+    if (next_.size() >= kQuestionsWaitingMax) {
+      // The session would miss this change, so it ends, and the client begins another.
+      if (on_end_) on_end_();
+      Close();
+      return AnswerNothing(std::move(question));
+    }
     if (busy_ != nullptr) return next_.push_back(std::move(question));
     Begin(std::move(question));
     Turn();
@@ -164,7 +171,7 @@ void Reader::GiveAnswer() {
   }
   const bool is_empty = !is_last && entries_.empty();
   response.session_id = is_empty ? 0 : question.session_id;
-  if (is_empty && on_empty_) on_empty_();
+  if (is_empty && on_end_) on_end_();
   TellLeaders(*table_, question.listener, &response);
   std::move(question.answer)(std::move(response));
 }

@@ -48,8 +48,8 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
     Answer<wire::FetchResponse> answer;
   };
 
-  // `on_empty`: the last partition was taken from the session.
-  Reader(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table, std::function<void()> on_empty);
+  // `on_end`: the last partition was taken from the session, or too many of its questions wait.
+  Reader(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table, std::function<void()> on_end);
 
   void Ask(Question question);
   // Answers what waits, and leaves the partitions.
@@ -93,7 +93,7 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
 
   const std::shared_ptr<HostContext> context_;
   const std::shared_ptr<PartitionTable> table_;
-  const std::function<void()> on_empty_;
+  const std::function<void()> on_end_;
   std::atomic<size_t> size_{0};
   Strand strand_;
 

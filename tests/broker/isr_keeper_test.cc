@@ -1,11 +1,11 @@
 // What the ISR keeper proposes, and what it makes of each answer of the controller.
 #include "broker/isr_keeper.h"
 
-#include <deque>
 #include <memory>
 #include <utility>
 #include <vector>
 
+#include "broker/scripted_controller.h"
 #include "metadata/image_builder.h"
 #include "metadata/records.h"
 #include "quorate/status.h"
@@ -22,24 +22,6 @@ using quorate::testing::ManualClock;
 using quorate::testing::ManualExecutor;
 
 const TopicId kKeptTopic(Uuid(7, 7));
-
-class KeeperChannel : public ControllerChannel {
- public:
-  struct Asked {
-    IsrChangeRequest request;
-    ChannelDone<IsrChangeReply> done;
-  };
-  void Register(Registration, absl::Duration, ChannelDone<BrokerEpoch> done) override {
-    std::move(done)(absl::UnimplementedError("not part of this"));
-  }
-  void SendHeartbeat(Heartbeat, absl::Duration, ChannelDone<HeartbeatReply> done) override {
-    std::move(done)(absl::UnimplementedError("not part of this"));
-  }
-  void AlterPartition(IsrChangeRequest request, absl::Duration, ChannelDone<IsrChangeReply> done) override {
-    open.push_back({std::move(request), std::move(done)});
-  }
-  std::deque<Asked> open;
-};
 
 // Broker 1 leads partition 0 of three; only brokers 1 and 2 are in its ISR, broker 3 is fenced.
 struct KeeperFixture {
@@ -107,9 +89,9 @@ struct KeeperFixture {
     Apply({record});
   }
 
-  KeeperChannel::Asked Next(absl::Duration within = absl::ZeroDuration()) {
+  ScriptedController::Asked Next(absl::Duration within = absl::ZeroDuration()) {
     REQUIRE(executor.RunUntilTrue([&] { return !channel.open.empty(); }, within));
-    KeeperChannel::Asked asked = std::move(channel.open.front());
+    ScriptedController::Asked asked = std::move(channel.open.front());
     channel.open.pop_front();
     return asked;
   }
@@ -125,7 +107,7 @@ struct KeeperFixture {
 
   ManualClock clock;
   ManualExecutor executor{&clock};
-  KeeperChannel channel;
+  ScriptedController channel;
   std::shared_ptr<IsrKeeper> keeper;
   MetadataImagePtr image = MetadataImage::Empty();
   Offset end;

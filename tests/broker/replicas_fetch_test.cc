@@ -347,6 +347,16 @@ TEST_CASE("A fetch that is overtaken before it has begun still changes its sessi
   CHECK(s.HighWatermark(2) == 1);
 }
 
+TEST_CASE("A session ends when too many of its fetches wait for the disk") {
+  FollowerSession s;
+  const auto first = s.one.Fetch(s.Naming(1, 0));  // the reader is busy until this log is open
+  for (int i = 0; i < 100; ++i) (void)s.one.Fetch(s.Naming(2, 0));
+  CHECK(first->has_value());
+  const auto last = s.one.Fetch(s.Naming(2, 0));
+  REQUIRE(last->has_value());
+  CHECK(last->value().error_code == wire::kFetchSessionIdNotFound);
+}
+
 TEST_CASE("A follower's position that came before the leader knew its epoch counts when it does") {
   FollowerSession s;
   s.Write(0);
