@@ -24,7 +24,7 @@ namespace quorate::broker {
 
 class DormantIsrs {
  public:
-  using Proposal = partition::Replica::IsrProposal;
+  using Proposal = partition::IsrProposal;
   struct Entry {
     PartitionId id;
     Proposal proposal;

@@ -32,7 +32,7 @@ namespace quorate::broker {
 
 class FetchSession {
  public:
-  using Position = partition::Replica::FetchPosition;
+  using Position = partition::FetchPosition;
 
   struct Limits {
     int32_t wait_ms = 0;  // while the leader has less than min_bytes; a session is opened without

@@ -309,7 +309,7 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
 void Fetchers::Deliver(Delivery delivery) {
   const wire::FetchResponse::PartitionData& data = *delivery.data;
   FetchedBatches batches = ReadFetched(data.records);
-  Replica::Fetched answer;
+  partition::Fetched answer;
   answer.error = batches.damaged && batches.infos.empty() ? wire::kCorruptMessage : data.error_code;
   if (data.diverging_epoch != wire::FetchResponse::EpochEndOffset()) {
     answer.diverging = {data.diverging_epoch.epoch, Offset(data.diverging_epoch.end_offset)};

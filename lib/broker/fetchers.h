@@ -38,7 +38,7 @@ namespace quorate::broker {
 
 class Fetchers : public std::enable_shared_from_this<Fetchers> {
  public:
-  using Position = partition::Replica::FetchPosition;
+  using Position = partition::FetchPosition;
 
   // `channel` outlives the answers to its calls.
   static std::shared_ptr<Fetchers> Make(std::shared_ptr<HostContext> context, ReplicaChannel* channel);

@@ -203,7 +203,7 @@ void GroupHost::OnLoaded(absl::StatusOr<LoadedGroups> loaded) {
 
 void GroupHost::Append(const std::vector<groups::Record>& records) {
   // With acks=0 the answer is where the batch goes. That it is committed says the high watermark.
-  Replica::Write write;
+  partition::Write write;
   write.acks = 0;
   write.wall_ms = context_->hosts->WallMs();
   partition_->Append(batches_.Make(records, write.wall_ms), write,

@@ -30,13 +30,13 @@ bool IsOvertaken(int16_t error) {
          error == wire::kUnknownTopicId;
 }
 
-void AddChange(const PartitionId& id, const Replica::IsrProposal& proposal, IsrChangeRequest* request) {
+void AddChange(const PartitionId& id, const partition::IsrProposal& proposal, IsrChangeRequest* request) {
   IsrChange& change = request->changes.emplace_back();
   change.id = id;
   change.leader_epoch = proposal.leader_epoch;
   change.partition_epoch = proposal.partition_epoch;
   change.isr.reserve(proposal.isr.size());
-  for (const Replica::IsrMember& member : proposal.isr) {
+  for (const partition::IsrMember& member : proposal.isr) {
     change.isr.push_back({member.id, member.id == request->broker ? request->epoch : member.epoch});
   }
 }

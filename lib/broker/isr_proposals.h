@@ -45,7 +45,7 @@ namespace quorate::broker {
 
 class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
  public:
-  using Proposal = partition::Replica::IsrProposal;
+  using Proposal = partition::IsrProposal;
   static constexpr size_t kChangesPerRequest = 1000;
 
   // `channel` outlives the answers to its calls. Without a `table` no partition is dormant.

@@ -21,7 +21,7 @@ class LeaderRangeLookup : public std::enable_shared_from_this<LeaderRangeLookup>
  public:
   struct Entry {
     std::shared_ptr<PartitionHost> host;
-    partition::Replica::FetchPosition asked;
+    partition::FetchPosition asked;
     absl::Duration pause;
     Offset start = kNoOffset;
     Offset end = kNoOffset;

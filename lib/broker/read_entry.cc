@@ -70,9 +70,9 @@ void ReadEntry::StopWaiting() {
 void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica, partition::Effects* out) {
   const ReadTerms& terms = owner->terms();
   const Offset from(asked.fetch_offset);
-  partition::Replica::ReadPlan plan;
+  partition::ReadPlan plan;
   if (terms.follower != kNoNode) {
-    const partition::Replica::FollowerFetch fetch{
+    const partition::FollowerFetch fetch{
         terms.follower,          terms.follower_epoch, from, Offset(asked.log_start_offset), asked.current_leader_epoch,
         asked.last_fetched_epoch};
     if (named) replica.OnFollowerFetch(owner->context().clock->Now(), fetch, out);
@@ -154,7 +154,7 @@ void ReadEntry::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit)
       });
 }
 
-void ReadEntry::WaitHere(const OwnerPtr& owner, const partition::Replica::ReadPlan& plan) {
+void ReadEntry::WaitHere(const OwnerPtr& owner, const partition::ReadPlan& plan) {
   const ReadTerms& terms = owner->terms();
   if (!terms.waits) return;
   const std::shared_ptr<Place>& place = place_;

@@ -85,7 +85,7 @@ class ReadEntry : public std::enable_shared_from_this<ReadEntry> {
 
   // ---- On the host's strand ----
   void ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica, partition::Effects* out);
-  void WaitHere(const OwnerPtr& owner, const partition::Replica::ReadPlan& plan);
+  void WaitHere(const OwnerPtr& owner, const partition::ReadPlan& plan);
   void TakePieces(Budget budget, std::vector<Piece> pieces);
   void ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit);
 

@@ -214,7 +214,7 @@ void RecordIntake::TakeBatch(const Call& call, const std::shared_ptr<Pending>& p
   }
   if (part->found.host == nullptr) return Refuse({wire::kNotLeaderOrFollower, "", {}}, slot);
   wire::AcceptedBatch accepted;
-  partition::Replica::Write write;
+  partition::Write write;
   write.acks = call.request.acks;
   write.deadline = call.deadline;
   write.wall_ms = context_->WallMs();

@@ -43,7 +43,7 @@ PartitionHost::PartitionHost(std::shared_ptr<HostContext> context, PartitionId i
       replica_(replica_options_) {}
 
 void PartitionHost::Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers,
-                            std::optional<Replica::IsrProposal> proposed) {
+                            std::optional<partition::IsrProposal> proposed) {
   if (proposed.has_value()) replica_.InheritProposal(*std::move(proposed));
   assigned_ = partition;
   peers_ = std::move(peers);
@@ -120,7 +120,7 @@ bool PartitionHost::StopIfBroken() {
   closed_ = true;
   to_store_.clear();
   effects_.clear();
-  replica_ = Replica(replica_options_);
+  replica_.Forget(replica_options_);
   replica_.Close(wire::kKafkaStorageError, &effects_);
   for (auto& [token, finish] : std::exchange(finishes_, {})) std::move(finish)(wire::kKafkaStorageError, kNoOffset);
   for (auto& [token, wake] : std::exchange(wakes_, {})) std::move(wake)();
@@ -190,11 +190,11 @@ void PartitionHost::ArmTimer() {
 
 // ---- Writing ----
 
-void PartitionHost::Append(NewBatch batch, Replica::Write write, Finish finish) {
+void PartitionHost::Append(NewBatch batch, partition::Write write, Finish finish) {
   Do([this, batch = std::move(batch), write, finish = std::move(finish)](Replica& replica, Effects* out) mutable {
     if (write.refused == 0 && !context_->journal->CheckAppend().ok()) write.refused = wire::kKafkaStorageError;
     write.token = ++context_->last_token;
-    const Replica::Admission admission = replica.Append(context_->clock->Now(), batch.info, write, out);
+    const partition::Admission admission = replica.Append(context_->clock->Now(), batch.info, write, out);
     if (admission.error != 0 || write.acks == 0) {
       std::move(finish)(admission.error, admission.base);
     } else {
@@ -365,7 +365,7 @@ void PartitionHost::Fail(const absl::Status& why) {
     for (Action& action : std::exchange(waiting_to_open_, {})) Run(std::move(action));
     return;
   }
-  replica_ = Replica(replica_options_);
+  replica_.Forget(replica_options_);
   replica_.OnAssignment(context_->clock->Now(), assigned_, peers_, &effects_);
   state_ = State::kOpening;
   ReadLog();

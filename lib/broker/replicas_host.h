@@ -102,7 +102,7 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   // What the metadata say of it, before anybody else has the host: no request finds it without. `proposed`: the
   // ISR that was asked for while it was dormant.
   void Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers,
-               std::optional<Replica::IsrProposal> proposed = std::nullopt);
+               std::optional<partition::IsrProposal> proposed = std::nullopt);
 
   // Once the log is open. An action that finds the replica closed hears so from the state machine.
   template <typename F>
@@ -122,7 +122,7 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
 
   // Writes a batch as this partition's leader. `finish` runs once: with the error and the base offset, once the write
   // is acknowledged as `write` asks; its token is the host's to choose.
-  void Append(NewBatch batch, Replica::Write write, Finish finish);
+  void Append(NewBatch batch, partition::Write write, Finish finish);
   // Inside an action: whole batches from a leader's answer, which the state machine has taken, up to `end`. They are
   // written once the action's other effects are carried out.
   void Store(std::vector<Piece> batches, Offset end);
@@ -176,7 +176,7 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   Strand strand_;
 
   // ---- On the strand. ----
-  Replica::Options replica_options_;
+  partition::ReplicaOptions replica_options_;
   Replica replica_;
   Effects effects_;
   std::vector<Piece> to_store_;

@@ -1,133 +1,207 @@
 #include "partition/replica.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/invariant.h"
 #include "wire/errors.h"
 
 namespace quorate::partition {
 
-void Effects::clear() {
-  log.clear();
-  finished.clear();
-  wake.clear();
-  fetch = false;
-  isr = false;
+void Replica::Forget(ReplicaOptions options) {
+  role_.emplace<std::monostate>();
+  options_ = options;
+  log_ = LogState();
+  closed_with_ = 0;
+  refusal_ = LastRefusal();
+  inherited_.reset();
+  placement_ = Placement();
+  placement_.partition.leader_epoch = -1;
+  placement_.partition.partition_epoch = -1;
 }
 
 void Replica::OnOpened(Instant now, StoredLog log, Effects* out) {
   if (closed_with_ != 0) return;
-  QUORATE_INVARIANT(!open_, "end=", end_.value(), " read=", log.end.value());
-  QUORATE_INVARIANT(log.start <= log.end, "start=", log.start.value(), " end=", log.end.value());
-  QUORATE_INVARIANT(log.high_watermark <= log.end, "high_watermark=", log.high_watermark.value(),
-                    " end=", log.end.value());
-  start_ = log.start;
-  durable_start_ = log.start;
-  end_ = log.end;
-  durable_ = log.end;
-  epochs_ = std::move(log.epochs);
-  producers_ = std::move(log.producers);
-  // What is stored is a lower bound; after a truncation we may know better.
-  high_watermark_ = std::clamp(std::max(high_watermark_, log.high_watermark), start_, end_);
-  producers_.OnHighWatermark(high_watermark_);
-  open_ = true;
-  readers_.WakeAll(&out->wake);
+  log_.Open(std::move(log), out);
   BeginRole(now, out);
   CheckInvariants();
 }
 
 void Replica::OnAssignment(Instant now, const PartitionInfo& partition, std::vector<Peer> peers, Effects* out) {
-  if (closed_with_ != 0 || partition.partition_epoch < assignment_.partition_epoch) return;
-  const bool new_epoch = partition.leader_epoch != assignment_.leader_epoch;
-  // Metadata that go beyond what a proposal was based on have taken it in, or made it void.
-  if (proposal_.has_value() && partition.partition_epoch > proposal_->partition_epoch) proposal_.reset();
-  assignment_ = partition;
-  peers_ = std::move(peers);
+  if (closed_with_ != 0 || partition.partition_epoch < assignment().partition_epoch) return;
+  const bool new_epoch = partition.leader_epoch != assignment().leader_epoch;
+  placement_ = {partition, std::move(peers)};
   if (new_epoch) {
-    EndRole(out);
-    if (open_) BeginRole(now, out);
-  } else if (role_ == Role::kLeader) {
-    followers_.SetReplicas(assignment_, options_.self);
-    AdvanceWatermark(now, out);
-    FinishDeletions(out);
-    out->isr = true;
+    EndRole(wire::kNotLeaderOrFollower, out);
+    if (open()) BeginRole(now, out);
+  } else if (leading() != nullptr) {
+    leading()->OnPlacement(now, out);
   }
   CheckInvariants();
 }
 
 void Replica::SetMinInsyncReplicas(Instant now, int32_t min, Effects* out) {
   options_.min_insync_replicas = min;
-  AdvanceWatermark(now, out);
+  if (leading() != nullptr) leading()->AdvanceWatermark(now, out);
 }
 
 void Replica::BeginRole(Instant now, Effects* out) {
-  QUORATE_INVARIANT(open_ && role_ != Role::kLeader, "open=", open_, " leader_epoch=", assignment_.leader_epoch);
-  paused_until_ = Instant();
-  stands_still_ = false;
-  ask_offsets_ = false;
-  if (assignment_.leader == options_.self) {
-    BeginLeading(now, out);
-  } else if (assignment_.leader != kNoNode) {
-    role_ = Role::kFollower;
+  QUORATE_INVARIANT(open() && leading() == nullptr, "open=", open(), " leader_epoch=", assignment().leader_epoch);
+  const NodeId leader = assignment().leader;
+  if (leader == options_.self) {
+    if (!Leading::MayBegin(log_, assignment())) return;
+    role_.emplace<Leading>(options_, placement_, &log_, &refusal_).Begin(now, std::exchange(inherited_, {}), out);
+  } else if (leader != kNoNode) {
+    role_.emplace<Following>(leader, assignment().leader_epoch, &log_);
     out->fetch = true;
   }
 }
 
-void Replica::EndRole(Effects* out) {
-  // What was written may still be committed by the next leader: its place in the log goes with the error (K-P4).
-  committed_writes_.FailAll(wire::kNotLeaderOrFollower, &out->finished);
-  durable_writes_.FailAll(wire::kNotLeaderOrFollower, &out->finished);
-  deletions_.FailAll(wire::kNotLeaderOrFollower, &out->finished);
-  readers_.WakeAll(&out->wake);
-  proposal_.reset();
-  epoch_durable_ = true;
-  role_ = Role::kNone;
+void Replica::EndRole(int16_t error, Effects* out) {
+  if (leading() != nullptr) leading()->End(error, out);
+  role_.emplace<std::monostate>();
+  log_.readers().WakeAll(&out->wake);
   out->fetch = true;
 }
 
 void Replica::Close(int16_t error, Effects* out) {
   if (closed_with_ != 0) return;
-  QUORATE_INVARIANT(error != 0, "end=", end_.value());
+  QUORATE_INVARIANT(error != 0, "end=", end().value());
   closed_with_ = error;
-  open_ = false;
-  committed_writes_.FailAll(error, &out->finished);
-  durable_writes_.FailAll(error, &out->finished);
-  deletions_.FailAll(error, &out->finished);
-  EndRole(out);
+  log_.Close();
+  EndRole(error, out);
   CheckInvariants();
 }
 
 void Replica::OnTime(Instant now, Effects* out) {
-  committed_writes_.Expire(now, &out->finished);
-  durable_writes_.Expire(now, &out->finished);
-  deletions_.Expire(now, &out->finished);
+  if (leading() != nullptr) leading()->OnTime(now, out);
 }
 
 Instant Replica::next_deadline() const {
-  return std::min({committed_writes_.next_deadline(), durable_writes_.next_deadline(), deletions_.next_deadline()});
+  return leading() != nullptr ? leading()->next_deadline() : Instant::Infinite();
 }
 
-void Replica::Truncate(Offset offset, Effects* out) {
-  // A leader's log is the truth: only followers cut theirs, and never what retention has left them.
-  QUORATE_INVARIANT(role_ == Role::kFollower && open_, "offset=", offset.value(), " open=", open_);
-  QUORATE_INVARIANT(offset >= start_ && offset <= end_, "offset=", offset.value(), " start=", start_.value(),
-                    " end=", end_.value());
-  open_ = false;
-  // Until we know where the log ends now.
-  high_watermark_ = std::min(high_watermark_, offset);
-  out->log.push_back({.kind = LogChange::Kind::kTruncate, .offset = offset});
+void Replica::CheckInvariants() const {
+  log_.CheckInvariants();
+  QUORATE_INVARIANT(role() == Role::kNone || closed_with_ == 0, "closed_with=", closed_with_);
+  if (leading() != nullptr) leading()->CheckInvariants();
 }
 
-void Replica::Reset(Offset offset, Effects* out) {
-  QUORATE_INVARIANT(role_ == Role::kFollower && open_, "offset=", offset.value(), " open=", open_);
-  QUORATE_INVARIANT(offset >= Offset(0), "offset=", offset.value());
-  start_ = high_watermark_ = end_ = durable_start_ = offset;
-  durable_ = kNoOffset;  // after a crash the old log might still be there
-  epochs_ = EpochList();
-  producers_ = Producers();
-  out->log.push_back({.kind = LogChange::Kind::kReset, .offset = offset});
-  readers_.WakeAll(&out->wake);
+// ---- Writing ----
+
+Admission Replica::Append(Instant now, const BatchInfo& batch, const Write& write, Effects* out) {
+  if (closed_with_ != 0) return {.error = closed_with_};
+  if (leading() == nullptr) return {.error = refusal_.Note(now, wire::kNotLeaderOrFollower)};
+  const Admission admission = leading()->Append(now, batch, write, out);
+  CheckInvariants();
+  return admission;
 }
+
+void Replica::OnDurable(Instant now, Offset end, Effects* out) {
+  log_.OnDurable(end);
+  if (leading() != nullptr) leading()->OnDurable(now, out);
+  if (following() != nullptr && log_.durable() == log_.end()) out->fetch = true;
+  CheckInvariants();
+}
+
+void Replica::OnEpochDurable(Instant now, int32_t epoch, Effects* out) {
+  if (leading() != nullptr) leading()->OnEpochDurable(now, epoch, out);
+}
+
+void Replica::DeleteRecords(Instant now, Offset offset, uint64_t token, Instant deadline, Effects* out) {
+  if (const int16_t error = CheckLeader(-1); error != 0) return out->finished.push_back({token, error, kNoOffset});
+  leading()->DeleteRecords(now, offset, token, deadline, out);
+  CheckInvariants();
+}
+
+void Replica::OnStartDurable(Instant /*now*/, Offset start, Effects* out) {
+  log_.OnStartDurable(start);
+  if (leading() != nullptr) leading()->FinishDeletions(out);
+  CheckInvariants();
+}
+
+// ---- The replicas in sync ----
+
+std::optional<IsrProposal> Replica::ProposeIsr(Instant now, Effects* out) {
+  if (leading() == nullptr) return std::nullopt;
+  std::optional<IsrProposal> proposal = leading()->ProposeIsr(now, out);
+  CheckInvariants();
+  return proposal;
+}
+
+void Replica::OnIsrAnswer(Instant now, const IsrProposal& proposal, int16_t error, Effects* out) {
+  if (leading() != nullptr) leading()->OnIsrAnswer(now, proposal, error, out);
+}
+
+ReplicaList Replica::FollowersToWake() const {
+  return leading() != nullptr ? leading()->FollowersToWake() : ReplicaList();
+}
+
+// ---- Reading ----
+
+int16_t Replica::CheckEpoch(int32_t leader_epoch) const {
+  if (leader_epoch < 0 || leader_epoch == assignment().leader_epoch) return 0;
+  return leader_epoch < assignment().leader_epoch ? wire::kFencedLeaderEpoch : wire::kUnknownLeaderEpoch;
+}
+
+int16_t Replica::CheckLeader(int32_t leader_epoch) const {
+  if (closed_with_ != 0) return closed_with_;
+  if (const int16_t error = CheckEpoch(leader_epoch); error != 0) return error;
+  return role() == Role::kLeader ? 0 : wire::kNotLeaderOrFollower;
+}
+
+ReadPlan Replica::PlanRead(const ClientRead& read) const {
+  if (closed_with_ != 0) return {.error = closed_with_};
+  if (const int16_t error = CheckEpoch(read.leader_epoch); error != 0) return {.error = error};
+  const bool may_serve = role() == Role::kLeader || (role() == Role::kFollower && read.from_follower);
+  if (!may_serve) return {.error = wire::kNotLeaderOrFollower};
+  ReadPlan plan{.high_watermark = log_.high_watermark(), .last_stable = log_.last_stable(), .start = log_.start()};
+  if (!log_.open()) {
+    // The log is being cut: there is something to read again in a moment.
+    plan.limit = read.from;
+    return plan;
+  }
+  if (const std::optional<ReadPlan> other = log_.CheckHistory(read.from, read.last_epoch)) return *other;
+  plan.limit = std::max(read.from, read.stable_only ? plan.last_stable : plan.high_watermark);
+  return plan;
+}
+
+bool Replica::KnowsLatest() const { return leading() == nullptr || leading()->KnowsLatest(); }
+
+ReadPlan Replica::PlanFollowerRead(const FollowerFetch& fetch) const {
+  if (const int16_t error = CheckLeader(fetch.leader_epoch); error != 0) return {.error = error};
+  return leading()->PlanFollowerRead(fetch);
+}
+
+void Replica::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* out) {
+  if (CheckLeader(fetch.leader_epoch) == 0) leading()->OnFollowerFetch(now, fetch, out);
+}
+
+// ---- Following ----
+
+std::optional<FetchPosition> Replica::NextFetch(Instant now) const {
+  return following() != nullptr ? following()->NextFetch(now) : std::nullopt;
+}
+
+size_t Replica::OnFetched(Instant now, const FetchPosition& asked, const Fetched& answer, int64_t wall_ms,
+                          Effects* out) {
+  if (following() == nullptr) return 0;
+  const size_t taken = following()->OnFetched(now, asked, answer, wall_ms, out);
+  CheckInvariants();
+  return taken;
+}
+
+void Replica::OnLeaderOffsets(Instant now, const FetchPosition& asked, Offset leader_start, Offset leader_end,
+                              Effects* out) {
+  if (following() != nullptr) following()->OnLeaderOffsets(now, asked, leader_start, leader_end, out);
+  CheckInvariants();
+}
+
+void Replica::Pause(Instant until) {
+  if (following() != nullptr) following()->Pause(until);
+}
+
+Instant Replica::paused_until() const { return following() != nullptr ? following()->paused_until() : Instant(); }
+
+bool Replica::stands_still() const { return following() != nullptr && following()->stands_still(); }
 
 }  // namespace quorate::partition

@@ -30,7 +30,7 @@ struct ProposalsFixture : Hosts {
   // Broker `id` has everything.
   void Follow(int32_t partition, int id) {
     all.at(partition)->Tell([this, id](partition::Replica& replica, partition::Effects* out) {
-      const partition::Replica::FollowerFetch fetch{
+      const partition::FollowerFetch fetch{
           NodeId(id), BrokerEpoch(id * 10), replica.end(), replica.start(), replica.assignment().leader_epoch, -1};
       replica.OnFollowerFetch(machine.clock.Now(), fetch, out);
     });

@@ -72,7 +72,7 @@ struct HostedLife {
   // The answer is there once the machine has run.
   std::shared_ptr<std::optional<Acknowledged>> Send(NewBatch batch, int16_t acks = -1) {
     auto answer = std::make_shared<std::optional<Acknowledged>>();
-    partition::Replica::Write write;
+    partition::Write write;
     write.acks = acks;
     write.deadline = machine->clock.Now() + absl::Seconds(1);
     host->Append(std::move(batch), write, [answer](int16_t error, Offset base) {

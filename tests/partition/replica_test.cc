@@ -64,7 +64,7 @@ TEST_CASE("the start of a log that was reset isn't that of the one before", "[re
   REQUIRE(asked.has_value());
   // The leader's log begins at 100, in the middle of a batch.
   const std::vector<BatchInfo> batches = {Batch(95, 10)};
-  const Replica::Fetched answer{.high_watermark = Offset(105), .start = Offset(100), .batches = batches};
+  const Fetched answer{.high_watermark = Offset(105), .start = Offset(100), .batches = batches};
   CHECK(lone.replica.OnFetched(Instant(), *asked, answer, 0, &lone.effects) == 1);
   const std::vector<LogChange> changes = {{.kind = LogChange::Kind::kRaiseStart, .offset = Offset(100)},
                                           {.kind = LogChange::Kind::kReset, .offset = Offset(95)}};

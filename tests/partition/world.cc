@@ -74,7 +74,7 @@ void World::Start(int id) {
   ++self.life;
   self.memory = self.disk;
   self.replica =
-      std::make_unique<Replica>(Replica::Options{NodeId(id), options_.lag_time_max, options_.min_insync_replicas});
+      std::make_unique<Replica>(ReplicaOptions{NodeId(id), options_.lag_time_max, options_.min_insync_replicas});
   self.checked = self.memory.start;
   self.news = 0;
   self.proposing_until = now_;
@@ -146,7 +146,7 @@ void World::CheckLag(int id) {
 // One at a time: what isn't answered within that time won't be taken any more.
 void World::ProposeIsr(int id) {
   if (now_ < node(id).proposing_until) return;
-  std::optional<Replica::IsrProposal> proposal;
+  std::optional<IsrProposal> proposal;
   Do(id, [&](Replica& replica, Effects* out) { proposal = replica.ProposeIsr(now_, out); });
   if (!proposal.has_value()) return;
   node(id).proposing_until = now_ + options_.metadata_delay_max * 2;
@@ -157,7 +157,7 @@ void World::ProposeIsr(int id) {
 
 void World::Fetch(int id) {
   Node& self = node(id);
-  const std::optional<Replica::FetchPosition> asked = self.replica->NextFetch(now_);
+  const std::optional<FetchPosition> asked = self.replica->NextFetch(now_);
   if (!asked.has_value()) {
     if (self.replica->paused_until() > now_) {
       At(id, self.replica->paused_until() - now_, [this, id](Node&) { Fetch(id); });
@@ -186,7 +186,7 @@ void World::Fetch(int id) {
 void World::OnFetchRequest(int id, uint64_t token, const Parked& request) {
   Node& self = node(id);
   Do(id, [&](Replica& replica, Effects* out) { replica.OnFollowerFetch(now_, request.fetch, out); });
-  const Replica::ReadPlan plan = self.replica->PlanFollowerRead(request.fetch);
+  const ReadPlan plan = self.replica->PlanFollowerRead(request.fetch);
   const bool nothing = plan.error == 0 && !plan.diverging.has_value() && plan.limit <= request.fetch.from &&
                        plan.high_watermark <= request.told_high_watermark;
   if (!nothing) return AnswerFetch(id, request);
@@ -202,8 +202,8 @@ void World::OnFetchRequest(int id, uint64_t token, const Parked& request) {
 
 void World::AnswerFetch(int id, const Parked& request) {
   Node& self = node(id);
-  const Replica::ReadPlan plan = self.replica->PlanFollowerRead(request.fetch);
-  Replica::Fetched answer{plan.error, plan.diverging, plan.high_watermark, plan.start, {}};
+  const ReadPlan plan = self.replica->PlanFollowerRead(request.fetch);
+  Fetched answer{plan.error, plan.diverging, plan.high_watermark, plan.start, {}};
   std::vector<StoredBatch> batches;
   if (plan.error == 0 && !plan.diverging.has_value()) {
     for (const StoredBatch& batch : self.memory.batches) {
@@ -215,13 +215,13 @@ void World::AnswerFetch(int id, const Parked& request) {
   Send(id, request.from, [=, this](Node&) { OnFetchResponse(request.from, request.asked, answer, batches); });
 }
 
-void World::OnFetchResponse(int id, const Replica::FetchPosition& asked, const Replica::Fetched& answer,
+void World::OnFetchResponse(int id, const FetchPosition& asked, const Fetched& answer,
                             const std::vector<StoredBatch>& batches) {
   Node& self = node(id);
   self.fetching = false;
   std::vector<BatchInfo> infos;
   for (const StoredBatch& batch : batches) infos.push_back(batch.info);
-  Replica::Fetched whole = answer;
+  Fetched whole = answer;
   whole.batches = infos;
   if (answer.diverging.has_value()) ++totals_.truncations;
   Effects effects;
@@ -236,7 +236,7 @@ void World::OnFetchResponse(int id, const Replica::FetchPosition& asked, const R
   At(id, absl::ZeroDuration(), [this, id](Node&) { Fetch(id); });
 }
 
-void World::AskOffsets(int id, const Replica::FetchPosition& asked) {
+void World::AskOffsets(int id, const FetchPosition& asked) {
   const int leader = asked.leader.value();
   Send(id, leader, [=, this](Node& there) {
     if (there.replica->CheckLeader(asked.leader_epoch) != 0) return;

@@ -100,8 +100,8 @@ class World {
   };
   struct Parked {  // a follower's fetch that waits for something
     int from = 0;
-    Replica::FollowerFetch fetch;
-    Replica::FetchPosition asked;
+    FollowerFetch fetch;
+    FetchPosition asked;
     Offset told_high_watermark;
   };
   struct Node {
@@ -146,9 +146,9 @@ class World {
   void Fetch(int id);
   void OnFetchRequest(int id, uint64_t token, const Parked& request);
   void AnswerFetch(int id, const Parked& request);
-  void OnFetchResponse(int id, const Replica::FetchPosition& asked, const Replica::Fetched& answer,
+  void OnFetchResponse(int id, const FetchPosition& asked, const Fetched& answer,
                        const std::vector<StoredBatch>& batches);
-  void AskOffsets(int id, const Replica::FetchPosition& asked);
+  void AskOffsets(int id, const FetchPosition& asked);
   void ProposeIsr(int id);
   void CheckLag(int id);
 
@@ -162,7 +162,7 @@ class World {
   void Register(int id);
   void Elect();
   void Publish();
-  void OnIsrProposal(int from, const Replica::IsrProposal& proposal);
+  void OnIsrProposal(int from, const IsrProposal& proposal);
   [[nodiscard]] bool IsActive(NodeId id) const;
 
   // ---- Producers (world_producers.cc) ----

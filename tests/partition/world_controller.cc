@@ -79,14 +79,14 @@ void World::Publish() {
   }
 }
 
-void World::OnIsrProposal(int from, const Replica::IsrProposal& proposal) {
+void World::OnIsrProposal(int from, const IsrProposal& proposal) {
   int16_t error = 0;
   if (proposal.leader_epoch != truth_.leader_epoch) {
     error = wire::kFencedLeaderEpoch;
   } else if (proposal.partition_epoch != truth_.partition_epoch) {
     error = wire::kInvalidUpdateVersion;
   }
-  for (const Replica::IsrMember& member : proposal.isr) {
+  for (const IsrMember& member : proposal.isr) {
     const auto peer =
         std::find_if(brokers_.begin(), brokers_.end(), [&](const Peer& other) { return other.id == member.id; });
     const bool same = member.epoch == kNoBrokerEpoch || member.epoch == peer->epoch;
@@ -94,7 +94,7 @@ void World::OnIsrProposal(int from, const Replica::IsrProposal& proposal) {
   }
   if (error == 0) {
     truth_.isr.clear();
-    for (const Replica::IsrMember& member : proposal.isr) {
+    for (const IsrMember& member : proposal.isr) {
       truth_.isr.push_back(member.id);
       CheckMember(member.id);
     }

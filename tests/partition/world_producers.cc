@@ -61,12 +61,12 @@ void World::OnProduceRequest(int id, int producer, const Batch& batch) {
     After(Below(options_.delay_max), [=, this] { OnProduceAnswer(producer, batch.record, error, offset); });
   };
   self.waiting.emplace(token, answer);
-  Replica::Write write;
+  partition::Write write;
   write.token = token;
   write.acks = -1;
   write.deadline = now_ + absl::Milliseconds(300);
   Effects effects;
-  const Replica::Admission admission = self.replica->Append(now_, batch.info, write, &effects);
+  const Admission admission = self.replica->Append(now_, batch.info, write, &effects);
   if (admission.error != 0) {
     self.waiting.erase(token);
     answer(admission.error, admission.base);

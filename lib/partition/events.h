@@ -1,0 +1,146 @@
+// File: partition/events.h
+//
+// The values that go into a replica and come out of it (replica.h).
+#ifndef QUORATE_PARTITION_EVENTS_H_
+#define QUORATE_PARTITION_EVENTS_H_
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "absl/types/span.h"
+#include "partition/batch_info.h"
+#include "partition/epoch_list.h"
+#include "partition/followers.h"
+#include "partition/producers.h"
+#include "partition/waits.h"
+#include "quorate/environment.h"
+#include "quorate/metadata.h"
+
+namespace quorate::partition {
+
+struct ReplicaOptions {
+  NodeId self = kNoNode;
+  absl::Duration lag_time_max = absl::Seconds(30);
+  int32_t min_insync_replicas = 1;
+};
+
+// The partition as the metadata has it.
+struct Placement {
+  PartitionInfo partition;
+  std::vector<Peer> peers;  // the brokers of the other replicas, as far as they are registered
+};
+
+// A change of the stored log, besides appends.
+struct LogChange {
+  enum class Kind : uint8_t {
+    kStartEpoch,  // `epoch` begins at `offset`. Report with OnEpochDurable
+    kRaiseStart,  // the log begins at `offset`. Report with OnStartDurable
+    kReset,       // the log is empty and goes on at `offset`. Report with OnDurable
+    kTruncate,    // nothing at or above `offset` stays. Then read the log anew and report with OnOpened
+  };
+  Kind kind = Kind::kStartEpoch;
+  int32_t epoch = -1;
+  Offset offset = kNoOffset;
+  friend bool operator==(const LogChange&, const LogChange&) = default;
+};
+
+// The work that follows an event. `log` comes first and in order, before any later append.
+struct Effects {
+  std::vector<LogChange> log;
+  std::vector<Finished> finished;  // writes and deletions of records
+  std::vector<uint64_t> wake;      // readers that should look again
+  bool fetch = false;              // NextFetch may have changed
+  bool isr = false;                // ProposeIsr may have something
+
+  void clear() {
+    log.clear();
+    finished.clear();
+    wake.clear();
+    fetch = false;
+    isr = false;
+  }
+};
+
+// A log as its store knows it when it is opened.
+struct StoredLog {
+  Offset start;
+  Offset high_watermark;  // a lower bound
+  Offset end;
+  EpochList epochs;
+  Producers producers;
+};
+
+struct Write {
+  uint64_t token = 0;
+  int16_t acks = -1;  // 0 and 1: this replica alone has to have it
+  Instant deadline = Instant::Infinite();
+  int16_t refused = 0;  // what the batch's contents are refused with; matters only if this replica leads (K-P8)
+  int64_t wall_ms = 0;  // by which producers expire
+};
+
+struct Admission {
+  int16_t error = 0;
+  Offset base = kNoOffset;  // where the batch goes, or where the same one went before
+  bool append = false;      // write it; `token` is finished later unless acks is 0
+};
+
+struct IsrMember {
+  NodeId id = kNoNode;
+  BrokerEpoch epoch = kNoBrokerEpoch;  // of the broker that said what it has; unknown before its first fetch
+};
+
+struct IsrProposal {
+  std::vector<IsrMember> isr;
+  int32_t leader_epoch = -1;
+  int32_t partition_epoch = -1;
+};
+
+struct ReadPlan {
+  int16_t error = 0;
+  std::optional<EpochEnd> diverging = std::nullopt;  // the reader has another history from there on
+  Offset limit = kNoOffset;                          // read below it
+  Offset high_watermark = kNoOffset;
+  Offset last_stable = kNoOffset;
+  Offset start = kNoOffset;
+};
+
+struct ClientRead {
+  Offset from;
+  int32_t leader_epoch = -1;  // the one that the client knows
+  int32_t last_epoch = -1;    // of what it read last
+  bool stable_only = false;   // read_committed
+  bool from_follower = true;  // Fetch from version 11 on
+};
+
+struct FollowerFetch {
+  NodeId replica = kNoNode;
+  BrokerEpoch epoch = kNoBrokerEpoch;
+  Offset from;
+  Offset start = kNoOffset;
+  int32_t leader_epoch = -1;
+  int32_t last_epoch = -1;
+};
+
+struct FetchPosition {
+  NodeId leader = kNoNode;
+  int32_t leader_epoch = -1;
+  int32_t last_epoch = -1;
+  Offset from;
+  Offset start;
+  bool ask_offsets = false;  // first ask the leader where its log begins and ends (K-R32)
+  friend bool operator==(const FetchPosition&, const FetchPosition&) = default;
+};
+
+struct Fetched {
+  int16_t error = 0;
+  std::optional<EpochEnd> diverging = std::nullopt;
+  Offset high_watermark = kNoOffset;
+  Offset start = kNoOffset;
+  absl::Span<const BatchInfo> batches = {};
+};
+
+}  // namespace quorate::partition
+
+#endif  // QUORATE_PARTITION_EVENTS_H_

@@ -1,0 +1,312 @@
+#include "partition/leading.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/time/time.h"
+#include "base/invariant.h"
+#include "wire/errors.h"
+
+namespace quorate::partition {
+namespace {
+
+// A producer has several batches on their way. This is longer than they take from the client to here.
+constexpr absl::Duration kSuccessorsWait = absl::Seconds(5);
+
+}  // namespace
+
+int16_t LastRefusal::Note(Instant now, int16_t refused_with) {
+  error = refused_with;
+  successors_until = now + kSuccessorsWait;
+  return error;
+}
+
+bool Leading::MayBegin(const LogState& log, const PartitionInfo& assignment) {
+  // A broker that starts reads its metadata from the past on, and for a moment it may believe in a leadership that
+  // ended long ago. Its log knows better: records of the old epoch behind those of a later one would break the history
+  // by which replicas find out what they have in common.
+  if (log.epochs().last_epoch() > assignment.leader_epoch) return false;
+  const bool led_before = log.epochs().StartOf(assignment.leader_epoch).has_value();
+  // Alone it may go on: nobody else has the records that it lost.
+  return !led_before || assignment.replicas.size() <= 1;
+}
+
+void Leading::Begin(Instant now, std::optional<IsrProposal> inherited, Effects* out) {
+  followers_.Reset(now, assignment_, options_.self);
+  QUORATE_INVARIANT(followers_.Find(options_.self) == nullptr, "self=", options_.self.value());
+  if (inherited.has_value() && inherited->partition_epoch == assignment_.partition_epoch) {
+    proposal_ = std::move(inherited);
+  }
+  const std::optional<Offset> led_before = log_.epochs().StartOf(assignment_.leader_epoch);
+  epoch_start_ = led_before.value_or(log_.end());
+  if (!led_before.has_value()) {
+    log_.BeginEpoch(assignment_.leader_epoch, log_.end());
+    epoch_durable_ = false;
+    out->log.push_back(
+        {.kind = LogChange::Kind::kStartEpoch, .epoch = assignment_.leader_epoch, .offset = epoch_start_});
+    // Batches that came under the leader before were refused, perhaps by this very broker.
+    if (assignment_.leader_epoch > 0) refusal_.Note(now, wire::kNotLeaderOrFollower);
+  }
+  AdvanceWatermark(now, out);
+  out->isr = true;
+}
+
+void Leading::OnPlacement(Instant now, Effects* out) {
+  // Metadata newer than those on which a proposal was based have taken it in, or made it void.
+  if (proposal_.has_value() && assignment_.partition_epoch > proposal_->partition_epoch) proposal_.reset();
+  followers_.SetReplicas(assignment_, options_.self);
+  AdvanceWatermark(now, out);
+  FinishDeletions(out);
+  out->isr = true;
+}
+
+// A written batch may still be committed by the next leader: its place in the log goes with the error (K-P4).
+void Leading::End(int16_t error, Effects* out) {
+  committed_writes_.FailAll(error, &out->finished);
+  durable_writes_.FailAll(error, &out->finished);
+  deletions_.FailAll(error, &out->finished);
+}
+
+void Leading::OnTime(Instant now, Effects* out) {
+  committed_writes_.Expire(now, &out->finished);
+  durable_writes_.Expire(now, &out->finished);
+  deletions_.Expire(now, &out->finished);
+}
+
+Instant Leading::next_deadline() const {
+  return std::min({committed_writes_.next_deadline(), durable_writes_.next_deadline(), deletions_.next_deadline()});
+}
+
+void Leading::CheckInvariants() const {
+  QUORATE_INVARIANT(log_.open(), "leader_epoch=", assignment_.leader_epoch);
+  QUORATE_INVARIANT(assignment_.leader == options_.self, "leader=", assignment_.leader.value(),
+                    " self=", options_.self.value());
+  // Two leaders' records in one epoch could never be told apart.
+  QUORATE_INVARIANT(log_.epochs().last_epoch() == assignment_.leader_epoch, "in_log=", log_.epochs().last_epoch(),
+                    " leads=", assignment_.leader_epoch);
+  QUORATE_INVARIANT(epoch_start_ <= log_.end(), "epoch_start=", epoch_start_.value(), " end=", log_.end().value());
+  if (!proposal_.has_value()) return;
+  QUORATE_INVARIANT(
+      proposal_->leader_epoch == assignment_.leader_epoch && proposal_->partition_epoch == assignment_.partition_epoch,
+      "proposed_in=", proposal_->leader_epoch, "/", proposal_->partition_epoch, " now=", assignment_.leader_epoch, "/",
+      assignment_.partition_epoch);
+}
+
+// ---- Writing ----
+
+bool Leading::HasMinIsr() const {
+  // A minimum that the replicas could never reach counts as all of them (K-P11).
+  const size_t min = std::min(static_cast<size_t>(std::max(options_.min_insync_replicas, 1)),
+                              std::max<size_t>(assignment_.replicas.size(), 1));
+  return assignment_.isr.size() >= min;
+}
+
+Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& write, Effects* out) {
+  if (write.acks == -1 && !HasMinIsr()) return {.error = refusal_.Note(now, wire::kNotEnoughReplicas)};
+  if (write.refused == wire::kKafkaStorageError) return {.error = refusal_.Note(now, write.refused)};
+  if (write.refused != 0) return {.error = write.refused};
+  QUORATE_INVARIANT(batch.last_delta >= 0, "last_delta=", batch.last_delta, " producer=", batch.producer_id);
+  const Producers::Verdict verdict = log_.producers().Check(batch, log_.end() > Offset(0));
+  // The batch before this one was refused a moment ago, and will come again. Told that its sequence is wrong, a client
+  // might take that for lost records, and give up; and if a new producer's second batch were taken here, the first
+  // would be lost, because it came too late (K-I5).
+  const bool is_early = verdict.error == wire::kOutOfOrderSequenceNumber || verdict.begins_late;
+  if (is_early && now < refusal_.successors_until) return {.error = refusal_.error};
+  if (verdict.error != 0) return {.error = verdict.error};
+
+  Admission admission;
+  Offset end;
+  if (verdict.duplicate_of.has_value()) {
+    admission.base = *verdict.duplicate_of;
+    end = verdict.duplicate_end;
+    // A batch that was cut off isn't remembered, or its producer would hear that it is there.
+    QUORATE_INVARIANT(end <= log_.end(), "duplicate=", admission.base.value(), " ends_at=", end.value(),
+                      " log_end=", log_.end().value());
+  } else {
+    BatchInfo appended = batch;
+    appended.base = log_.end();
+    appended.leader_epoch = assignment_.leader_epoch;
+    followers_.OnAppend(now, log_.end());
+    admission.base = log_.end();
+    admission.append = true;
+    log_.Append(appended, write.wall_ms);
+    end = appended.end();
+    log_.readers().Reach(ReadLimit::kEnd, FollowerLimit(), &out->wake);
+  }
+  if (write.acks != 0) {
+    WaitingWrites& waiting = write.acks == -1 ? committed_writes_ : durable_writes_;
+    waiting.Add(write.token, end, admission.base, write.deadline);
+    if (!admission.append) {
+      committed_writes_.Reach(log_.high_watermark(), &out->finished);
+      durable_writes_.Reach(log_.durable(), &out->finished);
+      OnTime(now, out);
+    }
+  }
+  return admission;
+}
+
+void Leading::OnDurable(Instant now, Effects* out) {
+  durable_writes_.Reach(log_.durable(), &out->finished);
+  AdvanceWatermark(now, out);
+}
+
+void Leading::OnEpochDurable(Instant now, int32_t epoch, Effects* out) {
+  if (epoch != assignment_.leader_epoch) return;
+  epoch_durable_ = true;
+  log_.readers().Reach(ReadLimit::kEnd, FollowerLimit(), &out->wake);
+  AdvanceWatermark(now, out);
+}
+
+bool Leading::CountsForWatermark(const Follower& follower, Instant now) const {
+  // A member that is being taken in or out counts until the controller has spoken (K-R22).
+  if (Contains(assignment_.isr, follower.id)) return true;
+  if (proposal_.has_value()) {
+    for (const IsrMember& member : proposal_->isr) {
+      if (member.id == follower.id) return true;
+    }
+  }
+  // A follower that is about to join is waited for: under a steady load the watermark would always be ahead of it.
+  return MayJoinIsr(follower) && follower.IsCaughtUp(log_.end(), now, options_.lag_time_max);
+}
+
+void Leading::AdvanceWatermark(Instant now, Effects* out) {
+  if (!HasMinIsr()) return;
+  Offset everywhere = log_.durable();
+  for (const Follower& follower : followers_.all()) {
+    if (CountsForWatermark(follower, now)) everywhere = std::min(everywhere, follower.end);
+  }
+  if (everywhere <= log_.high_watermark()) return;
+  log_.SetWatermark(everywhere, out);
+  committed_writes_.Reach(everywhere, &out->finished);
+}
+
+// ---- Followers, and the replicas in sync ----
+
+// Followers aren't shown records of an epoch whose beginning this leader might forget.
+Offset Leading::FollowerLimit() const { return epoch_durable_ ? log_.end() : epoch_start_; }
+
+ReadPlan Leading::PlanFollowerRead(const FollowerFetch& fetch) const {
+  if (followers_.Find(fetch.replica) == nullptr) {
+    // It may know newer metadata than we do (K-R10).
+    return {.error = fetch.leader_epoch >= 0 ? wire::kUnknownLeaderEpoch : wire::kNotLeaderOrFollower};
+  }
+  for (const Peer& peer : peers_) {
+    // A request of the broker's former life: what it said to have may be gone (KIP-903).
+    if (peer.id == fetch.replica && peer.active && fetch.epoch != kNoBrokerEpoch && fetch.epoch < peer.epoch) {
+      return {.error = wire::kNotLeaderOrFollower};
+    }
+  }
+  if (const std::optional<ReadPlan> other = log_.CheckHistory(fetch.from, fetch.last_epoch)) return *other;
+  return {.limit = std::max(fetch.from, FollowerLimit()),
+          .high_watermark = log_.high_watermark(),
+          .last_stable = log_.last_stable(),
+          .start = log_.durable_start()};
+}
+
+void Leading::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* out) {
+  const ReadPlan plan = PlanFollowerRead(fetch);
+  if (plan.error != 0 || plan.diverging.has_value()) return;
+  followers_.OnFetch(now, fetch.replica, fetch.epoch, fetch.from, fetch.start, log_.end());
+  AdvanceWatermark(now, out);
+  FinishDeletions(out);
+  const Follower* follower = followers_.Find(fetch.replica);
+  if (!Contains(assignment_.isr, fetch.replica) && MayJoinIsr(*follower) && follower->end >= log_.high_watermark()) {
+    out->isr = true;
+  }
+}
+
+// A follower outside the ISR may join once it has all that consumers may have seen: up to the high watermark, and up to
+// where this leader began, because below that there may be records that are committed without the leader knowing
+// (K-R21).
+bool Leading::MayJoinIsr(const Follower& follower) const {
+  const auto peer =
+      std::find_if(peers_.begin(), peers_.end(), [&](const Peer& other) { return other.id == follower.id; });
+  const bool is_eligible =
+      peer != peers_.end() && peer->active && (follower.epoch == kNoBrokerEpoch || follower.epoch == peer->epoch);
+  // As a leader it mustn't show what was deleted.
+  return is_eligible && follower.end >= epoch_start_ && follower.start >= log_.durable_start();
+}
+
+std::vector<IsrMember> Leading::WantedIsr(Instant now) const {
+  std::vector<IsrMember> wanted;
+  for (const NodeId id : assignment_.replicas) {
+    const Follower* follower = followers_.Find(id);
+    if (follower == nullptr) {
+      wanted.push_back({id, kNoBrokerEpoch});  // the leader itself
+    } else if (Contains(assignment_.isr, id)) {
+      if (follower->IsCaughtUp(log_.end(), now, options_.lag_time_max)) wanted.push_back({id, follower->epoch});
+    } else if (MayJoinIsr(*follower) && follower->end >= log_.high_watermark()) {
+      wanted.push_back({id, follower->epoch});
+    }
+  }
+  return wanted;
+}
+
+std::optional<IsrProposal> Leading::ProposeIsr(Instant now, Effects* out) {
+  if (proposal_.has_value()) return proposal_;
+  // The controller refuses a list with a broker that it has fenced, and is about to take it out itself.
+  for (const Peer& peer : peers_) {
+    if (Contains(assignment_.isr, peer.id) && !peer.active) return std::nullopt;
+  }
+  std::vector<IsrMember> wanted = WantedIsr(now);
+  const bool same = wanted.size() == assignment_.isr.size() &&
+                    std::all_of(wanted.begin(), wanted.end(),
+                                [&](const IsrMember& member) { return Contains(assignment_.isr, member.id); });
+  // A leader from outside the ISR says when it has recovered (KIP-704): its log is open.
+  if (same && assignment_.recovery == LeaderRecoveryState::kRecovered) return std::nullopt;
+  QUORATE_INVARIANT(!wanted.empty() && std::any_of(wanted.begin(), wanted.end(),
+                                                   [this](const IsrMember& one) { return one.id == options_.self; }),
+                    "wanted=", wanted.size(), " replicas=", assignment_.replicas.size());
+  proposal_ = IsrProposal{std::move(wanted), assignment_.leader_epoch, assignment_.partition_epoch};
+  AdvanceWatermark(now, out);
+  return proposal_;
+}
+
+void Leading::OnIsrAnswer(Instant now, const IsrProposal& proposal, int16_t error, Effects* out) {
+  const bool current = proposal_.has_value() && proposal_->leader_epoch == proposal.leader_epoch &&
+                       proposal_->partition_epoch == proposal.partition_epoch;
+  // These two say for certain that nothing was changed. After all others, 0 too, the metadata will tell (K-R23).
+  if (!current || (error != wire::kIneligibleReplica && error != wire::kOperationNotAttempted)) return;
+  proposal_.reset();
+  AdvanceWatermark(now, out);
+}
+
+ReplicaList Leading::FollowersToWake() const {
+  ReplicaList silent;
+  for (const Peer& peer : peers_) {
+    const Follower* follower = followers_.Find(peer.id);
+    if (follower == nullptr || !peer.active) continue;
+    const bool has_records = log_.high_watermark() > Offset(0) && Contains(assignment_.isr, peer.id);
+    const bool of_this_life = follower->epoch == kNoBrokerEpoch || follower->epoch >= peer.epoch;
+    if (!has_records && (follower->end == kNoOffset || !of_this_life)) silent.push_back(peer.id);
+  }
+  return silent;
+}
+
+// ---- Deletion of records ----
+
+void Leading::DeleteRecords(Instant now, Offset offset, uint64_t token, Instant deadline, Effects* out) {
+  if (offset == kNoOffset) offset = log_.high_watermark();
+  if (offset > log_.high_watermark() || offset < Offset(0)) {
+    out->finished.push_back({token, wire::kOffsetOutOfRange, kNoOffset});
+    return;
+  }
+  log_.RaiseStart(offset, out);
+  deletions_.Add(token, offset, log_.start(), deadline);
+  FinishDeletions(out);
+  OnTime(now, out);
+}
+
+void Leading::FinishDeletions(Effects* out) {
+  if (deletions_.size() == 0) return;
+  Offset everywhere = log_.durable_start();
+  for (const Follower& follower : followers_.all()) {
+    const bool is_live = std::any_of(peers_.begin(), peers_.end(),
+                                     [&](const Peer& peer) { return peer.id == follower.id && peer.active; });
+    // A follower that may lead next has to know, too.
+    if (is_live || Contains(assignment_.isr, follower.id)) everywhere = std::min(everywhere, follower.start);
+  }
+  deletions_.Reach(everywhere, &out->finished);
+}
+
+}  // namespace quorate::partition

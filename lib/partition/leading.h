@@ -1,0 +1,93 @@
+// File: partition/leading.h
+//
+// A replica while it leads one leader epoch: it gives batches their offsets, acknowledges them, moves the high
+// watermark, and says which followers are in sync.
+//
+// Followers are sent the records below the end; the leader counts itself, like everybody else, only as far as it is
+// durable. So the records that consumers see are on the disks of all replicas in sync (K-R24).
+//
+// A leader leads a leader epoch in one life only. Records that it sent to followers before its own disk had them may be
+// missing after a crash, and offsets that were used twice in one epoch could never be told apart. So a replica that
+// finds the epoch in its log waits for the next one (K-R6). For the same reason followers get nothing of an epoch
+// before it is durable that the epoch began.
+//
+// replica.h documents the events. One thread at a time.
+#ifndef QUORATE_PARTITION_LEADING_H_
+#define QUORATE_PARTITION_LEADING_H_
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "partition/events.h"
+#include "partition/log_state.h"
+
+namespace quorate::partition {
+
+// The last batch that was refused with an error after which its producer tries again. The batches that the producer had
+// sent behind it get the same error, also when the replica leads by then.
+struct LastRefusal {
+  int16_t error = 0;
+  Instant successors_until;
+
+  int16_t Note(Instant now, int16_t refused_with);  // returns the error
+};
+
+class Leading {
+ public:
+  // Whether the log lets this replica lead the epoch for which the metadata names it.
+  [[nodiscard]] static bool MayBegin(const LogState& log, const PartitionInfo& assignment);
+
+  // The arguments are the replica's, and outlive the role.
+  Leading(const ReplicaOptions& options, const Placement& placement, LogState* log, LastRefusal* refusal)
+      : options_(options), assignment_(placement.partition), peers_(placement.peers), log_(*log), refusal_(*refusal) {}
+
+  void Begin(Instant now, std::optional<IsrProposal> inherited, Effects* out);
+  // The placement has changed within the leader epoch.
+  void OnPlacement(Instant now, Effects* out);
+  // Ends all waits with `error`.
+  void End(int16_t error, Effects* out);
+  void OnTime(Instant now, Effects* out);
+  [[nodiscard]] Instant next_deadline() const;
+
+  Admission Append(Instant now, const BatchInfo& batch, const Write& write, Effects* out);
+  void OnDurable(Instant now, Effects* out);
+  void OnEpochDurable(Instant now, int32_t epoch, Effects* out);
+  void AdvanceWatermark(Instant now, Effects* out);
+  void DeleteRecords(Instant now, Offset offset, uint64_t token, Instant deadline, Effects* out);
+  void FinishDeletions(Effects* out);
+
+  [[nodiscard]] ReadPlan PlanFollowerRead(const FollowerFetch& fetch) const;
+  void OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* out);
+  std::optional<IsrProposal> ProposeIsr(Instant now, Effects* out);
+  void OnIsrAnswer(Instant now, const IsrProposal& proposal, int16_t error, Effects* out);
+  [[nodiscard]] ReplicaList FollowersToWake() const;
+
+  [[nodiscard]] bool KnowsLatest() const { return log_.high_watermark() >= epoch_start_; }
+  void CheckInvariants() const;
+
+ private:
+  [[nodiscard]] bool HasMinIsr() const;
+  [[nodiscard]] Offset FollowerLimit() const;
+  [[nodiscard]] bool CountsForWatermark(const Follower& follower, Instant now) const;
+  [[nodiscard]] bool MayJoinIsr(const Follower& follower) const;
+  [[nodiscard]] std::vector<IsrMember> WantedIsr(Instant now) const;
+
+  const ReplicaOptions& options_;
+  const PartitionInfo& assignment_;
+  const std::vector<Peer>& peers_;
+  LogState& log_;
+  LastRefusal& refusal_;
+
+  Followers followers_;
+  Offset epoch_start_;         // the end when this leader epoch began
+  bool epoch_durable_ = true;  // that it began
+  std::optional<IsrProposal> proposal_;
+  WaitingWrites committed_writes_;  // acks=all
+  WaitingWrites durable_writes_;    // acks=1
+  WaitingWrites deletions_;
+};
+
+}  // namespace quorate::partition
+
+#endif  // QUORATE_PARTITION_LEADING_H_

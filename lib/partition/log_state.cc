@@ -1,0 +1,108 @@
+#include "partition/log_state.h"
+
+#include <utility>
+
+#include "base/invariant.h"
+#include "wire/errors.h"
+
+namespace quorate::partition {
+
+void LogState::Open(StoredLog log, Effects* out) {
+  QUORATE_INVARIANT(!open_, "end=", end_.value(), " read=", log.end.value());
+  QUORATE_INVARIANT(log.start <= log.end, "start=", log.start.value(), " end=", log.end.value());
+  QUORATE_INVARIANT(log.high_watermark <= log.end, "high_watermark=", log.high_watermark.value(),
+                    " end=", log.end.value());
+  start_ = log.start;
+  durable_start_ = log.start;
+  end_ = log.end;
+  durable_ = log.end;
+  epochs_ = std::move(log.epochs);
+  producers_ = std::move(log.producers);
+  // The stored watermark is a lower bound; after a truncation we may know better.
+  high_watermark_ = std::min(std::max({high_watermark_, log.high_watermark, start_}), end_);
+  producers_.OnHighWatermark(high_watermark_);
+  open_ = true;
+  readers_.WakeAll(&out->wake);
+}
+
+void LogState::Append(const BatchInfo& batch, int64_t wall_ms) {
+  QUORATE_INVARIANT(batch.end() > end_, "base=", batch.base.value(), " last_delta=", batch.last_delta,
+                    " end=", end_.value());
+  producers_.Observe(batch, wall_ms);
+  end_ = batch.end();
+}
+
+void LogState::SetWatermark(Offset offset, Effects* out) {
+  // Consumers have seen the records below: the watermark falls only when the log is cut.
+  QUORATE_INVARIANT(offset > high_watermark_, "from=", high_watermark_.value(), " to=", offset.value());
+  QUORATE_INVARIANT(offset <= end_, "to=", offset.value(), " end=", end_.value());
+  high_watermark_ = offset;
+  readers_.Reach(ReadLimit::kHighWatermark, high_watermark_, &out->wake);
+  readers_.Reach(ReadLimit::kLastStable, last_stable(), &out->wake);
+  producers_.OnHighWatermark(high_watermark_);
+}
+
+void LogState::RaiseStart(Offset offset, Effects* out) {
+  if (!open_ || offset <= start_ || offset > high_watermark_) return;
+  start_ = offset;
+  producers_.RaiseStart(offset);
+  out->log.push_back({.kind = LogChange::Kind::kRaiseStart, .offset = offset});
+}
+
+void LogState::OnStartDurable(Offset start) {
+  // A log that was reset meanwhile may begin below: what was true of the old one isn't of this one.
+  durable_start_ = std::max(durable_start_, std::min(start, start_));
+  // Not before others are told of the start: the epochs that are forgotten here would make a follower's records below
+  // it look like ours, and for a moment it would show them.
+  epochs_.RaiseStart(durable_start_);
+}
+
+void LogState::Truncate(Offset offset, Effects* out) {
+  QUORATE_INVARIANT(open_, "offset=", offset.value());
+  QUORATE_INVARIANT(offset >= start_ && offset <= end_, "offset=", offset.value(), " start=", start_.value(),
+                    " end=", end_.value());
+  open_ = false;
+  // Until we know where the log ends now.
+  high_watermark_ = std::min(high_watermark_, offset);
+  out->log.push_back({.kind = LogChange::Kind::kTruncate, .offset = offset});
+}
+
+void LogState::Reset(Offset offset, Effects* out) {
+  QUORATE_INVARIANT(open_, "offset=", offset.value());
+  QUORATE_INVARIANT(offset >= Offset(0), "offset=", offset.value());
+  start_ = high_watermark_ = end_ = durable_start_ = offset;
+  durable_ = kNoOffset;  // after a crash the old log might still be there
+  epochs_ = EpochList();
+  producers_ = Producers();
+  out->log.push_back({.kind = LogChange::Kind::kReset, .offset = offset});
+  readers_.WakeAll(&out->wake);
+}
+
+std::optional<ReadPlan> LogState::CheckHistory(Offset from, int32_t last_epoch) const {
+  if (last_epoch >= 0) {
+    const EpochEnd ours = epochs_.EndOf(last_epoch, end_);
+    if (ours.epoch < 0) return ReadPlan{.error = wire::kOffsetOutOfRange};
+    if (from >= start_ && (ours.epoch < last_epoch || ours.end < from)) {
+      return ReadPlan{.diverging = ours,
+                      .limit = from,
+                      .high_watermark = high_watermark_,
+                      .last_stable = last_stable(),
+                      .start = start_};
+    }
+  }
+  if (from < start_ || from > end_) return ReadPlan{.error = wire::kOffsetOutOfRange};
+  return std::nullopt;
+}
+
+// A log whose offsets are in disorder loses records, or gives two of them one place, and nobody notices for days: it is
+// better that the broker stops.
+void LogState::CheckInvariants() const {
+  QUORATE_INVARIANT(start_ <= high_watermark_, "start=", start_.value(), " high_watermark=", high_watermark_.value());
+  QUORATE_INVARIANT(high_watermark_ <= end_, "high_watermark=", high_watermark_.value(), " end=", end_.value());
+  QUORATE_INVARIANT(durable_ <= end_, "durable=", durable_.value(), " end=", end_.value());
+  QUORATE_INVARIANT(durable_start_ <= start_, "durable_start=", durable_start_.value(), " start=", start_.value());
+  QUORATE_INVARIANT(epochs_.last_start() <= end_ || !open_, "epoch=", epochs_.last_epoch(),
+                    " begins_at=", epochs_.last_start().value(), " end=", end_.value());
+}
+
+}  // namespace quorate::partition
