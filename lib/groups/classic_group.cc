@@ -1,10 +1,15 @@
 #include "groups/classic_group.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
+#include <variant>
 
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/overloaded.h"
+#include "groups/classic_join.h"
+#include "groups/classic_protocol.h"
 #include "groups/consumer_protocol.h"
 #include "wire/errors.h"
 
@@ -13,49 +18,39 @@ namespace {
 
 constexpr int16_t kCommitVersionWithUnknownGroups = 9;
 
+const char* NameOf(ClassicState state) {
+  switch (state) {
+    case ClassicState::kEmpty:
+      return "Empty";
+    case ClassicState::kPreparing:
+      return "PreparingRebalance";
+    case ClassicState::kCompleting:
+      return "CompletingRebalance";
+    case ClassicState::kStable:
+      return "Stable";
+  }
+  return "";
+}
+
 }  // namespace
 
 absl::Status ClassicGroup::Replay(absl::string_view /*key*/, std::optional<absl::string_view> value) {
   const absl::StatusOr<GroupValue> group =
       value.has_value() ? DecodeGroupValue(*value) : absl::StatusOr<GroupValue>(GroupValue());
   if (!group.ok()) return group.status();
-  logged_ = value.has_value();
-  state_ = group->members.empty() ? State::kEmpty : State::kStable;
-  state_ms_ = group->state_ms;
-  generation_ = group->generation;
-  protocol_type_ = group->protocol_type;
-  protocol_ = group->protocol.value_or("");
-  leader_ = group->leader.value_or("");
-  members_.clear();
-  instances_.clear();
-  supporters_.clear();
-  metadata_bytes_ = 0;
-  for (const GroupValue::Member& logged : group->members) {
-    Member& member = members_[logged.member_id];
-    member.id = logged.member_id;
-    member.instance_id = logged.group_instance_id;
-    member.client_id = logged.client_id;
-    member.host = logged.client_host;
-    member.session_timeout_ms = logged.session_timeout_ms;
-    member.rebalance_timeout_ms =
-        logged.rebalance_timeout_ms > 0 ? logged.rebalance_timeout_ms : logged.session_timeout_ms;
-    member.assignment = logged.assignment;
-    member.newcomer = false;
-    SetProtocols(&member, {{.name = protocol_, .metadata = logged.subscription}});
-    if (member.instance_id.has_value()) instances_[*member.instance_id] = member.id;
-  }
+  rebalance_.Load(*group, value.has_value());
   return absl::OkStatus();
 }
 
 void ClassicGroup::Start(Event* event) {
-  for (auto& [id, member] : members_) KeepAlive(event, &member);
-  ReadSubscriptions();
+  for (auto& [id, member] : members_) members_.KeepAlive(event, &member);
+  rebalance_.ReadSubscriptions();
 }
 
 void ClassicGroup::Ask(Event* event, const Caller& caller, uint64_t token, const Request& request) {
   std::visit(
       Overloaded{[&](const wire::JoinGroupRequest& r) {
-                   Join(event, {caller, token, r});
+                   ClassicJoin(&members_, &rebalance_).Join(event, {caller, token, r});
                  },
                  [&](const wire::SyncGroupRequest& r) { Sync(event, caller, token, r); },
                  [&](const wire::HeartbeatRequest& r) {
@@ -85,7 +80,75 @@ void ClassicGroup::Ask(Event* event, const Caller& caller, uint64_t token, const
       request);
 }
 
-// ---------------------------------------------------------------------------------------------------------- offsets
+void ClassicGroup::OnTime(Event* event) {
+  alarm()->Forget();
+  rebalance_.OnTime(event);
+}
+
+void ClassicGroup::Dissolve(Event* event) {
+  for (auto& [id, member] : members_) {
+    members_.AnswerJoin(event, &member, RefuseJoin(wire::kRebalanceInProgress, id));
+    members_.RefuseSync(event, &member, wire::kRebalanceInProgress);
+  }
+  Delete(event);
+}
+
+// ---- Between joining and leaving ----
+
+int16_t ClassicGroup::CheckSync(const Caller& caller, const wire::SyncGroupRequest& request) const {
+  if (caller.version >= 5 && (!request.protocol_type.has_value() || !request.protocol_name.has_value())) {
+    return wire::kInconsistentGroupProtocol;
+  }
+  if (const int16_t error = members_.CheckMember(request.member_id, request.group_instance_id); error != 0)
+    return error;
+  if (request.generation_id != rebalance_.generation()) return wire::kIllegalGeneration;
+  if (request.protocol_type.value_or(rebalance_.protocol_type()) != rebalance_.protocol_type() ||
+      request.protocol_name.value_or(rebalance_.protocol()) != rebalance_.protocol()) {
+    return wire::kInconsistentGroupProtocol;
+  }
+  return rebalance_.state() == ClassicState::kPreparing ? wire::kRebalanceInProgress : wire::kNone;
+}
+
+void ClassicGroup::Sync(Event* event, const Caller& caller, uint64_t token, const wire::SyncGroupRequest& request) {
+  if (const int16_t error = CheckSync(caller, request); error != 0) {
+    wire::SyncGroupResponse refusal;
+    refusal.error_code = error;
+    return event->Answer(token, std::move(refusal));
+  }
+  ClassicMember* member = members_.Find(request.member_id);
+  member->owes_sync = false;
+  members_.KeepAlive(event, member);
+  if (rebalance_.state() == ClassicState::kStable) return event->Answer(token, rebalance_.Synced(*member), true);
+  // It asked before, and doesn't wait for that answer any more.
+  members_.RefuseSync(event, member, wire::kRebalanceInProgress);
+  member->sync = token;
+  if (member->id == members_.leader()) rebalance_.TakeAssignment(event, request);
+}
+
+int16_t ClassicGroup::Heartbeat(Event* event, const wire::HeartbeatRequest& request) {
+  if (const int16_t error = members_.CheckMember(request.member_id, request.group_instance_id); error != 0)
+    return error;
+  if (request.generation_id != rebalance_.generation()) return wire::kIllegalGeneration;
+  members_.KeepAlive(event, members_.Find(request.member_id));
+  return rebalance_.state() == ClassicState::kPreparing ? wire::kRebalanceInProgress : wire::kNone;
+}
+
+wire::LeaveGroupResponse ClassicGroup::Leave(Event* event, const Caller& caller,
+                                             const wire::LeaveGroupRequest& request) {
+  return LeaveEach(caller, request, [&](const std::string& id, const auto& instance_id) -> int16_t {
+    if (!instance_id.has_value() && members_.Release(id)) {
+      rebalance_.EndJoinPhase(event);
+      return wire::kNone;
+    }
+    const std::string leaving = members_.instances().Leaving(id, instance_id);
+    if (const int16_t error = members_.CheckMember(leaving, instance_id); error != 0) return error;
+    members_.Remove(event, leaving);
+    rebalance_.OnChange(event);
+    return wire::kNone;
+  });
+}
+
+// ---- Offsets ----
 
 int16_t ClassicGroup::CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) {
   const int32_t generation = request.generation_id_or_member_epoch;
@@ -94,145 +157,57 @@ int16_t ClassicGroup::CheckCommit(Event* event, const Caller& caller, const wire
   if (generation < 0 && request.member_id.empty() && !request.group_instance_id.has_value()) {
     return wire::kUnknownMemberId;
   }
-  if (members_.empty() && protocol_type_.empty()) {  // nobody ever joined
+  if (members_.empty() && rebalance_.protocol_type().empty()) {  // nobody ever joined
     return caller.version >= kCommitVersionWithUnknownGroups ? wire::kGroupIdNotFound : wire::kIllegalGeneration;
   }
-  if (const int16_t error = CheckMember(request.member_id, request.group_instance_id); error != 0) return error;
-  if (generation != generation_) return wire::kIllegalGeneration;
+  if (const int16_t error = members_.CheckMember(request.member_id, request.group_instance_id); error != 0)
+    return error;
+  if (generation != rebalance_.generation()) return wire::kIllegalGeneration;
   // While a rebalance is being prepared members commit what they have read so far. Afterwards their partitions may be
   // somebody else's.
-  if (state_ == State::kCompleting) return wire::kRebalanceInProgress;
-  KeepAlive(event, &members_.at(request.member_id));
+  if (rebalance_.state() == ClassicState::kCompleting) return wire::kRebalanceInProgress;
+  members_.KeepAlive(event, members_.Find(request.member_id));
   return wire::kNone;
 }
 
 int16_t ClassicGroup::CheckDelete(absl::string_view topic) const {
   if (members_.empty()) return wire::kNone;
-  if (protocol_type_ != kConsumerProtocolType) return wire::kNonEmptyGroup;
-  const bool reads = !subscribed_.has_value() || subscribed_->contains(topic);
-  return reads ? wire::kGroupSubscribedToTopic : wire::kNone;
+  if (rebalance_.protocol_type() != kConsumerProtocolType) return wire::kNonEmptyGroup;
+  return rebalance_.MayRead(topic) ? wire::kGroupSubscribedToTopic : wire::kNone;
 }
 
 std::optional<int64_t> ClassicGroup::UnusedSince(absl::string_view topic, int64_t committed_ms) const {
   if (members_.empty()) {
     // A tool may set offsets of a group whose members are away.
-    return protocol_type_.empty() ? committed_ms : std::max(committed_ms, state_ms_);
+    return rebalance_.protocol_type().empty() ? committed_ms : std::max(committed_ms, rebalance_.state_ms());
   }
-  if (state_ == State::kStable && subscribed_.has_value() && !subscribed_->contains(topic)) return committed_ms;
+  if (rebalance_.state() == ClassicState::kStable && !rebalance_.MayRead(topic)) return committed_ms;
   return std::nullopt;
 }
 
-void ClassicGroup::ReadSubscriptions() {
-  subscribed_.reset();
-  if (protocol_type_ != kConsumerProtocolType) return;
-  std::set<std::string, std::less<>> all;
-  for (const auto& [id, member] : members_) {
-    std::optional<std::vector<std::string>> topics = SubscribedTopics(MetadataFor(member, protocol_));
-    if (!topics.has_value()) return;
-    for (std::string& topic : *topics) all.insert(std::move(topic));
-  }
-  subscribed_ = std::move(all);
-}
-
-// ------------------------------------------------------------------------------------------------- log, what tools see
-
-const std::string& ClassicGroup::MetadataFor(const Member& member, absl::string_view protocol) {
-  static const auto* const kNone = new std::string;
-  for (const auto& known : member.protocols) {
-    if (known.name == protocol) return known.metadata;
-  }
-  return *kNone;
-}
-
-void ClassicGroup::SetState(const Event& event, State state) {
-  state_ = state;
-  state_ms_ = event.now.wall_ms;
-}
-
-GroupValue ClassicGroup::Value() const {
-  GroupValue value;
-  const std::string protocol = protocol_.empty() ? ChooseProtocol() : protocol_;
-  value.protocol_type = protocol_type_;
-  value.generation = generation_;
-  value.state_ms = state_ms_;
-  if (!members_.empty()) {
-    value.protocol = protocol;
-    value.leader = leader_;
-  }
-  for (const auto& [id, member] : members_) {
-    value.members.push_back({.member_id = id,
-                             .group_instance_id = member.instance_id,
-                             .client_id = member.client_id,
-                             .client_host = member.host,
-                             .rebalance_timeout_ms = member.rebalance_timeout_ms,
-                             .session_timeout_ms = member.session_timeout_ms,
-                             .subscription = MetadataFor(member, protocol),
-                             .assignment = member.assignment});
-  }
-  return value;
-}
-
-bool ClassicGroup::Log(Event* event) {
-  std::string record = EncodeGroupValue(Value());
-  if (record.size() > event->RecordBytesMax()) return false;
-  event->Append(EncodeGroupKey(id()), std::move(record));
-  logged_ = true;
-  return true;
-}
-
-void ClassicGroup::Dissolve(Event* event) {
-  for (auto& [id, member] : members_) {
-    wire::JoinGroupResponse again;
-    again.error_code = wire::kRebalanceInProgress;
-    again.member_id = id;
-    AnswerJoin(event, &member, std::move(again));
-    RefuseSync(event, &member, wire::kRebalanceInProgress);
-  }
-  Delete(event);
-}
-
-void ClassicGroup::Delete(Event* event) {
-  if (logged_) event->Append(EncodeGroupKey(id()), std::nullopt);
-  logged_ = false;
-}
-
-namespace {
-
-template <typename State>
-const char* NameOf(State state) {
-  switch (state) {
-    case State::kEmpty:
-      return "Empty";
-    case State::kPreparing:
-      return "PreparingRebalance";
-    case State::kCompleting:
-      return "CompletingRebalance";
-    case State::kStable:
-      return "Stable";
-  }
-  return "";
-}
-
-}  // namespace
+// ---- For tools ----
 
 wire::ListGroupsResponse::ListedGroup ClassicGroup::List() const {
-  return {.group_id = id(), .protocol_type = protocol_type_, .group_state = NameOf(state_), .group_type = "classic"};
+  return {.group_id = id(),
+          .protocol_type = rebalance_.protocol_type(),
+          .group_state = NameOf(rebalance_.state()),
+          .group_type = "classic"};
 }
 
-// What members said, and what they got, counts only in a stable group.
+// The members' metadata and assignments count only in a stable group.
 wire::DescribeGroupsResponse::DescribedGroup ClassicGroup::DescribeGroup() const {
   wire::DescribeGroupsResponse::DescribedGroup group;
-  const bool stable = state_ == State::kStable;
+  const bool stable = rebalance_.state() == ClassicState::kStable;
   group.group_id = id();
-  group.group_state = NameOf(state_);
-  group.protocol_type = protocol_type_;
-  if (stable) group.protocol_data = protocol_;
+  group.group_state = NameOf(rebalance_.state());
+  group.protocol_type = rebalance_.protocol_type();
+  if (stable) group.protocol_data = rebalance_.protocol();
   for (const auto& [id, member] : members_) {
     group.members.push_back({.member_id = id,
                              .group_instance_id = member.instance_id,
                              .client_id = member.client_id,
                              .client_host = member.host,
-                             .member_metadata = stable ? MetadataFor(member, protocol_) : "",
+                             .member_metadata = stable ? MetadataFor(member, rebalance_.protocol()) : "",
                              .member_assignment = stable ? member.assignment : ""});
   }
   return group;

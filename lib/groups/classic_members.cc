@@ -1,108 +1,238 @@
-// What a member does between joining and leaving.
+#include "groups/classic_members.h"
+
+#include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/invariant.h"
-#include "groups/classic_group.h"
+#include "groups/classic_protocol.h"
 #include "wire/errors.h"
 
 namespace quorate::groups {
+namespace {
 
-int16_t ClassicGroup::CheckMember(const std::string& id, const std::optional<std::string>& instance_id) const {
-  if (instance_id.has_value()) {
-    const auto instance = instances_.find(*instance_id);
-    if (instance == instances_.end()) return wire::kUnknownMemberId;
-    return instance->second == id ? wire::kNone : wire::kFencedInstanceId;
+// Ids of one group that were given out and aren't used yet.
+constexpr size_t kPendingMax = 10'000;
+// A newcomer may wait that long for the end of a join phase. Longer, and clients that give up and ask again as somebody
+// new would fill the group.
+constexpr absl::Duration kNewcomerPatience = absl::Minutes(5);
+
+// A member that waits for an answer can't say anything.
+Instant SilentAt(const ClassicMember& member) {
+  const bool waits = member.sync.has_value() || (member.join.has_value() && !member.newcomer);
+  return waits ? Instant::Infinite() : member.alive_until;
+}
+
+}  // namespace
+
+const std::string& MetadataFor(const ClassicMember& member, absl::string_view protocol) {
+  static const auto* const kNone = new std::string;
+  for (const auto& known : member.protocols) {
+    if (known.name == protocol) return known.metadata;
   }
+  return *kNone;
+}
+
+// ---- Coming and going ----
+
+void ClassicMembers::Load(const GroupValue& group) {
+  *this = ClassicMembers(alarm_);
+  for (const GroupValue::Member& logged : group.members) {
+    ClassicMember& member = *Add(logged.member_id, logged.group_instance_id);
+    member.client_id = logged.client_id;
+    member.host = logged.client_host;
+    member.session_timeout_ms = logged.session_timeout_ms;
+    member.rebalance_timeout_ms =
+        logged.rebalance_timeout_ms > 0 ? logged.rebalance_timeout_ms : logged.session_timeout_ms;
+    member.assignment = logged.assignment;
+    member.newcomer = false;
+    SetProtocols(&member, {{.name = group.protocol.value_or(""), .metadata = logged.subscription}});
+  }
+  leader_ = group.leader.value_or("");
+}
+
+void ClassicMembers::Reserve(const std::string& id, Instant until) {
+  if (pending_.size() >= kPendingMax) pending_.erase(pending_.begin());
+  pending_.emplace(id, until);
+  alarm_->WakeAt(until);
+}
+
+ClassicMember* ClassicMembers::Add(const std::string& id, const std::optional<std::string>& instance_id) {
+  if (leader_.empty()) leader_ = id;
+  ClassicMember& member = members_[id];
+  member.id = id;
+  member.instance_id = instance_id;
+  instances_.Set(instance_id, id);
+  return &member;
+}
+
+ClassicMember* ClassicMembers::Rename(Event* event, const std::string& old_id, const std::string& new_id) {
+  auto node = members_.extract(old_id);
+  ClassicMember* member = &node.mapped();
+  AnswerJoin(event, member, RefuseJoin(wire::kFencedInstanceId, old_id));
+  RefuseSync(event, member, wire::kFencedInstanceId);
+  node.key() = new_id;
+  member->id = new_id;
+  instances_.Set(member->instance_id, new_id);
+  if (leader_ == old_id) leader_ = new_id;
+  members_.insert(std::move(node));
+  return member;
+}
+
+void ClassicMembers::SetProtocols(ClassicMember* member, ClassicMember::Protocols protocols) {
+  for (const auto& protocol : member->protocols) {
+    const auto found = supporters_.find(protocol.name);
+    const bool is_counted = found != supporters_.end() && metadata_bytes_ >= protocol.metadata.size();
+    if (!QUORATE_INVARIANT(is_counted, "protocol=", protocol.name, " bytes=", metadata_bytes_)) continue;
+    metadata_bytes_ -= protocol.metadata.size();
+    if (--found->second == 0) supporters_.erase(found);
+  }
+  // A name that comes twice would count twice.
+  std::set<std::string> names;
+  std::erase_if(protocols, [&](const auto& protocol) { return !names.insert(protocol.name).second; });
+  member->protocols = std::move(protocols);
+  for (const std::string& name : names) ++supporters_[name];
+  for (const auto& protocol : member->protocols) metadata_bytes_ += protocol.metadata.size();
+}
+
+void ClassicMembers::Remove(Event* event, const std::string& id) {
+  const auto found = members_.find(id);
+  if (!QUORATE_INVARIANT(found != members_.end(), "member=", id, " of=", members_.size())) return;
+  ClassicMember* member = &found->second;
+  AnswerJoin(event, member, RefuseJoin(wire::kUnknownMemberId, ""));
+  RefuseSync(event, member, wire::kUnknownMemberId);
+  SetProtocols(member, {});
+  instances_.Erase(member->instance_id);
+  const bool led = leader_ == id;
+  members_.erase(found);
+  if (led) leader_ = members_.empty() ? "" : members_.begin()->first;
+}
+
+void ClassicMembers::DropAbsent(Event* event) {
+  std::vector<std::string> absent;
+  for (const auto& [id, member] : members_) {
+    if (!member.join.has_value() && !member.instance_id.has_value()) absent.push_back(id);
+  }
+  for (const std::string& id : absent) Remove(event, id);
+}
+
+bool ClassicMembers::DropLate(Event* event, bool sync_is_over) {
+  const Instant now = event->now.time;
+  std::erase_if(pending_, [&](const auto& pending) { return pending.second <= now; });
+  std::vector<std::string> gone;
+  for (const auto& [id, member] : members_) {
+    if (SilentAt(member) <= now || (member.owes_sync && sync_is_over)) gone.push_back(id);
+  }
+  for (const std::string& id : gone) Remove(event, id);
+  return !gone.empty();
+}
+
+void ClassicMembers::KeepAlive(Event* event, ClassicMember* member) {
+  const bool waits_at_first = member->join.has_value() && member->newcomer;
+  member->alive_until =
+      event->now.time + (waits_at_first ? kNewcomerPatience : absl::Milliseconds(member->session_timeout_ms));
+  alarm_->WakeAt(member->alive_until);
+}
+
+void ClassicMembers::ScheduleWake() {
+  for (const auto& [id, until] : pending_) alarm_->WakeAt(until);
+  for (const auto& [id, member] : members_) alarm_->WakeAt(SilentAt(member));
+}
+
+// ---- Waiting ----
+
+void ClassicMembers::WaitForJoin(Event* event, uint64_t token, ClassicMember* member) {
+  // It asked before, and doesn't wait for that answer any more.
+  AnswerJoin(event, member, RefuseJoin(wire::kRebalanceInProgress, member->id));
+  member->join = token;
+  ++joins_;
+  KeepAlive(event, member);
+}
+
+void ClassicMembers::AnswerJoin(Event* event, ClassicMember* member, wire::JoinGroupResponse answer) {
+  if (!member->join.has_value()) return;
+  event->Answer(*member->join, std::move(answer));
+  member->join.reset();
+  QUORATE_INVARIANT(joins_ > 0, "member=", member->id);
+  --joins_;
+  KeepAlive(event, member);
+}
+
+void ClassicMembers::AnswerSync(Event* event, ClassicMember* member, wire::SyncGroupResponse answer, bool after_log) {
+  if (!member->sync.has_value()) return;
+  event->Answer(*member->sync, std::move(answer), after_log);
+  member->sync.reset();
+  KeepAlive(event, member);
+}
+
+void ClassicMembers::RefuseSync(Event* event, ClassicMember* member, int16_t error) {
+  wire::SyncGroupResponse refusal;
+  refusal.error_code = error;
+  AnswerSync(event, member, std::move(refusal));
+}
+
+// ---- The members together ----
+
+// The leader stays as long as it joins.
+void ClassicMembers::ChooseLeader() {
+  const auto leader = members_.find(leader_);
+  if (leader != members_.end() && leader->second.join.has_value()) return;
+  for (const auto& [id, member] : members_) {
+    if (member.join.has_value()) {
+      leader_ = id;
+      return;
+    }
+  }
+}
+
+// Of those that all know, the one that most members like best.
+std::string ClassicMembers::ChooseProtocol() const {
+  std::map<absl::string_view, size_t> votes;
+  for (const auto& [id, member] : members_) {
+    for (const auto& protocol : member.protocols) {
+      if (supporters_.at(protocol.name) < members_.size()) continue;
+      ++votes[protocol.name];
+      break;
+    }
+  }
+  const auto best =
+      std::max_element(votes.begin(), votes.end(), [](const auto& a, const auto& b) { return a.second < b.second; });
+  return best == votes.end() ? std::string() : std::string(best->first);
+}
+
+absl::Duration ClassicMembers::RebalanceTimeout() const {
+  int32_t most = 0;
+  for (const auto& [id, member] : members_) most = std::max(most, member.rebalance_timeout_ms);
+  return absl::Milliseconds(most);
+}
+
+bool ClassicMembers::OthersKnowOneOf(const ClassicMember::Protocols& protocols, const ClassicMember* known) const {
+  const size_t others = members_.size() - (known != nullptr ? 1 : 0);
+  return std::any_of(protocols.begin(), protocols.end(), [&](const auto& protocol) {
+    const auto found = supporters_.find(protocol.name);
+    if (found == supporters_.end()) return false;
+    const bool own = known != nullptr && std::any_of(known->protocols.begin(), known->protocols.end(),
+                                                     [&](const auto& p) { return p.name == protocol.name; });
+    return found->second - (own ? 1 : 0) == others;
+  });
+}
+
+// ---- Looking up ----
+
+const ClassicMember* ClassicMembers::Known(const wire::JoinGroupRequest& request) const {
+  const std::string* const owner = instances_.MemberOf(request.group_instance_id);
+  const auto found = members_.find(owner != nullptr ? *owner : request.member_id);
+  return found == members_.end() ? nullptr : &found->second;
+}
+
+int16_t ClassicMembers::CheckMember(const std::string& id, const std::optional<std::string>& instance_id) const {
+  if (const int16_t error = instances_.Check(id, instance_id); error != 0) return error;
   return members_.contains(id) ? wire::kNone : wire::kUnknownMemberId;
 }
 
-int16_t ClassicGroup::CheckSync(const Caller& caller, const wire::SyncGroupRequest& request) const {
-  if (caller.version >= 5 && (!request.protocol_type.has_value() || !request.protocol_name.has_value())) {
-    return wire::kInconsistentGroupProtocol;
-  }
-  if (const int16_t error = CheckMember(request.member_id, request.group_instance_id); error != 0) return error;
-  if (request.generation_id != generation_) return wire::kIllegalGeneration;
-  if (request.protocol_type.value_or(protocol_type_) != protocol_type_ ||
-      request.protocol_name.value_or(protocol_) != protocol_) {
-    return wire::kInconsistentGroupProtocol;
-  }
-  return state_ == State::kPreparing ? wire::kRebalanceInProgress : wire::kNone;
-}
-
-void ClassicGroup::Sync(Event* event, const Caller& caller, uint64_t token, const wire::SyncGroupRequest& request) {
-  if (const int16_t error = CheckSync(caller, request); error != 0) {
-    wire::SyncGroupResponse refusal;
-    refusal.error_code = error;
-    return event->Answer(token, std::move(refusal));
-  }
-  Member* member = &members_.at(request.member_id);
-  member->owes_sync = false;
-  KeepAlive(event, member);
-  if (state_ == State::kStable) return event->Answer(token, Synced(*member), true);
-  // It asked before, and doesn't wait for that answer any more.
-  RefuseSync(event, member, wire::kRebalanceInProgress);
-  member->sync = token;
-  if (member->id == leader_) TakeAssignment(event, request);
-}
-
-// Nobody hears of an assignment that the log doesn't have: a new coordinator would make another one for the same
-// generation.
-void ClassicGroup::TakeAssignment(Event* event, const wire::SyncGroupRequest& request) {
-  QUORATE_INVARIANT(state_ == State::kCompleting && request.generation_id == generation_, "generation=", generation_,
-                    " assigned=", request.generation_id);
-  for (auto& [id, member] : members_) member.assignment.clear();
-  for (const auto& assignment : request.assignments) {
-    const auto member = members_.find(assignment.member_id);
-    if (member != members_.end()) member->second.assignment = assignment.assignment;
-  }
-  SetState(*event, State::kStable);
-  if (!Log(event)) {
-    for (auto& [id, member] : members_) RefuseSync(event, &member, wire::kMessageTooLarge);
-    return Rebalance(event);
-  }
-  for (auto& [id, member] : members_) AnswerSync(event, &member, Synced(member), true);
-}
-
-wire::SyncGroupResponse ClassicGroup::Synced(const Member& member) const {
-  return {.protocol_type = protocol_type_, .protocol_name = protocol_, .assignment = member.assignment};
-}
-
-int16_t ClassicGroup::Heartbeat(Event* event, const wire::HeartbeatRequest& request) {
-  if (const int16_t error = CheckMember(request.member_id, request.group_instance_id); error != 0) return error;
-  if (request.generation_id != generation_) return wire::kIllegalGeneration;
-  KeepAlive(event, &members_.at(request.member_id));
-  return state_ == State::kPreparing ? wire::kRebalanceInProgress : wire::kNone;
-}
-
-// Up to version 2 one member says that it goes; later several can be named, by a tool, too.
-wire::LeaveGroupResponse ClassicGroup::Leave(Event* event, const Caller& caller,
-                                             const wire::LeaveGroupRequest& request) {
-  wire::LeaveGroupResponse response;
-  if (caller.version < 3) {
-    response.error_code = LeaveOne(event, request.member_id, std::nullopt);
-  } else {
-    for (const auto& member : request.members) {
-      response.members.push_back({.member_id = member.member_id,
-                                  .group_instance_id = member.group_instance_id,
-                                  .error_code = LeaveOne(event, member.member_id, member.group_instance_id)});
-    }
-  }
-  return response;
-}
-
-int16_t ClassicGroup::LeaveOne(Event* event, const std::string& id, const std::optional<std::string>& instance_id) {
-  std::string leaving = id;
-  if (instance_id.has_value()) {
-    const auto instance = instances_.find(*instance_id);
-    if (instance != instances_.end() && id.empty()) leaving = instance->second;
-  } else if (pending_.erase(id) > 0) {
-    EndJoinPhase(event);
-    return wire::kNone;
-  }
-  if (const int16_t error = CheckMember(leaving, instance_id); error != 0) return error;
-  Remove(event, leaving, wire::kUnknownMemberId);
-  OnChange(event);
-  return wire::kNone;
+ClassicMember* ClassicMembers::Find(const std::string& id) {
+  const auto found = members_.find(id);
+  return found == members_.end() ? nullptr : &found->second;
 }
 
 }  // namespace quorate::groups

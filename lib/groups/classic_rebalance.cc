@@ -1,226 +1,210 @@
-// From the first sign that something changed to the next generation.
+#include "groups/classic_rebalance.h"
+
 #include <algorithm>
 #include <utility>
+#include <vector>
 
+#include "absl/time/time.h"
 #include "base/invariant.h"
-#include "groups/classic_group.h"
+#include "groups/consumer_protocol.h"
 #include "wire/errors.h"
 
 namespace quorate::groups {
-namespace {
 
-// A newcomer may wait that long for the end of a join phase. Longer, and clients that give up and ask again as somebody
-// new would fill the group.
-constexpr absl::Duration kNewcomerPatience = absl::Minutes(5);
+// ---- Generations ----
 
-}  // namespace
+void ClassicRebalance::OnNewcomer(Event* event) {
+  somebody_came_ = true;
+  OnChange(event);
+}
+
+void ClassicRebalance::OnChange(Event* event) {
+  if (state_ == ClassicState::kPreparing) return EndJoinPhase(event);
+  Rebalance(event);
+}
+
+void ClassicRebalance::OnTime(Event* event) {
+  const bool sync_is_over = sync_ends_ <= event->now.time;
+  if (sync_is_over) sync_ends_ = Instant::Infinite();
+  if (members_.DropLate(event, sync_is_over)) {
+    OnChange(event);
+  } else {
+    EndJoinPhase(event);
+  }
+  members_.ScheduleWake();
+  if (state_ == ClassicState::kPreparing) alarm_->WakeAt(join_ends_);
+  alarm_->WakeAt(sync_ends_);
+}
 
 // The members hear of it with their next heartbeat, and join again.
-void ClassicGroup::Rebalance(Event* event) {
+void ClassicRebalance::Rebalance(Event* event) {
   const Instant now = event->now.time;
-  const absl::Duration most = RebalanceTimeout();
+  const absl::Duration most = members_.RebalanceTimeout();
   for (auto& [id, member] : members_) {
-    RefuseSync(event, &member, wire::kRebalanceInProgress);
+    members_.RefuseSync(event, &member, wire::kRebalanceInProgress);
     member.owes_sync = false;
   }
   gather_until_.reset();
   join_ends_ = now + most;
-  if (state_ == State::kEmpty) {
+  if (state_ == ClassicState::kEmpty) {
     gather_until_ = join_ends_;
     join_ends_ = std::min(join_ends_, now + event->options.initial_rebalance_delay);
     somebody_came_ = false;
   }
   sync_ends_ = Instant::Infinite();
-  SetState(*event, State::kPreparing);
-  WakeAt(join_ends_);
+  SetState(*event, ClassicState::kPreparing);
+  alarm_->WakeAt(join_ends_);
   EndJoinPhase(event);
 }
 
-void ClassicGroup::EndJoinPhase(Event* event) {
-  if (state_ != State::kPreparing) return;
+void ClassicRebalance::EndJoinPhase(Event* event) {
+  if (state_ != ClassicState::kPreparing) return;
   // With one too many counted, no join phase would end before its time.
-  QUORATE_INVARIANT(joins_ <= members_.size(), "joins=", joins_, " members=", members_.size());
+  QUORATE_INVARIANT(members_.joins() <= members_.size(), "joins=", members_.joins(), " members=", members_.size());
   const Instant now = event->now.time;
   const bool over = now >= join_ends_ || members_.empty();
-  const bool all_there = joins_ == members_.size() && pending_.empty() && !gather_until_.has_value();
+  const bool all_there = members_.joins() == members_.size() && !members_.has_reserved() && !gather_until_.has_value();
   if (!over && !all_there) return;
   if (!members_.empty() && gather_until_.has_value() && somebody_came_ && now < *gather_until_) {
     somebody_came_ = false;
     join_ends_ = std::min(now + event->options.initial_rebalance_delay, *gather_until_);
-    return WakeAt(join_ends_);
+    return alarm_->WakeAt(join_ends_);
   }
-  DropAbsent(event);
-  if (joins_ == 0 && !members_.empty()) {
+  members_.DropAbsent(event);
+  if (members_.joins() == 0 && !members_.empty()) {
     // Only static members are left, and none is there. Their places are kept as long as their sessions last.
-    join_ends_ = now + std::max(RebalanceTimeout(), absl::Seconds(1));
-    return WakeAt(join_ends_);
+    join_ends_ = now + std::max(members_.RebalanceTimeout(), absl::Seconds(1));
+    return alarm_->WakeAt(join_ends_);
   }
   BeginGeneration(event);
 }
 
-void ClassicGroup::DropAbsent(Event* event) {
-  std::vector<std::string> absent;
-  for (const auto& [id, member] : members_) {
-    if (!member.join.has_value() && !member.instance_id.has_value()) absent.push_back(id);
-  }
-  for (const std::string& id : absent) Remove(event, id, wire::kUnknownMemberId);
-}
-
-void ClassicGroup::BeginGeneration(Event* event) {
-  QUORATE_INVARIANT(state_ == State::kPreparing, "generation=", generation_);
+void ClassicRebalance::BeginGeneration(Event* event) {
+  QUORATE_INVARIANT(state_ == ClassicState::kPreparing, "generation=", generation_);
   generation_ = generation_ == INT32_MAX ? 1 : generation_ + 1;
   gather_until_.reset();
   if (members_.empty()) {
     protocol_.clear();
-    SetState(*event, State::kEmpty);
+    SetState(*event, ClassicState::kEmpty);
     (void)Log(event);  // without members it always fits
     return;
   }
-  ChooseLeader();
+  members_.ChooseLeader();
   // Somebody has to hand out the assignment.
-  QUORATE_INVARIANT(members_.contains(leader_), "leader=", leader_, " members=", members_.size());
-  protocol_ = ChooseProtocol();
-  SetState(*event, State::kCompleting);
+  QUORATE_INVARIANT(members_.Find(members_.leader()) != nullptr, "leader=", members_.leader(),
+                    " members=", members_.size());
+  protocol_ = members_.ChooseProtocol();
+  SetState(*event, ClassicState::kCompleting);
   ReadSubscriptions();
-  sync_ends_ = event->now.time + RebalanceTimeout();
-  WakeAt(sync_ends_);
+  sync_ends_ = event->now.time + members_.RebalanceTimeout();
+  alarm_->WakeAt(sync_ends_);
   for (auto& [id, member] : members_) {
     if (!member.join.has_value()) continue;
     member.newcomer = false;
     member.owes_sync = true;
-    AnswerJoin(event, &member, Joined(member));
+    members_.AnswerJoin(event, &member, Joined(member));
   }
 }
 
-// It stays as long as it joins.
-void ClassicGroup::ChooseLeader() {
-  const auto leader = members_.find(leader_);
-  if (leader != members_.end() && leader->second.join.has_value()) return;
+// Nobody hears of an assignment that the log doesn't have: a new coordinator would make another one for the same
+// generation.
+void ClassicRebalance::TakeAssignment(Event* event, const wire::SyncGroupRequest& request) {
+  QUORATE_INVARIANT(state_ == ClassicState::kCompleting && request.generation_id == generation_,
+                    "generation=", generation_, " assigned=", request.generation_id);
+  for (auto& [id, member] : members_) member.assignment.clear();
+  for (const auto& assignment : request.assignments) {
+    if (ClassicMember* member = members_.Find(assignment.member_id)) member->assignment = assignment.assignment;
+  }
+  SetState(*event, ClassicState::kStable);
+  if (!Log(event)) {
+    for (auto& [id, member] : members_) members_.RefuseSync(event, &member, wire::kMessageTooLarge);
+    return Rebalance(event);
+  }
+  for (auto& [id, member] : members_) members_.AnswerSync(event, &member, Synced(member), true);
+}
+
+wire::JoinGroupResponse ClassicRebalance::Joined(const ClassicMember& member) const {
+  wire::JoinGroupResponse response;
+  response.generation_id = generation_;
+  response.protocol_type = protocol_type_;
+  response.protocol_name = protocol_;
+  response.leader = members_.leader();
+  response.member_id = member.id;
+  if (member.id != members_.leader()) return response;
+  for (const auto& [id, other] : members_) {
+    response.members.push_back(
+        {.member_id = id, .group_instance_id = other.instance_id, .metadata = MetadataFor(other, protocol_)});
+  }
+  return response;
+}
+
+wire::SyncGroupResponse ClassicRebalance::Synced(const ClassicMember& member) const {
+  return {.protocol_type = protocol_type_, .protocol_name = protocol_, .assignment = member.assignment};
+}
+
+void ClassicRebalance::ReadSubscriptions() {
+  subscribed_.reset();
+  if (protocol_type_ != kConsumerProtocolType) return;
+  std::set<std::string, std::less<>> all;
   for (const auto& [id, member] : members_) {
-    if (member.join.has_value()) {
-      leader_ = id;
-      return;
-    }
+    std::optional<std::vector<std::string>> topics = SubscribedTopics(MetadataFor(member, protocol_));
+    if (!topics.has_value()) return;
+    for (std::string& topic : *topics) all.insert(std::move(topic));
   }
+  subscribed_ = std::move(all);
 }
 
-// Of those that all know, the one that most members like best.
-std::string ClassicGroup::ChooseProtocol() const {
-  std::map<absl::string_view, size_t> votes;
+void ClassicRebalance::SetState(const Event& event, ClassicState state) {
+  state_ = state;
+  state_ms_ = event.now.wall_ms;
+}
+
+// ---- The log ----
+
+void ClassicRebalance::Load(const GroupValue& group, bool logged) {
+  logged_ = logged;
+  state_ = group.members.empty() ? ClassicState::kEmpty : ClassicState::kStable;
+  state_ms_ = group.state_ms;
+  generation_ = group.generation;
+  protocol_type_ = group.protocol_type;
+  protocol_ = group.protocol.value_or("");
+  members_.Load(group);
+}
+
+GroupValue ClassicRebalance::Value() const {
+  GroupValue value;
+  const std::string protocol = protocol_.empty() ? members_.ChooseProtocol() : protocol_;
+  value.protocol_type = protocol_type_;
+  value.generation = generation_;
+  value.state_ms = state_ms_;
+  if (!members_.empty()) {
+    value.protocol = protocol;
+    value.leader = members_.leader();
+  }
   for (const auto& [id, member] : members_) {
-    for (const auto& protocol : member.protocols) {
-      if (supporters_.at(protocol.name) < members_.size()) continue;
-      ++votes[protocol.name];
-      break;
-    }
+    value.members.push_back({.member_id = id,
+                             .group_instance_id = member.instance_id,
+                             .client_id = member.client_id,
+                             .client_host = member.host,
+                             .rebalance_timeout_ms = member.rebalance_timeout_ms,
+                             .session_timeout_ms = member.session_timeout_ms,
+                             .subscription = MetadataFor(member, protocol),
+                             .assignment = member.assignment});
   }
-  const auto best =
-      std::max_element(votes.begin(), votes.end(), [](const auto& a, const auto& b) { return a.second < b.second; });
-  return best == votes.end() ? std::string() : std::string(best->first);
+  return value;
 }
 
-// ------------------------------------------------------------------------------------------------- time, and who goes
-
-void ClassicGroup::OnTime(Event* event) {
-  const Instant now = event->now.time;
-  ForgetWake();
-  std::erase_if(pending_, [&](const auto& pending) { return pending.second <= now; });
-  std::vector<std::string> gone;
-  for (const auto& [id, member] : members_) {
-    if (SilentAt(member) <= now || (member.owes_sync && sync_ends_ <= now)) gone.push_back(id);
-  }
-  if (sync_ends_ <= now) sync_ends_ = Instant::Infinite();
-  for (const std::string& id : gone) Remove(event, id, wire::kUnknownMemberId);
-  if (gone.empty()) {
-    EndJoinPhase(event);
-  } else {
-    OnChange(event);
-  }
-  ScheduleWake();
+bool ClassicRebalance::Log(Event* event) {
+  std::string record = EncodeGroupValue(Value());
+  if (record.size() > event->RecordBytesMax()) return false;
+  event->Append(EncodeGroupKey(group_id_), std::move(record));
+  logged_ = true;
+  return true;
 }
 
-void ClassicGroup::ScheduleWake() {
-  for (const auto& [id, until] : pending_) WakeAt(until);
-  for (const auto& [id, member] : members_) WakeAt(SilentAt(member));
-  if (state_ == State::kPreparing) WakeAt(join_ends_);
-  WakeAt(sync_ends_);
-}
-
-void ClassicGroup::OnChange(Event* event) {
-  if (state_ == State::kPreparing) return EndJoinPhase(event);
-  Rebalance(event);
-}
-
-void ClassicGroup::Remove(Event* event, const std::string& id, int16_t error) {
-  const auto found = members_.find(id);
-  if (!QUORATE_INVARIANT(found != members_.end(), "member=", id, " of=", members_.size())) return;
-  Member* member = &found->second;
-  wire::JoinGroupResponse refusal;
-  refusal.error_code = error;
-  AnswerJoin(event, member, std::move(refusal));
-  RefuseSync(event, member, error);
-  SetProtocols(member, {});
-  if (member->instance_id.has_value()) instances_.erase(*member->instance_id);
-  const bool led = leader_ == id;
-  members_.erase(found);
-  if (led) leader_ = members_.empty() ? "" : members_.begin()->first;
-}
-
-// Who waits for an answer can't say anything.
-Instant ClassicGroup::SilentAt(const Member& member) const {
-  const bool waits = member.sync.has_value() || (member.join.has_value() && !member.newcomer);
-  return waits ? Instant::Infinite() : member.alive_until;
-}
-
-void ClassicGroup::KeepAlive(Event* event, Member* member) {
-  const bool waits_at_first = member->join.has_value() && member->newcomer;
-  member->alive_until =
-      event->now.time + (waits_at_first ? kNewcomerPatience : absl::Milliseconds(member->session_timeout_ms));
-  WakeAt(member->alive_until);
-}
-
-absl::Duration ClassicGroup::RebalanceTimeout() const {
-  int32_t most = 0;
-  for (const auto& [id, member] : members_) most = std::max(most, member.rebalance_timeout_ms);
-  return absl::Milliseconds(most);
-}
-
-void ClassicGroup::SetProtocols(Member* member, Protocols protocols) {
-  for (const auto& protocol : member->protocols) {
-    const auto found = supporters_.find(protocol.name);
-    const bool is_counted = found != supporters_.end() && metadata_bytes_ >= protocol.metadata.size();
-    if (!QUORATE_INVARIANT(is_counted, "protocol=", protocol.name, " bytes=", metadata_bytes_)) continue;
-    metadata_bytes_ -= protocol.metadata.size();
-    if (--found->second == 0) supporters_.erase(found);
-  }
-  // A name that comes twice would count twice.
-  std::set<std::string> names;
-  std::erase_if(protocols, [&](const auto& protocol) { return !names.insert(protocol.name).second; });
-  member->protocols = std::move(protocols);
-  for (const std::string& name : names) ++supporters_[name];
-  for (const auto& protocol : member->protocols) metadata_bytes_ += protocol.metadata.size();
-}
-
-void ClassicGroup::AnswerJoin(Event* event, Member* member, wire::JoinGroupResponse answer) {
-  if (!member->join.has_value()) return;
-  event->Answer(*member->join, std::move(answer));
-  member->join.reset();
-  QUORATE_INVARIANT(joins_ > 0, "member=", member->id);
-  --joins_;
-  KeepAlive(event, member);
-}
-
-void ClassicGroup::AnswerSync(Event* event, Member* member, wire::SyncGroupResponse answer, bool after_log) {
-  if (!member->sync.has_value()) return;
-  event->Answer(*member->sync, std::move(answer), after_log);
-  member->sync.reset();
-  KeepAlive(event, member);
-}
-
-void ClassicGroup::RefuseSync(Event* event, Member* member, int16_t error) {
-  wire::SyncGroupResponse refusal;
-  refusal.error_code = error;
-  AnswerSync(event, member, std::move(refusal));
+void ClassicRebalance::Delete(Event* event) {
+  if (logged_) event->Append(EncodeGroupKey(group_id_), std::nullopt);
+  logged_ = false;
 }
 
 }  // namespace quorate::groups

@@ -1,11 +1,16 @@
 #include "groups/consumer_group.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
+#include <variant>
+#include <vector>
 
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/overloaded.h"
-#include "groups/consumer_group_heartbeat.h"
+#include "groups/consumer_heartbeat.h"
+#include "groups/mixed_group.h"
 #include "wire/errors.h"
 
 namespace quorate::groups {
@@ -48,104 +53,66 @@ wire::DescribeGroupsResponse NoClassicGroup(const std::string& id, int16_t versi
 absl::Status ConsumerGroup::Replay(absl::string_view key, std::optional<absl::string_view> value) {
   absl::StatusOr<RecordHead> head = ReadRecordHead(key);
   if (!head.ok()) return head.status();
-  logged_ = logged_ || value.has_value();
-  // Records of members that are gone may be there without each other: members without kConsumerMember end with Start.
-  const auto take = [&](auto decoded, auto* into) {
-    if (decoded.ok()) *into = *std::move(decoded);
-    return decoded.status();
-  };
+  if (absl::Status status = epochs_.Replay(head->type, value); !status.ok()) return status;
   switch (head->type) {
-    case RecordType::kConsumerGroup:
-      logged_ = value.has_value();
-      return value.has_value() ? take(DecodeGroupEpoch(*value), &epoch_) : absl::OkStatus();
-    case RecordType::kConsumerTargetAssignment:
-      return value.has_value() ? take(DecodeTargetEpoch(*value), &target_epoch_) : absl::OkStatus();
     case RecordType::kConsumerMember:
     case RecordType::kConsumerTargetOfMember:
     case RecordType::kConsumerAssignmentOfMember:
     case RecordType::kConsumerRegularExpression:
       break;
     default:
-      return absl::OkStatus();  // what versions before Kafka 4.1 noted of the topics' partitions
+      return absl::OkStatus();  // an epoch, or what versions before Kafka 4.1 noted of the topics' partitions
   }
   const absl::StatusOr<std::string> item = DecodeConsumerItem(key);
   if (!item.ok()) return item.status();
-  if (head->type == RecordType::kConsumerRegularExpression) {
-    if (!value.has_value()) return expressions_.erase(*item), absl::OkStatus();
-    Expression& expression = expressions_[*item];
-    expression.known = expression.logged = true;
-    return take(DecodeExpression(*value), &expression.value);
-  }
-  if (!value.has_value() && head->type == RecordType::kConsumerMember) return members_.erase(*item), absl::OkStatus();
-  Member& member = members_[*item];
-  member.id = *item;
-  if (head->type == RecordType::kConsumerMember) {
-    member.is_logged = true;
-    return take(DecodeMember(*value), &member.said);
-  }
-  if (head->type == RecordType::kConsumerTargetOfMember) {
-    return value.has_value() ? take(DecodeTarget(*value), &member.target) : (member.target.clear(), absl::OkStatus());
-  }
-  return value.has_value() ? take(DecodeMemberAssignment(*value), &member.has) : (member.has = {}, absl::OkStatus());
+  if (head->type == RecordType::kConsumerRegularExpression) return topics_.Replay(*item, value);
+  return members_.Replay(head->type, *item, value);
 }
 
-void ConsumerGroup::Start(Event* event) {
-  std::erase_if(members_, [](const auto& entry) { return !entry.second.is_logged; });
-  for (auto& [member_id, member] : members_) {
-    if (member.said.instance_id.has_value()) instances_[*member.said.instance_id] = member_id;
-    for (const std::string& topic : member.said.topics) ++topics_[topic];
-    if (!member.said.expression.empty()) ++expressions_[member.said.expression].members;
-    Hold(member.has, 1);
-    KeepAlive(*event, &member);
-    if (member.has.state != MemberState::kUnrevoked) continue;
-    SetTask(*event, &member);
-  }
-  std::erase_if(expressions_, [](const auto& entry) { return entry.second.members == 0; });
-  for (auto& [text, expression] : expressions_) {
-    expression.is_old = !expression.known;
-    if (expression.is_old) WakeAt(event->now.time);
-  }
+bool ConsumerGroup::Adopt(Event* event, const GroupValue& classic) {
+  return AdoptClassic(members_, epochs_, event, classic);
 }
 
 void ConsumerGroup::Ask(Event* event, const Caller& caller, uint64_t token, const Request& request) {
   std::visit(
       Overloaded{
-          [&](const HeartbeatRequest& r) {
-            std::optional<HeartbeatResponse> refused = RefuseHeartbeat(caller, r);
+          [&](const wire::ConsumerGroupHeartbeatRequest& r) {
+            std::optional<wire::ConsumerGroupHeartbeatResponse> refused = RefuseHeartbeat(caller, r);
             if (refused.has_value()) return event->Answer(token, *std::move(refused));
             if (!r.member_id.empty()) {
-              return event->Answer(token, Heartbeat(event, caller, r), true);
+              return event->Answer(token, AnswerHeartbeat(members_, epochs_, event, caller, r), true);
             }
-            HeartbeatRequest named = r;  // version 0 leaves it to the broker
+            wire::ConsumerGroupHeartbeatRequest named = r;  // version 0 leaves it to the broker
             const uint64_t high = event->random.Next();
             named.member_id = Uuid(high, event->random.Next()).ToString();
-            event->Answer(token, Heartbeat(event, caller, named), true);
+            event->Answer(token, AnswerHeartbeat(members_, epochs_, event, caller, named), true);
           },
           [&](const wire::ConsumerGroupDescribeRequest&) {
             DescribeResponse response;
             response.groups.push_back(Describe(*event->image));
             event->Answer(token, std::move(response), true);
           },
-          [&](const wire::JoinGroupRequest& r) { event->Answer(token, JoinClassic(event, caller, r), true); },
-          [&](const wire::SyncGroupRequest& r) { event->Answer(token, SyncClassic(event, r), true); },
-          [&](const wire::HeartbeatRequest& r) {
-            event->Answer(token, wire::HeartbeatResponse{.throttle_time_ms = 0, .error_code = BeatClassic(event, r)},
-                          true);
+          [&](const wire::JoinGroupRequest& r) {
+            event->Answer(token, JoinClassic(members_, epochs_, event, caller, r), true);
           },
-          [&](const wire::LeaveGroupRequest& r) { event->Answer(token, LeaveClassic(event, caller, r), true); },
+          [&](const wire::SyncGroupRequest& r) { event->Answer(token, SyncClassic(members_, event, r), true); },
+          [&](const wire::HeartbeatRequest& r) {
+            event->Answer(
+                token,
+                wire::HeartbeatResponse{.throttle_time_ms = 0, .error_code = BeatClassic(members_, epochs_, event, r)},
+                true);
+          },
+          [&](const wire::LeaveGroupRequest& r) {
+            event->Answer(token, LeaveClassic(members_, epochs_, event, caller, r), true);
+          },
           [&](const wire::DescribeGroupsRequest&) { event->Answer(token, NoClassicGroup(id(), caller.version), true); },
           [&](const auto&) { event->Answer(token, Refuse(request, caller.version, wire::kUnknownMemberId), true); }},
       request);
 }
 
 void ConsumerGroup::OnTime(Event* event) {
-  ForgetWake();
-  DropLate(event);
-  if (IsSearching()) {
-    GoOnSearching(event);
-    if (!IsSearching() && HashTopics(*event->image) != epoch_.topics_hash) BeginEpoch(event);
-  }
-  if (assigns_alone_) AssignIfDue(event);
+  alarm()->Forget();
+  epochs_.OnTime(event);
 }
 
 // ---- Offsets ----
@@ -153,19 +120,19 @@ void ConsumerGroup::OnTime(Event* event) {
 int16_t ConsumerGroup::CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) {
   // Tools and consumers without a group may commit while nobody else does.
   if (request.generation_id_or_member_epoch < 0 && members_.empty()) return wire::kNone;
-  const auto found = members_.find(request.member_id);
-  if (found == members_.end()) return wire::kUnknownMemberId;
-  if (found->second.said.classic.has_value()) {
-    KeepAlive(*event, &found->second);
-    return CheckClassic(request.member_id, request.group_instance_id, request.generation_id_or_member_epoch);
+  ConsumerMember* const member = members_.Find(request.member_id);
+  if (member == nullptr) return wire::kUnknownMemberId;
+  if (member->said.classic.has_value()) {
+    members_.KeepAlive(*event, member);
+    return CheckClassic(members_, request.member_id, request.group_instance_id, request.generation_id_or_member_epoch);
   }
   if (caller.version < kCommitWithEpoch) return wire::kUnsupportedVersion;
-  return request.generation_id_or_member_epoch == found->second.has.epoch ? wire::kNone : wire::kStaleMemberEpoch;
+  return request.generation_id_or_member_epoch == member->has.epoch ? wire::kNone : wire::kStaleMemberEpoch;
 }
 
 // It commits while a heartbeat brings the next epoch, say.
 bool ConsumerGroup::HadAlready(const wire::OffsetCommitRequest& request, const PartitionId& id) const {
-  const MemberAssignmentValue& has = members_.at(request.member_id).has;
+  const MemberAssignmentValue& has = members_.Find(request.member_id)->has;
   const int32_t epoch = request.generation_id_or_member_epoch;
   const auto had = [&](const std::vector<OwnedPartition>& partitions) {
     const auto at = std::lower_bound(partitions.begin(), partitions.end(), OwnedPartition{id, INT32_MIN});
@@ -176,48 +143,39 @@ bool ConsumerGroup::HadAlready(const wire::OffsetCommitRequest& request, const P
 
 int16_t ConsumerGroup::CheckFetch(const wire::OffsetFetchRequest::Group& request) const {
   if (!request.member_id.has_value() && request.member_epoch < 0) return wire::kNone;
-  const auto found = members_.find(request.member_id.value_or(""));
-  if (found == members_.end()) return wire::kUnknownMemberId;
-  return request.member_epoch == found->second.has.epoch ? wire::kNone : wire::kStaleMemberEpoch;
+  const ConsumerMember* const member = members_.Find(request.member_id.value_or(""));
+  if (member == nullptr) return wire::kUnknownMemberId;
+  return request.member_epoch == member->has.epoch ? wire::kNone : wire::kStaleMemberEpoch;
 }
 
 int16_t ConsumerGroup::CheckDelete(absl::string_view topic) const {
-  return IsSubscribed(topic) ? wire::kGroupSubscribedToTopic : wire::kNone;
+  return topics_.IsSubscribed(topic) ? wire::kGroupSubscribedToTopic : wire::kNone;
 }
 
 std::optional<int64_t> ConsumerGroup::UnusedSince(absl::string_view topic, int64_t committed_ms) const {
-  if (members_.empty()) return std::max(committed_ms, target_epoch_.computed_ms);  // since when it is empty
-  if (IsSubscribed(topic)) return std::nullopt;
+  if (members_.empty()) return std::max(committed_ms, epochs_.target().computed_ms);  // since when it is empty
+  if (topics_.IsSubscribed(topic)) return std::nullopt;
   return committed_ms;
 }
 
-// ---- What tools see ----
-
-const char* ConsumerGroup::State() const {
-  if (members_.empty()) return "Empty";
-  if (epoch_.epoch > target_epoch_.epoch) return "Assigning";
-  const bool stable = std::all_of(members_.begin(), members_.end(), [&](const auto& entry) {
-    return entry.second.has.state == MemberState::kStable && entry.second.has.epoch == target_epoch_.epoch;
-  });
-  return stable ? "Stable" : "Reconciling";
-}
+// ---- For tools ----
 
 wire::ListGroupsResponse::ListedGroup ConsumerGroup::List() const {
-  return {.group_id = id(), .protocol_type = "consumer", .group_state = State(), .group_type = "consumer"};
+  return {.group_id = id(), .protocol_type = "consumer", .group_state = epochs_.State(), .group_type = "consumer"};
 }
 
 DescribeResponse::DescribedGroup ConsumerGroup::Describe(const MetadataImage& image) const {
   DescribeResponse::DescribedGroup out;
   out.group_id = id();
-  if (!logged_) {
+  if (!epochs_.logged()) {
     out.error_code = wire::kGroupIdNotFound;
     out.error_message = absl::StrCat("Group ", id(), " not found.");
     return out;
   }
-  out.group_state = State();
-  out.group_epoch = epoch_.epoch;
-  out.assignment_epoch = target_epoch_.epoch;
-  out.assignor_name = std::string(ChosenAssignor().name);
+  out.group_state = epochs_.State();
+  out.group_epoch = epochs_.epoch();
+  out.assignment_epoch = epochs_.target().epoch;
+  out.assignor_name = std::string(epochs_.ChosenAssignor().name);
   for (const auto& [member_id, member] : members_) {
     auto& described = out.members.emplace_back();
     described.member_id = member_id;
@@ -239,13 +197,6 @@ DescribeResponse::DescribedGroup ConsumerGroup::Describe(const MetadataImage& im
     described.member_type = member.said.classic.has_value() ? 0 : 1;
   }
   return out;
-}
-
-void ConsumerGroup::Delete(Event* event) {
-  for (const RecordType type : {RecordType::kConsumerTargetAssignment, RecordType::kConsumerGroup}) {
-    event->Append(EncodeConsumerKey(type, id()), std::nullopt);
-  }
-  logged_ = false;
 }
 
 }  // namespace quorate::groups

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -113,6 +114,13 @@ absl::StatusOr<TargetEpochValue> DecodeTargetEpoch(absl::string_view value);
 absl::StatusOr<Partitions> DecodeTarget(absl::string_view value);
 absl::StatusOr<MemberAssignmentValue> DecodeMemberAssignment(absl::string_view value);
 absl::StatusOr<ExpressionValue> DecodeExpression(absl::string_view value);
+
+// Takes a decoded value over, unless it is an error.
+template <typename Value>
+absl::Status TakeDecoded(absl::StatusOr<Value> decoded, Value* into) {
+  if (decoded.ok()) *into = std::move(*decoded);
+  return decoded.status();
+}
 
 }  // namespace quorate::groups
 

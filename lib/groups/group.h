@@ -53,6 +53,18 @@ struct Event {
   }
 };
 
+// When a group wants OnTime next: the earliest time that one of its parts has asked for.
+class Alarm {
+ public:
+  void WakeAt(Instant when) { due_ = std::min(due_, when); }
+  // At the start of OnTime, which then says anew what is next.
+  void Forget() { due_ = Instant::Infinite(); }
+  [[nodiscard]] Instant due() const { return due_; }
+
+ private:
+  Instant due_ = Instant::Infinite();
+};
+
 enum class GroupKind : uint8_t { kClassic, kConsumer };
 
 class Group {
@@ -77,7 +89,7 @@ class Group {
   // Topics came, went or grew. Appends nothing: what takes records waits for OnTime, in which groups take turns.
   virtual void OnMetadata(Event* /*event*/) {}
   // Call OnTime then; earlier is harmless.
-  [[nodiscard]] Instant due() const { return due_; }
+  [[nodiscard]] Instant due() const { return alarm_.due(); }
 
   // ---- Offsets ----
   // Whether that member may commit now: 0 or Kafka's error, for all partitions. It is a sign of life.
@@ -106,13 +118,11 @@ class Group {
   virtual void Delete(Event* event) = 0;
 
  protected:
-  void WakeAt(Instant when) { due_ = std::min(due_, when); }
-  // At the start of OnTime, which then says anew what is next.
-  void ForgetWake() { due_ = Instant::Infinite(); }
+  Alarm* alarm() { return &alarm_; }
 
  private:
   const std::string id_;
-  Instant due_ = Instant::Infinite();
+  Alarm alarm_;
 };
 
 // A group without members, of which the log knows nothing. Null: there are no groups of that kind.

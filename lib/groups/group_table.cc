@@ -8,7 +8,7 @@
 #include "base/overloaded.h"
 #include "groups/classic_group.h"
 #include "groups/consumer_group.h"
-#include "groups/consumer_group_heartbeat.h"
+#include "groups/consumer_heartbeat.h"
 #include "wire/errors.h"
 
 namespace quorate::groups {

@@ -1,10 +1,11 @@
-// The topics that members name, and those that their expressions stand for.
+#include "groups/consumer_topics.h"
+
 #include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "base/crc64.h"
-#include "groups/consumer_group.h"
 
 namespace quorate::groups {
 namespace {
@@ -14,16 +15,39 @@ constexpr absl::Duration kPausePerSlice = absl::Seconds(1);
 
 }  // namespace
 
-void ConsumerGroup::Subscribe(Event* event, const MemberValue& said) {
+absl::Status ConsumerTopics::Replay(const std::string& text, std::optional<absl::string_view> value) {
+  if (!value.has_value()) {
+    expressions_.erase(text);
+    return absl::OkStatus();
+  }
+  Expression& expression = expressions_[text];
+  expression.known = expression.logged = true;
+  return TakeDecoded(DecodeExpression(*value), &expression.value);
+}
+
+void ConsumerTopics::Count(const MemberValue& said) {
   for (const std::string& topic : said.topics) ++topics_[topic];
+  if (!said.expression.empty()) ++expressions_[said.expression].members;
+}
+
+void ConsumerTopics::Start(Instant now) {
+  std::erase_if(expressions_, [](const auto& entry) { return entry.second.members == 0; });
+  for (auto& [text, expression] : expressions_) {
+    expression.is_old = !expression.known;
+    if (expression.is_old) alarm_->WakeAt(now);
+  }
+}
+
+void ConsumerTopics::Subscribe(Event* event, const MemberValue& said) {
+  Count(said);
   if (said.expression.empty()) return;
   Expression& expression = expressions_[said.expression];
-  if (expression.members++ > 0 || expression.known) return;
+  if (expression.members > 1 || expression.known) return;
   expression.search = std::make_unique<TopicSearch>(said.expression, event->image);
   Search(event, said.expression, &expression);
 }
 
-void ConsumerGroup::Unsubscribe(Event* event, const MemberValue& said) {
+void ConsumerTopics::Unsubscribe(Event* event, const MemberValue& said) {
   for (const std::string& topic : said.topics) {
     const auto named = topics_.find(topic);
     if (--named->second == 0) topics_.erase(named);
@@ -32,12 +56,12 @@ void ConsumerGroup::Unsubscribe(Event* event, const MemberValue& said) {
   const auto used = expressions_.find(said.expression);
   if (--used->second.members > 0) return;
   if (used->second.logged) {
-    event->Append(EncodeConsumerKey(RecordType::kConsumerRegularExpression, id(), said.expression), std::nullopt);
+    event->Append(EncodeConsumerKey(RecordType::kConsumerRegularExpression, group_id_, said.expression), std::nullopt);
   }
   expressions_.erase(used);
 }
 
-bool ConsumerGroup::Wants(const MemberValue& said, absl::string_view topic) const {
+bool ConsumerTopics::Wants(const MemberValue& said, absl::string_view topic) const {
   const auto is_in = [&](const std::vector<std::string>& topics) {
     const auto before = [](const std::string& a, absl::string_view b) { return a < b; };
     const auto at = std::lower_bound(topics.begin(), topics.end(), topic, before);
@@ -48,7 +72,7 @@ bool ConsumerGroup::Wants(const MemberValue& said, absl::string_view topic) cons
   return used != expressions_.end() && is_in(used->second.value.topics);
 }
 
-bool ConsumerGroup::IsSubscribed(absl::string_view topic) const {
+bool ConsumerTopics::IsSubscribed(absl::string_view topic) const {
   if (topics_.contains(topic)) return true;
   return std::any_of(expressions_.begin(), expressions_.end(), [&](const auto& entry) {
     return std::binary_search(entry.second.value.topics.begin(), entry.second.value.topics.end(), topic,
@@ -56,26 +80,11 @@ bool ConsumerGroup::IsSubscribed(absl::string_view topic) const {
   });
 }
 
-void ConsumerGroup::TrimTarget(Event* event, Member* member) {
-  Partitions kept;
-  TopicId looked_up;
-  bool wanted = false;
-  for (const PartitionId& partition : member->target) {
-    if (partition.topic != looked_up) {
-      looked_up = partition.topic;
-      const std::optional<TopicInfo> topic = event->image->FindTopic(partition.topic);
-      wanted = topic.has_value() && Wants(member->said, topic->name);
-    }
-    if (wanted) kept.push_back(partition);
-  }
-  SetTarget(event, member, std::move(kept));
-}
-
-bool ConsumerGroup::KnowsTopics() const {
+bool ConsumerTopics::KnowsTopics() const {
   return std::all_of(expressions_.begin(), expressions_.end(), [](const auto& entry) { return entry.second.known; });
 }
 
-std::vector<TopicInfo> ConsumerGroup::SubscribedTopics(const MetadataImage& image) const {
+std::vector<TopicInfo> ConsumerTopics::SubscribedTopics(const MetadataImage& image) const {
   std::vector<TopicInfo> out;
   const auto add = [&](const std::string& name) {
     const std::optional<TopicInfo> topic = image.FindTopic(name);
@@ -91,7 +100,7 @@ std::vector<TopicInfo> ConsumerGroup::SubscribedTopics(const MetadataImage& imag
   return out;
 }
 
-int64_t ConsumerGroup::HashTopics(const MetadataImage& image) const {
+int64_t ConsumerTopics::HashTopics(const MetadataImage& image) const {
   uint64_t hash = 0;
   for (const TopicInfo& topic : SubscribedTopics(image)) {
     const Uuid& topic_id = topic.id.value();
@@ -100,8 +109,8 @@ int64_t ConsumerGroup::HashTopics(const MetadataImage& image) const {
   return static_cast<int64_t>(hash);
 }
 
-void ConsumerGroup::Search(Event* event, const std::string& text, Expression* expression) {
-  if (!expression->search->Continue()) return WakeAt(event->now.time);
+void ConsumerTopics::Search(Event* event, const std::string& text, Expression* expression) {
+  if (!expression->search->Continue()) return alarm_->WakeAt(event->now.time);
   const std::unique_ptr<TopicSearch> search = std::move(expression->search);
   next_look_ = std::max(next_look_, event->now.time + kPausePerSlice * search->slices());
   if (expression->known && expression->value.topics == search->found()) return;
@@ -113,14 +122,14 @@ void ConsumerGroup::Search(Event* event, const std::string& text, Expression* ex
   // Too long a list is looked up again by the next coordinator, and so is one whose record is out of date.
   const bool fits = value.size() < event->options.batch_bytes_max / 8;
   if (fits || expression->logged) {
-    event->Append(EncodeConsumerKey(RecordType::kConsumerRegularExpression, id(), text),
+    event->Append(EncodeConsumerKey(RecordType::kConsumerRegularExpression, group_id_, text),
                   fits ? std::optional<std::string>(value) : std::nullopt);
   }
   expression->logged = fits;
 }
 
 // One expression is looked up at once, which is all that most groups have. More of them take turns in OnTime.
-bool ConsumerGroup::TopicsChanged(Event* event) {
+bool ConsumerTopics::TopicsChanged(Event* event, int64_t hash) {
   const MetadataProvenance& newest = event->image->provenance();
   if (looked_at_ == newest || event->now.time < next_look_) return false;
   next_look_ = event->now.time + kPausePerSlice;
@@ -130,14 +139,14 @@ bool ConsumerGroup::TopicsChanged(Event* event) {
     expression.is_old = expression.is_old || (expression.search == nullptr && !is_new);
   }
   GoOnSearching(event);
-  return !IsSearching() && HashTopics(*event->image) != epoch_.topics_hash;
+  return !IsSearching() && HashTopics(*event->image) != hash;
 }
 
-bool ConsumerGroup::IsSearching() const {
+bool ConsumerTopics::IsSearching() const {
   return std::any_of(expressions_.begin(), expressions_.end(), [](const auto& entry) { return entry.second.waits(); });
 }
 
-void ConsumerGroup::GoOnSearching(Event* event) {
+void ConsumerTopics::GoOnSearching(Event* event) {
   const auto next =
       std::find_if(expressions_.begin(), expressions_.end(), [](const auto& entry) { return entry.second.waits(); });
   if (next == expressions_.end()) return;
@@ -145,7 +154,7 @@ void ConsumerGroup::GoOnSearching(Event* event) {
   if (expression.search == nullptr) expression.search = std::make_unique<TopicSearch>(text, event->image);
   expression.is_old = false;
   Search(event, text, &expression);
-  if (IsSearching()) WakeAt(event->now.time);
+  if (IsSearching()) alarm_->WakeAt(event->now.time);
 }
 
 }  // namespace quorate::groups

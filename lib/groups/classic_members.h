@@ -1,0 +1,116 @@
+// File: groups/classic_members.h
+//
+// The members of a classic group: their sessions, their protocols, their leader, and the answers that they wait for.
+// Also the ids that were given out and aren't used yet. Nothing here knows of generations (classic_rebalance.h).
+//
+// One thread at a time.
+#ifndef QUORATE_GROUPS_CLASSIC_MEMBERS_H_
+#define QUORATE_GROUPS_CLASSIC_MEMBERS_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "groups/group.h"
+#include "groups/records.h"
+#include "groups/static_members.h"
+
+namespace quorate::groups {
+
+struct ClassicMember {
+  using Protocols = std::vector<wire::JoinGroupRequest::Protocol>;
+
+  std::string id;
+  std::optional<std::string> instance_id;  // a static member: it may come back in this place
+  std::string client_id;
+  std::string host;
+  int32_t session_timeout_ms = 0;
+  int32_t rebalance_timeout_ms = 0;
+  Protocols protocols;  // in the order of its preference
+  std::string assignment;
+
+  Instant alive_until;
+  std::optional<uint64_t> join;  // waits for the end of the join phase
+  std::optional<uint64_t> sync;  // waits for the assignment
+  bool owes_sync = false;        // it heard of this generation, and hasn't asked for its assignment yet
+  bool newcomer = true;          // it was in no generation yet
+};
+
+// The metadata that a member has sent for one protocol; empty if it doesn't know that one.
+const std::string& MetadataFor(const ClassicMember& member, absl::string_view protocol);
+
+class ClassicMembers {
+ public:
+  explicit ClassicMembers(Alarm* alarm) : alarm_(alarm) {}
+
+  // ---- Coming and going ----
+  // The members that the log has, in place of all others.
+  void Load(const GroupValue& group);
+  // The id counts until then: the join phase waits for it.
+  void Reserve(const std::string& id, Instant until);
+  // False: the id wasn't reserved.
+  bool Release(const std::string& id) { return pending_.erase(id) > 0; }
+  ClassicMember* Add(const std::string& id, const std::optional<std::string>& instance_id);
+  ClassicMember* Rename(Event* event, const std::string& old_id, const std::string& new_id);
+  void SetProtocols(ClassicMember* member, ClassicMember::Protocols protocols);
+  void Remove(Event* event, const std::string& id);
+  // Removes the members that haven't joined again and aren't static.
+  void DropAbsent(Event* event);
+  // Removes silent members, and with `sync_is_over` those that didn't ask for their assignment. True: somebody went.
+  bool DropLate(Event* event, bool sync_is_over);
+  void KeepAlive(Event* event, ClassicMember* member);
+  void ScheduleWake();
+
+  // ---- Waiting ----
+  void WaitForJoin(Event* event, uint64_t token, ClassicMember* member);
+  // Ends a wait; nothing when there is none.
+  void AnswerJoin(Event* event, ClassicMember* member, wire::JoinGroupResponse answer);
+  void AnswerSync(Event* event, ClassicMember* member, wire::SyncGroupResponse answer, bool after_log = false);
+  void RefuseSync(Event* event, ClassicMember* member, int16_t error);
+
+  // ---- The members together ----
+  void ChooseLeader();
+  [[nodiscard]] std::string ChooseProtocol() const;
+  [[nodiscard]] absl::Duration RebalanceTimeout() const;
+  // Whether all members but `known`, which may be null, know one of these protocols.
+  [[nodiscard]] bool OthersKnowOneOf(const ClassicMember::Protocols& protocols, const ClassicMember* known) const;
+
+  // ---- Looking up ----
+  // The member that this is about: by its id, or as a static one that comes back. Null: a new one.
+  [[nodiscard]] const ClassicMember* Known(const wire::JoinGroupRequest& request) const;
+  // 0, 25 or 82.
+  [[nodiscard]] int16_t CheckMember(const std::string& id, const std::optional<std::string>& instance_id) const;
+  // Null: there is no such member.
+  [[nodiscard]] ClassicMember* Find(const std::string& id);
+  [[nodiscard]] bool IsReserved(const std::string& id) const { return pending_.contains(id); }
+  [[nodiscard]] bool has_reserved() const { return !pending_.empty(); }
+  [[nodiscard]] const StaticMembers& instances() const { return instances_; }
+  [[nodiscard]] const std::string& leader() const { return leader_; }
+  [[nodiscard]] size_t joins() const { return joins_; }
+  [[nodiscard]] size_t metadata_bytes() const { return metadata_bytes_; }
+  [[nodiscard]] size_t size() const { return members_.size(); }
+  [[nodiscard]] bool empty() const { return members_.empty(); }
+  [[nodiscard]] auto begin() { return members_.begin(); }
+  [[nodiscard]] auto end() { return members_.end(); }
+  [[nodiscard]] auto begin() const { return members_.begin(); }
+  [[nodiscard]] auto end() const { return members_.end(); }
+
+ private:
+  Alarm* alarm_;
+  std::map<std::string, ClassicMember> members_;
+  StaticMembers instances_;
+  std::string leader_;
+  std::map<std::string, size_t, std::less<>> supporters_;  // protocol → how many members know it
+  size_t metadata_bytes_ = 0;                              // of all members and protocols
+  size_t joins_ = 0;                                       // members that wait for the end of the join phase
+  std::map<std::string, Instant> pending_;                 // ids that were given out, and until when they count
+};
+
+}  // namespace quorate::groups
+
+#endif  // QUORATE_GROUPS_CLASSIC_MEMBERS_H_

@@ -1,0 +1,61 @@
+// File: groups/classic_protocol.h
+//
+// The parts of JoinGroup and LeaveGroup that are the same in both kinds of groups.
+//
+// Pure functions; any thread.
+#ifndef QUORATE_GROUPS_CLASSIC_PROTOCOL_H_
+#define QUORATE_GROUPS_CLASSIC_PROTOCOL_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "absl/time/time.h"
+#include "groups/coordinator.h"
+#include "groups/requests.h"
+
+namespace quorate::groups {
+
+// From this version of JoinGroup on, a client comes back with an id that it was given: else it would leave a member
+// behind each time that its answer gets lost (KIP-394).
+inline constexpr int16_t kJoinWithId = 4;
+
+inline wire::JoinGroupResponse RefuseJoin(int16_t error, const std::string& member_id) {
+  wire::JoinGroupResponse response;
+  response.error_code = error;
+  response.member_id = member_id;
+  return response;
+}
+
+inline bool HasValidSession(const Options& options, const wire::JoinGroupRequest& request) {
+  const absl::Duration session = absl::Milliseconds(request.session_timeout_ms);
+  return session >= options.session_timeout_min && session <= options.session_timeout_max;
+}
+
+// Version 0 has only one timeout.
+inline int32_t RebalanceTimeoutMs(const wire::JoinGroupRequest& request) {
+  return request.rebalance_timeout_ms > 0 ? request.rebalance_timeout_ms : request.session_timeout_ms;
+}
+
+// Up to version 2 one member says that it goes; later several can be named, by a tool, too. `leave` takes a member id
+// and an instance id, and gives Kafka's error.
+inline wire::LeaveGroupResponse LeaveEach(
+    const Caller& caller, const wire::LeaveGroupRequest& request,
+    absl::FunctionRef<int16_t(const std::string&, const std::optional<std::string>&)> leave) {
+  wire::LeaveGroupResponse response;
+  if (caller.version < 3) {
+    response.error_code = leave(request.member_id, std::nullopt);
+    return response;
+  }
+  for (const auto& member : request.members) {
+    response.members.push_back({.member_id = member.member_id,
+                                .group_instance_id = member.group_instance_id,
+                                .error_code = leave(member.member_id, member.group_instance_id)});
+  }
+  return response;
+}
+
+}  // namespace quorate::groups
+
+#endif  // QUORATE_GROUPS_CLASSIC_PROTOCOL_H_
