@@ -86,7 +86,7 @@ absl::StatusOr<std::unique_ptr<Work>> Acknowledge() {
       if (!progress.Acknowledge(state->fetch)) return absl::InternalError("an acknowledgement counted nothing");
       ends.push_back(progress.durable_end());
     }
-    return raft::ReachedByMajority(std::move(ends), kNoOffset) == state->end
+    return raft::ReachedByMajority(absl::MakeSpan(ends), kNoOffset) == state->end
                ? absl::OkStatus()
                : absl::InternalError("the high watermark of five equal voters is another one");
   });

@@ -1,10 +1,18 @@
-// The façade: what every event has in common before and after it.
 #include "quorate/raft/core.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <optional>
 #include <utility>
+#include <variant>
+#include <vector>
 
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "absl/types/span.h"
 #include "base/invariant.h"
 #include "base/same_address.h"
 #include "base/simulation.h"
@@ -12,287 +20,343 @@
 #include "raft/core_impl.h"
 
 namespace quorate::raft {
+namespace {
+
+// Epochs move one by one, with an election each. A message that speaks of one that is further away than sixteen million
+// elections has lost a bit, and to follow it would be to use up the epochs there are (F-N17).
+constexpr int64_t kEpochJumpMax = 1 << 24;
+
+}  // namespace
 
 std::unique_ptr<Core> Core::Make(CoreConfig config, RecoveredState recovered, Random* random) {
   return std::make_unique<CoreImpl>(std::move(config), std::move(recovered), random);
 }
 
 CoreImpl::CoreImpl(CoreConfig config, RecoveredState recovered, Random* random)
-    : config_(std::move(config)),
-      timing_(config_.timeouts, random),
-      outbox_({config_.cluster_id, config_.self, config_.incarnation}),
-      log_(recovered, VoterSet(config_.initial_voters), config_.tail_cache_bytes),
-      high_watermark_(recovered.log.start.end),
-      lost_records_(recovered),
-      leader_(config_.self.id, timing_),
-      snapshot_budget_(config_.snapshot_bytes_per_second) {
+    : state_(std::move(config), recovered, random) {
   if (recovered.snapshot.has_value()) {
-    snapshots_.push_back(recovered.snapshot->info);
+    protocol_.snapshots.ReplaceAll(recovered.snapshot->info);
     // Snapshots are of committed state: to know less after a restart is to forget commits (M-26).
-    high_watermark_ = std::max(high_watermark_, recovered.snapshot->info.id.end);
+    state_.high_watermark = std::max(state_.high_watermark, recovered.snapshot->info.id.end);
   }
   if (recovered.partial_snapshot.has_value()) {
-    intake_.download = RunningDownload{.file = {*recovered.partial_snapshot, recovered.partial_snapshot_bytes}};
+    protocol_.snapshot_fetch.Resume(*recovered.partial_snapshot, recovered.partial_snapshot_bytes);
   }
   if (recovered.election.has_value()) {
-    epoch_ = recovered.election->epoch;
-    voted_for_ = recovered.election->voted_for;
-    leader_hint_ = recovered.election->leader;
+    state_.epoch = recovered.election->epoch;
+    state_.voted_for = recovered.election->voted_for;
+    protocol_.discovery.AskFirst(recovered.election->leader);
   }
 }
 
 void CoreImpl::Start(Instant now) {
-  if (life_ == Life::kHalted || !QUORATE_INVARIANT(life_ == Life::kNew, "a core starts once")) return;
-  now_ = now;
-  life_ = Life::kRuns;
-  if (!CheckRecovered()) return;
+  if (state_.life == Life::kHalted || !QUORATE_INVARIANT(state_.life == Life::kNew, "a core starts once")) return;
+  state_.now = now;
+  state_.life = Life::kRuns;
+  protocol_.snapshot_fetch.AbandonIfCommitted();
+  if (!protocol_.snapshots.CheckRecovered()) return;
   // M-02: whatever this node was, it comes back without a role. Had it led its stored epoch, it may have forgotten
   // records of it that were not synced; leading it again could put other records at the same (epoch, offset).
-  const bool led = voted_for_.id == config_.self.id && log_.end().epoch == epoch_;
+  const bool led = state_.voted_for.id == state_.config.self.id && state_.log.end().epoch == state_.epoch;
   if (led) QUORATE_MARK("C-19");
-  if (log_.end().epoch > epoch_) EnterEpoch(log_.end().epoch, ReplicaKey(), LeaderInfo());
-  BecomeUnattached(epoch_);
-  if (MayLead() && voters_in_force().IsSoleVoter(config_.self)) {
-    if (lost_records_.Lacks(log_.end())) {
-      return HaltWith(
+  if (state_.log.end().epoch > state_.epoch) roles_.EnterEpoch(state_.log.end().epoch, ReplicaKey(), LeaderInfo());
+  roles_.BecomeUnattached(state_.epoch);
+  if (protocol_.candidacy.MayLead() && state_.voters_in_force().IsSoleVoter(state_.config.self)) {
+    if (state_.lost_records.Lacks(state_.log.end())) {
+      return roles_.HaltWith(
           Reason::kCorruption,
-          absl::StrCat("the end of the log has rotted: it went on to offset ", lost_records_.lost_end()->end.value(),
-                       ", now it ends at ", log_.end_offset().value(),
+          absl::StrCat("the end of the log has rotted: it went on to offset ",
+                       state_.lost_records.lost_end()->end.value(), ", now it ends at ",
+                       state_.log.end_offset().value(),
                        ", and there is no other voter to have the rest from. Restore the directory from a "
                        "backup; or remove its file lost-tail, to go on without these records"));
     }
-    BecomeProspective();
-  } else if (Unattached* role = As<Unattached>()) {
-    role->ask_at = now_;
-    leaderless_.emplace(voters_in_force());
-    leaderless_->Record(config_.self, true);
+    roles_.BecomeProspective();
+  } else if (Unattached* role = state_.As<Unattached>()) {
+    protocol_.discovery.BeginSearch(*role);
   }
 }
 
 void CoreImpl::Tick(Instant now) { Begin(now); }
 
 bool CoreImpl::Begin(Instant now) {
-  if (life_ != Life::kRuns) return false;
-  const bool paused = now - now_ > timing_.Pause();
-  now_ = std::max(now_, now);
+  if (state_.life != Life::kRuns) return false;
+  const bool paused = now - state_.now > state_.timing.Pause();
+  state_.now = std::max(state_.now, now);
   if (paused) {
-    leader_.Interrupted();
-    if (Leader* role = As<Leader>()) {
+    state_.leader.Interrupted();
+    if (Leader* role = state_.As<Leader>()) {
       // F-P06: what was in flight when we fell asleep proves nothing about who leads now.
-      reads_.AbandonRound();
-      role->tick_at = now_;
+      protocol_.reads.AbandonRound();
+      role->tick_at = state_.now;
     }
   }
   RunTimers();
-  return life_ != Life::kHalted;
+  return state_.life != Life::kHalted;
 }
 
 void CoreImpl::RunTimers() {
-  if (now_ >= last_resort_at_ && !SaysNothingNew()) {
-    last_resort_at_ = Instant::Infinite();
-    const bool waits = As<Unattached>() != nullptr || As<Follower>() != nullptr;
-    if (waits && IsLastResort()) return BecomeProspective();
+  if (state_.now >= protocol_.candidacy.last_resort_at() && !state_.SaysNothingNew()) {
+    protocol_.candidacy.CancelLastResort();
+    const bool waits = state_.As<Unattached>() != nullptr || state_.As<Follower>() != nullptr;
+    if (waits && protocol_.candidacy.IsLastResort()) return roles_.BecomeProspective();
   }
-  std::visit([this](auto& role) { RunTimersOf(role); }, role_);
+  std::visit([this](auto& role) { protocol_.RunTimersOf(role); }, state_.role);
 }
 
 Instant CoreImpl::NextDeadline() const {
-  if (life_ == Life::kHalted) return Instant::Infinite();
-  return std::min(std::visit([this](const auto& role) { return DeadlineOf(role); }, role_), TransferDeadline());
+  if (state_.life == Life::kHalted) return Instant::Infinite();
+  return std::min(std::visit([this](const auto& role) { return protocol_.DeadlineOf(role); }, state_.role),
+                  protocol_.transfers.TransferDeadline());
+}
+
+bool CoreImpl::IsForUs(const Message& message) const {
+  // The transport has checked this too; a host may bring its own transport.
+  if (message.cluster_id != state_.config.cluster_id) return false;                           // F-N09
+  if (message.from.id == state_.config.self.id || message.from.id < NodeId(0)) return false;  // F-N11
+  // A directory that isn't recorded matches any, so its sender would be counted as whichever voter has that id (F-D16).
+  if (message.from.directory.is_zero()) return false;
+  const int64_t epoch = std::visit([](const auto& body) { return int64_t{body.epoch.value()}; }, message.body);
+  return epoch - state_.epoch.value() <= kEpochJumpMax;
+}
+
+void CoreImpl::Receive(Instant now, const Message& message) {
+  if (!Begin(now) || !IsForUs(message)) return;
+  state_.leader.Spoke(state_.now, message.from.id, message.from_incarnation);
+  if (message.IsResponse()) {
+    // F-N08: an answer to a previous life of ours, or to somebody else.
+    if (message.request_incarnation != state_.config.incarnation || !message.to.Matches(state_.config.self)) return;
+  }
+  protocol_.Deliver(message);
 }
 
 void CoreImpl::PeerConnected(Instant now, NodeId peer) {
   if (!Begin(now)) return;
-  const Voter* voter = voters_in_force().FindById(peer);
+  const Voter* voter = state_.voters_in_force().FindById(peer);
   // Ids below -1 are bootstrap servers. Anybody else is nobody whom this replica asked to be connected with.
-  const bool matters = voter != nullptr || peer == leader_.id() || peer < kNoNode;
-  peers_.Connected(peer, matters);
+  const bool matters = voter != nullptr || peer == state_.leader.id() || peer < kNoNode;
+  state_.peers.Connected(peer, matters);
   if (!matters) return;
   // Messages that the broken connection swallowed are sent again at once, and not at the next timer.
-  if (Follower* follower = As<Follower>()) {
-    if (peer != leader_.id() || !follower->session.has_value()) return;
-    leader_.IsBack();
-    OpenSession(*follower);
-  } else if (ElectionRound* round = Round()) {
-    const Candidate* candidate = As<Candidate>();
-    if (candidate == nullptr || !candidate->backing_off) AskForVotes(*round);
-  } else if (Unattached* unattached = As<Unattached>()) {
-    unattached->ask_at = now_;
-    Discover(*unattached);
-  } else if (Leader* leader = As<Leader>()) {
+  if (Follower* follower = state_.As<Follower>()) {
+    if (peer != state_.leader.id() || !follower->session.has_value()) return;
+    state_.leader.IsBack();
+    protocol_.link.OpenSession(*follower);
+  } else if (ElectionRound* round = state_.Round()) {
+    const Candidate* candidate = state_.As<Candidate>();
+    if (candidate == nullptr || !candidate->backing_off) protocol_.elections.AskForVotes(*round);
+  } else if (Unattached* unattached = state_.As<Unattached>()) {
+    unattached->ask_at = state_.now;
+    protocol_.discovery.Discover(*unattached);
+  } else if (Leader* leader = state_.As<Leader>()) {
     if (peer == kProbePeer) {
-      if (leader->change.has_value()) leader->change->probe_resend_at = now_;
-    } else if (voter != nullptr && voter->key != config_.self) {
+      if (leader->change.has_value()) leader->change->probe_resend_at = state_.now;
+    } else if (voter != nullptr && voter->key != state_.config.self) {
       raft::Progress& replica = leader->replicas.ForVoter(voter->key);
       if (!replica.begin_acknowledged) replica.begin_sent.reset();
-      SendBeginEpoch(*leader);
+      protocol_.leading.SendBeginEpoch(*leader);
     }
-  } else if (Resigned* resigned = As<Resigned>()) {
-    SendEndEpoch(*resigned);
+  } else if (Resigned* resigned = state_.As<Resigned>()) {
+    protocol_.elections.SendEndEpoch(*resigned);
   }
 }
 
 void CoreImpl::PeerDisconnected(Instant now, NodeId peer) {
   if (!Begin(now)) return;
-  const Peers::Break broken = peers_.Disconnected(peer);
+  const Peers::Break broken = state_.peers.Disconnected(peer);
   if (broken == Peers::Break::kOurDoing) return;
   const bool stood = broken == Peers::Break::kStood;
-  if (stood && peer == leader_.id() && leader_.id() != config_.self.id) LeaderIsGone();
+  if (stood && peer == state_.leader.id() && state_.leader.id() != state_.config.self.id) protocol_.link.LeaderIsGone();
   // The candidate that has our vote: there is nobody to wait for any more.
-  if (stood && peer == voted_for_.id && As<Unattached>() != nullptr && MayLead()) BecomeProspective();
+  if (stood && peer == state_.voted_for.id && state_.As<Unattached>() != nullptr && protocol_.candidacy.MayLead())
+    roles_.BecomeProspective();
   // It may have been the last one whose answer was still to come.
-  CountRound();
+  protocol_.elections.CountRound();
 }
 
 void CoreImpl::ElectionStateStored(Instant now, uint64_t sequence) {
   if (!Begin(now)) return;
-  outbox_.Stored(sequence);
-  const std::optional<Instant> since = disk_wait_.storing_since();
-  disk_wait_.Stored(sequence);
-  if (since.has_value() && !SaysNothingNew()) GoOnWithElection(now_ - *since);
+  state_.outbox.Stored(sequence);
+  const std::optional<Instant> since = state_.disk_wait.storing_since();
+  state_.disk_wait.Stored(sequence);
+  if (since.has_value() && !state_.SaysNothingNew()) protocol_.elections.GoOnWithElection(state_.now - *since);
   // M-01: our own vote counts like any other, once it is on disk.
-  if (Candidate* role = As<Candidate>(); role != nullptr && outbox_.IsStored(role->own_vote_store)) {
-    role->round.tally.Record(config_.self, true);
-    CountVotes(*role);
+  if (Candidate* role = state_.As<Candidate>(); role != nullptr && state_.outbox.IsStored(role->own_vote_store)) {
+    role->round.tally.Record(state_.config.self, true);
+    protocol_.elections.CountVotes(*role);
   }
 }
 
 void CoreImpl::LogDurable(Instant now, Offset durable_end, uint64_t generation) {
-  if (!Begin(now) || !log_.Durable(durable_end, generation)) return;
-  disk_wait_.Durable(log_.durable_end());
-  if (Leader* role = As<Leader>()) AdvanceHighWatermark(*role);
+  if (!Begin(now) || !state_.log.Durable(durable_end, generation)) return;
+  state_.disk_wait.Durable(state_.log.durable_end());
+  if (Leader* role = state_.As<Leader>()) protocol_.leading.AdvanceHighWatermark(*role);
   // One message says both: this has arrived, and it is on disk.
-  if (Follower* role = As<Follower>();
-      role != nullptr && role->session.has_value() && !role->session->reopen_at.has_value()) {
-    SendFetch(*role);
+  if (Follower* role = state_.As<Follower>()) protocol_.link.FetchIfOpen(*role);
+}
+
+void CoreImpl::SuspectLeader(Instant now, NodeId leader) {
+  if (!Begin(now) || state_.As<Follower>() == nullptr || state_.leader.id() != leader) return;
+  // As good as a broken connection, and no better: a voter that still hears the leader refuses its pre-vote.
+  protocol_.link.LeaderIsGone();
+}
+
+void CoreImpl::ApplyStalled(Instant now, bool stalled) {
+  if (!Begin(now) || stalled == protocol_.candidacy.apply_stalled()) return;
+  protocol_.candidacy.set_apply_stalled(stalled);
+  if (Leader* leader = state_.As<Leader>()) {
+    if (state_.config.priority != kPriorityNever)
+      leader->relief_at = stalled ? state_.now + state_.timing.Relief() : Instant::Infinite();
+  } else if (Follower* follower = state_.As<Follower>()) {
+    // The leader counts on us as a successor, or doesn't, from what our fetches say.
+    protocol_.link.FetchIfOpen(*follower);
+  } else {
+    protocol_.elections.PriorityChanged();
   }
 }
 
-void CoreImpl::Halt(absl::Status cause) {
-  if (life_ == Life::kHalted) return;
-  const std::string why = absl::StrCat("this node stopped itself: ", cause.message());
-  FailReads(Reason::kHalted, why);
-  if (Leader* role = As<Leader>()) FailChange(*role, Reason::kHalted, why);
-  if (transfer_.has_value()) EndTransfer(MakeError(Reason::kHalted, Outcome::kUnknown, why));
-  life_ = Life::kHalted;
+void CoreImpl::SnapshotTaken(Instant now, const SnapshotInfo& info, LogPosition trim_to) {
+  if (!Begin(now)) return;
+  const LogPosition start = state_.log.start();
+  protocol_.snapshots.SnapshotTaken(info, trim_to);
+  if (Leader* role = state_.As<Leader>(); role != nullptr && state_.log.start() != start)
+    protocol_.leading.OfferSnapshot(*role);
 }
 
-void CoreImpl::HaltWith(Reason reason, absl::string_view what) {
-  if (life_ == Life::kHalted) return;
-  absl::Status cause = MakeError(reason, Outcome::kUnknown, what);
-  effects_.halt = cause;
-  Halt(std::move(cause));
+void CoreImpl::LogRead(Instant now, uint64_t id, absl::StatusOr<std::vector<Batch>> batches) {
+  if (Begin(now)) protocol_.leading.LogRead(id, std::move(batches));
 }
+
+void CoreImpl::SnapshotDamaged(Instant now, LogPosition id) {
+  if (Begin(now)) protocol_.snapshots.SnapshotDamaged(id);
+}
+
+void CoreImpl::SnapshotChunkRead(Instant now, uint64_t id, absl::StatusOr<SnapshotChunk> chunk) {
+  if (Begin(now)) protocol_.snapshots.SnapshotChunkRead(id, std::move(chunk));
+}
+
+void CoreImpl::SnapshotChunkWritten(Instant now, uint64_t id, absl::Status written) {
+  if (Begin(now)) protocol_.snapshot_fetch.SnapshotChunkWritten(id, std::move(written));
+}
+
+void CoreImpl::SnapshotVerified(Instant now, uint64_t id, absl::StatusOr<RecoveredState::VotersAt> voters) {
+  if (Begin(now)) protocol_.snapshot_fetch.SnapshotVerified(id, std::move(voters));
+}
+
+void CoreImpl::Resign(Instant now, bool shutting_down) {
+  if (Begin(now)) protocol_.elections.Resign(shutting_down);
+}
+
+// ---- Requests. A halted core answers them, too. ----
+
+absl::StatusOr<Offset> CoreImpl::Propose(Instant now, absl::Span<const absl::string_view> records, int64_t wall_ms) {
+  Begin(now);
+  return protocol_.leading.Propose(records, wall_ms);
+}
+
+void CoreImpl::RequestRead(Instant now, uint64_t id) {
+  Begin(now);
+  protocol_.reads.RequestRead(id);
+}
+
+void CoreImpl::RequestVoterChange(Instant now, uint64_t id, const VoterChange& change, Instant deadline, bool dry_run) {
+  Begin(now);
+  protocol_.membership.RequestVoterChange(id, change, deadline, dry_run);
+}
+
+void CoreImpl::TransferLeadership(Instant now, uint64_t id, std::optional<NodeId> to, Instant deadline) {
+  Begin(now);
+  protocol_.transfers.TransferLeadership(id, to, deadline);
+}
+
+// ---- Effects ----
 
 Effects CoreImpl::TakeEffects() {
-  if (life_ != Life::kHalted) {
-    if (Leader* role = As<Leader>()) StepVoterChange(*role);
-    StepTransfer();
+  if (state_.life != Life::kHalted) {
+    if (Leader* role = state_.As<Leader>()) protocol_.membership.StepVoterChange(*role);
+    protocol_.transfers.StepTransfer();
     // Reads, pushes and peers are settled here and not in each event: what several events brought leaves together.
-    RunReads();
-    if (Leader* role = As<Leader>()) PushAll(*role);
+    protocol_.reads.RunReads();
+    if (Leader* role = state_.As<Leader>()) protocol_.leading.PushAll(*role);
     UpdatePeers();
-    log_.CheckCommitted(high_watermark_);
-    effects_.log = log_.TakeOperations();
-    effects_.send = outbox_.Take();
+    state_.log.CheckCommitted(state_.high_watermark);
+    state_.effects.log = state_.log.TakeOperations();
+    state_.effects.send = state_.outbox.Take();
   } else {
-    effects_.store.reset();
-    effects_.read_log.clear();
-    effects_.read_snapshot.clear();
-    effects_.write_snapshot.reset();
-    effects_.verify_snapshot.reset();
-    effects_.install_snapshot.reset();
-    effects_.abandon_snapshot = false;
+    state_.effects.store.reset();
+    state_.effects.read_log.clear();
+    state_.effects.read_snapshot.clear();
+    state_.effects.write_snapshot.reset();
+    state_.effects.verify_snapshot.reset();
+    state_.effects.install_snapshot.reset();
+    state_.effects.abandon_snapshot = false;
   }
-  effects_.log_generation = log_.generation();
+  state_.effects.log_generation = state_.log.generation();
   const ReplicaRole present = role();
   const bool knows_leader = present == ReplicaRole::kLeader || present == ReplicaRole::kFollower;
-  const Seen seen{present, epoch_, knows_leader ? leader_.id() : kNoNode};
-  effects_.leadership_changed = seen != seen_;
+  const Seen seen{present, state_.epoch, knows_leader ? state_.leader.id() : kNoNode};
+  state_.effects.leadership_changed = seen != seen_;
   seen_ = seen;
-  return std::exchange(effects_, Effects());
+  return std::exchange(state_.effects, Effects());
 }
 
 void CoreImpl::UpdatePeers() {
-  if (!peers_.TakeRecheck()) return;
-  UpdateWish();
-  peers_.Want(WantedPeers(), &effects_.peers);
+  if (!state_.peers.TakeRecheck()) return;
+  protocol_.joining.UpdateWish();
+  state_.peers.Want(WantedPeers(), &state_.effects.peers);
 }
 
 Peers::Addresses CoreImpl::WantedPeers() const {
   Peers::Addresses wanted;
-  const std::vector<Endpoint> own = EndpointsOf(config_.self.id);
-  for (size_t i = 0; i < config_.bootstrap_servers.size(); ++i) {
-    const Endpoint& server = config_.bootstrap_servers[i];
+  const std::vector<Endpoint> own = state_.EndpointsOf(state_.config.self.id);
+  for (size_t i = 0; i < state_.config.bootstrap_servers.size(); ++i) {
+    const Endpoint& server = state_.config.bootstrap_servers[i];
     const bool is_self = std::any_of(own.begin(), own.end(), [&](const Endpoint& e) { return SameAddress(e, server); });
     if (!is_self) wanted[NodeId(-2 - static_cast<int32_t>(i))] = server;
   }
-  for (const Voter& voter : voters_in_force().voters()) {
-    if (voter.key.id != config_.self.id && !voter.endpoints.empty()) wanted[voter.key.id] = voter.endpoints.front();
+  for (const Voter& voter : state_.voters_in_force().voters()) {
+    if (voter.key.id != state_.config.self.id && !voter.endpoints.empty())
+      wanted[voter.key.id] = voter.endpoints.front();
   }
-  if (leader_.id() != kNoNode && leader_.id() != config_.self.id && !leader_.endpoints().empty()) {
-    wanted[leader_.id()] = leader_.endpoints().front();
+  if (state_.leader.id() != kNoNode && state_.leader.id() != state_.config.self.id &&
+      !state_.leader.endpoints().empty()) {
+    wanted[state_.leader.id()] = state_.leader.endpoints().front();
   }
-  const Leader* role = As<Leader>();
+  const Leader* role = state_.As<Leader>();
   if (role != nullptr && role->change.has_value() && role->change->phase == PendingVoterChange::Phase::kProbing) {
     wanted[kProbePeer] = role->change->change.voter.endpoints.front();
   }
   return wanted;
 }
 
-std::vector<ReplicaKey> CoreImpl::OtherVoters() const {
-  std::vector<ReplicaKey> keys;
-  for (const Voter& voter : voters_in_force().voters()) {
-    if (!voter.key.Matches(config_.self)) keys.push_back(voter.key);
-  }
-  return keys;
-}
-
-absl::Status CoreImpl::NotLeaderError() const {
-  if (life_ == Life::kHalted) {
-    return MakeError(Reason::kHalted, Outcome::kNotApplied, "this node stopped itself; Describe() says why");
-  }
-  StatusDetail detail;
-  detail.reason = Reason::kNotLeader;
-  detail.outcome = Outcome::kNotApplied;
-  const LeaderInfo known = leader();
-  if (known.id == kNoNode) {
-    return MakeError(detail, absl::StrCat("node ", config_.self.id.value(), " doesn't lead epoch ", epoch_.value(),
-                                          " and knows nobody who does"));
-  }
-  detail.leader = LeaderHint{known.id, epoch_, known.endpoints.empty() ? Endpoint() : known.endpoints.front()};
-  return MakeError(detail, absl::StrCat("node ", config_.self.id.value(), " doesn't lead epoch ", epoch_.value(),
-                                        "; node ", known.id.value(), " does"));
-}
-
 // ---- Looking. A halted replica shows what it knew in its last role. --------------------------------------
 
 Offset CoreImpl::epoch_start() const {
-  const auto* role = std::get_if<Leader>(&role_);
+  const auto* role = std::get_if<Leader>(&state_.role);
   return role == nullptr ? kNoOffset : role->epoch_start;
 }
 
 std::optional<Instant> CoreImpl::snapshot_asked_at() const {
-  const auto* role = std::get_if<Leader>(&role_);
+  const auto* role = std::get_if<Leader>(&state_.role);
   return role == nullptr ? std::nullopt : role->snapshot_asked_at;
-}
-
-bool CoreImpl::handing_over() const {
-  const Resigned* role = As<Resigned>();
-  return role != nullptr && role->requested && !role->untold.empty() && now_ < role->hand_over_until;
 }
 
 std::vector<ReplicaProgress> CoreImpl::Progress() const {
   std::vector<ReplicaProgress> out;
-  const auto* role = std::get_if<Leader>(&role_);
+  const auto* role = std::get_if<Leader>(&state_.role);
   if (role == nullptr) return out;
   for (const auto& [key, replica] : role->replicas.replicas()) {
     // An observer that was silent for so long has left.
-    const bool is_here = replica.last_fetch.has_value() && now_ - *replica.last_fetch < ReplicaTable::kObserverExpiry;
-    if (!is_here && !voters_in_force().Contains(key)) continue;
+    const bool is_here =
+        replica.last_fetch.has_value() && state_.now - *replica.last_fetch < ReplicaTable::kObserverExpiry;
+    if (!is_here && !state_.voters_in_force().Contains(key)) continue;
     out.push_back({key, replica.durable_end(), replica.last_fetch, replica.last_caught_up});
   }
   return out;
 }
+
+RecoveredState::VotersAt CoreImpl::VotersAsOf(Offset end) const { return state_.log.voter_history().AsOf(end); }
+
+Epoch CoreImpl::EpochAt(Offset offset) const { return state_.log.epochs().EpochAt(offset); }
 
 }  // namespace quorate::raft

@@ -1,15 +1,16 @@
-// Changes of the voter set on the leader: one at a time, from the request to the commit. What is allowed is decided in
-// membership_rules.cc; docs/membership.md tells the story.
-#include <algorithm>
-#include <utility>
+#include "raft/membership.h"
 
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "base/overloaded.h"
 #include "base/simulation.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 #include "raft/control_records.h"
-#include "raft/core_impl.h"
-#include "raft/membership_rules.h"
 
 namespace quorate::raft {
 
@@ -17,20 +18,19 @@ using Phase = PendingVoterChange::Phase;
 
 // ---- Asking ---------------------------------------------------------------------------------------------
 
-void CoreImpl::RequestVoterChange(Instant now, uint64_t id, const VoterChange& change, Instant deadline, bool dry_run) {
-  Begin(now);
+void Membership::RequestVoterChange(uint64_t id, const VoterChange& change, Instant deadline, bool dry_run) {
   const ChangeAsker asker{.id = id, .peer = std::nullopt, .deadline = deadline};
-  Leader* const role = As<Leader>();
-  if (role == nullptr) return AnswerChange(asker, NotLeaderError());
+  Leader* const role = state_.As<Leader>();
+  if (role == nullptr) return AnswerChange(asker, state_.NotLeaderError());
   if (dry_run) return AnswerChange(asker, DryRun(*role, change));
   AskForChange(*role, change, asker);
 }
 
-void CoreImpl::On(const Message& message, const VoterChangeRequest& request) {
-  const auto refuse = [&](PeerError error) { Reply(message, Response<VoterChangeResponse>(error)); };
-  Leader* const role = LeaderOf(request.epoch);
-  if (role == nullptr) return refuse(WhyNotLeaderOf(request.epoch));
-  if (!message.to.Matches(config_.self)) return refuse(PeerError::kWrongVoter);
+void Membership::On(const Message& message, const VoterChangeRequest& request) {
+  const auto refuse = [&](PeerError error) { state_.Reply(message, state_.Response<VoterChangeResponse>(error)); };
+  Leader* const role = state_.LeaderOf(request.epoch);
+  if (role == nullptr) return refuse(state_.WhyNotLeaderOf(request.epoch));
+  if (!message.to.Matches(state_.config.self)) return refuse(PeerError::kWrongVoter);
   // A replica speaks for itself: it joins, it says where it is, or it takes the place of its own lost disk (KIP-1186).
   VoterChange change = request.change;
   const bool for_itself = change.kind == VoterChange::Kind::kRemove
@@ -38,11 +38,12 @@ void CoreImpl::On(const Message& message, const VoterChangeRequest& request) {
                               : change.voter.key == message.from;
   if (!for_itself) return refuse(PeerError::kInvalidRequest);
   change.automatic = true;
-  AskForChange(*role, change, {.id = 0, .peer = Asker::Of(message), .deadline = now_ + timing_.PeerChange()});
+  AskForChange(*role, change,
+               {.id = 0, .peer = Asker::Of(message), .deadline = state_.now + state_.timing.PeerChange()});
 }
 
-void CoreImpl::AskForChange(Leader& role, const VoterChange& change, ChangeAsker asker) {
-  if (asker.deadline <= now_) {
+void Membership::AskForChange(Leader& role, const VoterChange& change, ChangeAsker asker) {
+  if (asker.deadline <= state_.now) {
     return AnswerChange(asker, MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
                                          "the deadline of the voter change had passed when it arrived"));
   }
@@ -59,10 +60,10 @@ void CoreImpl::AskForChange(Leader& role, const VoterChange& change, ChangeAsker
   if (gives_way) view.running = nullptr;
   const absl::StatusOr<Verdict> verdict = JudgeVoterChange(view, change);
   if (!verdict.ok() || *verdict == Verdict::kAlreadyDone) return AnswerChange(asker, verdict.status());
-  if (transferring()) {
+  if (transfers_.transferring()) {
     return AnswerChange(asker, MakeError(Reason::kLeadershipLost, Outcome::kNotApplied,
                                          absl::StrCat("leadership is being handed over to node ",
-                                                      transfer_->target.id.value(), "; ask there in a moment")));
+                                                      transfers_.target().id.value(), "; ask there in a moment")));
   }
   if (gives_way) {
     EndChange(role, MakeError(Reason::kChangePending, Outcome::kNotApplied,
@@ -72,40 +73,40 @@ void CoreImpl::AskForChange(Leader& role, const VoterChange& change, ChangeAsker
   BeginChange(role);
 }
 
-MembershipView CoreImpl::LookAtVoters(const Leader& role) const {
+MembershipView Membership::LookAtVoters(const Leader& role) const {
   MembershipView view;
-  view.voters = &voters_in_force();
-  view.leader_ready = high_watermark_ > role.epoch_start;
-  view.voters_committed = committed_voters() == nullptr;
+  view.voters = &state_.voters_in_force();
+  view.leader_ready = state_.high_watermark > role.epoch_start;
+  view.voters_committed = state_.committed_voters() == nullptr;
   view.running = role.change.has_value() ? &role.change->change : nullptr;
-  if (!leader_.endpoints().empty()) view.listener = leader_.endpoints().front().listener;
-  for (const Voter& voter : voters_in_force().voters()) {
-    const bool is_self = voter.key.Matches(config_.self);
-    if (!is_self && !FetchedLately(role, voter.key)) continue;
+  if (!state_.leader.endpoints().empty()) view.listener = state_.leader.endpoints().front().listener;
+  for (const Voter& voter : state_.voters_in_force().voters()) {
+    const bool is_self = voter.key.Matches(state_.config.self);
+    if (!is_self && !state_.FetchedLately(role, voter.key)) continue;
     view.alive.push_back(voter.key);
-    const uint8_t priority = is_self ? Priority() : role.replicas.Find(voter.key)->priority;
+    const uint8_t priority = is_self ? candidacy_.Priority() : role.replicas.Find(voter.key)->priority;
     if (priority == kPriorityNever) view.never_lead.push_back(voter.key);
   }
-  view.retry_after = timing_.RetryChange();
+  view.retry_after = state_.timing.RetryChange();
   return view;
 }
 
-absl::Status CoreImpl::DryRun(const Leader& role, const VoterChange& change) const {
+absl::Status Membership::DryRun(const Leader& role, const VoterChange& change) const {
   const MembershipView view = LookAtVoters(role);
   const absl::StatusOr<Verdict> verdict = JudgeVoterChange(view, change);
   if (!verdict.ok() || *verdict == Verdict::kAlreadyDone) return verdict.status();
   // An operator who asks before a removal is about to stop the node as well.
   if (change.kind == VoterChange::Kind::kRemove) return JudgeStop(view, change.voter.key);
-  if (change.kind == VoterChange::Kind::kAdd && !FetchedLately(role, change.voter.key))
+  if (change.kind == VoterChange::Kind::kAdd && !state_.FetchedLately(role, change.voter.key))
     return NotFetchingError(change.voter.key);
   return absl::OkStatus();
 }
 
-absl::Status CoreImpl::NotFetchingError(const ReplicaKey& key) const {
+absl::Status Membership::NotFetchingError(const ReplicaKey& key) const {
   StatusDetail detail;
   detail.reason = Reason::kNotCaughtUp;
   detail.outcome = Outcome::kNotApplied;
-  detail.retry_after = timing_.RetryChange();
+  detail.retry_after = state_.timing.RetryChange();
   detail.kafka_error = kafka_errors::kRequestTimedOut;
   return MakeError(detail, absl::StrCat("replica ", key.ToString(),
                                         " doesn't fetch from the leader; does it run, with this directory, and does it "
@@ -114,22 +115,22 @@ absl::Status CoreImpl::NotFetchingError(const ReplicaKey& key) const {
 
 // ---- The way of a change ------------------------------------------------------------------------------------
 
-void CoreImpl::BeginChange(Leader& role) {
+void Membership::BeginChange(Leader& role) {
   const VoterChange& change = role.change->change;
-  const Voter* known = voters_in_force().Find(change.voter.key);
+  const Voter* known = state_.voters_in_force().Find(change.voter.key);
   const bool new_address = change.kind == VoterChange::Kind::kAdd ||
                            (change.kind == VoterChange::Kind::kUpdate && known->endpoints != change.voter.endpoints);
   // F-N15: an address at which nobody answers, once committed, can keep the quorum from ever electing again. That of
   // this node itself is the one that it listens on.
-  if (!new_address || change.voter.key.Matches(config_.self)) return AppendVoters(role);
+  if (!new_address || change.voter.key.Matches(state_.config.self)) return AppendVoters(role);
   role.change->phase = Phase::kProbing;
-  role.change->probe_id = outbox_.NewRequestId();
-  role.change->probe_until = now_ + timing_.Probe();
-  role.change->probe_resend_at = now_;
-  peers_.Recheck();
+  role.change->probe_id = state_.outbox.NewRequestId();
+  role.change->probe_until = state_.now + state_.timing.Probe();
+  role.change->probe_resend_at = state_.now;
+  state_.peers.Recheck();
 }
 
-void CoreImpl::StepVoterChange(Leader& role) {
+void Membership::StepVoterChange(Leader& role) {
   if (role.change.has_value()) ExpireChangeAskers(role);
   if (role.change.has_value()) {
     switch (role.change->phase) {
@@ -140,21 +141,21 @@ void CoreImpl::StepVoterChange(Leader& role) {
         StepCatchUp(role);
         break;
       case Phase::kCommitting:
-        if (role.change->record < high_watermark_) EndChange(role, absl::OkStatus());
+        if (role.change->record < state_.high_watermark) EndChange(role, absl::OkStatus());
         break;
     }
   }
-  if (!is_voter() && committed_voters() == nullptr) {
+  if (!state_.is_voter() && state_.committed_voters() == nullptr) {
     // M-35: it led until the set without it was committed by that set. Not a moment longer.
     QUORATE_MARK("C-14");
-    return BecomeResigned(role, /*requested=*/true);
+    return roles_.BecomeResigned(role, /*requested=*/true);
   }
   UpdateSelf(role);
 }
 
-void CoreImpl::ExpireChangeAskers(Leader& role) {
+void Membership::ExpireChangeAskers(Leader& role) {
   const bool in_log = role.change->in_log();
-  const std::vector<ChangeAsker> expired = role.change->TakeExpired(now_);
+  const std::vector<ChangeAsker> expired = role.change->TakeExpired(state_.now);
   for (const ChangeAsker& asker : expired) {
     AnswerChange(asker,
                  MakeError(Reason::kDeadlineExceeded, in_log ? Outcome::kUnknown : Outcome::kNotApplied,
@@ -164,57 +165,59 @@ void CoreImpl::ExpireChangeAskers(Leader& role) {
   if (!in_log && !expired.empty() && role.change->askers.empty()) EndChange(role, absl::OkStatus());
 }
 
-void CoreImpl::StepProbe(Leader& role) {
+void Membership::StepProbe(Leader& role) {
   RunningChange& running = *role.change;
-  if (now_ >= running.probe_until) {
+  if (state_.now >= running.probe_until) {
     StatusDetail detail;
     detail.reason = Reason::kUnreachable;
     detail.outcome = Outcome::kNotApplied;
-    detail.retry_after = timing_.RetryChange();
+    detail.retry_after = state_.timing.RetryChange();
     detail.kafka_error = kafka_errors::kRequestTimedOut;
     const Voter& voter = running.change.voter;
     return EndChange(role, MakeError(detail, absl::StrCat("nobody answered as replica ", voter.key.ToString(), " at ",
                                                           voter.endpoints.front().Address(), " within ",
-                                                          absl::FormatDuration(timing_.Probe()))));
+                                                          absl::FormatDuration(state_.timing.Probe()))));
   }
-  if (now_ < running.probe_resend_at) return;
-  running.probe_resend_at = now_ + timing_.Resend();
-  outbox_.Ask({kProbePeer, DirectoryId()}, running.probe_id, ProbeRequest{});
+  if (state_.now < running.probe_resend_at) return;
+  running.probe_resend_at = state_.now + state_.timing.Resend();
+  state_.outbox.Ask({kProbePeer, DirectoryId()}, running.probe_id, ProbeRequest{});
 }
 
-void CoreImpl::On(const Message& message, const ProbeRequest&) {
-  auto response = Response<ProbeResponse>(config_.may_vote ? PeerError::kNone : PeerError::kInvalidRequest);
-  response.kraft_version_min = config_.kraft_version_min;
-  response.kraft_version_max = config_.kraft_version_max;
-  Reply(message, std::move(response));
+void Membership::On(const Message& message, const ProbeRequest&) {
+  auto response =
+      state_.Response<ProbeResponse>(state_.config.may_vote ? PeerError::kNone : PeerError::kInvalidRequest);
+  response.kraft_version_min = state_.config.kraft_version_min;
+  response.kraft_version_max = state_.config.kraft_version_max;
+  state_.Reply(message, std::move(response));
 }
 
-void CoreImpl::On(const Message& message, const ProbeResponse& response) {
+void Membership::On(const Message& message, const ProbeResponse& response) {
   const auto asked = [&]() -> Leader* {
-    Leader* const role = As<Leader>();
+    Leader* const role = state_.As<Leader>();
     const bool ours = role != nullptr && role->change.has_value() && role->change->phase == Phase::kProbing &&
                       role->change->probe_id == message.request_id;
     return ours ? role : nullptr;
   };
   if (asked() == nullptr) return;
   // A newcomer may be far behind in epochs; only one that is ahead says something about ours.
-  if (response.epoch > epoch_) AcceptAnswer(message, response.epoch, response.leader);
+  if (response.epoch > state_.epoch) roles_.AcceptAnswer(message, response.epoch, response.leader);
   Leader* const role = asked();
   if (role == nullptr) return;
   const absl::Status judged = JudgeProbe(role->change->change, message.from, response, kKRaftVersion);
   if (!judged.ok()) return EndChange(*role, judged);
-  peers_.Recheck();
+  state_.peers.Recheck();
   if (role->change->change.kind == VoterChange::Kind::kUpdate) return AppendVoters(*role);
   role->change->phase = Phase::kCatchingUp;
-  role->change->catch_up.emplace(now_, log_.end_offset(), timing_.CatchUpRound(), timing_.NewcomerSilence());
+  role->change->catch_up.emplace(state_.now, state_.log.end_offset(), state_.timing.CatchUpRound(),
+                                 state_.timing.NewcomerSilence());
 }
 
-void CoreImpl::StepCatchUp(Leader& role) {
+void Membership::StepCatchUp(Leader& role) {
   RunningChange& running = *role.change;
   const ReplicaKey newcomer = running.change.voter.key;
-  const raft::Progress* replica = role.replicas.Find(newcomer);
+  const Progress* replica = role.replicas.Find(newcomer);
   if (replica != nullptr) running.caught_up_to = replica->durable_end();
-  switch (running.catch_up->Step(now_, log_.end_offset(), running.caught_up_to,
+  switch (running.catch_up->Step(state_.now, state_.log.end_offset(), running.caught_up_to,
                                  replica == nullptr ? std::nullopt : replica->last_fetch)) {
     case CatchUp::State::kRunning:
       return;
@@ -223,75 +226,76 @@ void CoreImpl::StepCatchUp(Leader& role) {
     case CatchUp::State::kSilent:
       return EndChange(role, NotFetchingError(newcomer));
     case CatchUp::State::kTooSlow:
-      return EndChange(role, MakeError(Reason::kNotCaughtUp, Outcome::kNotApplied,
-                                       absl::StrCat("replica ", newcomer.ToString(), " is at offset ",
-                                                    running.caught_up_to.value(), " of ", log_.end_offset().value(),
-                                                    " and falls behind what is written; try again with fewer writes")));
+      return EndChange(
+          role, MakeError(Reason::kNotCaughtUp, Outcome::kNotApplied,
+                          absl::StrCat("replica ", newcomer.ToString(), " is at offset ", running.caught_up_to.value(),
+                                       " of ", state_.log.end_offset().value(),
+                                       " and falls behind what is written; try again with fewer writes")));
   }
 }
 
-void CoreImpl::AppendVoters(Leader& role) {
-  if (transferring()) return;  // the log has to stand still
-  const VoterSet next = Changed(voters_in_force(), role.change->change);
+void Membership::AppendVoters(Leader& role) {
+  if (transfers_.transferring()) return;  // the log has to stand still
+  const VoterSet next = Changed(state_.voters_in_force(), role.change->change);
   const std::string record = EncodeControlRecord(VotersRecord{next.voters(), next.removed()});
   const absl::string_view view = record;
   const absl::StatusOr<Offset> offset =
-      AppendAsLeader(role, BatchKind::kControl, absl::MakeConstSpan(&view, 1), /*wall_ms=*/0);
+      leading_.AppendAsLeader(role, BatchKind::kControl, absl::MakeConstSpan(&view, 1), /*wall_ms=*/0);
   if (!offset.ok()) return EndChange(role, offset.status());
   role.change->phase = Phase::kCommitting;
   role.change->record = *offset;
   // In force at once (Raft section 6). The voters that count from here on may be fewer or more than a moment ago.
-  role.replicas.AdoptKeys(voters_in_force());
-  for (const ReplicaKey& voter : OtherVoters()) role.replicas.ForVoter(voter);
-  leader_.MovedTo(EndpointsOf(config_.self.id));
-  peers_.Recheck();
-  role.quorum_deadline = role.tick_at = now_;
-  AdvanceHighWatermark(role);
+  role.replicas.AdoptKeys(state_.voters_in_force());
+  for (const ReplicaKey& voter : state_.OtherVoters()) role.replicas.ForVoter(voter);
+  state_.leader.MovedTo(state_.EndpointsOf(state_.config.self.id));
+  state_.peers.Recheck();
+  role.quorum_deadline = role.tick_at = state_.now;
+  leading_.AdvanceHighWatermark(role);
 }
 
-void CoreImpl::UpdateSelf(Leader& role) {
+void Membership::UpdateSelf(Leader& role) {
   // Nobody else will ask on our behalf.
-  const bool wishes = wish_.change.has_value() && wish_.change->kind == VoterChange::Kind::kUpdate;
-  if (!wishes || role.change.has_value() || transferring()) return;
-  const absl::StatusOr<Verdict> verdict = JudgeVoterChange(LookAtVoters(role), *wish_.change);
+  const bool wishes = joining_.wish().change.has_value() && joining_.wish().change->kind == VoterChange::Kind::kUpdate;
+  if (!wishes || role.change.has_value() || transfers_.transferring()) return;
+  const absl::StatusOr<Verdict> verdict = JudgeVoterChange(LookAtVoters(role), *joining_.wish().change);
   if (!verdict.ok() || *verdict != Verdict::kGo) return;
-  role.change.emplace(*wish_.change);
+  role.change.emplace(*joining_.wish().change);
   BeginChange(role);
 }
 
 // ---- The end of a change ------------------------------------------------------------------------------------
 
-void CoreImpl::EndChange(Leader& role, const absl::Status& status) {
+void Membership::EndChange(Leader& role, const absl::Status& status) {
   const RunningChange ended = *std::exchange(role.change, std::nullopt);
-  peers_.Recheck();
+  state_.peers.Recheck();
   for (const ChangeAsker& asker : ended.askers) AnswerChange(asker, status);
 }
 
-void CoreImpl::FailChange(Leader& role, Reason reason, absl::string_view why) {
+void Membership::FailChange(Leader& role, Reason reason, absl::string_view why) {
   if (!role.change.has_value()) return;
   const bool in_log = role.change->in_log();
   EndChange(role, MakeError(reason, in_log ? Outcome::kUnknown : Outcome::kNotApplied, why));
 }
 
-void CoreImpl::AnswerChange(const ChangeAsker& asker, const absl::Status& status) {
+void Membership::AnswerChange(const ChangeAsker& asker, const absl::Status& status) {
   if (!asker.peer.has_value()) {
-    effects_.voter_changes.push_back({asker.id, status});
+    state_.effects.voter_changes.push_back({asker.id, status});
     return;
   }
-  auto response = Response<VoterChangeResponse>(PeerError::kNone);
+  auto response = state_.Response<VoterChangeResponse>(PeerError::kNone);
   if (!status.ok()) {
     const Reason reason = ReasonOf(status);
     const bool elsewhere = reason == Reason::kNotLeader || reason == Reason::kLeadershipLost;
     response.error = elsewhere ? PeerError::kNotLeader : PeerError::kVoterChangeRefused;
     response.message = std::string(status.message().substr(0, limits::kPeerTextBytesMax));
   }
-  outbox_.Answer(*asker.peer, std::move(response));
+  state_.outbox.Answer(*asker.peer, std::move(response));
 }
 
 // ---- Looking ------------------------------------------------------------------------------------------------
 
-std::optional<PendingVoterChange> CoreImpl::voter_change() const {
-  const Leader* role = As<Leader>();
+std::optional<PendingVoterChange> Membership::voter_change() const {
+  const Leader* role = state_.As<Leader>();
   if (role == nullptr || !role->change.has_value()) return std::nullopt;
   const RunningChange& running = *role->change;
   return PendingVoterChange{.change = running.change,
@@ -299,11 +303,6 @@ std::optional<PendingVoterChange> CoreImpl::voter_change() const {
                             .record = running.record,
                             .caught_up_to = running.caught_up_to,
                             .catch_up_target = running.catch_up.has_value() ? running.catch_up->target() : kNoOffset};
-}
-
-const std::vector<Voter>* CoreImpl::committed_voters() const {
-  const VoterSet* before = log_.voters_before(high_watermark_);
-  return before == nullptr ? nullptr : &before->voters();
 }
 
 }  // namespace quorate::raft

@@ -11,7 +11,8 @@
 #include <algorithm>
 #include <cstddef>
 #include <functional>
-#include <vector>
+
+#include "absl/types/span.h"
 
 namespace quorate::raft {
 
@@ -20,8 +21,9 @@ namespace quorate::raft {
 constexpr size_t MajorityOf(size_t voters) { return voters / 2 + 1; }
 
 // The largest value that at least a majority of `values` (one per voter) has reached; `none` if there are no voters.
+// Changes their order.
 template <typename T>
-T ReachedByMajority(std::vector<T> values, T none) {
+T ReachedByMajority(absl::Span<T> values, T none) {
   if (values.empty()) return none;
   const auto kth = values.begin() + static_cast<std::ptrdiff_t>(MajorityOf(values.size()) - 1);
   std::nth_element(values.begin(), kth, values.end(), std::greater<T>());

@@ -1,154 +1,177 @@
-// The transitions between roles: the only place where role_ and epoch_ change. A change is complete in memory before
-// the event returns, so nobody sees a new epoch with an old role (M-11); what is sent about it waits in the outbox
-// until it is stored (M-01).
-#include <algorithm>
+#include "raft/roles.h"
+
+#include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
-#include "raft/core_impl.h"
+#include "raft/protocol.h"
 
 namespace quorate::raft {
 
 // Whatever else a role remembers ends with it, when the next one takes its place.
-void CoreImpl::LeaveRole() {
-  if (Leader* role = As<Leader>()) {
-    const std::string why = absl::StrCat("leadership of epoch ", epoch_.value(), " was lost");
-    FailReads(Reason::kLeadershipLost, why);
-    FailChange(*role, Reason::kLeadershipLost, why);
+void Roles::LeaveRole() {
+  if (Leader* role = state_.As<Leader>()) {
+    const std::string why = absl::StrCat("leadership of epoch ", state_.epoch.value(), " was lost");
+    protocol_.reads.FailReads(Reason::kLeadershipLost, why);
+    protocol_.membership.FailChange(*role, Reason::kLeadershipLost, why);
   } else {
-    FailReads(Reason::kNoLeader, absl::StrCat("the leader of epoch ", epoch_.value(), " was lost sight of"));
+    protocol_.reads.FailReads(Reason::kNoLeader,
+                              absl::StrCat("the leader of epoch ", state_.epoch.value(), " was lost sight of"));
   }
-  if (intake_.download.has_value()) intake_.download->question = PieceQuestion();
+  protocol_.snapshot_fetch.ForgetQuestion();
 }
 
-void CoreImpl::EnterEpoch(Epoch epoch, ReplicaKey vote, const LeaderInfo& leader) {
-  // A vote belongs to its epoch: whoever enters one again may vote in it again (I-02).
-  QUORATE_INVARIANT(epoch > epoch_, "epoch=", epoch.value(), " after=", epoch_.value());
-  epoch_ = epoch;
-  voted_for_ = vote;
-  leader_.EnterEpoch(now_, leader);
-  peers_.Recheck();
-  StoreElection();
+void Roles::EnterEpoch(Epoch epoch, ReplicaKey vote, const LeaderInfo& leader) {
+  // A vote belongs to its epoch: a replica that enters one again may vote in it again (I-02).
+  QUORATE_INVARIANT(epoch > state_.epoch, "epoch=", epoch.value(), " after=", state_.epoch.value());
+  state_.epoch = epoch;
+  state_.voted_for = vote;
+  state_.leader.EnterEpoch(state_.now, leader);
+  state_.peers.Recheck();
+  state_.StoreElection();
 }
 
-void CoreImpl::StoreElection() {
-  const uint64_t sequence = outbox_.BeginStore();
-  disk_wait_.Storing(now_, sequence);
-  effects_.store = StoreElectionState{ElectionState{epoch_, voted_for_, leader_.id()}, sequence};
-}
-
-void CoreImpl::BecomeUnattached(Epoch epoch) {
+void Roles::BecomeUnattached(Epoch epoch) {
   Unattached next;
-  if (const Instant* running = ElectionDeadline()) next.election_deadline = *running;
+  if (const Instant* running = state_.ElectionDeadline()) next.election_deadline = *running;
   LeaveRole();
-  if (epoch > epoch_) EnterEpoch(epoch, ReplicaKey(), LeaderInfo());
-  leader_.Forget();
-  if (!MayLead()) {
+  if (epoch > state_.epoch) EnterEpoch(epoch, ReplicaKey(), LeaderInfo());
+  state_.leader.Forget();
+  if (!protocol_.candidacy.MayLead()) {
     next.election_deadline = Instant::Infinite();
-    StandAtLast(kOthersFirst);
+    protocol_.candidacy.StandAtLast(kOthersFirst);
   } else if (next.election_deadline.is_infinite()) {
-    next.election_deadline = now_ + timing_.Election();
+    next.election_deadline = state_.now + state_.timing.Election();
   }
   // Nobody is asked at once: most often a candidate is about to win, and will say so.
-  next.first_request_id = outbox_.last_request_id() + 1;
-  next.ask_at = now_ + timing_.RetryBackoff();
-  role_ = next;
+  next.first_request_id = state_.outbox.last_request_id() + 1;
+  next.ask_at = state_.now + state_.timing.RetryBackoff();
+  state_.role = next;
 }
 
-void CoreImpl::BecomeFollower(Epoch epoch, const LeaderInfo& leader) {
-  const bool same_epoch = epoch == epoch_;
-  if (same_epoch && leader_.id() != kNoNode && leader_.id() != leader.id) {
+void Roles::BecomeFollower(Epoch epoch, const LeaderInfo& leader) {
+  const bool same_epoch = epoch == state_.epoch;
+  if (same_epoch && state_.leader.id() != kNoNode && state_.leader.id() != leader.id) {
     // M-25: an epoch has one leader, or votes were counted or remembered wrongly somewhere.
     return HaltWith(Reason::kCorruption,
-                    absl::StrCat("two leaders in epoch ", epoch.value(), ": node ", leader_.id().value(), " and node ",
-                                 leader.id.value(), "; one epoch must have one leader"));
+                    absl::StrCat("two leaders in epoch ", epoch.value(), ": node ", state_.leader.id().value(),
+                                 " and node ", leader.id.value(), "; one epoch must have one leader"));
   }
-  const bool same_leader = same_epoch && leader_.id() == leader.id;
-  if (!leader.endpoints.empty() && leader_.endpoints() != leader.endpoints) peers_.Recheck();
-  if (same_leader && As<Follower>() != nullptr) {
-    if (!leader.endpoints.empty()) leader_.MovedTo(leader.endpoints);
+  const bool same_leader = same_epoch && state_.leader.id() == leader.id;
+  if (!leader.endpoints.empty() && state_.leader.endpoints() != leader.endpoints) state_.peers.Recheck();
+  if (same_leader && state_.As<Follower>() != nullptr) {
+    if (!leader.endpoints.empty()) state_.leader.MovedTo(leader.endpoints);
     return;
   }
   LeaveRole();
-  leaderless_.reset();
+  protocol_.discovery.ForgetLeaderless();
   if (!same_epoch) EnterEpoch(epoch, ReplicaKey(), leader);
   if (!same_leader) {
-    leader_.Found(leader);
-    peers_.Recheck();
+    state_.leader.Found(leader);
+    state_.peers.Recheck();
   }
-  if (leader_.endpoints().empty()) {
-    leader_.MovedTo(leader.endpoints.empty() ? EndpointsOf(leader.id) : leader.endpoints);
+  if (state_.leader.endpoints().empty()) {
+    state_.leader.MovedTo(leader.endpoints.empty() ? state_.EndpointsOf(leader.id) : leader.endpoints);
   }
-  Follower& role = role_.emplace<Follower>();
+  Follower& role = state_.role.emplace<Follower>();
   // An observer has nothing to lose by asking elsewhere soon, if what it was told turns out to be old.
-  role.fetch_deadline = now_ + (MayLead() ? timing_.Fetch() : 2 * timing_.Resend());
-  OpenSession(role);
+  role.fetch_deadline =
+      state_.now + (protocol_.candidacy.MayLead() ? state_.timing.Fetch() : 2 * state_.timing.Resend());
+  protocol_.link.OpenSession(role);
 }
 
-void CoreImpl::BecomeProspective() {
-  leaderless_.reset();
+void Roles::BecomeProspective() {
+  protocol_.discovery.ForgetLeaderless();
   LeaveRole();  // leader_ stays: if the others still hear the leader, this replica goes back to it
-  Prospective& role =
-      role_.emplace<Prospective>(Prospective{.round = NewRound(), .election_deadline = now_ + timing_.Election()});
-  AskForVotes(role.round);
-  role.round.tally.Record(config_.self, true);
-  CountPreVotes(role);
+  Prospective& role = state_.role.emplace<Prospective>(
+      Prospective{.round = protocol_.elections.NewRound(), .election_deadline = state_.now + state_.timing.Election()});
+  protocol_.elections.AskForVotes(role.round);
+  role.round.tally.Record(state_.config.self, true);
+  protocol_.elections.CountPreVotes(role);
 }
 
-void CoreImpl::BecomeCandidate() {
-  if (epoch_.value() == INT32_MAX)
+void Roles::BecomeCandidate() {
+  if (state_.epoch.value() == INT32_MAX)
     return HaltWith(Reason::kCorruption, "epochs are used up: the last one is 2147483647");
   LeaveRole();
-  EnterEpoch(epoch_ + 1, config_.self, LeaderInfo());
-  lost_records_.VotedFor(log_.end(), epoch_);
-  Candidate& role = role_.emplace<Candidate>(Candidate{
-      .round = NewRound(), .election_deadline = now_ + timing_.Election(), .own_vote_store = effects_.store->sequence});
-  AskForVotes(role.round);
+  EnterEpoch(state_.epoch + 1, state_.config.self, LeaderInfo());
+  state_.lost_records.VotedFor(state_.log.end(), state_.epoch);
+  Candidate& role = state_.role.emplace<Candidate>(Candidate{.round = protocol_.elections.NewRound(),
+                                                             .election_deadline = state_.now + state_.timing.Election(),
+                                                             .own_vote_store = state_.effects.store->sequence});
+  protocol_.elections.AskForVotes(role.round);
 }
 
-void CoreImpl::BecomeLeader(const std::vector<ReplicaKey>& granting) {
-  QUORATE_INVARIANT(voted_for_.Matches(config_.self), "epoch=", epoch_.value(), " voted_for=", voted_for_.id.value());
+void Roles::BecomeLeader(const std::vector<ReplicaKey>& granting) {
+  QUORATE_INVARIANT(state_.voted_for.Matches(state_.config.self), "epoch=", state_.epoch.value(),
+                    " voted_for=", state_.voted_for.id.value());
   LeaveRole();
-  ForgetDownload();  // M-23: whoever leads has everything that a snapshot stands for
-  leader_.Found(LeaderInfo{config_.self.id, EndpointsOf(config_.self.id)});
-  past_rounds_.failed = 0;
-  past_rounds_.futile.Elected(now_, high_watermark_, voters_in_force().voters().size(), timing_.FutileTerm());
-  Leader& role = role_.emplace<Leader>();
-  role.epoch_start = log_.end_offset();
-  role.since = now_;
-  role.quorum_deadline = now_ + timing_.CheckQuorum();
+  protocol_.snapshot_fetch.ForgetDownload();  // M-23: a leader has everything that a snapshot stands for
+  state_.leader.Found(LeaderInfo{state_.config.self.id, state_.EndpointsOf(state_.config.self.id)});
+  protocol_.candidacy.past_rounds().failed = 0;
+  protocol_.candidacy.past_rounds().futile.Elected(
+      state_.now, state_.high_watermark, state_.voters_in_force().voters().size(), state_.timing.FutileTerm());
+  Leader& role = state_.role.emplace<Leader>();
+  role.epoch_start = state_.log.end_offset();
+  role.since = state_.now;
+  role.quorum_deadline = state_.now + state_.timing.CheckQuorum();
   // A leader that was elected as the last resort makes way as soon as another voter has the records that only it had.
-  if (Priority() == kPriorityNever) role.relief_at = now_ + timing_.Resend();
-  for (const ReplicaKey& voter : OtherVoters()) role.replicas.ForVoter(voter);
-  AppendLeaderChange(role, granting);
-  SendBeginEpoch(role);
+  if (protocol_.candidacy.Priority() == kPriorityNever) role.relief_at = state_.now + state_.timing.Resend();
+  for (const ReplicaKey& voter : state_.OtherVoters()) role.replicas.ForVoter(voter);
+  protocol_.leading.AppendLeaderChange(role, granting);
+  protocol_.leading.SendBeginEpoch(role);
 }
 
-std::vector<Successor> CoreImpl::Successors(const Leader& role, bool only_fetching) const {
-  std::vector<Successor> successors;
-  for (const ReplicaKey& key : OtherVoters()) {
-    if (only_fetching && !FetchedLately(role, key)) continue;
-    Successor& successor = successors.emplace_back(Successor{.key = key});
-    successor.chosen = transfer_.has_value() && transfer_->target == key;
-    const raft::Progress* replica = role.replicas.Find(key);
-    if (replica == nullptr) continue;
-    successor.priority = replica->priority;
-    successor.durable_end = replica->durable_end();
-  }
-  return successors;
-}
-
-void CoreImpl::BecomeResigned(const Leader& role, bool requested) {
+void Roles::BecomeResigned(const Leader& role, bool requested) {
   Resigned next;
   next.requested = requested;
-  next.hand_over_until = now_ + timing_.HandOver();
-  next.successors = RankSuccessors(Successors(role, /*only_fetching=*/false), Handover::kAtOnce, high_watermark_);
-  for (const ReplicaKey& key : OtherVoters()) next.untold.insert(key);
+  next.hand_over_until = state_.now + state_.timing.HandOver();
+  next.successors = RankSuccessors(protocol_.transfers.Successors(role, /*only_fetching=*/false), Handover::kAtOnce,
+                                   state_.high_watermark);
+  for (const ReplicaKey& key : state_.OtherVoters()) next.untold.insert(key);
   LeaveRole();
-  next.election_deadline = shutting_down_ ? Instant::Infinite() : now_ + timing_.Election();
-  next.request_id = outbox_.NewRequestId();
-  SendEndEpoch(role_.emplace<Resigned>(std::move(next)));
+  next.election_deadline = state_.shutting_down ? Instant::Infinite() : state_.now + state_.timing.Election();
+  next.request_id = state_.outbox.NewRequestId();
+  protocol_.elections.SendEndEpoch(state_.role.emplace<Resigned>(std::move(next)));
+}
+
+bool Roles::AcceptAnswer(const Message& message, Epoch epoch, const LeaderInfo& leader) {
+  if (epoch < state_.epoch) return false;
+  // The answering node may remember a life of ours that led; that life is over (M-02).
+  const bool names_leader = leader.id >= NodeId(0) && leader.id != state_.config.self.id;
+  const bool from_leader = names_leader && message.from.id == leader.id;
+  if (epoch > state_.epoch) {
+    // M-05: a higher epoch moves us on; it is never a vote or an acknowledgement for the epoch that we asked in.
+    if (names_leader) {
+      BecomeFollower(epoch, leader);
+    } else {
+      BecomeUnattached(epoch);
+    }
+    if (Follower* role = state_.As<Follower>(); role != nullptr && from_leader) protocol_.link.HeardLeader(*role);
+    return false;
+  }
+  if (!names_leader || state_.leader.deposed()) return true;
+  // Prospective: that others name the leader which we lost is no news; that it speaks to us itself is.
+  if (state_.leader.id() == kNoNode || state_.leader.id() != leader.id || from_leader) BecomeFollower(epoch, leader);
+  if (Follower* role = state_.As<Follower>(); role != nullptr && from_leader) protocol_.link.HeardLeader(*role);
+  return state_.life != Life::kHalted;
+}
+
+void Roles::Halt(const absl::Status& cause) {
+  if (state_.life == Life::kHalted) return;
+  const std::string why = absl::StrCat("this node stopped itself: ", cause.message());
+  protocol_.reads.FailReads(Reason::kHalted, why);
+  if (Leader* role = state_.As<Leader>()) protocol_.membership.FailChange(*role, Reason::kHalted, why);
+  protocol_.transfers.FailTransfer(Reason::kHalted, why);
+  state_.life = Life::kHalted;
+}
+
+void Roles::HaltWith(Reason reason, absl::string_view what) {
+  if (state_.life == Life::kHalted) return;
+  absl::Status cause = MakeError(reason, Outcome::kUnknown, what);
+  state_.effects.halt = cause;
+  Halt(cause);
 }
 
 }  // namespace quorate::raft

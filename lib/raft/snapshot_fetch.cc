@@ -1,222 +1,232 @@
-// Loading a snapshot from the leader, and putting it in the place of the log. docs/snapshots.md tells the story.
-//
-// The fetch session stays open meanwhile, as far as this side is concerned: its keep-alives are answered with the name
-// of the snapshot that is to be had. So a long write or verification doesn't look like silence, to either side, and a
-// dead leader is noticed as always.
-#include <algorithm>
+#include "raft/snapshot_fetch.h"
+
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/simulation.h"
 #include "quorate/limits.h"
-#include "raft/core_impl.h"
 
 namespace quorate::raft {
 
+void SnapshotFetch::Resume(const SnapshotInfo& info, uint64_t bytes) {
+  download_ = RunningDownload{.file = {info, bytes}};
+}
+
+void SnapshotFetch::AbandonIfCommitted() {
+  if (download_.has_value() && download_->file.id().end <= state_.high_watermark) AbandonDownload();
+}
+
+void SnapshotFetch::ForgetQuestion() {
+  if (download_.has_value()) download_->question = PieceQuestion();
+}
+
 // ---- Asking -------------------------------------------------------------------------------------------
 
-void CoreImpl::OnSnapshotOffered(Follower& role, LogPosition id) {
-  const bool sane = id.end > Offset(0) && id.epoch >= Epoch(0) && id.epoch <= epoch_;
-  if (sane && id.end <= high_watermark_ && log_.Contradicts(id)) {
+void SnapshotFetch::OnSnapshotOffered(Follower& role, LogPosition id) {
+  const bool sane = id.end > Offset(0) && id.epoch >= Epoch(0) && id.epoch <= state_.epoch;
+  if (sane && id.end <= state_.high_watermark && state_.log.Contradicts(id)) {
     // M-25: what is committed here and what is committed there can't differ.
-    return HaltWith(Reason::kCorruption,
-                    absl::StrCat("node ", leader_.id().value(), ", leader of epoch ", epoch_.value(),
-                                 ", has a snapshot up to offset ", id.end.value(), " of epoch ", id.epoch.value(),
-                                 ", but the committed record there has epoch ",
-                                 log_.epochs().EpochAt(id.end - 1).value(), " here; committed records never change"));
+    return roles_.HaltWith(
+        Reason::kCorruption,
+        absl::StrCat("node ", state_.leader.id().value(), ", leader of epoch ", state_.epoch.value(),
+                     ", has a snapshot up to offset ", id.end.value(), " of epoch ", id.epoch.value(),
+                     ", but the committed record there has epoch ", state_.log.epochs().EpochAt(id.end - 1).value(),
+                     " here; committed records never change"));
   }
   // The records that it stands for are here already: the same offer twice, or one from before we caught up (M-23).
-  if (!sane || log_.Covers(id)) {
-    role.session->reopen_at = now_ + timing_.RetryBackoff();
+  if (!sane || state_.log.Covers(id)) {
+    role.session->reopen_at = state_.now + state_.timing.RetryBackoff();
     return;
   }
-  if (intake_.verified.has_value()) return InstallVerified(role);
-  std::optional<RunningDownload>& download = intake_.download;
+  if (verified_.has_value()) return InstallVerified(role);
+  std::optional<RunningDownload>& download = download_;
   if (download.has_value() && download->work_id == 0 && download->file.id() != id) {
     const bool nothing_here = download->file.position() == 0;
-    if (nothing_here || download->file.id().end <= high_watermark_) AbandonDownload();
+    if (nothing_here || download->file.id().end <= state_.high_watermark) AbandonDownload();
     // Else the leader may still have the one that has begun to arrive, and says so if it hasn't.
   }
-  if (now_ < intake_.not_before) return;  // the next keep-alive brings the same offer
+  if (state_.now < not_before_) return;  // the next keep-alive brings the same offer
   if (!download.has_value()) download = RunningDownload{.file = SnapshotDownload(id)};
   if (download->question.request_id == 0 && download->work_id == 0) AskForPiece();
 }
 
-void CoreImpl::AskForPiece() {
-  RunningDownload& download = *intake_.download;
+void SnapshotFetch::AskForPiece() {
+  RunningDownload& download = *download_;
   if (download.file.complete()) {
     // All of it was received in an earlier life: open it again, with nothing to add.
     return WritePiece(Bytes());
   }
-  if (download.question.request_id == 0) download.question.request_id = outbox_.NewRequestId();
-  download.question.ask_at = now_ + timing_.Resend();
+  if (download.question.request_id == 0) download.question.request_id = state_.outbox.NewRequestId();
+  download.question.ask_at = state_.now + state_.timing.Resend();
   const uint32_t bytes_max = QUORATE_BUGGIFY("snapshot-small-piece") ? 512 : limits::kSnapshotChunkBytesMax;
-  AskLeader(download.question.request_id, download.file.Request(epoch_, bytes_max));
+  state_.AskLeader(download.question.request_id, download.file.Request(state_.epoch, bytes_max));
 }
 
-void CoreImpl::On(const Message& message, const SnapshotResponse& response) {
+void SnapshotFetch::On(const Message& message, const SnapshotResponse& response) {
   const auto asked = [&]() -> Follower* {
-    Follower* const role = As<Follower>();
+    Follower* const role = state_.As<Follower>();
     const bool ours = role != nullptr && role->session.has_value() && message.request_id != 0 &&
-                      intake_.download.has_value() && intake_.download->question.request_id == message.request_id;
+                      download_.has_value() && download_->question.request_id == message.request_id;
     return ours ? role : nullptr;
   };
-  if (asked() == nullptr || message.from.id != leader_.id()) {
+  if (asked() == nullptr || message.from.id != state_.leader.id()) {
     QUORATE_MARK("C-09");
     return;
   }
-  if (!AcceptAnswer(message, response.epoch, response.leader)) return;
+  if (!roles_.AcceptAnswer(message, response.epoch, response.leader)) return;
   Follower* const role = asked();
   if (role == nullptr) return;
   switch (response.error) {
     case PeerError::kNone:
-      HeardLeader(*role);
+      link_.HeardLeader(*role);
       return OnPiece(response);
     case PeerError::kSnapshotNotFound:
       // Superseded: the next fetch will name another. Nothing of this one can be used for that (M-23).
       QUORATE_MARK("C-11");
-      HeardLeader(*role);
-      if (const SnapshotDownload& file = intake_.download->file; file.position() > 0) {
-        effects_.overtaken_download = OvertakenDownload{config_.self.id, file.id(), file.position()};
+      link_.HeardLeader(*role);
+      if (const SnapshotDownload& file = download_->file; file.position() > 0) {
+        state_.effects.overtaken_download = OvertakenDownload{state_.config.self.id, file.id(), file.position()};
       }
       AbandonDownload();
-      role->session->reopen_at = now_ + timing_.RetryBackoff();
+      role->session->reopen_at = state_.now + state_.timing.RetryBackoff();
       return;
     case PeerError::kPositionOutOfRange:
-      HeardLeader(*role);
+      link_.HeardLeader(*role);
       return OnOtherFile();
     case PeerError::kNotLeader:
     case PeerError::kShuttingDown:
-      leader_.IsDeposed();
-      return LeaderIsGone();
+      state_.leader.IsDeposed();
+      return link_.LeaderIsGone();
     default:
-      intake_.download->question = {.ask_at = now_ + timing_.RetryBackoff()};
+      download_->question = {.ask_at = state_.now + state_.timing.RetryBackoff()};
       return;
   }
 }
 
-void CoreImpl::OnPiece(const SnapshotResponse& response) {
-  switch (intake_.download->file.Check(response)) {
+void SnapshotFetch::OnPiece(const SnapshotResponse& response) {
+  switch (download_->file.Check(response)) {
     case SnapshotDownload::Verdict::kFits:
       return WritePiece(response.data);
     case SnapshotDownload::Verdict::kNotNow:
       return;
     case SnapshotDownload::Verdict::kDamaged:
-      intake_.download->question = {.ask_at = now_ + timing_.RetryBackoff()};
+      download_->question = {.ask_at = state_.now + state_.timing.RetryBackoff()};
       return;
     case SnapshotDownload::Verdict::kOtherFile:
       return OnOtherFile();
   }
 }
 
-void CoreImpl::OnOtherFile() {
+void SnapshotFetch::OnOtherFile() {
   // M-23: the beginning that is here is not the beginning of the leader's file, though it has the same name.
   QUORATE_MARK("C-10");
-  const LogPosition id = intake_.download->file.id();
+  const LogPosition id = download_->file.id();
   AbandonDownload();
   // Not at once: a leader that never fits would keep both of us busy.
-  intake_.download =
-      RunningDownload{.file = SnapshotDownload(id), .question = {.ask_at = now_ + timing_.RetryBackoff()}};
+  download_ =
+      RunningDownload{.file = SnapshotDownload(id), .question = {.ask_at = state_.now + state_.timing.RetryBackoff()}};
 }
 
-// ---- What is here -------------------------------------------------------------------------------------
+// ---- The part that is here -------------------------------------------------------------------------------------
 
-void CoreImpl::WritePiece(Bytes data) {
-  RunningDownload& download = *intake_.download;
+void SnapshotFetch::WritePiece(Bytes data) {
+  RunningDownload& download = *download_;
   download.question = PieceQuestion();
-  download.work_id = ++last_work_id_;
+  download.work_id = ++state_.last_work_id;
   download.writing = data.size();
-  effects_.write_snapshot = WriteSnapshotChunk{.id = download.work_id,
-                                               .info = download.file.info(),
-                                               .begin = download.file.Begin(),
-                                               .position = download.file.position(),
-                                               .data = std::move(data)};
+  state_.effects.write_snapshot = WriteSnapshotChunk{.id = download.work_id,
+                                                     .info = download.file.info(),
+                                                     .begin = download.file.Begin(),
+                                                     .position = download.file.position(),
+                                                     .data = std::move(data)};
 }
 
-void CoreImpl::SnapshotChunkWritten(Instant now, uint64_t id, absl::Status written) {
-  if (!Begin(now) || !intake_.download.has_value()) return;
-  RunningDownload& download = *intake_.download;
+void SnapshotFetch::SnapshotChunkWritten(uint64_t id, absl::Status written) {
+  if (!download_.has_value()) return;
+  RunningDownload& download = *download_;
   if (id == 0 || download.work_id != id || download.verifying) return;
   download.work_id = 0;
   if (!written.ok()) return DownloadFailed();  // F-D11: a full disk costs the snapshot, not the node
   download.file.Written(download.writing);
   if (download.file.complete()) return VerifyDownload();
-  if (const Follower* role = As<Follower>(); role != nullptr && role->session.has_value()) AskForPiece();
+  if (const Follower* role = state_.As<Follower>(); role != nullptr && role->session.has_value()) AskForPiece();
 }
 
-void CoreImpl::VerifyDownload() {
-  RunningDownload& download = *intake_.download;
-  download.work_id = ++last_work_id_;
+void SnapshotFetch::VerifyDownload() {
+  RunningDownload& download = *download_;
+  download.work_id = ++state_.last_work_id;
   download.verifying = true;
-  effects_.verify_snapshot = VerifySnapshot{.id = download.work_id, .info = download.file.info()};
+  state_.effects.verify_snapshot = VerifySnapshot{.id = download.work_id, .info = download.file.info()};
 }
 
-void CoreImpl::SnapshotVerified(Instant now, uint64_t id, absl::StatusOr<RecoveredState::VotersAt> voters) {
-  if (!Begin(now) || !intake_.download.has_value()) return;
-  if (id == 0 || intake_.download->work_id != id || !intake_.download->verifying) return;
+void SnapshotFetch::SnapshotVerified(uint64_t id, absl::StatusOr<RecoveredState::VotersAt> voters) {
+  if (!download_.has_value()) return;
+  if (id == 0 || download_->work_id != id || !download_->verifying) return;
   if (ReasonOf(voters.status()) == Reason::kUnsupportedVersion) {
     // F-P12: every one that this leader has is of a later version; to load it again and again would help nobody.
-    return HaltWith(Reason::kUnsupportedVersion,
-                    absl::StrCat("node ", leader_.id().value(), " sent a snapshot that this build can't read: ",
-                                 voters.status().message(), ". Run the leader's version on this node"));
+    return roles_.HaltWith(Reason::kUnsupportedVersion,
+                           absl::StrCat("node ", state_.leader.id().value(),
+                                        " sent a snapshot that this build can't read: ", voters.status().message(),
+                                        ". Run the leader's version on this node"));
   }
   if (!voters.ok()) return DownloadFailed();
-  const SnapshotInfo info = intake_.download->file.info();
+  const SnapshotInfo info = download_->file.info();
   const bool none = voters->offset == kNoOffset;
   if (!none && (voters->offset >= info.id.end || voters->voters.empty() || !VoterSet::Check(voters->voters).ok())) {
-    return HaltWith(Reason::kCorruption,
-                    absl::StrCat("the snapshot up to offset ", info.id.end.value(), " names ", voters->voters.size(),
-                                 " voters as of offset ", voters->offset.value(),
-                                 "; it must be a valid set, recorded before the snapshot's end (M-40)"));
+    return roles_.HaltWith(Reason::kCorruption,
+                           absl::StrCat("the snapshot up to offset ", info.id.end.value(), " names ",
+                                        voters->voters.size(), " voters as of offset ", voters->offset.value(),
+                                        "; it must be a valid set, recorded before the snapshot's end (M-40)"));
   }
-  intake_.download.reset();
-  intake_.failed = 0;
-  intake_.verified = VerifiedSnapshot{info, *std::move(voters)};
+  download_.reset();
+  failed_ = 0;
+  verified_ = VerifiedSnapshot{info, *std::move(voters)};
   // M-03: a replica that stands for election, or leads, does so with the log that it has told the others of. It is
   // either behind, and will follow, or ahead, and doesn't need the snapshot.
-  if (Follower* role = As<Follower>()) InstallVerified(*role);
+  if (Follower* role = state_.As<Follower>()) InstallVerified(*role);
 }
 
-void CoreImpl::AbandonDownload() {
-  intake_.download.reset();
-  effects_.write_snapshot.reset();
-  effects_.verify_snapshot.reset();
-  effects_.abandon_snapshot = true;
+void SnapshotFetch::AbandonDownload() {
+  download_.reset();
+  state_.effects.write_snapshot.reset();
+  state_.effects.verify_snapshot.reset();
+  state_.effects.abandon_snapshot = true;
 }
 
-void CoreImpl::DownloadFailed() {
+void SnapshotFetch::DownloadFailed() {
   QUORATE_MARK("C-10");
   AbandonDownload();
-  intake_.not_before = now_ + timing_.SnapshotRetry(++intake_.failed);
+  not_before_ = state_.now + state_.timing.SnapshotRetry(++failed_);
 }
 
-void CoreImpl::ForgetDownload() {
+void SnapshotFetch::ForgetDownload() {
   // A verification that runs can't be called back; its result will be found to be needless.
-  if (intake_.download.has_value() && !intake_.download->verifying) AbandonDownload();
+  if (download_.has_value() && !download_->verifying) AbandonDownload();
 }
 
 // ---- Putting it in the place of the log -----------------------------------------------------------------
 
-void CoreImpl::InstallVerified(Follower& role) {
-  const VerifiedSnapshot verified = *std::exchange(intake_.verified, std::nullopt);
+void SnapshotFetch::InstallVerified(Follower& role) {
+  const VerifiedSnapshot verified = *std::exchange(verified_, std::nullopt);
   const LogPosition id = verified.info.id;
-  if (id.end <= high_watermark_ && log_.Contradicts(id)) {
-    return HaltWith(Reason::kCorruption,
-                    absl::StrCat("the verified snapshot up to offset ", id.end.value(), " of epoch ", id.epoch.value(),
-                                 " contradicts the committed record there, of epoch ",
-                                 log_.epochs().EpochAt(id.end - 1).value(), "; committed records never change"));
+  if (id.end <= state_.high_watermark && state_.log.Contradicts(id)) {
+    return roles_.HaltWith(
+        Reason::kCorruption,
+        absl::StrCat("the verified snapshot up to offset ", id.end.value(), " of epoch ", id.epoch.value(),
+                     " contradicts the committed record there, of epoch ",
+                     state_.log.epochs().EpochAt(id.end - 1).value(), "; committed records never change"));
   }
-  if (log_.Covers(id)) return;  // the log came another way
-  if (log_.end_offset() > id.end) QUORATE_MARK("C-12");
-  log_.ResetTo(id, verified.voters);
-  disk_wait_.Reset(now_, id.end);
-  snapshots_ = {verified.info};
-  high_watermark_ = id.end;
-  effects_.high_watermark = high_watermark_;
-  effects_.install_snapshot = InstallSnapshot{verified.info};
-  peers_.Recheck();
+  if (state_.log.Covers(id)) return;  // the log came another way
+  if (state_.log.end_offset() > id.end) QUORATE_MARK("C-12");
+  state_.log.ResetTo(id, verified.voters);
+  state_.disk_wait.Reset(state_.now, id.end);
+  snapshots_.ReplaceAll(verified.info);
+  state_.high_watermark = id.end;
+  state_.effects.high_watermark = state_.high_watermark;
+  state_.effects.install_snapshot = InstallSnapshot{verified.info};
+  state_.peers.Recheck();
   // M-17: answers to the old log's session find none. M-24: the new one begins where the snapshot ends, like any other.
-  if (role.session.has_value()) OpenSession(role);
+  if (role.session.has_value()) link_.OpenSession(role);
 }
 
 }  // namespace quorate::raft

@@ -28,7 +28,7 @@ TEST_CASE("quorum: the value that a majority reached, as counted by hand") {
       const auto reached = std::count_if(values.begin(), values.end(), [&](int64_t v) { return v >= candidate; });
       if (2 * static_cast<size_t>(reached) > values.size()) twin = std::max(twin, candidate);
     }
-    REQUIRE(ReachedByMajority(values, int64_t{-1}) == twin);
+    REQUIRE(ReachedByMajority(absl::MakeSpan(values), int64_t{-1}) == twin);
   }
 }
 

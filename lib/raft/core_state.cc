@@ -1,0 +1,107 @@
+#include "raft/core_state.h"
+
+#include "absl/strings/str_cat.h"
+
+namespace quorate::raft {
+
+CoreState::CoreState(CoreConfig core_config, const RecoveredState& recovered, Random* random)
+    : config(std::move(core_config)),
+      timing(config.timeouts, random),
+      outbox({config.cluster_id, config.self, config.incarnation}),
+      log(recovered, VoterSet(config.initial_voters), config.tail_cache_bytes),
+      high_watermark(recovered.log.start.end),
+      lost_records(recovered),
+      leader(config.self.id, timing) {}
+
+std::vector<ReplicaKey> CoreState::OtherVoters() const {
+  std::vector<ReplicaKey> keys;
+  for (const Voter& voter : voters_in_force().voters()) {
+    if (!voter.key.Matches(config.self)) keys.push_back(voter.key);
+  }
+  return keys;
+}
+
+const std::vector<Voter>* CoreState::committed_voters() const {
+  const VoterSet* before = log.voters_before(high_watermark);
+  return before == nullptr ? nullptr : &before->voters();
+}
+
+bool CoreState::handing_over() const {
+  const Resigned* resigned = As<Resigned>();
+  return resigned != nullptr && resigned->requested && !resigned->untold.empty() && now < resigned->hand_over_until;
+}
+
+bool CoreState::FetchedLately(const Leader& leading, const ReplicaKey& key) const {
+  const Progress* replica = leading.replicas.Find(key);
+  return replica != nullptr && !replica->fenced() && replica->last_fetch.has_value() &&
+         now - *replica->last_fetch < timing.Fetch();
+}
+
+ElectionRound* CoreState::Round() {
+  if (Prospective* role = As<Prospective>()) return &role->round;
+  if (Candidate* role = As<Candidate>()) return &role->round;
+  return nullptr;
+}
+
+Instant* CoreState::ElectionDeadline() {
+  return std::visit(
+      [](auto& role) -> Instant* {
+        if constexpr (requires { role.election_deadline; }) return &role.election_deadline;
+        return nullptr;
+      },
+      role);
+}
+
+void CoreState::StoreElection() {
+  const uint64_t sequence = outbox.BeginStore();
+  disk_wait.Storing(now, sequence);
+  effects.store = StoreElectionState{ElectionState{epoch, voted_for, leader.id()}, sequence};
+}
+
+// The leader is addressed by its id alone: this replica's voter set may be so old that it names a disk which that node
+// no longer has (F-D16), and to refuse to be served by its successor would keep the set old for ever. Only a vote, and
+// what a leader says of itself, is meant for one disk (F-N10).
+void CoreState::AskLeader(uint64_t request_id, MessageBody body) {
+  outbox.Ask(ReplicaKey{leader.id(), DirectoryId()}, request_id, std::move(body));
+}
+
+const LeaderInfo& CoreState::LeaderForPeers() const {
+  static const auto* const nobody = new LeaderInfo();
+  // A Prospective node remembers a leader that it can't hear, a Resigned one remembers itself: neither is news. Nor is
+  // the leader whom a follower goes back to because it found nobody else, until it speaks again.
+  const bool known = As<Leader>() != nullptr || (As<Follower>() != nullptr && leader.MayBeNamed());
+  return known ? leader.info() : *nobody;
+}
+
+std::vector<Endpoint> CoreState::EndpointsOf(NodeId id) const {
+  // Where we are we know better than a record does that was written when we were elsewhere.
+  if (id == config.self.id && !config.advertised_endpoints.empty()) return config.advertised_endpoints;
+  const Voter* voter = voters_in_force().FindById(id);
+  return voter == nullptr ? std::vector<Endpoint>() : voter->endpoints;
+}
+
+PeerError CoreState::WhyNotLeaderOf(Epoch asked) const {
+  if (asked < epoch) return PeerError::kFencedEpoch;
+  // A fetcher's epoch isn't adopted: it proves nothing that an election would not tell us (KIP-595).
+  if (asked > epoch) return PeerError::kUnknownEpoch;
+  return shutting_down && As<Resigned>() != nullptr ? PeerError::kShuttingDown : PeerError::kNotLeader;
+}
+
+absl::Status CoreState::NotLeaderError() const {
+  if (life == Life::kHalted) {
+    return MakeError(Reason::kHalted, Outcome::kNotApplied, "this node stopped itself; Describe() says why");
+  }
+  StatusDetail detail;
+  detail.reason = Reason::kNotLeader;
+  detail.outcome = Outcome::kNotApplied;
+  const LeaderInfo known = LeaderForPeers();
+  if (known.id == kNoNode) {
+    return MakeError(detail, absl::StrCat("node ", config.self.id.value(), " doesn't lead epoch ", epoch.value(),
+                                          " and knows nobody who does"));
+  }
+  detail.leader = LeaderHint{known.id, epoch, known.endpoints.empty() ? Endpoint() : known.endpoints.front()};
+  return MakeError(detail, absl::StrCat("node ", config.self.id.value(), " doesn't lead epoch ", epoch.value(),
+                                        "; node ", known.id.value(), " does"));
+}
+
+}  // namespace quorate::raft

@@ -1,0 +1,127 @@
+// File: raft/core_state.h
+//
+// The state that all parts of the protocol share (protocol.h): Raft's persistent state, the role, the time, and the
+// effects of the present event. State that one part alone needs is private to that part.
+//
+// The role is data (role_state.h), and a function that only a leader may run takes the Leader as its argument. A
+// transition (roles.h) ends the role that it leaves: code that may have brought one about returns, or asks for the role
+// anew (As).
+#ifndef QUORATE_RAFT_CORE_STATE_H_
+#define QUORATE_RAFT_CORE_STATE_H_
+
+#include <cstdint>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/container/inlined_vector.h"
+#include "absl/status/status.h"
+#include "quorate/messages.h"
+#include "quorate/raft/core.h"
+#include "quorate/status.h"
+#include "raft/disk_wait.h"
+#include "raft/leader_watch.h"
+#include "raft/lost_records.h"
+#include "raft/outbox.h"
+#include "raft/peers.h"
+#include "raft/progress.h"
+#include "raft/quorum.h"
+#include "raft/replica_log.h"
+#include "raft/role_state.h"
+#include "raft/timing.h"
+#include "raft/voter_set.h"
+
+namespace quorate::raft {
+
+enum class Life : uint8_t { kNew, kRuns, kHalted };
+
+struct CoreState {
+  CoreState(CoreConfig core_config, const RecoveredState& recovered, Random* random);
+
+  // ---- The role ----
+  // The present role if it is this one, or null. A halted replica has none.
+  template <typename R>
+  R* As() {
+    return life == Life::kHalted ? nullptr : std::get_if<R>(&role);
+  }
+  template <typename R>
+  const R* As() const {
+    return life == Life::kHalted ? nullptr : std::get_if<R>(&role);
+  }
+  // This replica as the leader of that epoch, for requests that only that leader serves; null: it isn't.
+  Leader* LeaderOf(Epoch asked) { return asked == epoch ? As<Leader>() : nullptr; }
+  PeerError WhyNotLeaderOf(Epoch asked) const;
+  absl::Status NotLeaderError() const;
+  bool handing_over() const;
+  ElectionRound* Round();  // null: none runs
+  // When the wait for the next step of an election ends; null: the present role waits for none.
+  Instant* ElectionDeadline();
+  void StoreElection();
+  // While an epoch or a vote is being stored nothing new can be said, and the clock of an election stands still.
+  bool SaysNothingNew() const { return disk_wait.storing_since().has_value(); }
+
+  // ---- The voters ----
+  const VoterSet& voters_in_force() const { return log.voters(); }
+  bool is_voter() const { return voters_in_force().Contains(config.self); }
+  const std::vector<Voter>* committed_voters() const;
+  std::vector<ReplicaKey> OtherVoters() const;
+  std::vector<Endpoint> EndpointsOf(NodeId id) const;
+  bool FetchedLately(const Leader& leading, const ReplicaKey& key) const;
+  // The largest value that a majority of the voters in force has reached, and nobody else counts (M-07, I-16): `own` is
+  // this replica's, `none` that of a voter of whom nothing is known.
+  template <typename T, typename ValueOf>
+  T MajorityReached(const Leader& leading, T own, T none, ValueOf value_of) const;
+
+  // ---- Messages ----
+  void AskLeader(uint64_t request_id, MessageBody body);
+  const LeaderInfo& LeaderForPeers() const;
+  // The beginning of all responses: the outcome, this replica's epoch, and who leads it.
+  template <typename T>
+  T Response(PeerError error) const {
+    T response;
+    response.error = error;
+    response.epoch = epoch;
+    response.leader = LeaderForPeers();
+    return response;
+  }
+  void Reply(const Message& request, MessageBody body) { outbox.Answer(Asker::Of(request), std::move(body)); }
+
+  const CoreConfig config;
+  const Timing timing;
+  bool shutting_down = false;
+  Life life = Life::kNew;
+  Instant now;
+  Outbox outbox;
+  Effects effects;
+  uint64_t last_work_id = 0;  // of effects that read, write and verify
+
+  // Raft's persistent state, and what follows from it.
+  ReplicaLog log;
+  Epoch epoch;
+  ReplicaKey voted_for;
+  Offset high_watermark;
+  LostRecords lost_records;
+  DiskWait disk_wait;
+
+  Role role;
+  LeaderWatch leader;  // of `epoch`; a Prospective replica remembers here whom it followed
+  Peers peers;
+};
+
+template <typename T, typename ValueOf>
+T CoreState::MajorityReached(const Leader& leading, T own, T none, ValueOf value_of) const {
+  absl::InlinedVector<T, 8> values;
+  for (const Voter& voter : voters_in_force().voters()) {
+    const Progress* replica = leading.replicas.Find(voter.key);
+    if (voter.key.Matches(config.self)) {
+      values.push_back(own);
+    } else {
+      values.push_back(replica == nullptr ? none : value_of(*replica));
+    }
+  }
+  return ReachedByMajority(absl::MakeSpan(values), none);
+}
+
+}  // namespace quorate::raft
+
+#endif  // QUORATE_RAFT_CORE_STATE_H_

@@ -1,0 +1,47 @@
+#include "raft/discovery.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <vector>
+
+namespace quorate::raft {
+
+void Discovery::BeginSearch(Unattached& role) {
+  role.ask_at = state_.now;
+  leaderless_.emplace(state_.voters_in_force());
+  leaderless_->Record(state_.config.self, true);
+}
+
+// A node that has just been started need not wait for the silence of a leader of whom a majority knows nothing: the
+// quorum is new, or was started as a whole. It stands after a moment, in which the others may do so. Only a pre-vote
+// depends on it, which disturbs nobody should there be a leader after all (M-08).
+void Discovery::HeardOfNoLeader(Unattached& role, const ReplicaKey& from) {
+  if (!leaderless_.has_value()) return;
+  leaderless_->Record(from, true);
+  if (!leaderless_->Won() || !candidacy_.MayLead()) return;
+  leaderless_.reset();
+  role.election_deadline =
+      std::min(role.election_deadline, state_.now + state_.timing.Stagger(candidacy_.past_rounds().round_trip));
+}
+
+void Discovery::Discover(Unattached& role) {
+  std::vector<ReplicaKey> targets = state_.OtherVoters();
+  // The replica that led when this node stopped is asked first.
+  std::stable_partition(targets.begin(), targets.end(), [&](const ReplicaKey& k) { return k.id == leader_hint_; });
+  for (const auto& [id, endpoint] : state_.peers.addresses()) {
+    if (id < kNoNode && id != kProbePeer) targets.push_back({id, DirectoryId()});
+  }
+  if (targets.empty()) {
+    role.ask_at = Instant::Infinite();
+    return;
+  }
+  const ReplicaKey target = targets[role.asked % targets.size()];
+  const uint64_t rounds = role.asked / targets.size();
+  ++role.asked;
+  role.ask_at = state_.now + state_.timing.Discovery(rounds);
+  const uint64_t id = state_.outbox.NewRequestId();
+  // Without credit: should this be the leader, we first become its follower and then ask for data.
+  state_.outbox.Ask(target, id, link_.FetchFrom(id));
+}
+
+}  // namespace quorate::raft

@@ -1,0 +1,40 @@
+// File: raft/discovery.h
+//
+// The search for the leader: a replica that knows none asks the voters and the bootstrap servers in turn.
+#ifndef QUORATE_RAFT_DISCOVERY_H_
+#define QUORATE_RAFT_DISCOVERY_H_
+
+#include <optional>
+
+#include "raft/candidacy.h"
+#include "raft/core_state.h"
+#include "raft/leader_link.h"
+#include "raft/votes.h"
+
+namespace quorate::raft {
+
+class Discovery {
+ public:
+  Discovery(CoreState& state, Candidacy& candidacy, LeaderLink& link)
+      : state_(state), candidacy_(candidacy), link_(link) {}
+
+  // The node has just been started.
+  void BeginSearch(Unattached& role);
+  void HeardOfNoLeader(Unattached& role, const ReplicaKey& from);
+  void Discover(Unattached& role);
+  void ForgetLeaderless() { leaderless_.reset(); }
+  void AskFirst(NodeId last_leader) { leader_hint_ = last_leader; }
+
+ private:
+  CoreState& state_;
+  Candidacy& candidacy_;
+  LeaderLink& link_;
+
+  NodeId leader_hint_ = kNoNode;  // led when this node stopped
+  // From this node's start until it follows somebody, votes, or stands: the voters that know no leader either.
+  std::optional<VoteTally> leaderless_;
+};
+
+}  // namespace quorate::raft
+
+#endif  // QUORATE_RAFT_DISCOVERY_H_

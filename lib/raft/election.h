@@ -1,0 +1,67 @@
+// File: raft/election.h
+//
+// Elections: rounds of pre-votes (KIP-996) and votes (Raft section 5.2), and leaving (KIP-595, EndQuorumEpoch).
+// docs/elections.md tells the story.
+#ifndef QUORATE_RAFT_ELECTION_H_
+#define QUORATE_RAFT_ELECTION_H_
+
+#include <set>
+
+#include "absl/time/time.h"
+#include "raft/candidacy.h"
+#include "raft/core_state.h"
+#include "raft/discovery.h"
+#include "raft/leader_link.h"
+#include "raft/roles.h"
+
+namespace quorate::raft {
+
+class Elections {
+ public:
+  Elections(CoreState& state, Roles& roles, Candidacy& candidacy, LeaderLink& link, Discovery& discovery)
+      : state_(state), roles_(roles), candidacy_(candidacy), link_(link), discovery_(discovery) {}
+
+  ElectionRound NewRound();
+  void AskForVotes(ElectionRound& round);
+  void CountRound();
+  void CountPreVotes(Prospective& role);
+  void CountVotes(Candidate& role);
+  void GoOnWithElection(absl::Duration stored_for);
+  void RunTimersOf(Unattached& role);
+  void RunTimersOf(Prospective& role);
+  void RunTimersOf(Candidate& role);
+  void RunTimersOf(Resigned& role);
+  Instant DeadlineOf(const Unattached& role) const;
+  Instant DeadlineOf(const Prospective& role) const;
+  Instant DeadlineOf(const Candidate& role) const;
+  Instant DeadlineOf(const Resigned& role) const;
+  void On(const Message& message, const VoteResponse& response);
+  void On(const Message& message, const VoteRequest& request);
+  void Resign(bool shutting_down);
+  void SendEndEpoch(Resigned& role);
+  void On(const Message& message, const EndEpochResponse& response);
+  void On(const Message& message, const EndEpochRequest& request);
+  // The state machine got stuck, or goes on.
+  void PriorityChanged();
+
+ private:
+  // Nodes whose votes aren't to be expected.
+  std::set<NodeId> OutOfReach() const;
+  void PreElectionFailed();
+  bool IsUpToDate(const LogPosition& asker) const;
+  bool GrantsPreVote(const VoteRequest& request) const;
+  // Knows of no leader, or has reason to doubt that it is alive.
+  bool MissesLeader() const;
+  bool GrantsVote(const Message& message, const VoteRequest& request) const;
+  bool RanksBefore(const ReplicaKey& asker, const LogPosition& asker_end) const;
+
+  CoreState& state_;
+  Roles& roles_;
+  Candidacy& candidacy_;
+  LeaderLink& link_;
+  Discovery& discovery_;
+};
+
+}  // namespace quorate::raft
+
+#endif  // QUORATE_RAFT_ELECTION_H_

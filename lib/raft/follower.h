@@ -1,0 +1,59 @@
+// File: raft/follower.h
+//
+// The follower: its timers, and which of the leader's batches and truncations it lets into its log.
+#ifndef QUORATE_RAFT_FOLLOWER_H_
+#define QUORATE_RAFT_FOLLOWER_H_
+
+#include "absl/status/status.h"
+#include "raft/candidacy.h"
+#include "raft/core_state.h"
+#include "raft/discovery.h"
+#include "raft/joining.h"
+#include "raft/leader_link.h"
+#include "raft/reads.h"
+#include "raft/roles.h"
+#include "raft/snapshot_fetch.h"
+
+namespace quorate::raft {
+
+class Following {
+ public:
+  Following(CoreState& state, Roles& roles, Candidacy& candidacy, LeaderLink& link, Discovery& discovery,
+            Joining& joining, Reads& reads, SnapshotFetch& snapshot_fetch)
+      : state_(state),
+        roles_(roles),
+        candidacy_(candidacy),
+        link_(link),
+        discovery_(discovery),
+        joining_(joining),
+        reads_(reads),
+        snapshot_fetch_(snapshot_fetch) {}
+
+  void On(const Message& message, const BeginEpochRequest& request);
+  void RunTimersOf(Follower& role);
+  Instant DeadlineOf(const Follower& role) const;
+  void On(const Message& message, const FetchResponse& response);
+
+ private:
+  void OnSessionPush(Follower& role, const FetchResponse& response);
+  // False: something in `batches` is not what a leader of this epoch would send; the rest was dropped.
+  bool AppendFetched(Follower& role, const FetchResponse& response);
+  // Stops the node when what was fetched can never be appended.
+  void RefuseFetched(const absl::Status& why);
+  bool ConflictsBelowHighWatermark(const Batch& batch);
+  void RaiseHighWatermark(Offset leader_high_watermark);
+  void TruncateTo(Follower& role, const LogPosition& diverging);
+
+  CoreState& state_;
+  Roles& roles_;
+  Candidacy& candidacy_;
+  LeaderLink& link_;
+  Discovery& discovery_;
+  Joining& joining_;
+  Reads& reads_;
+  SnapshotFetch& snapshot_fetch_;
+};
+
+}  // namespace quorate::raft
+
+#endif  // QUORATE_RAFT_FOLLOWER_H_

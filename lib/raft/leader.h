@@ -1,0 +1,64 @@
+// File: raft/leader.h
+//
+// The leader: appends, serves fetch sessions, counts what is durable, and notices when nobody listens any more.
+// docs/replication.md tells the story.
+#ifndef QUORATE_RAFT_LEADER_H_
+#define QUORATE_RAFT_LEADER_H_
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/types/span.h"
+#include "raft/core_state.h"
+#include "raft/roles.h"
+#include "raft/snapshots.h"
+#include "raft/transfer.h"
+
+namespace quorate::raft {
+
+class Leading {
+ public:
+  Leading(CoreState& state, Roles& roles, Transfers& transfers, Snapshots& snapshots)
+      : state_(state), roles_(roles), transfers_(transfers), snapshots_(snapshots) {}
+
+  absl::StatusOr<Offset> Propose(absl::Span<const absl::string_view> records, int64_t wall_ms);
+  absl::StatusOr<Offset> AppendAsLeader(Leader& role, BatchKind kind, absl::Span<const absl::string_view> records,
+                                        int64_t wall_ms);
+  void AppendLeaderChange(Leader& role, const std::vector<ReplicaKey>& granting);
+  void SendBeginEpoch(Leader& role);
+  void On(const Message& message, const BeginEpochResponse& response);
+  void On(const Message& message, const FetchRequest& request);
+  void PushAll(Leader& role);
+  // The log was trimmed.
+  void OfferSnapshot(Leader& role);
+  void LogRead(uint64_t id, absl::StatusOr<std::vector<Batch>> batches);
+  void AdvanceHighWatermark(Leader& role);
+  void RunTimersOf(Leader& role);
+  Instant DeadlineOf(const Leader& role) const;
+
+ private:
+  void OpenFetch(Leader& role, const Message& message, const FetchRequest& request, Progress& replica);
+  // Asks a new life of a replica to show that it came after the one that we know.
+  void AskForProof(Leader& role, const Message& message, const FetchRequest& request, const Progress& replica);
+  std::optional<FetchResponse> CheckPosition(const FetchRequest& request) const;
+  void PushTo(Leader& role, const ReplicaKey& key, Progress& replica);
+  void SendBatches(const Leader& role, const ReplicaKey& key, Progress& replica, std::vector<Batch> batches);
+  FetchResponse FetchAnswer(PeerError error, uint64_t session) const;
+  FetchResponse PushMessage(const Leader& role, const Progress& replica) const;
+  void SendPush(const ReplicaKey& key, Progress& replica, FetchResponse response);
+  // A majority of the voters fetched, and heard this leader, until then (M-09).
+  Instant MajorityContact(const Leader& role) const;
+  bool DiskHangs(const Leader& role) const;
+
+  CoreState& state_;
+  Roles& roles_;
+  Transfers& transfers_;
+  Snapshots& snapshots_;
+};
+
+}  // namespace quorate::raft
+
+#endif  // QUORATE_RAFT_LEADER_H_

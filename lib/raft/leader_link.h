@@ -1,0 +1,37 @@
+// File: raft/leader_link.h
+//
+// A follower's line to its leader: the fetch session, and the signs of the leader's life and death.
+#ifndef QUORATE_RAFT_LEADER_LINK_H_
+#define QUORATE_RAFT_LEADER_LINK_H_
+
+#include <cstdint>
+
+#include "raft/candidacy.h"
+#include "raft/core_state.h"
+#include "raft/roles.h"
+
+namespace quorate::raft {
+
+class LeaderLink {
+ public:
+  LeaderLink(CoreState& state, Roles& roles, Candidacy& candidacy)
+      : state_(state), roles_(roles), candidacy_(candidacy) {}
+
+  void OpenSession(Follower& role);
+  FetchRequest FetchFrom(uint64_t session) const;
+  void SendFetch(Follower& role);
+  void HeardLeader(Follower& role);
+  // The leader is certainly gone, or doesn't lead: stand for election, or look for another.
+  void LeaderIsGone();
+  // Sends a fetch now, unless the session is closed or waits to be opened again.
+  void FetchIfOpen(Follower& role);
+
+ private:
+  CoreState& state_;
+  Roles& roles_;
+  Candidacy& candidacy_;
+};
+
+}  // namespace quorate::raft
+
+#endif  // QUORATE_RAFT_LEADER_LINK_H_

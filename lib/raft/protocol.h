@@ -1,0 +1,57 @@
+// File: raft/protocol.h
+//
+// The parts of the Raft protocol, put together. Each keeps its own state, shares the rest (core_state.h), and calls
+// only parts that stand before it in this list, and the transitions (roles.h).
+//
+// Things that can be reasoned about without a role are smaller classes below these, and are tested alone: VoteTally,
+// Progress, ReplicaLog, Outbox, Peers, LeaderWatch, LostRecords, ReadQueue, the rankings and majorities.
+//
+// A reader who wants to check a rule searches its id: each M-rule is decided in one place.
+#ifndef QUORATE_RAFT_PROTOCOL_H_
+#define QUORATE_RAFT_PROTOCOL_H_
+
+#include "raft/candidacy.h"
+#include "raft/discovery.h"
+#include "raft/election.h"
+#include "raft/follower.h"
+#include "raft/joining.h"
+#include "raft/leader.h"
+#include "raft/leader_link.h"
+#include "raft/membership.h"
+#include "raft/reads.h"
+#include "raft/snapshot_fetch.h"
+#include "raft/snapshots.h"
+#include "raft/transfer.h"
+
+namespace quorate::raft {
+
+struct Protocol {
+  Protocol(CoreState& state, Roles& roles);
+
+  // To the part that handles its type.
+  void Deliver(const Message& message);
+
+  void RunTimersOf(Leader& role) { leading.RunTimersOf(role); }
+  void RunTimersOf(Follower& role) { following.RunTimersOf(role); }
+  void RunTimersOf(auto& role) { elections.RunTimersOf(role); }
+  Instant DeadlineOf(const Leader& role) const { return leading.DeadlineOf(role); }
+  Instant DeadlineOf(const Follower& role) const { return following.DeadlineOf(role); }
+  Instant DeadlineOf(const auto& role) const { return elections.DeadlineOf(role); }
+
+  Candidacy candidacy;
+  LeaderLink link;
+  Discovery discovery;
+  Elections elections;
+  Joining joining;
+  Transfers transfers;
+  Reads reads;
+  Snapshots snapshots;
+  SnapshotFetch snapshot_fetch;
+  Following following;
+  Leading leading;
+  Membership membership;
+};
+
+}  // namespace quorate::raft
+
+#endif  // QUORATE_RAFT_PROTOCOL_H_
