@@ -1,4 +1,6 @@
 quorate_room(quorum
-  SOURCES completions.cc engine.cc engine_calls.cc engine_commits.cc engine_loop.cc engine_snapshots.cc engine_voters.cc host_node.cc pending.cc pending_calls.cc pending_reads.cc peer_versions.cc quorum_node.cc
-          recover.cc snapshot_file.cc snapshot_schedule.cc snapshot_worker.cc watchers.cc
+  SOURCES calls.cc commit_feed.cc completions.cc description.cc engine.cc engine_context.cc health.cc host_node.cc
+          host_version.cc log_driver.cc peer_links.cc peer_versions.cc pending.cc pending_calls.cc pending_reads.cc
+          quorum_node.cc recover.cc snapshot_driver.cc snapshot_file.cc snapshot_schedule.cc snapshot_worker.cc
+          watchers.cc
   DEPENDS quorate::raft quorate::storage quorate::transport quorate::system)

@@ -1,38 +1,23 @@
-// The engine's life: start, halt, shutdown. Its calls are in engine_calls.cc, what it does between them in
-// engine_loop.cc.
-
 #include "quorum/engine.h"
 
-#include <utility>
+#include <algorithm>
+#include <cstdint>
 
 #include "absl/strings/str_cat.h"
+#include "base/invariant.h"
 #include "quorate/raft/observer.h"
-#include "quorate/status.h"
+#include "quorum/description.h"
 #include "quorum/guarded.h"
 #include "quorum/recover.h"
 
 namespace quorate::quorum {
-namespace {
-
-absl::AnyInvocable<void(bool)> OnTurn(raft::Observer* observer) {
-  if (observer == nullptr) return nullptr;
-  return [observer](bool begins) { observer->OnTurn(begins); };
-}
-
-}  // namespace
 
 Engine::Engine(QuorumOptions options, QuorumDependencies dependencies, CommitSink* sink)
-    : options_(std::move(options)),
-      dependencies_(std::move(dependencies)),
-      sink_(sink),
-      timer_(dependencies_.executors->MakeSerial("quorate-timer")),
-      strand_(
-          timer_.get(), [this] { Flush(); }, OnTurn(dependencies_.observer)),
-      snapshot_schedule_(options_.snapshots, dependencies_.clock->Now()) {
-  if (dependencies_.snapshots != nullptr) {
-    snapshots_ = std::make_unique<SnapshotWorker>(options_.cluster_id, std::move(dependencies_.snapshots),
-                                                  dependencies_.executors, dependencies_.clock, dependencies_.log_sink);
-  } else {
+    : context_(
+          std::move(options), std::move(dependencies), sink, [this] { Flush(); },
+          [this](absl::Status cause) { Halt(std::move(cause)); }),
+      snapshot_schedule_(context_.options.snapshots, Now()) {
+  if (context_.snapshots == nullptr) {
     snapshot_schedule_.Disable(
         MakeError(Reason::kRefused, Outcome::kNotApplied, "this node has no store for snapshots, so it takes none"));
   }
@@ -40,27 +25,27 @@ Engine::Engine(QuorumOptions options, QuorumDependencies dependencies, CommitSin
 
 Engine::~Engine() {
   Close();
-  timer_.reset();  // joins: what it still runs uses the strand
+  context_.timer.reset();  // joins: what it still runs uses the strand
 }
 
 raft::CoreConfig Engine::MakeCoreConfig() const {
   raft::CoreConfig config;
-  config.cluster_id = options_.cluster_id;
-  config.self = options_.self;
+  config.cluster_id = context_.options.cluster_id;
+  config.self = context_.options.self;
   // Names this life of the process: two draws, so never zero by any sane chance.
   // In two statements: which argument of a call comes first is up to the compiler, and runs must not be.
-  const uint64_t incarnation_high = dependencies_.random->Next();
-  config.incarnation = IncarnationId(Uuid(incarnation_high, dependencies_.random->Next()));
-  config.may_vote = options_.may_vote;
-  config.priority = options_.priority;
-  config.advertised_endpoints = options_.advertised_endpoints;
-  config.auto_join = options_.auto_join;
-  config.snapshot_bytes_per_second = options_.snapshots.send_bytes_per_second;
-  config.initial_voters = options_.initial_voters;
-  config.bootstrap_servers = options_.bootstrap_servers;
-  config.timeouts = options_.timeouts;
-  config.fetch_credit_bytes = options_.fetch_credit_bytes;
-  config.tail_cache_bytes = options_.tail_cache_bytes;
+  const uint64_t incarnation_high = context_.dependencies.random->Next();
+  config.incarnation = IncarnationId(Uuid(incarnation_high, context_.dependencies.random->Next()));
+  config.may_vote = context_.options.may_vote;
+  config.priority = context_.options.priority;
+  config.advertised_endpoints = context_.options.advertised_endpoints;
+  config.auto_join = context_.options.auto_join;
+  config.snapshot_bytes_per_second = context_.options.snapshots.send_bytes_per_second;
+  config.initial_voters = context_.options.initial_voters;
+  config.bootstrap_servers = context_.options.bootstrap_servers;
+  config.timeouts = context_.options.timeouts;
+  config.fetch_credit_bytes = context_.options.fetch_credit_bytes;
+  config.tail_cache_bytes = context_.options.tail_cache_bytes;
   return config;
 }
 
@@ -68,38 +53,39 @@ absl::Status Engine::Start() {
   // Close takes the stores apart, and waits for this.
   const std::lock_guard<std::mutex> starting(starting_);
   absl::Status refusal;
-  strand_.RunAndWait([&] { refusal = BeginStart(); });
+  context_.strand.RunAndWait([&] { refusal = BeginStart(); });
   if (!refusal.ok()) return refusal;
-  SnapshotStore* store = snapshots_ == nullptr ? nullptr : snapshots_->store();
+  SnapshotStore* store = context_.snapshots == nullptr ? nullptr : context_.snapshots->store();
   absl::StatusOr<RecoveredStores> recovered =
-      RecoverStores(options_.cluster_id, dependencies_.log.get(), dependencies_.election_state.get(), store,
-                    dependencies_.log_sink.get(), &ending_);
+      RecoverStores(context_.options.cluster_id, context_.dependencies.log.get(),
+                    context_.dependencies.election_state.get(), store, context_.dependencies.log_sink.get(), &ending_);
   if (!recovered.ok()) return recovered.status();
   raft::RecoveredState& state = recovered->state;
-  if (snapshots_ != nullptr) {
+  if (context_.snapshots != nullptr) {
     std::optional<SnapshotInfo> verified;
     if (state.snapshot.has_value()) verified = state.snapshot->info;
-    snapshots_->Adopt(recovered->snapshots, verified);
+    context_.snapshots->Adopt(recovered->snapshots, verified);
   }
   if (!recovered->reset_log_to.has_value()) {
     absl::Status started;
-    strand_.RunAndWait([&] { started = StartCore(std::move(state)); });
+    context_.strand.RunAndWait([&] { started = StartCore(std::move(state)); });
     return started;
   }
   // This node speaks when its log says what its snapshot says, and not before: what it would acknowledge meanwhile
   // would rest on the snapshot alone. Not waited for here: under virtual time the log's thread is this one.
-  dependencies_.log->ResetTo(*recovered->reset_log_to, [this, state = std::move(state)](absl::Status reset) mutable {
-    strand_.Run([this, reset = std::move(reset), state = std::move(state)]() mutable {
-      if (stopped_) return;
-      absl::Status started = reset.ok() ? StartCore(std::move(state)) : reset;
-      if (!started.ok()) Halt(std::move(started));
-    });
-  });
+  context_.dependencies.log->ResetTo(
+      *recovered->reset_log_to, [this, state = std::move(state)](absl::Status reset) mutable {
+        context_.strand.Run([this, reset = std::move(reset), state = std::move(state)]() mutable {
+          if (context_.stopped) return;
+          absl::Status started = reset.ok() ? StartCore(std::move(state)) : reset;
+          if (!started.ok()) Halt(std::move(started));
+        });
+      });
   return absl::OkStatus();
 }
 
 absl::Status Engine::BeginStart() {
-  if (stopping_ || stopped_) {
+  if (context_.stopping || context_.stopped) {
     return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node was shut down, and doesn't start again");
   }
   if (std::exchange(started_, true)) {
@@ -109,79 +95,218 @@ absl::Status Engine::BeginStart() {
 }
 
 absl::Status Engine::StartCore(raft::RecoveredState recovered) {
-  if (stopping_ || stopped_) {
+  if (context_.stopping || context_.stopped) {
     return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node was shut down while it started");
   }
-  if (!fault_.ok()) return fault_;
+  if (!context_.fault.ok()) return context_.fault;
   raft::CoreConfig config = MakeCoreConfig();
-  const TransportIdentity identity{config.cluster_id, config.self, config.incarnation, versions_.own(),
-                                   options_.host_version};
-  // A log that begins later begins with a snapshot: nothing is applied before that is loaded.
-  handed_out_ = Offset();
-  applied_end_ = Offset();
+  const TransportIdentity identity{config.cluster_id, config.self, config.incarnation, peers_.versions().own(),
+                                   context_.options.host_version};
   const std::optional<raft::RecoveredState::Snapshot> snapshot = recovered.snapshot;
-  core_ = raft::Core::Make(std::move(config), std::move(recovered), dependencies_.random);
+  context_.core = raft::Core::Make(std::move(config), std::move(recovered), context_.dependencies.random);
   if (snapshot.has_value()) {
+    // Nothing is applied before it is loaded.
     snapshot_schedule_.NoteSize(snapshot->info.bytes);
-    Install(snapshot->info.id);
+    feed_.Install(snapshot->info.id);
   }
   // Both in one task: what the transport says meanwhile waits behind it. The core doesn't hear before its start, and
   // a connection that it never heard of is one whose break means nothing to it.
-  absl::Status started = dependencies_.transport->Start(identity, this);
-  if (started.ok()) core_->Start(Now());
+  absl::Status started = context_.dependencies.transport->Start(identity, &peers_);
+  if (started.ok()) context_.core->Start(Now());
   return started;
 }
 
-void Engine::RunUnlessStopped(Task task) {
-  strand_.Run([this, task = std::move(task)]() mutable {
-    if (!stopped_ && core_ != nullptr) std::move(task)();
+// ---- Calls from any thread ----
+
+void Engine::Propose(Proposal proposal, ProposalDone done) {
+  context_.strand.Run([this, proposal = std::move(proposal), done = std::move(done)]() mutable {
+    calls_.Propose(std::move(proposal), std::move(done));
   });
+}
+
+void Engine::ReadBarrier(absl::Duration timeout, ReadDone done) {
+  context_.strand.Run(
+      [this, timeout, done = std::move(done)]() mutable { calls_.ReadBarrier(timeout, std::move(done)); });
+}
+
+void Engine::ChangeVoters(VoterChange change, VoterChangeOptions options, CallDone done) {
+  context_.strand.Run([this, change = std::move(change), options, done = std::move(done)]() mutable {
+    calls_.ChangeVoters(change, options, std::move(done));
+  });
+}
+
+void Engine::TransferLeadership(std::optional<NodeId> to, absl::Duration timeout, CallDone done) {
+  context_.strand.Run([this, to, timeout, done = std::move(done)]() mutable {
+    calls_.TransferLeadership(to, timeout, std::move(done));
+  });
+}
+
+void Engine::SuspectLeader(NodeId leader) {
+  context_.RunUnlessStopped([this, leader] { context_.core->SuspectLeader(Now(), leader); });
+}
+
+void Engine::TakeSnapshot(SnapshotDone done) {
+  context_.strand.Run([this, done = std::move(done)]() mutable {
+    if (!context_.fault.ok() || context_.stopping || context_.stopped || context_.core == nullptr)
+      return std::move(done)(calls_.Refusal());
+    snapshot_schedule_.Request(Now(), std::move(done));
+  });
+}
+
+HostVersion Engine::LowestHostVersion() {
+  HostVersion lowest;
+  context_.strand.RunAndWait([&] { lowest = peers_.FindLowestHostVersion(); });
+  return lowest;
+}
+
+QuorumDescription Engine::Describe() {
+  QuorumDescription out;
+  context_.strand.RunAndWait([&] { out = DescribeQuorum(context_, feed_); });
+  return out;
+}
+
+// ---- On the strand ----
+
+Epoch Engine::epoch() const { return context_.core == nullptr ? Epoch() : context_.core->epoch(); }
+
+Offset Engine::high_watermark() const { return context_.core == nullptr ? Offset() : context_.core->high_watermark(); }
+
+Executor::TimerId Engine::ScheduleOnStrand(Instant when, Task task) {
+  return context_.timer->PostAt(
+      when, [this, task = std::move(task)]() mutable { context_.RunUnlessStopped(std::move(task)); });
+}
+
+void Engine::Flush() {
+  HaltIfBroken();
+  if (context_.core == nullptr) return;
+  do {
+    if (context_.stopped) return;
+    feed_.WatchApply();
+    calls_.AskForReads();
+    do {
+      PerformEffects(TakeEffects());
+    } while (calls_.AppendProposals());
+    calls_.ExpireCalls();
+    feed_.FeedSink();
+    UpdateLeadership();
+    health_.AfterEvents();
+    calls_.EndCalls(feed_.applied_end());
+    snapshot_driver_.AdvanceSnapshots();
+    AdvanceShutdown();
+    // A sink that applies on the strand may have proposed something just now.
+  } while (calls_.proposals().has_queued() && log_.appends_in_flight() == 0 && calls_.MayAppend() && !context_.stopped);
+  HaltIfBroken();
+  if (!context_.stopped) ArmTimer();
+}
+
+bool Engine::HaltIfBroken() {
+  absl::Status broken = InvariantScope::Take();
+  if (broken.ok()) return false;
+  // All that a bug report needs, in one line.
+  std::string state = absl::StrCat(feed_.FeedText(), " appends=", log_.appends_in_flight());
+  if (context_.core != nullptr) {
+    absl::StrAppend(
+        &state, " role=", ToString(context_.core->role()), " epoch=", context_.core->epoch().value(),
+        " leader=", context_.core->leader().id.value(), " log_start=", context_.core->log_start().end.value(),
+        " log_end=", context_.core->log_end().end.value(), " durable_end=", context_.core->durable_end().value(),
+        " high_watermark=", context_.core->high_watermark().value(), " voters=", context_.core->voters().size());
+  }
+  context_.Log(LogLevel::kError, "quorum", absl::StrCat("event=invariant_broken ", state));
+  Halt(std::move(broken));
+  return true;
+}
+
+raft::Effects Engine::TakeEffects() {
+  raft::Effects effects = context_.core->TakeEffects();
+  // Nothing leaves that a broken core says: once halted, it wants nothing.
+  if (HaltIfBroken()) effects = context_.core->TakeEffects();
+  if (context_.dependencies.observer != nullptr) context_.dependencies.observer->OnStep(*context_.core, effects);
+  return effects;
+}
+
+void Engine::PerformEffects(raft::Effects effects) {
+  log_.Store(effects);
+  peers_.Send(effects);
+  log_.ReadForFollowers(effects);
+  snapshot_driver_.PerformSnapshotEffects(effects);
+  if (effects.refused_life.has_value()) health_.LogRefusedLife(*effects.refused_life);
+  calls_.Complete(effects);
+  if (effects.halt.has_value()) Halt(*std::move(effects.halt));
+}
+
+void Engine::UpdateLeadership() {
+  const bool leads = context_.fault.ok() && context_.core->role() == ReplicaRole::kLeader;
+  if (!calls_.proposals().empty() && (!leads || (leadership_.is_self && leadership_.epoch != context_.core->epoch()))) {
+    calls_.LeadershipLost();
+  }
+  const LeaderInfo& leader = context_.core->leader();
+  if (leader.id == kNoNode) {
+    health_.WatchLeaderless(leadership_);
+  } else {
+    health_.LeaderIsKnown();
+  }
+  static const auto* const nowhere = new Endpoint();
+  const Endpoint& endpoint = leader.endpoints.empty() ? *nowhere : leader.endpoints.front();
+  const bool is_self = leads && feed_.applied_end() > context_.core->epoch_start();
+  // Compared in place: this runs after each event, and hardly ever finds news.
+  if (context_.core->epoch() == leadership_.epoch && leader.id == leadership_.leader &&
+      is_self == leadership_.is_self && endpoint == leadership_.endpoint) {
+    return;
+  }
+  const Leadership now{context_.core->epoch(), leader.id, endpoint, is_self};
+  if (now.leader != kNoNode && (now.epoch != leadership_.epoch || now.leader != leadership_.leader || now.is_self)) {
+    context_.Log(LogLevel::kInfo, "raft",
+                 absl::StrCat("event=leadership role=", ToString(context_.core->role()), " epoch=", now.epoch.value(),
+                              " leader=", now.leader.value(), " log_end=", context_.core->log_end().end.value(),
+                              " high_watermark=", context_.core->high_watermark().value()));
+  }
+  if (now.leader != kNoNode) calls_.reads().RetryNow();
+  leadership_ = now;
+  context_.sink->LeadershipChanged(leadership_);
+}
+
+void Engine::ArmTimer() {
+  Instant next =
+      std::min({context_.core->NextDeadline(), calls_.NextDeadline(),
+                snapshot_schedule_.NextDeadline(snapshot_driver_.MayTakeSnapshot()), feed_.ApplyStallDeadline()});
+  if (context_.stopping && !context_.stopped) next = std::min(next, resigned_ ? shutdown_deadline_ : drain_deadline_);
+  // An armed timer that is early enough stays: it costs one needless look, re-arming costs a lock each event.
+  if (next.is_infinite() || timer_armed_for_ <= next) return;
+  if (timer_id_ != Executor::kNoTimer) context_.timer->Cancel(timer_id_);
+  timer_armed_for_ = next;
+  timer_id_ = context_.timer->PostAt(next, [this] { context_.RunUnlessStopped([this] { OnTimer(); }); });
+}
+
+void Engine::OnTimer() {
+  timer_armed_for_ = Instant::Infinite();
+  timer_id_ = Executor::kNoTimer;
+  const Instant now = Now();
+  context_.core->Tick(now);
+  health_.WatchDisk();  // no event says that nothing happens
+  calls_.OnTime(now);
+  snapshot_schedule_.Expire(now);
 }
 
 // ---- The end ---------------------------------------------------------------------------------------
 
-absl::Status Engine::UnknownFate(Reason reason, absl::string_view why) const {
-  StatusDetail detail;
-  detail.reason = reason;
-  detail.outcome = Outcome::kUnknown;
-  if (core_ != nullptr) {
-    const LeaderInfo leader = core_->leader();
-    if (leader.id != kNoNode && leader.id != options_.self.id) {
-      detail.leader = LeaderHint{leader.id, core_->epoch(), DefaultEndpoint(leader)};
-    }
-  }
-  return MakeError(detail, absl::StrCat(why, " before a majority of the voters was known to have stored the proposal; ",
-                                        "it may still take effect"));
-}
-
-void Engine::FailCalls(Reason reason, absl::string_view why) {
-  const absl::Status unknown = MakeError(reason, Outcome::kUnknown,
-                                         absl::StrCat(why, " before the outcome was known; it may still take effect"));
-  voter_changes_.FailAll(unknown);
-  transfers_.FailAll(unknown);
-}
-
 void Engine::Halt(absl::Status cause) {
-  if (!fault_.ok() || stopped_) return;
-  fault_ = std::move(cause);
-  if (core_ != nullptr) core_->Halt(fault_);
-  dependencies_.log_sink->Write(LogLevel::kError, "quorum",
-                                absl::StrCat("event=halt cause=\"", fault_.message(), "\""));
-  const absl::Status refusal = Refusal();
-  proposals_.Fail(refusal, UnknownFate(Reason::kHalted, "this node stopped itself"));
-  FailCalls(Reason::kHalted, "this node stopped itself");
-  reads_.FailAll(refusal);
+  if (!context_.fault.ok() || context_.stopped) return;
+  context_.fault = std::move(cause);
+  if (context_.core != nullptr) context_.core->Halt(context_.fault);
+  context_.Log(LogLevel::kError, "quorum", absl::StrCat("event=halt cause=\"", context_.fault.message(), "\""));
+  const absl::Status refusal = calls_.Refusal();
+  calls_.FailCalls(refusal, "this node stopped itself");
   snapshot_schedule_.FailAll(refusal);
-  if (snapshots_ != nullptr) snapshots_->CancelWrite();
-  sink_->Halted(fault_);
+  if (context_.snapshots != nullptr) context_.snapshots->CancelWrite();
+  context_.sink->Halted(context_.fault);
   // Off the strand: stopping the transport waits for handlers that may be waiting to get in here, and the
   // host's callback is the host's. Closing the connections lets the others notice at once.
-  timer_->Post([this, cause = fault_] {
-    dependencies_.transport->Stop();
-    if (!dependencies_.on_fault) return;
+  context_.timer->Post([this, cause = context_.fault] {
+    context_.dependencies.transport->Stop();
+    if (!context_.dependencies.on_fault) return;
     // What it throws is nobody's: the node has stopped already.
     (void)Guarded("the fault callback failed", [&] {
-      std::exchange(dependencies_.on_fault, nullptr)(cause);
+      std::exchange(context_.dependencies.on_fault, nullptr)(cause);
       return absl::OkStatus();
     });
   });
@@ -189,41 +314,53 @@ void Engine::Halt(absl::Status cause) {
 
 void Engine::ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl::Status) &&> done) {
   ending_ = true;
-  strand_.Run([this, deadline, done = std::move(done)]() mutable {
-    if (stopped_) {
-      timer_->Post([done = std::move(done)]() mutable { std::move(done)(absl::OkStatus()); });
+  context_.strand.Run([this, deadline, done = std::move(done)]() mutable {
+    if (context_.stopped) {
+      context_.timer->Post([done = std::move(done)]() mutable { std::move(done)(absl::OkStatus()); });
       return;
     }
     shutdown_done_.push_back(std::move(done));
-    if (stopping_) return;
-    stopping_ = true;
-    if (core_ == nullptr) {  // never started: nothing to hand over
+    if (context_.stopping) return;
+    context_.stopping = true;
+    if (context_.core == nullptr) {  // never started: nothing to hand over
       FinishShutdown(absl::OkStatus());
       return;
     }
     const Instant now = Now();
     shutdown_deadline_ = now + deadline;
     drain_deadline_ = now + deadline / 2;
-    reads_.FailAll(Refusal());
+    calls_.reads().FailAll(calls_.Refusal());
     // Flush goes on from here: AdvanceShutdown.
   });
 }
 
+void Engine::AdvanceShutdown() {
+  if (!context_.stopping || context_.stopped) return;
+  const Instant now = Now();
+  if (!resigned_ && (calls_.proposals().empty() || now >= drain_deadline_ || !context_.fault.ok())) {
+    resigned_ = true;
+    if (context_.fault.ok()) context_.core->Resign(now, /*shutting_down=*/true);
+    PerformEffects(TakeEffects());
+  }
+  const bool overdue = now >= shutdown_deadline_;
+  if (!resigned_ || (context_.core->handing_over() && !overdue && context_.fault.ok())) return;
+  FinishShutdown(context_.core->handing_over() && context_.fault.ok()
+                     ? MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
+                                 "stopped without an orderly hand-over: no successor answered before the deadline")
+                     : absl::OkStatus());
+}
+
 void Engine::FinishShutdown(const absl::Status& result) {
-  stopped_ = true;
+  context_.stopped = true;
   const absl::Status refusal = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node was shut down");
-  proposals_.Fail(refusal, UnknownFate(Reason::kShuttingDown, "this node was shut down"));
-  proposals_.FinishSome(SIZE_MAX);
-  FailCalls(Reason::kShuttingDown, "this node was shut down");
-  reads_.FailAll(refusal);
-  reads_.FinishSome(SIZE_MAX);
+  calls_.FailCalls(refusal, "this node was shut down");
   snapshot_schedule_.FailAll(refusal);
-  if (snapshots_ != nullptr) {
-    snapshots_->CancelWrite();
-    snapshots_->StopReading();
+  if (context_.snapshots != nullptr) {
+    context_.snapshots->CancelWrite();
+    context_.snapshots->StopReading();
   }
   for (auto& done : shutdown_done_) {
-    timer_->Post([done = std::move(done), result]() mutable { std::move(done)(result); });
+    context_.timer->Post([done = std::move(done), result]() mutable { std::move(done)(result); });
   }
   shutdown_done_.clear();
 }
@@ -231,15 +368,15 @@ void Engine::FinishShutdown(const absl::Status& result) {
 void Engine::Close() {
   ending_ = true;
   std::call_once(closed_, [this] {
-    strand_.RunAndWait([this] {
-      stopping_ = true;
-      if (!stopped_) FinishShutdown(absl::OkStatus());
+    context_.strand.RunAndWait([this] {
+      context_.stopping = true;
+      if (!context_.stopped) FinishShutdown(absl::OkStatus());
     });
     const std::lock_guard<std::mutex> starting(starting_);
-    dependencies_.transport->Stop();
-    if (snapshots_ != nullptr) snapshots_->Stop();  // no host's code runs there any more
-    dependencies_.log.reset();
-    dependencies_.election_state.reset();
+    context_.dependencies.transport->Stop();
+    if (context_.snapshots != nullptr) context_.snapshots->Stop();  // no host's code runs there any more
+    context_.dependencies.log.reset();
+    context_.dependencies.election_state.reset();
   });
 }
 

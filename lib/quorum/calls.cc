@@ -1,0 +1,288 @@
+#include "quorum/calls.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/voter_check.h"
+#include "quorate/limits.h"
+
+namespace quorate::quorum {
+namespace {
+
+constexpr size_t kRecordFramingBytes = sizeof(uint32_t);
+// Calls that end together, of each kind, before other events have their turn.
+constexpr size_t kEndsPerTurn = 256;
+
+absl::Status CheckTimeout(absl::Duration timeout) {
+  if (timeout > absl::ZeroDuration() && timeout != absl::InfiniteDuration()) return absl::OkStatus();
+  return MakeError(
+      Reason::kInvalidArgument, Outcome::kNotApplied,
+      absl::StrCat("a timeout of ", absl::FormatDuration(timeout), " was given; it must be positive and finite"));
+}
+
+absl::Status CheckVoter(const VoterChange& change) {
+  const auto bad = [&](absl::string_view what) {
+    return MakeError(
+        Reason::kInvalidArgument, Outcome::kNotApplied,
+        absl::StrCat("the voter to ", ToString(change.kind), ", ", change.voter.key.ToString(), ", ", what));
+  };
+  if (const std::string fault = FindVoterFault(change.voter); !fault.empty()) return bad(fault);
+  if (change.voter.key.directory.is_zero()) {
+    return bad("has no directory id; a voter is a node on a certain data directory");
+  }
+  if (change.kind == VoterChange::Kind::kRemove) return absl::OkStatus();
+  if (change.voter.endpoints.empty()) return bad("has no endpoint; the others couldn't reach it");
+  return absl::OkStatus();
+}
+
+absl::Status CheckProposal(const std::vector<std::string>& records, size_t* bytes) {
+  *bytes = 0;
+  for (const std::string& record : records) *bytes += record.size() + kRecordFramingBytes;
+  if (records.empty()) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a proposal needs at least one record");
+  }
+  if (*bytes > limits::kProposalBytesMax || records.size() > limits::kBatchRecordsMax) {
+    return MakeError(
+        Reason::kTooLarge, Outcome::kNotApplied,
+        absl::StrCat("a proposal of ", records.size(), " records and ", *bytes, " bytes is over the limit of ",
+                     limits::kBatchRecordsMax, " records and ", limits::kProposalBytesMax, " bytes"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+// ---- Taking calls ----
+
+absl::Status Calls::Refusal() const {
+  if (!context_.fault.ok()) {
+    return MakeError(Reason::kHalted, Outcome::kNotApplied,
+                     absl::StrCat("this node stopped itself: ", context_.fault.message()));
+  }
+  if (context_.stopping || context_.stopped) {
+    return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node is shutting down");
+  }
+  if (context_.core == nullptr)
+    return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node was not started");
+  if (context_.core->role() == ReplicaRole::kLeader) return absl::OkStatus();
+  StatusDetail detail;
+  detail.outcome = Outcome::kNotApplied;
+  const LeaderInfo leader = context_.core->leader();
+  if (leader.id == kNoNode || leader.id == context_.options.self.id) {
+    detail.reason = Reason::kNoLeader;
+    return MakeError(detail, health_.NoLeaderText());
+  }
+  detail.reason = Reason::kNotLeader;
+  detail.leader = LeaderHint{leader.id, context_.core->epoch(), DefaultEndpoint(leader)};
+  return MakeError(detail, absl::StrCat("node ", context_.options.self.id.value(), " doesn't lead; node ",
+                                        leader.id.value(), " does, in epoch ", context_.core->epoch().value()));
+}
+
+void Calls::Propose(Proposal proposal, ProposalDone done) {
+  auto waiter = std::make_shared<ProposalWaiter>();
+  waiter->done = std::move(done);
+  absl::Status refusal = CheckProposal(proposal.records, &waiter->bytes);
+  if (refusal.ok()) refusal = Refusal();
+  if (refusal.ok() && proposal.expected_epoch.has_value() && *proposal.expected_epoch != context_.core->epoch()) {
+    refusal = MakeError(Reason::kEpochMismatch, Outcome::kNotApplied,
+                        absl::StrCat("the proposal expects epoch ", proposal.expected_epoch->value(),
+                                     ", this node leads epoch ", context_.core->epoch().value()));
+  }
+  if (refusal.ok()) refusal = CheckTimeout(proposal.timeout);
+  if (refusal.ok()) refusal = peers_.CheckReaders(proposal.host_version);
+  if (refusal.ok()) {
+    waiter->record_count = proposal.records.size();
+    waiter->records = std::move(proposal.records);
+    waiter->deadline = context_.Now() + proposal.timeout;
+    waiter->epoch = context_.core->epoch();
+    refusal = proposals_.Add(waiter, context_.options.pending_bytes_max);
+  }
+  if (!refusal.ok()) waiter->Complete(refusal);
+}
+
+absl::StatusOr<Offset> Calls::ProposeOnStrand(std::vector<std::string> records, absl::Duration timeout,
+                                              ProposalDone done) {
+  auto waiter = std::make_shared<ProposalWaiter>();
+  if (absl::Status bad = CheckProposal(records, &waiter->bytes); !bad.ok()) return bad;
+  if (absl::Status refusal = Refusal(); !refusal.ok()) return refusal;
+  waiter->record_count = records.size();
+  waiter->records = std::move(records);
+  waiter->deadline = context_.Now() + timeout;
+  waiter->epoch = context_.core->epoch();
+  waiter->base_offset = NextOffset();
+  waiter->offset_promised = true;
+  waiter->done = std::move(done);
+  const Offset base_offset = waiter->base_offset;
+  if (absl::Status full = proposals_.Add(std::move(waiter), context_.options.pending_bytes_max); !full.ok())
+    return full;
+  return base_offset;
+}
+
+Offset Calls::NextOffset() const { return context_.core->log_end().end + proposals_.queued_records(); }
+
+void Calls::ReadBarrier(absl::Duration timeout, ReadDone done) {
+  absl::Status refusal;
+  if (!context_.fault.ok() || context_.stopping || context_.stopped || context_.core == nullptr) refusal = Refusal();
+  if (refusal.ok()) refusal = CheckTimeout(timeout);
+  if (!refusal.ok()) {
+    std::move(done)(refusal);
+    return;
+  }
+  reads_.Add(context_.Now() + timeout, std::move(done));
+}
+
+void Calls::ChangeVoters(const VoterChange& change, VoterChangeOptions options, CallDone done) {
+  absl::Status refusal = Refusal();
+  if (refusal.ok()) refusal = CheckVoter(change);
+  if (refusal.ok()) refusal = CheckTimeout(options.timeout);
+  const Instant deadline = context_.Now() + options.timeout;
+  const absl::StatusOr<uint64_t> id = refusal.ok() ? voter_changes_.Add(deadline, &done) : refusal;
+  if (!id.ok()) return std::move(done)(id.status());
+  context_.core->RequestVoterChange(context_.Now(), *id, change, deadline, options.dry_run);
+}
+
+void Calls::TransferLeadership(std::optional<NodeId> to, absl::Duration timeout, CallDone done) {
+  absl::Status refusal = Refusal();
+  if (refusal.ok()) refusal = CheckTimeout(timeout);
+  const Instant deadline = context_.Now() + timeout;
+  const absl::StatusOr<uint64_t> id = refusal.ok() ? transfers_.Add(deadline, &done) : refusal;
+  if (!id.ok()) return std::move(done)(id.status());
+  context_.core->TransferLeadership(context_.Now(), *id, to, deadline);
+}
+
+// ---- Passing them on to the core ----
+
+// While leadership is being handed over nothing is appended: what is queued waits, and either goes on here, should the
+// transfer fail, or is sent to the successor by its caller (LeadershipLost answers it).
+bool Calls::MayAppend() const {
+  return context_.fault.ok() && context_.core->role() == ReplicaRole::kLeader && !context_.core->transferring();
+}
+
+// Appends what is queued, as one batch. True if there is something to perform now.
+bool Calls::AppendProposals() {
+  if (!proposals_.has_queued() || !MayAppend()) return false;
+  if (log_.appends_in_flight() > 0 && proposals_.queued_bytes() < context_.options.batch_bytes_max) return false;
+
+  const Offset base = context_.core->log_end().end;
+  std::vector<ProposalWaiterPtr> batch;
+  std::vector<absl::string_view> records;
+  Offset next = base;
+  for (ProposalWaiterPtr& waiter : proposals_.TakeQueued(context_.options.batch_bytes_max)) {
+    if (waiter->epoch != context_.core->epoch() || (waiter->offset_promised && waiter->base_offset != next)) {
+      // Promised a place that the log gave to somebody else, or taken in an earlier epoch of ours.
+      waiter->Complete(MakeError(
+          Reason::kEpochMismatch, Outcome::kNotApplied,
+          absl::StrCat("the leadership in epoch ", waiter->epoch.value(), " ended before the proposal was appended")));
+      proposals_.Drop(*waiter);
+      continue;
+    }
+    waiter->base_offset = next;
+    next += static_cast<int64_t>(waiter->record_count);
+    records.insert(records.end(), waiter->records.begin(), waiter->records.end());
+    batch.push_back(std::move(waiter));
+  }
+  if (batch.empty()) return false;
+  absl::StatusOr<Offset> appended =
+      context_.core->Propose(context_.Now(), records, absl::ToUnixMillis(context_.dependencies.clock->WallNow()));
+  for (ProposalWaiterPtr& waiter : batch) {
+    if (appended.ok()) {
+      proposals_.AddAppended(std::move(waiter));
+    } else {
+      waiter->Complete(appended.status());
+      proposals_.Drop(*waiter);
+    }
+  }
+  return true;
+}
+
+void Calls::AskForReads() {
+  if (reads_.MayProbe() && reads_.WantsProbe(context_.Now()))
+    context_.core->RequestRead(context_.Now(), reads_.BeginProbe());
+}
+
+// ---- Ending them ----
+
+void Calls::Complete(raft::Effects& effects) {
+  for (raft::ReadOutcome& outcome : effects.reads) FinishRead(std::move(outcome));
+  for (raft::VoterChangeOutcome& outcome : effects.voter_changes) {
+    voter_changes_.Complete(outcome.id, std::move(outcome.status));
+  }
+  for (raft::TransferOutcome& outcome : effects.transfers) transfers_.Complete(outcome.id, std::move(outcome.status));
+}
+
+void Calls::FinishRead(raft::ReadOutcome outcome) {
+  if (outcome.offset.ok()) {
+    reads_.Confirmed(outcome.id, *outcome.offset);
+  } else {
+    reads_.Refused(outcome.id, context_.Now() + context_.options.timeouts.retry_backoff, outcome.offset.status());
+  }
+}
+
+// After the effects: what the core says of the same deadline is better than what can be said here.
+void Calls::ExpireCalls() {
+  if (voter_changes_.empty() && transfers_.empty()) return;
+  const absl::Status late =
+      MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
+                "the call's deadline passed before the outcome was known; it may still take effect");
+  voter_changes_.Expire(context_.Now(), late);
+  transfers_.Expire(context_.Now(), late);
+}
+
+void Calls::EndCalls(Offset applied_end) {
+  bool more = proposals_.FinishSome(kEndsPerTurn);
+  more |= reads_.FinishSome(kEndsPerTurn);
+  more |= reads_.CompleteUpTo(applied_end, kEndsPerTurn);
+  if (more) context_.strand.Run([] {});  // behind what came meanwhile
+}
+
+absl::Status Calls::UnknownFate(Reason reason, absl::string_view why) const {
+  StatusDetail detail;
+  detail.reason = reason;
+  detail.outcome = Outcome::kUnknown;
+  if (context_.core != nullptr) {
+    const LeaderInfo leader = context_.core->leader();
+    if (leader.id != kNoNode && leader.id != context_.options.self.id) {
+      detail.leader = LeaderHint{leader.id, context_.core->epoch(), DefaultEndpoint(leader)};
+    }
+  }
+  return MakeError(detail, absl::StrCat(why, " before a majority of the voters was known to have stored the proposal; ",
+                                        "it may still take effect"));
+}
+
+void Calls::LeadershipLost() {
+  // M-31: what is in the log has an open fate; what is queued certainly has none.
+  absl::Status refusal = Refusal();
+  if (refusal.ok()) {
+    refusal =
+        MakeError(Reason::kLeadershipLost, Outcome::kNotApplied, "leadership changed before the proposal was appended");
+  }
+  const absl::Status open_fate = UnknownFate(Reason::kLeadershipLost, "this node lost its leadership");
+  proposals_.Fail(refusal, open_fate);
+}
+
+void Calls::FailCalls(const absl::Status& refusal, absl::string_view why) {
+  const Reason reason = ReasonOf(refusal);
+  proposals_.Fail(refusal, UnknownFate(reason, why));
+  if (context_.stopped) proposals_.FinishSome(SIZE_MAX);  // no turn follows
+  const absl::Status unknown = MakeError(reason, Outcome::kUnknown,
+                                         absl::StrCat(why, " before the outcome was known; it may still take effect"));
+  voter_changes_.FailAll(unknown);
+  transfers_.FailAll(unknown);
+  reads_.FailAll(refusal);
+  if (context_.stopped) reads_.FinishSome(SIZE_MAX);
+}
+
+void Calls::OnTime(Instant now) {
+  proposals_.Expire(now, kEndsPerTurn);
+  reads_.Expire(now, kEndsPerTurn);
+}
+
+Instant Calls::NextDeadline() const {
+  return std::min(
+      {proposals_.NextDeadline(), reads_.NextDeadline(), voter_changes_.NextDeadline(), transfers_.NextDeadline()});
+}
+
+}  // namespace quorate::quorum

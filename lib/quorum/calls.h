@@ -1,0 +1,78 @@
+// File: quorum/calls.h
+//
+// The host's calls, from their checks to their answers: proposals, read barriers, changes of voters, transfers.
+//
+// Group commit: a proposal is appended at once when no append of ours is being written, else it waits
+// for that one and goes into the next batch together with whatever else arrived meanwhile. No timer, no linger.
+//
+// On the strand.
+#ifndef QUORATE_QUORUM_CALLS_H_
+#define QUORATE_QUORUM_CALLS_H_
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "quorum/engine_context.h"
+#include "quorum/health.h"
+#include "quorum/log_driver.h"
+#include "quorum/peer_links.h"
+#include "quorum/pending.h"
+#include "quorum/pending_calls.h"
+#include "quorum/pending_reads.h"
+
+namespace quorate::quorum {
+
+class Calls {
+ public:
+  Calls(EngineContext& context, PeerLinks& peers, Health& health, LogDriver& log)
+      : context_(context), peers_(peers), health_(health), log_(log) {}
+
+  [[nodiscard]] absl::Status Refusal() const;  // why a leader's call isn't taken now; OK when it is
+  void Propose(Proposal proposal, ProposalDone done);
+  // As Propose, in the present epoch; returns the base offset that the records will have. Should that not
+  // come true (the epoch ends first), `done` gets an error. An error returned here means `done` never runs.
+  absl::StatusOr<Offset> ProposeOnStrand(std::vector<std::string> records, absl::Duration timeout, ProposalDone done);
+  // The offset that the first record of the next ProposeOnStrand gets.
+  [[nodiscard]] Offset NextOffset() const;
+  void ReadBarrier(absl::Duration timeout, ReadDone done);
+  void ChangeVoters(const VoterChange& change, VoterChangeOptions options, CallDone done);
+  void TransferLeadership(std::optional<NodeId> to, absl::Duration timeout, CallDone done);
+  [[nodiscard]] bool MayAppend() const;
+  bool AppendProposals();
+  void AskForReads();
+  // The outcomes among these effects.
+  void Complete(raft::Effects& effects);
+  void ExpireCalls();
+  // Answers what can be answered by now, or failed; some of it, should it be much.
+  void EndCalls(Offset applied_end);
+  void LeadershipLost();
+  // The node stops. Calls that may still take effect hear `why`, the others the refusal.
+  void FailCalls(const absl::Status& refusal, absl::string_view why);
+  void OnTime(Instant now);
+  [[nodiscard]] Instant NextDeadline() const;
+  PendingProposals& proposals() { return proposals_; }
+  PendingReads& reads() { return reads_; }
+
+ private:
+  void FinishRead(raft::ReadOutcome outcome);
+  [[nodiscard]] absl::Status UnknownFate(Reason reason, absl::string_view why) const;
+
+  EngineContext& context_;
+  PeerLinks& peers_;
+  Health& health_;
+  LogDriver& log_;
+
+  PendingProposals proposals_;
+  PendingReads reads_;
+  PendingCalls voter_changes_;
+  PendingCalls transfers_;
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_CALLS_H_

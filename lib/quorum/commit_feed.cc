@@ -1,0 +1,173 @@
+#include "quorum/commit_feed.h"
+
+#include <memory>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "base/invariant.h"
+#include "quorate/raft/observer.h"
+
+namespace quorate::quorum {
+namespace {
+
+constexpr int kChunksInFlight = 4;
+constexpr size_t kChunkBytes = 1u << 20;
+
+}  // namespace
+
+void CommitFeed::FeedSink() {
+  while (context_.fault.ok() && chunks_in_flight_ < kChunksInFlight && !reading_committed_ && !loading_ &&
+         handed_out_ < context_.core->high_watermark() && context_.core->high_watermark() != high_watermark_in_batch_) {
+    std::vector<Batch> batches = context_.core->ReadTail(handed_out_, kChunkBytes);
+    if (batches.empty()) {
+      ReadCommittedFromLog();
+      return;
+    }
+    HandOut(std::move(batches), context_.core->high_watermark());
+  }
+}
+
+void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
+  while (!batches.empty() && batches.back().end_offset() > committed) batches.pop_back();
+  if (batches.empty()) {
+    high_watermark_in_batch_ = committed;
+    return;
+  }
+  // The state machine gets each record once, in the log's order, without a gap.
+  if (!QUORATE_INVARIANT(batches.front().base_offset() == handed_out_, "next=", batches.front().base_offset().value(),
+                         " handed_out=", handed_out_.value())) {
+    return;
+  }
+  CommittedChunk chunk;
+  chunk.batches = std::move(batches);
+  for (const Batch& batch : chunk.batches) snapshot_schedule_.Committed(batch.size());
+  auto batch = chunk.batches.begin();
+  for (ProposalWaiterPtr& waiter : calls_.proposals().CommitBelow(chunk.end())) {
+    while (batch->end_offset() <= waiter->base_offset) ++batch;
+    if (batch->epoch() == waiter->epoch) {
+      chunk.proposals.push_back(std::move(waiter));
+    } else {  // a later leader's record is committed in its place (M-31)
+      waiter->Complete(MakeError(Reason::kLeadershipLost, Outcome::kNotApplied,
+                                 "leadership changed, and another record is committed where this one was"));
+    }
+  }
+  handed_out_ = chunk.end();
+  if (!Applying()) apply_moved_at_ = context_.Now();
+  ++chunks_in_flight_;
+  context_.sink->Commit(std::move(chunk));
+}
+
+// After a restart, or with a slow state machine: what memory no longer has.
+void CommitFeed::ReadCommittedFromLog() {
+  reading_committed_ = true;
+  // What the read brings beyond this may be cut, and replaced by what is committed, before the answer is here.
+  const Offset committed = context_.core->high_watermark();
+  auto read = [this, committed, generation = feed_generation_](absl::StatusOr<std::vector<Batch>> batches) {
+    context_.RunUnlessStopped([this, committed, generation, batches = std::move(batches)]() mutable {
+      // A snapshot was installed meanwhile: these are below it, or, from a log that is gone, an error (M-22).
+      if (generation != feed_generation_) return;
+      reading_committed_ = false;
+      batches.ok() ? HandOut(*std::move(batches), committed) : context_.halt(batches.status());
+    });
+  };
+  context_.dependencies.log->Read(handed_out_, kChunkBytes, std::move(read));
+}
+
+void CommitFeed::Applied(Offset end) {
+  if (!QUORATE_INVARIANT(chunks_in_flight_ > 0 && end > applied_end_, "applied=", end.value(),
+                         " before=", applied_end_.value(), " chunks=", chunks_in_flight_)) {
+    return;
+  }
+  applied_end_ = end;
+  --chunks_in_flight_;
+  apply_moved_at_ = context_.Now();
+  calls_.proposals().AppliedBelow(end);
+  if (context_.dependencies.observer != nullptr) context_.dependencies.observer->OnApplied(end, /*loaded=*/false);
+}
+
+// ---- A sink that doesn't come back (F-H02) -----------------------------------------------------------
+
+absl::Duration CommitFeed::ApplyAge() const {
+  return Applying() ? context_.Now() - apply_moved_at_ : absl::ZeroDuration();
+}
+
+Instant CommitFeed::ApplyStallDeadline() const {
+  const absl::Duration timeout = context_.options.timeouts.apply_stall;
+  const bool counts = Applying() && !apply_stalled_ && timeout > absl::ZeroDuration();
+  return counts ? apply_moved_at_ + timeout : Instant::Infinite();
+}
+
+void CommitFeed::WatchApply() {
+  const absl::Duration timeout = context_.options.timeouts.apply_stall;
+  const bool stalled = timeout > absl::ZeroDuration() && ApplyAge() >= timeout;
+  if (stalled == apply_stalled_) return;
+  apply_stalled_ = stalled;
+  context_.sink->ApplyStalled(stalled);
+  // A node that stopped itself applies nothing any more, and only ends calls.
+  if (!context_.fault.ok()) return;
+  if (stalled) {
+    context_.Log(LogLevel::kError, "quorum",
+                 absl::StrCat("event=apply_stalled applied_end=", applied_end_.value(), " role=",
+                              ToString(context_.core->role()), " cause=\"the state machine has not come back from ",
+                              loading_ ? "LoadSnapshot" : "Apply", " for ", absl::FormatDuration(ApplyAge()),
+                              "\" next=\"leads no more if another voter can, until it does\""));
+  } else {
+    context_.Log(LogLevel::kInfo, "quorum", absl::StrCat("event=apply_goes_on applied_end=", applied_end_.value()));
+  }
+  context_.core->ApplyStalled(context_.Now(), stalled);
+}
+
+// ---- Going on from a snapshot ----
+
+void CommitFeed::Install(LogPosition snapshot) {
+  ++feed_generation_;
+  reading_committed_ = false;
+  high_watermark_in_batch_ = kNoOffset;
+  handed_out_ = snapshot.end;
+  context_.snapshots->CancelWrite();
+  snapshot_schedule_.Replaced(context_.Now());
+  load_ = snapshot;
+  if (!loading_) LoadNewest();
+}
+
+// One at a time; should a newer one come meanwhile, what is being loaded is finished first.
+void CommitFeed::LoadNewest() {
+  apply_moved_at_ = context_.Now();
+  loading_ = true;
+  const LogPosition id = *std::exchange(load_, std::nullopt);
+  context_.snapshots->OpenRecords(id, [this, id](absl::StatusOr<std::unique_ptr<SnapshotFileReader>> records) {
+    context_.RunUnlessStopped([this, id, records = std::move(records)]() mutable {
+      if (!records.ok()) {
+        // Replaced by a newer one, and removed, before it was opened.
+        return load_.has_value() ? LoadNewest() : context_.halt(records.status());
+      }
+      const int64_t append_time_ms = (*records)->head().append_time_ms;
+      absl::Status taken = context_.sink->Load({id, append_time_ms, *std::move(records)});
+      if (!taken.ok()) context_.halt(std::move(taken));
+    });
+  });
+}
+
+void CommitFeed::Loaded(LogPosition position) {
+  if (context_.stopped) return;
+  // I-23: a snapshot takes the state forward. Back would be to show readers the past.
+  if (!QUORATE_INVARIANT(position.end >= applied_end_, "loaded=", position.end.value(),
+                         " applied=", applied_end_.value())) {
+    return;
+  }
+  applied_end_ = position.end;
+  apply_moved_at_ = context_.Now();
+  if (context_.dependencies.observer != nullptr)
+    context_.dependencies.observer->OnApplied(position.end, /*loaded=*/true);
+  loading_ = false;
+  if (load_.has_value()) LoadNewest();
+}
+
+std::string CommitFeed::FeedText() const {
+  return absl::StrCat("applied_end=", applied_end_.value(), " handed_out=", handed_out_.value(),
+                      " chunks=", chunks_in_flight_);
+}
+
+}  // namespace quorate::quorum

@@ -1,0 +1,57 @@
+// File: quorum/engine_context.h
+//
+// The things that all parts of an engine share (engine.h): the host's options and adapters, the strand, the core, and
+// whether the node still runs.
+//
+// Threads: Now, Log and RunUnlessStopped on any; everything that changes, on the strand.
+#ifndef QUORATE_QUORUM_ENGINE_CONTEXT_H_
+#define QUORATE_QUORUM_ENGINE_CONTEXT_H_
+
+#include <memory>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "quorate/quorum_node.h"
+#include "quorate/raft/core.h"
+#include "quorate/status.h"
+#include "quorum/commit_sink.h"
+#include "quorum/snapshot_worker.h"
+#include "quorum/strand.h"
+
+namespace quorate::quorum {
+
+// Where a leader is said to be, to those who ask for one address.
+inline Endpoint DefaultEndpoint(const LeaderInfo& leader) {
+  return leader.endpoints.empty() ? Endpoint{} : leader.endpoints.front();
+}
+
+struct EngineContext {
+  // `flush` runs after each round of events.
+  EngineContext(QuorumOptions quorum_options, QuorumDependencies adapters, CommitSink* commit_sink,
+                absl::AnyInvocable<void()> flush, absl::AnyInvocable<void(absl::Status)> on_halt);
+
+  [[nodiscard]] Instant Now() const { return dependencies.clock->Now(); }
+  void Log(LogLevel level, absl::string_view component, absl::string_view line) const {
+    dependencies.log_sink->Write(level, component, line);
+  }
+  // Runs `task` on the strand unless everything has stopped by then.
+  void RunUnlessStopped(Task task);
+
+  const QuorumOptions options;
+  QuorumDependencies dependencies;
+  CommitSink* const sink;
+  absl::AnyInvocable<void(absl::Status)> halt;  // stops this node for good
+  std::unique_ptr<Executor> timer;              // timers, relief and fault callback; outlives the strand's use
+  Strand strand;
+  std::unique_ptr<raft::Core> core;           // null before Start
+  std::unique_ptr<SnapshotWorker> snapshots;  // null: no store for them
+
+  absl::Status fault;
+  bool stopping = false;  // ShutdownAsync was called: nothing new is taken
+  bool stopped = false;   // every call is completed; late callbacks are ignored
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_ENGINE_CONTEXT_H_

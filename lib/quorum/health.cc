@@ -1,0 +1,104 @@
+#include "quorum/health.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "base/voter_check.h"
+
+namespace quorate::quorum {
+
+std::string Health::NoLeaderText() const {
+  if (context_.core == nullptr) return "no leader is known: this node was not started";
+  const std::vector<Voter>& voters = context_.core->voters();
+  if (voters.empty()) {
+    return absl::StrCat("no leader is known: node ", context_.options.self.id.value(),
+                        " has not heard from any voter yet; it looks for them at its bootstrap servers");
+  }
+  const auto reachable = std::count_if(voters.begin(), voters.end(), [this](const Voter& voter) {
+    return voter.key.id == context_.options.self.id || peers_.IsConnected(voter.key.id);
+  });
+  const std::string missing = context_.core->missing_records();
+  return absl::StrCat("no leader is known: node ", context_.options.self.id.value(), " (",
+                      ToString(context_.core->role()), ", epoch ", context_.core->epoch().value(), ") reaches ",
+                      reachable, " of ", voters.size(), " voters, a majority is ", voters.size() / 2 + 1, DiskText(),
+                      missing.empty() ? "" : "; ", missing);
+}
+
+std::string Health::DiskText() const {
+  const std::optional<Instant> since = context_.core->disk_waits_since();
+  if (context_.stopped || !since.has_value() || context_.Now() - *since < context_.options.timeouts.disk_stall)
+    return "";
+  const std::string place = context_.dependencies.log->place();
+  return absl::StrCat("; its disk", place.empty() ? "" : absl::StrCat(" (", place, ")"), " has been at one write for ",
+                      absl::FormatDuration(absl::Trunc(context_.Now() - *since, absl::Milliseconds(1))));
+}
+
+void Health::WatchLeaderless(const Leadership& before) {
+  if (!context_.fault.ok() || context_.stopping) return;
+  const bool news = context_.core->epoch() != before.epoch || before.leader != kNoNode;
+  const auto say = [this](absl::string_view lasts) {
+    context_.Log(LogLevel::kWarning, "raft",
+                 absl::StrCat("event=no_leader epoch=", context_.core->epoch().value(), " cause=\"", NoLeaderText(),
+                              "\"", lasts));
+  };
+  leaderless_.Holds(context_.Now(), say, news ? 1 : 0);
+}
+
+// A disk that is at one write for longer than a leader would be allowed to. Whether it matters depends on the others'.
+void Health::WatchDisk() {
+  const std::optional<Instant> since = context_.core->disk_waits_since();
+  if (!since.has_value() && !slow_disk_.holds()) return;
+  const bool slow =
+      since.has_value() && context_.fault.ok() && context_.Now() - *since >= context_.options.timeouts.disk_stall;
+  const auto say = [&](absl::string_view lasts) {
+    context_.Log(LogLevel::kWarning, "quorum",
+                 absl::StrCat("event=", slow ? "slow_disk" : "slow_disk_goes_on",
+                              " log=", context_.dependencies.log->place(), " role=", ToString(context_.core->role()),
+                              slow ? " next=\"leads no more if the other voters' disks are faster\"" : "", lasts));
+  };
+  slow ? slow_disk_.Holds(context_.Now(), say, slow_disk_.holds() ? 0 : 1) : slow_disk_.Ends(context_.Now(), say);
+}
+
+void Health::WatchVoters() {
+  const std::vector<Voter>& voters = context_.core->voters();
+  const bool at_start = std::exchange(voters_told_, voters.size()) == 0;
+  std::string advice;
+  // Operators expect a second voter to make the quorum safer. It makes it need both.
+  if (voters.size() == 2)
+    advice = "both must be alive from now on; a third one lets the quorum survive the loss of any";
+  if (const std::string local = FindLocalAddress(voters, context_.options.self.id); !local.empty()) {
+    absl::StrAppend(&advice, advice.empty() ? "" : "; ", "the quorum ", local, ", unless all run on one machine");
+  }
+  if (at_start && advice.empty()) return;
+  context_.Log(advice.empty() ? LogLevel::kInfo : LogLevel::kWarning, "quorum",
+               absl::StrCat("event=voters count=", voters.size(), " majority=", voters.size() / 2 + 1,
+                            advice.empty() ? "" : absl::StrCat(" advice=\"", advice, "\"")));
+}
+
+void Health::LogRefusedLife(const raft::RefusedLife& life) {
+  refused_lives_.Holds(context_.Now(), [&](absl::string_view lasts) {
+    context_.Log(
+        LogLevel::kWarning, "quorum",
+        absl::StrCat(
+            "event=replica_refused replica=", life.replica.ToString(), " durable_end=", life.durable_end.value(),
+            " acknowledged=", life.acknowledged.value(),
+            " cause=\"another process with this identity runs on a copy of its directory, or its disk went back "
+            "in time\"",
+            lasts));
+  });
+}
+
+void Health::LeaderIsKnown() {
+  if (leaderless_.holds()) leaderless_.Ends(context_.Now(), [](absl::string_view) {});
+}
+
+void Health::AfterEvents() {
+  if (context_.core->voters().size() != voters_told_) WatchVoters();
+  if (slow_disk_.holds()) WatchDisk();
+}
+
+}  // namespace quorate::quorum

@@ -1,0 +1,38 @@
+// File: quorum/log_driver.h
+//
+// Carries out the core's effects on the log and on the election state, and tells the core how they went. A store that
+// fails halts the node.
+//
+// On the strand.
+#ifndef QUORATE_QUORUM_LOG_DRIVER_H_
+#define QUORATE_QUORUM_LOG_DRIVER_H_
+
+#include <cstdint>
+#include <vector>
+
+#include "quorum/engine_context.h"
+
+namespace quorate::quorum {
+
+class LogDriver {
+ public:
+  explicit LogDriver(EngineContext& context) : context_(context) {}
+
+  void Store(raft::Effects& effects);
+  void ReadForFollowers(const raft::Effects& effects);
+  void TrimLog(LogPosition start);
+  [[nodiscard]] int appends_in_flight() const { return appends_in_flight_; }
+
+ private:
+  void PerformLogOperations(std::vector<raft::LogOperation> operations, uint64_t generation);
+  void ResetLog(LogPosition start, uint64_t generation);
+  void AppendToLog(std::vector<Batch> batches, uint64_t generation);
+
+  EngineContext& context_;
+
+  int appends_in_flight_ = 0;  // ours or the leader's, handed to the log and not yet durable
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_LOG_DRIVER_H_

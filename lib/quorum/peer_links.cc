@@ -1,0 +1,95 @@
+#include "quorum/peer_links.h"
+
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+
+namespace quorate::quorum {
+
+void PeerLinks::OnMessage(Message message) {
+  context_.RunUnlessStopped([this, message = std::move(message)] { context_.core->Receive(context_.Now(), message); });
+}
+
+void PeerLinks::OnPeerConnected(NodeId peer) {
+  context_.RunUnlessStopped([this, peer] {
+    connected_.insert(peer);
+    const auto log = [&](absl::string_view lasts) { LogPeer("peer_connected", peer, lasts); };
+    const auto lost = lost_peers_.find(peer);
+    lost == lost_peers_.end() ? log("") : lost->second.Ends(context_.Now(), log);
+    context_.core->PeerConnected(context_.Now(), peer);
+  });
+}
+
+void PeerLinks::OnPeerDisconnected(NodeId peer) {
+  context_.RunUnlessStopped([this, peer] {
+    // Said once per loss; a peer that stays away is not worth a line for each attempt.
+    if (connected_.erase(peer) > 0) {
+      lost_peers_[peer].Holds(context_.Now(),
+                              [&](absl::string_view lasts) { LogPeer("peer_disconnected", peer, lasts); });
+    }
+    context_.core->PeerDisconnected(context_.Now(), peer);
+  });
+}
+
+void PeerLinks::LogPeer(absl::string_view event, NodeId peer, absl::string_view lasts) const {
+  if (!context_.dependencies.log_sink->Enabled(LogLevel::kInfo)) return;
+  context_.Log(LogLevel::kInfo, "quorum", absl::StrCat("event=", event, " peer=", peer.value(), lasts));
+}
+
+void PeerLinks::Send(raft::Effects& effects) {
+  for (const raft::PeerAddress& peer : effects.peers) {
+    if (peer.endpoint.has_value()) {
+      context_.dependencies.transport->SetPeer(peer.id, *peer.endpoint);
+    } else {
+      connected_.erase(peer.id);
+      lost_peers_.erase(peer.id);
+      context_.dependencies.transport->ForgetPeer(peer.id);
+    }
+  }
+  for (Message& message : effects.send) context_.dependencies.transport->Send(std::move(message));
+}
+
+HostVersion PeerLinks::FindLowestHostVersion() const {
+  if (context_.core == nullptr || context_.core->voters().empty()) return {};
+  HostVersion lowest{context_.options.host_version, context_.options.self.id, HostVersion::Source::kItself};
+  const auto look_at = [&](const std::vector<Voter>& voters) {
+    for (const Voter& voter : voters) {
+      const NodeId id = voter.key.id;
+      if (id == context_.options.self.id) continue;
+      const std::optional<int32_t> said = versions_.HostVersionOf(id);
+      if (said.value_or(0) >= lowest.version) continue;
+      lowest = {said.value_or(0), id, HostVersion::Source::kNotHeard};
+      if (said.has_value()) {
+        lowest.source = connected_.contains(id) ? HostVersion::Source::kConnected : HostVersion::Source::kRemembered;
+      }
+    }
+  };
+  look_at(context_.core->voters());
+  // A change that isn't committed may be undone.
+  if (const std::vector<Voter>* committed = context_.core->committed_voters()) look_at(*committed);
+  return lowest;
+}
+
+absl::Status PeerLinks::CheckReaders(int32_t host_version) const {
+  if (host_version <= 0) return absl::OkStatus();
+  const HostVersion lowest = FindLowestHostVersion();
+  if (lowest.version >= host_version) return absl::OkStatus();
+  return MakeError(
+      Reason::kUnsupportedVersion, Outcome::kNotApplied,
+      absl::StrCat("the proposal is for programs of version ", host_version, " on, and ", lowest.ToString()));
+}
+
+LeastVersion PeerLinks::FindLeastVersion() const {
+  LeastVersion least{context_.options.self.id, versions_.own()};
+  const auto look_at = [&](NodeId node) {
+    if (node == context_.options.self.id) return;
+    if (const int16_t version = versions_.Of(node); version < least.version) least = {node, version};
+  };
+  for (const Voter& voter : context_.core->voters()) look_at(voter.key.id);
+  for (const raft::ReplicaProgress& progress : context_.core->Progress()) look_at(progress.key.id);
+  return least;
+}
+
+}  // namespace quorate::quorum

@@ -1,0 +1,194 @@
+#include "quorum/snapshot_driver.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "base/simulation.h"
+
+namespace quorate::quorum {
+namespace {
+
+constexpr int kServingFetches = 5;  // fetch timeouts for which a follower that asked for a piece counts
+
+}  // namespace
+
+// ---- Taking one --------------------------------------------------------------------------------------
+
+bool SnapshotDriver::MayTakeSnapshot() const {
+  // While a newer one is on its way into the state machine, the old state isn't worth writing down.
+  return !feed_.loading() && !context_.stopping && context_.fault.ok();
+}
+
+void SnapshotDriver::AdvanceSnapshots() {
+  // Between two questions a follower writes a piece, which its disk may hold up for a while.
+  const std::optional<Instant> asked_at = context_.core->snapshot_asked_at();
+  const Instant serving =
+      asked_at.has_value() ? *asked_at + kServingFetches * context_.options.timeouts.fetch : Instant();
+  snapshot_schedule_.ServingUntil(context_.Now(), std::max(serving, context_.sink->busy_until()));
+  if (!MayTakeSnapshot() || !snapshot_schedule_.IsDue(context_.Now())) return;
+  snapshot_schedule_.Begin();
+  capture_end_ = Offset(INT64_MAX);
+  context_.sink->Capture([this](absl::StatusOr<CapturedState> captured) {
+    context_.RunUnlessStopped([this, captured = std::move(captured)]() mutable { OnCaptured(std::move(captured)); });
+  });
+}
+
+void SnapshotDriver::OnCaptured(absl::StatusOr<CapturedState> captured) {
+  if (!context_.fault.ok()) return;
+  if (!captured.ok()) return OnSnapshotWritten(captured.status());
+  if (captured->source == nullptr) {
+    snapshot_schedule_.Disable(
+        MakeError(Reason::kRefused, Outcome::kNotApplied, "the state machine of this node takes no snapshots"));
+    return;
+  }
+  // Nothing was applied since the newest, or one was installed meanwhile.
+  if (captured->position.end <= context_.core->snapshot().end)
+    return snapshot_schedule_.Succeed(context_.Now(), context_.core->snapshot());
+  const absl::Status sane = CheckCaptured(*captured);
+  if (!sane.ok()) return OnSnapshotWritten(sane);
+  capture_end_ = captured->position.end;
+  SnapshotHead head{captured->position, captured->append_time_ms, {}};
+  // M-40: who votes as of this position, and not who votes now.
+  head.voters = context_.core->VotersAsOf(head.position.end);
+  context_.snapshots->Write(std::move(head), std::move(captured->source), [this](absl::StatusOr<SnapshotInfo> written) {
+    context_.RunUnlessStopped([this, written = std::move(written)] { OnSnapshotWritten(written); });
+  });
+}
+
+// M-21: a snapshot ends at or below what is committed, with the epoch that the log has there.
+absl::Status SnapshotDriver::CheckCaptured(const CapturedState& captured) const {
+  const LogPosition position = captured.position;
+  if (position.end <= context_.core->high_watermark() && context_.core->EpochAt(position.end - 1) == position.epoch) {
+    return absl::OkStatus();
+  }
+  return MakeError(
+      Reason::kInvalidArgument, Outcome::kNotApplied,
+      absl::StrCat("the state was captured at offset ", position.end.value(), " in epoch ", position.epoch.value(),
+                   ", but the log is committed up to ", context_.core->high_watermark().value(), " and has epoch ",
+                   context_.core->EpochAt(position.end - 1).value(), " there"));
+}
+
+void SnapshotDriver::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
+  if (!context_.fault.ok()) return;
+  if (context_.core->snapshot().end >= capture_end_) {
+    // A newer one came from the leader while this one was being written.
+    if (written.ok() && written->id != context_.core->snapshot()) context_.snapshots->Remove(written->id);
+    return snapshot_schedule_.Succeed(context_.Now(), context_.core->snapshot());
+  }
+  if (!written.ok()) {
+    snapshot_schedule_.Fail(context_.Now(), written.status());
+    failing_snapshots_.Holds(context_.Now(), [&](absl::string_view lasts) {
+      context_.Log(LogLevel::kWarning, "snapshot",
+                   absl::StrCat("event=snapshot_failed cause=\"", written.status().message(),
+                                "\" log=\"not trimmed\" next=\"tried again later\"", lasts));
+    });
+    return;
+  }
+  failing_snapshots_.Ends(context_.Now(), [](absl::string_view) {});  // the line below says so
+  context_.Log(LogLevel::kInfo, "snapshot",
+               absl::StrCat("event=snapshot_taken end=", written->id.end.value(), " epoch=", written->id.epoch.value(),
+                            " bytes=", written->bytes));
+  // The log stays as far back as the snapshot before this one reaches: should this one turn out bad, that one and the
+  // log say the same (F-D03).
+  const LogPosition previous = context_.core->snapshot();
+  context_.core->SnapshotTaken(context_.Now(), *written, previous);
+  if (previous.end > Offset()) log_.TrimLog(previous);
+  snapshot_schedule_.NoteSize(written->bytes);
+  snapshot_schedule_.Succeed(context_.Now(), written->id);
+}
+
+// ---- Handing them out, receiving them ----------------------------------------------------------------
+
+void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
+  if (effects.overtaken_download.has_value()) LogOvertaken(*effects.overtaken_download);
+  if (context_.snapshots == nullptr) {
+    const absl::Status none = absl::NotFoundError("this node has no store for snapshots");
+    for (const raft::ReadSnapshotChunk& read : effects.read_snapshot) {
+      context_.RunUnlessStopped(
+          [this, id = read.id, none] { context_.core->SnapshotChunkRead(context_.Now(), id, none); });
+    }
+    if (effects.write_snapshot.has_value()) {
+      context_.RunUnlessStopped([this, id = effects.write_snapshot->id, none] {
+        context_.core->SnapshotChunkWritten(context_.Now(), id, none);
+      });
+    }
+    if (effects.verify_snapshot.has_value()) {
+      context_.RunUnlessStopped([this, id = effects.verify_snapshot->id, none] {
+        context_.core->SnapshotVerified(context_.Now(), id, none);
+      });
+    }
+    return;
+  }
+  for (const raft::ReadSnapshotChunk& read : effects.read_snapshot) {
+    context_.snapshots->ReadChunk(read.snapshot, read.position, read.bytes_max,
+                                  [this, id = read.id](absl::StatusOr<raft::SnapshotChunk> chunk) {
+                                    context_.RunUnlessStopped([this, id, chunk = std::move(chunk)]() mutable {
+                                      context_.core->SnapshotChunkRead(context_.Now(), id, std::move(chunk));
+                                    });
+                                  });
+  }
+  if (effects.abandon_snapshot) context_.snapshots->Abandon();
+  if (effects.write_snapshot.has_value()) {
+    const uint64_t id = effects.write_snapshot->id;
+    context_.snapshots->WriteChunk(*std::move(effects.write_snapshot), [this, id](absl::Status written) {
+      context_.RunUnlessStopped([this, id, written = std::move(written)] {
+        context_.core->SnapshotChunkWritten(context_.Now(), id, written);
+      });
+    });
+  }
+  if (effects.verify_snapshot.has_value()) {
+    const raft::VerifySnapshot& verify = *effects.verify_snapshot;
+    context_.snapshots->Verify(verify.info, [this, verify](absl::StatusOr<SnapshotWorker::VotersAt> voters) {
+      context_.RunUnlessStopped([this, verify, voters = std::move(voters)] {
+        if (!voters.ok()) LogRefusedSnapshot(verify.info, voters.status());
+        context_.core->SnapshotVerified(context_.Now(), verify.id, voters);
+      });
+    });
+  }
+  if (effects.check_snapshot.has_value()) CheckSnapshot(*effects.check_snapshot);
+  if (effects.install_snapshot.has_value()) {
+    QUORATE_MARK("C-29");
+    feed_.Install(effects.install_snapshot->info.id);
+  }
+}
+
+// A follower that had all of it asks for the beginning again. It may have been its disk; it may be ours (F-D03).
+void SnapshotDriver::CheckSnapshot(LogPosition id) {
+  context_.snapshots->Check(id, [this, id](absl::Status found) {
+    context_.RunUnlessStopped([this, id, found = std::move(found)] {
+      if (found.ok() || !context_.fault.ok()) return;
+      context_.Log(LogLevel::kError, "snapshot",
+                   absl::StrCat("event=snapshot_damaged end=", id.end.value(), " epoch=", id.epoch.value(), " cause=\"",
+                                found.message(), "\" next=\"serves the one before, and takes another\""));
+      context_.core->SnapshotDamaged(context_.Now(), id);
+      snapshot_schedule_.Request(context_.Now(), [](const absl::StatusOr<LogPosition>&) {});
+    });
+  });
+}
+
+void SnapshotDriver::LogRefusedSnapshot(const SnapshotInfo& info, const absl::Status& why) {
+  refused_snapshots_.Holds(context_.Now(), [&](absl::string_view lasts) {
+    context_.Log(LogLevel::kWarning, "snapshot",
+                 absl::StrCat("event=snapshot_refused leader=", context_.core->leader().id.value(),
+                              " end=", info.id.end.value(), " epoch=", info.id.epoch.value(), " cause=\"",
+                              why.message(), "\" next=\"loaded again later\"", lasts));
+  });
+}
+
+void SnapshotDriver::LogOvertaken(const raft::OvertakenDownload& download) {
+  const bool ours = download.follower == context_.options.self.id;
+  if (!ours) snapshot_schedule_.Overtaken();
+  overtaken_downloads_.Holds(context_.Now(), [&](absl::string_view lasts) {
+    context_.Log(LogLevel::kWarning, "snapshot",
+                 absl::StrCat("event=snapshot_overtaken follower=", download.follower.value(),
+                              " end=", download.snapshot.end.value(), " bytes=", download.bytes,
+                              " cause=\"the leader had removed it before all of it was loaded\" next=\"",
+                              ours ? "begins with a newer one" : "waits longer before it takes the next", "\"", lasts));
+  });
+}
+
+}  // namespace quorate::quorum

@@ -1,0 +1,50 @@
+// File: quorum/snapshot_driver.h
+//
+// Takes snapshots of the sink, and carries out the core's effects on snapshots. Files are touched in snapshot_worker.h;
+// snapshot_schedule.h says when one is due.
+//
+// On the strand.
+#ifndef QUORATE_QUORUM_SNAPSHOT_DRIVER_H_
+#define QUORATE_QUORUM_SNAPSHOT_DRIVER_H_
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "base/lasting.h"
+#include "quorum/commit_feed.h"
+#include "quorum/engine_context.h"
+#include "quorum/log_driver.h"
+#include "quorum/snapshot_schedule.h"
+
+namespace quorate::quorum {
+
+class SnapshotDriver {
+ public:
+  SnapshotDriver(EngineContext& context, SnapshotSchedule& snapshot_schedule, LogDriver& log, CommitFeed& feed)
+      : context_(context), snapshot_schedule_(snapshot_schedule), log_(log), feed_(feed) {}
+
+  [[nodiscard]] bool MayTakeSnapshot() const;
+  void AdvanceSnapshots();
+  void PerformSnapshotEffects(raft::Effects& effects);
+
+ private:
+  void OnCaptured(absl::StatusOr<CapturedState> captured);
+  [[nodiscard]] absl::Status CheckCaptured(const CapturedState& captured) const;
+  void OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written);
+  void CheckSnapshot(LogPosition id);
+  void LogRefusedSnapshot(const SnapshotInfo& info, const absl::Status& why);
+  void LogOvertaken(const raft::OvertakenDownload& download);
+
+  EngineContext& context_;
+  SnapshotSchedule& snapshot_schedule_;
+  LogDriver& log_;
+  CommitFeed& feed_;
+
+  Offset capture_end_;  // of the snapshot that is being taken; unknown yet: the greatest of all
+  LastingCondition failing_snapshots_;
+  LastingCondition refused_snapshots_;
+  LastingCondition overtaken_downloads_;
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_SNAPSHOT_DRIVER_H_
