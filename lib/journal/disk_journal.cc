@@ -3,9 +3,16 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
 #include "base/invariant.h"
+#include "base/overloaded.h"
+#include "journal/adoption.h"
 #include "journal/errors.h"
+#include "journal/log_copy.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
@@ -13,7 +20,6 @@
 namespace quorate::journal {
 namespace {
 
-constexpr uint64_t kCallBytes = 256;     // what a call takes beside its batches
 constexpr uint64_t kQueueOverdraft = 4;  // times queue_bytes: who doesn't ask HasRoom is refused there
 
 absl::Status UnknownPartition(const PartitionKey& key) {
@@ -61,20 +67,20 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
     : options_(std::move(options)),
       last_broker_epoch_(ProvenEpoch(state.catalog)),
       segments_(std::move(segments)),
-      tail_(options_.tail_bytes),
+      queue_(options_.tail_bytes),
       space_(std::make_unique<FreeSpace>(options_, &catalog_)),
-      writer_(options_, segments_.get(), &catalog_, state),
       reader_(options_, segments_.get(), &catalog_),
       read_executor_(options_.executors->MakeSerial("quorate-read")),
       settle_executor_(options_.executors->MakeSerial("quorate-settle")),
       executor_(options_.executors->MakeSerial("quorate-journal")),
-      runner_(executor_.get()) {
+      loop_(options_, {&queue_, segments_.get(), &catalog_, &reader_, executor_.get(), read_executor_.get()}, state) {
   catalog_.With([&](Catalog& catalog) {
     catalog = std::move(state.catalog);
     catalog.QueueAll();
   });
   settler_ = std::make_unique<Settler>(options_, segments_.get(), &catalog_, &reader_, settle_executor_.get(),
-                                       SettlerHooks(), std::move(state.catalogs));
+                                       loop_.SettlerHooks(), std::move(state.catalogs));
+  loop_.Attach(settler_.get());
   compactor_ = std::make_unique<Compactor>(options_, &catalog_, settle_executor_.get(), CompactorHooks());
   settler_->Wake();
   // Nothing that this life acknowledges is certain to survive it: that has to be on disk before.
@@ -83,22 +89,10 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
   }
 }
 
-Settler::Hooks DiskJournal::SettlerHooks() {
-  Settler::Hooks hooks;
-  hooks.durable_end = [this] { return writer_.durable_end(); };
-  hooks.freed = [this] { runner_->Post([this] { WakeWaiters(); }); };
-  hooks.failed = [this](const absl::Status& status) { runner_->Post([this, status] { Die(status); }); };
-  hooks.touch = [this] {
-    std::lock_guard<std::mutex> lock(mutex_);
-    Enqueue(WatermarksCall{}, 0);
-  };
-  return hooks;
-}
-
 DiskJournal::~DiskJournal() {
   {
-    std::lock_guard<std::mutex> lock(mutex_);
-    stopping_ = true;
+    std::lock_guard<std::mutex> lock(queue_.mutex);
+    queue_.stopping = true;
   }
   settler_->Stop();
   compactor_->Stop();
@@ -107,71 +101,52 @@ DiskJournal::~DiskJournal() {
   read_executor_.reset();
   const absl::Status closing = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the journal is being closed");
   compactor_->AnswerAll(closing);
-  if (waits_for_disk_) {
-    Die(MakeError(Reason::kShuttingDown, Outcome::kUnknown, "the journal is being closed while its disk is full"));
-    for (Call& call : calls_) Answer(&call);
-  }
-  // A callback of the last ones may have made further calls.
-  Die(closing);
-  while (true) {
-    TakeCalls();
-    if (calls_.empty()) break;
-    for (Call& call : calls_) Answer(&call);
-  }
-  for (Task& ready : waiting_for_room_) std::move(ready)();
+  loop_.Close(closing);
 }
 
-// ---- The callers' side ----
+// ---- Calls ----
 
 Tail::Partition* DiskJournal::FindPartition(const PartitionKey& key) {
-  Tail::Partition* partition = tail_.Find(key);
+  Tail::Partition* partition = queue_.tail.Find(key);
   if (partition != nullptr) return partition->removed ? nullptr : partition;
   return catalog_.With([&](Catalog& catalog) -> Tail::Partition* {
     const PartitionLog* log = catalog.Find(key);
-    return log == nullptr ? nullptr : tail_.Add(key, log->end, log->high_watermark);
+    return log == nullptr ? nullptr : queue_.tail.Add(key, log->end, log->high_watermark);
   });
 }
 
-void DiskJournal::Enqueue(Body body, uint64_t bytes) {
-  Call call{std::move(body), ++last_call_, bytes + kCallBytes};
-  queue_bytes_ += call.bytes;
-  queue_.push_back(std::move(call));
-  if (stopping_ || std::exchange(scheduled_, true)) return;  // the destructor works the rest off
-  runner_->Post([this] { Drain(); });
-}
-
 bool DiskJournal::Has(PartitionKey key) {
-  std::lock_guard<std::mutex> lock(mutex_);
+  std::lock_guard<std::mutex> lock(queue_.mutex);
   return FindPartition(key) != nullptr;
 }
 
 void DiskJournal::Create(PartitionKey key, std::string topic, Done done) {
-  std::lock_guard<std::mutex> lock(mutex_);
-  ChangeCall call{key, std::nullopt, std::move(done), dead_};
+  std::lock_guard<std::mutex> lock(queue_.mutex);
+  ChangeCall call{key, std::nullopt, std::move(done), queue_.dead};
   if (topic.empty() || topic.size() > limits::kTopicNameBytesMax || key.partition < 0) {
     call.refusal = InvalidError(absl::StrCat("no partition can be called ", topic, "-", key.partition));
   }
   if (call.refusal.ok() && FindPartition(key) == nullptr) {
-    tail_.Add(key, Offset(0), Offset(0));
+    queue_.tail.Add(key, Offset(0), Offset(0));
     call.change = Change{};
     call.change->type = Change::Type::kCreate;
     call.change->topic = std::move(topic);
   }
-  Enqueue(std::move(call), 0);
+  loop_.Enqueue(std::move(call), 0);
 }
 
 void DiskJournal::Remove(PartitionKey key, Done done) {
-  std::lock_guard<std::mutex> lock(mutex_);
-  ChangeCall call{key, std::nullopt, std::move(done), dead_};
+  std::lock_guard<std::mutex> lock(queue_.mutex);
+  ChangeCall call{key, std::nullopt, std::move(done), queue_.dead};
   Tail::Partition* partition = FindPartition(key);
   if (call.refusal.ok() && partition != nullptr) {
-    partition = tail_.Add(key, Offset(0), Offset(0));
+    partition = queue_.tail.Add(key, Offset(0), Offset(0));
     partition->removed = true;
-    partition->call = last_call_ + 1;
+    partition->call = queue_.last_call + 1;
     call.change = Change{};
     call.change->type = Change::Type::kRemove;
   }
-  Enqueue(std::move(call), 0);
+  loop_.Enqueue(std::move(call), 0);
 }
 
 void DiskJournal::Append(std::vector<PartitionAppend> appends, Done done) {
@@ -187,21 +162,22 @@ void DiskJournal::Append(std::vector<PartitionAppend> appends, Done done) {
     bytes += summary->bytes;
     call.summaries.push_back(*std::move(summary));
   }
-  std::lock_guard<std::mutex> lock(mutex_);
-  if (call.refusal.ok() && dead_.ok() && space == FreeSpace::State::kNone) call.refusal = FullError(options_.path);
+  std::lock_guard<std::mutex> lock(queue_.mutex);
+  if (call.refusal.ok() && queue_.dead.ok() && space == FreeSpace::State::kNone)
+    call.refusal = FullError(options_.path);
   if (call.refusal.ok()) call.refusal = CheckAppends(call.appends, call.summaries);
   if (call.refusal.ok()) {
     AppendToTail(call.appends, call.summaries);
     space_->Take(bytes);
   }
   const bool refused = !call.refusal.ok();
-  Enqueue(std::move(call), refused ? 0 : bytes);
+  loop_.Enqueue(std::move(call), refused ? 0 : bytes);
 }
 
 absl::Status DiskJournal::CheckAppends(const std::vector<PartitionAppend>& appends,
                                        const std::vector<BatchesSummary>& summaries) {
-  if (!dead_.ok()) return dead_;
-  if (queue_bytes_ > kQueueOverdraft * options_.queue_bytes) {
+  if (!queue_.dead.ok()) return queue_.dead;
+  if (queue_.bytes > kQueueOverdraft * options_.queue_bytes) {
     return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                      absl::StrCat("more than ", kQueueOverdraft * options_.queue_bytes, " bytes wait for the journal"));
   }
@@ -213,7 +189,7 @@ absl::Status DiskJournal::CheckAppends(const std::vector<PartitionAppend>& appen
       return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
                        absl::StrCat("one append to a partition has at most ", kFrameBodyBytesMax, " bytes"));
     }
-    const bool twice = std::exchange(partition->call, last_call_ + 1) == last_call_ + 1;
+    const bool twice = std::exchange(partition->call, queue_.last_call + 1) == queue_.last_call + 1;
     if (twice || partition->changing > 0 || summaries[i].first < partition->end) {
       return InvalidError(absl::StrCat("a batch at offset ", summaries[i].first.value(), " doesn't continue ",
                                        key.topic.ToString(), "-", key.partition, ", which ",
@@ -228,7 +204,7 @@ void DiskJournal::AppendToTail(const std::vector<PartitionAppend>& appends,
                                const std::vector<BatchesSummary>& summaries) {
   for (size_t i = 0; i < appends.size(); ++i) {
     const PartitionAppend& append = appends[i];
-    Tail::Partition* partition = tail_.Find(append.key);
+    Tail::Partition* partition = queue_.tail.Find(append.key);
     if (!QUORATE_INVARIANT(partition != nullptr, "partition=", append.key.partition)) continue;
     for (const Piece& piece : append.batches) {
       Offset first = summaries[i].first;
@@ -239,7 +215,7 @@ void DiskJournal::AppendToTail(const std::vector<PartitionAppend>& appends,
         first = of_piece.first;
         last = of_piece.last;
       }
-      tail_.Append(append.key, partition, Tail::Entry{first, last, last_call_ + 1, piece});
+      queue_.tail.Append(append.key, partition, Tail::Entry{first, last, queue_.last_call + 1, piece});
     }
     QUORATE_INVARIANT(partition->end == summaries[i].last + 1, "end=", partition->end.value(),
                       " last=", summaries[i].last.value());
@@ -248,8 +224,8 @@ void DiskJournal::AppendToTail(const std::vector<PartitionAppend>& appends,
 }
 
 void DiskJournal::StartEpoch(PartitionKey key, Epoch epoch, Done done) {
-  std::lock_guard<std::mutex> lock(mutex_);
-  ChangeCall call{key, std::nullopt, std::move(done), dead_};
+  std::lock_guard<std::mutex> lock(queue_.mutex);
+  ChangeCall call{key, std::nullopt, std::move(done), queue_.dead};
   const Tail::Partition* partition = FindPartition(key);
   if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
   if (call.refusal.ok() && partition->changing > 0) call.refusal = InvalidError("the partition is being truncated");
@@ -259,12 +235,12 @@ void DiskJournal::StartEpoch(PartitionKey key, Epoch epoch, Done done) {
     call.change->epoch = epoch;
     call.change->offset = partition->end;
   }
-  Enqueue(std::move(call), 0);
+  loop_.Enqueue(std::move(call), 0);
 }
 
 void DiskJournal::RaiseStart(PartitionKey key, Offset start, Done done) {
-  std::lock_guard<std::mutex> lock(mutex_);
-  ChangeCall call{key, std::nullopt, std::move(done), dead_};
+  std::lock_guard<std::mutex> lock(queue_.mutex);
+  ChangeCall call{key, std::nullopt, std::move(done), queue_.dead};
   Tail::Partition* partition = FindPartition(key);
   if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
   if (call.refusal.ok() && start > partition->end) {
@@ -273,43 +249,43 @@ void DiskJournal::RaiseStart(PartitionKey key, Offset start, Done done) {
   }
   if (call.refusal.ok()) {
     partition->high_watermark = std::max(partition->high_watermark, start);
-    tail_.Forget(partition, start);
+    queue_.tail.Forget(partition, start);
     call.change = Change{};
     call.change->type = Change::Type::kRaiseStart;
     call.change->offset = start;
   }
-  Enqueue(std::move(call), 0);
+  loop_.Enqueue(std::move(call), 0);
 }
 
 void DiskJournal::Truncate(PartitionKey key, Offset offset, OffsetDone done) {
-  std::lock_guard<std::mutex> lock(mutex_);
-  TruncateCall call{key, offset, std::move(done), dead_};
+  std::lock_guard<std::mutex> lock(queue_.mutex);
+  TruncateCall call{key, offset, std::move(done), queue_.dead};
   Tail::Partition* partition = FindPartition(key);
   if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
   if (call.refusal.ok() && offset.value() < 0) call.refusal = InvalidError("an offset isn't negative");
   if (call.refusal.ok()) ++partition->changing;
-  Enqueue(std::move(call), 0);
+  loop_.Enqueue(std::move(call), 0);
 }
 
 void DiskJournal::Reset(PartitionKey key, Offset offset, Done done) {
-  std::lock_guard<std::mutex> lock(mutex_);
-  ChangeCall call{key, std::nullopt, std::move(done), dead_};
+  std::lock_guard<std::mutex> lock(queue_.mutex);
+  ChangeCall call{key, std::nullopt, std::move(done), queue_.dead};
   Tail::Partition* partition = FindPartition(key);
   if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
   if (call.refusal.ok() && offset.value() < 0) call.refusal = InvalidError("an offset isn't negative");
   if (call.refusal.ok()) {
-    tail_.Cut(partition, Offset(0));
+    queue_.tail.Cut(partition, Offset(0));
     partition->end = partition->known_from = partition->high_watermark = offset;
     call.change = Change{};
     call.change->type = Change::Type::kReset;
     call.change->offset = offset;
   }
-  Enqueue(std::move(call), 0);
+  loop_.Enqueue(std::move(call), 0);
 }
 
 void DiskJournal::SaveNote(PartitionKey key, Offset offset, std::string note, Done done) {
-  std::lock_guard<std::mutex> lock(mutex_);
-  NoteCall call{key, offset, std::move(note), std::move(done), dead_};
+  std::lock_guard<std::mutex> lock(queue_.mutex);
+  NoteCall call{key, offset, std::move(note), std::move(done), queue_.dead};
   const Tail::Partition* partition = FindPartition(key);
   if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
   if (call.refusal.ok() && call.note.size() > kNoteBytesMax) {
@@ -320,44 +296,39 @@ void DiskJournal::SaveNote(PartitionKey key, Offset offset, std::string note, Do
     call.refusal = InvalidError(absl::StrCat("there is no offset ", offset.value(), " to note something at"));
   }
   const uint64_t bytes = call.note.size();
-  Enqueue(std::move(call), bytes);
+  loop_.Enqueue(std::move(call), bytes);
 }
 
 void DiskJournal::SetBrokerEpoch(int64_t broker_epoch, Done done) {
-  std::lock_guard<std::mutex> lock(mutex_);
+  std::lock_guard<std::mutex> lock(queue_.mutex);
   broker_epoch_ = broker_epoch;
-  ChangeCall call{PartitionKey(), Change(), std::move(done), dead_};
+  ChangeCall call{PartitionKey(), Change(), std::move(done), queue_.dead};
   call.change->type = Change::Type::kBrokerEpoch;
   // Without a flush a crash may lose what was acknowledged: then this directory can't vouch for its broker.
   call.change->offset = Offset(options_.flush == FlushMode::kNone ? kNoEpoch : broker_epoch);
-  Enqueue(std::move(call), 0);
+  loop_.Enqueue(std::move(call), 0);
 }
 
 void DiskJournal::RaiseWatermark(PartitionKey key, Offset high_watermark) {
-  std::lock_guard<std::mutex> lock(mutex_);
+  std::lock_guard<std::mutex> lock(queue_.mutex);
   Tail::Partition* partition = FindPartition(key);
   if (partition == nullptr || high_watermark <= partition->high_watermark) return;
   partition->high_watermark = std::min(high_watermark, partition->end);
   if (std::exchange(partition->watermark_is_new, true)) return;
-  risen_.push_back(key);
-  if (risen_.size() > 1 || stopping_) return;
-  runner_->Post([this] {
-    mark_is_old_ = true;
-    ArmTimer();
-  });
+  loop_.NoteRisen(key);
 }
 
 std::optional<std::vector<Piece>> DiskJournal::ReadTail(PartitionKey key, Offset from, size_t max_bytes) {
-  std::lock_guard<std::mutex> lock(mutex_);
+  std::lock_guard<std::mutex> lock(queue_.mutex);
   const Tail::Partition* partition = FindPartition(key);
   if (partition == nullptr) return std::nullopt;
-  return tail_.Read(*partition, from, max_bytes);
+  return queue_.tail.Read(*partition, from, max_bytes);
 }
 
 void DiskJournal::Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone done) {
   {
-    std::lock_guard<std::mutex> lock(mutex_);
-    if (!stopping_) {
+    std::lock_guard<std::mutex> lock(queue_.mutex);
+    if (!queue_.stopping) {
       read_executor_->Post([this, key, from, max_bytes, done = std::move(done)]() mutable {
         std::move(done)(ReadAnywhere(key, from, max_bytes));
       });
@@ -366,8 +337,8 @@ void DiskJournal::Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone
   }
   // Answered by the destructor, in its turn.
   const absl::Status closing = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the journal is being closed");
-  std::lock_guard<std::mutex> lock(mutex_);
-  Enqueue(
+  std::lock_guard<std::mutex> lock(queue_.mutex);
+  loop_.Enqueue(
       ChangeCall{key, std::nullopt,
                  [done = std::move(done), closing](const absl::Status&) mutable { std::move(done)(closing); }, closing},
       0);
@@ -379,12 +350,13 @@ absl::StatusOr<std::vector<Piece>> DiskJournal::ReadAnywhere(const PartitionKey&
     absl::StatusOr<std::vector<Piece>> pieces = reader_.Read(key, from, max_bytes);
     if (ReasonOf(pieces.status()) == Reason::kCorruption) NoteDamage(key, pieces.status());
     if (!pieces.ok() || !pieces->empty()) return pieces;
-    std::lock_guard<std::mutex> lock(mutex_);
+    std::lock_guard<std::mutex> lock(queue_.mutex);
     const Tail::Partition* partition = FindPartition(key);
     if (partition == nullptr) return pieces;
     // Nothing is on disk from `from` on, unless it left the memory after we looked.
     if (std::exchange(in_memory_from, partition->known_from) != partition->known_from) continue;
-    return tail_.Read(*partition, std::max(from, partition->known_from), max_bytes).value_or(std::vector<Piece>());
+    return queue_.tail.Read(*partition, std::max(from, partition->known_from), max_bytes)
+        .value_or(std::vector<Piece>());
   }
 }
 
@@ -402,41 +374,118 @@ void DiskJournal::NoteDamage(const PartitionKey& key, const absl::Status& damage
 }
 
 void DiskJournal::Open(PartitionKey key, StateDone done) {
-  std::lock_guard<std::mutex> lock(mutex_);
-  Enqueue(OpenCall{key, std::move(done)}, 0);
-}
-
-bool DiskJournal::HasRoomLocked() const {
-  return queue_bytes_ < options_.queue_bytes && segments_->used_bytes() <= options_.journal_bytes / 4 * 3;
+  std::lock_guard<std::mutex> lock(queue_.mutex);
+  loop_.Enqueue(OpenCall{key, std::move(done)}, 0);
 }
 
 bool DiskJournal::HasRoom() const {
-  std::lock_guard<std::mutex> lock(mutex_);
-  return HasRoomLocked();
+  std::lock_guard<std::mutex> lock(queue_.mutex);
+  return loop_.HasRoomLocked();
 }
 
 void DiskJournal::WhenRoom(Task ready) {
-  std::lock_guard<std::mutex> lock(mutex_);
-  waiting_for_room_.push_back(std::move(ready));
-  if (!stopping_) runner_->Post([this] { WakeWaiters(); });
+  std::lock_guard<std::mutex> lock(queue_.mutex);
+  loop_.WhenRoom(std::move(ready));
 }
 
 absl::Status DiskJournal::CheckAppend() const {
   const FreeSpace::State space = space_->Look();
-  std::lock_guard<std::mutex> lock(mutex_);
-  return dead_.ok() && space != FreeSpace::State::kEnough ? FullError(options_.path) : dead_;
+  std::lock_guard<std::mutex> lock(queue_.mutex);
+  return queue_.dead.ok() && space != FreeSpace::State::kEnough ? FullError(options_.path) : queue_.dead;
 }
 
 void DiskJournal::Settle(absl::Duration limit, Done done) {
   if (options_.flush == FlushMode::kNone) {
     // All that was acknowledged is flushed with this, and nothing else comes: now the directory has everything.
-    std::lock_guard<std::mutex> lock(mutex_);
-    ChangeCall call{PartitionKey(), Change(), [](const absl::Status&) {}, dead_};
+    std::lock_guard<std::mutex> lock(queue_.mutex);
+    ChangeCall call{PartitionKey(), Change(), [](const absl::Status&) {}, queue_.dead};
     call.change->type = Change::Type::kBrokerEpoch;
     call.change->offset = Offset(broker_epoch_);
-    Enqueue(std::move(call), 0);
+    loop_.Enqueue(std::move(call), 0);
   }
   settler_->SettleAll(limit, std::move(done));
+}
+
+// ---- A partition's files ----
+
+std::vector<KnownPartition> DiskJournal::Partitions() const {
+  return catalog_.With([](const Catalog& catalog) {
+    std::vector<KnownPartition> out;
+    out.reserve(catalog.partitions.size());
+    for (const auto& [key, log] : catalog.partitions) {
+      out.push_back({key, log.topic, log.start, log.high_watermark, log.end, log.TotalBytes(), !log.damage.empty()});
+    }
+    return out;
+  });
+}
+
+std::vector<LogPart> DiskJournal::Parts(PartitionKey key) const {
+  return catalog_.With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(key);
+    return log == nullptr ? std::vector<LogPart>() : log->Parts();
+  });
+}
+
+void DiskJournal::SeekTime(PartitionKey key, Offset from, int64_t timestamp, OffsetDone done) {
+  const std::lock_guard<std::mutex> lock(queue_.mutex);
+  if (!queue_.stopping) {
+    read_executor_->Post([this, key, from, timestamp, done = std::move(done)]() mutable {
+      std::move(done)(reader_.SeekTime(key, from, timestamp));
+    });
+    return;
+  }
+  // Answered by the destructor, in its turn.
+  const absl::Status closing = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the journal is being closed");
+  Done refuse = [done = std::move(done)](const absl::Status& status) mutable { std::move(done)(status); };
+  loop_.Enqueue(ChangeCall{key, std::nullopt, std::move(refuse), closing}, 0);
+}
+
+void DiskJournal::Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) {
+  std::lock_guard<std::mutex> lock(queue_.mutex);
+  const Tail::Partition* partition = FindPartition(key);
+  loop_.Enqueue(RetainCall{key, limits, std::move(done), partition == nullptr ? kNoOffset : partition->high_watermark},
+                0);
+}
+
+void DiskJournal::Compact(PartitionKey key, CompactionLimits limits, Done done) {
+  compactor_->Compact(key, limits, std::move(done));
+}
+
+void DiskJournal::SetFileLimits(PartitionKey key, FileLimits limits) { settler_->SetFileLimits(key, limits); }
+
+void DiskJournal::Adopt(PartitionKey key, const CopiedLog& log, Done done) {
+  const std::lock_guard<std::mutex> lock(queue_.mutex);
+  ChangeCall call{key, std::nullopt, std::move(done), queue_.dead};
+  Tail::Partition* partition = FindPartition(key);
+  if (call.refusal.ok() && partition == nullptr) call.refusal = InvalidError("there is no such partition");
+  if (call.refusal.ok() && (partition->end > Offset(0) || partition->changing > 0)) {
+    call.refusal = InvalidError("the partition has records, or had some");
+  }
+  if (!call.refusal.ok()) return loop_.Enqueue(std::move(call), 0);
+  ++partition->changing;
+  call.adopts = true;
+  // The partition's directory is swept on the settler's thread, so the files are put into it there.
+  settle_executor_->Post([this, log, call = std::move(call)]() mutable {
+    absl::StatusOr<Change> change = PlaceCopy(options_.files, options_.path, &catalog_, call.key, log);
+    const std::lock_guard<std::mutex> lock(queue_.mutex);
+    call.refusal = change.ok() ? queue_.dead : change.status();
+    if (call.refusal.ok()) call.change = *std::move(change);
+    loop_.Enqueue(std::move(call), 0);
+  });
+}
+
+Compactor::Hooks DiskJournal::CompactorHooks() {
+  Compactor::Hooks hooks;
+  hooks.catalogs_written = [this] { return settler_->catalogs_written(); };
+  hooks.want_catalogs = [this] { settler_->WantCatalogs(); };
+  hooks.file_limits = [this](const PartitionKey& key) { return settler_->LimitsOf(key); };
+  hooks.has_room = [this](uint64_t bytes) { return space_->HasRoomFor(bytes); };
+  hooks.write = [this](const PartitionKey& key, Change change, Done done) {
+    std::lock_guard<std::mutex> lock(queue_.mutex);
+    loop_.Enqueue(ChangeCall{key, std::move(change), std::move(done), queue_.dead}, 0);
+  };
+  hooks.damaged = [this](const PartitionKey& key, const absl::Status& damage) { NoteDamage(key, damage); };
+  return hooks;
 }
 
 }  // namespace quorate::journal

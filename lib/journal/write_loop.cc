@@ -1,12 +1,16 @@
-// The writer's side: what the thread `quorate-journal` does with the calls that wait.
+#include "journal/write_loop.h"
 
 #include <algorithm>
+#include <mutex>
+#include <string>
 #include <utility>
+#include <variant>
 
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "base/invariant.h"
 #include "base/overloaded.h"
-#include "journal/disk_journal.h"
 #include "journal/errors.h"
 #include "journal/retention.h"
 #include "quorate/status.h"
@@ -14,6 +18,7 @@
 namespace quorate::journal {
 namespace {
 
+constexpr uint64_t kCallBytes = 256;                // what a call takes beside its batches
 constexpr uint64_t kGroupBytes = 4u << 20;          // a group takes no further call beyond this
 constexpr uint64_t kUnflushedBytesMax = 32u << 20;  // with FlushMode::kNone
 constexpr absl::Duration kTimerInterval = absl::Seconds(1);
@@ -21,16 +26,81 @@ constexpr absl::Duration kFullDiskInterval = absl::Milliseconds(200);
 
 }  // namespace
 
-void DiskJournal::TakeCalls() {
-  std::lock_guard<std::mutex> lock(mutex_);
+WriteLoop::WriteLoop(const JournalOptions& options, const Parts& parts, const RecoveredJournal& state)
+    : options_(options),
+      queue_(*parts.queue),
+      segments_(parts.segments),
+      catalog_(*parts.catalog),
+      reader_(*parts.reader),
+      runner_(parts.runner),
+      read_executor_(parts.read_executor),
+      writer_(options, parts.segments, parts.catalog, state) {}
+
+Settler::Hooks WriteLoop::SettlerHooks() {
+  Settler::Hooks hooks;
+  hooks.durable_end = [this] { return writer_.durable_end(); };
+  hooks.freed = [this] { runner_->Post([this] { WakeWaiters(); }); };
+  hooks.failed = [this](const absl::Status& status) { runner_->Post([this, status] { Die(status); }); };
+  hooks.touch = [this] {
+    std::lock_guard<std::mutex> lock(queue_.mutex);
+    Enqueue(WatermarksCall{}, 0);
+  };
+  return hooks;
+}
+
+void WriteLoop::Enqueue(CallBody body, uint64_t bytes) {
+  Call call{std::move(body), ++queue_.last_call, bytes + kCallBytes};
+  queue_.bytes += call.bytes;
+  queue_.calls.push_back(std::move(call));
+  if (queue_.stopping || std::exchange(queue_.scheduled, true)) return;  // the destructor works the rest off
+  runner_->Post([this] { Drain(); });
+}
+
+bool WriteLoop::HasRoomLocked() const {
+  return queue_.bytes < options_.queue_bytes && segments_->used_bytes() <= options_.journal_bytes / 4 * 3;
+}
+
+void WriteLoop::NoteRisen(const PartitionKey& key) {
+  queue_.risen.push_back(key);
+  if (queue_.risen.size() > 1 || queue_.stopping) return;
+  runner_->Post([this] {
+    mark_is_old_ = true;
+    ArmTimer();
+  });
+}
+
+void WriteLoop::WhenRoom(Task ready) {
+  queue_.waiting_for_room.push_back(std::move(ready));
+  if (!queue_.stopping) runner_->Post([this] { WakeWaiters(); });
+}
+
+void WriteLoop::Close(const absl::Status& closing) {
+  if (waits_for_disk_) {
+    Die(MakeError(Reason::kShuttingDown, Outcome::kUnknown, "the journal is being closed while its disk is full"));
+    for (Call& call : calls_) Answer(&call);
+  }
+  // A callback of the last ones may have made further calls.
+  Die(closing);
+  while (true) {
+    TakeCalls();
+    if (calls_.empty()) break;
+    for (Call& call : calls_) Answer(&call);
+  }
+  for (Task& ready : queue_.waiting_for_room) std::move(ready)();
+}
+
+// ---- On the thread ----
+
+void WriteLoop::TakeCalls() {
+  std::lock_guard<std::mutex> lock(queue_.mutex);
   calls_.clear();
-  for (uint64_t bytes = 0; !queue_.empty() && bytes < kGroupBytes; queue_.pop_front()) {
-    bytes += queue_.front().bytes;
-    calls_.push_back(std::move(queue_.front()));
+  for (uint64_t bytes = 0; !queue_.calls.empty() && bytes < kGroupBytes; queue_.calls.pop_front()) {
+    bytes += queue_.calls.front().bytes;
+    calls_.push_back(std::move(queue_.calls.front()));
   }
 }
 
-void DiskJournal::Drain() {
+void WriteLoop::Drain() {
   const InvariantScope invariants;  // what breaks puts the directory out of service, as a failed write does
   const bool has_waited = std::exchange(waits_for_disk_, false);
   if (!has_waited) {
@@ -51,15 +121,15 @@ void DiskJournal::Drain() {
   WakeWaiters();
   settler_->Wake();
   {
-    std::lock_guard<std::mutex> lock(mutex_);
-    scheduled_ = !queue_.empty();
-    if (!scheduled_) return;
+    std::lock_guard<std::mutex> lock(queue_.mutex);
+    queue_.scheduled = !queue_.calls.empty();
+    if (!queue_.scheduled) return;
   }
   runner_->Post([this] { Drain(); });  // and not a loop: timers get their turn
 }
 
-absl::Status DiskJournal::StageAll() {
-  if (!dead_.ok()) return dead_;
+absl::Status WriteLoop::StageAll() {
+  if (!queue_.dead.ok()) return queue_.dead;
   for (; staged_ < calls_.size(); ++staged_) {
     if (absl::Status status = Stage(&calls_[staged_]); !status.ok()) return status;
   }
@@ -67,7 +137,7 @@ absl::Status DiskJournal::StageAll() {
 }
 
 // Others filled the disk, in spite of the reserve. What waits is written as soon as there is room.
-void DiskJournal::WaitForDisk(const absl::Status& full, bool again) {
+void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
   waits_for_disk_ = true;
   if (!again) {
     options_.log_sink->Write(LogLevel::kError, "journal",
@@ -76,7 +146,7 @@ void DiskJournal::WaitForDisk(const absl::Status& full, bool again) {
   runner_->PostAt(options_.clock->Now() + kFullDiskInterval, [this] { Drain(); });
 }
 
-absl::Status DiskJournal::Stage(Call* call) {
+absl::Status WriteLoop::Stage(Call* call) {
   if (auto* append = std::get_if<AppendCall>(&call->body)) {
     if (!append->refusal.ok()) return absl::OkStatus();
     for (size_t i = 0; i < append->appends.size(); ++i) {
@@ -118,7 +188,7 @@ absl::Status DiskJournal::Stage(Call* call) {
   return absl::OkStatus();
 }
 
-absl::Status DiskJournal::StageTruncation(TruncateCall* call) {
+absl::Status WriteLoop::StageTruncation(TruncateCall* call) {
   if (!call->refusal.ok()) return absl::OkStatus();
   // Where the batch begins that holds the offset is known of what has taken effect.
   if (writer_.Concerns(call->key)) {
@@ -142,7 +212,7 @@ absl::Status DiskJournal::StageTruncation(TruncateCall* call) {
   return absl::OkStatus();
 }
 
-absl::Status DiskJournal::StageReplacement(ChangeCall* call) {
+absl::Status WriteLoop::StageReplacement(ChangeCall* call) {
   // A truncation that comes before it ends the compaction; a record, the adoption.
   if (writer_.Concerns(call->key)) {
     if (absl::Status status = FlushAll(); !status.ok()) return status;
@@ -160,7 +230,7 @@ absl::Status DiskJournal::StageReplacement(ChangeCall* call) {
   return absl::OkStatus();
 }
 
-bool DiskJournal::StageRetention(RetainCall* call) {
+bool WriteLoop::StageRetention(RetainCall* call) {
   const int64_t now_ms = absl::ToUnixMillis(options_.clock->WallNow());
   Change change;
   change.type = Change::Type::kRaiseStart;
@@ -177,12 +247,12 @@ bool DiskJournal::StageRetention(RetainCall* call) {
   return rises;
 }
 
-absl::Status DiskJournal::FlushAll() {
+absl::Status WriteLoop::FlushAll() {
   if (absl::Status status = writer_.Write(); !status.ok()) return status;
   return writer_.Flush();
 }
 
-absl::Status DiskJournal::Commit() {
+absl::Status WriteLoop::Commit() {
   const bool answers_early = options_.flush == FlushMode::kNone;
   if (absl::Status status = writer_.Write(); !status.ok()) return status;
   if (answers_early && !must_flush_ && writer_.unflushed_bytes() < kUnflushedBytesMax) return absl::OkStatus();
@@ -190,35 +260,35 @@ absl::Status DiskJournal::Commit() {
   return writer_.Flush();
 }
 
-void DiskJournal::Finish() {
-  std::lock_guard<std::mutex> lock(mutex_);
+void WriteLoop::Finish() {
+  std::lock_guard<std::mutex> lock(queue_.mutex);
   for (Call& call : calls_) {
     // Calls are answered in their order, each once.
     QUORATE_INVARIANT(call.number > written_call_, "call=", call.number, " after=", written_call_);
-    QUORATE_INVARIANT(queue_bytes_ >= call.bytes, "call=", call.bytes, " of=", queue_bytes_);
+    QUORATE_INVARIANT(queue_.bytes >= call.bytes, "call=", call.bytes, " of=", queue_.bytes);
     written_call_ = std::max(written_call_, call.number);
-    queue_bytes_ -= call.bytes;
+    queue_.bytes -= call.bytes;
     if (const auto* truncation = std::get_if<TruncateCall>(&call.body)) {
-      Tail::Partition* partition = tail_.Find(truncation->key);
+      Tail::Partition* partition = queue_.tail.Find(truncation->key);
       // One that was removed, or made anew meanwhile, isn't changing.
       if (partition == nullptr || partition->changing == 0) continue;
       --partition->changing;
-      if (!dead_.ok() || !truncation->refusal.ok() || truncation->offset >= partition->end) continue;
-      tail_.Cut(partition, truncation->offset);
+      if (!queue_.dead.ok() || !truncation->refusal.ok() || truncation->offset >= partition->end) continue;
+      queue_.tail.Cut(partition, truncation->offset);
       partition->high_watermark = std::min(partition->high_watermark, partition->end);
     } else if (const auto* change = std::get_if<ChangeCall>(&call.body)) {
-      const Tail::Partition* partition = tail_.Find(change->key);
+      const Tail::Partition* partition = queue_.tail.Find(change->key);
       if (partition == nullptr) continue;
       // After an adoption the catalog knows where the partition ends.
       const bool is_over = partition->removed ? partition->call == call.number : change->adopts;
-      if (is_over) tail_.Erase(change->key);
+      if (is_over) queue_.tail.Erase(change->key);
     }
   }
-  if (writer_.unflushed_bytes() == 0) tail_.SetDurable(written_call_);
+  if (writer_.unflushed_bytes() == 0) queue_.tail.SetDurable(written_call_);
 }
 
-void DiskJournal::Answer(Call* call) {
-  const auto status_of = [&](const absl::Status& refusal) { return refusal.ok() ? dead_ : refusal; };
+void WriteLoop::Answer(Call* call) {
+  const auto status_of = [&](const absl::Status& refusal) { return refusal.ok() ? queue_.dead : refusal; };
   const auto offset_of = [&](const absl::Status& refusal, Offset offset) {
     const absl::Status status = status_of(refusal);
     return status.ok() ? absl::StatusOr<Offset>(offset) : absl::StatusOr<Offset>(status);
@@ -236,9 +306,9 @@ void DiskJournal::Answer(Call* call) {
              call->body);
 }
 
-void DiskJournal::AnswerOpen(OpenCall* open) {
-  if (!dead_.ok()) {
-    std::move(open->done)(dead_);
+void WriteLoop::AnswerOpen(OpenCall* open) {
+  if (!queue_.dead.ok()) {
+    std::move(open->done)(queue_.dead);
     return;
   }
   // The note may lie in a file: that is the reader's work.
@@ -246,11 +316,11 @@ void DiskJournal::AnswerOpen(OpenCall* open) {
       [this, key = open->key, done = std::move(open->done)]() mutable { std::move(done)(reader_.ReadState(key)); });
 }
 
-void DiskJournal::Die(absl::Status status) {
+void WriteLoop::Die(absl::Status status) {
   {
-    std::lock_guard<std::mutex> lock(mutex_);
-    if (!dead_.ok()) return;
-    dead_ = status;
+    std::lock_guard<std::mutex> lock(queue_.mutex);
+    if (!queue_.dead.ok()) return;
+    queue_.dead = status;
     settler_->Stop();  // a frame that failed may be read by the next start: nothing may have moved since
   }
   if (ReasonOf(status) == Reason::kShuttingDown) return;
@@ -261,18 +331,18 @@ void DiskJournal::Die(absl::Status status) {
 }
 
 // A second after the last batches one more frame says that they are durable, and how far the high watermarks have come.
-void DiskJournal::ArmTimer() {
+void WriteLoop::ArmTimer() {
   const bool wanted = mark_is_old_ || writer_.unflushed_bytes() > 0;
-  if (!wanted || !dead_.ok() || std::exchange(timer_armed_, true)) return;
+  if (!wanted || !queue_.dead.ok() || std::exchange(timer_armed_, true)) return;
   runner_->PostAt(options_.clock->Now() + kTimerInterval, [this] { OnTimer(); });
 }
 
-void DiskJournal::OnTimer() {
+void WriteLoop::OnTimer() {
   timer_armed_ = false;
-  std::unique_lock<std::mutex> lock(mutex_);
+  std::unique_lock<std::mutex> lock(queue_.mutex);
   WatermarksCall call;
-  for (const PartitionKey& key : std::exchange(risen_, {})) {
-    Tail::Partition* partition = tail_.Find(key);
+  for (const PartitionKey& key : std::exchange(queue_.risen, {})) {
+    Tail::Partition* partition = queue_.tail.Find(key);
     if (partition == nullptr || !std::exchange(partition->watermark_is_new, false)) continue;
     call.watermarks.push_back(Watermark{key, partition->high_watermark});
   }
@@ -286,12 +356,12 @@ void DiskJournal::OnTimer() {
   }
 }
 
-void DiskJournal::WakeWaiters() {
+void WriteLoop::WakeWaiters() {
   std::vector<Task> ready;
   {
-    std::lock_guard<std::mutex> lock(mutex_);
-    if (waiting_for_room_.empty() || !HasRoomLocked()) return;
-    ready.swap(waiting_for_room_);
+    std::lock_guard<std::mutex> lock(queue_.mutex);
+    if (queue_.waiting_for_room.empty() || !HasRoomLocked()) return;
+    ready.swap(queue_.waiting_for_room);
   }
   for (Task& task : ready) std::move(task)();
 }

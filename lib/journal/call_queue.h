@@ -1,0 +1,90 @@
+// File: journal/call_queue.h
+//
+// The calls that wait for the journal's writer, and the rest of the state that callers (disk_journal.h) and writer
+// (write_loop.h) share.
+//
+// Locks: the queue's first, the catalog's second; neither is held while the disk works or a callback runs.
+#ifndef QUORATE_JOURNAL_CALL_QUEUE_H_
+#define QUORATE_JOURNAL_CALL_QUEUE_H_
+
+#include <cstdint>
+#include <deque>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "journal/catalog.h"
+#include "journal/group_writer.h"
+#include "journal/journal.h"
+#include "journal/tail.h"
+
+namespace quorate::journal {
+
+// A `refusal` was decided in the call, and is answered when its turn comes.
+struct AppendCall {
+  std::vector<PartitionAppend> appends;
+  std::vector<BatchesSummary> summaries;
+  Journal::Done done;
+  absl::Status refusal;
+};
+struct ChangeCall {
+  PartitionKey key;
+  std::optional<Change> change;  // none: there is nothing to do
+  Journal::Done done;
+  absl::Status refusal;
+  bool adopts = false;  // a log from elsewhere
+};
+struct TruncateCall {
+  PartitionKey key;
+  Offset offset;
+  Journal::OffsetDone done;
+  absl::Status refusal;
+};
+struct NoteCall {
+  PartitionKey key;
+  Offset offset;
+  std::string note;
+  Journal::Done done;
+  absl::Status refusal;
+};
+struct RetainCall {
+  PartitionKey key;
+  RetentionLimits limits;
+  Journal::OffsetDone done;
+  Offset high_watermark;
+};
+struct OpenCall {
+  PartitionKey key;
+  Journal::StateDone done;
+};
+struct WatermarksCall {
+  std::vector<Watermark> watermarks;
+};
+using CallBody = std::variant<AppendCall, ChangeCall, TruncateCall, NoteCall, RetainCall, OpenCall, WatermarksCall>;
+struct Call {
+  CallBody body;
+  uint64_t number = 0;
+  uint64_t bytes = 0;
+};
+
+struct CallQueue {
+  explicit CallQueue(uint64_t tail_bytes) : tail(tail_bytes) {}
+
+  mutable std::mutex mutex;  // guards all below
+  Tail tail;
+  std::deque<Call> calls;
+  uint64_t bytes = 0;  // of calls that aren't answered yet
+  uint64_t last_call = 0;
+  bool scheduled = false;
+  bool stopping = false;
+  std::vector<PartitionKey> risen;  // high watermarks that no frame has told yet
+  std::vector<Task> waiting_for_room;
+  absl::Status dead;  // the first error of the disk
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_CALL_QUEUE_H_
