@@ -1,15 +1,9 @@
 #include "transport/peer_hub.h"
 
-#include <pthread.h>
-
-#include <algorithm>
-#include <mutex>
 #include <utility>
+#include <vector>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "base/same_address.h"
-#include "net/monotonic.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "transport/admission.h"
@@ -18,13 +12,15 @@
 namespace quorate::transport {
 namespace {
 
-constexpr absl::Duration kLogInterval = absl::Minutes(1);
 constexpr size_t kInboundStreamsMax = limits::kObserversMax + limits::kVotersMax;
 
 }  // namespace
 
 PeerHub::PeerHub(GrpcTransportOptions options, net::Names* names)
-    : options_(std::move(options)), names_(names), throttle_(kLogInterval) {}
+    : context_(std::move(options)),
+      dialer_(&context_, names, [this](NodeId peer, const Endpoint& endpoint, const std::string& address) {
+        return std::make_shared<OutboundStream>(shared_from_this(), peer, endpoint, address);
+      }) {}
 
 PeerHub::~PeerHub() { Stop(); }
 
@@ -33,50 +29,11 @@ absl::Status PeerHub::Start(const TransportIdentity& identity, PeerHandler* hand
   if (started_) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "the transport was started before");
   }
-  identity_ = identity;
-  handler_ = handler;
+  context_.identity = identity;
+  context_.handler = handler;
   started_ = true;
-  const Instant now = net::MonotonicNow();
-  for (auto& [id, link] : links_) link.next_attempt = now;
-  dialer_ = std::thread([this] {
-    ::pthread_setname_np(::pthread_self(), "quorate-dial");
-    DialLoop();
-  });
+  dialer_.Start();
   return absl::OkStatus();
-}
-
-void PeerHub::SetPeer(NodeId peer, const Endpoint& endpoint) {
-  std::shared_ptr<OutboundStream> old;
-  {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    auto [it, inserted] = links_.try_emplace(peer);
-    Link& link = it->second;
-    if (!inserted && SameAddress(link.endpoint, endpoint)) return;
-    link.endpoint = endpoint;
-    link.addresses.Reset();
-    link.question = Link::Question::kNone;
-    link.remembered.clear();
-    link.backoff = options_.reconnect_backoff_min;
-    link.next_attempt = net::MonotonicNow();
-    link.unreachable = false;
-    link.loss_reported = false;
-    if (std::exchange(link.detour, false)) TellLost(peer, &link);  // as the end of a stream of its own would
-    old = link.stream;                                             // its end schedules the next attempt
-    Wake();
-  }
-  if (old != nullptr) old->Cancel();
-}
-
-void PeerHub::ForgetPeer(NodeId peer) {
-  std::shared_ptr<OutboundStream> old;
-  {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    auto it = links_.find(peer);
-    if (it == links_.end()) return;
-    old = std::move(it->second.stream);
-    links_.erase(it);
-  }
-  if (old != nullptr) old->Cancel();
 }
 
 void PeerHub::Send(Message message) {
@@ -85,79 +42,56 @@ void PeerHub::Send(Message message) {
     if (const std::shared_ptr<InboundStream> stream = ReturnPathTo(message.to); stream != nullptr) {
       result = stream->Send(std::move(message));
     }
-  } else {
-    std::shared_ptr<OutboundStream> stream;
-    {
-      const std::lock_guard<std::mutex> lock(mutex_);
-      auto it = links_.find(message.to.id);
-      if (it != links_.end() && (it->second.up || it->second.detour)) {
-        const Link* const way = it->second.up ? &it->second : FindDetour(message.to.id);
-        if (way != nullptr) stream = way->stream;
-      }
-    }
-    if (stream != nullptr) result = stream->Send(std::move(message));
+  } else if (const std::shared_ptr<OutboundStream> stream = dialer_.StreamTo(message.to.id); stream != nullptr) {
+    result = stream->Send(std::move(message));
   }
   switch (result) {
     case SendResult::kSent:
-      sent_.fetch_add(1, std::memory_order_relaxed);
+      context_.sent.fetch_add(1, std::memory_order_relaxed);
       return;
     case SendResult::kClosed:
-      dropped_no_path_.fetch_add(1, std::memory_order_relaxed);
+      context_.dropped_no_path.fetch_add(1, std::memory_order_relaxed);
       return;
     case SendResult::kInvalid:
-      dropped_invalid_.fetch_add(1, std::memory_order_relaxed);
-      LogThrottled(LogLevel::kError, "invalid",
-                   "event=send_refused reason=message_out_of_bounds_or_of_another_identity");
+      context_.dropped_invalid.fetch_add(1, std::memory_order_relaxed);
+      context_.LogThrottled(LogLevel::kError, "invalid",
+                            "event=send_refused reason=message_out_of_bounds_or_of_another_identity");
       return;
     case SendResult::kFull:
-      cut_slow_readers_.fetch_add(1, std::memory_order_relaxed);
-      LogThrottled(LogLevel::kWarning, "full",
-                   absl::StrCat("event=stream_cut reason=send_queue_full limit=", limits::kPeerSendQueueBytesMax));
+      context_.cut_slow_readers.fetch_add(1, std::memory_order_relaxed);
+      context_.LogThrottled(
+          LogLevel::kWarning, "full",
+          absl::StrCat("event=stream_cut reason=send_queue_full limit=", limits::kPeerSendQueueBytesMax));
       return;
   }
 }
 
 void PeerHub::Stop() {
-  {
-    std::unique_lock<std::mutex> lock(mutex_);
-    if (std::exchange(stopping_, true)) {
-      // A second caller returns when the first one's work is done, too.
-      all_gone_.wait(lock, [this] { return HasNoStreams(); });
-      return;
-    }
-    Wake();
+  std::unique_lock<std::mutex> lock(mutex_);
+  const bool is_first = !std::exchange(stopping_, true);
+  lock.unlock();
+  if (is_first) {
+    dialer_.BeginStop();
+    CancelInbound();
   }
-  // After this nobody opens streams any more.
-  if (dialer_.joinable()) dialer_.join();
-  names_->Forget(this);
-  std::vector<std::shared_ptr<OutboundStream>> outbound;
-  {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    for (const auto& [raw, stream] : outbound_) outbound.push_back(stream);
-  }
-  for (const auto& stream : outbound) stream->Cancel();
-  CancelInbound();
-  std::vector<std::shared_ptr<OutboundStream>> graveyard;
-  {
-    std::unique_lock<std::mutex> lock(mutex_);
-    all_gone_.wait(lock, [this] { return HasNoStreams(); });
-    links_.clear();
-    graveyard.swap(graveyard_);
-  }
+  // A second caller returns when the first one's work is done, too.
+  dialer_.AwaitStop();
+  lock.lock();
+  all_gone_.wait(lock, [this] { return inbound_.empty(); });
 }
 
 GrpcTransport::Counters PeerHub::counters() const {
   GrpcTransport::Counters out;
-  out.sent = sent_.load();
-  out.received = received_.load();
-  out.connects = connects_.load();
-  out.disconnects = disconnects_.load();
-  out.dropped_no_path = dropped_no_path_.load();
-  out.dropped_invalid = dropped_invalid_.load();
-  out.cut_slow_readers = cut_slow_readers_.load();
-  out.refused_hellos = refused_hellos_.load();
-  out.refused_malformed = refused_malformed_.load();
-  out.refused_address = refused_address_.load();
+  out.sent = context_.sent.load();
+  out.received = context_.received.load();
+  out.connects = context_.connects.load();
+  out.disconnects = context_.disconnects.load();
+  out.dropped_no_path = context_.dropped_no_path.load();
+  out.dropped_invalid = context_.dropped_invalid.load();
+  out.cut_slow_readers = context_.cut_slow_readers.load();
+  out.refused_hellos = context_.refused_hellos.load();
+  out.refused_malformed = context_.refused_malformed.load();
+  out.refused_address = context_.refused_address.load();
   return out;
 }
 
@@ -186,23 +120,17 @@ void PeerHub::CancelInbound() {
 
 absl::Status PeerHub::OnInboundHello(const Hello& hello, const std::string& address) {
   // Our own bootstrap link came home. It finds that out by the answer, and leaves; nothing to refuse or to log.
-  if (hello.who.incarnation == identity_.incarnation) return absl::OkStatus();
-  absl::Status refusal = CheckIntroduction(identity_, hello.who, hello.intended);
-  if (refusal.ok()) refusal = handler_->OnIntroduction(IntroductionOf(hello, address));
+  if (hello.who.incarnation == context_.identity.incarnation) return absl::OkStatus();
+  absl::Status refusal = CheckIntroduction(context_.identity, hello.who, hello.intended);
+  if (refusal.ok()) refusal = context_.handler->OnIntroduction(IntroductionOf(hello, address));
   if (!refusal.ok()) {
-    refused_hellos_.fetch_add(1, std::memory_order_relaxed);
-    LogThrottled(LogLevel::kWarning, absl::StrCat("in ", hello.who.self.id.value()),
-                 absl::StrCat("event=peer_refused peer=", hello.who.self.id.value(), " address=", address, " reason=\"",
-                              refusal.message(), "\""));
+    context_.refused_hellos.fetch_add(1, std::memory_order_relaxed);
+    context_.LogThrottled(LogLevel::kWarning, absl::StrCat("in ", hello.who.self.id.value()),
+                          absl::StrCat("event=peer_refused peer=", hello.who.self.id.value(), " address=", address,
+                                       " reason=\"", refusal.message(), "\""));
     return refusal;
   }
-  const std::lock_guard<std::mutex> lock(mutex_);
-  auto it = links_.find(hello.who.self.id);
-  if (it != links_.end() && it->second.stream == nullptr) {
-    it->second.next_attempt = net::MonotonicNow();
-    it->second.backoff = options_.reconnect_backoff_min;
-    Wake();
-  }
+  dialer_.OnSignOfLife(hello.who.self.id);
   return absl::OkStatus();
 }
 
@@ -214,7 +142,7 @@ void PeerHub::OnInboundDone(InboundStream* stream) {
   auto it = inbound_.find(stream);
   last = std::move(it->second);
   inbound_.erase(it);
-  NoteStreamGone();
+  if (inbound_.empty()) all_gone_.notify_all();
 }
 
 std::shared_ptr<InboundStream> PeerHub::ReturnPathTo(const ReplicaKey& replica) {
@@ -239,37 +167,31 @@ void PeerHub::ClaimReturnPath(InboundStream* stream) {
   const bool both_live =
       before != nullptr && before->remote_life() != stream->remote_life() && before->created() > stream->created();
   if (!both_live) return;
-  LogThrottled(LogLevel::kError, absl::StrCat("twice ", stream->remote().id.value()),
-               absl::StrCat("event=identity_used_twice peer=", stream->remote().ToString(),
-                            " address=", stream->address(), " other_address=", before->address(),
-                            " cause=\"two processes run on copies of one data directory; stop one of them\""));
+  context_.LogThrottled(LogLevel::kError, absl::StrCat("twice ", stream->remote().id.value()),
+                        absl::StrCat("event=identity_used_twice peer=", stream->remote().ToString(),
+                                     " address=", stream->address(), " other_address=", before->address(),
+                                     " cause=\"two processes run on copies of one data directory; stop one of them\""));
 }
 
 void PeerHub::OnMessage(absl::StatusOr<Message> message, const StreamEnds& ends, InboundStream* inbound) {
   if (!message.ok()) {
-    refused_malformed_.fetch_add(1, std::memory_order_relaxed);
-    LogThrottled(LogLevel::kWarning, absl::StrCat("malformed ", ends.remote.self.id.value()),
-                 absl::StrCat("event=message_dropped peer=", ends.remote.self.ToString(), " reason=\"",
-                              message.status().message(), "\""));
+    context_.refused_malformed.fetch_add(1, std::memory_order_relaxed);
+    context_.LogThrottled(LogLevel::kWarning, absl::StrCat("malformed ", ends.remote.self.id.value()),
+                          absl::StrCat("event=message_dropped peer=", ends.remote.self.ToString(), " reason=\"",
+                                       message.status().message(), "\""));
     return;
   }
   // Requests come in on streams that lead to us, responses on those that we opened.
-  if (CheckAddress(identity_, *message) != Refusal::kNone || message->IsResponse() != (inbound == nullptr)) {
-    refused_address_.fetch_add(1, std::memory_order_relaxed);
-    LogThrottled(LogLevel::kWarning, absl::StrCat("address ", ends.remote.self.id.value()),
-                 absl::StrCat("event=message_dropped peer=", ends.remote.self.ToString(), " type=", message->TypeName(),
-                              " to=", message->to.ToString(), " reason=not_for_us"));
+  if (CheckAddress(context_.identity, *message) != Refusal::kNone || message->IsResponse() != (inbound == nullptr)) {
+    context_.refused_address.fetch_add(1, std::memory_order_relaxed);
+    context_.LogThrottled(LogLevel::kWarning, absl::StrCat("address ", ends.remote.self.id.value()),
+                          absl::StrCat("event=message_dropped peer=", ends.remote.self.ToString(), " type=",
+                                       message->TypeName(), " to=", message->to.ToString(), " reason=not_for_us"));
     return;
   }
   if (inbound != nullptr && !inbound->is_return_path.load(std::memory_order_relaxed)) ClaimReturnPath(inbound);
-  received_.fetch_add(1, std::memory_order_relaxed);
-  handler_->OnMessage(*std::move(message));
-}
-
-void PeerHub::LogThrottled(LogLevel level, const std::string& key, absl::string_view line) {
-  if (options_.log_sink->Enabled(level) && throttle_.Allow(key, net::MonotonicNow())) {
-    options_.log_sink->Write(level, "transport", line);
-  }
+  context_.received.fetch_add(1, std::memory_order_relaxed);
+  context_.handler->OnMessage(*std::move(message));
 }
 
 }  // namespace quorate::transport

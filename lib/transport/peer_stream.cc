@@ -103,7 +103,7 @@ void OutboundStream::OnReadDone(bool ok) {
       Cancel();
       return Apply(queue_.Close(), false);
     }
-    hub_->OnOutboundUp(this, ends_.remote.self);
+    hub_->dialer().OnOutboundUp(this, ends_.remote.self);
   } else {
     hub_->OnMessage(TakeMessage(&incoming_, ends_), ends_, /*inbound=*/nullptr);
   }
@@ -159,7 +159,7 @@ void OutboundStream::OnDone(const grpc::Status& status) {
   } else if (why.ok()) {
     why = FromGrpcStatus(status, context_, Where(), "the peer stream");
   }
-  hub->OnOutboundDone(this, why);
+  hub->dialer().OnOutboundDone(this, why);
 }
 
 // ---- The server's end ------------------------------------------------------------------------------

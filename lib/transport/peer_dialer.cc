@@ -1,14 +1,14 @@
-// The links that we open: when to dial, how long to wait, what to report.
+#include "transport/peer_dialer.h"
+
+#include <pthread.h>
+
 #include <algorithm>
-#include <mutex>
-#include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/same_address.h"
 #include "net/monotonic.h"
 #include "quorate/status.h"
-#include "transport/peer_hub.h"
 #include "transport/peer_stream.h"
 
 namespace quorate::transport {
@@ -39,7 +39,96 @@ bool IsRefusal(const absl::Status& status) {
 
 }  // namespace
 
-void PeerHub::DialLoop() {
+void PeerDialer::Start() {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  const Instant now = net::MonotonicNow();
+  for (auto& [id, link] : links_) link.next_attempt = now;
+  thread_ = std::thread([this] {
+    ::pthread_setname_np(::pthread_self(), "quorate-dial");
+    DialLoop();
+  });
+}
+
+void PeerDialer::SetPeer(NodeId peer, const Endpoint& endpoint) {
+  std::shared_ptr<OutboundStream> old;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    auto [it, inserted] = links_.try_emplace(peer);
+    Link& link = it->second;
+    if (!inserted && SameAddress(link.endpoint, endpoint)) return;
+    link.endpoint = endpoint;
+    link.addresses.Reset();
+    link.question = Link::Question::kNone;
+    link.remembered.clear();
+    link.backoff = context_.options.reconnect_backoff_min;
+    link.next_attempt = net::MonotonicNow();
+    link.unreachable = false;
+    link.loss_reported = false;
+    if (std::exchange(link.detour, false)) TellLost(peer, &link);  // as the end of a stream of its own would
+    old = link.stream;                                             // its end schedules the next attempt
+    Wake();
+  }
+  if (old != nullptr) old->Cancel();
+}
+
+void PeerDialer::ForgetPeer(NodeId peer) {
+  std::shared_ptr<OutboundStream> old;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    auto it = links_.find(peer);
+    if (it == links_.end()) return;
+    old = std::move(it->second.stream);
+    links_.erase(it);
+  }
+  if (old != nullptr) old->Cancel();
+}
+
+void PeerDialer::OnSignOfLife(NodeId peer) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  auto it = links_.find(peer);
+  if (it != links_.end() && it->second.stream == nullptr) {
+    it->second.next_attempt = net::MonotonicNow();
+    it->second.backoff = context_.options.reconnect_backoff_min;
+    Wake();
+  }
+}
+
+std::shared_ptr<OutboundStream> PeerDialer::StreamTo(NodeId peer) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  const auto it = links_.find(peer);
+  if (it == links_.end() || (!it->second.up && !it->second.detour)) return nullptr;
+  const Link* const way = it->second.up ? &it->second : FindDetour(peer);
+  return way != nullptr ? way->stream : nullptr;
+}
+
+void PeerDialer::BeginStop() {
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    stopping_ = true;
+    Wake();
+  }
+  // After this nobody opens streams any more.
+  if (thread_.joinable()) thread_.join();
+  names_->Forget(this);
+  std::vector<std::shared_ptr<OutboundStream>> outbound;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    for (const auto& [raw, stream] : outbound_) outbound.push_back(stream);
+  }
+  for (const auto& stream : outbound) stream->Cancel();
+}
+
+void PeerDialer::AwaitStop() {
+  std::vector<std::shared_ptr<OutboundStream>> graveyard;  // destroyed outside the lock
+  std::unique_lock<std::mutex> lock(mutex_);
+  all_gone_.wait(lock, [this] { return outbound_.empty(); });
+  links_.clear();
+  graveyard.swap(graveyard_);
+}
+
+// ---- Dialling ----
+
+void PeerDialer::DialLoop() {
   while (true) {
     Instant wake;
     {
@@ -65,8 +154,8 @@ void PeerHub::DialLoop() {
   }
 }
 
-void PeerHub::Do(const Work& work) {
-  for (const auto& stream : work.dial) stream->Start(options_.connect_timeout);
+void PeerDialer::Do(const Work& work) {
+  for (const auto& stream : work.dial) stream->Start(context_.options.connect_timeout);
   for (const auto& stream : work.give_up) stream->GiveUp();
   for (const Work::Question& question : work.questions) {
     const NodeId peer = question.peer;
@@ -84,7 +173,7 @@ void PeerHub::Do(const Work& work) {
   }
 }
 
-Instant PeerHub::CollectWork(Instant now, Work* work) {
+Instant PeerDialer::CollectWork(Instant now, Work* work) {
   Instant wake = Instant::Infinite();
   for (auto& [id, link] : links_) {
     if (link.stream == nullptr) {
@@ -102,14 +191,14 @@ Instant PeerHub::CollectWork(Instant now, Work* work) {
   return wake;
 }
 
-Instant PeerHub::AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* work) {
+Instant PeerDialer::AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* work) {
   if (link->next_attempt > now) return link->next_attempt;
   if (!link->addresses.HasNext()) {
     const Instant later = BeginRound(peer, link, now, work);
     if (!link->addresses.HasNext()) return later;
   }
-  const AddressRounds::Try next = link->addresses.Next(options_.connect_timeout);
-  link->stream = std::make_shared<OutboundStream>(shared_from_this(), peer, link->endpoint, next.address);
+  const AddressRounds::Try next = link->addresses.Next(context_.options.connect_timeout);
+  link->stream = make_stream_(peer, link->endpoint, next.address);
   link->attempt_deadline = now + next.patience;
   ++link->attempts;
   outbound_[link->stream.get()] = link->stream;
@@ -118,7 +207,7 @@ Instant PeerHub::AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* work
 }
 
 // A fresh answer is the best: whoever moved has another address now. One that is late is replaced by the last.
-Instant PeerHub::BeginRound(NodeId peer, Link* link, Instant now, Work* work) {
+Instant PeerDialer::BeginRound(NodeId peer, Link* link, Instant now, Work* work) {
   using Question = Link::Question;
   link->refusal_backoff = absl::InfiniteDuration();
   if (net::Names::IsAddress(link->endpoint.host)) {
@@ -134,7 +223,7 @@ Instant PeerHub::BeginRound(NodeId peer, Link* link, Instant now, Work* work) {
     const Instant late = link->asked_at + kNamePatience;
     if (now < late) return late;
     if (link->remembered.empty()) {
-      const Instant lost = link->asked_at + options_.connect_timeout;
+      const Instant lost = link->asked_at + context_.options.connect_timeout;
       if (now < lost) return lost;
       NoAddress(peer, link, absl::DeadlineExceededError("its name isn't resolved yet"), work);
       return Instant::Infinite();
@@ -153,14 +242,14 @@ Instant PeerHub::BeginRound(NodeId peer, Link* link, Instant now, Work* work) {
   return now;
 }
 
-void PeerHub::NoAddress(NodeId peer, Link* link, const absl::Status& why, Work* work) {
+void PeerDialer::NoAddress(NodeId peer, Link* link, const absl::Status& why, Work* work) {
   link->unreachable = true;
   if (TellLost(peer, link)) work->failures.push_back({peer, link->endpoint, why});
 }
 
 // On a thread of names_, with its lock held.
-void PeerHub::OnNameAnswered(NodeId peer, const std::string& host,
-                             const absl::StatusOr<net::Names::Addresses>& answer) {
+void PeerDialer::OnNameAnswered(NodeId peer, const std::string& host,
+                                const absl::StatusOr<net::Names::Addresses>& answer) {
   const std::lock_guard<std::mutex> lock(mutex_);
   const auto it = links_.find(peer);
   if (it == links_.end() || it->second.endpoint.host != host) return;
@@ -171,24 +260,24 @@ void PeerHub::OnNameAnswered(NodeId peer, const std::string& host,
   Wake();
 }
 
-absl::Duration PeerHub::NextDelay(Link* link, bool was_up, Instant now) {
+absl::Duration PeerDialer::NextDelay(Link* link, bool was_up, Instant now) {
   if (was_up && now - link->up_since >= kProvenAfter) {
-    link->backoff = options_.reconnect_backoff_min;
+    link->backoff = context_.options.reconnect_backoff_min;
     return absl::ZeroDuration();
   }
   const absl::Duration delay = std::max(link->backoff, link->refusal_backoff);
-  link->backoff = std::min(link->backoff * 2, options_.reconnect_backoff_max);
+  link->backoff = std::min(link->backoff * 2, context_.options.reconnect_backoff_max);
   return delay;
 }
 
-PeerHub::Link* PeerHub::FindLink(const OutboundStream* stream) {
+PeerDialer::Link* PeerDialer::FindLink(const OutboundStream* stream) {
   auto it = links_.find(stream->peer());
   return it != links_.end() && it->second.stream.get() == stream ? &it->second : nullptr;
 }
 
-// ---- What the handler hears ------------------------------------------------------------------------
+// ---- Reports to the handler ------------------------------------------------------------------------
 
-PeerHub::Link* PeerHub::FindDetour(NodeId peer) {
+PeerDialer::Link* PeerDialer::FindDetour(NodeId peer) {
   for (auto& [id, link] : links_) {
     if (id != peer && link.up && link.leads_to == peer) return &link;
   }
@@ -196,7 +285,7 @@ PeerHub::Link* PeerHub::FindDetour(NodeId peer) {
 }
 
 // Not as soon as a link breaks: when a process dies, its other connections are about to break, too.
-void PeerHub::UpdateDetours() {
+void PeerDialer::UpdateDetours() {
   for (auto& [id, link] : links_) {
     const bool wanted = id > kNoNode && !link.up && link.unreachable && FindDetour(id) != nullptr;
     if (wanted == link.detour) continue;
@@ -210,14 +299,14 @@ void PeerHub::UpdateDetours() {
   }
 }
 
-bool PeerHub::TellLost(NodeId peer, Link* link) {
+bool PeerDialer::TellLost(NodeId peer, Link* link) {
   if (link->detour || std::exchange(link->loss_reported, true)) return false;
-  disconnects_.fetch_add(1, std::memory_order_relaxed);
+  context_.disconnects.fetch_add(1, std::memory_order_relaxed);
   Tell(peer, false);
   return true;
 }
 
-void PeerHub::DeliverReports() {
+void PeerDialer::DeliverReports() {
   std::unique_lock<std::mutex> lock(mutex_);
   if (reporting_) return;  // whoever is at it tells this as well
   reporting_ = true;
@@ -226,24 +315,25 @@ void PeerHub::DeliverReports() {
     reports_.pop_front();
     lock.unlock();
     if (report.connected) {
-      handler_->OnPeerConnected(report.peer);
+      context_.handler->OnPeerConnected(report.peer);
     } else {
-      handler_->OnPeerDisconnected(report.peer);
+      context_.handler->OnPeerDisconnected(report.peer);
     }
     lock.lock();
   }
   reporting_ = false;
 }
 
-void PeerHub::LogFailure(NodeId peer, const Endpoint& endpoint, const absl::Status& why, bool was_up) {
-  LogThrottled(LogLevel::kWarning, absl::StrCat("out ", peer.value(), " ", was_up, IsRefusal(why)),
-               absl::StrCat("event=", was_up ? "peer_disconnected" : "peer_unreachable", " peer=", peer.value(),
-                            " address=", endpoint.Address(), " reason=\"", absl::CHexEscape(why.message()), "\""));
+void PeerDialer::LogFailure(NodeId peer, const Endpoint& endpoint, const absl::Status& why, bool was_up) {
+  context_.LogThrottled(
+      LogLevel::kWarning, absl::StrCat("out ", peer.value(), " ", was_up, IsRefusal(why)),
+      absl::StrCat("event=", was_up ? "peer_disconnected" : "peer_unreachable", " peer=", peer.value(),
+                   " address=", endpoint.Address(), " reason=\"", absl::CHexEscape(why.message()), "\""));
 }
 
 // ---- Streams that come and go ----------------------------------------------------------------------
 
-void PeerHub::OnOutboundUp(OutboundStream* stream, const ReplicaKey& remote) {
+void PeerDialer::OnOutboundUp(OutboundStream* stream, const ReplicaKey& remote) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     Link* link = FindLink(stream);
@@ -256,18 +346,18 @@ void PeerHub::OnOutboundUp(OutboundStream* stream, const ReplicaKey& remote) {
     link->loss_reported = false;
     if (!std::exchange(link->detour, false)) Tell(stream->peer(), true);
     UpdateDetours();
-    connects_.fetch_add(1, std::memory_order_relaxed);
+    context_.connects.fetch_add(1, std::memory_order_relaxed);
   }
   DeliverReports();
-  if (options_.log_sink->Enabled(LogLevel::kInfo)) {
-    options_.log_sink->Write(LogLevel::kInfo, "transport",
-                             absl::StrCat("event=peer_connected peer=", stream->peer().value(),
-                                          " address=", stream->endpoint().Address(), " replica=", remote.ToString()));
+  if (context_.options.log_sink->Enabled(LogLevel::kInfo)) {
+    context_.options.log_sink->Write(LogLevel::kInfo, "transport",
+                                     absl::StrCat("event=peer_connected peer=", stream->peer().value(), " address=",
+                                                  stream->endpoint().Address(), " replica=", remote.ToString()));
   }
   if (stream->endpoint().host != stream->address()) names_->Prefer(stream->endpoint().host, stream->address());
 }
 
-void PeerHub::OnOutboundDone(OutboundStream* stream, const absl::Status& why) {
+void PeerDialer::OnOutboundDone(OutboundStream* stream, const absl::Status& why) {
   const NodeId peer = stream->peer();
   const bool met_ourselves = peer < kNoNode && stream->met_ourselves();
   bool told = false;
@@ -297,13 +387,13 @@ void PeerHub::OnOutboundDone(OutboundStream* stream, const absl::Status& why) {
                                                                              : absl::ZeroDuration());
     const bool at_once = moved || link->addresses.HasNext();
     const absl::Duration delay = at_once ? absl::ZeroDuration() : NextDelay(link, was_up, now);
-    link->next_attempt = now + delay * Spread(identity_.self.id, peer, link->attempts);
+    link->next_attempt = now + delay * Spread(context_.identity.self.id, peer, link->attempts);
     link->stream = nullptr;
   }
   auto it = outbound_.find(stream);
   graveyard_.push_back(std::move(it->second));
   outbound_.erase(it);
-  NoteStreamGone();
+  if (outbound_.empty()) all_gone_.notify_all();
   Wake();
 }
 

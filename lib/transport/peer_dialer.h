@@ -1,0 +1,168 @@
+// File: transport/peer_dialer.h
+//
+// The links that we open: when to dial, how long to wait, what to report.
+//
+// Outbound links are a small state machine each, stepped by one thread ("quorate-dial"):
+//
+//   waiting --(time to try, address known)--> dialing --(hello answered)--> up --(stream ends)--> reported --> waiting
+//
+// A name's addresses have their turns one after the other (lib/transport/address_rounds.h), and a look-up goes on while
+// attempts come and go (lib/net/names.h). Only when all were tried is the peer unreachable.
+//
+// Peers move: a quorum that comes back under other addresses finds in its log where everybody was, and in its list of
+// bootstrap servers where everybody is. So a link whose own address leads nowhere takes a detour: the stream of any
+// other link at whose end that very node introduced itself.
+//
+// Each attempt makes a new channel, hence a new connection without inherited backoff, and the old one is destroyed
+// on this thread, where it is safe (lib/transport/grpc_channel.h). The first attempt after the loss of a stream that
+// had stood for a while is made at once; later ones back off up to the cap. A hello that arrives from a peer is
+// proof that it lives, so a link that waits for that peer tries at once: two nodes find each other again within
+// milliseconds after one of them came back, whatever the backoff.
+//
+// Reports to the handler go through a queue, so that it hears of ups and downs in the order in which they came.
+//
+// Thread-safe. The lock is held for look-ups only, never while writing or calling the handler.
+#ifndef QUORATE_TRANSPORT_PEER_DIALER_H_
+#define QUORATE_TRANSPORT_PEER_DIALER_H_
+
+#include <condition_variable>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "net/names.h"
+#include "transport/address_rounds.h"
+#include "transport/hub_context.h"
+
+namespace quorate::transport {
+
+class OutboundStream;
+
+class PeerDialer {
+ public:
+  using MakeStream = absl::AnyInvocable<std::shared_ptr<OutboundStream>(NodeId peer, const Endpoint& endpoint,
+                                                                        const std::string& address)>;
+
+  // `context` and `names` outlive it.
+  PeerDialer(HubContext* context, net::Names* names, MakeStream make_stream)
+      : context_(*context), names_(names), make_stream_(std::move(make_stream)) {}
+
+  void Start();
+  void SetPeer(NodeId peer, const Endpoint& endpoint);
+  void ForgetPeer(NodeId peer);
+  // The peer has called us: a link that waits for it tries at once.
+  void OnSignOfLife(NodeId peer);
+  // Null: no link leads there at present.
+  std::shared_ptr<OutboundStream> StreamTo(NodeId peer);
+  // Once: ends the thread, and cancels the streams.
+  void BeginStop();
+  // Returns when all streams have ended.
+  void AwaitStop();
+
+  // -- For the streams --
+  void OnOutboundUp(OutboundStream* stream, const ReplicaKey& remote);
+  void OnOutboundDone(OutboundStream* stream, const absl::Status& why);
+
+ private:
+  struct Link {
+    Endpoint endpoint;
+    AddressRounds addresses;  // of endpoint.host
+    // The question for them, while a round waits to begin.
+    enum class Question : uint8_t { kNone, kAsked, kAnswered } question = Question::kNone;
+    Instant asked_at;
+    net::Names::Addresses remembered;  // from earlier questions
+    absl::StatusOr<net::Names::Addresses> answer;
+
+    std::shared_ptr<OutboundStream> stream;  // null while waiting
+    bool up = false;
+    NodeId leads_to = kNoNode;  // who answered there, while up
+    bool unreachable = false;   // the last round ended without a connection
+    bool detour = false;        // the peer is reached by the stream of another link
+    bool loss_reported = false;
+    Instant next_attempt;
+    Instant attempt_deadline;  // while dialing
+    Instant up_since;
+    absl::Duration backoff;
+    absl::Duration refusal_backoff;  // the least that this round's failures call for
+    uint32_t attempts = 0;
+  };
+  struct Report {
+    NodeId peer;
+    bool connected = false;
+  };
+  // The work that the thread does without the lock.
+  struct Work {
+    struct Question {
+      NodeId peer;
+      std::string host;
+    };
+    struct Failure {
+      NodeId peer;
+      Endpoint endpoint;
+      absl::Status why;
+    };
+    std::vector<std::shared_ptr<OutboundStream>> dial;
+    std::vector<std::shared_ptr<OutboundStream>> give_up;
+    std::vector<Question> questions;
+    std::vector<Failure> failures;
+  };
+
+  void DialLoop();
+  void Do(const Work& work);
+  void OnNameAnswered(NodeId peer, const std::string& host, const absl::StatusOr<net::Names::Addresses>& answer);
+  // The next five: with mutex_ held. The first three return when to look again.
+  Instant CollectWork(Instant now, Work* work);
+  Instant AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* work);
+  Instant BeginRound(NodeId peer, Link* link, Instant now, Work* work);
+  void NoAddress(NodeId peer, Link* link, const absl::Status& why, Work* work);
+  absl::Duration NextDelay(Link* link, bool was_up, Instant now);
+
+  // Reports for the handler. The next three: with mutex_ held.
+  void Tell(NodeId peer, bool connected) { reports_.push_back({peer, connected}); }
+  bool TellLost(NodeId peer, Link* link);  // false: it knows, or the peer isn't lost
+  void UpdateDetours();
+  // Tells it. On a thread for which Stop waits.
+  void DeliverReports();
+  void LogFailure(NodeId peer, const Endpoint& endpoint, const absl::Status& why, bool was_up);
+
+  // The next three: with mutex_ held.
+  Link* FindLink(const OutboundStream* stream);
+  Link* FindDetour(NodeId peer);
+  void Wake() {
+    dirty_ = true;
+    wake_.notify_one();
+  }
+
+  HubContext& context_;
+  net::Names* const names_;  // never called with mutex_ held: it answers with a lock of its own held
+  MakeStream make_stream_;
+  std::thread thread_;
+
+  std::mutex mutex_;                  // guards all below
+  std::condition_variable wake_;      // dirty_ was set; the dialer waits
+  std::condition_variable all_gone_;  // outbound_ became empty
+  bool stopping_ = false;
+  bool dirty_ = false;
+  std::map<NodeId, Link> links_;
+  std::deque<Report> reports_;
+  bool reporting_ = false;  // a thread is in DeliverReports
+  // Streams between creation and OnDone.
+  absl::flat_hash_map<const OutboundStream*, std::shared_ptr<OutboundStream>> outbound_;
+  // Ended, with channels that must not be destroyed on gRPC's threads.
+  std::vector<std::shared_ptr<OutboundStream>> graveyard_;
+};
+
+}  // namespace quorate::transport
+
+#endif  // QUORATE_TRANSPORT_PEER_DIALER_H_
