@@ -1,16 +1,21 @@
 #include "node/node_impl.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <future>
 #include <optional>
 
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "base/voter_check.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
 #include "config/fields.h"
 #include "config/listener_security.h"
 #include "kafka/handlers/groups_topic.h"
 #include "quorate/status.h"
 #include "requests/admin_types.h"
-#include "wire/errors.h"
 
 namespace quorate::node {
 namespace {
@@ -40,12 +45,7 @@ std::vector<FeatureRange> SupportedFeatures() {
           {std::string(kQuorateVersionFeature), kQuorateVersionMin, kQuorateVersionMax}};
 }
 
-const Endpoint* Find(const std::vector<Endpoint>& endpoints, const std::string& listener) {
-  for (const Endpoint& endpoint : endpoints) {
-    if (endpoint.listener == listener) return &endpoint;
-  }
-  return nullptr;
-}
+absl::Status Done(const requests::Nothing&) { return absl::OkStatus(); }
 
 }  // namespace
 
@@ -66,9 +66,11 @@ NodeImpl::NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOpt
                    [this](const Leadership& leadership) { OnLeadership(leadership); },
                    [this](const absl::Status& cause) { OnHalted(cause); }},
                dependencies_.executors->MakeSerial("quorate-image")) {
-  state_.id = options_.id;
-  state_.unclean_starts = dependencies_.directory->unclean_starts();
-  state_.cluster_id = quorum_options_.cluster_id;
+  status_.Update([&](NodeStatus& status) {
+    status.id = options_.id;
+    status.unclean_starts = dependencies_.directory->unclean_starts();
+    status.cluster_id = quorum_options_.cluster_id;
+  });
   last_quorum_.cluster_id = quorum_options_.cluster_id;
   last_quorum_.self = quorum_options_.self;
 }
@@ -101,7 +103,8 @@ absl::Status NodeImpl::Start() {
 }
 
 absl::Status NodeImpl::StartParts() {
-  if (absl::Status bound = Bind(); !bound.ok()) return bound;
+  absl::StatusOr<NodePorts> ports = NodePorts::Bind(options_, dependencies_.network.get());
+  if (!ports.ok()) return ports.status();
   rpc_client_ = dependencies_.network->MakeRpcClient();
   requests::ServiceParts parts;
   parts.self = options_.id;
@@ -117,6 +120,7 @@ absl::Status NodeImpl::StartParts() {
   auto requests = std::make_shared<requests::Service>(std::move(parts));
   {
     const std::lock_guard<std::mutex> lock(life_);  // calls may come before the node is started
+    ports_ = std::move(*ports);
     requests_ = std::move(requests);
   }
   channel_ = std::make_unique<ForwardingChannel>(requests_.get());
@@ -130,60 +134,22 @@ absl::Status NodeImpl::StartParts() {
     alive_ = true;
   }
   if (absl::Status started = engine_->Start(); !started.ok()) return started;
-  for (BoundListener& bound : listeners_) {
+  for (BoundListener& bound : ports_.listeners) {
     if (absl::Status started = bound.listener->Start(); !started.ok()) return started;
   }
-  {
-    const std::lock_guard<std::mutex> lock(state_mutex_);
-    state_.running = true;
-  }
-  if (lifecycle_ != nullptr) {
-    lifecycle_->Start();
-    lifecycle_->SetReady();
-  }
-  return absl::OkStatus();
-}
-
-// Takes every port before anything else is begun, so that a port in use costs nothing.
-absl::Status NodeImpl::Bind() {
-  std::vector<BoundListener> bound;
-  std::vector<Endpoint> advertised;
-  for (const Endpoint& wanted : options_.listeners) {
-    absl::StatusOr<std::unique_ptr<NodeListener>> listener = dependencies_.network->Listen(wanted, options_);
-    if (!listener.ok()) return listener.status();
-    Endpoint endpoint = wanted;
-    endpoint.port = (*listener)->port();
-    bound.push_back({endpoint, *std::move(listener)});
-    const Endpoint* given = Find(options_.advertised_listeners, wanted.listener);
-    Endpoint told = given == nullptr ? endpoint : *given;
-    if (told.port == 0) told.port = endpoint.port;
-    if (told.host.empty() || IsAnyAddress(told.host)) told.host = dependencies_.network->HostName();
-    advertised.push_back(std::move(told));
-  }
-  const std::lock_guard<std::mutex> lock(life_);
-  listeners_ = std::move(bound);
-  advertised_ = std::move(advertised);
+  status_.Update([](NodeStatus& status) { status.running = true; });
+  if (broker_ != nullptr) broker_->Start();
   return absl::OkStatus();
 }
 
 void NodeImpl::MakeEngine() {
-  // The quorum lives on the first controller listener; a node without one only calls out.
-  NodeListener* peers = nullptr;
-  Endpoint self = advertised_.front();
-  for (const std::string& name : options_.controller_listener_names) {
-    for (size_t i = 0; i < listeners_.size() && peers == nullptr; ++i) {
-      if (listeners_[i].bound.listener != name) continue;
-      peers = listeners_[i].listener.get();
-      self = advertised_[i];
-    }
-  }
   QuorumOptions options = quorum_options_;
-  if (options_.is_controller) options.advertised_endpoints = ControllerEndpoints();
+  if (options_.is_controller) options.advertised_endpoints = ports_.ControllerEndpoints(options_);
   QuorumDependencies quorum;
   quorum.log = dependencies_.directory->MakeLogStore();
   quorum.election_state = dependencies_.directory->MakeElectionStateStore();
   quorum.snapshots = dependencies_.directory->MakeSnapshotStore();
-  quorum.transport = dependencies_.network->MakeTransport(peers, self);
+  quorum.transport = ports_.MakeTransport(options_, dependencies_.network.get());
   quorum.clock = dependencies_.clock;
   quorum.random = dependencies_.random;
   quorum.executors = dependencies_.executors;
@@ -204,27 +170,6 @@ void NodeImpl::MakeEngine() {
   engine_ = std::move(engine);
 }
 
-// Where other members reach this one, the quorum's own listener first.
-std::vector<Endpoint> NodeImpl::ControllerEndpoints() const {
-  std::vector<Endpoint> endpoints;
-  for (const std::string& name : options_.controller_listener_names) {
-    if (const Endpoint* endpoint = Find(advertised_, name)) endpoints.push_back(*endpoint);
-  }
-  return endpoints;
-}
-
-std::vector<BrokerEndpoint> NodeImpl::BrokerEndpoints() const {
-  std::vector<BrokerEndpoint> endpoints;
-  for (const Endpoint& endpoint : advertised_) {
-    if (options_.IsControllerListener(endpoint.listener)) continue;
-    BrokerEndpoint told;
-    told.address = endpoint;
-    config::FindSecurityProtocol(options_, endpoint.listener, &told.security);
-    endpoints.push_back(std::move(told));
-  }
-  return endpoints;
-}
-
 absl::Status NodeImpl::OpenDataPlane() {
   DataPlaneDependencies parts;
   parts.options = &options_;
@@ -240,7 +185,7 @@ absl::Status NodeImpl::OpenDataPlane() {
   parts.client = rpc_client_.get();
   parts.features = SupportedFeatures();
   parts.on_disk_failed = [this](const absl::Status& why) { OnDiskFailed(why); };
-  for (const BoundListener& bound : listeners_) parts.has_sockets |= bound.listener->ServeKafka(nullptr);
+  for (const BoundListener& bound : ports_.listeners) parts.has_sockets |= bound.listener->ServeKafka(nullptr);
   absl::StatusOr<std::unique_ptr<DataPlane>> data = DataPlane::Open(std::move(parts));
   if (!data.ok()) return data.status();
   data_ = *std::move(data);
@@ -280,28 +225,20 @@ RecordAccess::Parts NodeImpl::PartsForRecords() {
 }
 
 void NodeImpl::MakeBroker() {
-  broker::LifecycleOptions broker;
-  broker.id = options_.id;
-  broker.cluster_id = quorum_options_.cluster_id;
-  broker.endpoints = BrokerEndpoints();
-  broker.features = SupportedFeatures();
-  broker.log_dirs = {data_->directory()};
-  broker.previous_epoch = data_->proven_epoch();
-  if (!options_.rack.empty()) broker.rack = options_.rack;
-  broker.heartbeat_interval = options_.broker_heartbeat_interval;
-  broker.session_timeout = options_.broker_session_timeout;
-  broker.initial_registration_timeout = options_.initial_registration_timeout;
-  broker::LifecycleListener listener;
-  listener.on_change = [this](const broker::LifecycleStatus& now) { OnBrokerStatus(now); };
-  listener.on_failed = [this](absl::Status why) { HaltBecause(std::move(why)); };
-  isr_keeper_ = broker::IsrKeeper::Make(options_.id, dependencies_.clock, executor_.get(), channel_.get(),
-                                        options_.broker_heartbeat_interval, dependencies_.log_sink);
-  lifecycle_ = broker::Lifecycle::Make(std::move(broker), dependencies_.clock, dependencies_.random, executor_.get(),
-                                       channel_.get(), dependencies_.log_sink, std::move(listener));
+  BrokerRole::Parts parts{.cluster_id = quorum_options_.cluster_id,
+                          .endpoints = ports_.BrokerEndpoints(options_),
+                          .features = SupportedFeatures(),
+                          .executor = executor_.get(),
+                          .controller = channel_.get(),
+                          .data = data_.get(),
+                          .image = &slot_,
+                          .status = &status_,
+                          .halt = [this](absl::Status why) { HaltBecause(std::move(why)); }};
+  broker_ = std::make_unique<BrokerRole>(options_, dependencies_, std::move(parts));
 }
 
 absl::Status NodeImpl::Serve() {
-  for (BoundListener& bound : listeners_) {
+  for (BoundListener& bound : ports_.listeners) {
     const bool is_controller = options_.IsControllerListener(bound.bound.listener);
     requests_->ServeAdmin(bound.listener->server());
     if (is_controller) requests_->ServeBrokers(bound.listener->server());
@@ -320,32 +257,11 @@ void NodeImpl::OnImage(const MetadataImagePtr& image, MetadataDelta delta) {
   } else {
     active_controller_.OnCommitted(image);
   }
-  if (lifecycle_ != nullptr) {
-    isr_keeper_->OnMetadata(image, delta);
-    data_->OnMetadata(image, delta);
-    lifecycle_->OnMetadata(image->provenance().end);
-    if (std::exchange(noted_version_, image->quorate_version()) != image->quorate_version()) {
-      executor_->Post([this] { TellWhoKeepsIsrs(); });
-    }
-    // The controller lets a broker go when all others have seen it leave (KIP-500). Waiting for their next
-    // heartbeats, as Kafka does, would cost every orderly stop up to one interval.
-    const auto others_wait = [this](const BrokerInfo& broker) {
-      return broker.id != options_.id && broker.in_controlled_shutdown && !broker.fenced;
-    };
-    bool report = std::any_of(delta.brokers.begin(), delta.brokers.end(), [&](NodeId changed) {
-      const BrokerInfo* broker = image->FindBroker(changed);
-      return broker != nullptr && others_wait(*broker);
-    });
-    if (delta.everything)
-      image->ForEachBroker([&](const BrokerInfo& broker) { return !(report = others_wait(broker)); });
-    if (report) lifecycle_->ReportMetadata();
-  }
+  if (broker_ != nullptr) broker_->OnMetadata(image, delta);
   hub_.Publish(image, std::move(delta));
   if (image->provenance().epoch != noted_epoch_) {
     noted_epoch_ = image->provenance().epoch;
-    const std::lock_guard<std::mutex> lock(state_mutex_);
-    metadata_epoch_ = noted_epoch_;
-    state_changed_.notify_all();
+    status_.SetMetadataEpoch(noted_epoch_);
   }
 }
 
@@ -366,82 +282,40 @@ void NodeImpl::OnLeadership(const Leadership& leadership) {
   const bool is_news = leadership.leader != noted_leadership_.leader || leadership.epoch != noted_leadership_.epoch ||
                        leadership.is_self != noted_leadership_.is_self;
   noted_leadership_ = leadership;
-  if (lifecycle_ != nullptr && is_news && leadership.leader != kNoNode) {
-    lifecycle_->OnControllerChanged();
-    isr_keeper_->OnControllerChanged();
-    data_->OnControllerChanged();
-  }
-  const std::lock_guard<std::mutex> lock(state_mutex_);
-  state_.leadership = leadership;
-  state_.active_controller = active;
-  state_changed_.notify_all();
+  if (broker_ != nullptr && is_news && leadership.leader != kNoNode) broker_->OnControllerChanged();
+  status_.Update([&](NodeStatus& status) {
+    status.leadership = leadership;
+    status.active_controller = active;
+  });
 }
 
 void NodeImpl::OnHalted(const absl::Status& cause) {
   active_controller_.OnHalted();
   requests_->Stop(Reason::kHalted, absl::StrCat("this node stopped itself: ", cause.message()));
   // Its image is of yesterday: as a broker it is as good as dead, and the controller will notice.
-  if (lifecycle_ != nullptr) {
-    lifecycle_->Stop();
-    isr_keeper_->Stop();
+  if (broker_ != nullptr) {
+    broker_->Stop();
     executor_->Post([this, cause] {
       data_->Stop(absl::ZeroDuration());
       records_->Close(cause);
     });
   }
-  const std::lock_guard<std::mutex> lock(state_mutex_);
-  state_.fault = cause;
-  state_.active_controller = false;
-  state_changed_.notify_all();
+  status_.Update([&](NodeStatus& status) {
+    status.fault = cause;
+    status.active_controller = false;
+  });
 }
 
 // ---- Elsewhere -----------------------------------------------------------------------------------------
-
-void NodeImpl::OnBrokerStatus(const broker::LifecycleStatus& now) {
-  const bool leads = now.state == BrokerState::kRecovery || now.state == BrokerState::kRunning;
-  if (now.epoch != kNoBrokerEpoch) data_->OnRegistered(now.epoch);
-  if (KafkaErrorOf(now.problem) == wire::kDuplicateBrokerRegistration) data_->OnFormerLifeInTheWay();
-  if (now.state == BrokerState::kRunning) data_->OnInService();
-  leading_epoch_ = leads ? now.epoch : kNoBrokerEpoch;
-  TellWhoKeepsIsrs();
-  const std::lock_guard<std::mutex> lock(state_mutex_);
-  state_.broker = now.state;
-  state_.broker_epoch = now.epoch;
-  state_.broker_problem = leaves_because_.ok() ? now.problem : leaves_because_;
-  state_changed_.notify_all();
-}
 
 void NodeImpl::OnDiskFailed(const absl::Status& why) {
   absl::Status cause = MakeError(Reason::kStorage, Outcome::kUnknown,
                                  absl::StrCat("this broker can't keep records any more: ", why.message()));
   {
     const std::lock_guard<std::mutex> lock(life_);
-    if (alive_) return executor_->Post([this, cause = std::move(cause)]() mutable { LeaveBecause(std::move(cause)); });
+    if (alive_) return executor_->Post([this, cause] { broker_->LeaveBecause(cause); });
   }
   HaltBecause(std::move(cause));
-}
-
-// Kafka's broker ends at once when its last log directory has failed. Who hands over first spares its clients the
-// search for new leaders.
-void NodeImpl::LeaveBecause(absl::Status cause) {
-  leaves_because_ = cause;
-  if (dependencies_.log_sink != nullptr) {
-    dependencies_.log_sink->Write(
-        LogLevel::kError, "broker",
-        absl::StrCat("event=broker_leaves broker=", options_.id.value(), " cause=\"", cause.message(), "\""));
-  }
-  if (!options_.controlled_shutdown) return HaltBecause(std::move(cause));
-  lifecycle_->BeginControlledShutdown(
-      options_.broker_session_timeout,
-      [this, cause = std::move(cause)](const absl::Status& /*result*/) mutable { HaltBecause(std::move(cause)); });
-}
-
-// Before level 1 some brokers may be of a release without records: their replicas follow nobody, and whoever lives is
-// in sync. From then on it is who has the records.
-void NodeImpl::TellWhoKeepsIsrs() {
-  const bool has_records = slot_.Load()->quorate_version() >= 1;
-  isr_keeper_->SetBrokerEpoch(has_records ? kNoBrokerEpoch : leading_epoch_);
-  data_->SetLeadingEpoch(has_records ? leading_epoch_ : kNoBrokerEpoch);
 }
 
 void NodeImpl::HaltBecause(absl::Status cause) {
@@ -474,6 +348,260 @@ void NodeImpl::RunOnApply(Task task) {
     }
   }
   std::move(call)();
+}
+
+// ---- Calls ---------------------------------------------------------------------------------------------
+
+uint64_t NodeImpl::AddPublisher(std::shared_ptr<MetadataPublisher> publisher) {
+  const std::lock_guard<std::mutex> lock(life_);
+  return hub_.Add(std::move(publisher));
+}
+
+uint64_t NodeImpl::WatchLeadership(absl::AnyInvocable<void(const Leadership&)> watcher) {
+  const std::lock_guard<std::mutex> lock(life_);
+  return hub_.Watch(std::move(watcher));
+}
+
+QuorumDescription NodeImpl::DescribeQuorum() const {
+  QuorumDescription now;
+  if (UseEngine([&now](quorum::Engine& engine) { now = engine.Describe(); })) return now;
+  const std::lock_guard<std::mutex> lock(life_);
+  return last_quorum_;
+}
+
+template <typename Request, typename Answer, typename Translate>
+void NodeImpl::CallFor(Request request, absl::Duration timeout, absl::AnyInvocable<void(Answer) &&> done,
+                       Translate translate) {
+  using Response = requests::ResponseTo<Request>;
+  std::shared_ptr<requests::Service> service;
+  {
+    const std::lock_guard<std::mutex> lock(life_);
+    service = requests_;
+  }
+  requests::Done<Response> answered = [this, done = std::move(done),
+                                       translate](absl::StatusOr<Response> response) mutable {
+    RunOnApply([done = std::move(done), translate, response = std::move(response)]() mutable {
+      if (!done) return;
+      if (response.ok()) {
+        std::move(done)(translate(*response));
+      } else {
+        std::move(done)(response.status());
+      }
+    });
+  };
+  if (service == nullptr) {
+    std::move(answered)(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node isn't running"));
+    return;
+  }
+  service->CallWithin(timeout, std::move(request), std::move(answered));
+}
+
+void NodeImpl::CreateTopics(std::vector<NewTopic> topics, bool validate_only, absl::Duration timeout,
+                            absl::AnyInvocable<void(absl::StatusOr<std::vector<TopicResult>>) &&> done) {
+  CallFor(requests::ToRequest(topics, validate_only), timeout, std::move(done),
+          [](const controller::CreateTopicsResponse& response) { return requests::ToResults(response); });
+}
+
+void NodeImpl::DeleteTopics(std::vector<std::string> names, absl::Duration timeout,
+                            absl::AnyInvocable<void(absl::StatusOr<std::vector<TopicResult>>) &&> done) {
+  CallFor(requests::ToRequest(names), timeout, std::move(done),
+          [](const controller::DeleteTopicsResponse& response) { return requests::ToResults(response); });
+}
+
+void NodeImpl::AddController(Voter voter, VoterChangeOptions options, absl::AnyInvocable<void(absl::Status) &&> done) {
+  CallFor(requests::AddControllerRequest{std::move(voter), options.dry_run}, options.timeout, std::move(done), &Done);
+}
+
+void NodeImpl::RemoveController(ReplicaKey key, VoterChangeOptions options,
+                                absl::AnyInvocable<void(absl::Status) &&> done) {
+  CallFor(requests::RemoveControllerRequest{key, options.dry_run}, options.timeout, std::move(done), &Done);
+}
+
+void NodeImpl::TransferLeadership(std::optional<NodeId> to, absl::Duration timeout,
+                                  absl::AnyInvocable<void(absl::Status) &&> done) {
+  CallFor(requests::TransferLeadershipRequest{to}, timeout, std::move(done), &Done);
+}
+
+void NodeImpl::SuspectLeader(NodeId leader) {
+  UseEngine([leader](quorum::Engine& engine) { engine.SuspectLeader(leader); });
+}
+
+void NodeImpl::TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<LogPosition>) &&> done) {
+  const auto shared = std::make_shared<absl::AnyInvocable<void(absl::StatusOr<LogPosition>) &&>>(std::move(done));
+  const auto answer = [this, shared](absl::StatusOr<LogPosition> position) {
+    RunOnApply([shared, position = std::move(position)]() mutable {
+      if (*shared) std::move (*shared)(std::move(position));
+    });
+  };
+  if (!UseEngine([&answer](quorum::Engine& engine) { engine.TakeSnapshot(answer); })) {
+    answer(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node isn't running"));
+  }
+}
+
+NodeStatus NodeImpl::status() const {
+  NodeStatus now = status_.Get();
+  now.metadata = slot_.Load()->provenance();
+  return now;
+}
+
+std::vector<Endpoint> NodeImpl::bound_endpoints() const {
+  const std::lock_guard<std::mutex> lock(life_);
+  std::vector<Endpoint> bound;
+  for (const BoundListener& listener : ports_.listeners) bound.push_back(listener.bound);
+  return bound;
+}
+
+std::vector<Endpoint> NodeImpl::advertised_endpoints() const {
+  const std::lock_guard<std::mutex> lock(life_);
+  return ports_.advertised;
+}
+
+// ---- Waiting -------------------------------------------------------------------------------------------
+
+absl::Status NodeImpl::WaitUntilBrokerRunning(absl::Duration timeout) {
+  if (!options_.is_broker) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     absl::StrCat("node ", options_.id.value(), " is no broker (process.roles)"));
+  }
+  return status_.WaitUntilBrokerRunning(timeout);
+}
+
+absl::Status NodeImpl::WaitUntilQuorumUsable(absl::Duration timeout) {
+  return status_.WaitUntilQuorumUsable(timeout, [this] { return WhyNoLeader(); });
+}
+
+std::string NodeImpl::WhyNoLeader() {
+  std::string text = "no leader is known: the node isn't running";
+  UseEngine([&text](quorum::Engine& engine) { engine.RunOnStrandAndWait([&] { text = engine.NoLeaderText(); }); });
+  return text;
+}
+
+bool NodeImpl::UseEngine(absl::FunctionRef<void(quorum::Engine&)> use) const {
+  quorum::Engine* engine = nullptr;
+  {
+    const std::lock_guard<std::mutex> lock(life_);
+    if (!alive_) return false;
+    ++engine_users_;
+    engine = engine_.get();
+  }
+  use(*engine);
+  const std::lock_guard<std::mutex> lock(life_);
+  if (--engine_users_ == 0) engine_unused_.notify_all();
+  return true;
+}
+
+// ---- The end -------------------------------------------------------------------------------------------
+
+void NodeImpl::BeginControlledShutdown(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done) {
+  {
+    const std::lock_guard<std::mutex> lock(life_);
+    if (alive_ && broker_ != nullptr && options_.controlled_shutdown) {
+      broker_->BeginControlledShutdown(timeout, [this, done = std::move(done)](absl::Status result) mutable {
+        RunOnApply([done = std::move(done), result = std::move(result)]() mutable {
+          if (done) std::move(done)(std::move(result));
+        });
+      });
+      return;
+    }
+  }
+  RunOnApply([done = std::move(done)]() mutable {
+    if (done) std::move(done)(absl::OkStatus());
+  });
+}
+
+absl::Status NodeImpl::Shutdown(absl::Duration deadline) {
+  if (IsCalling()) {
+    return MakeError(Reason::kRefused, Outcome::kNotApplied,
+                     "Shutdown was called by a callback of the node, and would wait for that to return; call it on "
+                     "another thread");
+  }
+  const std::lock_guard<std::mutex> one_at_a_time(shutdown_);
+  if (is_shut_down_) return shutdown_result_;
+  bool alive = false;
+  {
+    const std::lock_guard<std::mutex> lock(life_);
+    shutting_down_ = true;
+    alive = alive_;
+  }
+  status_.EndWaits();
+  const Instant until = dependencies_.clock->Now() + deadline;
+  const auto left = [&] { return std::max(until - dependencies_.clock->Now(), absl::ZeroDuration()); };
+  absl::Status result;
+  if (alive && status().fault.ok()) {
+    if (broker_ != nullptr && options_.controlled_shutdown && deadline > absl::ZeroDuration()) {
+      std::promise<absl::Status> relieved;
+      std::future<absl::Status> outcome = relieved.get_future();
+      // The rest of the time is for the quorum's own hand-over.
+      broker_->BeginControlledShutdown(left() * 0.7, [relieved = std::move(relieved)](absl::Status status) mutable {
+        relieved.set_value(std::move(status));
+      });
+      const absl::Status moved = outcome.get();
+      // Without an active controller there is nobody to hand over to: that is as orderly as it gets.
+      if (ReasonOf(moved) != Reason::kNoLeader) result = moved;
+    }
+    // Followers went on fetching until now. What waits is answered, and what is written synced.
+    data_->Stop(left() * 0.5);
+    // From here on requests are refused, so that the quorum can come to rest.
+    requests_->Stop(Reason::kShuttingDown, "this node is shutting down");
+    std::promise<absl::Status> handed_over;
+    std::future<absl::Status> outcome = handed_over.get_future();
+    engine_->ShutdownAsync(left(), [handed_over = std::move(handed_over)](absl::Status status) mutable {
+      handed_over.set_value(std::move(status));
+    });
+    const absl::Status quorum = outcome.get();
+    if (result.ok()) result = quorum;
+  }
+  Dismantle(std::min(left(), absl::Seconds(1)));
+  is_shut_down_ = true;
+  shutdown_result_ = result;
+  return result;
+}
+
+void NodeImpl::Dismantle(absl::Duration grace) {
+  if (executor_ == nullptr) return;  // done before, by Shutdown or by a Start that failed
+  status_.EndWaits();
+  {
+    std::unique_lock<std::mutex> lock(life_);
+    shutting_down_ = true;
+    alive_ = false;
+    engine_unused_.wait(lock, [this] { return engine_users_ == 0; });
+  }
+  if (broker_ != nullptr) broker_->Stop();
+  if (data_ != nullptr) data_->Stop(grace);
+  if (records_ != nullptr) {
+    records_->Close(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node was shut down"));
+  }
+  if (requests_ != nullptr) {
+    requests_->Stop(Reason::kShuttingDown, "this node was shut down");
+    requests_->Drain();  // a host's thread may be in CreateTopics
+  }
+  if (engine_ != nullptr) {
+    QuorumDescription last = engine_->Describe();
+    engine_->Close();
+    applier_.Close();
+    const std::lock_guard<std::mutex> lock(life_);
+    last_quorum_ = std::move(last);
+  }
+  // Nothing comes from the quorum any more. Now who can still call us, then who can still call back.
+  for (BoundListener& bound : ports_.listeners) bound.listener->Stop(grace);
+  rpc_client_.reset();
+  executor_.reset();  // runs what is left in it, which may refer to the engine
+  data_.reset();
+  engine_.reset();
+  hub_.Stop();
+  std::unique_ptr<Executor> apply;
+  {
+    const std::lock_guard<std::mutex> lock(life_);
+    apply = std::move(apply_);
+    ports_.listeners.clear();
+  }
+  apply.reset();
+  dependencies_.directory.reset();
+  status_.Update([&](NodeStatus& status) {
+    status.running = false;
+    status.active_controller = false;
+    status.broker = BrokerState::kNotRunning;
+  });
 }
 
 }  // namespace quorate::node

@@ -18,14 +18,15 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "broker/isr_keeper.h"
-#include "broker/lifecycle.h"
+#include "node/broker_role.h"
 #include "node/data_plane.h"
 #include "node/forwarding_channel.h"
 #include "node/image_slot.h"
 #include "node/metadata_applier.h"
+#include "node/node_ports.h"
 #include "node/publisher_hub.h"
 #include "node/record_access.h"
+#include "node/status_board.h"
 #include "quorate/node.h"
 #include "quorum/engine.h"
 #include "requests/active_controller.h"
@@ -73,31 +74,20 @@ class NodeImpl final : public Node {
   std::vector<Endpoint> advertised_endpoints() const override;
 
  private:
-  struct BoundListener {
-    Endpoint bound;
-    std::unique_ptr<NodeListener> listener;
-  };
-
   // ---- Start
   absl::Status StartParts();
-  absl::Status Bind();
   void MakeEngine();
   absl::Status OpenDataPlane();
   void MakeBroker();
   absl::Status Serve();
-  std::vector<Endpoint> ControllerEndpoints() const;
-  std::vector<BrokerEndpoint> BrokerEndpoints() const;
   // ---- On the strand
   void OnImage(const MetadataImagePtr& image, MetadataDelta delta);
   void AwaitPresent();
   void OnLeadership(const Leadership& leadership);
   void OnHalted(const absl::Status& cause);
   // ---- Elsewhere
-  void OnBrokerStatus(const broker::LifecycleStatus& now);
   // No record can be kept here any more: what this broker leads is handed over, and the node halts.
   void OnDiskFailed(const absl::Status& why);
-  void LeaveBecause(absl::Status cause);
-  void TellWhoKeepsIsrs();
   void HaltBecause(absl::Status cause);
   // Of the host: the answer comes on quorate-apply, `translate`d to a public type.
   template <typename Request, typename Answer, typename Translate>
@@ -108,7 +98,6 @@ class NodeImpl final : public Node {
   void RunOnEngine(absl::AnyInvocable<void(quorum::Engine*) &&> task);
   // Runs `use`, which may wait for the strand, while the engine is sure to live. False: there is none.
   bool UseEngine(absl::FunctionRef<void(quorum::Engine&)> use) const;
-  void EndWaits();
   // Ends everything that runs. Idempotent.
   void Dismantle(absl::Duration grace);
 
@@ -117,30 +106,25 @@ class NodeImpl final : public Node {
   const QuorumOptions quorum_options_;
   const std::shared_ptr<RecordAccess> records_;  // null: no broker
 
+  StatusBoard status_;
   ImageSlot slot_;
   std::unique_ptr<Executor> apply_;  // before what they run
   std::unique_ptr<Executor> executor_;
   PublisherHub hub_;
   std::unique_ptr<RpcClient> rpc_client_;
-  std::vector<BoundListener> listeners_;
-  std::vector<Endpoint> advertised_;
+  NodePorts ports_;
   std::shared_ptr<requests::Service> requests_;
   std::unique_ptr<ForwardingChannel> channel_;
   std::unique_ptr<DataPlane> data_;
-  std::shared_ptr<broker::Lifecycle> lifecycle_;  // null: no broker
-  std::shared_ptr<broker::IsrKeeper> isr_keeper_;
+  std::unique_ptr<BrokerRole> broker_;  // null: no broker
   requests::ActiveController active_controller_;
   MetadataApplier applier_;
   std::unique_ptr<quorum::Engine> engine_;
 
-  // Strand only: what was last noted in state_.
+  // Strand only: what was last noted in status_.
   Epoch noted_epoch_;
   Leadership noted_leadership_;
-  int16_t noted_version_ = 0;
   bool awaits_present_ = false;  // or has awaited it
-  // executor_ only: our registration, while we may lead; and why we leave.
-  BrokerEpoch leading_epoch_ = kNoBrokerEpoch;
-  absl::Status leaves_because_;
 
   mutable std::mutex life_;   // guards the six below
   absl::Status early_fault_;  // of the host's code, before there was an engine to stop
@@ -154,12 +138,6 @@ class NodeImpl final : public Node {
   std::mutex shutdown_;  // one Start or Shutdown at a time; guards the two below
   absl::Status shutdown_result_;
   bool is_shut_down_ = false;
-
-  mutable std::mutex state_mutex_;  // guards the three below
-  NodeStatus state_;
-  Epoch metadata_epoch_;
-  bool ends_ = false;  // nobody needs to wait for anything any more
-  std::condition_variable state_changed_;
 };
 
 }  // namespace quorate::node

@@ -2,8 +2,14 @@
 
 #include <algorithm>
 #include <future>
+#include <mutex>
 
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "base/overloaded.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 
@@ -47,13 +53,12 @@ absl::Status CheckRoom(size_t bytes, size_t buffered, size_t max) {
 }  // namespace
 
 ProducerCore::ProducerCore(std::shared_ptr<RecordAccess> access, ProducerOptions options, uint64_t seed)
-    : access_(std::move(access)),
-      options_(options),
-      calls_(std::make_shared<HostCalls<Told>>(access_)),
+    : state_(std::make_shared<ProducerState>(std::move(access), options)),
+      sender_(std::make_shared<BatchSender>(state_)),
       random_(seed) {}
 
 bool ProducerCore::Look(Now* now) {
-  return access_->Enter([now](const RecordAccess::Parts& node) {
+  return state_->access->Enter([now](const RecordAccess::Parts& node) {
     now->time = node.clock->Now();
     now->wall_ms = absl::ToUnixMillis(node.clock->WallNow());
     now->image = node.image();
@@ -68,8 +73,8 @@ void ProducerCore::Send(const ProducerRecord& record, Producer::Done done) {
   absl::Status refused;
   std::optional<Turn> turn;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    refused = !ended_.ok() ? ended_ : CheckRoom(bytes, buffered_, options_.buffer_bytes);
+    const std::lock_guard<std::mutex> lock(state_->mutex);
+    refused = !state_->ended.ok() ? state_->ended : CheckRoom(bytes, state_->buffered, state_->options.buffer_bytes);
     if (refused.ok() && !alive) {
       refused = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node was shut down");
     }
@@ -78,7 +83,7 @@ void ProducerCore::Send(const ProducerRecord& record, Producer::Done done) {
                           absl::StrCat("partition ", *record.partition, ": they are counted from 0"));
     }
     if (refused.ok()) {
-      buffered_ += bytes;
+      state_->buffered += bytes;
       wire::NewRecord encoded{record.timestamp.has_value() ? absl::ToUnixMillis(*record.timestamp) : now.wall_ms,
                               record.key,
                               record.value,
@@ -87,13 +92,14 @@ void ProducerCore::Send(const ProducerRecord& record, Producer::Done done) {
       const auto known = topics_.find(record.topic);
       // Behind those that came before.
       if (known == topics_.end() || known->second.held.empty()) {
-        turn = Put(now, record.topic, record.partition, encoded, bytes, now.time + options_.delivery_timeout, &done);
+        turn = Put(now, record.topic, record.partition, encoded, bytes, now.time + state_->options.delivery_timeout,
+                   &done);
       }
       if (!turn.has_value()) Hold(now, record, bytes, std::move(done));
     }
   }
-  if (!refused.ok()) return calls_->Add(Told{std::move(done), std::move(refused)});
-  if (turn.has_value()) Try(*turn);
+  if (!refused.ok()) return state_->calls->Add(Told{std::move(done), std::move(refused)});
+  if (turn.has_value()) sender_->Try(*turn);
 }
 
 std::optional<ProducerCore::Turn> ProducerCore::Put(const Now& now, absl::string_view topic,
@@ -107,18 +113,13 @@ std::optional<ProducerCore::Turn> ProducerCore::Put(const Now& now, absl::string
                                        : state.spread.Next(*now.image, *info, bytes, &random_);
   }
   PartitionPtr& to = state.partitions[*partition];
-  if (to == nullptr) {
-    to = std::make_shared<Partition>();
-    to->topic = std::string(topic);
-    to->index = *partition;
-    to->batch_bytes_max = options_.batch_bytes;
-  }
+  if (to == nullptr) to = sender_->AddPartition(topic, *partition);
   if (to->waiting.empty() || to->waiting.back()->size() + bytes > to->batch_bytes_max) {
-    const auto compression = static_cast<wire::Compression>(options_.compression);
+    const auto compression = static_cast<wire::Compression>(state_->options.compression);
     to->waiting.push_back(std::make_shared<OutgoingBatch>(compression, deadline));
   }
   to->waiting.back()->Add(record, bytes, std::move(*done));
-  return to->under_way == nullptr ? Begin(to) : Turn();
+  return to->under_way == nullptr ? sender_->Begin(to) : Turn();
 }
 
 // ---- Records whose topic isn't known -------------------------------------------------------------------
@@ -133,12 +134,12 @@ void ProducerCore::Hold(const Now& now, const ProducerRecord& record, size_t byt
   }
   held.timestamp = record.timestamp.has_value() ? absl::ToUnixMillis(*record.timestamp) : now.wall_ms;
   held.bytes = bytes;
-  held.deadline = now.time + options_.delivery_timeout;
+  held.deadline = now.time + state_->options.delivery_timeout;
   held.done = std::move(done);
   std::deque<Held>& all = topics_[record.topic].held;
   all.push_back(std::move(held));
   if (all.size() > 1) return;
-  access_->Post([self = shared_from_this(), topic = std::string(record.topic)] { self->LookAgain(topic); });
+  state_->access->Post([self = shared_from_this(), topic = std::string(record.topic)] { self->LookAgain(topic); });
 }
 
 void ProducerCore::LookAgain(const std::string& topic) {
@@ -149,7 +150,7 @@ void ProducerCore::LookAgain(const std::string& topic) {
   absl::Status why;
   bool create = false;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const std::lock_guard<std::mutex> lock(state_->mutex);
     Topic& state = topics_[topic];
     while (!state.held.empty()) {
       Held& first = state.held.front();
@@ -169,13 +170,13 @@ void ProducerCore::LookAgain(const std::string& topic) {
         lost.swap(state.held);
         state.unknown_until.reset();
       } else {
-        access_->PostAfter(kLookInterval, [self = shared_from_this(), topic] { self->LookAgain(topic); });
+        state_->access->PostAfter(kLookInterval, [self = shared_from_this(), topic] { self->LookAgain(topic); });
       }
     }
   }
   if (create) Create(topic);
   GiveUp(std::move(lost), why);
-  for (const Turn& turn : turns) Try(turn);
+  for (const Turn& turn : turns) sender_->Try(turn);
 }
 
 // OK while there is hope. `create`: the controller is to be asked for the topic.
@@ -205,7 +206,7 @@ void ProducerCore::Create(const std::string& topic) {
     if (!self->Look(&now)) return;
     std::deque<Held> lost;
     {
-      const std::lock_guard<std::mutex> lock(self->mutex_);
+      const std::lock_guard<std::mutex> lock(self->state_->mutex);
       Topic& state = self->topics_[topic];
       if (state.held.empty()) return;
       if (status.ok() || KafkaErrorOf(status) == wire::kTopicAlreadyExists) {
@@ -219,25 +220,25 @@ void ProducerCore::Create(const std::string& topic) {
     }
     self->GiveUp(std::move(lost), status);
   };
-  access_->Enter([&](const RecordAccess::Parts& node) { node.create_topic(topic, created); });
+  state_->access->Enter([&](const RecordAccess::Parts& node) { node.create_topic(topic, created); });
 }
 
 void ProducerCore::GiveUp(std::deque<Held> held, const absl::Status& why) {
   if (held.empty()) return;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const std::lock_guard<std::mutex> lock(state_->mutex);
     for (Held& record : held) {
-      buffered_ -= record.bytes;
-      calls_->Put({std::move(record.done), why});
+      state_->buffered -= record.bytes;
+      state_->calls->Put({std::move(record.done), why});
     }
   }
-  calls_->Start();
+  state_->calls->Start();
 }
 
 // ---- The end -------------------------------------------------------------------------------------------
 
 absl::Status ProducerCore::Flush(absl::Duration timeout) {
-  if (calls_->RunsHere() || access_->IsInHost()) {
+  if (state_->calls->RunsHere() || state_->access->IsInHost()) {
     return MakeError(Reason::kRefused, Outcome::kNotApplied,
                      "Flush was called by a callback, and would wait for that to return");
   }
@@ -251,7 +252,7 @@ absl::Status ProducerCore::Flush(absl::Duration timeout) {
     };
   };
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const std::lock_guard<std::mutex> lock(state_->mutex);
     for (auto& [name, topic] : topics_) {
       for (Held& held : topic.held) keep(&held.done);
       for (auto& [index, partition] : topic.partitions) {
@@ -263,7 +264,7 @@ absl::Status ProducerCore::Flush(absl::Duration timeout) {
   }
   Producer::Done mark;
   keep(&mark);
-  calls_->Add(Told{std::move(mark), RecordPosition()});  // behind those that are due
+  state_->calls->Add(Told{std::move(mark), RecordPosition()});  // behind those that are due
   token.reset();
   if (future.wait_for(absl::ToChronoMilliseconds(std::clamp(timeout, absl::ZeroDuration(), absl::Hours(24)))) ==
       std::future_status::ready) {
@@ -275,14 +276,14 @@ absl::Status ProducerCore::Flush(absl::Duration timeout) {
 
 void ProducerCore::End(const absl::Status& why) {
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    if (!ended_.ok()) return;
-    ended_ = why;
+    const std::lock_guard<std::mutex> lock(state_->mutex);
+    if (!state_->ended.ok()) return;
+    state_->ended = why;
     const auto tell = [&](std::vector<Producer::Done>& done, Outcome outcome) {
       StatusDetail detail = DetailOf(why).value_or(StatusDetail());
       detail.outcome = outcome;
       const absl::Status status = MakeError(detail, why.message());
-      for (Producer::Done& each : done) calls_->Put({std::move(each), status});
+      for (Producer::Done& each : done) state_->calls->Put({std::move(each), status});
       done.clear();
     };
     for (auto& [name, topic] : topics_) {
@@ -290,12 +291,12 @@ void ProducerCore::End(const absl::Status& why) {
         if (partition->under_way != nullptr) tell(partition->under_way->done(), Outcome::kUnknown);
         for (const BatchPtr& batch : partition->waiting) tell(batch->done(), Outcome::kNotApplied);
       }
-      for (Held& held : topic.held) calls_->Put({std::move(held.done), why});
+      for (Held& held : topic.held) state_->calls->Put({std::move(held.done), why});
     }
     topics_.clear();
-    without_id_.clear();
+    sender_->Clear();
   }
-  calls_->Start();
+  state_->calls->Start();
 }
 
 }  // namespace quorate::node

@@ -1,9 +1,11 @@
-// How a producer's batch gets into its partition, with as many tries as it takes.
+#include "node/batch_sender.h"
+
 #include <algorithm>
+#include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "base/retry.h"
-#include "node/producer_core.h"
 #include "node/record_errors.h"
 #include "partition/batch_info.h"
 #include "quorate/status.h"
@@ -37,7 +39,20 @@ absl::Status Expired(const OutgoingBatch& batch) {
 
 }  // namespace
 
-ProducerCore::Turn ProducerCore::Begin(const PartitionPtr& partition) {
+BatchSender::PartitionPtr BatchSender::AddPartition(absl::string_view topic, int32_t index) {
+  auto partition = std::make_shared<Partition>();
+  partition->topic = std::string(topic);
+  partition->index = index;
+  partition->batch_bytes_max = state_->options.batch_bytes;
+  return partitions_.emplace_back(std::move(partition));
+}
+
+void BatchSender::Clear() {
+  partitions_.clear();
+  without_id_.clear();
+}
+
+BatchSender::Turn BatchSender::Begin(const PartitionPtr& partition) {
   if (partition->waiting.empty()) return {};
   partition->under_way = std::move(partition->waiting.front());
   partition->waiting.pop_front();
@@ -45,15 +60,15 @@ ProducerCore::Turn ProducerCore::Begin(const PartitionPtr& partition) {
   return {partition, ++partition->turn};
 }
 
-void ProducerCore::Try(const Turn& turn) {
+void BatchSender::Try(const Turn& turn) {
   if (turn.partition == nullptr) return;
   BatchPtr batch;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    if (!ended_.ok() || turn.partition->turn != turn.number) return;
+    const std::lock_guard<std::mutex> lock(state_->mutex);
+    if (!state_->ended.ok() || turn.partition->turn != turn.number) return;
     batch = turn.partition->under_way;
   }
-  access_->Enter([&](const RecordAccess::Parts& node) {
+  state_->access->Enter([&](const RecordAccess::Parts& node) {
     if (node.clock->Now() >= batch->deadline()) return Finish(turn, Expired(*batch));
     const MetadataImagePtr image = node.image();
     const std::optional<TopicInfo> topic = image->FindTopic(turn.partition->topic);
@@ -65,31 +80,31 @@ void ProducerCore::Try(const Turn& turn) {
       return Finish(turn, RecordError(wire::kUnknownTopicOrPartition, outcome, text));
     }
     if (node.replicas == nullptr || info->leader == kNoNode) return TryLater(turn);
-    if (!options_.idempotence || HasId(node, turn)) Append(node, turn, batch, topic->id, info->leader);
+    if (!state_->options.idempotence || HasId(node, turn)) Append(node, turn, batch, topic->id, info->leader);
   });
 }
 
-void ProducerCore::TryLater(const Turn& turn) {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  if (!ended_.ok() || turn.partition->turn != turn.number) return;
+void BatchSender::TryLater(const Turn& turn) {
+  const std::lock_guard<std::mutex> lock(state_->mutex);
+  if (!state_->ended.ok() || turn.partition->turn != turn.number) return;
   int& pauses = turn.partition->under_way->pauses;
   const absl::Duration pause = std::min(kPauseMin * (1 << pauses), kPauseMax);
   if (pause < kPauseMax) ++pauses;
-  access_->PostAfter(pause, [self = shared_from_this(), turn] { self->Try(turn); });
+  state_->access->PostAfter(pause, [self = shared_from_this(), turn] { self->Try(turn); });
 }
 
-void ProducerCore::Append(const RecordAccess::Parts& node, const Turn& turn, const BatchPtr& batch,
-                          const TopicId& topic, NodeId leader) {
+void BatchSender::Append(const RecordAccess::Parts& node, const Turn& turn, const BatchPtr& batch, const TopicId& topic,
+                         NodeId leader) {
   ProducerStamp stamp;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const std::lock_guard<std::mutex> lock(state_->mutex);
     stamp = turn.partition->stamp;
   }
   const std::shared_ptr<std::string> bytes = batch->ForTry(stamp);
   ++batch->tries;
   const absl::Duration left = std::min(batch->deadline() - node.clock->Now(), kTryMax);
   wire::ProduceRequest request;
-  request.acks = static_cast<int16_t>(options_.acks);
+  request.acks = static_cast<int16_t>(state_->options.acks);
   request.timeout_ms = static_cast<int32_t>(absl::ToInt64Milliseconds(left));
   request.topic_data.resize(1);
   request.topic_data[0].name = turn.partition->topic;
@@ -104,8 +119,8 @@ void ProducerCore::Append(const RecordAccess::Parts& node, const Turn& turn, con
       [self = shared_from_this(), turn](const wire::ProduceResponse& response) { self->OnAnswer(turn, response); });
 }
 
-void ProducerCore::Forward(const RecordAccess::Parts& node, const Turn& turn, const BatchPtr& batch, NodeId leader,
-                           wire::ProduceRequest request, std::shared_ptr<const void> bytes) {
+void BatchSender::Forward(const RecordAccess::Parts& node, const Turn& turn, const BatchPtr& batch, NodeId leader,
+                          wire::ProduceRequest request, std::shared_ptr<const void> bytes) {
   struct Sent {
     wire::ProduceRequest request;
     std::shared_ptr<const void> bytes;  // that it points into
@@ -118,16 +133,16 @@ void ProducerCore::Forward(const RecordAccess::Parts& node, const Turn& turn, co
                         [self = shared_from_this(), turn, batch](const Answer& answer) {
                           if (answer.ok()) return self->OnAnswer(turn, *answer->response);
                           batch->may_be_stored |= OutcomeOf(answer.status()) == Outcome::kUnknown;
-                          const bool may_repeat = self->options_.idempotence || !batch->may_be_stored;
+                          const bool may_repeat = self->state_->options.idempotence || !batch->may_be_stored;
                           may_repeat ? self->TryLater(turn) : self->Finish(turn, answer.status());
                         });
 }
 
-// ---- Who writes ----------------------------------------------------------------------------------------
+// ---- The producer id -----------------------------------------------------------------------------------
 
-bool ProducerCore::HasId(const RecordAccess::Parts& node, const Turn& turn) {
+bool BatchSender::HasId(const RecordAccess::Parts& node, const Turn& turn) {
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const std::lock_guard<std::mutex> lock(state_->mutex);
     ProducerStamp& stamp = turn.partition->stamp;
     if (stamp.id < 0 && producer_id_ >= 0) stamp = {producer_id_, 0, 0};
     if (stamp.id >= 0) return true;
@@ -141,24 +156,24 @@ bool ProducerCore::HasId(const RecordAccess::Parts& node, const Turn& turn) {
   return false;
 }
 
-void ProducerCore::OnProducerId(int64_t id) {
+void BatchSender::OnProducerId(int64_t id) {
   std::vector<Turn> waiting;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const std::lock_guard<std::mutex> lock(state_->mutex);
     asks_for_id_ = false;
     if (id >= 0) producer_id_ = id;
     waiting.swap(without_id_);
   }
   for (const Turn& turn : waiting) {
     if (id >= 0) {
-      access_->Post([self = shared_from_this(), turn] { self->Try(turn); });
+      state_->access->Post([self = shared_from_this(), turn] { self->Try(turn); });
     } else {
       TryLater(turn);
     }
   }
 }
 
-void ProducerCore::BeginEpoch(Partition* partition) {
+void BatchSender::BeginEpoch(Partition* partition) {
   ProducerStamp& stamp = partition->stamp;
   if (stamp.id < 0) return;
   if (stamp.epoch < INT16_MAX) {
@@ -169,13 +184,13 @@ void ProducerCore::BeginEpoch(Partition* partition) {
   }
 }
 
-// ---- What became of it ---------------------------------------------------------------------------------
+// ---- The outcome ----- ---------------------------------------------------------------------------------
 
-void ProducerCore::OnAnswer(const Turn& turn, const wire::ProduceResponse& response) {
+void BatchSender::OnAnswer(const Turn& turn, const wire::ProduceResponse& response) {
   BatchPtr batch;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    if (!ended_.ok() || turn.partition->turn != turn.number) return;
+    const std::lock_guard<std::mutex> lock(state_->mutex);
+    if (!state_->ended.ok() || turn.partition->turn != turn.number) return;
     batch = turn.partition->under_way;
   }
   if (response.responses.size() != 1 || response.responses[0].partition_responses.size() != 1) {
@@ -186,20 +201,20 @@ void ProducerCore::OnAnswer(const Turn& turn, const wire::ProduceResponse& respo
   OnError(turn, batch.get(), slot);
 }
 
-void ProducerCore::OnError(const Turn& turn, OutgoingBatch* batch,
-                           const wire::ProduceResponse::PartitionProduceResponse& slot) {
+void BatchSender::OnError(const Turn& turn, OutgoingBatch* batch,
+                          const wire::ProduceResponse::PartitionProduceResponse& slot) {
   // An error with an offset came after the batch was appended: another leader may have got it in time, or not.
   batch->may_be_stored |= slot.base_offset >= 0;
-  if (IsOutOfStep(slot.error_code) && options_.idempotence) {
+  if (IsOutOfStep(slot.error_code) && state_->options.idempotence) {
     batch->may_be_stored = false;
     {
-      const std::lock_guard<std::mutex> lock(mutex_);
+      const std::lock_guard<std::mutex> lock(state_->mutex);
       BeginEpoch(turn.partition.get());
     }
     return TryLater(turn);
   }
   if (IsTooLarge(slot.error_code) && batch->count() > 1 && !batch->may_be_stored) return Split(turn);
-  const bool may_repeat = options_.idempotence || !batch->may_be_stored;
+  const bool may_repeat = state_->options.idempotence || !batch->may_be_stored;
   if (CureOfKafkaError(slot.error_code) != Cure::kNone && may_repeat) return TryLater(turn);
   std::string message = absl::StrCat(turn.partition->topic, "-", turn.partition->index, " doesn't take the records");
   if (slot.error_message.has_value()) absl::StrAppend(&message, ": ", *slot.error_message);
@@ -212,12 +227,12 @@ void ProducerCore::OnError(const Turn& turn, OutgoingBatch* batch,
 }
 
 // The topic takes smaller batches than ours.
-void ProducerCore::Split(const Turn& turn) {
+void BatchSender::Split(const Turn& turn) {
   Turn next;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const std::lock_guard<std::mutex> lock(state_->mutex);
     Partition& partition = *turn.partition;
-    if (!ended_.ok() || partition.turn != turn.number) return;
+    if (!state_->ended.ok() || partition.turn != turn.number) return;
     const BatchPtr batch = std::exchange(partition.under_way, nullptr);
     partition.batch_bytes_max =
         std::max<size_t>(std::min(partition.batch_bytes_max, batch->size()) / 2, kBatchBytesMin);
@@ -225,25 +240,25 @@ void ProducerCore::Split(const Turn& turn) {
     partition.waiting.insert(partition.waiting.begin(), parts.begin(), parts.end());
     next = Begin(turn.partition);
   }
-  access_->Post([self = shared_from_this(), next] { self->Try(next); });
+  state_->access->Post([self = shared_from_this(), next] { self->Try(next); });
 }
 
-void ProducerCore::Finish(const Turn& turn, const absl::StatusOr<Offset>& result) {
+void BatchSender::Finish(const Turn& turn, const absl::StatusOr<Offset>& result) {
   Turn next;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const std::lock_guard<std::mutex> lock(state_->mutex);
     Partition& partition = *turn.partition;
-    if (!ended_.ok() || partition.turn != turn.number) return;
+    if (!state_->ended.ok() || partition.turn != turn.number) return;
     const BatchPtr batch = std::exchange(partition.under_way, nullptr);
-    buffered_ -= batch->bytes();
+    state_->buffered -= batch->bytes();
     int32_t index = 0;
     for (Producer::Done& done : batch->done()) {
       if (result.ok()) {
         // Nobody says where a batch went that was sent to no one in particular.
         const Offset offset = *result < Offset(0) ? kNoOffset : *result + index++;
-        calls_->Put({std::move(done), RecordPosition{partition.index, offset}});
+        state_->calls->Put({std::move(done), RecordPosition{partition.index, offset}});
       } else {
-        calls_->Put({std::move(done), result.status()});
+        state_->calls->Put({std::move(done), result.status()});
       }
     }
     if (result.ok()) {
@@ -254,35 +269,33 @@ void ProducerCore::Finish(const Turn& turn, const absl::StatusOr<Offset>& result
     }
     next = Begin(turn.partition);
   }
-  calls_->Start();
-  if (next.partition != nullptr) access_->Post([self = shared_from_this(), next] { self->Try(next); });
+  state_->calls->Start();
+  if (next.partition != nullptr) state_->access->Post([self = shared_from_this(), next] { self->Try(next); });
 }
 
 // An answer comes by the batch's deadline, unless the disk hangs. Then nobody waits for it any longer.
-void ProducerCore::Watch(Instant deadline) {
+void BatchSender::Watch(Instant deadline) {
   if (std::exchange(watched_, true)) return;
-  access_->PostAt(deadline + kAnswerLateMax, [weak = weak_from_this()] {
-    if (const std::shared_ptr<ProducerCore> self = weak.lock()) self->FinishLate();
+  state_->access->PostAt(deadline + kAnswerLateMax, [weak = weak_from_this()] {
+    if (const std::shared_ptr<BatchSender> self = weak.lock()) self->FinishLate();
   });
 }
 
-void ProducerCore::FinishLate() {
-  Now now;
-  if (!Look(&now)) return;
+void BatchSender::FinishLate() {
+  Instant now;
+  if (!state_->access->Enter([&now](const RecordAccess::Parts& node) { now = node.clock->Now(); })) return;
   std::vector<Turn> late;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const std::lock_guard<std::mutex> lock(state_->mutex);
     watched_ = false;
     Instant earliest = Instant::Infinite();
-    for (const auto& [name, topic] : topics_) {
-      for (const auto& [index, partition] : topic.partitions) {
-        if (partition->under_way == nullptr) continue;
-        const Instant deadline = partition->under_way->deadline();
-        if (now.time >= deadline + kAnswerLateMax) {
-          late.push_back({partition, partition->turn});
-        } else {
-          earliest = std::min(earliest, deadline);
-        }
+    for (const PartitionPtr& partition : partitions_) {
+      if (partition->under_way == nullptr) continue;
+      const Instant deadline = partition->under_way->deadline();
+      if (now >= deadline + kAnswerLateMax) {
+        late.push_back({partition, partition->turn});
+      } else {
+        earliest = std::min(earliest, deadline);
       }
     }
     if (!earliest.is_infinite()) Watch(earliest);

@@ -1,0 +1,106 @@
+#include "node/broker_role.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "quorate/status.h"
+#include "wire/errors.h"
+
+namespace quorate::node {
+
+BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& dependencies, Parts parts)
+    : options_(options), dependencies_(dependencies), parts_(std::move(parts)) {
+  broker::LifecycleOptions broker;
+  broker.id = options_.id;
+  broker.cluster_id = parts_.cluster_id;
+  broker.endpoints = parts_.endpoints;
+  broker.features = parts_.features;
+  broker.log_dirs = {parts_.data->directory()};
+  broker.previous_epoch = parts_.data->proven_epoch();
+  if (!options_.rack.empty()) broker.rack = options_.rack;
+  broker.heartbeat_interval = options_.broker_heartbeat_interval;
+  broker.session_timeout = options_.broker_session_timeout;
+  broker.initial_registration_timeout = options_.initial_registration_timeout;
+  broker::LifecycleListener listener;
+  listener.on_change = [this](const broker::LifecycleStatus& now) { OnBrokerStatus(now); };
+  listener.on_failed = [this](absl::Status why) { parts_.halt(std::move(why)); };
+  isr_keeper_ = broker::IsrKeeper::Make(options_.id, dependencies_.clock, parts_.executor, parts_.controller,
+                                        options_.broker_heartbeat_interval, dependencies_.log_sink);
+  lifecycle_ = broker::Lifecycle::Make(std::move(broker), dependencies_.clock, dependencies_.random, parts_.executor,
+                                       parts_.controller, dependencies_.log_sink, std::move(listener));
+}
+
+void BrokerRole::Start() {
+  lifecycle_->Start();
+  lifecycle_->SetReady();
+}
+
+void BrokerRole::Stop() {
+  lifecycle_->Stop();
+  isr_keeper_->Stop();
+}
+
+void BrokerRole::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) {
+  isr_keeper_->OnMetadata(image, delta);
+  parts_.data->OnMetadata(image, delta);
+  lifecycle_->OnMetadata(image->provenance().end);
+  if (std::exchange(noted_version_, image->quorate_version()) != image->quorate_version()) {
+    parts_.executor->Post([this] { TellWhoKeepsIsrs(); });
+  }
+  // The controller lets a broker go when all others have seen it leave (KIP-500). Waiting for their next
+  // heartbeats, as Kafka does, would cost every orderly stop up to one interval.
+  const auto others_wait = [this](const BrokerInfo& broker) {
+    return broker.id != options_.id && broker.in_controlled_shutdown && !broker.fenced;
+  };
+  bool report = std::any_of(delta.brokers.begin(), delta.brokers.end(), [&](NodeId changed) {
+    const BrokerInfo* broker = image->FindBroker(changed);
+    return broker != nullptr && others_wait(*broker);
+  });
+  if (delta.everything) image->ForEachBroker([&](const BrokerInfo& broker) { return !(report = others_wait(broker)); });
+  if (report) lifecycle_->ReportMetadata();
+}
+
+void BrokerRole::OnControllerChanged() {
+  lifecycle_->OnControllerChanged();
+  isr_keeper_->OnControllerChanged();
+  parts_.data->OnControllerChanged();
+}
+
+void BrokerRole::OnBrokerStatus(const broker::LifecycleStatus& now) {
+  const bool leads = now.state == BrokerState::kRecovery || now.state == BrokerState::kRunning;
+  if (now.epoch != kNoBrokerEpoch) parts_.data->OnRegistered(now.epoch);
+  if (KafkaErrorOf(now.problem) == wire::kDuplicateBrokerRegistration) parts_.data->OnFormerLifeInTheWay();
+  if (now.state == BrokerState::kRunning) parts_.data->OnInService();
+  leading_epoch_ = leads ? now.epoch : kNoBrokerEpoch;
+  TellWhoKeepsIsrs();
+  parts_.status->Update([&](NodeStatus& status) {
+    status.broker = now.state;
+    status.broker_epoch = now.epoch;
+    status.broker_problem = leaves_because_.ok() ? now.problem : leaves_because_;
+  });
+}
+
+// Kafka's broker ends at once when its last log directory has failed. Handing over first spares its clients the
+// search for new leaders.
+void BrokerRole::LeaveBecause(absl::Status cause) {
+  leaves_because_ = cause;
+  if (dependencies_.log_sink != nullptr) {
+    dependencies_.log_sink->Write(
+        LogLevel::kError, "broker",
+        absl::StrCat("event=broker_leaves broker=", options_.id.value(), " cause=\"", cause.message(), "\""));
+  }
+  if (!options_.controlled_shutdown) return parts_.halt(std::move(cause));
+  lifecycle_->BeginControlledShutdown(
+      options_.broker_session_timeout,
+      [this, cause = std::move(cause)](const absl::Status& /*result*/) mutable { parts_.halt(std::move(cause)); });
+}
+
+// Before level 1 some brokers may be of a release without records: their replicas follow nobody, and each live one is
+// in sync. From then on a replica has to have the records.
+void BrokerRole::TellWhoKeepsIsrs() {
+  const bool has_records = parts_.image->Load()->quorate_version() >= 1;
+  isr_keeper_->SetBrokerEpoch(has_records ? kNoBrokerEpoch : leading_epoch_);
+  parts_.data->SetLeadingEpoch(has_records ? leading_epoch_ : kNoBrokerEpoch);
+}
+
+}  // namespace quorate::node

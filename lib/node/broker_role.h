@@ -1,0 +1,70 @@
+// File: node/broker_role.h
+//
+// The part of a node that makes it a broker: it joins the broker's life (broker/lifecycle.h) with the data plane, tells
+// both of new metadata and controllers, and leaves when the disk has failed.
+//
+// Threads: OnMetadata and OnControllerChanged on the engine's strand, LeaveBecause on the executor, the others on any.
+#ifndef QUORATE_NODE_BROKER_ROLE_H_
+#define QUORATE_NODE_BROKER_ROLE_H_
+
+#include <cstdint>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "broker/isr_keeper.h"
+#include "broker/lifecycle.h"
+#include "node/data_plane.h"
+#include "node/image_slot.h"
+#include "node/status_board.h"
+#include "quorate/node.h"
+
+namespace quorate::node {
+
+class BrokerRole {
+ public:
+  // The pointers are the node's, and outlive the executor's last task.
+  struct Parts {
+    ClusterId cluster_id;
+    std::vector<BrokerEndpoint> endpoints;
+    std::vector<FeatureRange> features;
+    Executor* executor;
+    broker::ControllerChannel* controller;
+    DataPlane* data;
+    const ImageSlot* image;
+    StatusBoard* status;
+    absl::AnyInvocable<void(absl::Status)> halt;  // stops the node
+  };
+  BrokerRole(const NodeOptions& options, const NodeDependencies& dependencies, Parts parts);
+
+  void Start();
+  void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
+  void OnControllerChanged();
+  void BeginControlledShutdown(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done) {
+    lifecycle_->BeginControlledShutdown(timeout, std::move(done));
+  }
+  // Hands over the partitions that it leads, and halts the node.
+  void LeaveBecause(absl::Status cause);
+  void Stop();
+
+ private:
+  void OnBrokerStatus(const broker::LifecycleStatus& now);
+  void TellWhoKeepsIsrs();
+
+  const NodeOptions& options_;
+  const NodeDependencies& dependencies_;
+  Parts parts_;
+  std::shared_ptr<broker::Lifecycle> lifecycle_;
+  std::shared_ptr<broker::IsrKeeper> isr_keeper_;
+  int16_t noted_version_ = 0;  // strand only
+  // Executor only: our registration, while we may lead; and why we leave.
+  BrokerEpoch leading_epoch_ = kNoBrokerEpoch;
+  absl::Status leaves_because_;
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_NODE_BROKER_ROLE_H_

@@ -1,0 +1,68 @@
+#include "node/node_ports.h"
+
+#include <string>
+#include <utility>
+
+#include "base/voter_check.h"
+#include "config/listener_security.h"
+
+namespace quorate::node {
+namespace {
+
+const Endpoint* Find(const std::vector<Endpoint>& endpoints, const std::string& listener) {
+  for (const Endpoint& endpoint : endpoints) {
+    if (endpoint.listener == listener) return &endpoint;
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+absl::StatusOr<NodePorts> NodePorts::Bind(const NodeOptions& options, NodeNetwork* network) {
+  NodePorts ports;
+  for (const Endpoint& wanted : options.listeners) {
+    absl::StatusOr<std::unique_ptr<NodeListener>> listener = network->Listen(wanted, options);
+    if (!listener.ok()) return listener.status();
+    Endpoint endpoint = wanted;
+    endpoint.port = (*listener)->port();
+    ports.listeners.push_back({endpoint, *std::move(listener)});
+    const Endpoint* given = Find(options.advertised_listeners, wanted.listener);
+    Endpoint told = given == nullptr ? endpoint : *given;
+    if (told.port == 0) told.port = endpoint.port;
+    if (told.host.empty() || IsAnyAddress(told.host)) told.host = network->HostName();
+    ports.advertised.push_back(std::move(told));
+  }
+  return ports;
+}
+
+std::unique_ptr<Transport> NodePorts::MakeTransport(const NodeOptions& options, NodeNetwork* network) const {
+  for (const std::string& name : options.controller_listener_names) {
+    for (size_t i = 0; i < listeners.size(); ++i) {
+      if (listeners[i].bound.listener == name)
+        return network->MakeTransport(listeners[i].listener.get(), advertised[i]);
+    }
+  }
+  return network->MakeTransport(nullptr, advertised.front());
+}
+
+std::vector<Endpoint> NodePorts::ControllerEndpoints(const NodeOptions& options) const {
+  std::vector<Endpoint> endpoints;
+  for (const std::string& name : options.controller_listener_names) {
+    if (const Endpoint* endpoint = Find(advertised, name)) endpoints.push_back(*endpoint);
+  }
+  return endpoints;
+}
+
+std::vector<BrokerEndpoint> NodePorts::BrokerEndpoints(const NodeOptions& options) const {
+  std::vector<BrokerEndpoint> endpoints;
+  for (const Endpoint& endpoint : advertised) {
+    if (options.IsControllerListener(endpoint.listener)) continue;
+    BrokerEndpoint told;
+    told.address = endpoint;
+    config::FindSecurityProtocol(options, endpoint.listener, &told.security);
+    endpoints.push_back(std::move(told));
+  }
+  return endpoints;
+}
+
+}  // namespace quorate::node

@@ -1,0 +1,38 @@
+// File: node/node_ports.h
+//
+// The ports of a node: where each listener is bound, and the address that others are told for it.
+//
+// Not thread-safe: the node guards it.
+#ifndef QUORATE_NODE_NODE_PORTS_H_
+#define QUORATE_NODE_NODE_PORTS_H_
+
+#include <memory>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "quorate/node.h"
+
+namespace quorate::node {
+
+struct BoundListener {
+  Endpoint bound;
+  std::unique_ptr<NodeListener> listener;
+};
+
+struct NodePorts {
+  // Takes every port before anything else is begun, so that a port in use costs nothing.
+  static absl::StatusOr<NodePorts> Bind(const NodeOptions& options, NodeNetwork* network);
+
+  // The quorum lives on the first controller listener; a node without one only calls out.
+  [[nodiscard]] std::unique_ptr<Transport> MakeTransport(const NodeOptions& options, NodeNetwork* network) const;
+  // Where other members reach this one, the quorum's own listener first.
+  [[nodiscard]] std::vector<Endpoint> ControllerEndpoints(const NodeOptions& options) const;
+  [[nodiscard]] std::vector<BrokerEndpoint> BrokerEndpoints(const NodeOptions& options) const;
+
+  std::vector<BoundListener> listeners;
+  std::vector<Endpoint> advertised;  // one for each listener
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_NODE_NODE_PORTS_H_

@@ -1,0 +1,78 @@
+#include "node/status_board.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "absl/strings/str_cat.h"
+#include "base/text.h"
+#include "quorate/status.h"
+
+namespace quorate::node {
+namespace {
+
+// Real time, for threads that block. A timeout beyond a year is as good as none, and the clock's type holds it.
+std::chrono::nanoseconds WaitFor(absl::Duration timeout) {
+  return absl::ToChronoNanoseconds(std::clamp(timeout, absl::ZeroDuration(), absl::Hours(24 * 365)));
+}
+
+absl::Status NothingToWaitFor() {
+  return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node is shutting down");
+}
+
+}  // namespace
+
+void StatusBoard::Update(absl::FunctionRef<void(NodeStatus&)> change) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  change(state_);
+  changed_.notify_all();
+}
+
+void StatusBoard::SetMetadataEpoch(Epoch epoch) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  metadata_epoch_ = epoch;
+  changed_.notify_all();
+}
+
+NodeStatus StatusBoard::Get() const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return state_;
+}
+
+void StatusBoard::EndWaits() {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  ends_ = true;
+  changed_.notify_all();
+}
+
+absl::Status StatusBoard::WaitUntilBrokerRunning(absl::Duration timeout) {
+  std::unique_lock<std::mutex> lock(mutex_);
+  changed_.wait_for(lock, WaitFor(timeout),
+                    [this] { return state_.broker == BrokerState::kRunning || !state_.fault.ok() || ends_; });
+  if (!state_.fault.ok()) return state_.fault;
+  if (ends_) return NothingToWaitFor();
+  if (state_.broker == BrokerState::kRunning) return absl::OkStatus();
+  std::string message = absl::StrCat("broker ", state_.id.value(), " is still ", ToString(state_.broker), " after ",
+                                     ShownDuration(timeout));
+  if (!state_.broker_problem.ok()) absl::StrAppend(&message, ": ", state_.broker_problem.message());
+  return MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied, message);
+}
+
+absl::Status StatusBoard::WaitUntilQuorumUsable(absl::Duration timeout,
+                                                absl::FunctionRef<std::string()> why_no_leader) {
+  {
+    std::unique_lock<std::mutex> lock(mutex_);
+    // A record of the leader's epoch is committed and applied here: the leader has a majority.
+    const auto settled = [this] {
+      return (state_.leadership.leader != kNoNode && metadata_epoch_ >= state_.leadership.epoch) ||
+             !state_.fault.ok() || ends_;
+    };
+    const bool in_time = changed_.wait_for(lock, WaitFor(timeout), settled);
+    if (!state_.fault.ok()) return state_.fault;
+    if (ends_) return NothingToWaitFor();
+    if (in_time) return absl::OkStatus();
+  }
+  return MakeError(Reason::kNoLeader, Outcome::kNotApplied,
+                   absl::StrCat(why_no_leader(), "; waited ", ShownDuration(timeout)));
+}
+
+}  // namespace quorate::node

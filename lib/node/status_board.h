@@ -1,0 +1,44 @@
+// File: node/status_board.h
+//
+// A node's status as its parts report it, and the threads of the host that wait for it to change.
+//
+// Thread-safe.
+#ifndef QUORATE_NODE_STATUS_BOARD_H_
+#define QUORATE_NODE_STATUS_BOARD_H_
+
+#include <condition_variable>
+#include <mutex>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "quorate/node.h"
+
+namespace quorate::node {
+
+class StatusBoard {
+ public:
+  // `change` runs under the lock.
+  void Update(absl::FunctionRef<void(NodeStatus&)> change);
+  // A record of this epoch is applied here.
+  void SetMetadataEpoch(Epoch epoch);
+  // The node shuts down: all waits end, now and later.
+  void EndWaits();
+
+  [[nodiscard]] NodeStatus Get() const;
+  absl::Status WaitUntilBrokerRunning(absl::Duration timeout);
+  // `why_no_leader` is asked when the time is over, without the lock.
+  absl::Status WaitUntilQuorumUsable(absl::Duration timeout, absl::FunctionRef<std::string()> why_no_leader);
+
+ private:
+  mutable std::mutex mutex_;  // guards the three below
+  NodeStatus state_;
+  Epoch metadata_epoch_;
+  bool ends_ = false;  // nobody needs to wait for anything any more
+  std::condition_variable changed_;
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_NODE_STATUS_BOARD_H_
