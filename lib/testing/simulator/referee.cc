@@ -1,10 +1,9 @@
 #include "testing/simulator/referee.h"
 
 #include <algorithm>
-#include <utility>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "raft/control_records.h"
 
 namespace quorate::testing::simulator {
 
@@ -19,23 +18,11 @@ class Referee::Watch final : public raft::Observer {
   const int node_;
 };
 
-void Referee::Fail(absl::string_view invariant, std::string what) {
-  if (violation_.has_value()) return;
-  violation_ = Violation{std::string(invariant), std::move(what), scheduler_->now()};
-}
-
-Replica* Referee::Find(const ReplicaKey& key) {
-  for (auto& [known, replica] : replicas_) {
-    if (known.Matches(key)) return replica.get();
-  }
-  return nullptr;
-}
-
 // ---- Lives ---------------------------------------------------------------------------------------------
 
 std::unique_ptr<raft::Observer> Referee::LifeBegins(int node, const LifeFacts& facts) {
   const ReplicaKey& key = facts.key;
-  auto [at, fresh] = replicas_.try_emplace(key);
+  auto [at, fresh] = evidence_.replicas.try_emplace(key);
   if (fresh) {
     at->second = std::make_unique<Replica>();
     at->second->key = key;
@@ -54,7 +41,7 @@ std::unique_ptr<raft::Observer> Referee::LifeBegins(int node, const LifeFacts& f
   replica.leads.reset();
   replica.core = nullptr;
   replica.followed = {Epoch(-1), kNoNode};
-  nodes_[node] = &replica;
+  evidence_.nodes[node] = &replica;
   return std::make_unique<Watch>(this, node);
 }
 
@@ -65,9 +52,9 @@ void Referee::LifeEnds(int node) {
 }
 
 void Referee::ForgetDisk(const ReplicaKey& key) {
-  Replica* replica = Find(key);
+  Replica* replica = evidence_.Find(key);
   if (replica == nullptr) return;
-  NoteLoss(key);
+  leading_.NoteLoss(key);
   replica->log.Reset(Offset(0), 0);
   replica->durable = replica->on_disk = replica->reset_to = Offset(0);
   replica->persisted.reset();
@@ -110,7 +97,7 @@ void Referee::ResetsLog(int node, LogPosition start) {
 }
 
 void Referee::Reset(Replica* replica, Offset start) {
-  const std::optional<uint64_t> chain = history_.ChainAt(start);
+  const std::optional<uint64_t> chain = evidence_.history.ChainAt(start);
   if (!chain.has_value()) {
     return Fail("I-11", absl::StrCat("node ", replica->node, " begins its log anew at offset ", start.value(),
                                      ", which was never committed"));
@@ -118,11 +105,11 @@ void Referee::Reset(Replica* replica, Offset start) {
   replica->log.Reset(start, *chain);
   replica->durable = replica->on_disk = replica->reset_to = start;
   replica->voter_records.clear();
-  if (const auto* voters = history_.VotersAsOf(start)) replica->voter_records.push_back(*voters);
+  if (const auto* voters = evidence_.history.VotersAsOf(start)) replica->voter_records.push_back(*voters);
 }
 
 void Referee::SnapshotFinished(int node, const LogPosition& id, uint64_t digest) {
-  if (!history_.ChainAt(id.end).has_value()) {
+  if (!evidence_.history.ChainAt(id.end).has_value()) {
     return Fail("I-11", absl::StrCat("node ", node, " has a snapshot of offset ", id.end.value(),
                                      ", which is no boundary of what was committed"));
   }
@@ -147,15 +134,15 @@ void Referee::Step(int node, const raft::Core& core, const raft::Effects& effect
   Replica& replica = At(node);
   if (!replica.alive) return;
   replica.core = &core;
-  CheckEpoch(&replica, core);
+  elections_.CheckEpoch(&replica, core);
   if (!effects.log.empty()) CheckLogOperations(&replica, core, effects);
-  if (core.role() == ReplicaRole::kLeader && replica.leads != core.epoch()) CheckNewLeader(&replica, core);
-  if (core.high_watermark() != replica.high_watermark) CheckHighWatermark(&replica, core);
-  if (!effects.log.empty() || replica.role != core.role()) CheckVotersInForce(replica, core);
+  if (core.role() == ReplicaRole::kLeader && replica.leads != core.epoch()) elections_.CheckNewLeader(&replica, core);
+  if (core.high_watermark() != replica.high_watermark) commits_.CheckHighWatermark(&replica, core);
+  if (!effects.log.empty() || replica.role != core.role()) membership_.CheckVotersInForce(replica, core);
   CheckPositions(replica, core);
-  CheckLeading(&replica, core);
-  if (core.role() == ReplicaRole::kResigned && replica.role == ReplicaRole::kLeader && on_moment) {
-    on_moment(node, Moment::kResigns);
+  leading_.CheckLeading(&replica, core);
+  if (core.role() == ReplicaRole::kResigned && replica.role == ReplicaRole::kLeader && evidence_.on_moment) {
+    evidence_.on_moment(node, Moment::kResigns);
   }
   replica.role = core.role();
 }
@@ -179,7 +166,7 @@ void Referee::CheckLogOperations(Replica* replica, const raft::Core& core, const
     ++replica->truncations;
     if (const auto* reset = std::get_if<raft::ResetLog>(&operation)) {
       Reset(replica, reset->start.end);
-      if (on_moment) on_moment(replica->node, Moment::kInstalls);
+      if (evidence_.on_moment) evidence_.on_moment(replica->node, Moment::kInstalls);
       continue;
     }
     const Offset end = std::get<raft::TruncateLog>(operation).new_end;
@@ -190,14 +177,14 @@ void Referee::CheckLogOperations(Replica* replica, const raft::Core& core, const
     replica->log.Truncate(end, &cut);
     for (const LogEntry& entry : cut) {
       // One that still lives in an earlier epoch may lose it: nobody counted on its copy.
-      const std::optional<Epoch> by = history_.CommittedBy(entry);
+      const std::optional<Epoch> by = evidence_.history.CommittedBy(entry);
       if (entry.base >= replica->high_watermark && (!by.has_value() || *by > core.epoch())) continue;
       Fail("I-13", absl::StrCat("node ", replica->node, " truncates its log to ", end.value(),
                                 " and loses what is committed at ", entry.base.value()));
     }
     replica->durable = std::min(replica->durable, end);
     std::erase_if(replica->voter_records, [&](const auto& record) { return record.first >= end; });
-    if (on_moment) on_moment(replica->node, Moment::kTruncates);
+    if (evidence_.on_moment) evidence_.on_moment(replica->node, Moment::kTruncates);
   }
 }
 
@@ -206,9 +193,9 @@ void Referee::Append(Replica* replica, const raft::Core& core, const Batch& batc
     return Fail("I-05", absl::StrCat("node ", replica->node, " appends at offset ", batch.base_offset().value(),
                                      ", its log ends at ", replica->log.end().value()));
   }
-  if (auto wrong = history_.Note(batch, replica->log.Append(batch))) Fail("I-05", *wrong);
-  if (batch.kind() == BatchKind::kControl) NoteVoters(replica, core, batch);
-  if (core.role() == ReplicaRole::kLeader && on_moment) on_moment(replica->node, Moment::kAppends);
+  if (auto wrong = evidence_.history.Note(batch, replica->log.Append(batch))) Fail("I-05", *wrong);
+  if (batch.kind() == BatchKind::kControl) membership_.NoteVoters(replica, core, batch);
+  if (core.role() == ReplicaRole::kLeader && evidence_.on_moment) evidence_.on_moment(replica->node, Moment::kAppends);
 }
 
 void Referee::CheckPositions(const Replica& replica, const raft::Core& core) {

@@ -1,3 +1,5 @@
+// File: testing/simulator/referee.h
+//
 // The referee: looks at every step of every core, every message and every completed write from outside, with knowledge
 // that no node has, and checks the invariants (docs/rules.md has the table). It stops the run at the first one that
 // doesn't hold.
@@ -11,29 +13,27 @@
 #ifndef QUORATE_TESTING_SIMULATOR_REFEREE_H_
 #define QUORATE_TESTING_SIMULATOR_REFEREE_H_
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "quorate/messages.h"
-#include "quorate/raft/core.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
 #include "quorate/raft/observer.h"
-#include "quorate/storage.h"
-#include "testing/simulator/history.h"
-#include "testing/simulator/plan.h"
-#include "testing/simulator/scheduler.h"
+#include "testing/simulator/commit_checks.h"
+#include "testing/simulator/disk_checks.h"
+#include "testing/simulator/election_checks.h"
+#include "testing/simulator/evidence.h"
+#include "testing/simulator/leader_checks.h"
+#include "testing/simulator/membership_checks.h"
 
 namespace quorate::testing::simulator {
-
-struct Violation {
-  std::string invariant;  // "I-08"
-  std::string what;
-  Instant when;
-};
 
 // What a process is started with.
 struct LifeFacts {
@@ -42,52 +42,14 @@ struct LifeFacts {
   absl::Duration fetch_timeout = absl::InfiniteDuration();
 };
 
-// What the referee knows of one replica: one disk, over all lives of the processes that ran on it.
-struct Replica {
-  ReplicaKey key;
-  int node = 0;
-  ShadowLog log;
-  Offset durable;   // of that log, as its store said
-  Offset on_disk;   // what lies there: a truncation that was asked for has not happened yet
-  Offset reset_to;  // a snapshot up to there stands for the log, whatever the crash left of that
-  std::optional<ElectionState> persisted;
-  std::map<Epoch, ReplicaKey> votes;  // granted, each sent at least once
-  Epoch epoch;                        // the highest that it showed
-  std::vector<std::pair<Offset, raft::VoterSet>> voter_records;
-  raft::VoterSet initial_voters;
-  // The present life.
-  bool alive = false;
-  Epoch epoch_at_start;
-  ReplicaRole role = ReplicaRole::kUnattached;
-  Offset high_watermark;
-  Offset applied;
-  std::optional<Epoch> leads;  // the epoch that it was seen to lead
-  uint64_t truncations = 0;
-  IncarnationId incarnation;         // as it signs its messages
-  uint64_t session = 0;              // of its latest fetch
-  const raft::Core* core = nullptr;  // null until its first step, and after its end
-  absl::Duration fetch_timeout;
-  std::pair<Epoch, NodeId> followed{Epoch(-1), kNoNode};  // as last looked at
-  std::map<uint64_t, LogPosition> asked_votes;            // by request, the latest
-  // As leader.
-  Instant leads_since;
-  std::map<ReplicaKey, Instant> heard;             // the latest fetch that reached it
-  std::optional<Instant> overdue_since;            // without a majority's fetches for too long
-  std::map<ReplicaKey, Offset> lost_acknowledged;  // what a disk that went back had told this leader
-
-  [[nodiscard]] const raft::VoterSet& voters() const {
-    return voter_records.empty() ? initial_voters : voter_records.back().second;
-  }
-};
-
 class Referee {
  public:
-  explicit Referee(Scheduler* scheduler) : scheduler_(scheduler) {}
+  explicit Referee(Scheduler* scheduler) : evidence_(scheduler) {}
   Referee(const Referee&) = delete;
   Referee& operator=(const Referee&) = delete;
 
   // Called where a targeted fault may strike.
-  std::function<void(int node, Moment moment)> on_moment;
+  void OnMoments(std::function<void(int node, Moment moment)> listener) { evidence_.on_moment = std::move(listener); }
 
   // From some time on the referee hears of no completed write any more, and so must blame whoever acknowledges one.
   void ForgetWrites() { forgets_writes_ = true; }
@@ -105,41 +67,49 @@ class Referee {
   }
 
   // ---- What is seen ----
-  void Sends(int node, const Message& message);
-  void Delivers(int node, const Message& message);
+  void Sends(int node, const Message& message) { elections_.Sends(node, message); }
+  void Delivers(int node, const Message& message) { leading_.Delivers(node, message); }
   // An operator wants this replica to vote.
-  void Asked(const ReplicaKey& key) { asked_.insert(key); }
+  void Asked(const ReplicaKey& key) { membership_.Asked(key); }
   // The log was opened and holds this.
-  void LogOpened(int node, const LogBounds& bounds, const std::vector<Batch>& batches);
+  void LogOpened(int node, const LogBounds& bounds, const std::vector<Batch>& batches) {
+    disks_.LogOpened(node, bounds, batches);
+  }
   // This is what is synced on the disk of a node that runs.
   void Audited(int node, const std::optional<ElectionState>& vote, const LogBounds& bounds,
-               const std::vector<Batch>& batches);
+               const std::vector<Batch>& batches) {
+    disks_.Audited(node, vote, bounds, batches);
+  }
   void BecameDurable(int node, Offset end, uint64_t truncations);
   void Truncated(int node, Offset end);  // on the disk
   void Trims(int node, LogPosition start);
   void ResetsLog(int node, LogPosition start);
-  void ElectionStateLoaded(int node, const std::optional<ElectionState>& state);
-  void ElectionStatePersisted(int node, const ElectionState& state);
+  void ElectionStateLoaded(int node, const std::optional<ElectionState>& state) {
+    disks_.ElectionStateLoaded(node, state);
+  }
+  void ElectionStatePersisted(int node, const ElectionState& state) { disks_.ElectionStatePersisted(node, state); }
   // A snapshot of this position has these bytes, on this node: they are the same everywhere.
   void SnapshotFinished(int node, const LogPosition& id, uint64_t digest);
   // The state machine of `node` has this state at `end`: I-17, I-18.
   void StateDigest(int node, Offset end, uint64_t digest, absl::string_view how);
 
   // Anything that others found.
-  void Fail(absl::string_view invariant, std::string what);
+  void Fail(absl::string_view invariant, std::string what) { evidence_.Fail(invariant, std::move(what)); }
 
   // ---- What is known ----
-  [[nodiscard]] const std::optional<Violation>& violation() const { return violation_; }
-  [[nodiscard]] const History& history() const { return history_; }
-  [[nodiscard]] Replica& At(int node) { return *nodes_.at(node); }
-  [[nodiscard]] bool Has(int node) const { return nodes_.contains(node); }
-  [[nodiscard]] Epoch newest_epoch() const { return leaders_.empty() ? Epoch(0) : leaders_.rbegin()->first; }
-  [[nodiscard]] size_t elections() const { return leaders_.size(); }
+  [[nodiscard]] const std::optional<Violation>& violation() const { return evidence_.violation; }
+  [[nodiscard]] const History& history() const { return evidence_.history; }
+  [[nodiscard]] Replica& At(int node) { return evidence_.At(node); }
+  [[nodiscard]] bool Has(int node) const { return evidence_.Has(node); }
+  [[nodiscard]] Epoch newest_epoch() const { return evidence_.newest_epoch(); }
+  [[nodiscard]] size_t elections() const { return evidence_.leaders.size(); }
   // Entries of `replica`'s log that are committed and durable there, as far as the referee knows, up to which offset?
-  [[nodiscard]] bool HoldsCommitted(const Replica& replica) const;
+  [[nodiscard]] bool HoldsCommitted(const Replica& replica) const { return commits_.HoldsCommitted(replica); }
   // Whether a majority of the voters holds everything that was committed, without the replicas `without`; by whatever
   // set any of the others that hold it has in force.
-  [[nodiscard]] bool CommittedIsSafeWithout(const std::set<ReplicaKey>& without) const;
+  [[nodiscard]] bool CommittedIsSafeWithout(const std::set<ReplicaKey>& without) const {
+    return commits_.CommittedIsSafeWithout(without);
+  }
 
  private:
   class Watch;
@@ -148,44 +118,20 @@ class Referee {
   void Step(int node, const raft::Core& core, const raft::Effects& effects);
   void Applied(int node, Offset end);
 
-  // referee.cc
   void CheckLogOperations(Replica* replica, const raft::Core& core, const raft::Effects& effects);
   void Append(Replica* replica, const raft::Core& core, const Batch& batch);
   void Reset(Replica* replica, Offset start);
   void CheckPositions(const Replica& replica, const raft::Core& core);
-  // referee_membership.cc
-  void NoteVoters(Replica* replica, const raft::Core& core, const Batch& batch);
-  void CheckNewVoters(const Replica& leader, const raft::Core& core, const raft::VoterSet& before,
-                      const raft::VoterSet& after);
-  void CheckVotersInForce(const Replica& replica, const raft::Core& core);
-  void CheckMajoritiesIntersect();
-  // referee_leaders.cc
-  void CheckLeading(Replica* replica, const raft::Core& core);
-  void CheckHeardMajority(Replica* replica);
-  void NoteLoss(const ReplicaKey& key);
-  void CheckFenced(const Replica& leader, const Message& message);
-  // referee_elections.cc
-  void CheckEpoch(Replica* replica, const raft::Core& core);
-  void CheckNewLeader(Replica* replica, const raft::Core& core);
-  void NoteVote(Replica* replica, Epoch epoch, const ReplicaKey& candidate);
-  void CheckGrant(const Replica& replica, const Message& message, const VoteResponse& vote);
-  void CheckNamedLeader(const Replica& replica, const Message& message);
-  // referee_commits.cc
-  void CheckHighWatermark(Replica* replica, const raft::Core& core);
-  void CheckBacking(const Replica& replica, Offset high_watermark);
 
-  Replica* Find(const ReplicaKey& key);
-
-  Scheduler* const scheduler_;
-  std::optional<Violation> violation_;
+  Evidence evidence_;
+  LeaderChecks leading_{evidence_};
+  ElectionChecks elections_{evidence_, leading_};
+  MembershipChecks membership_{evidence_};
+  CommitChecks commits_{evidence_};
+  DiskChecks disks_{evidence_};
   bool forgets_writes_ = false;
   uint64_t writes_ = 0;
-  History history_;
-  std::map<ReplicaKey, std::unique_ptr<Replica>> replicas_;
-  std::map<int, Replica*> nodes_;                           // whose disk is in which machine
-  std::map<Epoch, ReplicaKey> leaders_;                     // I-01
   std::map<std::pair<Offset, Epoch>, uint64_t> snapshots_;  // position -> digest
-  std::set<ReplicaKey> asked_;                              // to vote, by an operator
   std::map<Offset, uint64_t> states_;                       // applied end -> digest
 };
 

@@ -40,12 +40,12 @@ class OneRun {
       clients_.NodeBuried(node);
       nemesis_.OnBurial(node);
     };
-    nemesis_.flood = [this](int node, int64_t calls) {
+    nemesis_.SetFlood([this](int node, int64_t calls) {
       const absl::Duration timeout = absl::Milliseconds(plan_.config.call_timeout);
       // The first of them may be what kills it.
       for (; calls > 0 && cluster_.At(node).up; --calls) (void)clients_.Call(node, ClientCall::Kind::kPropose, timeout);
-    };
-    referee_.on_moment = [this](int node, Moment moment) { nemesis_.OnMoment(node, moment); };
+    });
+    referee_.OnMoments([this](int node, Moment moment) { nemesis_.OnMoment(node, moment); });
   }
 
   // What processes still complete goes to the clients.

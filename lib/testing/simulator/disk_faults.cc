@@ -1,0 +1,127 @@
+#include "testing/simulator/disk_faults.h"
+
+#include <memory>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "quorate/status.h"
+
+namespace quorate::testing::simulator {
+
+void DiskFaults::FailACall(int index, int64_t nth, int64_t what) {
+  Cluster::Node& node = target_.cluster->At(index);
+  auto left = std::make_shared<int64_t>(nth);
+  node.files.SetHook([this, index, left, what, life = node.life](const FileCallInfo& call) -> absl::Status {
+    if (*left <= 0 || (what == 1 && call.call != FileCall::kWrite) ||
+        (what == 2 && call.call != FileCall::kSync && call.call != FileCall::kSyncDirectory) ||
+        (what == 3 && call.call != FileCall::kRead) || --*left > 0) {
+      return absl::OkStatus();
+    }
+    if (target_.cluster->At(index).life == life) target_.cluster->At(index).excuse = "its disk failed";
+    return MakeError(Reason::kStorage, Outcome::kUnknown,
+                     absl::StrCat(ToString(call.call), " ", call.path, ": Input/output error"));
+  });
+}
+
+bool DiskFaults::DoToDisk(const FaultAction& fault, int index) {
+  Cluster::Node& node = target_.cluster->At(index);
+  if (!node.up) return false;
+  switch (fault.kind) {
+    case FaultKind::kDiskStall:
+      node.machine.StallDiskUntil(target_.cluster->scheduler().now() + absl::Milliseconds(fault.a));
+      return true;
+    case FaultKind::kDiskError:
+      FailACall(index, fault.a, fault.b);
+      return true;
+    case FaultKind::kDiskFull:
+      node.excuse = "its disk is full";
+      node.files.SetQuotaBytes(node.files.TotalBytes() + static_cast<uint64_t>(fault.b));
+      target_.After(fault.a, index, [this, index] { target_.cluster->At(index).files.SetQuotaBytes(UINT64_MAX); });
+      return true;
+    case FaultKind::kRollBack: {
+      // What would be there if the power failed now: comes back later.
+      SimDisk disk = node.files.SaveDisk();
+      disk.Crash(Survival::kNone, &target_.random);
+      old_disks_[static_cast<size_t>(index)] = std::move(disk);
+      old_votes_[static_cast<size_t>(index)] =
+          target_.cluster->referee().Has(index) ? target_.cluster->referee().At(index).persisted : std::nullopt;
+      target_.After(fault.a, index, [this, index] {
+        if (!target_.cluster->At(index).up) return;
+        damages_[static_cast<size_t>(index)] = {FaultKind::kRollBack, 0};
+        target_.cluster->Kill(index, Survival::kRandom, true, absl::Milliseconds(50));
+      });
+      return true;
+    }
+    case FaultKind::kBitFlip:
+    case FaultKind::kTornSlot:
+    case FaultKind::kLoseFiles:
+    case FaultKind::kReplaceDisk:
+      if (fault.kind == FaultKind::kReplaceDisk && !MayLose(index)) return false;
+      damages_[static_cast<size_t>(index)] = {fault.kind, static_cast<uint64_t>(fault.b)};
+      target_.cluster->Kill(index, Survival::kRandom, true, absl::Milliseconds(fault.a + 1));
+      return true;
+    default:
+      return false;
+  }
+}
+
+// Whether the cluster can do without what this disk holds, for ever.
+bool DiskFaults::MayLose(int index) {
+  Referee& referee = target_.cluster->referee();
+  if (!referee.Has(index) || lost_ >= (target_.plan.config.voters - 1) / 2) return false;
+  const int leader = target_.cluster->ActingLeader();
+  if (leader >= 0 && target_.cluster->At(leader).process != nullptr &&
+      target_.cluster->At(leader).process->Describe().voter_change.has_value()) {
+    return false;
+  }
+  const Replica& replica = referee.At(index);
+  // Nothing may be counted on it that isn't committed yet, or the leader would have to know of the loss in time.
+  return replica.durable <= referee.history().committed_end() && referee.CommittedIsSafeWithout({replica.key});
+}
+
+void DiskFaults::OnBurial(int index) {
+  const Damage damage = std::exchange(damages_[static_cast<size_t>(index)], {});
+  if (!damage.kind.has_value() || target_.ended) return;
+  Cluster::Node& node = target_.cluster->At(index);
+  // Its owner will put back what was there: nothing may happen to that meanwhile.
+  if (node.lost_files.has_value()) return;
+  Xoshiro lots(damage.lot);
+  switch (*damage.kind) {
+    case FaultKind::kBitFlip:
+      if (!node.rot.has_value()) node.rot = RotABit(&node.files, "/data", &lots);
+      if (node.rot.has_value())
+        target_.cluster->Trace(index, absl::StrCat("rots: ", node.rot->path, " bit ", node.rot->bit));
+      return;
+    case FaultKind::kTornSlot:
+      (void)RotASlot(&node.files, "/data", &lots);
+      return;
+    case FaultKind::kLoseFiles:
+      if (!node.rot.has_value()) node.lost_files = LoseFiles(&node.files, "/data", lots.Next());
+      if (node.lost_files.has_value()) target_.cluster->Trace(index, absl::StrCat("loses ", node.lost_files->what));
+      return;
+    case FaultKind::kReplaceDisk:
+      if (!MayLose(index)) return;
+      ++lost_;
+      target_.cluster->ReplaceDisk(index);
+      return;
+    case FaultKind::kRollBack: {
+      std::optional<SimDisk>& old = old_disks_[static_cast<size_t>(index)];
+      Referee& referee = target_.cluster->referee();
+      // A vote must not be forgotten: nobody could notice that.
+      if (!old.has_value() || !MayLose(index) ||
+          referee.At(index).persisted != old_votes_[static_cast<size_t>(index)]) {
+        return;
+      }
+      ++lost_;
+      referee.ForgetDisk(node.key);
+      node.files.LoadDisk(*std::exchange(old, std::nullopt));
+      node.lost = true;
+      return;
+    }
+    default:
+      return;
+  }
+}
+
+}  // namespace quorate::testing::simulator

@@ -1,0 +1,104 @@
+// File: testing/simulator/evidence.h
+//
+// All that the referee has seen of replicas, leaders and commits, and the first violation. Its checks share it
+// (referee.h).
+//
+// One thread.
+#ifndef QUORATE_TESTING_SIMULATOR_EVIDENCE_H_
+#define QUORATE_TESTING_SIMULATOR_EVIDENCE_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "quorate/messages.h"
+#include "quorate/raft/core.h"
+#include "quorate/storage.h"
+#include "testing/simulator/history.h"
+#include "testing/simulator/plan.h"
+#include "testing/simulator/scheduler.h"
+
+namespace quorate::testing::simulator {
+
+struct Violation {
+  std::string invariant;  // "I-08"
+  std::string what;
+  Instant when;
+};
+
+// What the referee knows of one replica: one disk, over all lives of the processes that ran on it.
+struct Replica {
+  ReplicaKey key;
+  int node = 0;
+  ShadowLog log;
+  Offset durable;   // of that log, as its store said
+  Offset on_disk;   // what lies there: a truncation that was asked for has not happened yet
+  Offset reset_to;  // a snapshot up to there stands for the log, whatever the crash left of that
+  std::optional<ElectionState> persisted;
+  std::map<Epoch, ReplicaKey> votes;  // granted, each sent at least once
+  Epoch epoch;                        // the highest that it showed
+  std::vector<std::pair<Offset, raft::VoterSet>> voter_records;
+  raft::VoterSet initial_voters;
+  // The present life.
+  bool alive = false;
+  Epoch epoch_at_start;
+  ReplicaRole role = ReplicaRole::kUnattached;
+  Offset high_watermark;
+  Offset applied;
+  std::optional<Epoch> leads;  // the epoch that it was seen to lead
+  uint64_t truncations = 0;
+  IncarnationId incarnation;         // as it signs its messages
+  uint64_t session = 0;              // of its latest fetch
+  const raft::Core* core = nullptr;  // null until its first step, and after its end
+  absl::Duration fetch_timeout;
+  std::pair<Epoch, NodeId> followed{Epoch(-1), kNoNode};  // as last looked at
+  std::map<uint64_t, LogPosition> asked_votes;            // by request, the latest
+  // As leader.
+  Instant leads_since;
+  std::map<ReplicaKey, Instant> heard;             // the latest fetch that reached it
+  std::optional<Instant> overdue_since;            // without a majority's fetches for too long
+  std::map<ReplicaKey, Offset> lost_acknowledged;  // what a disk that went back had told this leader
+
+  [[nodiscard]] const raft::VoterSet& voters() const {
+    return voter_records.empty() ? initial_voters : voter_records.back().second;
+  }
+};
+
+struct Evidence {
+  explicit Evidence(Scheduler* run) : scheduler(run) {}
+
+  void Fail(absl::string_view invariant, std::string what) {
+    if (violation.has_value()) return;
+    violation = Violation{std::string(invariant), std::move(what), scheduler->now()};
+  }
+
+  Replica* Find(const ReplicaKey& key) {
+    for (auto& [known, replica] : replicas) {
+      if (known.Matches(key)) return replica.get();
+    }
+    return nullptr;
+  }
+
+  [[nodiscard]] Replica& At(int node) { return *nodes.at(node); }
+  [[nodiscard]] bool Has(int node) const { return nodes.contains(node); }
+  [[nodiscard]] Epoch newest_epoch() const { return leaders.empty() ? Epoch(0) : leaders.rbegin()->first; }
+
+  Scheduler* const scheduler;
+  std::function<void(int node, Moment moment)> on_moment;
+  std::optional<Violation> violation;
+  History history;
+  std::map<ReplicaKey, std::unique_ptr<Replica>> replicas;
+  std::map<int, Replica*> nodes;        // whose disk is in which machine
+  std::map<Epoch, ReplicaKey> leaders;  // I-01
+};
+
+}  // namespace quorate::testing::simulator
+
+#endif  // QUORATE_TESTING_SIMULATOR_EVIDENCE_H_

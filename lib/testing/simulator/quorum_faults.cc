@@ -1,0 +1,124 @@
+#include "testing/simulator/quorum_faults.h"
+
+#include <cstdint>
+#include <optional>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+
+namespace quorate::testing::simulator {
+
+bool QuorumFaults::DoToQuorum(const FaultAction& fault, int index) {
+  Cluster::Node& node = target_.cluster->At(index);
+  // Nobody calls a process that is stopped: whoever would is a thread of it.
+  if (!node.up || node.process == nullptr || node.machine.paused()) return false;
+  switch (fault.kind) {
+    case FaultKind::kSnapshot:
+      node.process->TakeSnapshot([](absl::StatusOr<LogPosition>) {});
+      return true;
+    case FaultKind::kTransfer: {
+      std::optional<NodeId> to;
+      if (fault.b % 2 == 0) to = NodeId(static_cast<int32_t>(fault.b));
+      node.process->TransferLeadership(to, node.timeouts.fetch * 2, [](absl::Status) {});
+      return true;
+    }
+    case FaultKind::kSuspect:
+      node.process->SuspectLeader(node.state->leadership().leader);
+      return true;
+    case FaultKind::kAddVoter:
+    case FaultKind::kRemoveVoter:
+      if (fault.b != 0) (void)ChangeVoters(FaultKind::kAddVoter, (index + 1) % target_.cluster->size());
+      return ChangeVoters(fault.kind, index);
+    case FaultKind::kFalseLeader:
+      return ClaimLeadership(index);
+    case FaultKind::kStranger:
+      return LetAStrangerCome(fault);
+    default:
+      return false;
+  }
+}
+
+// F-N17, M-25: a second leader in its epoch can't be; a node that is told of one stops.
+bool QuorumFaults::ClaimLeadership(int index) {
+  Cluster::Node& node = target_.cluster->At(index);
+  const QuorumDescription now = node.process->Describe();
+  if (now.role != ReplicaRole::kFollower || now.leader == kNoNode || node.machine.paused()) return false;
+  for (int other = 0; other < target_.cluster->size(); ++other) {
+    const Cluster::Node& liar = target_.cluster->At(other);
+    if (other == index || liar.key.id == now.leader) continue;
+    Message lie;
+    lie.cluster_id = now.cluster_id;
+    lie.from = liar.key;
+    lie.from_incarnation = lie.request_incarnation = IncarnationId(Uuid(1, 1));
+    lie.to = node.key;
+    lie.request_id = 1;
+    lie.body = BeginEpochRequest{now.epoch, {liar.endpoint}};
+    node.excuse = "it was told of two leaders in one epoch";
+    target_.cluster->network().Inject(index, lie);
+    return true;
+  }
+  return false;
+}
+
+// F-N09, M-38
+bool QuorumFaults::LetAStrangerCome(const FaultAction& fault) {
+  if (stranger_ != nullptr) return false;
+  stranger_ = std::make_unique<Stranger>(target_.cluster, target_.plan.seed);
+  // So late that any log here would lose against its log.
+  const Epoch epoch = target_.cluster->referee().newest_epoch() + static_cast<int32_t>(1 + target_.random.Below(50));
+  if (!stranger_->Start(epoch)) {
+    target_.cluster->referee().Fail("I-28", "the node of another cluster can't be started on a disk of its own");
+    return false;
+  }
+  target_.After(fault.a, Scheduler::kNobody, [this] { stranger_.reset(); });
+  const int leader = target_.cluster->ActingLeader();
+  if (fault.b == 0 || leader < 0 || target_.plan.config.dynamic_voters == 0) return true;
+  VoterChangeOptions options;
+  options.timeout = target_.cluster->At(leader).timeouts.fetch * 5;
+  QuorumNode* const process = target_.cluster->At(leader).process.get();
+  if (process != nullptr && !target_.cluster->At(leader).machine.paused()) {
+    process->AddVoter(stranger_->AsVoter(), options, [](absl::Status) {});
+  }
+  return true;
+}
+
+// Whether those that would be left include a majority whose disks are still what they were. The leader looks at who
+// fetches; that a machine which is down will never come back it can't know, but its operator does.
+bool QuorumFaults::CanDoWithout(int index, int leader) {
+  size_t left = 0;
+  size_t sound = 0;
+  for (const Voter& voter : target_.cluster->referee().At(leader).voters().voters()) {
+    if (voter.key.id == NodeId(index)) continue;
+    const Cluster::Node& node = target_.cluster->At(voter.key.id.value());
+    ++left;
+    sound += node.key == voter.key && !node.lost && !node.gone ? 1 : 0;
+  }
+  return sound > left / 2;
+}
+
+bool QuorumFaults::ChangeVoters(FaultKind kind, int index) {
+  // Whoever acts as one, also before it may: it has to refuse then (M-32).
+  const int leader = target_.cluster->ActingLeader();
+  if (leader < 0 || target_.plan.config.dynamic_voters == 0 || target_.cluster->At(leader).process == nullptr ||
+      target_.cluster->At(leader).machine.paused()) {
+    return false;
+  }
+  Cluster::Node& node = target_.cluster->At(index);
+  VoterChangeOptions options;
+  options.timeout = node.timeouts.fetch * 5;
+  if (kind == FaultKind::kAddVoter) {
+    target_.cluster->referee().Asked(node.key);
+    target_.cluster->At(leader).process->AddVoter({node.key, {node.endpoint}, 0, 1}, options, [](absl::Status) {});
+  } else if (removals_ == 0 && CanDoWithout(index, leader)) {
+    // As the set has it: its disk may be another one by now.
+    for (const Voter& voter : target_.cluster->referee().At(leader).voters().voters()) {
+      if (voter.key.id != node.key.id) continue;
+      // One at a time: whether the rest can do without two was not asked.
+      ++removals_;
+      target_.cluster->At(leader).process->RemoveVoter(voter.key, options, [this](absl::Status) { --removals_; });
+    }
+  }
+  return true;
+}
+
+}  // namespace quorate::testing::simulator
