@@ -30,19 +30,23 @@
 
 namespace quorate::wire {
 
+// `failed`: the field that couldn't be read.
+[[gnu::cold, gnu::noinline]] inline absl::Status DecodeError(const Api& api, int16_t version, const char* failed) {
+  if (!api.Serves(version))
+    return absl::InvalidArgumentError(absl::StrCat(api.name, " has no version ", version, " here"));
+  return absl::InvalidArgumentError(
+      absl::StrCat(api.name, " version ", version, ": ", failed, " is null, too long or ends early"));
+}
+
 template <typename Message>
 absl::StatusOr<Message> Decode(absl::string_view body, int16_t version, std::shared_ptr<const void> owner) {
   const Api& api = ApiOf(Message::kKey);
-  if (!api.Serves(version)) {
-    return absl::InvalidArgumentError(absl::StrCat(api.name, " has no version ", version, " here"));
-  }
   Reader in(body, std::move(owner));
   FieldReader fields(&in, version, api.IsFlexible(version));
-  Message message;
-  fields.Read(message);
-  if (in.ok()) return message;
-  return absl::InvalidArgumentError(
-      absl::StrCat(api.name, " version ", version, ": ", fields.failed(), " is null, too long or ends early"));
+  absl::StatusOr<Message> message(absl::in_place);  // filled where it is returned
+  if (api.Serves(version)) fields.Read(*message);
+  if (!api.Serves(version) || !in.ok()) message = DecodeError(api, version, fields.failed());
+  return message;
 }
 
 template <typename Message>

@@ -25,13 +25,13 @@ class FieldPrinter {
   explicit FieldPrinter(int16_t version) : version_(version) {}
 
   template <typename Struct>
-  void Print(const Struct& message) {
-    text_ += '{';
-    Fields in_place{*this, false};
-    Describe(in_place, message);
-    Fields tagged{*this, true};
-    Describe(tagged, message);
-    text_ += '}';
+  [[gnu::cold]] void Print(const Struct& message) {
+    Put('{');
+    for (const bool tagged : {false, true}) {
+      Fields fields{*this, tagged};
+      Describe(fields, message);
+    }
+    Put('}');
   }
 
   [[nodiscard]] std::string& text() { return text_; }
@@ -43,13 +43,24 @@ class FieldPrinter {
     bool tagged;
     template <typename T>
     void operator()(const char* name, const T& field, const Rule& rule = {}) {
-      if (!rule.Has(printer.version_) || (rule.tag >= 0) != tagged || (tagged && IsDefault(field, rule))) return;
-      std::string& text = printer.text_;
-      if (text.back() != '{') text += ',';
-      absl::StrAppend(&text, "\"", name, "\":");
-      printer.PrintField(field, rule);
+      if (!tagged && rule.Has(printer.version_)) printer.PrintNamed(name, field, rule);
+    }
+    template <typename T>
+    void operator()(const char* name, const T& field, const Tag& tag) {
+      if (tagged && IsSent(field, tag, printer.version_)) printer.PrintNamed(name, field, {});
     }
   };
+
+  // Text is for people: small code matters here, and speed doesn't.
+  [[gnu::noinline]] void Put(char c) { text_ += c; }
+  [[gnu::noinline]] void PutName(const char* name) {
+    absl::StrAppend(&text_, text_.back() == '{' ? "\"" : ",\"", name, "\":");
+  }
+  template <typename T>
+  [[gnu::noinline]] void PrintNamed(const char* name, const T& field, const Rule& rule) {
+    PutName(name);
+    PrintField(field, rule);
+  }
 
   template <typename T>
   void PrintField(const T& field, const Rule& rule) {
@@ -76,12 +87,12 @@ class FieldPrinter {
 
   template <typename T>
   void PrintField(const std::vector<T>& field, const Rule& /*rule*/) {
-    text_ += '[';
+    Put('[');
     for (const T& element : field) {
-      if (&element != field.data()) text_ += ',';
+      if (&element != field.data()) Put(',');
       PrintField(element, {});
     }
-    text_ += ']';
+    Put(']');
   }
 
   template <typename T>

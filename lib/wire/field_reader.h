@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "wire/reader.h"
 #include "wire/rule.h"
 
@@ -25,7 +26,11 @@ class FieldReader {
   void Read(Struct& message) {
     InPlace in_place{*this};
     Describe(in_place, message);
-    if (flexible_) ReadTagged(message);
+    if (!flexible_) return;
+    ReadTagged([&](uint32_t tag) {
+      OfTag of_tag{*this, tag};
+      Describe(of_tag, message);
+    });
   }
 
   // The first field that couldn't be read.
@@ -35,9 +40,10 @@ class FieldReader {
   // The fields that stand in their place, one after the other.
   struct InPlace {
     FieldReader& reader;
+    void operator()(const char* /*name*/, AnyField /*field*/, const Tag& /*tag*/) {}
     template <typename T>
     void operator()(const char* name, T& field, const Rule& rule = {}) {
-      if (rule.tag >= 0 || !rule.Has(reader.version_) || !reader.in_.ok()) return;
+      if (!rule.Has(reader.version_) || !reader.in_.ok()) return;
       reader.ReadField(field, rule);
       reader.Note(name);
     }
@@ -46,17 +52,18 @@ class FieldReader {
   // The one field that has this tag; whatever else the struct has is left alone.
   struct OfTag {
     FieldReader& reader;
-    uint32_t tag;
+    uint32_t number;
+    void operator()(const char* /*name*/, AnyField /*field*/, const Rule& /*rule*/ = {}) {}
     template <typename T>
-    void operator()(const char* name, T& field, const Rule& rule = {}) {
-      if (rule.tag < 0 || static_cast<uint32_t>(rule.tag) != tag || !rule.Has(reader.version_)) return;
-      reader.ReadField(field, rule);
+    void operator()(const char* name, T& field, const Tag& tag) {
+      if (tag.number != number || reader.version_ < tag.since) return;
+      reader.ReadField(field, {});
       reader.Note(name);
     }
   };
 
-  template <typename Struct>
-  void ReadTagged(Struct& message) {
+  // Not inlined, like the reader of text below: a copy for each struct and field only makes the build longer.
+  [[gnu::noinline]] void ReadTagged(absl::FunctionRef<void(uint32_t tag)> read) {
     for (uint32_t left = in_.Uvarint(); left > 0 && in_.ok(); --left) {
       const uint32_t tag = in_.Uvarint();
       const uint32_t size = in_.Uvarint();
@@ -65,8 +72,7 @@ class FieldReader {
         in_.Fail();
         break;
       }
-      OfTag of_tag{*this, tag};
-      Describe(of_tag, message);
+      read(tag);
       // What a newer client put behind the part that we know is skipped, as tags are that we don't know at all.
       if (in_.rest().size() < behind) in_.Fail();
       in_.Bytes(in_.rest().size() - behind);
@@ -123,7 +129,7 @@ class FieldReader {
     }
   }
 
-  void Fill(std::string& field, int64_t length) {
+  [[gnu::noinline]] void Fill(std::string& field, int64_t length) {
     const absl::string_view bytes = in_.Bytes(static_cast<size_t>(length));
     field.assign(bytes.data(), bytes.size());
   }
@@ -138,11 +144,10 @@ class FieldReader {
 
   template <typename T>
   void Fill(std::vector<T>& field, int64_t count) {
-    field.clear();
     // Each element has a byte at least, so a count that lies is found before memory is taken for it.
     if (static_cast<uint64_t>(count) > in_.rest().size()) return in_.Fail();
     if (!in_.TakeMemory(static_cast<size_t>(count) * sizeof(T))) return;
-    field.resize(static_cast<size_t>(count));
+    std::vector<T>(static_cast<size_t>(count)).swap(field);  // far less code than resize
     for (T& element : field) {
       if (!in_.ok()) return;
       ReadField(element, {});

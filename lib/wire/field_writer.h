@@ -25,35 +25,44 @@ class FieldWriter {
     InPlace in_place{*this};
     Describe(in_place, message);
     if (!flexible_) return;
+    TagCount tags{*this};
+    Describe(tags, message);
+    out_.Uvarint(tags.count);
     Tagged tagged{*this};
-    Describe(tagged, message);
-    out_.Uvarint(tagged.count);
-    out_.Bytes(tagged.bytes.own());
+    if (tags.count > 0) Describe(tagged, message);
   }
 
  private:
   struct InPlace {
     FieldWriter& writer;
+    void operator()(const char* /*name*/, AnyField /*field*/, const Tag& /*tag*/) {}
     template <typename T>
     void operator()(const char* /*name*/, const T& field, const Rule& rule = {}) {
-      if (rule.tag < 0 && rule.Has(writer.version_)) writer.WriteField(field, rule);
+      if (rule.Has(writer.version_)) writer.WriteField(field, rule);
     }
   };
 
-  // Tagged fields that aren't at their default, put aside because their number comes first.
-  struct Tagged {
+  // The tagged fields that aren't at their default: first their number, then each of them.
+  struct TagCount {
     FieldWriter& writer;
     uint32_t count = 0;
-    Writer bytes = {};
+    void operator()(const char* /*name*/, AnyField /*field*/, const Rule& /*rule*/ = {}) {}
     template <typename T>
-    void operator()(const char* /*name*/, const T& field, const Rule& rule = {}) {
-      if (rule.tag < 0 || !rule.Has(writer.version_) || IsDefault(field, rule)) return;
+    void operator()(const char* /*name*/, const T& field, const Tag& tag) {
+      if (IsSent(field, tag, writer.version_)) ++count;
+    }
+  };
+  struct Tagged {
+    FieldWriter& writer;
+    void operator()(const char* /*name*/, AnyField /*field*/, const Rule& /*rule*/ = {}) {}
+    template <typename T>
+    void operator()(const char* /*name*/, const T& field, const Tag& tag) {
+      if (!IsSent(field, tag, writer.version_)) return;
       Writer value;
-      FieldWriter(&value, writer.version_, true).WriteField(field, rule);
-      bytes.Uvarint(static_cast<uint32_t>(rule.tag));
-      bytes.Uvarint(static_cast<uint32_t>(value.size()));
-      bytes.Bytes(value.own());
-      ++count;
+      FieldWriter(&value, writer.version_, true).WriteField(field, {});
+      writer.out_.Uvarint(tag.number);
+      writer.out_.Uvarint(static_cast<uint32_t>(value.size()));
+      writer.out_.Bytes(value.own());
     }
   };
 

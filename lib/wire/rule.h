@@ -25,9 +25,7 @@ struct Rule {
   int16_t since = 0;
   int16_t until = std::numeric_limits<int16_t>::max();
   int16_t nullable_since = 0;  // of a std::optional
-  int16_t tag = -1;         // >= 0: not in its place but at the end of the struct, and only when it isn't the default
-  int64_t tag_default = 0;  // of a tagged number
-  bool bytes = false;       // a std::string holds bytes and not text
+  bool bytes = false;          // a std::string holds bytes and not text
 
   [[nodiscard]] constexpr Rule Since(int version) const {
     Rule rule = *this;
@@ -44,19 +42,31 @@ struct Rule {
     rule.nullable_since = static_cast<int16_t>(version);
     return rule;
   }
-  [[nodiscard]] constexpr Rule Default(int64_t value) const {
-    Rule rule = *this;
-    rule.tag_default = value;
-    return rule;
-  }
   [[nodiscard]] constexpr bool Has(int16_t version) const { return since <= version && version <= until; }
 };
 
 constexpr Rule Since(int version) { return Rule().Since(version); }
 constexpr Rule Until(int version) { return Rule().Until(version); }
 constexpr Rule NullableSince(int version) { return Rule().NullableSince(version); }
-constexpr Rule Tag(int tag) { return Rule{.tag = static_cast<int16_t>(tag)}; }
 inline constexpr Rule kBytes{.bytes = true};
+
+// A field that stands at the end of its struct, under a number, and only when it isn't at its default. A type of its
+// own, so that no code for tags is compiled for the other fields.
+struct Tag {
+  constexpr explicit Tag(uint32_t tag, int first_version = 0, int64_t of_number = 0)
+      : number(tag), since(first_version), default_value(of_number) {}
+  [[nodiscard]] constexpr Tag Since(int version) const { return Tag(number, version, default_value); }
+  [[nodiscard]] constexpr Tag Default(int64_t value) const { return Tag(number, since, value); }
+
+  uint32_t number;
+  int since;
+  int64_t default_value;  // of a number
+};
+
+// Takes any field, for those that a pass over a struct leaves alone.
+struct AnyField {
+  AnyField(const auto& /*field*/) {}  // NOLINT(google-explicit-constructor)
+};
 
 // Which struct a Describe is about; the reader passes it to be filled, the writer as a constant.
 template <typename M, typename Message>
@@ -79,20 +89,22 @@ inline constexpr bool kIsStruct<absl::string_view> = false;
 template <>
 inline constexpr bool kIsStruct<Uuid> = false;
 
-// Whether a tagged field is left out.
 template <typename T>
-bool IsDefault(const T& field, const Rule& rule) {
+bool IsDefault(const T& field, const Tag& tag) {
   if constexpr (kIsNumber<T>) {
-    return field == static_cast<T>(rule.tag_default);
+    return field == static_cast<T>(tag.default_value);
   } else if constexpr (requires { field.empty(); }) {
     return field.empty();
   } else if constexpr (requires { field.has_value(); }) {
     return !field.has_value();
-  } else if constexpr (std::equality_comparable<T>) {
-    return field == T();
   } else {
-    return false;  // a struct that no message has as a tagged field
+    return field == T();
   }
+}
+
+template <typename T>
+bool IsSent(const T& field, const Tag& tag, int16_t version) {
+  return version >= tag.since && !IsDefault(field, tag);
 }
 
 }  // namespace quorate::wire

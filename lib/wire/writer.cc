@@ -10,6 +10,9 @@ constexpr size_t kCopiedBytesMax = 512;
 
 }  // namespace
 
+// Not inlined: each field of each message calls it.
+[[gnu::noinline]] void Writer::Bytes(absl::string_view bytes) { own_.append(bytes.data(), bytes.size()); }
+
 void Writer::Uvarint(uint32_t value) {
   while (value >= 0x80) {
     own_.push_back(static_cast<char>(value | 0x80));

@@ -24,11 +24,11 @@ class Writer {
   void Int(T value) {
     char bytes[sizeof(T)];
     WriteBigEndian(value, bytes);
-    own_.append(bytes, sizeof(T));
+    Bytes({bytes, sizeof(T)});
   }
   void Uvarint(uint32_t value);
   void ZigZag(int64_t value);
-  void Bytes(absl::string_view bytes) { own_.append(bytes.data(), bytes.size()); }
+  void Bytes(absl::string_view bytes);
   void Append(const Piece& piece);
 
   [[nodiscard]] size_t size() const { return own_.size() + foreign_bytes_; }
