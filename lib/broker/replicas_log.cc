@@ -73,8 +73,6 @@ bool PieceWalk::Next(wire::BatchHeader* header) {
   if (header->batch_length < 0 || header->size() < wire::kBatchHeaderBytes || header->size() > piece.size() - next_) {
     return false;
   }
-  QUORATE_INVARIANT(next_ + header->size() <= piece.size(), "at=", next_, " size=", header->size(),
-                    " of=", piece.size());
   in_piece_ = piece_;
   position_ = next_;
   size_ = header->size();

@@ -95,7 +95,6 @@ void Producers::ForgetSilent() {
   std::vector<int64_t> times;
   times.reserve(producers_.size());
   for (const auto& [id, producer] : producers_) times.push_back(producer.last_seen_ms);
-  if (!QUORATE_INVARIANT(!times.empty(), "producers=", producers_.size())) return;
   const auto nth = times.begin() + static_cast<std::ptrdiff_t>(times.size() / 8);
   std::nth_element(times.begin(), nth, times.end());
   const int64_t limit = *nth;

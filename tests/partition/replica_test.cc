@@ -109,7 +109,7 @@ TEST_CASE("a batch that would lose records is noticed", "[replica]") {
   const auto append = [&](const BatchInfo& batch) {
     return BrokenInvariant([&] { lone.replica.Append(Instant(), batch, {.token = 1}, &lone.effects); });
   };
-  CHECK(Says(append(lost), "end <= end_"));
+  CHECK(Says(append(lost), "end <= log_.end()"));
   CHECK(Says(append(Batch(0, 0)), "batch.last_delta >= 0"));
 }
 

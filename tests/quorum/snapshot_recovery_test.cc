@@ -145,6 +145,35 @@ TEST_CASE("a follower whose log ends before the leader's begins goes on from a s
   CHECK(cluster.Await([&] { return cluster.At(late).machine->sum == 38; }));
 }
 
+TEST_CASE("batches that are read from the log while a snapshot takes its place are dropped (M-22)",
+          "[quorum][snapshot]") {
+  QuorumCluster cluster(3);
+  SnapshotEvery(cluster, 0);
+  cluster.StartAll();
+  const int leader = cluster.AwaitLeader();
+  const int late = leader == 1 ? 2 : 1;
+  QuorumCluster::Member& member = cluster.At(late);
+  ProposeOnes(cluster, leader, 5);
+  cluster.executor().RunFor(absl::Seconds(1));
+  // After a restart the committed batches come from the disk, which doesn't get to them.
+  cluster.Crash(late);
+  REQUIRE(cluster.Start(late).ok());
+  member.threads.Keep("quorate-log");
+  CHECK(cluster.Await([&] { return member.node->Describe().high_watermark > Offset(); }));
+  CHECK(member.machine->sum == 0);
+  cluster.Isolate(late, true);
+  for (int round = 0; round < 3; ++round) {
+    ProposeOnes(cluster, leader, 10);
+    CHECK(cluster.TakeSnapshot(leader).ok());
+  }
+  cluster.Isolate(late, false);
+  CHECK(cluster.Await([&] { return !member.machine->loads.empty(); }));
+  member.threads.LetGo();
+  ProposeOnes(cluster, leader, 1);
+  CHECK(cluster.Await([&] { return member.machine->sum == 36; }));
+  CHECK(member.fault.ok());
+}
+
 TEST_CASE("a crash at any call of receiving and installing leaves the old state or the new (M-22, M-23, R-03)",
           "[quorum][snapshot]") {
   for (uint64_t n = 1;; ++n) {

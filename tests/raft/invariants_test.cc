@@ -1,8 +1,5 @@
 // What the core's parts demand of their callers is checked at every call, in every build. Here each of these checks is
 // seen to fire: a node whose own code is wrong stops itself instead of going on with it.
-#include "absl/functional/function_ref.h"
-#include "absl/strings/match.h"
-#include "base/invariant.h"
 #include "raft/catch_up.h"
 #include "raft/disk_wait.h"
 #include "raft/leader_watch.h"
@@ -16,6 +13,7 @@
 #include "raft/snapshot_download.h"
 #include "raft/snapshot_reads.h"
 #include "raft/successors.h"
+#include "support/broken_invariant.h"
 #include "support/catch.h"
 
 namespace quorate::raft {
@@ -24,21 +22,6 @@ namespace {
 const Instant kNow = Instant::FromNanos(1'000'000'000);
 constexpr LogPosition kTen{Epoch(2), Offset(10)};
 
-// Which condition this breaks; empty: none. In tests a broken one ends the program otherwise.
-std::string Broken(absl::FunctionRef<void()> call) {
-  const InvariantHook hook = SetInvariantHook(nullptr);
-  const InvariantScope scope;
-  call();
-  SetInvariantHook(hook);
-  return std::string(InvariantScope::Take().message());
-}
-
-bool Breaks(absl::string_view condition, absl::FunctionRef<void()> call) {
-  const std::string broken = Broken(call);
-  INFO("broken: " << broken);
-  return absl::StrContains(broken, condition);
-}
-
 ReplicaLog LogFromTen() {
   RecoveredState recovered;
   recovered.log = {kTen, kTen};
@@ -46,7 +29,7 @@ ReplicaLog LogFromTen() {
 }
 
 TEST_CASE("invariants of the log") {
-  CHECK(Broken([] {
+  CHECK(BrokenInvariant([] {
           ReplicaLog log = LogFromTen();
           CHECK(log.Append(OneCore::Data(10, 2)).ok());
           log.CheckCommitted(Offset(11));
@@ -138,7 +121,7 @@ TEST_CASE("invariants of snapshots on their way") {
 }
 
 TEST_CASE("invariants of roles") {
-  CHECK(Breaks("life_ == Life::kNew", [] {
+  CHECK(Breaks("life == Life::kNew", [] {
     OneCore one;
     one.core->Start(one.now);
   }));

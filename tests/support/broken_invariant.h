@@ -1,6 +1,6 @@
 // Breaks an invariant on purpose: anywhere else in the tests that ends the program (catch_main.cc).
 //
-//   CHECK(BrokenInvariant([&] { list.Begin(3, Offset(7)); }).find("epoch > last_epoch()") != std::string::npos);
+//   CHECK(Breaks("epoch > last_epoch()", [&] { list.Begin(3, Offset(7)); }));
 #ifndef QUORATE_TESTS_SUPPORT_BROKEN_INVARIANT_H_
 #define QUORATE_TESTS_SUPPORT_BROKEN_INVARIANT_H_
 
@@ -8,7 +8,9 @@
 #include <string>
 
 #include "absl/functional/function_ref.h"
+#include "absl/strings/match.h"
 #include "base/invariant.h"
+#include "support/catch.h"
 
 namespace quorate {
 
@@ -26,6 +28,13 @@ inline std::string BrokenInvariant(absl::FunctionRef<void()> task) {
   SetInvariantHook(before);
   const std::lock_guard<std::mutex> lock(mutex);
   return first;
+}
+
+// Whether the first invariant that `task` breaks has this in its text.
+inline bool Breaks(absl::string_view condition, absl::FunctionRef<void()> task) {
+  const std::string broken = BrokenInvariant(task);
+  UNSCOPED_INFO("broken: " << broken);
+  return absl::StrContains(broken, condition);
 }
 
 }  // namespace quorate

@@ -1,5 +1,5 @@
 # Rules of the house, read off the sources: which room includes which, file lengths, banned calls, format.
-quorate_test(tidy SOURCES source_tree.cc limits_test.cc names_test.cc rooms_test.cc rules_test.cc style_test.cc)
+quorate_test(tidy SOURCES source_tree.cc classes_test.cc limits_test.cc names_test.cc rooms_test.cc rules_test.cc style_test.cc)
 target_compile_definitions(test_tidy PRIVATE QUORATE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
 # Each public header compiles by itself, twice in a row, with nothing but include/ and what quorate::quorum passes on.

@@ -1,0 +1,38 @@
+// The preconditions of this room's classes are checked at every call. Here callers break them.
+#include <string>
+#include <vector>
+
+#include "broker/fetch_session.h"
+#include "broker/pending_answer.h"
+#include "broker/replicas_log.h"
+#include "support/broken_invariant.h"
+#include "support/catch.h"
+
+namespace quorate::broker {
+namespace {
+
+TEST_CASE("A fetch session refuses positions and answers that can't be") {
+  CHECK(Breaks("position.start <= position.from",
+               [] { FetchSession().Set(PartitionId(), {.from = Offset(1), .start = Offset(2)}, Offset(0)); }));
+  CHECK(Breaks("number <= last_number_", [] { (void)FetchSession().OnAnswer(1, 0, 0); }));
+}
+
+TEST_CASE("A request is answered once, also when its parts report too often") {
+  int answers = 0;
+  PendingAnswer<int> pending([&answers](int) { ++answers; });
+  pending.response = 0;
+  pending.Done();
+  CHECK(Breaks("left >= 0", [&] { pending.Done(); }));
+  CHECK(answers == 1);
+}
+
+TEST_CASE("A walk over pieces reads and cuts only at a batch that it has found") {
+  std::vector<Piece> pieces;
+  const PieceWalk walk(pieces);
+  std::string bytes;
+  CHECK(Breaks("size_ > 0", [&] { CHECK_FALSE(walk.ReadBatch(&bytes).ok()); }));
+  CHECK(Breaks("at.in_piece_ <", [&] { PieceWalk::CutBefore(walk, &pieces); }));
+}
+
+}  // namespace
+}  // namespace quorate::broker

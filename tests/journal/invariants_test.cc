@@ -1,0 +1,44 @@
+// The preconditions of this room's classes are checked at every call. Here callers break them.
+#include <cstdint>
+
+#include "absl/functional/function_ref.h"
+#include "absl/strings/string_view.h"
+#include "journal/partition_log.h"
+#include "journal/tail.h"
+#include "support/broken_invariant.h"
+#include "support/catch.h"
+
+namespace quorate::journal {
+namespace {
+
+BatchesSummary Between(int64_t first, int64_t last) { return {Offset(first), Offset(last), 100, {}}; }
+
+TEST_CASE("A partition's entry in the catalog notices disorder with the next batch", "[journal]") {
+  const auto notices = [](absl::string_view condition, absl::FunctionRef<void(PartitionLog&)> spoil) {
+    PartitionLog log;
+    log.Append(Between(0, 9), 4096, Offset(0));
+    spoil(log);
+    return Breaks(condition, [&] { log.Append(Between(10, 19), 8192, Offset(0)); });
+  };
+  CHECK_FALSE(notices("broken", [](PartitionLog&) {}));
+  CHECK(notices("log.start <=", [](PartitionLog& log) { log.start = Offset(5); }));
+  CHECK(notices("log.high_watermark <=", [](PartitionLog& log) { log.high_watermark = Offset(21); }));
+  CHECK(notices("log.cleaned_to <=", [](PartitionLog& log) { log.cleaned_to = Offset(21); }));
+  CHECK(notices("log.epochs.back().start <=", [](PartitionLog& log) { log.epochs.push_back({Epoch(1), Offset(21)}); }));
+  CHECK(notices("log.files.back().base <=", [](PartitionLog& log) { log.files.push_back(LogFile{Offset(5)}); }));
+  CHECK(notices("position > runs.back()", [](PartitionLog& log) { log.runs.back().position = 8192; }));
+  CHECK(Breaks("batches.first <= batches.last", [] { PartitionLog().Append(Between(5, 4), 4096, Offset(0)); }));
+}
+
+TEST_CASE("The tail takes batches and calls in their order only", "[journal]") {
+  Tail tail(1000);
+  const PartitionKey key;
+  Tail::Partition* const partition = tail.Add(key, Offset(0), Offset(0));
+  tail.Append(key, partition, {Offset(0), Offset(9), 2, {}});
+  CHECK(Breaks("entry.first >= partition->end", [&] { tail.Append(key, partition, {Offset(9), Offset(9), 3, {}}); }));
+  CHECK(Breaks("entry.call >=", [&] { tail.Append(key, partition, {Offset(10), Offset(10), 1, {}}); }));
+  CHECK(Breaks("end <= partition->end", [&] { tail.Cut(partition, Offset(12)); }));
+}
+
+}  // namespace
+}  // namespace quorate::journal

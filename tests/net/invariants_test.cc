@@ -1,0 +1,32 @@
+// The preconditions of this room's classes are checked at every call. Here callers break them.
+#include "absl/strings/string_view.h"
+#include "net/byte_budget.h"
+#include "net/frame_reader.h"
+#include "support/broken_invariant.h"
+#include "support/catch.h"
+
+namespace quorate::net {
+namespace {
+
+TEST_CASE("More bytes than a frame has are noticed") {
+  FrameReader reader(100);
+  absl::string_view bytes("\0\0\0\3x", 5);
+  REQUIRE(reader.Next(&bytes).ok());
+  reader.Fill(3);
+  CHECK(Breaks("arrived_ == length_", [&] { CHECK_FALSE(reader.Next(&bytes).ok()); }));
+}
+
+TEST_CASE("A share goes beyond the budget for one frame only") {
+  ByteBudget first(0);
+  ByteBudget second(0);
+  BudgetShare share(&first, 10);
+  const auto end_frame = [&share](ByteBudget& budget) {
+    CHECK(budget.EnterOrWait(&share, /*in_frame=*/true, [] {}));
+    budget.EndFrame(&share, &share);
+  };
+  end_frame(first);
+  CHECK(Breaks("!share->above_", [&] { end_frame(second); }));
+}
+
+}  // namespace
+}  // namespace quorate::net

@@ -1,0 +1,99 @@
+// The preconditions of this room's classes are checked at every call. Here callers break them.
+#include "absl/functional/function_ref.h"
+#include "absl/strings/string_view.h"
+#include "partition/leading.h"
+#include "partition/log_state.h"
+#include "partition/replica.h"
+#include "support/broken_invariant.h"
+#include "support/catch.h"
+
+namespace quorate::partition {
+namespace {
+
+// Offsets 10 to 30, committed up to 20.
+struct OpenLog {
+  OpenLog() { log.Open({Offset(10), Offset(20), Offset(30), {}, {}}, &out); }
+  LogState log;
+  Effects out;
+};
+
+TEST_CASE("invariants of a replica's log") {
+  Effects out;
+  CHECK(BrokenInvariant([] { OpenLog().log.CheckInvariants(); }).empty());
+  CHECK(Breaks("log.high_watermark <= log.end", [&] {
+    LogState().Open({Offset(0), Offset(2), Offset(1), {}, {}}, &out);
+  }));
+  CHECK(Breaks("batch.end() > end_", [] { OpenLog().log.Append({.base = Offset(29)}, 0); }));
+  CHECK(Breaks("offset > high_watermark_", [&] { OpenLog().log.SetWatermark(Offset(19), &out); }));
+  CHECK(Breaks("offset <= end_", [&] { OpenLog().log.SetWatermark(Offset(31), &out); }));
+  CHECK(Breaks("open_", [&] { LogState().Truncate(Offset(0), &out); }));
+  CHECK(Breaks("offset >= start_", [&] { OpenLog().log.Truncate(Offset(9), &out); }));
+  CHECK(Breaks("open_", [&] { LogState().Reset(Offset(0), &out); }));
+  CHECK(Breaks("offset >= Offset(0)", [&] { OpenLog().log.Reset(kNoOffset, &out); }));
+  CHECK(Breaks("epoch > last_epoch()", [] { EpochList({{3, Offset(0)}}).Begin(3, Offset(7)); }));
+  CHECK(Breaks("error != 0", [&] { Replica(ReplicaOptions()).Close(0, &out); }));
+}
+
+TEST_CASE("a wrong step leaves offsets in a disorder that is noticed after the event, too") {
+  OpenLog one;
+  const auto leaves = [&](absl::string_view condition, absl::FunctionRef<void()> step) {
+    one = OpenLog();
+    return !BrokenInvariant(step).empty() && Breaks(condition, [&] { one.log.CheckInvariants(); });
+  };
+  CHECK(leaves("start_ <= high_watermark_", [&] { one.log.SetWatermark(Offset(9), &one.out); }));
+  CHECK(leaves("high_watermark_ <= end_", [&] { one.log.SetWatermark(Offset(31), &one.out); }));
+  CHECK(leaves("durable_ <= end_", [&] { one.log.Append({.base = Offset(25)}, 0); }));
+}
+
+TEST_CASE("a leader notices when its log or its placement changes behind its back") {
+  OpenLog one;
+  const ReplicaOptions options{.self = NodeId(1)};
+  Placement placement;
+  PartitionInfo& info = placement.partition;
+  info.leader = NodeId(1);
+  info.replicas = info.isr = {NodeId(1), NodeId(2)};
+  LastRefusal refusal;
+  Leading leading(options, placement, &one.log, &refusal);
+  leading.Begin(Instant(), std::nullopt, &one.out);
+  const Instant late = Instant() + absl::Minutes(1);  // the follower has been silent for too long
+  const auto check = [&] { leading.CheckInvariants(); };
+  CHECK(BrokenInvariant(check).empty());
+  SECTION("a closed log") {
+    one.log.Close();
+    CHECK(Breaks("log_.open()", check));
+  }
+  SECTION("another leader") {
+    info.leader = NodeId(2);
+    CHECK(Breaks("assignment_.leader == options_.self", check));
+  }
+  SECTION("another epoch") {
+    ++info.leader_epoch;
+    CHECK(Breaks("last_epoch() == assignment_.leader_epoch", check));
+  }
+  SECTION("a shorter log") {
+    one.log.Reset(Offset(5), &one.out);
+    one.log.BeginEpoch(info.leader_epoch, Offset(5));
+    CHECK(Breaks("epoch_start_ <= log_.end()", check));
+  }
+  SECTION("a proposal for old metadata") {
+    REQUIRE(leading.ProposeIsr(late, &one.out).has_value());
+    ++info.partition_epoch;
+    CHECK(Breaks("proposal_->partition_epoch ==", check));
+  }
+  SECTION("no replica of its own") {
+    info.replicas = {NodeId(2)};
+    CHECK(Breaks("!wanted.empty()", [&] { leading.ProposeIsr(late, &one.out); }));
+  }
+}
+
+TEST_CASE("a follower can't have more than its leader") {
+  PartitionInfo info;
+  info.replicas = {NodeId(1), NodeId(2)};
+  Followers followers;
+  followers.Reset(Instant(), info, NodeId(1));
+  CHECK(Breaks("from <= leader_end",
+               [&] { followers.OnFetch(Instant(), NodeId(2), kNoBrokerEpoch, Offset(8), Offset(0), Offset(7)); }));
+}
+
+}  // namespace
+}  // namespace quorate::partition

@@ -1,0 +1,32 @@
+// The preconditions of this room's classes are checked at every call. Here callers break them.
+#include "quorum/pending.h"
+#include "quorum/sole_voter.h"
+#include "support/broken_invariant.h"
+#include "support/catch.h"
+
+namespace quorate::quorum {
+namespace {
+
+TEST_CASE("a sink that goes back halts its node (I-23)", "[quorum][invariant]") {
+  SoleVoter node(/*pending_bytes_max=*/4096);
+  Engine& engine = node.engine();
+  SECTION("it applies a chunk twice") {
+    CHECK(Breaks("end > applied_end_",
+                 [&] { engine.RunOnStrandAndWait([&] { engine.Applied(engine.applied_end()); }); }));
+  }
+  SECTION("it loads an older state") {
+    CHECK(Breaks("position.end >= applied_end_",
+                 [&] { engine.RunOnStrandAndWait([&] { engine.Loaded(LogPosition()); }); }));
+  }
+  node.Sync();
+  CHECK(ReasonOf(engine.Describe().fault) == Reason::kHalted);
+}
+
+TEST_CASE("a proposal gives back only the room that it took", "[quorum][invariant]") {
+  ProposalWaiter waiter;
+  waiter.bytes = 1;
+  CHECK(Breaks("waiter.bytes <= total_bytes_", [&] { PendingProposals().Drop(waiter); }));
+}
+
+}  // namespace
+}  // namespace quorate::quorum

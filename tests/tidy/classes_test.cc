@@ -1,0 +1,41 @@
+// A class that outgrows its file is split into classes. Files that share one bag of members hide who changes what.
+#include <map>
+#include <string>
+#include <utility>
+
+#include "support/catch.h"
+#include "tidy/source_tree.h"
+
+namespace quorate::tidy {
+namespace {
+
+// The class of the member function whose definition begins in this line; empty: none does.
+std::string ClassDefinedIn(const std::string& line) {
+  const size_t bracket = line.find('(');
+  if (bracket == std::string::npos || line[0] == ' ' || line[0] == '#' || line.find('=') < bracket) return "";
+  const size_t begin = line.rfind(' ', bracket) + 1;
+  const size_t colons = line.rfind("::", bracket);
+  if (colons == std::string::npos || colons < begin || line[begin] < 'A' || line[begin] > 'Z') return "";
+  return line.substr(begin, colons - begin);
+}
+
+TEST_CASE("The functions of a class are defined in one file", "[tidy]") {
+  CHECK(ClassDefinedIn("absl::Status Engine::Start() {") == "Engine");
+  CHECK(ClassDefinedIn("Engine::~Engine() {") == "Engine");
+  CHECK(ClassDefinedIn("Engine::Kind KindOf(int id) {").empty());
+  std::map<std::pair<std::string, std::string>, std::string> homes;  // by folder and class
+  for (const SourceFile& file : ReadSources({"lib"})) {
+    if (!file.path.ends_with(".cc")) continue;
+    for (const std::string& line : file.code) {
+      const std::string name = ClassDefinedIn(line);
+      if (name.empty()) continue;
+      const std::string& home =
+          homes.try_emplace({file.path.substr(0, file.path.rfind('/')), name}, file.path).first->second;
+      if (home != file.path) FAIL_CHECK(name << " has functions in " << home << " and in " << file.path);
+    }
+  }
+  CHECK(homes.size() > 100);
+}
+
+}  // namespace
+}  // namespace quorate::tidy
