@@ -1,7 +1,7 @@
 add_subdirectory(support)
 add_subdirectory(report)
-add_subdirectory(metadata)
 if(QUORATE_GRPC)
+  add_subdirectory(metadata)
   add_subdirectory(commit)
   add_subdirectory(journal)
   add_subdirectory(election)

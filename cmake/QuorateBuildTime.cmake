@@ -16,6 +16,15 @@ if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND memory_mib 
   add_compile_options(--param=ggc-min-heapsize=1048576)
 endif()
 
+# gold, which comes with binutils, links in a third of the time.
+if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES "-fuse-ld" AND NOT QUORATE_SANITIZE)
+  include(CheckLinkerFlag)
+  check_linker_flag(CXX -fuse-ld=gold QUORATE_HAS_GOLD)
+  if(QUORATE_HAS_GOLD)
+    add_link_options(-fuse-ld=gold)
+  endif()
+endif()
+
 # For targets on no path that is ever hot: a third less time than -O2.
 function(quorate_optimize_lightly)
   foreach(target IN LISTS ARGN)

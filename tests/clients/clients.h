@@ -19,6 +19,9 @@ std::string ServersOf(const Cluster& cluster);
 // QUORATE_NO_SKIPS set, as CI has it, it fails.
 bool Have(const std::string& what, const std::vector<std::string>& probe);
 
+// The command that runs a class or a source file with Kafka's Java libraries.
+std::vector<std::string> Java(const std::vector<std::string>& arguments, const std::string& log_level = "warn");
+
 }  // namespace quorate::testing
 
 #endif  // QUORATE_TESTS_CLIENTS_CLIENTS_H_

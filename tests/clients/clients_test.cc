@@ -69,14 +69,11 @@ TEST_CASE("Python's confluent-kafka writes records and reads them back in order"
 }
 
 TEST_CASE("Kafka's Java client writes records and reads them back in order", "[clients]") {
-  const std::string libraries = JAVA_LIBRARIES "/*";
   if (!Have("Kafka's Java client", {"/bin/sh", "-c", "java -version && ls " JAVA_LIBRARIES "/kafka-clients-*.jar"}))
     return;
   const std::string topic = MakeTopic("from-java");
   const CommandOutput output =
-      RunCommand({"/usr/bin/env", "java", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", libraries,
-                  CLIENTS_DIR "/java/JavaClient.java", ServersOf(ThreeNodes()), topic, "500"},
-                 kClientPatience);
+      RunCommand(Java({CLIENTS_DIR "/java/JavaClient.java", ServersOf(ThreeNodes()), topic, "500"}), kClientPatience);
   INFO(output.text);
   CHECK(output.exit_code == 0);
   CHECK(output.text.find("ok: 500 records") != std::string::npos);

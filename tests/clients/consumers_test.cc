@@ -53,15 +53,12 @@ TEST_CASE("kcat reads a topic once as a group, and only what is new when it come
 }
 
 void ShareInJava(const std::string& protocol) {
-  const std::string libraries = JAVA_LIBRARIES "/*";
   if (!Have("Kafka's Java client", {"/bin/sh", "-c", "java -version && ls " JAVA_LIBRARIES "/kafka-clients-*.jar"}))
     return;
   const std::string topic = MakeSharedTopic(absl::StrCat("group-java-", protocol));
-  const CommandOutput output =
-      RunCommand({"/usr/bin/env", "java", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", libraries,
-                  CLIENTS_DIR "/java/GroupClient.java", ServersOf(NodesForGroups()), topic,
-                  absl::StrCat("readers-", protocol), protocol},
-                 kClientPatience);
+  const CommandOutput output = RunCommand(Java({CLIENTS_DIR "/java/GroupClient.java", ServersOf(NodesForGroups()),
+                                                topic, absl::StrCat("readers-", protocol), protocol}),
+                                          kClientPatience);
   INFO(output.text);
   CHECK(output.exit_code == 0);
   CHECK(output.text.find("ok: 400 records in 4 partitions") != std::string::npos);

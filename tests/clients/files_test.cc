@@ -60,12 +60,7 @@ class OneNode {
 
 // What kafka-dump-log says of these files, and that it finds nothing wrong with them.
 std::string Dump(const std::vector<std::string>& files, std::vector<std::string> flags) {
-  std::vector<std::string> args = {"/usr/bin/env",
-                                   "java",
-                                   "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
-                                   "-cp",
-                                   JAVA_LIBRARIES "/*",
-                                   "org.apache.kafka.tools.DumpLogSegments"};
+  std::vector<std::string> args = Java({"org.apache.kafka.tools.DumpLogSegments"});
   args.insert(args.end(), flags.begin(), flags.end());
   args.insert(args.end(), {"--files", absl::StrJoin(files, ",")});
   const CommandOutput output = RunCommand(args, kClientPatience);
@@ -85,11 +80,9 @@ TEST_CASE("kafka-dump-log finds nothing wrong with files of ours, compacted ones
   node.Create("orders", {"index.interval.bytes=500"});
   node.Create("table", {"cleanup.policy=compact", "segment.ms=500", "min.cleanable.dirty.ratio=0.1"});
   const auto write = [&](const std::string& topic, const std::string& codec) {
-    const CommandOutput output =
-        RunCommand({"/usr/bin/env", "java", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", JAVA_LIBRARIES "/*",
-                    CLIENTS_DIR "/java/JavaClient.java", node.server(), topic, "500", "compression.type=" + codec,
-                    "batch.size=600"},
-                   kClientPatience);
+    const CommandOutput output = RunCommand(Java({CLIENTS_DIR "/java/JavaClient.java", node.server(), topic, "500",
+                                                  "compression.type=" + codec, "batch.size=600"}),
+                                            kClientPatience);
     INFO(output.text);
     return output.exit_code;
   };
@@ -106,8 +99,7 @@ TEST_CASE("kafka-dump-log finds nothing wrong with files of ours, compacted ones
   REQUIRE(node.Files("table", ".log").size() > 1);
   node.Start();
   // Whoever asks for it opens it, and then it is compacted, if it wasn't already. Both topics got the same.
-  RunCommand({"/usr/bin/env", "java", "-cp", JAVA_LIBRARIES "/*", "org.apache.kafka.tools.GetOffsetShell",
-              "--bootstrap-server", node.server(), "--topic", "table"},
+  RunCommand(Java({"org.apache.kafka.tools.GetOffsetShell", "--bootstrap-server", node.server(), "--topic", "table"}),
              kClientPatience);
   REQUIRE(WaitUntil([&] { return size_of("table") < size_of("orders") * 3 / 4; }, kClientPatience));
   node.Stop();

@@ -30,12 +30,7 @@ void Create(Cluster& cluster, const std::string& name, int16_t replication_facto
 }
 
 std::string RunJava(const std::string& program, const std::vector<std::string>& args) {
-  std::vector<std::string> command = {"/usr/bin/env",
-                                      "java",
-                                      "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
-                                      "-cp",
-                                      JAVA_LIBRARIES "/*",
-                                      absl::StrCat(CLIENTS_DIR "/java/", program, ".java")};
+  std::vector<std::string> command = Java({absl::StrCat(CLIENTS_DIR "/java/", program, ".java")}, "error");
   command.insert(command.end(), args.begin(), args.end());
   return RunCommand(command, kPatience).text;
 }

@@ -6,6 +6,7 @@ set(QUORATE_WERROR ON)
 # A host that builds several files at a time gets quorate that way, too; it also makes this test short.
 set(CMAKE_UNITY_BUILD ON)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+set(QUORATE_PRECOMPILE ON)
 add_subdirectory(${QUORATE_SOURCE_DIR} quorate EXCLUDE_FROM_ALL)
 foreach(target quorate test_base hello_quorum install_prefix)
   if(TARGET ${target})

@@ -1,0 +1,126 @@
+#include "wire/all_messages.h"
+
+#include "wire/codec.h"
+#include "wire/messages/acls.h"
+#include "wire/messages/api_versions.h"
+#include "wire/messages/client_quotas.h"
+#include "wire/messages/cluster.h"
+#include "wire/messages/configs.h"
+#include "wire/messages/consumer_groups.h"
+#include "wire/messages/controller.h"
+#include "wire/messages/delete_records.h"
+#include "wire/messages/fetch.h"
+#include "wire/messages/find_coordinator.h"
+#include "wire/messages/group_members.h"
+#include "wire/messages/group_offsets.h"
+#include "wire/messages/groups.h"
+#include "wire/messages/init_producer_id.h"
+#include "wire/messages/list_offsets.h"
+#include "wire/messages/metadata.h"
+#include "wire/messages/offset_for_leader_epoch.h"
+#include "wire/messages/produce.h"
+#include "wire/messages/quorum.h"
+#include "wire/messages/raft.h"
+#include "wire/messages/replicas.h"
+#include "wire/messages/sasl.h"
+#include "wire/messages/scram_credentials.h"
+#include "wire/messages/topics.h"
+#include "wire/messages/transaction_tools.h"
+#include "wire/messages/transactions.h"
+
+namespace quorate::wire {
+namespace {
+
+template <typename Message>
+absl::StatusOr<Again> ReadAndWrite(absl::string_view body, int16_t version) {
+  absl::StatusOr<Message> message = Decode<Message>(body, version);
+  if (!message.ok()) return message.status();
+  Writer out;
+  Encode(*message, version, &out);
+  return Again{Join(out.Finish()), ToText(*message, version)};
+}
+
+}  // namespace
+
+#define QUORATE_CODECS(Api)                                             \
+  {                                                                     \
+#Api, { &ReadAndWrite<Api##Request>, &ReadAndWrite<Api##Response> } \
+  }
+
+const std::map<std::string, Codecs>& AllCodecs() {
+  static const auto* const codecs = new std::map<std::string, Codecs>{
+      QUORATE_CODECS(AddOffsetsToTxn),
+      QUORATE_CODECS(AddPartitionsToTxn),
+      QUORATE_CODECS(AddRaftVoter),
+      QUORATE_CODECS(AllocateProducerIds),
+      QUORATE_CODECS(AlterClientQuotas),
+      QUORATE_CODECS(AlterConfigs),
+      QUORATE_CODECS(AlterPartition),
+      QUORATE_CODECS(AlterPartitionReassignments),
+      QUORATE_CODECS(AlterUserScramCredentials),
+      QUORATE_CODECS(ApiVersions),
+      QUORATE_CODECS(AssignReplicasToDirs),
+      QUORATE_CODECS(BeginQuorumEpoch),
+      QUORATE_CODECS(BrokerHeartbeat),
+      QUORATE_CODECS(BrokerRegistration),
+      QUORATE_CODECS(ConsumerGroupDescribe),
+      QUORATE_CODECS(ConsumerGroupHeartbeat),
+      QUORATE_CODECS(ControllerRegistration),
+      QUORATE_CODECS(CreateAcls),
+      QUORATE_CODECS(CreatePartitions),
+      QUORATE_CODECS(CreateTopics),
+      QUORATE_CODECS(DeleteAcls),
+      QUORATE_CODECS(DeleteGroups),
+      QUORATE_CODECS(DeleteRecords),
+      QUORATE_CODECS(DeleteTopics),
+      QUORATE_CODECS(DescribeAcls),
+      QUORATE_CODECS(DescribeClientQuotas),
+      QUORATE_CODECS(DescribeCluster),
+      QUORATE_CODECS(DescribeConfigs),
+      QUORATE_CODECS(DescribeGroups),
+      QUORATE_CODECS(DescribeLogDirs),
+      QUORATE_CODECS(DescribeProducers),
+      QUORATE_CODECS(DescribeQuorum),
+      QUORATE_CODECS(DescribeTopicPartitions),
+      QUORATE_CODECS(DescribeTransactions),
+      QUORATE_CODECS(DescribeUserScramCredentials),
+      QUORATE_CODECS(ElectLeaders),
+      QUORATE_CODECS(EndQuorumEpoch),
+      QUORATE_CODECS(EndTxn),
+      QUORATE_CODECS(Envelope),
+      QUORATE_CODECS(Fetch),
+      QUORATE_CODECS(FetchSnapshot),
+      QUORATE_CODECS(FindCoordinator),
+      QUORATE_CODECS(Heartbeat),
+      QUORATE_CODECS(IncrementalAlterConfigs),
+      QUORATE_CODECS(InitProducerId),
+      QUORATE_CODECS(JoinGroup),
+      QUORATE_CODECS(LeaveGroup),
+      QUORATE_CODECS(ListConfigResources),
+      QUORATE_CODECS(ListGroups),
+      QUORATE_CODECS(ListOffsets),
+      QUORATE_CODECS(ListPartitionReassignments),
+      QUORATE_CODECS(ListTransactions),
+      QUORATE_CODECS(Metadata),
+      QUORATE_CODECS(OffsetCommit),
+      QUORATE_CODECS(OffsetDelete),
+      QUORATE_CODECS(OffsetFetch),
+      QUORATE_CODECS(OffsetForLeaderEpoch),
+      QUORATE_CODECS(Produce),
+      QUORATE_CODECS(RemoveRaftVoter),
+      QUORATE_CODECS(SaslAuthenticate),
+      QUORATE_CODECS(SaslHandshake),
+      QUORATE_CODECS(SyncGroup),
+      QUORATE_CODECS(TxnOffsetCommit),
+      QUORATE_CODECS(UnregisterBroker),
+      QUORATE_CODECS(UpdateFeatures),
+      QUORATE_CODECS(UpdateRaftVoter),
+      QUORATE_CODECS(Vote),
+      QUORATE_CODECS(WriteTxnMarkers),
+  };
+  return *codecs;
+}
+
+#undef QUORATE_CODECS
+
+}  // namespace quorate::wire
