@@ -50,9 +50,9 @@ void ConsumerEpochs::Refresh(Event* event, bool members_changed) {
   AssignIfDue(event);
 }
 
-void ConsumerEpochs::Advance(Event* event, ConsumerMember* member, MemberValue said, bool is_new,
+void ConsumerEpochs::Advance(Event* event, ConsumerMember* member, MemberValue said, bool members_changed,
                              const Partitions* owned) {
-  Refresh(event, members_.Say(event, member, std::move(said)) || is_new);
+  Refresh(event, members_.Say(event, member, std::move(said)) || members_changed);
   members_.SetAssignment(event, member, StepOf(*member, owned));
 }
 

@@ -39,7 +39,7 @@ class ConsumerEpochs {
   // Begins an epoch if `members_changed` or the topics did, and computes the targets when that is due.
   void Refresh(Event* event, bool members_changed);
   // A member has described itself, and reads `owned` (null: it didn't say). It takes its next step to the target.
-  void Advance(Event* event, ConsumerMember* member, MemberValue said, bool is_new, const Partitions* owned);
+  void Advance(Event* event, ConsumerMember* member, MemberValue said, bool members_changed, const Partitions* owned);
   void OnTime(Event* event);
   void Delete(Event* event);
 

@@ -193,7 +193,7 @@ ConsumerGroupHeartbeatResponse AnswerHeartbeat(ConsumerMembers& members, Consume
     if (refusal.error != 0) return Refused(refusal.error, std::move(refusal.message));
   }
   const std::vector<OwnedPartition> before = member->has.assigned;
-  epochs.Advance(event, member, Merge(member->said, caller, request), members.size() > members_before,
+  epochs.Advance(event, member, Merge(member->said, caller, request), members.size() != members_before,
                  owned.has_value() ? &*owned : nullptr);
   members.KeepAlive(*event, member);
 

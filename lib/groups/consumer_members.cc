@@ -82,6 +82,8 @@ ConsumerMember* ConsumerMembers::Add(const std::string& id, const std::optional<
 
 // The new member begins where the old one ended, whose client has stopped reading.
 ConsumerMember* ConsumerMembers::TakeOver(Event* event, ConsumerMember* old, const std::string& member_id) {
+  // Another member may have the id that the newcomer brings: that was its former life.
+  if (member_id != old->id && members_.contains(member_id)) Remove(event, member_id);
   ConsumerMember taken = std::move(*old);
   members_.erase(taken.id);
   LogEnd(event, taken.id);
@@ -157,6 +159,7 @@ bool ConsumerMembers::Say(Event* event, ConsumerMember* member, MemberValue said
   event->Append(EncodeConsumerKey(RecordType::kConsumerMember, group_id_, member->id), EncodeMember(said));
   member->is_logged = true;
   const MemberValue before = std::exchange(member->said, std::move(said));
+  if (before.instance_id != member->said.instance_id) instances_.Erase(before.instance_id);
   if (wants_others) {
     topics_.Subscribe(event, member->said);
     topics_.Unsubscribe(event, before);

@@ -95,7 +95,7 @@ wire::JoinGroupResponse JoinClassic(ConsumerMembers& members, ConsumerEpochs& ep
   for (const auto& protocol : request.protocols) said.classic->protocols.push_back({protocol.name, protocol.metadata});
   // Members that don't say what they read have given up everything before they join.
   const Partitions owned = IdsOf(*event->image, wants->owned);
-  epochs.Advance(event, member, std::move(said), members.size() > members_before, &owned);
+  epochs.Advance(event, member, std::move(said), members.size() != members_before, &owned);
   members.KeepAlive(*event, member);
   if (member->has.state != MemberState::kUnrevoked) members.SetTask(*event, member);  // to fetch the assignment
 

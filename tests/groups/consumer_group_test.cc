@@ -122,6 +122,22 @@ TEST_CASE("who is silent, or keeps what it has to give up, is out") {
   CHECK(b.Beat() == "error 25");
 }
 
+TEST_CASE("an instance id is free again once its member has another one") {
+  OneGroup world;
+  world.topics.Create("t", 2);
+  Consumer(&world, "A", "i1").Join({"t"});
+  if (GENERATE(false, true)) {  // the other id is that of a member which is away
+    Consumer b(&world, "B", "i2");
+    b.Join({"t"});
+    CHECK(b.Beat({.epoch = -2}) == "-2");
+  }
+  Consumer renamed(&world, "A", "i2");
+  renamed.Join({"t"});
+  CHECK(world.Describe().members.size() == 1);
+  CHECK(renamed.Leave() == "-1");
+  CHECK(Consumer(&world, "C", "i1").Join({"t"}).ends_with(" t:0,1"));
+}
+
 TEST_CASE("a member with an instance id may be away for a while") {
   OneGroup world;
   world.topics.Create("t", 4);
