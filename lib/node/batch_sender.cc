@@ -53,11 +53,12 @@ void BatchSender::Clear() {
 }
 
 BatchSender::Turn BatchSender::Begin(const PartitionPtr& partition) {
+  ++partition->turn;  // also without a next batch: a late answer for the last one must find its turn over
   if (partition->waiting.empty()) return {};
   partition->under_way = std::move(partition->waiting.front());
   partition->waiting.pop_front();
   Watch(partition->under_way->deadline());
-  return {partition, ++partition->turn};
+  return {partition, partition->turn};
 }
 
 void BatchSender::Try(const Turn& turn) {

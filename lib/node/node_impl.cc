@@ -53,6 +53,7 @@ NodeImpl::NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOpt
     : options_(std::move(options)),
       dependencies_(std::move(dependencies)),
       quorum_options_(std::move(quorum)),
+      start_backoff_(std::min(dependencies_.directory->start_backoff(), options_.start_backoff_max)),
       records_(options_.is_broker ? std::make_shared<RecordAccess>(PartsForRecords()) : nullptr),
       apply_(dependencies_.executors->MakeSerial("quorate-apply")),
       executor_(dependencies_.executors->MakeSerial("quorate-node")),
@@ -76,10 +77,6 @@ NodeImpl::NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOpt
 }
 
 NodeImpl::~NodeImpl() { Dismantle(absl::ZeroDuration()); }
-
-absl::Duration NodeImpl::start_backoff() const {
-  return std::min(dependencies_.directory->start_backoff(), options_.start_backoff_max);
-}
 
 // ---- Start ---------------------------------------------------------------------------------------------
 

@@ -45,7 +45,7 @@ class NodeImpl final : public Node {
   // The host has let go of the node in such a call. Returns when no other runs; pending calls still end.
   void Abandon() { hub_.StopAndWait(); }
 
-  [[nodiscard]] absl::Duration start_backoff() const override;
+  [[nodiscard]] absl::Duration start_backoff() const override { return start_backoff_; }
   absl::Status Start() override;
   absl::Status Shutdown(absl::Duration deadline) override;
   void BeginControlledShutdown(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done) override;
@@ -104,6 +104,7 @@ class NodeImpl final : public Node {
   const NodeOptions options_;
   NodeDependencies dependencies_;
   const QuorumOptions quorum_options_;
+  const absl::Duration start_backoff_;
   const std::shared_ptr<RecordAccess> records_;  // null: no broker
 
   StatusBoard status_;

@@ -82,6 +82,7 @@ class NodeCluster {
   MetadataImagePtr Image(int id) { return At(id).node->image(); }
   std::optional<PartitionInfo> Partition(int at, const std::string& topic, int32_t index);
   testing::ManualExecutor& executor() { return executor_; }
+  InProcessNetwork& network() { return *network_; }
   testing::ManualClock& clock() { return clock_; }
 
   Endpoint Controllers(int id) const;

@@ -111,6 +111,7 @@ TEST_CASE("A node of its own starts, serves the admin client over TCP, keeps wha
   CHECK(stopped.ok());
   CHECK(host.node->Shutdown(absl::Seconds(1)).ok());
   CHECK(host.node->status().broker == BrokerState::kNotRunning);
+  CHECK(host.node->start_backoff() == absl::ZeroDuration());
   // What is asked of it now is answered, once.
   std::promise<void> answered;
   host.node->DeleteTopics({"email.send"}, absl::Seconds(5), [&](absl::StatusOr<std::vector<TopicResult>> late) {

@@ -136,6 +136,33 @@ TEST_CASE("F-B02: a leader dies or is cut off, and nothing that was acknowledged
   for (const Sender* sender : senders) CHECK(sender->Mine(seen) == sender->acknowledged());
 }
 
+TEST_CASE("An answer that comes after the producer has given its batch up is dropped") {
+  RecordsCluster cluster(3);
+  cluster.StartAll();
+  REQUIRE(cluster.Create(cluster.AwaitController(), "orders", 3, 1).ok());
+  REQUIRE(cluster.Await([&] { return cluster.Partition(1, "orders", 2).has_value(); }));
+  int far = 0;
+  while (cluster.Partition(1, "orders", far)->leader == NodeId(1)) ++far;
+  const int leader = cluster.Partition(1, "orders", far)->leader.value();
+  // The leader takes the call and says nothing, as a stopped process does.
+  std::vector<RpcReply> unanswered;
+  const std::unique_ptr<RpcServer> silent = cluster.network().MakeRpcServer(cluster.Clients(leader));
+  silent->Handle("/quorate.v1.Replicas/Produce",
+                 [&](const RpcRequest&, RpcReply reply) { unanswered.push_back(std::move(reply)); });
+  ProducerOptions options;
+  options.idempotence = false;
+  options.delivery_timeout = absl::Seconds(1);
+  const std::unique_ptr<Producer> producer = cluster.MakeProducer(1, options);
+  std::vector<absl::Status> ends;
+  producer->Send({.topic = "orders", .partition = far},
+                 [&](const absl::StatusOr<RecordPosition>& result) { ends.push_back(result.status()); });
+  cluster.executor().RunFor(absl::Seconds(10));
+  CHECK(unanswered.size() == 1);
+  REQUIRE(ends.size() == 1);
+  CHECK(ReasonOf(ends.front()) == Reason::kDeadlineExceeded);
+  CHECK(OutcomeOf(ends.front()) == Outcome::kUnknown);
+}
+
 TEST_CASE("Without anybody to lead, records end at their deadline, and say what is known") {
   RecordsCluster cluster(3);
   cluster.StartAll();
