@@ -1,5 +1,8 @@
 #include "quorate/batch.h"
 
+#include <algorithm>
+#include <memory>
+
 #include "absl/strings/str_cat.h"
 #include "base/crc32c.h"
 #include "base/little_endian.h"
@@ -57,14 +60,15 @@ absl::StatusOr<Batch> Batch::Make(const Header& header, absl::Span<const absl::s
                      absl::StrCat("a batch of ", records.size(), " records and ", size, " bytes is over the limit of ",
                                   limits::kBatchRecordsMax, " records and ", limits::kBatchBytesMax, " bytes"));
   }
-  std::string bytes;
-  bytes.reserve(size);
-  bytes.resize(kHeaderBytes);
+  // One allocation for the bytes and the count of their owners.
+  std::shared_ptr<char[]> owner = std::make_shared_for_overwrite<char[]>(size);
+  char* const at = owner.get();
+  const absl::string_view bytes(at, size);
+  char* next = at + kHeaderBytes;
   for (absl::string_view record : records) {
-    AppendLittleEndian(static_cast<uint32_t>(record.size()), &bytes);
-    bytes.append(record.data(), record.size());
+    WriteLittleEndian(static_cast<uint32_t>(record.size()), next);
+    next = std::copy(record.begin(), record.end(), next + sizeof(uint32_t));
   }
-  char* at = bytes.data();
   WriteLittleEndian(kMagic, at);
   WriteLittleEndian(static_cast<uint32_t>(size), at + kLengthAt);
   WriteLittleEndian(kVersion, at + kVersionAt);
@@ -79,9 +83,9 @@ absl::StatusOr<Batch> Batch::Make(const Header& header, absl::Span<const absl::s
   Batch batch;
   batch.header_ = header;
   batch.record_count_ = static_cast<uint32_t>(records.size());
-  batch.crc_ = Crc32c(absl::string_view(bytes).substr(kVersionAt));
+  batch.crc_ = Crc32c(bytes.substr(kVersionAt));
   WriteLittleEndian(batch.crc_, at + kCrcAt);
-  batch.bytes_ = Bytes::FromString(std::move(bytes));
+  batch.bytes_ = Bytes(std::move(owner), bytes);
   return batch;
 }
 

@@ -66,11 +66,18 @@ inline InvariantHook SetInvariantHook(InvariantHook hook) { return invariant_hoo
 // Keeps it for the scope. False, always. Cold: the compiler keeps what leads here out of the way of the rest.
 [[gnu::cold]] bool InvariantBroken(const char* file, int line, const char* condition, const std::string& context);
 
+// The text is put together out of line, so that a function with invariants needs no room for it.
+template <typename... Parts>
+[[gnu::cold, gnu::noinline]] bool InvariantBrokenWith(const char* file, int line, const char* condition,
+                                                      Parts... parts) {
+  return InvariantBroken(file, line, condition, absl::StrCat(parts...));
+}
+
 }  // namespace quorate
 
 #define QUORATE_INVARIANT(condition, ...) \
   (static_cast<bool>(condition) ||        \
-   ::quorate::InvariantBroken(__FILE__, __LINE__, #condition, ::absl::StrCat("" __VA_OPT__(, ) __VA_ARGS__)))
+   ::quorate::InvariantBrokenWith(__FILE__, __LINE__, #condition __VA_OPT__(, ) __VA_ARGS__))
 
 #ifdef NDEBUG
 #define QUORATE_COSTLY_INVARIANT(condition, ...) (true || QUORATE_INVARIANT(condition __VA_OPT__(, ) __VA_ARGS__))

@@ -81,7 +81,7 @@ absl::Status Calls::Refusal() const {
                                         leader.id.value(), " does, in epoch ", context_.core->epoch().value()));
 }
 
-void Calls::Propose(Proposal proposal, ProposalDone done) {
+void Calls::Propose(Proposal&& proposal, ProposalDone&& done) {
   auto waiter = std::make_shared<ProposalWaiter>();
   waiter->done = std::move(done);
   absl::Status refusal = CheckProposal(proposal.records, &waiter->bytes);
@@ -92,7 +92,7 @@ void Calls::Propose(Proposal proposal, ProposalDone done) {
                                      ", this node leads epoch ", context_.core->epoch().value()));
   }
   if (refusal.ok()) refusal = CheckTimeout(proposal.timeout);
-  if (refusal.ok()) refusal = peers_.CheckReaders(proposal.host_version);
+  if (refusal.ok() && proposal.host_version > 0) refusal = peers_.CheckReaders(proposal.host_version);
   if (refusal.ok()) {
     waiter->record_count = proposal.records.size();
     waiter->records = std::move(proposal.records);
@@ -167,10 +167,13 @@ bool Calls::AppendProposals() {
   if (log_.appends_in_flight() > 0 && proposals_.queued_bytes() < context_.options.batch_bytes_max) return false;
 
   const Offset base = context_.core->log_end().end;
+  std::vector<ProposalWaiterPtr> taken = proposals_.TakeQueued(context_.options.batch_bytes_max);
   std::vector<ProposalWaiterPtr> batch;
   std::vector<absl::string_view> records;
+  batch.reserve(taken.size());
+  records.reserve(taken.size());
   Offset next = base;
-  for (ProposalWaiterPtr& waiter : proposals_.TakeQueued(context_.options.batch_bytes_max)) {
+  for (ProposalWaiterPtr& waiter : taken) {
     if (waiter->epoch != context_.core->epoch() || (waiter->offset_promised && waiter->base_offset != next)) {
       // Promised a place that the log gave to somebody else, or taken in an earlier epoch of ours.
       waiter->Complete(MakeError(

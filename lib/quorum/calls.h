@@ -33,7 +33,7 @@ class Calls {
       : context_(context), peers_(peers), health_(health), log_(log) {}
 
   [[nodiscard]] absl::Status Refusal() const;  // why a leader's call isn't taken now; OK when it is
-  void Propose(Proposal proposal, ProposalDone done);
+  void Propose(Proposal&& proposal, ProposalDone&& done);
   // As Propose, in the present epoch; returns the base offset that the records will have. Should that not
   // come true (the epoch ends first), `done` gets an error. An error returned here means `done` never runs.
   absl::StatusOr<Offset> ProposeOnStrand(std::vector<std::string> records, absl::Duration timeout, ProposalDone done);

@@ -44,7 +44,9 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
   chunk.batches = std::move(batches);
   for (const Batch& batch : chunk.batches) snapshot_schedule_.Committed(batch.size());
   auto batch = chunk.batches.begin();
-  for (ProposalWaiterPtr& waiter : calls_.proposals().CommitBelow(chunk.end())) {
+  std::vector<ProposalWaiterPtr> waiters = calls_.proposals().CommitBelow(chunk.end());
+  chunk.proposals.reserve(waiters.size());
+  for (ProposalWaiterPtr& waiter : waiters) {
     while (batch->end_offset() <= waiter->base_offset) ++batch;
     if (batch->epoch() == waiter->epoch) {
       chunk.proposals.push_back(std::move(waiter));

@@ -119,7 +119,7 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
 // ---- Calls from any thread ----
 
 void Engine::Propose(Proposal proposal, ProposalDone done) {
-  context_.strand.Run([this, proposal = std::move(proposal), done = std::move(done)]() mutable {
+  context_.strand.Enter([this, proposal = std::move(proposal), done = std::move(done)]() mutable {
     calls_.Propose(std::move(proposal), std::move(done));
   });
 }
@@ -202,6 +202,11 @@ void Engine::Flush() {
 bool Engine::HaltIfBroken() {
   absl::Status broken = InvariantScope::Take();
   if (broken.ok()) return false;
+  HaltBroken(std::move(broken));
+  return true;
+}
+
+void Engine::HaltBroken(absl::Status broken) {
   // All that a bug report needs, in one line.
   std::string state = absl::StrCat(feed_.FeedText(), " appends=", log_.appends_in_flight());
   if (context_.core != nullptr) {
@@ -213,7 +218,6 @@ bool Engine::HaltIfBroken() {
   }
   context_.Log(LogLevel::kError, "quorum", absl::StrCat("event=invariant_broken ", state));
   Halt(std::move(broken));
-  return true;
 }
 
 raft::Effects Engine::TakeEffects() {
@@ -224,7 +228,7 @@ raft::Effects Engine::TakeEffects() {
   return effects;
 }
 
-void Engine::PerformEffects(raft::Effects effects) {
+void Engine::PerformEffects(raft::Effects&& effects) {
   log_.Store(effects);
   peers_.Send(effects);
   log_.ReadForFollowers(effects);

@@ -112,8 +112,9 @@ class Engine final {
   void Flush();  // the strand's hook
   // Halts if an invariant broke since it was last called, and says in the log what the state is.
   bool HaltIfBroken();
+  [[gnu::cold]] void HaltBroken(absl::Status broken);
   raft::Effects TakeEffects();  // and shows them to the observer
-  void PerformEffects(raft::Effects effects);
+  void PerformEffects(raft::Effects&& effects);
   void UpdateLeadership();
   void ArmTimer();
   void OnTimer();

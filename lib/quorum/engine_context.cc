@@ -30,7 +30,7 @@ EngineContext::EngineContext(QuorumOptions quorum_options, QuorumDependencies ad
 
 void EngineContext::RunUnlessStopped(Task task) {
   strand.Run([this, task = std::move(task)]() mutable {
-    if (!stopped && core != nullptr) std::move(task)();
+    if (runs()) std::move(task)();
   });
 }
 

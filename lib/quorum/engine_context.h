@@ -35,6 +35,7 @@ struct EngineContext {
   void Log(LogLevel level, absl::string_view component, absl::string_view line) const {
     dependencies.log_sink->Write(level, component, line);
   }
+  [[nodiscard]] bool runs() const { return !stopped && core != nullptr; }
   // Runs `task` on the strand unless everything has stopped by then.
   void RunUnlessStopped(Task task);
 

@@ -10,7 +10,7 @@
 namespace quorate::quorum {
 
 void LogDriver::Store(raft::Effects& effects) {
-  PerformLogOperations(std::move(effects.log), effects.log_generation);
+  if (!effects.log.empty()) PerformLogOperations(std::move(effects.log), effects.log_generation);
   if (effects.store.has_value()) {
     context_.dependencies.election_state->Store(
         effects.store->state, [this, sequence = effects.store->sequence](absl::Status stored) {

@@ -9,7 +9,10 @@
 namespace quorate::quorum {
 
 void PeerLinks::OnMessage(Message message) {
-  context_.RunUnlessStopped([this, message = std::move(message)] { context_.core->Receive(context_.Now(), message); });
+  // The most frequent event: on an idle strand it needs no memory.
+  context_.strand.Enter([this, message = std::move(message)] {
+    if (context_.runs()) context_.core->Receive(context_.Now(), message);
+  });
 }
 
 void PeerLinks::OnPeerConnected(NodeId peer) {
@@ -73,7 +76,6 @@ HostVersion PeerLinks::FindLowestHostVersion() const {
 }
 
 absl::Status PeerLinks::CheckReaders(int32_t host_version) const {
-  if (host_version <= 0) return absl::OkStatus();
   const HostVersion lowest = FindLowestHostVersion();
   if (lowest.version >= host_version) return absl::OkStatus();
   return MakeError(

@@ -35,6 +35,7 @@ absl::Status PendingProposals::Add(ProposalWaiterPtr waiter, size_t bytes_max) {
 
 std::vector<ProposalWaiterPtr> PendingProposals::TakeQueued(size_t bytes_max) {
   std::vector<ProposalWaiterPtr> taken;
+  if (queued_bytes_ <= bytes_max) taken.reserve(queued_.size());
   size_t bytes = 0;
   size_t records = 0;
   while (!queued_.empty()) {
@@ -57,13 +58,13 @@ std::vector<ProposalWaiterPtr> PendingProposals::TakeQueued(size_t bytes_max) {
 }
 
 void PendingProposals::AddAppended(ProposalWaiterPtr waiter) {
-  waiter->records.clear();
-  waiter->records.shrink_to_fit();
+  waiter->records = std::vector<std::string>();  // and their memory
   appended_.push_back(std::move(waiter));
 }
 
 std::vector<ProposalWaiterPtr> PendingProposals::CommitBelow(Offset end) {
   std::vector<ProposalWaiterPtr> committed;
+  if (!appended_.empty() && appended_.back()->base_offset < end) committed.reserve(appended_.size());
   while (!appended_.empty() && appended_.front()->base_offset < end) {
     appended_.front()->committed = true;
     total_bytes_ -= appended_.front()->bytes;

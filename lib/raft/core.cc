@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <new>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -297,7 +298,11 @@ Effects CoreImpl::TakeEffects() {
   const Seen seen{present, state_.epoch, knows_leader ? state_.leader.id() : kNoNode};
   state_.effects.leadership_changed = seen != seen_;
   seen_ = seen;
-  return std::exchange(state_.effects, Effects());
+  // Made anew in place: an assignment of empty effects would be an eighth of a tick.
+  Effects effects = std::move(state_.effects);
+  std::destroy_at(&state_.effects);
+  ::new (&state_.effects) Effects;
+  return effects;
 }
 
 void CoreImpl::UpdatePeers() {

@@ -25,9 +25,8 @@ constexpr size_t MajorityOf(size_t voters) { return voters / 2 + 1; }
 template <typename T>
 T ReachedByMajority(absl::Span<T> values, T none) {
   if (values.empty()) return none;
-  const auto kth = values.begin() + static_cast<std::ptrdiff_t>(MajorityOf(values.size()) - 1);
-  std::nth_element(values.begin(), kth, values.end(), std::greater<T>());
-  return *kth;
+  std::sort(values.begin(), values.end(), std::greater<T>());  // for a handful, quicker than nth_element
+  return values[MajorityOf(values.size()) - 1];
 }
 
 }  // namespace quorate::raft

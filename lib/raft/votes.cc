@@ -5,7 +5,8 @@
 namespace quorate::raft {
 
 VoteTally::VoteTally(const VoterSet& voters) {
-  for (const Voter& voter : voters.voters()) answers_.emplace(voter.key, Answer::kNone);
+  answers_.reserve(voters.size());
+  for (const Voter& voter : voters.voters()) answers_.emplace_back(voter.key, Answer::kNone);
 }
 
 void VoteTally::Record(const ReplicaKey& voter, bool granted) {

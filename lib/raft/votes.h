@@ -7,8 +7,8 @@
 #define QUORATE_RAFT_VOTES_H_
 
 #include <cstddef>
-#include <map>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "quorate/types.h"
@@ -39,7 +39,7 @@ class VoteTally {
   [[nodiscard]] size_t Count(Answer answer) const;
   [[nodiscard]] std::vector<ReplicaKey> Keys(Answer answer) const;
 
-  std::map<ReplicaKey, Answer> answers_;
+  std::vector<std::pair<ReplicaKey, Answer>> answers_;  // by key
 };
 
 }  // namespace quorate::raft

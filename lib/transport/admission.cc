@@ -14,19 +14,23 @@ absl::Status Invalid(absl::string_view message) {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, message);
 }
 
+// Out of line, so that the check of a good field is one comparison.
+[[gnu::cold, gnu::noinline]] absl::Status TooLow(absl::string_view field, int64_t value, int64_t least) {
+  return Invalid(absl::StrCat(field, " is ", value, "; it must be ", least, " or more"));
+}
+
 absl::Status CheckEpoch(absl::string_view field, Epoch epoch) {
-  if (epoch.value() >= 0) return absl::OkStatus();
-  return Invalid(absl::StrCat(field, " is ", epoch.value(), "; it must be 0 or more"));
+  return epoch.value() >= 0 ? absl::OkStatus() : TooLow(field, epoch.value(), 0);
 }
 
 absl::Status CheckOffset(absl::string_view field, Offset offset, Offset least) {
-  if (offset >= least) return absl::OkStatus();
-  return Invalid(absl::StrCat(field, " is ", offset.value(), "; it must be ", least.value(), " or more"));
+  return offset >= least ? absl::OkStatus() : TooLow(field, offset.value(), least.value());
 }
 
 absl::Status CheckPosition(absl::string_view field, const LogPosition& position) {
-  if (absl::Status s = CheckEpoch(absl::StrCat(field, ".epoch"), position.epoch); !s.ok()) return s;
-  return CheckOffset(absl::StrCat(field, ".end"), position.end, Offset(0));
+  if (position.epoch < Epoch(0)) return TooLow(absl::StrCat(field, ".epoch"), position.epoch.value(), 0);
+  if (position.end < Offset(0)) return TooLow(absl::StrCat(field, ".end"), position.end.value(), 0);
+  return absl::OkStatus();
 }
 
 absl::Status CheckEndpoints(absl::string_view field, const std::vector<Endpoint>& endpoints) {
