@@ -74,6 +74,23 @@ TEST_CASE("the start of a log that was reset isn't that of the one before", "[re
   CHECK(lone.replica.NextFetch(Instant())->start == Offset(95));
 }
 
+TEST_CASE("an open transaction holds back the last stable offset until its marker is committed", "[replica]") {
+  Producers producers;
+  BatchInfo batch = Batch(10, 1);
+  batch.producer_id = 7;
+  batch.producer_epoch = 0;
+  batch.transactional = true;
+  producers.Observe(batch, 0);
+  CHECK(producers.LastStable(Offset(20)) == Offset(10));
+  batch.base = Offset(20);
+  batch.marker = Marker::kAbort;
+  producers.Observe(batch, 0);
+  CHECK(producers.LastStable(Offset(20)) == Offset(10));
+  producers.OnHighWatermark(Offset(21));
+  CHECK(producers.LastStable(Offset(21)) == Offset(21));
+  CHECK(producers.AbortedIn(Offset(0), Offset(21)).size() == 1);
+}
+
 TEST_CASE("a log in disorder is noticed", "[replica]") {
   const auto open = [](StoredLog log) {
     return BrokenInvariant([&] {
