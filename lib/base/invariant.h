@@ -6,8 +6,8 @@
 //   QUORATE_INVARIANT(durable_end <= log_end, "durable_end=", durable_end.value(), " log_end=", log_end.value());
 //   if (!QUORATE_INVARIANT(found != calls.end(), "id=", id)) return;   // where going on would be undefined
 //
-// What follows the condition is put together by absl::StrCat, and only when it is broken. The value is whether it
-// holds. Input is never an invariant: what peers, files, options and the host's calls say is checked and refused.
+// The arguments after the condition are put together by absl::StrCat, and only when it is broken. The value is whether
+// it holds. Input is never an invariant: what peers, files, options and the host's calls say is checked and refused.
 //
 // These are always on, so a condition costs a few instructions at most. One that walks over a whole list is a
 // QUORATE_COSTLY_INVARIANT, which only builds without NDEBUG look at.

@@ -186,7 +186,7 @@ DescribeResponse::DescribedGroup ConsumerGroup::Describe(const MetadataImage& im
     described.client_host = member.said.client_host;
     described.subscribed_topic_names = member.said.topics;
     described.subscribed_topic_regex = member.said.expression;
-    // What it still has to give up is its own until then.
+    // Partitions that it still has to give up are its own until then.
     std::vector<OwnedPartition> reads = member.has.assigned;
     reads.insert(reads.end(), member.has.revoking.begin(), member.has.revoking.end());
     std::sort(reads.begin(), reads.end());

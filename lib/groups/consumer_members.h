@@ -65,7 +65,7 @@ class ConsumerMembers {
   // ---- Coming and going ----
   // Null: it is refused.
   ConsumerMember* Join(Event* event, const Newcomer& newcomer, Refusal* refusal);
-  // Whatever the limits are.
+  // Adds a member regardless of the limits.
   ConsumerMember* Add(const std::string& id, const std::optional<std::string>& instance_id);
   void Remove(Event* event, const std::string& id);
   // True: a member was removed.

@@ -2,7 +2,7 @@
 //
 // What members of type "consumer" tell each other. In a classic group the broker passes it on unread, but for the
 // topics that a member wants: their offsets stay. In a group of KIP-848 it takes the leader's place
-// (consumer_group_classic.cc).
+// (mixed_group.h).
 //
 // Pure functions; any thread.
 #ifndef QUORATE_GROUPS_CONSUMER_PROTOCOL_H_

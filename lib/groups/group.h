@@ -28,10 +28,10 @@
 
 namespace quorate::groups {
 
-// What a record takes in a batch, at most.
+// The bytes that a record takes in a batch, at most.
 constexpr size_t RecordBytes(size_t key, size_t value) { return key + value + 32; }
 
-// What surrounds a group while it handles something.
+// The surroundings of a group while it handles something.
 struct Event {
   const Options& options;
   Random& random;
@@ -40,7 +40,7 @@ struct Event {
   Effects& out;
   size_t appended_bytes = 0;
 
-  // A single record may take most of a batch. Whoever appends more than one looks at `appended_bytes`.
+  // A single record may take most of a batch. Code that appends more than one looks at `appended_bytes`.
   [[nodiscard]] size_t RecordBytesMax() const { return options.batch_bytes_max / 10 * 9; }
   [[nodiscard]] bool IsNearlyFull() const { return appended_bytes >= options.batch_bytes_max / 10; }
 
@@ -77,7 +77,7 @@ class Group {
   [[nodiscard]] const std::string& id() const { return id_; }
   [[nodiscard]] virtual GroupKind kind() const = 0;
 
-  // ---- What the log has of it, in its order, before Start. Keys of its own kind only (records.h). ----
+  // ---- Its records in the log, in their order, before Start. Keys of its own kind only (records.h). ----
   virtual absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value) = 0;
   virtual void Start(Event* event) = 0;  // appends nothing
 
@@ -104,7 +104,7 @@ class Group {
   // Since when nobody needs an offset that was committed at `committed_ms`. Nothing: it is in use.
   [[nodiscard]] virtual std::optional<int64_t> UnusedSince(absl::string_view topic, int64_t committed_ms) const = 0;
 
-  // ---- What tools see ----
+  // ---- For tools ----
   [[nodiscard]] virtual wire::ListGroupsResponse::ListedGroup List() const = 0;
   // With members a group is neither deleted nor turned into one of the other kind.
   [[nodiscard]] virtual bool has_members() const = 0;

@@ -136,7 +136,7 @@ absl::Status WriteLoop::StageAll() {
   return absl::OkStatus();
 }
 
-// Others filled the disk, in spite of the reserve. What waits is written as soon as there is room.
+// Others filled the disk, in spite of the reserve. The waiting calls are written as soon as there is room.
 void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
   waits_for_disk_ = true;
   if (!again) {

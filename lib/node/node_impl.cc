@@ -190,7 +190,7 @@ absl::Status NodeImpl::OpenDataPlane() {
   return absl::OkStatus();
 }
 
-// What producers and consumers in this process need. It is used while the node runs only, and before that not at all.
+// The parts that producers and consumers in this process need. They use them only while the node runs.
 RecordAccess::Parts NodeImpl::PartsForRecords() {
   RecordAccess::Parts parts;
   parts.self = options_.id;
@@ -536,7 +536,7 @@ absl::Status NodeImpl::Shutdown(absl::Duration deadline) {
       // Without an active controller there is nobody to hand over to: that is as orderly as it gets.
       if (ReasonOf(moved) != Reason::kNoLeader) result = moved;
     }
-    // Followers went on fetching until now. What waits is answered, and what is written synced.
+    // Followers went on fetching until now. Waiting requests are answered, and written batches synced.
     data_->Stop(left() * 0.5);
     // From here on requests are refused, so that the quorum can come to rest.
     requests_->Stop(Reason::kShuttingDown, "this node is shutting down");

@@ -1,6 +1,6 @@
 // File: node/producer_core.h
 //
-// What a Producer does: records are encoded into the newest batch of their partition, and one batch of each partition
+// A Producer's inside: records are encoded into the newest batch of their partition, and one batch of each partition
 // is on its way at a time. So they keep their order whatever has to be repeated, and whatever comes meanwhile travels
 // together without anybody waiting for it.
 //
@@ -66,7 +66,7 @@ class ProducerCore final : public RecordAccess::User, public std::enable_shared_
     std::optional<Instant> unknown_until;
   };
 
-  // What was learned of the node before the lock was taken.
+  // The node's time and metadata, read before the lock was taken.
   struct Now {
     Instant time;
     int64_t wall_ms = 0;

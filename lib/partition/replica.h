@@ -101,7 +101,7 @@ class Replica {
   // A follower fetches nothing before `until`.
   void Pause(Instant until);
 
-  // ---- What it knows ----
+  // ---- Its state ----
   [[nodiscard]] bool open() const { return log_.open(); }
   [[nodiscard]] Role role() const { return static_cast<Role>(role_.index()); }
   [[nodiscard]] const PartitionInfo& assignment() const { return placement_.partition; }

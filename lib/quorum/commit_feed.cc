@@ -64,7 +64,7 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
 // After a restart, or with a slow state machine: what memory no longer has.
 void CommitFeed::ReadCommittedFromLog() {
   reading_committed_ = true;
-  // What the read brings beyond this may be cut, and replaced by what is committed, before the answer is here.
+  // Batches beyond this offset may be cut, and replaced by committed ones, before the answer is here.
   const Offset committed = context_.core->high_watermark();
   auto read = [this, committed, generation = feed_generation_](absl::StatusOr<std::vector<Batch>> batches) {
     context_.RunUnlessStopped([this, committed, generation, batches = std::move(batches)]() mutable {

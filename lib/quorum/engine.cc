@@ -308,7 +308,7 @@ void Engine::Halt(absl::Status cause) {
   context_.timer->Post([this, cause = context_.fault] {
     context_.dependencies.transport->Stop();
     if (!context_.dependencies.on_fault) return;
-    // What it throws is nobody's: the node has stopped already.
+    // An exception of the callback is dropped: the node has stopped already.
     (void)Guarded("the fault callback failed", [&] {
       std::exchange(context_.dependencies.on_fault, nullptr)(cause);
       return absl::OkStatus();

@@ -3,7 +3,7 @@
 // The engine: drives a Raft core with a real log, transport, clock and the committed records' taker.
 //
 // It owns the order that users of a bare core get wrong: store before speaking, append before
-// acknowledging, apply before answering. Everything happens on one strand (quorum/strand.h). What may block is
+// acknowledging, apply before answering. Everything happens on one strand (quorum/strand.h). Blocking work is
 // elsewhere: the log on its own thread, a host's callbacks on the apply thread (quorum/host_node.h).
 //
 // This class has the life of a node and the order of its work after each event (Flush). The work itself is done by the

@@ -50,7 +50,7 @@ class Candidacy {
   bool MayLead() const;      // may stand for election
   // Would rather not lead, but may have to: it can be the only one that has the last committed record.
   bool IsLastResort() const;
-  // A last resort asks for pre-votes after so many election timeouts, unless it hears a leader first. What was set
+  // A last resort asks for pre-votes after so many election timeouts, unless it hears a leader first. A time set
   // before stays if it comes sooner.
   void StandAtLast(int timeouts);
   void CancelLastResort() { last_resort_at_ = Instant::Infinite(); }

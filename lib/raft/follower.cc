@@ -139,7 +139,7 @@ bool Following::AppendFetched(Follower& role, const FetchResponse& response) {
 }
 
 void Following::RefuseFetched(const absl::Status& why) {
-  // Asked for again, what is damaged may come whole. What this build doesn't know stays unknown: to ask on would be to
+  // Asked for again, a damaged batch may come whole. A record of a later version stays unknown: to ask on would be to
   // stand still without a word, and to skip it is to have another voter set than the others (F-P12).
   if (ReasonOf(why) != Reason::kUnsupportedVersion) return;
   roles_.HaltWith(Reason::kUnsupportedVersion,

@@ -1,6 +1,6 @@
 // File: raft/membership.h
 //
-// Changes of the voter set on the leader: one at a time, from the request to the commit. What is allowed is decided in
+// Changes of the voter set on the leader: one at a time, from the request to the commit. The rules are in
 // membership_rules.cc; docs/membership.md tells the story.
 #ifndef QUORATE_RAFT_MEMBERSHIP_H_
 #define QUORATE_RAFT_MEMBERSHIP_H_

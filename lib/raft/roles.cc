@@ -9,7 +9,7 @@
 
 namespace quorate::raft {
 
-// Whatever else a role remembers ends with it, when the next one takes its place.
+// The rest of a role's state ends with it, when the next one takes its place.
 void Roles::LeaveRole() {
   if (Leader* role = state_.As<Leader>()) {
     const std::string why = absl::StrCat("leadership of epoch ", state_.epoch.value(), " was lost");

@@ -73,7 +73,7 @@ class FieldReader {
         break;
       }
       read(tag);
-      // What a newer client put behind the part that we know is skipped, as tags are that we don't know at all.
+      // Bytes that a newer client put behind the known part are skipped, like unknown tags.
       if (in_.rest().size() < behind) in_.Fail();
       in_.Bytes(in_.rest().size() - behind);
     }

@@ -19,7 +19,7 @@ namespace {
 
 constexpr absl::string_view kPath = "/data";
 
-// What a node logs, as lines of the trace.
+// A node's log, as lines of the trace.
 class TraceSink final : public LogSink {
  public:
   TraceSink(Scheduler* scheduler, int node, std::function<void(const std::string&)> trace)
@@ -101,7 +101,7 @@ SimulatedStorage Cluster::StorageOf(int index) const {
   return storage;
 }
 
-// Who knows from its configuration who votes. With voters in the log that is who founded the quorum; what comes later
+// Whether the node's configuration names the voters. With voters in the log only the founders' does; a later node
 // finds it through the bootstrap servers, and so does a machine with a new disk.
 bool Cluster::IsFounder(const Node& node) const {
   return node.disks == 0 && (config_.dynamic_voters == 0 || node.index < config_.voters);
@@ -199,7 +199,7 @@ absl::Status Cluster::Launch(Node* node) {
   return node->process->Start();
 }
 
-// ---- Who is who ----------------------------------------------------------------------------------------
+// ---- Roles ---------------------------------------------------------------------------------------------
 
 int Cluster::Leader() {
   int leader = -1;
@@ -374,7 +374,7 @@ void Cluster::Stop(int index, absl::Duration down) {
   Node& node = At(index);
   if (!node.up || node.process == nullptr || node.machine.paused()) return;
   const uint64_t life = node.life;
-  // Whatever becomes of the hand-over, the process ends in time.
+  // The process ends in time, however the hand-over goes.
   const absl::Duration patience = node.timeouts.fetch * 3;
   auto end = [this, index, life, down] {
     if (At(index).up && At(index).life == life) Kill(index, Survival::kAll, true, down);

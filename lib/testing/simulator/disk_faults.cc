@@ -40,7 +40,7 @@ bool DiskFaults::DoToDisk(const FaultAction& fault, int index) {
       target_.After(fault.a, index, [this, index] { target_.cluster->At(index).files.SetQuotaBytes(UINT64_MAX); });
       return true;
     case FaultKind::kRollBack: {
-      // What would be there if the power failed now: comes back later.
+      // The disk as it would be if the power failed now; it comes back later.
       SimDisk disk = node.files.SaveDisk();
       disk.Crash(Survival::kNone, &target_.random);
       old_disks_[static_cast<size_t>(index)] = std::move(disk);

@@ -4,7 +4,7 @@
 //
 // Damage is kept within what the library promises to survive (an atlas of faults, as TigerBeetle calls it): rot only
 // where it can be told from a torn write, a disk is rolled back or replaced only while a majority of the voters
-// holds everything that was committed without it. What can't be survived by anybody is a test of nothing.
+// holds everything that was committed without it. A fault that nobody could survive is a test of nothing.
 #ifndef QUORATE_TESTING_SIMULATOR_DISK_FAULTS_H_
 #define QUORATE_TESTING_SIMULATOR_DISK_FAULTS_H_
 

@@ -88,7 +88,7 @@ void ElectionChecks::CheckGrant(const Replica& replica, const Message& message, 
                            last.end.value(), " of epoch ", last.epoch.value()));
 }
 
-// Who says that somebody leads an epoch must be right.
+// A replica that names the leader of an epoch must be right.
 void ElectionChecks::CheckNamedLeader(const Replica& replica, const Message& message) {
   std::visit(
       [&](const auto& body) {

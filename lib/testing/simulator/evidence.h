@@ -33,7 +33,7 @@ struct Violation {
   Instant when;
 };
 
-// What the referee knows of one replica: one disk, over all lives of the processes that ran on it.
+// The referee's record of one replica: one disk, over all lives of the processes that ran on it.
 struct Replica {
   ReplicaKey key;
   int node = 0;

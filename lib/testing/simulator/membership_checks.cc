@@ -15,7 +15,7 @@ void MembershipChecks::NoteVoters(Replica* replica, const raft::Core& core, cons
     if (core.role() == ReplicaRole::kLeader && batch.epoch() == core.epoch()) {
       const raft::VoterSet& before = replica->voters();
       const bool first = replica->voter_records.empty();
-      // M-32. What founded the quorum, or took its voters into the log, came with the leader's own first record.
+      // M-32. The first voters record came with the leader's own first record.
       if (!first && core.high_watermark() <= core.epoch_start() && batch.base_offset() > core.epoch_start()) {
         evidence_.Fail("I-14",
                        absl::StrCat("node ", replica->node, " appends a voters record at ", offset.value(),

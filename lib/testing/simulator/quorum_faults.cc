@@ -97,7 +97,7 @@ bool QuorumFaults::CanDoWithout(int index, int leader) {
 }
 
 bool QuorumFaults::ChangeVoters(FaultKind kind, int index) {
-  // Whoever acts as one, also before it may: it has to refuse then (M-32).
+  // The node that acts as leader, also before it may: it has to refuse then (M-32).
   const int leader = target_.cluster->ActingLeader();
   if (leader < 0 || target_.plan.config.dynamic_voters == 0 || target_.cluster->At(leader).process == nullptr ||
       target_.cluster->At(leader).machine.paused()) {

@@ -34,7 +34,7 @@ std::unique_ptr<raft::Observer> Referee::LifeBegins(int node, const LifeFacts& f
   replica.fetch_timeout = facts.fetch_timeout;
   replica.alive = true;
   replica.role = ReplicaRole::kUnattached;
-  // What was never stored was never said: a life may begin below where the one before it died.
+  // An epoch that was never stored was never said: a life may begin below where the one before it died.
   replica.epoch = replica.persisted.has_value() ? replica.persisted->epoch : Epoch(0);
   replica.high_watermark = Offset(0);
   replica.applied = Offset(0);
@@ -89,7 +89,7 @@ void Referee::Trims(int node, LogPosition start) {
   // The shadow keeps what was trimmed: it has to be there until the trim is on disk, and may be for longer.
 }
 
-// What the core asked for was seen in its step already; at a start the driver does it by itself.
+// A reset that the core asked for was seen in its step already; at a start the driver does it by itself.
 void Referee::ResetsLog(int node, LogPosition start) {
   Replica& replica = At(node);
   if (!replica.alive || replica.log.start() == start.end) return;

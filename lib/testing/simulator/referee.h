@@ -4,7 +4,7 @@
 // that no node has, and checks the invariants (docs/rules.md has the table). It stops the run at the first one that
 // doesn't hold.
 //
-// It believes nodes as little as it can. What a log holds it takes from the effects that the core asked for; what is
+// It believes nodes as little as it can. A log's contents it takes from the effects that the core asked for; what is
 // durable, from the completions of the store, and - sampled, and at every crash - from the disk itself, read back
 // without anything that wasn't synced (disk_audit.h). All checks are incremental: a step that changes nothing costs a
 // few comparisons.
@@ -35,7 +35,7 @@
 
 namespace quorate::testing::simulator {
 
-// What a process is started with.
+// The configuration of a process.
 struct LifeFacts {
   ReplicaKey key;
   std::vector<Voter> initial_voters;
@@ -66,7 +66,7 @@ class Referee {
     if (Has(node)) At(node).overdue_since.reset();
   }
 
-  // ---- What is seen ----
+  // ---- Observations ----
   void Sends(int node, const Message& message) { elections_.Sends(node, message); }
   void Delivers(int node, const Message& message) { leading_.Delivers(node, message); }
   // An operator wants this replica to vote.
@@ -96,7 +96,7 @@ class Referee {
   // Anything that others found.
   void Fail(absl::string_view invariant, std::string what) { evidence_.Fail(invariant, std::move(what)); }
 
-  // ---- What is known ----
+  // ---- Results ----
   [[nodiscard]] const std::optional<Violation>& violation() const { return evidence_.violation; }
   [[nodiscard]] const History& history() const { return evidence_.history; }
   [[nodiscard]] Replica& At(int node) { return evidence_.At(node); }
