@@ -60,7 +60,7 @@ std::string CellText(const nlohmann::json& cell) {
   if (cell.is_number_integer()) return absl::StrCat(cell.get<int64_t>());
   const double value = cell.get<double>();
   const double size = std::abs(value);
-  return absl::StrFormat(size >= 1000 ? "%.0f" : size >= 100 ? "%.1f" : size >= 10 ? "%.2f" : "%.3f", value);
+  return absl::StrFormat("%.*f", size >= 1000 ? 0 : size >= 100 ? 1 : size >= 10 ? 2 : 3, value);
 }
 
 void AddSamples(Results& results, const std::string& prefix, const std::string& caption,

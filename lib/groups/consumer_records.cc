@@ -210,7 +210,7 @@ absl::StatusOr<MemberValue> DecodeMember(absl::string_view value) {
     const uint32_t tag = in.Uvarint();
     wire::Reader field(in.Bytes(in.Uvarint()));
     if (tag != 0 || field.Uvarint() == 0) continue;
-    wire::FieldReader(&field, 0, true).Read(out.classic.emplace());
+    wire::FieldReader(&field, 0, true).Read(out.classic.emplace(MemberValue::Classic()));
     if (!field.ok()) in.Fail();
   }
   if (!in.ok() || version != 0) {

@@ -121,7 +121,7 @@ class FieldReader {
     const bool nullable = version_ >= rule.nullable_since;
     if constexpr (kIsStruct<T>) {
       if (in_.Int<int8_t>() < 0) return nullable ? void() : in_.Fail();
-      Read(field.emplace());
+      Read(field.emplace(T()));  // clang takes a nested struct for one without a default constructor
     } else {
       const int64_t length = LengthOf<T>(rule);
       if (length < 0) return nullable ? void() : in_.Fail();
