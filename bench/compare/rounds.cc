@@ -70,7 +70,7 @@ class Round {
   absl::Status StartFresh(Tuning tuning) {
     system_.reset();  // before its successor: the ports may be the same
     const std::vector<int> ports = testing::FreePorts(kNodes * kPortsPerNode);
-    if (ports.size() != static_cast<size_t>(kNodes * kPortsPerNode)) {
+    if (ports.size() != size_t{kNodes} * kPortsPerNode) {
       return absl::UnavailableError("there are not enough free ports on loopback; does another benchmark run?");
     }
     const std::string folder = absl::StrCat(directory_, "/quorate-compare-", getpid(), "-", contender_.name);

@@ -78,7 +78,7 @@ class System {
 
   [[nodiscard]] std::string NodeFolder(int node) const;
   // The node's k-th port; the first is the clients'.
-  [[nodiscard]] int port(int node, int k) const { return ports_[static_cast<size_t>(node * kPortsPerNode + k)]; }
+  [[nodiscard]] int port(int node, int k) const { return ports_[static_cast<size_t>(node) * kPortsPerNode + k]; }
   [[nodiscard]] bool tuned() const { return tuning_ == Tuning::kTuned; }
 
  private:

@@ -64,7 +64,7 @@ absl::StatusOr<std::unique_ptr<Brokers>> Brokers::Make(BrokerOptions options) {
   brokers->folder_ = folder;
   CleanUpFolder(folder);
   brokers->ports_ = testing::FreePorts(2 * nodes);
-  if (brokers->ports_.size() != static_cast<size_t>(2 * nodes)) return absl::UnavailableError("no free ports");
+  if (brokers->ports_.size() != 2 * static_cast<size_t>(nodes)) return absl::UnavailableError("no free ports");
   brokers->processes_.resize(static_cast<size_t>(nodes));
   const auto uuid = [&] {
     return std::string(

@@ -86,7 +86,7 @@ class Writer : public RdKafka::DeliveryReportCb {
   absl::Status Connect(const std::string& servers) {
     auto made = Make<RdKafka::Producer, RdKafka::Producer>(
         {{"bootstrap.servers", servers}, {"enable.idempotence", "true"}, {"linger.ms", "0"}}, this);
-    if (made.ok()) producer_ = *std::move(made);
+    if (made.ok()) producer_ = std::move(*made);
     return made.status();
   }
   void Send() {

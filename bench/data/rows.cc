@@ -202,7 +202,7 @@ absl::StatusOr<double> OneAtATimeMs(Brokers& brokers, int replicas, int count) {
   std::unique_ptr<KafkaClient> connection;
   std::vector<double> times;
   const absl::Time until = absl::Now() + kPatience;
-  while (times.size() < static_cast<size_t>(2 * count)) {
+  while (times.size() < 2 * static_cast<size_t>(count)) {
     const absl::Time began = absl::Now();
     const absl::Status written = WriteOnce(brokers, replicas, /*dead=*/0, topic, frame, &connection);
     if (written.ok()) times.push_back(absl::ToDoubleMilliseconds(absl::Now() - began));

@@ -15,7 +15,7 @@ void ProducerIdPool::Next(Done done) {
       id = now_.first++;
       --now_.count;
     } else if (!stopped_ && source_ != nullptr && epoch_ != kNoBrokerEpoch && waiting_.size() < kWaitingMax) {
-      waiting_.push_back(std::move(done));
+      waiting_.push_back(std::exchange(done, nullptr));
     }
   }
   if (done) std::move(done)(id < 0 ? wire::kCoordinatorLoadInProgress : wire::kNone, id);

@@ -85,11 +85,11 @@ class Balance {
   // What nobody reads goes to whoever has the fewest.
   void GiveFree(size_t topic) {
     if (readers_[topic].empty()) return;
-    std::vector<Entry> entries;
     std::priority_queue<Entry, std::vector<Entry>, std::greater<>> idle;
     for (uint32_t partition = board_.begin_of(topic); partition < board_.end_of(topic); ++partition) {
       if (board_.reader(partition) != AssignorBoard::kNobody) continue;
       if (idle.empty()) {
+        std::vector<Entry> entries;
         for (const uint32_t reader : readers_[topic]) entries.emplace_back(load_[reader], reader);
         idle = decltype(idle)(std::greater<>(), std::move(entries));
       }

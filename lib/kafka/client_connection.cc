@@ -118,6 +118,7 @@ void ConnectionImpl::Call(ClientCall call) {
     } else {
       waiting_.push_back(std::move(pending));
       if (state_ == State::kIdle) ConnectLocked();
+      return;
     }
   }
   if (!problem.ok()) std::move(pending.call.done)(problem);

@@ -95,7 +95,7 @@ void ProducerCore::Send(const ProducerRecord& record, Producer::Done done) {
         turn = Put(now, record.topic, record.partition, encoded, bytes, now.time + state_->options.delivery_timeout,
                    &done);
       }
-      if (!turn.has_value()) Hold(now, record, bytes, std::move(done));
+      if (!turn.has_value()) return Hold(now, record, bytes, std::move(done));
     }
   }
   if (!refused.ok()) return state_->calls->Add(Told{std::move(done), std::move(refused)});

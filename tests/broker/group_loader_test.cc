@@ -65,7 +65,7 @@ struct Log {
     wire::SetBaseOffset(end, batch.data());
     wire::SetLeaderEpoch(0, batch.data());
     end += records;
-    REQUIRE(machine.Append(Key(0), std::move(batch), end).ok());
+    REQUIRE(machine.Append(Key(0), batch, end).ok());
   }
   absl::StatusOr<LoadedGroups> Load(bool cancelled = false) {
     notes.clear();

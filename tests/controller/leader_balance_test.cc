@@ -38,7 +38,8 @@ size_t Tick(Cluster& cluster) {
   auto decision = cluster.controller().Tick(cluster.ctx());
   REQUIRE(decision.ok());
   const size_t records = decision->records.size();
-  REQUIRE(cluster.Take(std::move(decision)).ok());
+  const auto taken = cluster.Take(std::move(decision));
+  REQUIRE(taken.ok());
   return records;
 }
 

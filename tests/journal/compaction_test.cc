@@ -75,7 +75,7 @@ class Compacted {
   void Append(std::string batch) {
     wire::SetBaseOffset(end, batch.data());
     end = wire::ReadBatchHeader(batch.data()).next_offset();
-    REQUIRE(machine.Append(Key(0), std::move(batch), end) == absl::OkStatus());
+    REQUIRE(machine.Append(Key(0), batch, end) == absl::OkStatus());
   }
   // Closes the last file: compaction leaves it alone.
   void Roll() {

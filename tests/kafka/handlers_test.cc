@@ -60,7 +60,7 @@ TEST_CASE("A reply that is dropped closes the connection", "[kafka]") {
   ApiTable table;
   table.Serve<wire::ProduceRequest, wire::ProduceResponse>(
       {.pipelined = true}, [](const Call&, wire::ProduceRequest request, Reply<wire::ProduceResponse> reply) {
-        if (request.acks == 0) std::move(reply).Nothing();
+        if (request.acks == 0) return std::move(reply).Nothing();
         if (request.acks == 1) std::move(reply).Close("told to");
       });
   wire::ProduceRequest request;

@@ -26,7 +26,7 @@ class StandingClock final : public Clock {
 
 class SmallCluster {
  public:
-  explicit SmallCluster(std::initializer_list<int> brokers) {
+  SmallCluster(std::initializer_list<int> brokers) {
     cluster.Start(brokers);
     requests.image = cluster.image();
     Decide<controller::CreateTopicsRequest>(&controller::Controller::CreateTopics);

@@ -168,7 +168,7 @@ TEST_CASE("Kafka's protocol goes to its handler, where there is one", "[net]") {
     CHECK(kafka->first_bytes == request);
   }
   SECTION("not served") {
-    Port port(std::move(options));
+    Port port(std::move(options));  // NOLINT(bugprone-use-after-move): each section has a run of its own
     RawClient client(port.loop->port());
     REQUIRE(client.Write(request));
     CHECK(client.ReadToEnd().empty());
@@ -229,7 +229,8 @@ TEST_CASE("a port in use is found out at once", "[net]") {
 TEST_CASE("a name that can't be resolved", "[net]") {
   AcceptLoopOptions options;
   options.bind = {"PLAINTEXT", "no such host", 0};
-  CHECK(ReasonOf(AcceptLoop::Create(std::move(options)).status()) == Reason::kInvalidArgument);
+  const auto loop = AcceptLoop::Create(std::move(options));
+  CHECK(ReasonOf(loop.status()) == Reason::kInvalidArgument);
 }
 
 TEST_CASE("an empty host takes IPv4 and IPv6", "[net]") {

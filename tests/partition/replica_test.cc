@@ -101,7 +101,7 @@ TEST_CASE("a log in disorder is noticed", "[replica]") {
   CHECK(open(LogOf(10, {{0, Offset(0)}})).empty());
   StoredLog backwards = LogOf(10, {});
   backwards.start = Offset(11);
-  CHECK(Says(open(std::move(backwards)), "log.start <= log.end"));
+  CHECK(Says(open(backwards), "log.start <= log.end"));
   CHECK(Says(open(LogOf(10, {{0, Offset(12)}})), "epochs_.last_start() <= end_"));
   CHECK(Says(BrokenInvariant([] { EpochList({{3, Offset(0)}, {2, Offset(5)}}); }), "disorder == entries_.end()"));
   CHECK(Says(BrokenInvariant([] {

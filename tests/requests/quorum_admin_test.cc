@@ -62,11 +62,11 @@ class Hosts {
       admin.node = node;
       admin.listener = listener;
       auto made = QuorumAdmin::Create(std::move(admin));
-      if (made.ok()) host->admin = *std::move(made);
+      if (made.ok()) host->admin = std::move(*made);
       return made.status();
     };
     auto member = QuorumMember::Open(std::move(options));
-    if (member.ok()) host->member = *std::move(member);
+    if (member.ok()) host->member = std::move(*member);
     return member.status();
   }
 

@@ -48,11 +48,6 @@ if(QUORATE_CLANG_FORMAT)
   set_tests_properties(tidy_format PROPERTIES TIMEOUT 120 LABELS tidy)
 endif()
 # cmake --build build/release --target clang_tidy: the short error list of .clang-tidy over everything that this
-# build compiles. Not one of the tests: it takes as long as a build.
-find_program(QUORATE_RUN_CLANG_TIDY NAMES run-clang-tidy run-clang-tidy-14)
-if(QUORATE_RUN_CLANG_TIDY)
-  add_custom_target(clang_tidy
-    COMMAND ${QUORATE_RUN_CLANG_TIDY} -quiet -extra-arg=-Wno-unknown-warning-option
-      -extra-arg=-Wno-unused-command-line-argument -p ${PROJECT_BINARY_DIR} "^${PROJECT_SOURCE_DIR}/(lib|examples|bench|tests)/.*"
-    WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} USES_TERMINAL VERBATIM)
-endif()
+# build compiles. Not one of the tests: it takes half as long as a build.
+add_custom_target(clang_tidy COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/clang_tidy.py ${PROJECT_BINARY_DIR}
+  USES_TERMINAL VERBATIM)

@@ -289,7 +289,8 @@ TEST_CASE("a listener's life", "[transport][grpc]") {
     Server server;
     GrpcListenerOptions options;
     options.bind = {"PLAINTEXT", "127.0.0.1", server.listener->port()};
-    CHECK(ReasonOf(GrpcListener::Create(std::move(options)).status()) == Reason::kInUse);
+    const auto second = GrpcListener::Create(std::move(options));
+    CHECK(ReasonOf(second.status()) == Reason::kInUse);
   }
   SECTION("never started") {
     GrpcListenerOptions options;
@@ -306,7 +307,8 @@ TEST_CASE("a listener's life", "[transport][grpc]") {
     server.listener->Stop(absl::ZeroDuration());
     GrpcListenerOptions options;
     options.bind = {"PLAINTEXT", "127.0.0.1", port};
-    CHECK(GrpcListener::Create(std::move(options)).ok());
+    const auto next = GrpcListener::Create(std::move(options));
+    CHECK(next.ok());
   }
   SECTION("a call under way gets its grace") {
     Server server;

@@ -114,8 +114,8 @@ class SimNetwork {
     Instant last_arrival = Instant::FromNanos(0);
   };
 
-  Link& link(int from, int to) { return links_[static_cast<size_t>(from * nodes_ + to)]; }
-  [[nodiscard]] const Link& link(int from, int to) const { return links_[static_cast<size_t>(from * nodes_ + to)]; }
+  Link& link(int from, int to) { return links_[static_cast<size_t>(from) * nodes_ + to]; }
+  [[nodiscard]] const Link& link(int from, int to) const { return links_[static_cast<size_t>(from) * nodes_ + to]; }
 
   absl::Status Start(const std::shared_ptr<Port>& port, const TransportIdentity& identity, PeerHandler* handler);
   void Close(const std::shared_ptr<Port>& port, absl::Duration noticed_after);
