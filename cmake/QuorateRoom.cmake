@@ -37,13 +37,13 @@ target_compile_options(quorate_build_flags INTERFACE -pthread -Wall -Wextra $<$<
 # Position-independent code may be inlined, too: nobody replaces a function of ours when a program is loaded.
 target_compile_options(quorate_build_flags INTERFACE -fno-semantic-interposition)
 # Where one develops, and under the sanitizers, the standard library looks at its indexes, iterators and optionals, too.
-target_compile_definitions(quorate_build_flags
-                           INTERFACE $<$<OR:$<CONFIG:Debug>,$<BOOL:${QUORATE_SANITIZE}>>:_GLIBCXX_ASSERTIONS>)
+target_compile_definitions(quorate_build_flags INTERFACE $<$<CONFIG:Debug>:_GLIBCXX_ASSERTIONS>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
   # False alarms of gcc 12 about code of the standard library that it inlined (GCC bugs 105651 and 105562).
   target_compile_options(quorate_build_flags INTERFACE -Wno-restrict -Wno-maybe-uninitialized)
 endif()
 if(QUORATE_SANITIZE)
+  target_compile_definitions(quorate_build_flags INTERFACE _GLIBCXX_ASSERTIONS)
   # Reports need names and lines, and no more: with the rest of -g such a build takes half as long again.
   target_compile_options(quorate_build_flags INTERFACE -fsanitize=${QUORATE_SANITIZE} -fno-omit-frame-pointer -g1)
   target_link_options(quorate_build_flags INTERFACE -fsanitize=${QUORATE_SANITIZE})

@@ -40,6 +40,15 @@ if(QUORATE_PRECOMPILE)
 endif()
 add_dependencies(test_tidy quorate_headers_alone)
 
+# Builds that CI has no time for can at least be configured.
+function(configures name)
+  add_test(NAME configure_${name} COMMAND ${CMAKE_COMMAND} -S ${PROJECT_SOURCE_DIR} -B ${CMAKE_CURRENT_BINARY_DIR}/${name}
+    -G ${CMAKE_GENERATOR} -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER} ${ARGN})
+  set_tests_properties(configure_${name} PROPERTIES TIMEOUT 120 LABELS tidy)
+endfunction()
+configures(asan --preset asan -DQUORATE_GRPC=${QUORATE_GRPC})
+configures(without_grpc -DQUORATE_GRPC=OFF)
+
 # clang-format and clang-tidy are optional: a test that can't run says so instead of passing.
 find_program(QUORATE_CLANG_FORMAT NAMES clang-format-14 clang-format)
 if(QUORATE_CLANG_FORMAT)
