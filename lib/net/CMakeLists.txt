@@ -11,3 +11,7 @@ quorate_room(io
   DEPENDS quorate::net
   PRIVATE_DEPENDS Threads::Threads)
 target_compile_definitions(quorate_io PRIVATE ASIO_STANDALONE ASIO_NO_DEPRECATED)
+if(QUORATE_SANITIZE MATCHES "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # gcc warns that the sanitizer doesn't see Asio's fences. Nothing of ours is ordered by them.
+  target_compile_options(quorate_io PRIVATE -Wno-tsan)
+endif()
