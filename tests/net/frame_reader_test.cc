@@ -100,7 +100,7 @@ TEST_CASE("A frame's memory outlives its reader", "[net]") {
   CHECK(kept.bytes == "records");
 }
 
-#ifndef __SANITIZE_ADDRESS__  // which needs terabytes of addresses itself
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // which need terabytes of addresses
 // In a process of its own, because the limit is the process's.
 int ReadWithoutMemory() {
   const rlimit little{256u << 20, 256u << 20};
