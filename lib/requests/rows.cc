@@ -350,7 +350,7 @@ FromImage DescribeCluster(absl::string_view bytes) {
   return [](const ImageView& view) { return EncodeCluster(view.image, view.cluster_id, view.controller, view.stale); };
 }
 
-constexpr ImageRow kImageRows[] = {
+const ImageRow kImageRows[] = {
     {kListTopics, &ListTopics}, {kDescribeTopics, &DescribeTopics}, {kDescribeCluster, &DescribeCluster}};
 
 }  // namespace

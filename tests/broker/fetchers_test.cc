@@ -116,6 +116,7 @@ TEST_CASE("Nothing is fetched before the broker is registered") {
   REQUIRE(leaders.open.size() == 1);
   CHECK(leaders.open[0].leader == NodeId(2));
   CHECK(leaders.open[0].request->replica_state == wire::FetchRequest::ReplicaState{1, 10});
+  unregistered.context->on_fetch = nullptr;  // the hosts outlive `fetchers`
   fetchers->Stop();
   std::move(leaders.open[0].done)(absl::CancelledError("the test is over"));
 }

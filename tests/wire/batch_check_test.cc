@@ -3,6 +3,7 @@
 #include "wire/batch_check.h"
 
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -32,13 +33,15 @@ std::string MakeBatch(const std::vector<NewRecord>& records, const std::function
 NewRecord Simple(int64_t timestamp = kNow) { return {.timestamp = timestamp, .value = "v"}; }
 
 struct Outcome {
+  std::shared_ptr<const std::string> bytes;  // `accepted` points into them
   BatchError error;
   AcceptedBatch accepted;
 };
 Outcome Check(const std::string& bytes, const BatchRules& rules = {}, int16_t version = 9) {
   Outcome outcome;
+  outcome.bytes = std::make_shared<const std::string>(bytes);
   Batch batch;
-  outcome.error = TakeProducedBatch(bytes, version, &batch);
+  outcome.error = TakeProducedBatch(*outcome.bytes, version, &batch);
   if (outcome.error.ok()) outcome.error = CheckBatch(batch, rules, kNow, &outcome.accepted);
   if (!outcome.error.ok()) CHECK_FALSE(outcome.error.message.empty());
   return outcome;
