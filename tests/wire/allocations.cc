@@ -8,9 +8,13 @@ namespace {
 std::atomic<size_t> allocated_bytes{0};
 }  // namespace
 
-void* operator new(size_t size) {
+// Both forms are replaced: the address sanitizer has its own of each, whose memory mustn't reach free().
+void* operator new(size_t size, const std::nothrow_t& /*tag*/) noexcept {
   allocated_bytes += size;
-  if (void* memory = std::malloc(size)) return memory;
+  return std::malloc(size);
+}
+void* operator new(size_t size) {
+  if (void* memory = operator new(size, std::nothrow)) return memory;
   throw std::bad_alloc();
 }
 void operator delete(void* memory) noexcept { std::free(memory); }
