@@ -160,6 +160,9 @@ ReadPlan Replica::PlanRead(const ClientRead& read) const {
     plan.limit = read.from;
     return plan;
   }
+  // Only the leader knows that an offset doesn't exist. A consumer that heard so from a follower that is behind would
+  // reset its position, and skip or repeat records (K-F20).
+  if (role() == Role::kFollower && read.from > log_.end()) return {.error = wire::kNotLeaderOrFollower};
   if (const std::optional<ReadPlan> other = log_.CheckHistory(read.from, read.last_epoch)) return *other;
   plan.limit = std::max(read.from, read.stable_only ? plan.last_stable : plan.high_watermark);
   return plan;

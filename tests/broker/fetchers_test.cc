@@ -121,6 +121,21 @@ TEST_CASE("Nothing is fetched before the broker is registered") {
   std::move(leaders.open[0].done)(absl::CancelledError("the test is over"));
 }
 
+TEST_CASE("A follower that is behind a consumer sends it to the leader (K-F20)") {
+  FetchersFixture f;
+  f.Assign(0, 2, 4);
+  f.Answer(f.Next(), {FetchersFixture::Data(0, 3, journal::MakeBatch(0, 4, 3, 10))});
+  const auto plan = [&](int64_t from, int32_t last_epoch) {
+    return f.Ask(0, [&](const partition::Replica& replica) {
+      return replica.PlanRead({.from = Offset(from), .last_epoch = last_epoch});
+    });
+  };
+  CHECK(plan(0, -1).limit == Offset(3));
+  CHECK(plan(3, -1).error == wire::kNone);
+  CHECK(plan(4, -1).error == wire::kNotLeaderOrFollower);
+  CHECK(plan(4, 4).error == wire::kNotLeaderOrFollower);
+}
+
 TEST_CASE("What is fetched is written, and then acknowledged by the next request") {
   FetchersFixture f;
   f.Assign(0, 2, 4);
