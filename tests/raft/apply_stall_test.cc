@@ -111,7 +111,7 @@ TEST_CASE("F-H02: a voter that has nothing yet isn't made the leader for being t
   const int stuck = c.Leader();
   const int other = c.Follower();
   const int behind = c.Follower(1);
-  c.HoldDisk(behind, true);
+  c.disks().HoldDisk(behind, true);
   for (int i = 0; i < 5; ++i) REQUIRE(c.Propose(stuck, "x").ok());
   c.RunFor(Milliseconds(50));
   c.Stall(other);
@@ -122,7 +122,7 @@ TEST_CASE("F-H02: a voter that has nothing yet isn't made the leader for being t
     CHECK(c.Leader() == stuck);  // still the only one that can commit anything
     (void)c.Propose(stuck, "on");
   }
-  c.HoldDisk(behind, false);
+  c.disks().HoldDisk(behind, false);
   CHECK(c.LeaderIs(behind, Seconds(5)));
   CHECK(c.violations().empty());
 }

@@ -1,56 +1,61 @@
 #include "raft/core_cluster.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <utility>
 
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
 #include "quorate/raft/recovery.h"
 
 namespace quorate::raft {
 
 CoreCluster::CoreCluster(ClusterOptions options)
-    : CoreDriver(options.snapshot_piece), options_(std::move(options)), random_(options_.seed) {
-  referee().SetStamp([this] { return absl::StrCat("seed ", options_.seed, " at ", now_.nanos() / 1000, " us: "); });
+    : CoreDriver(options.snapshot_piece), nodes_(std::move(options), [this](ClusterNode& n) { AfterEvent(n); }) {
+  referee().SetStamp(
+      [this] { return absl::StrCat("seed ", nodes_.options().seed, " at ", nodes_.now().nanos() / 1000, " us: "); });
   std::vector<Voter> voters;
   std::vector<Endpoint> servers;
-  const int count = options_.voters + options_.observers + options_.spares;
+  const int count = nodes_.options().voters + nodes_.options().observers + nodes_.options().spares;
   for (int id = 1; id <= count; ++id) {
-    auto node = std::make_unique<Node>();
+    ClusterNode* node = nodes_.Add();
     node->id = id;
     node->address = Endpoint{"CONTROLLER", "host", static_cast<uint16_t>(9000 + id)};
     node->config.self = ReplicaKey{NodeId(id), DirectoryId(Uuid(7, 1000 + static_cast<uint64_t>(id)))};
-    if (id <= options_.voters) voters.push_back(Voter{node->config.self, {node->address}, 0, 1});
-    if (id <= options_.voters) servers.push_back(node->address);
-    referee().Watch(node.get());
-    nodes_.push_back(std::move(node));
+    if (id <= nodes_.options().voters) voters.push_back(Voter{node->config.self, {node->address}, 0, 1});
+    if (id <= nodes_.options().voters) servers.push_back(node->address);
+    referee().Watch(node);
   }
-  for (const auto& node : nodes_) {
-    const bool spare = node->id > options_.voters + options_.observers;
+  for (const auto& node : nodes_.all()) {
+    const bool spare = node->id > nodes_.options().voters + nodes_.options().observers;
     const auto place = static_cast<size_t>(node->id - 1);
     node->config.cluster_id = cluster_id();
-    node->config.may_vote = node->id <= options_.voters || spare;
+    node->config.may_vote = node->id <= nodes_.options().voters || spare;
     node->config.advertised_endpoints = {node->address};
     if (!spare) node->config.initial_voters = voters;
     if (spare) node->config.bootstrap_servers = servers;
-    node->config.auto_join = options_.auto_join;
-    if (place < options_.priorities.size()) node->config.priority = options_.priorities[place];
-    node->config.timeouts = options_.timeouts;
-    node->config.fetch_credit_bytes = options_.fetch_credit_bytes;
-    node->config.tail_cache_bytes = options_.tail_cache_bytes;
-    node->config.snapshot_bytes_per_second = options_.snapshot_bytes_per_second;
+    node->config.auto_join = nodes_.options().auto_join;
+    if (place < nodes_.options().priorities.size()) node->config.priority = nodes_.options().priorities[place];
+    node->config.timeouts = nodes_.options().timeouts;
+    node->config.fetch_credit_bytes = nodes_.options().fetch_credit_bytes;
+    node->config.tail_cache_bytes = nodes_.options().tail_cache_bytes;
+    node->config.snapshot_bytes_per_second = nodes_.options().snapshot_bytes_per_second;
   }
 }
 
 void CoreCluster::StartAll() {
-  for (const auto& node : nodes_) Start(node->id);
+  for (const auto& node : nodes_.all()) Start(node->id);
 }
 
 void CoreCluster::Start(int id) {
-  Node& n = node(id);
+  ClusterNode& n = nodes_.at(id);
   n.life = ++lives_;
   n.config.incarnation = IncarnationId(Uuid(9, 1000 + n.life));
-  n.random = std::make_unique<Xoshiro>(options_.seed * 1000 + n.life);
-  n.now = now_;
+  n.random = std::make_unique<Xoshiro>(nodes_.options().seed * 1000 + n.life);
+  n.now = nodes_.now();
   n.halt.reset();
   n.peers.clear();
   n.paused = n.hold_disk = n.hold_stores = false;
@@ -58,41 +63,40 @@ void CoreCluster::Start(int id) {
   n.held_stores.clear();
   n.core = Core::Make(n.config, Recover(n), n.random.get());
   referee().OnStart(n);
-  n.core->Start(now_);
+  n.core->Start(nodes_.now());
   AfterEvent(n);
-  for (const auto& other : nodes_) {
-    if (other->id == id || other->core == nullptr) continue;
-    for (const auto& [peer, endpoint] : other->peers) {
-      if (NodeAt(endpoint) == id) ConnectLater(*other, peer, endpoint);
-    }
-  }
+  network_.OnStart(id);
 }
 
 void CoreCluster::Crash(int id) {
-  Node& n = node(id);
+  ClusterNode& n = nodes_.at(id);
   n.core.reset();
   n.life = ++lives_;
-  // What wasn't synced may survive or not, from the front on (F-P02).
-  std::vector<Batch> kept;
-  for (const Batch& batch : n.disk.log) {
-    if (batch.end_offset() > n.disk.synced && random_.Below(2) == 0) break;
-    kept.push_back(batch);
+  disks_.OnCrash(n);
+  if (!nodes_.options().announce_crashes) return;
+  for (const auto& other : nodes_.all()) {
+    if (other->id != id && other->core != nullptr) network_.Disconnect(other->id, id);
   }
-  n.disk.log = std::move(kept);
-  CrashSnapshots(n);
-  if (!options_.announce_crashes) return;
-  for (const auto& other : nodes_) {
-    if (other->id != id && other->core != nullptr) Disconnect(other->id, id);
-  }
+}
+
+void CoreCluster::Wipe(int id) {
+  ClusterNode& n = nodes_.at(id);
+  n.disk = CoreDisk();
+  n.config.self.directory = DirectoryId(Uuid(7, 100'000 + ++lives_));
+  // Formatted to join, not to begin (M-39).
+  n.config.initial_voters.clear();
+  n.config.bootstrap_servers.clear();
+  // All of them: who voted in the beginning may be this one alone.
+  for (const auto& other : nodes_.all()) n.config.bootstrap_servers.push_back(other->address);
 }
 
 void CoreCluster::Resume(int id) {
-  node(id).paused = false;
-  for (auto& event : std::exchange(node(id).held, {})) event();
+  nodes_.at(id).paused = false;
+  for (auto& event : std::exchange(nodes_.at(id).held, {})) event();
 }
 
 absl::StatusOr<Offset> CoreCluster::Propose(int id, const std::string& record) {
-  if (!alive(id) || node(id).paused) return absl::UnavailableError("the node is stopped or paused");
+  if (!alive(id) || nodes_.at(id).paused) return absl::UnavailableError("the node is stopped or paused");
   absl::StatusOr<Offset> offset = Offset(0);
   Do(id, [&](Core& core, Instant now) {
     const absl::string_view view = record;
@@ -112,7 +116,7 @@ uint64_t CoreCluster::Read(int id) {
 uint64_t CoreCluster::Change(int id, const VoterChange& change, absl::Duration timeout, bool dry_run) {
   const uint64_t number = ++last_change_;
   changes_[number];
-  asked_[number] = {id, node(id).life};
+  asked_[number] = {id, nodes_.at(id).life};
   Do(id, [=](Core& core, Instant now) { core.RequestVoterChange(now, number, change, now + timeout, dry_run); });
   return number;
 }
@@ -120,7 +124,7 @@ uint64_t CoreCluster::Change(int id, const VoterChange& change, absl::Duration t
 uint64_t CoreCluster::Transfer(int id, std::optional<int> to, absl::Duration timeout) {
   const uint64_t number = ++last_change_;
   transfers_[number];
-  asked_[number] = {id, node(id).life};
+  asked_[number] = {id, nodes_.at(id).life};
   Do(id, [=](Core& core, Instant now) {
     core.TransferLeadership(now, number, to.has_value() ? std::make_optional(NodeId(*to)) : std::nullopt,
                             now + timeout);
@@ -154,14 +158,14 @@ int CoreCluster::Unanswered() {
   for (const auto* results : {&changes_, &transfers_}) {
     for (const auto& [id, result] : *results) {
       const auto& [asked, life] = asked_.at(id);
-      count += !result.has_value() && node(asked).core != nullptr && node(asked).life == life ? 1 : 0;
+      count += !result.has_value() && nodes_.at(asked).core != nullptr && nodes_.at(asked).life == life ? 1 : 0;
     }
   }
   return count;
 }
 
 bool CoreCluster::IsVoterAnywhere(int id) {
-  return std::any_of(nodes_.begin(), nodes_.end(), [&](const auto& n) {
+  return std::any_of(nodes_.all().begin(), nodes_.all().end(), [&](const auto& n) {
     const auto sets = Referee::SetsOf(*n);
     // A committed set is final; what came before it is history.
     return sets.back().second.Contains(key(id)) || std::any_of(sets.begin(), sets.end(), [&](const auto& set) {
@@ -178,31 +182,13 @@ std::vector<int> CoreCluster::VoterIds() {
 }
 
 void CoreCluster::Do(int id, const std::function<void(Core&, Instant)>& event) {
-  OnNode(id, node(id).life, [this, event](Node& n) { event(*n.core, now_); });
-}
-
-void CoreCluster::RunFor(absl::Duration duration) {
-  RunUntil([] { return false; }, duration);
-}
-
-bool CoreCluster::RunUntil(const std::function<bool()>& condition, absl::Duration at_most) {
-  const Instant end = now_ + at_most;
-  while (!condition()) {
-    if (events_.empty() || events_.begin()->first.first > end) {
-      now_ = end;
-      return condition();
-    }
-    auto event = events_.extract(events_.begin());
-    now_ = event.key().first;
-    event.mapped()();
-  }
-  return true;
+  nodes_.OnNode(id, nodes_.at(id).life, [this, event](ClusterNode& n) { event(*n.core, nodes_.now()); });
 }
 
 int CoreCluster::Leader() {
   int leader = 0;
   Epoch epoch(-1);
-  for (const auto& n : nodes_) {
+  for (const auto& n : nodes_.all()) {
     if (n->core == nullptr || n->core->role() != ReplicaRole::kLeader || n->core->epoch() < epoch) continue;
     leader = n->id;
     epoch = n->core->epoch();
@@ -213,7 +199,7 @@ int CoreCluster::Leader() {
 bool CoreCluster::Settled() {
   const int leader = Leader();
   if (leader == 0) return false;
-  for (const auto& n : nodes_) {
+  for (const auto& n : nodes_.all()) {
     if (n->core == nullptr) continue;
     if (n->core->leader().id != NodeId(leader) || n->core->epoch() != core(leader).epoch()) return false;
     if (n->core->log_end() != core(leader).log_end() || n->core->high_watermark() != core(leader).log_end().end)
@@ -228,28 +214,16 @@ Batch CoreCluster::MakeBatch(Offset base, Epoch epoch, const std::vector<std::st
   return *Batch::Make({base, epoch, BatchKind::kData, cluster_id().value().low(), 0}, views);
 }
 
-void CoreCluster::OnNode(int id, uint64_t life, const std::function<void(Node&)>& event) {
-  Node& n = node(id);
-  if (n.core == nullptr || n.life != life) return;
-  if (n.paused) {
-    n.held.push_back([this, id, life, event] { OnNode(id, life, event); });
-    return;
-  }
-  n.now = now_;
-  event(n);
-  AfterEvent(n);
-}
-
-void CoreCluster::AfterEvent(Node& n) {
+void CoreCluster::AfterEvent(ClusterNode& n) {
   Absorb(n);
-  MaybeTakeSnapshot(n);
+  disks_.MaybeTakeSnapshot(n);
   const uint64_t token = ++n.tick_token;
   const Instant deadline = n.core->NextDeadline();
   if (deadline.is_infinite()) return;
   const uint64_t life = n.life;
-  At(std::max(deadline, now_), [this, id = n.id, life, token] {
-    if (node(id).life != life || node(id).tick_token != token) return;
-    OnNode(id, life, [this](Node& target) { target.core->Tick(now_); });
+  nodes_.At(std::max(deadline, nodes_.now()), [this, id = n.id, life, token] {
+    if (nodes_.at(id).life != life || nodes_.at(id).tick_token != token) return;
+    nodes_.OnNode(id, life, [this](ClusterNode& target) { target.core->Tick(nodes_.now()); });
   });
 }
 
@@ -267,6 +241,15 @@ void CoreCluster::OnAnswers(DrivenCore&, const Effects& effects) {
     }
     transfers_[outcome.id] = outcome.status;
   }
+}
+
+void CoreCluster::Inject(int to, const Message& message) {
+  Do(to, [&](Core& core, Instant now) { core.Receive(now, message); });
+}
+
+void CoreCluster::OnSend(DrivenCore& n, const Message& message) {
+  if (record_sent) sent_.push_back(message);
+  if (!filter || filter(message)) network_.OnSend(n, message);
 }
 
 }  // namespace quorate::raft

@@ -37,6 +37,8 @@ class CoreDriver {
 
   Referee& referee() { return referee_; }
   const Referee& referee() const { return referee_; }
+  // A snapshot that a test made: only files that are known can be loaded by others.
+  void Know(const SnapshotFile& file) { known_[file.info.digest] = file; }
 
  protected:
   // `snapshot_piece`: how many bytes of a snapshot a disk reads at once.
@@ -46,8 +48,6 @@ class CoreDriver {
   RecoveredState Recover(DrivenCore& node);
   // To be called after each event of a core.
   void Absorb(DrivenCore& node);
-  // A snapshot that a test made: only files that are known can be loaded by others.
-  void Know(const SnapshotFile& file) { known_[file.info.digest] = file; }
 
   // ---- Left to the test. --------------------------------------------------------------------------------
   // `done` makes the disk have done it, and tells the core, after which that is to be absorbed. It may be called at any

@@ -108,9 +108,9 @@ TEST_CASE("a split vote of the survivors costs a short backoff, not the election
     };
     REQUIRE(cluster.RunUntil([&] { return !candidates().empty(); }, noticed + absl::Milliseconds(10)));
     const int slow = candidates().front();
-    cluster.HoldStores(slow, true);
+    cluster.disks().HoldStores(slow, true);
     REQUIRE(cluster.RunUntil([&] { return candidates().size() == 2; }, absl::Milliseconds(30)));
-    cluster.HoldStores(slow, false);
+    cluster.disks().HoldStores(slow, false);
     REQUIRE(cluster.RunUntil([&] { return cluster.Leader() != 0 && cluster.Settled(); }, absl::Seconds(5)));
     CHECK(cluster.now() - crash < noticed + absl::Milliseconds(80));
     CHECK(cluster.violations() == kNone);
@@ -249,7 +249,7 @@ TEST_CASE("F-N03, F-N04: whatever links of three nodes are cut, nothing breaks, 
     cluster.StartAll();
     REQUIRE(Settles(cluster));
     for (unsigned bit = 0; bit < 6; ++bit) {
-      if ((mask >> bit) % 2 != 0) cluster.CutLink(links[bit].first, links[bit].second);
+      if ((mask >> bit) % 2 != 0) cluster.network().CutLink(links[bit].first, links[bit].second);
     }
     cluster.RunFor(absl::Seconds(20));
     INFO("mask " << mask);
@@ -260,7 +260,7 @@ TEST_CASE("F-N03, F-N04: whatever links of three nodes are cut, nothing breaks, 
     // P5: where two nodes reach each other both ways and a leader can come from them, there is one.
     const auto both = [&](unsigned a, unsigned b) { return (mask >> a) % 2 == 0 && (mask >> b) % 2 == 0; };
     if (both(0, 1) && both(2, 3) && both(4, 5)) CHECK(cluster.Settled());
-    cluster.HealLinks();
+    cluster.network().HealLinks();
     REQUIRE(Settles(cluster));
     CHECK(cluster.violations() == kNone);
   }
@@ -272,11 +272,11 @@ TEST_CASE("F-N02: a cut-off follower comes back without an election") {
   REQUIRE(Settles(cluster));
   const int leader = cluster.Leader();
   const int cut = leader == 1 ? 2 : 1;
-  cluster.Isolate(cut);
+  cluster.network().Isolate(cut);
   cluster.RunFor(absl::Seconds(10));
   CHECK(cluster.Leader() == leader);
   REQUIRE(cluster.Propose(leader, "meanwhile").ok());
-  cluster.HealLinks();
+  cluster.network().HealLinks();
   REQUIRE(Settles(cluster));
   CHECK(cluster.core(leader).epoch() == Epoch(1));
   CHECK(cluster.violations() == kNone);
@@ -287,7 +287,7 @@ TEST_CASE("F-N02: a cut-off leader resigns and serves nothing; the others go on"
   cluster.StartAll();
   REQUIRE(Settles(cluster));
   const int old_leader = cluster.Leader();
-  cluster.Isolate(old_leader);
+  cluster.network().Isolate(old_leader);
   REQUIRE(cluster.Propose(old_leader, "never committed").ok());
   const uint64_t read = cluster.Read(old_leader);
   cluster.RunFor(absl::Seconds(3));
@@ -296,7 +296,7 @@ TEST_CASE("F-N02: a cut-off leader resigns and serves nothing; the others go on"
   CHECK_FALSE(cluster.ReadResult(read)->ok());
   REQUIRE(cluster.Leader() != 0);
   REQUIRE(cluster.Propose(cluster.Leader(), "committed").ok());
-  cluster.HealLinks();
+  cluster.network().HealLinks();
   REQUIRE(Settles(cluster));
   CHECK(cluster.violations() == kNone);
 }
@@ -321,13 +321,13 @@ TEST_CASE("M-01: while election state can't be stored, nobody hears of the new e
   REQUIRE(Settles(cluster));
   const int leader = cluster.Leader();
   for (int id = 1; id <= 3; ++id) {
-    if (id != leader) cluster.HoldStores(id, true);
+    if (id != leader) cluster.disks().HoldStores(id, true);
   }
   cluster.Crash(leader);
   cluster.RunFor(absl::Seconds(2));
   CHECK(cluster.Leader() == 0);
   for (int id = 1; id <= 3; ++id) {
-    if (id != leader) cluster.HoldStores(id, false);
+    if (id != leader) cluster.disks().HoldStores(id, false);
   }
   REQUIRE(Settles(cluster));
   CHECK(cluster.violations() == kNone);
@@ -342,7 +342,7 @@ TEST_CASE("F-P11: a voter whose disk was rolled back under a running leader stop
   for (int i = 0; i < 5; ++i) REQUIRE(cluster.Propose(leader, "x").ok());
   REQUIRE(Settles(cluster));
   cluster.Crash(victim);
-  cluster.RollBack(victim, 3);
+  cluster.disks().RollBack(victim, 3);
   cluster.Start(victim);
   REQUIRE(cluster.RunUntil([&] { return cluster.halted(victim).has_value(); }, absl::Seconds(2)));
   REQUIRE(cluster.Propose(leader, "y").ok());

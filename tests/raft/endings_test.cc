@@ -40,7 +40,7 @@ TEST_CASE("a replica that asks to be let in, and never catches up, doesn't keep 
   c.RunFor(Seconds(1));
   // A disk that takes nothing: it fetches, and is durable up to nowhere.
   c.Start(4);
-  c.HoldDisk(4, true);
+  c.disks().HoldDisk(4, true);
   REQUIRE(c.RunUntil([&] { return c.core(c.Leader()).voter_change().has_value(); }, Seconds(15)));
   const int leader = c.Leader();
   const Instant begun = c.now();

@@ -40,8 +40,8 @@ TEST_CASE("F-N03: the only two links that carry the leader's words and those bac
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     RunningCluster c({.seed = seed});
     const int leader = c.Leader();
-    c.CutLink(leader, c.Follower(0));
-    c.CutLink(c.Follower(1), leader);
+    c.network().CutLink(leader, c.Follower(0));
+    c.network().CutLink(c.Follower(1), leader);
     const Offset before = c.committed();
     REQUIRE(c.RunUntil([&] { return c.Leader() != 0 && c.Leader() != leader && c.Propose(c.Leader(), "x").ok(); },
                        Seconds(10)));

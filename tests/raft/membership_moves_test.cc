@@ -80,7 +80,7 @@ TEST_CASE("KIP-853: a voter that comes back at another address makes it known; a
   };
   for (int moved : {1, 2, 3}) {
     c.Crash(moved);
-    c.Move(moved);
+    c.network().Move(moved);
     c.Start(moved);
     INFO("node " << moved);
     REQUIRE(c.RunUntil([&] { return c.Settled() && knows(moved); }, Seconds(20)));
@@ -91,7 +91,7 @@ TEST_CASE("KIP-853: a voter that comes back at another address makes it known; a
 TEST_CASE("a sole voter that moved writes down its own address") {
   Grown c(Options(1, 0));
   c.Crash(1);
-  c.Move(1);
+  c.network().Move(1);
   c.Start(1);
   REQUIRE(c.RunUntil([&] { return c.core(1).voters()[0].endpoints.front() == c.address(1); }, Seconds(5)));
   NoViolations(c);

@@ -32,14 +32,14 @@ TEST_CASE("M-07: a leader outside its own set doesn't count itself") {
   Grown c(Options(2, 0));
   const int leader = c.Leader();
   const int other = 3 - leader;
-  c.HoldDisk(other, true);
+  c.disks().HoldDisk(other, true);
   const uint64_t id = c.Change(leader, c.RemoveOf(leader));
   c.RunFor(Milliseconds(300));
   // Its own disk has the record; that of the only voter doesn't.
   CHECK_FALSE(c.ChangeResult(id).has_value());
   CHECK(c.core(leader).voters().size() == 1);
   CHECK(c.core(leader).high_watermark() < c.core(leader).log_end().end);
-  c.HoldDisk(other, false);
+  c.disks().HoldDisk(other, false);
   CHECK(Await(c, id).ok());
   NoViolations(c);
 }
@@ -49,12 +49,12 @@ TEST_CASE("M-35: two voters, one removes itself and crashes before the other has
   Grown c(Options(2, 0));
   const int leader = c.Leader();
   const int other = 3 - leader;
-  c.CutLink(leader, other);
+  c.network().CutLink(leader, other);
   const uint64_t id = c.Change(leader, c.RemoveOf(leader));
   c.RunFor(Milliseconds(50));
   CHECK(c.synced(leader) == c.core(leader).log_end().end);
   c.Crash(leader);
-  c.HealLinks();
+  c.network().HealLinks();
   c.RunFor(Milliseconds(100));
   c.Start(leader);
   REQUIRE(c.RunUntil([&] { return c.Leader() == other && c.Settled(); }, Seconds(20)));
@@ -87,13 +87,13 @@ struct TwoLeaders : Grown {
   int Begin(const VoterChange& change, const Ids& with_old) {
     old_leader = Leader();
     for (int id = 1; id <= 4; ++id) {
-      if (id != old_leader) CutLink(old_leader, id);
+      if (id != old_leader) network().CutLink(old_leader, id);
     }
     Change(old_leader, change);
     RunFor(Milliseconds(20));
     for (int id : with_old) {
       for (int other = 1; other <= 4; ++other) {
-        if (other != id && other != old_leader) CutLink(id, other);
+        if (other != id && other != old_leader) network().CutLink(id, other);
       }
     }
     // The others elect; what the winner then appends reaches nobody.
@@ -113,7 +113,7 @@ TEST_CASE("M-32, C-15: the single-server bug of 2015, add against add") {
   REQUIRE(next != c.old_leader);
   CHECK(ReasonOf(*c.ChangeResult(c.Change(next, c.AddOf(6)))) == Reason::kLeaderNotReady);
   c.filter = nullptr;
-  c.HealLinks();
+  c.network().HealLinks();
   Settle(c);
   NoViolations(c);
 }
@@ -124,7 +124,7 @@ TEST_CASE("M-32, C-15: the single-server bug of 2015, add against remove") {
   REQUIRE(next != c.old_leader);
   CHECK(ReasonOf(*c.ChangeResult(c.Change(next, c.RemoveOf(c.old_leader)))) == Reason::kLeaderNotReady);
   c.filter = nullptr;
-  c.HealLinks();
+  c.network().HealLinks();
   Settle(c);
   NoViolations(c);
 }
@@ -136,7 +136,7 @@ TEST_CASE("M-32, C-15: the single-server bug of 2015, remove against remove") {
   REQUIRE(next != c.old_leader);
   CHECK(ReasonOf(*c.ChangeResult(c.Change(next, c.RemoveOf(c.old_leader)))) == Reason::kLeaderNotReady);
   c.filter = nullptr;
-  c.HealLinks();
+  c.network().HealLinks();
   Settle(c);
   NoViolations(c);
 }
@@ -148,7 +148,7 @@ TEST_CASE("M-33, C-13: a change that only the deposed leader has is rolled back 
   REQUIRE(next != c.old_leader);
   CHECK(c.core(c.old_leader).voters().size() == 3);
   c.filter = nullptr;
-  c.HealLinks();
+  c.network().HealLinks();
   Settle(c);
   for (int id = 1; id <= 4; ++id) {
     CHECK(c.core(id).voters().size() == 4);
@@ -163,7 +163,7 @@ TEST_CASE("M-06, C-16: a replica that doesn't know yet that it votes answers a c
   Settle(c);
   // Its disk loses the record that made it a voter, as if it had never arrived; then the leader restarts.
   c.Crash(2);
-  c.RollBack(2, 1);
+  c.disks().RollBack(2, 1);
   c.Crash(1);
   c.Start(1);
   c.Start(2);

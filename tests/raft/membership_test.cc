@@ -183,12 +183,12 @@ TEST_CASE("the deadline ends the waiting: before the record nothing happens, beh
   CHECK(OutcomeOf(early) == Outcome::kNotApplied);
   CHECK_FALSE(c.core(leader).voter_change().has_value());
 
-  for (int id = 1; id <= 3; ++id) c.HoldDisk(id, true);
+  for (int id = 1; id <= 3; ++id) c.disks().HoldDisk(id, true);
   const absl::Status late = Await(c, c.Change(leader, c.RemoveOf(c.Other()), Milliseconds(50)));
   CHECK(ReasonOf(late) == Reason::kDeadlineExceeded);
   CHECK(OutcomeOf(late) == Outcome::kUnknown);
   CHECK(c.core(leader).voter_change().has_value());
-  for (int id = 1; id <= 3; ++id) c.HoldDisk(id, false);
+  for (int id = 1; id <= 3; ++id) c.disks().HoldDisk(id, false);
   REQUIRE(c.RunUntil([&] { return !c.core(leader).voter_change().has_value(); }, Seconds(2)));
   CHECK(c.VoterIds().size() == 2);
   NoViolations(c);
@@ -208,7 +208,7 @@ TEST_CASE("a leader that loses its place answers each asker once, with what it c
   c.filter = nullptr;
   Settle(c);
   const int next = c.Leader();
-  for (int id = 1; id <= 3; ++id) c.HoldDisk(id, true);
+  for (int id = 1; id <= 3; ++id) c.disks().HoldDisk(id, true);
   const uint64_t late = c.Change(next, c.RemoveOf(next));
   c.Do(next, [](Core& core, Instant now) { core.Resign(now, false); });
   CHECK(OutcomeOf(Await(c, late)) == Outcome::kUnknown);

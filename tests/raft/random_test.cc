@@ -57,10 +57,10 @@ void OneFault(CoreCluster& cluster, Xoshiro& random, int nodes, std::set<int>& p
       if (!cluster.alive(id)) cluster.Start(id);
       return;
     case 3:
-      if (id != other) cluster.CutLink(id, other);
+      if (id != other) cluster.network().CutLink(id, other);
       return;
     case 4:
-      cluster.HealLinks();
+      cluster.network().HealLinks();
       return;
     case 5:
       if (cluster.alive(id) && paused.insert(id).second) cluster.Pause(id);
@@ -71,8 +71,8 @@ void OneFault(CoreCluster& cluster, Xoshiro& random, int nodes, std::set<int>& p
       return;
     case 7:
       if (id != other && cluster.alive(id) && cluster.alive(other)) {
-        cluster.Disconnect(id, other);
-        cluster.Connect(id, other);
+        cluster.network().Disconnect(id, other);
+        cluster.network().Connect(id, other);
       }
       return;
     case 8:
@@ -114,7 +114,7 @@ void Churn(CoreCluster& cluster, Xoshiro& random, int nodes) {
 // A stopped node comes back somewhere else, or, if it doesn't vote, with a new disk.
 void Replace(CoreCluster& cluster, Xoshiro& random, int id) {
   if (cluster.alive(id) || cluster.Leader() == 0) return;
-  if (random.Below(2) == 0) return cluster.Move(id);
+  if (random.Below(2) == 0) return cluster.network().Move(id);
   if (!cluster.IsVoterAnywhere(id)) cluster.Wipe(id);
 }
 
@@ -170,8 +170,8 @@ void Live(uint64_t seed, Totals& totals) {
     if (plan.churn && random.Below(8) == 0)
       Replace(cluster, random, static_cast<int>(1 + random.Below(static_cast<uint64_t>(nodes))));
   }
-  cluster.HealLinks();
-  cluster.KeepFormerAddresses();
+  cluster.network().HealLinks();
+  cluster.network().KeepFormerAddresses();
   for (int p : paused) cluster.Resume(p);
   for (int id = 1; id <= nodes; ++id) {
     if (!cluster.alive(id)) cluster.Start(id);

@@ -114,10 +114,10 @@ TEST_CASE("M-22, M-03: a node that has nothing but a snapshot can lead") {
   Write(cluster, 20);
   for (int id = 1; id <= 3; ++id) {
     if (!cluster.alive(id)) continue;
-    cluster.TakeSnapshot(id);
+    cluster.disks().TakeSnapshot(id);
     cluster.RunFor(absl::Milliseconds(50));
     Write(cluster, 1);
-    cluster.TakeSnapshot(id);
+    cluster.disks().TakeSnapshot(id);
     cluster.RunFor(absl::Milliseconds(50));
   }
   cluster.Start(behind);
@@ -243,7 +243,7 @@ TEST_CASE("C-12: a conflicting log that is longer than the snapshot gives way to
   Elect(cluster);
   Write(cluster, 5);
   const int cut = cluster.Leader();
-  cluster.Isolate(cut);
+  cluster.network().Isolate(cut);
   for (int i = 0; i < 200; ++i) (void)cluster.Propose(cut, "never committed");
   cluster.RunFor(absl::Milliseconds(50));
   const Offset end = cluster.core(cut).log_end().end;
@@ -252,7 +252,7 @@ TEST_CASE("C-12: a conflicting log that is longer than the snapshot gives way to
   REQUIRE(cluster.RunUntil([&] { return cluster.Leader() != 0; }, absl::Seconds(10)));
   Write(cluster, 60);
   REQUIRE(cluster.core(cluster.Leader()).log_end().end < end);
-  cluster.HealLinks();
+  cluster.network().HealLinks();
   cluster.Start(cut);
   RequireSettled(cluster);
   CHECK(cluster.installed() == 1);

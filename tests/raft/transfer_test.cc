@@ -61,7 +61,7 @@ TEST_CASE("while a successor that is far behind catches up, writes and reads go 
   TransferCluster c;
   const int leader = c.Leader();
   const int to = c.Follower();
-  c.HoldDisk(to, true);
+  c.disks().HoldDisk(to, true);
   for (int i = 0; i < 5; ++i) REQUIRE(c.Propose(leader, "x").ok());
   c.RunFor(Milliseconds(100));
   const uint64_t transfer = c.Transfer(leader, to, Seconds(30));
@@ -73,7 +73,7 @@ TEST_CASE("while a successor that is far behind catches up, writes and reads go 
   const uint64_t read = c.Read(leader);
   c.RunFor(Milliseconds(100));
   CHECK(c.ReadResult(read)->ok());
-  c.HoldDisk(to, false);
+  c.disks().HoldDisk(to, false);
   CHECK(c.Await(transfer).ok());
   CHECK(c.Leader() == to);
   CHECK(c.violations().empty());
@@ -83,7 +83,7 @@ TEST_CASE("a successor that was almost there and then stops storing doesn't stop
   TransferCluster c;
   const int leader = c.Leader();
   const int to = c.Follower();
-  c.HoldDisk(to, true);
+  c.disks().HoldDisk(to, true);
   (void)c.Propose(leader, "x");
   const uint64_t transfer = c.Transfer(leader, to, Seconds(30));
   CHECK(c.core(leader).transferring());
@@ -134,14 +134,14 @@ TEST_CASE("a successor that doesn't catch up, or goes silent: the leader leads o
   TransferCluster c;
   const int leader = c.Leader();
   const int to = c.Follower();
-  c.HoldDisk(to, true);
+  c.disks().HoldDisk(to, true);
   (void)c.Propose(leader, "x");
   const uint64_t slow = c.Transfer(leader, to, Milliseconds(100));
   CHECK(ReasonOf(*c.TransferResult(c.Transfer(leader, to))) == Reason::kChangePending);
   CHECK(ReasonOf(c.Await(slow)) == Reason::kDeadlineExceeded);
   CHECK(OutcomeOf(*c.TransferResult(slow)) == Outcome::kNotApplied);
   CHECK(c.Propose(leader, "on").ok());
-  c.HoldDisk(to, false);
+  c.disks().HoldDisk(to, false);
   c.RunFor(Milliseconds(100));
 
   (void)c.Propose(leader, "y");

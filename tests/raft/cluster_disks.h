@@ -1,0 +1,50 @@
+// The disks of a CoreCluster. They finish their work late, in the order of the calls, or when a test lets them.
+//
+// A snapshot's file holds the history of the records that it stands for, so two files for one position are equal
+// exactly if the state machines were (I-18).
+#ifndef QUORATE_TESTS_RAFT_CLUSTER_DISKS_H_
+#define QUORATE_TESTS_RAFT_CLUSTER_DISKS_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "raft/cluster_nodes.h"
+#include "raft/core_driver.h"
+
+namespace quorate::raft {
+
+class ClusterDisks {
+ public:
+  ClusterDisks(ClusterNodes& nodes, CoreDriver& driver) : nodes_(nodes), driver_(driver) {}
+
+  // While set, log completions of this node wait.
+  void HoldDisk(int id, bool hold);
+  void HoldStores(int id, bool hold);
+  // A disk as it would be after a restart: for tests that begin in the middle.
+  void SetLog(int id, std::vector<Batch> log, std::optional<ElectionState> election);
+  // Rolls the stopped node's disk back to its first `batches` batches (fault F-P11).
+  void RollBack(int id, size_t batches);
+  void OnTask(DrivenCore& driven, const DiskTask& task, std::function<void()> done);
+  void OnCrash(ClusterNode& n);
+  void MaybeTakeSnapshot(ClusterNode& n);
+  // Takes a snapshot of what this node knows to be committed.
+  void TakeSnapshot(int id);
+  bool SnapshotFails() {
+    return nodes_.random().Below(1000) < static_cast<uint64_t>(nodes_.options().snapshot_fault_permille);
+  }
+
+ private:
+  absl::Duration DiskTime();
+  std::string HistoryOf(const ClusterNode& n, Offset end) const;
+
+  ClusterNodes& nodes_;
+  CoreDriver& driver_;
+};
+
+}  // namespace quorate::raft
+
+#endif  // QUORATE_TESTS_RAFT_CLUSTER_DISKS_H_

@@ -1,0 +1,105 @@
+#include "raft/cluster_network.h"
+
+#include <algorithm>
+
+#include "absl/time/time.h"
+#include "base/same_address.h"
+
+namespace quorate::raft {
+
+void ClusterNetwork::Move(int id) {
+  nodes_.at(id).former_addresses.push_back(nodes_.at(id).address);
+  nodes_.at(id).address.port = static_cast<uint16_t>(20'000 + ++moves_);
+  nodes_.at(id).config.advertised_endpoints = {nodes_.at(id).address};
+}
+
+int ClusterNetwork::NodeAt(const Endpoint& endpoint) const {
+  for (const auto& n : nodes_.all()) {
+    if (SameAddress(n->address, endpoint)) return n->id;
+    const auto& former = n->former_addresses;
+    if (keep_former_addresses_ && std::find(former.begin(), former.end(), endpoint) != former.end()) return n->id;
+  }
+  return 0;
+}
+
+void ClusterNetwork::OnPeer(DrivenCore& driven, const PeerAddress& peer) {
+  ClusterNode& n = nodes_.at(driven.id);
+  const bool moved = n.peers.erase(peer.id) > 0;
+  if (!peer.endpoint.has_value()) return;
+  n.peers[peer.id] = *peer.endpoint;
+  if (moved) {
+    nodes_.At(nodes_.now(), [this, from = n.id, life = n.life, id = peer.id] {
+      nodes_.OnNode(from, life, [this, id](ClusterNode& target) { target.core->PeerDisconnected(nodes_.now(), id); });
+    });
+  }
+  ConnectLater(n, peer.id, *peer.endpoint);
+}
+
+void ClusterNetwork::ConnectLater(ClusterNode& n, NodeId peer, const Endpoint& endpoint) {
+  nodes_.At(nodes_.now() + nodes_.options().delay_min, [this, from = n.id, life = n.life, peer, endpoint] {
+    const int to = NodeAt(endpoint);
+    if (to == 0 || to == from || nodes_.at(to).core == nullptr) return;
+    nodes_.OnNode(from, life, [=, this](ClusterNode& target) {
+      const auto wanted = target.peers.find(peer);
+      if (wanted != target.peers.end() && wanted->second == endpoint) target.core->PeerConnected(nodes_.now(), peer);
+    });
+  });
+}
+
+void ClusterNetwork::Isolate(int id) {
+  for (const auto& other : nodes_.all()) {
+    CutLink(id, other->id);
+    CutLink(other->id, id);
+  }
+}
+
+void ClusterNetwork::Disconnect(int from, int to) {
+  const uint64_t life = nodes_.at(from).life;
+  nodes_.At(nodes_.now() + nodes_.options().delay_min, [this, from, to, life] {
+    nodes_.OnNode(from, life, [this, to](ClusterNode& n) { n.core->PeerDisconnected(nodes_.now(), NodeId(to)); });
+  });
+}
+
+void ClusterNetwork::Connect(int from, int to) {
+  const uint64_t life = nodes_.at(from).life;
+  const uint64_t peer_life = nodes_.at(to).life;
+  nodes_.At(nodes_.now() + nodes_.options().delay_min, [this, from, to, life, peer_life] {
+    if (nodes_.at(to).life != peer_life) return;
+    nodes_.OnNode(from, life, [this, to](ClusterNode& n) { n.core->PeerConnected(nodes_.now(), NodeId(to)); });
+  });
+}
+
+void ClusterNetwork::OnSend(DrivenCore& n, const Message& message) {
+  int to = message.to.id.value();
+  if (!message.IsResponse()) {
+    // A request goes to an address; who is there and isn't meant drops it (F-N10).
+    const auto peer = n.peers.find(message.to.id);
+    to = peer == n.peers.end() ? 0 : NodeAt(peer->second);
+    if (message.to.id >= NodeId(0) && message.to.id != NodeId(to)) return;
+  }
+  if (to < 1 || to > static_cast<int>(nodes_.all().size()) || cut_.count({n.id, to}) > 0) return;
+  if (nodes_.random().Below(1000) < static_cast<uint64_t>(nodes_.options().drop_permille)) return;
+  const int copies = nodes_.random().Below(1000) < static_cast<uint64_t>(nodes_.options().duplicate_permille) ? 2 : 1;
+  for (int i = 0; i < copies; ++i) {
+    const auto spread =
+        static_cast<uint64_t>(absl::ToInt64Nanoseconds(nodes_.options().delay_max - nodes_.options().delay_min));
+    const absl::Duration delay = nodes_.options().delay_min + absl::Nanoseconds(nodes_.random().Below(spread + 1));
+    nodes_.At(nodes_.now() + (i == 0 ? delay : delay * 20), [this, to, message] { Deliver(to, message); });
+  }
+}
+
+void ClusterNetwork::Deliver(int to, const Message& message) {
+  // Messages in the network survive a restart of either end (F-N08).
+  nodes_.OnNode(to, nodes_.at(to).life, [this, message](ClusterNode& n) { n.core->Receive(nodes_.now(), message); });
+}
+
+void ClusterNetwork::OnStart(int id) {
+  for (const auto& other : nodes_.all()) {
+    if (other->id == id || other->core == nullptr) continue;
+    for (const auto& [peer, endpoint] : other->peers) {
+      if (NodeAt(endpoint) == id) ConnectLater(*other, peer, endpoint);
+    }
+  }
+}
+
+}  // namespace quorate::raft

@@ -1,0 +1,99 @@
+// The nodes of a CoreCluster, their time and their dice. Network and disks bring events to the cores through this
+// class.
+#ifndef QUORATE_TESTS_RAFT_CLUSTER_NODES_H_
+#define QUORATE_TESTS_RAFT_CLUSTER_NODES_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "base/xoshiro.h"
+#include "raft/core_driver.h"
+#include "support/agenda.h"
+
+namespace quorate::raft {
+
+struct ClusterOptions {
+  int voters = 3;
+  int observers = 0;
+  int spares = 0;  // nodes that may vote, but begin outside the voter set
+  bool auto_join = false;
+  std::vector<uint8_t> priorities = {};  // of nodes 1, 2, …; the rest: the default
+  uint64_t seed = 1;
+  absl::Duration delay_min = absl::Microseconds(100);
+  absl::Duration delay_max = absl::Microseconds(100);
+  absl::Duration disk = absl::Milliseconds(1);
+  absl::Duration disk_max = absl::Milliseconds(1);
+  int drop_permille = 0;
+  int duplicate_permille = 0;
+  bool announce_crashes = true;  // peers notice the broken connection
+  size_t tail_cache_bytes = 1u << 20;
+  uint32_t fetch_credit_bytes = 1u << 20;
+  // A node takes a snapshot when so many records were committed since its last; 0: never.
+  int snapshot_every = 0;
+  size_t snapshot_piece = 1u << 20;  // bytes that a disk reads at once
+  uint64_t snapshot_bytes_per_second = 0;
+  int snapshot_fault_permille = 0;  // a write, or what verifying finds
+  QuorumTimeouts timeouts = {};
+};
+
+struct ClusterNode : DrivenCore {
+  uint64_t life = 0;
+  Endpoint address;
+  std::vector<Endpoint> former_addresses;
+  bool taking_snapshot = false;
+  bool paused = false;
+  bool hold_disk = false;
+  bool hold_stores = false;
+  std::vector<std::function<void()>> held;
+  std::vector<std::function<void()>> held_stores;
+  uint64_t tick_token = 0;
+  // Each kind of work ends in the order in which it was given.
+  Instant store_done_at;
+  Instant log_done_at;
+  Instant snapshot_done_at;
+};
+
+class ClusterNodes : public testing::Agenda {
+ public:
+  using NodeEvent = std::function<void(ClusterNode&)>;
+
+  // `after_event` runs behind each event of a core.
+  ClusterNodes(ClusterOptions options, NodeEvent after_event)
+      : Agenda(Instant::FromNanos(1'000'000'000)),
+        options_(std::move(options)),
+        after_event_(std::move(after_event)),
+        random_(options_.seed) {}
+
+  ClusterNode* Add() { return all_.emplace_back(std::make_unique<ClusterNode>()).get(); }
+  ClusterNode& at(int id) const { return *all_.at(static_cast<size_t>(id - 1)); }
+  const std::vector<std::unique_ptr<ClusterNode>>& all() const { return all_; }
+  const ClusterOptions& options() const { return options_; }
+  Xoshiro& random() { return random_; }
+
+  // The event is dropped if that life of the node is over, and waits while the node is paused.
+  void OnNode(int id, uint64_t life, const NodeEvent& event) {
+    ClusterNode& n = at(id);
+    if (n.core == nullptr || n.life != life) return;
+    if (n.paused) {
+      n.held.push_back([this, id, life, event] { OnNode(id, life, event); });
+      return;
+    }
+    n.now = now();
+    event(n);
+    after_event_(n);
+  }
+
+ private:
+  const ClusterOptions options_;
+  const NodeEvent after_event_;
+  Xoshiro random_;
+  std::vector<std::unique_ptr<ClusterNode>> all_;
+};
+
+}  // namespace quorate::raft
+
+#endif  // QUORATE_TESTS_RAFT_CLUSTER_NODES_H_
