@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "quorate/status.h"
-#include "scenarios/interpreter.h"
+#include "scenarios/verbs.h"
 
 namespace quorate::scenarios {
 namespace {

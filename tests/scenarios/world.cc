@@ -1,9 +1,12 @@
-// Lives, disks, clocks and messages. What the cores' effects do to them is world_effects.cc.
 #include "scenarios/world.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <list>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
 #include "quorate/raft/recovery.h"
 
 namespace quorate::scenarios {
@@ -19,6 +22,12 @@ ReplicaKey KeyOf(int id, uint64_t directory) {
 }
 
 Endpoint AddressOf(int id) { return Endpoint{"CONTROLLER", absl::StrCat("host", id), 9093}; }
+
+DiskJob JobOf(const raft::DiskTask& task) {
+  if (std::holds_alternative<const raft::StoreElectionState*>(task)) return DiskJob::kStore;
+  if (std::holds_alternative<const std::vector<raft::LogOperation>*>(task)) return DiskJob::kLog;
+  return std::holds_alternative<const raft::ReadLog*>(task) ? DiskJob::kRead : DiskJob::kSnapshot;
+}
 
 }  // namespace
 
@@ -176,7 +185,8 @@ absl::Status World::TakeSnapshot(Node& node, Offset end, Offset trim_to) {
     disk.log.erase(disk.log.begin(), trim + 1);
     disk.start = start;
   }
-  Tell(absl::StrCat(node.id, " has snapshot ", Words::Of(snapshot.info.id), ", its log begins at ", start.end.value()));
+  transcript_.Tell(
+      absl::StrCat(node.id, " has snapshot ", Words::Of(snapshot.info.id), ", its log begins at ", start.end.value()));
   Do(node, [&](raft::Core& core, Instant now) { core.SnapshotTaken(now, snapshot.info, start); });
   return absl::OkStatus();
 }
@@ -218,7 +228,7 @@ bool World::Campaign(Node& node) {
   for (int timers = 0; timers < 1000 && node.running(); ++timers) {
     if (node.core->NextDeadline().is_infinite()) return false;
     // Its search for a leader, its keep-alives: nobody hears them, and nobody wants to read them.
-    const std::vector<std::string> before = lines_;
+    const size_t lines = transcript_.size();
     const size_t packets = network_.All().size();
     const ReplicaRole role = node.core->role();
     const bool stood = stands();
@@ -226,7 +236,7 @@ bool World::Campaign(Node& node) {
     Do(node, [](raft::Core& core, Instant now) { core.Tick(now); });
     // A new round of one that stands already is a new pre-election, or the step to a candidate.
     if (stands() && (!stood || role != node.core->role())) return true;
-    lines_ = before;
+    transcript_.Truncate(lines);
     const auto all = network_.All();
     for (size_t i = packets; i < all.size(); ++i) network_.Take(all[i]);
   }
@@ -239,9 +249,9 @@ void World::Deliver(Network::Packets::iterator packet) {
   const Message message = network_.Take(packet);
   Node* node = Find(message.to.id.value());
   const bool arrives = node != nullptr && node->running();
-  if (!quiet_) {
+  if (!transcript_.quiet()) {
     const char* const fate = !arrives ? ", nobody is there" : node->paused ? ", to be read later" : "";
-    Say(absl::StrCat(words_.Of(message), fate));
+    transcript_.SayMessage(message, fate);
   }
   if (!arrives) return;
   if (node->paused) {
@@ -296,6 +306,98 @@ uint64_t World::Read(Node& node) {
 const absl::StatusOr<Offset>* World::ReadAnswer(uint64_t id) const {
   const auto found = read_answers_.find(id);
   return found == read_answers_.end() ? nullptr : &found->second;
+}
+
+// ---- Effects ------------------------------------------------------------------------------------------
+
+void World::Do(Node& node, const std::function<void(raft::Core&, Instant)>& event) {
+  if (!node.running()) return;
+  event(*node.core, node.now);
+  Absorb(node);
+  Settle(node);
+}
+
+void World::Settle(Node& node) {
+  // One job may bring the next. Stores first, as an engine would: everything said waits for them.
+  for (const DiskJob kind : {DiskJob::kStore, DiskJob::kLog, DiskJob::kRead, DiskJob::kSnapshot}) {
+    if (node.held.count(kind) > 0 || !node.running()) continue;
+    const auto job = std::find_if(node.jobs.begin(), node.jobs.end(), [&](const auto& j) { return j.kind == kind; });
+    if (job == node.jobs.end()) continue;
+    const std::function<void()> done = std::move(job->done);
+    node.jobs.erase(job);
+    done();
+    return Settle(node);
+  }
+}
+
+void World::OnTask(raft::DrivenCore& core, const raft::DiskTask& task, std::function<void()> done) {
+  Node& node = *Find(core.id);
+  const DiskJob kind = JobOf(task);
+  const std::string what = TaskText(task);
+  if (node.held.count(kind) > 0) {
+    transcript_.Tell(absl::StrCat(node.id, " waits for its disk: ", what));
+  } else if (kind == DiskJob::kStore) {
+    transcript_.TellStore(node, std::get<const raft::StoreElectionState*>(task)->state);
+  }
+  node.jobs.push_back({kind, what, [this, &node, done = std::move(done)] {
+                         const bool runs = node.running();
+                         done();
+                         if (runs) Absorb(node);
+                       }});
+}
+
+void World::OnEffects(raft::DrivenCore& core, const raft::Effects& effects) {
+  if (effects.halt.has_value()) transcript_.Tell(absl::StrCat(core.id, " halts: ", effects.halt->message()));
+  transcript_.TellRole(*Find(core.id));
+}
+
+void World::OnLogOperation(raft::DrivenCore& node, const raft::LogOperation& operation) {
+  transcript_.TellLogOperation(node, operation);
+}
+
+void World::OnAnswers(raft::DrivenCore& node, const raft::Effects& effects) {
+  for (const raft::ReadOutcome& outcome : effects.reads) read_answers_.emplace(outcome.id, outcome.offset);
+  transcript_.TellAnswers(node, effects);
+}
+
+void World::OnCommit(raft::DrivenCore& node, Offset high_watermark) {
+  transcript_.Tell(absl::StrCat(node.id, " commits up to ", high_watermark.value()));
+}
+
+void World::OnSnapshotDropped(raft::DrivenCore& node) {
+  transcript_.Tell(absl::StrCat(node.id, " drops its part of a snapshot"));
+}
+
+void World::OnSnapshotInstalled(raft::DrivenCore& node, const SnapshotInfo& info) {
+  transcript_.Tell(absl::StrCat(node.id, " installs snapshot ", Words::Of(info.id)));
+}
+
+Message World::Addressed(const raft::DrivenCore& node, const Message& message) const {
+  if (message.to.id >= NodeId(0)) return message;
+  const auto peer = node.peers.find(message.to.id);
+  Message addressed = message;
+  for (const auto& other : nodes_) {
+    if (peer != node.peers.end() && other->config.advertised_endpoints.front() == peer->second) {
+      addressed.to.id = NodeId(other->id);
+    }
+  }
+  return addressed;
+}
+
+void World::OnPeer(raft::DrivenCore& node, const raft::PeerAddress& peer) {
+  if (peer.endpoint.has_value()) {
+    node.peers[peer.id] = *peer.endpoint;
+  } else {
+    node.peers.erase(peer.id);
+  }
+}
+
+void World::OnSend(raft::DrivenCore& node, const Message& sent) {
+  const Message message = Addressed(node, sent);
+  const Network::Fate fate = network_.Send(message);
+  if (transcript_.quiet()) return;
+  const char* const text = fate == Network::Fate::kLost ? ", lost" : fate == Network::Fate::kHeld ? ", held" : "";
+  transcript_.TellMessage(message, text);
 }
 
 }  // namespace quorate::scenarios

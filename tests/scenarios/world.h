@@ -4,8 +4,6 @@
 // script's output follows from its commands alone. Disks finish what they are given at once, before the next command,
 // unless the script holds them.
 //
-// What happens is written down line by line (TakeLines): consequences indented by two blanks, below what caused them.
-//
 // Single-threaded.
 #ifndef QUORATE_TESTS_SCENARIOS_WORLD_H_
 #define QUORATE_TESTS_SCENARIOS_WORLD_H_
@@ -25,11 +23,9 @@
 #include "raft/core_driver.h"
 #include "scenarios/network.h"
 #include "scenarios/node.h"
-#include "scenarios/words.h"
+#include "scenarios/transcript.h"
 
 namespace quorate::scenarios {
-
-std::string RoleText(ReplicaRole role);  // "Prospective"
 
 struct WorldOptions {
   int voters = 3;
@@ -51,6 +47,7 @@ class World : public raft::CoreDriver {
   [[nodiscard]] std::vector<std::unique_ptr<Node>>& nodes() { return nodes_; }
   Node* Find(int id);  // null: no such node
   Network& network() { return network_; }
+  Transcript& transcript() { return transcript_; }
   const WorldOptions& options() const { return options_; }
 
   // ---- Lives and disks. ---------------------------------------------------------------------------------
@@ -90,20 +87,11 @@ class World : public raft::CoreDriver {
   // The answer to a read, or null.
   const absl::StatusOr<Offset>* ReadAnswer(uint64_t id) const;
 
-  // ---- Telling. ---------------------------------------------------------------------------------------
-  void Say(std::string line) { lines_.push_back(std::move(line)); }
-  // While quiet, messages aren't written down.
-  void SetQuiet(bool quiet) { quiet_ = quiet; }
-  std::vector<std::string> TakeLines() { return std::exchange(lines_, {}); }
-  std::string Show(const Node& node) const;
-  // What is on its way, in order.
-  void SayNetwork();
+  uint64_t NextChangeId() { return ++last_change_; }
+  uint64_t NextTransferId() { return ++last_transfer_; }
 
  private:
-  void Tell(const std::string& line) { lines_.push_back("  " + line); }
-  void TellRole(Node& node);
   void Settle(Node& node);
-  void AddJob(Node& node, DiskJob kind, const std::string& what, std::function<void()> done);
 
   // What the driver leaves to the test: when disks finish, where messages go, and what is written down.
   void OnEffects(raft::DrivenCore& node, const raft::Effects& effects) override;
@@ -126,9 +114,9 @@ class World : public raft::CoreDriver {
   const WorldOptions options_;
   std::vector<std::unique_ptr<Node>> nodes_;
   Network network_;
-  Words words_;
-  bool quiet_ = false;
-  std::vector<std::string> lines_;
+  Transcript transcript_;
+  uint64_t last_change_ = 0;
+  uint64_t last_transfer_ = 0;
   uint64_t last_read_ = 0;
   std::map<uint64_t, absl::StatusOr<Offset>> read_answers_;
 };

@@ -1,9 +1,11 @@
-// Commands about time and messages.
+// Verbs about time and messages.
 #include <algorithm>
+#include <utility>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "scenarios/interpreter.h"
+#include "scenarios/verbs.h"
 
 namespace quorate::scenarios {
 namespace {
@@ -35,100 +37,95 @@ std::vector<std::string> WithoutRepetitions(const std::vector<std::string>& line
   return out;
 }
 
-}  // namespace
-
-// ---- Time ---------------------------------------------------------------------------------------------
-
-absl::Status Interpreter::Tick(Words words) {
+absl::Status Tick(World& world, Arguments words) {
   const auto duration = ParseDuration(words[0]);
   if (!duration.ok()) return duration.status();
-  const auto nodes = NodesOf(words.subspan(1));
+  const auto nodes = NodesOf(world, words.subspan(1));
   if (!nodes.ok()) return nodes.status();
-  world_->Tick(*nodes, *duration);
+  world.Tick(*nodes, *duration);
   return absl::OkStatus();
 }
 
-absl::Status Interpreter::Campaign(Words words) {
-  const auto node = RunningNode(words[0]);
+absl::Status Campaign(World& world, Arguments words) {
+  const auto node = RunningNode(world, words[0]);
   if (!node.ok()) return node.status();
-  if (!world_->Campaign(**node)) {
+  if (!world.Campaign(**node)) {
     return absl::FailedPreconditionError(absl::StrCat("node ", words[0], " doesn't stand, however long it waits"));
   }
   return absl::OkStatus();
 }
 
-absl::Status Interpreter::Elect(Words words) {
-  const auto node = RunningNode(words[0]);
+absl::Status Elect(World& world, Arguments words) {
+  const auto node = RunningNode(world, words[0]);
   if (!node.ok()) return node.status();
-  world_->SetQuiet(true);
-  const absl::Status stood = Campaign(words);
-  const bool quiet = stood.ok() && world_->Stabilize();
-  world_->SetQuiet(false);
+  world.transcript().SetQuiet(true);
+  const absl::Status stood = Campaign(world, words);
+  const bool quiet = stood.ok() && world.Stabilize();
+  world.transcript().SetQuiet(false);
   if (!stood.ok()) return stood;
   if (!quiet) return Unending();
   if ((*node)->core->role() != ReplicaRole::kLeader) {
     return absl::FailedPreconditionError(
-        absl::StrCat("node ", words[0], " wasn't elected:\n", absl::StrJoin(world_->TakeLines(), "\n")));
+        absl::StrCat("node ", words[0], " wasn't elected:\n", absl::StrJoin(world.transcript().TakeLines(), "\n")));
   }
   // The way there is told by scripts of its own; here only where it led.
-  for (const std::string& line : world_->TakeLines()) {
-    if (line.find(" cuts ") != std::string::npos || line.find(" halts") != std::string::npos) world_->Say(line);
+  for (const std::string& line : world.transcript().TakeLines()) {
+    if (line.find(" cuts ") != std::string::npos || line.find(" halts") != std::string::npos)
+      world.transcript().Say(line);
   }
   const raft::Core& core = *(*node)->core;
-  world_->Say(absl::StrCat("  ", words[0], " leads e", core.epoch().value(), ", all is committed up to ",
-                           core.high_watermark().value()));
+  world.transcript().Say(absl::StrCat("  ", words[0], " leads e", core.epoch().value(), ", all is committed up to ",
+                                      core.high_watermark().value()));
   return absl::OkStatus();
 }
 
-absl::Status Interpreter::RunFor(Words words) {
+absl::Status RunFor(World& world, Arguments words) {
   const auto duration = ParseDuration(words[0]);
   if (!duration.ok()) return duration.status();
-  world_->SetQuiet(true);
-  const bool quiet = world_->Run(*duration);
-  world_->SetQuiet(false);
-  for (std::string& line : WithoutRepetitions(world_->TakeLines())) world_->Say(std::move(line));
+  world.transcript().SetQuiet(true);
+  const bool quiet = world.Run(*duration);
+  world.transcript().SetQuiet(false);
+  for (std::string& line : WithoutRepetitions(world.transcript().TakeLines())) world.transcript().Say(std::move(line));
   return quiet ? absl::OkStatus() : Unending();
 }
 
-// ---- Messages -----------------------------------------------------------------------------------------
-
-absl::Status Interpreter::Deliver(Words words) {
+absl::Status Deliver(World& world, Arguments words) {
   const auto selection = Selection::Parse(words);
   if (!selection.ok()) return selection.status();
   // What is on its way now; the answers wait for another command.
-  const auto packets = world_->network().Select(*selection, /*held=*/false);
+  const auto packets = world.network().Select(*selection, /*held=*/false);
   if (packets.empty()) return absl::FailedPreconditionError("no such message is on its way");
-  for (const auto& packet : packets) world_->Deliver(packet);
+  for (const auto& packet : packets) world.Deliver(packet);
   return absl::OkStatus();
 }
 
-absl::Status Interpreter::Drop(Words words) {
+absl::Status Drop(World& world, Arguments words) {
   const auto selection = Selection::Parse(words);
   if (!selection.ok()) return selection.status();
-  auto packets = world_->network().Select(*selection, /*held=*/false);
-  if (packets.empty() && !words.empty()) packets = world_->network().Select(*selection, /*held=*/true);
+  auto packets = world.network().Select(*selection, /*held=*/false);
+  if (packets.empty() && !words.empty()) packets = world.network().Select(*selection, /*held=*/true);
   // To drop whatever there is, be it nothing, is fine; to name what isn't there is a mistake.
   if (packets.empty() && !words.empty()) return absl::FailedPreconditionError("no such message is on its way");
-  for (const auto& packet : packets) world_->network().Take(packet);
+  for (const auto& packet : packets) world.network().Take(packet);
   return absl::OkStatus();
 }
 
-absl::Status Interpreter::Duplicate(Words words) {
+absl::Status Duplicate(World& world, Arguments words) {
   const auto selection = Selection::Parse(words);
   if (!selection.ok()) return selection.status();
-  auto packets = world_->network().Select(*selection, /*held=*/false);
-  if (packets.empty()) packets = world_->network().Select(*selection, /*held=*/true);
+  auto packets = world.network().Select(*selection, /*held=*/false);
+  if (packets.empty()) packets = world.network().Select(*selection, /*held=*/true);
   if (packets.empty()) return absl::FailedPreconditionError("no such message is on its way");
-  for (const auto& packet : packets) world_->network().Duplicate(packet);
+  for (const auto& packet : packets) world.network().Duplicate(packet);
   return absl::OkStatus();
 }
 
-absl::Status Interpreter::Reorder(Words words) {
+absl::Status Reorder(World& world, Arguments words) {
   const auto equals = std::find(words.begin(), words.end(), "=");
   const auto which = static_cast<size_t>(equals - words.begin());
   const auto selection = Selection::Parse(words.subspan(0, which));
   if (!selection.ok()) return selection.status();
-  const auto packets = world_->network().Select(*selection, /*held=*/false);
+  const auto packets = world.network().Select(*selection, /*held=*/false);
   if (packets.size() < 2) return absl::FailedPreconditionError("fewer than two such messages are on their way");
   auto order = packets;
   std::reverse(order.begin(), order.end());
@@ -147,15 +144,15 @@ absl::Status Interpreter::Reorder(Words words) {
       return absl::InvalidArgumentError("the new order must name each of the messages once");
     }
   }
-  world_->network().Arrange(packets, order);
+  world.network().Arrange(packets, order);
   return absl::OkStatus();
 }
 
 // As if a later version of quorate led: what it wrote isn't known here.
-absl::Status Interpreter::NewerRecord(Words words) {
+absl::Status NewerRecord(World& world, Arguments words) {
   const auto selection = Selection::Parse(words);
   if (!selection.ok()) return selection.status();
-  for (const auto& packet : world_->network().Select(*selection, /*held=*/false)) {
+  for (const auto& packet : world.network().Select(*selection, /*held=*/false)) {
     auto* push = std::get_if<FetchResponse>(&packet->message.body);
     if (push == nullptr || push->batches.empty()) continue;
     const Batch& first = push->batches.front();
@@ -171,95 +168,121 @@ absl::Status Interpreter::NewerRecord(Words words) {
   return absl::FailedPreconditionError("no such push with records is on its way");
 }
 
-absl::Status Interpreter::Hold(Words words) {
+absl::Status Hold(World& world, Arguments words) {
   const auto selection = Selection::Parse(words);
   if (!selection.ok()) return selection.status();
-  world_->network().Hold(*selection);
+  world.network().Hold(*selection);
   return absl::OkStatus();
 }
 
-absl::Status Interpreter::Release(Words words) {
+absl::Status Release(World& world, Arguments words) {
   const auto selection = Selection::Parse(words);
   if (!selection.ok()) return selection.status();
-  world_->network().Release(*selection);
+  world.network().Release(*selection);
   return absl::OkStatus();
 }
 
-absl::Status Interpreter::Stabilize(Words words) {
+absl::Status Stabilize(World& world, Arguments words) {
   const bool verbose = !words.empty();
   if (verbose && words[0] != "verbose") return absl::InvalidArgumentError("write: stabilize [verbose]");
-  world_->SetQuiet(!verbose);
-  const bool quiet = world_->Stabilize();
-  world_->SetQuiet(false);
+  world.transcript().SetQuiet(!verbose);
+  const bool quiet = world.Stabilize();
+  world.transcript().SetQuiet(false);
   return quiet ? absl::OkStatus() : Unending();
 }
 
-absl::Status Interpreter::Network(Words) {
-  world_->SayNetwork();
+absl::Status ShowNetwork(World& world, Arguments) {
+  for (const auto& packet : world.network().All())
+    world.transcript().SayMessage(packet->message, packet->held ? ", held" : "");
   return absl::OkStatus();
 }
 
-absl::Status Interpreter::Connect(Words words) {
+absl::Status Connect(World& world, Arguments words) {
   std::optional<int> from;
   std::optional<int> to;
   if (const absl::Status link = ParseLink(words[0], &from, &to); !link.ok()) return link;
-  const auto node = NodeOf(absl::StrCat(from.value_or(0)));
-  const auto peer = NodeOf(absl::StrCat(to.value_or(0)));
+  const auto node = NodeOf(world, absl::StrCat(from.value_or(0)));
+  const auto peer = NodeOf(world, absl::StrCat(to.value_or(0)));
   if (!node.ok()) return node.status();
   if (!peer.ok()) return peer.status();
-  world_->Connect(**node, **peer);
+  world.Connect(**node, **peer);
   return absl::OkStatus();
 }
 
-absl::Status Interpreter::Disconnect(Words words) {
+absl::Status Disconnect(World& world, Arguments words) {
   std::optional<int> from;
   std::optional<int> to;
   if (const absl::Status link = ParseLink(words[0], &from, &to); !link.ok()) return link;
-  const auto peer = NodeOf(absl::StrCat(to.value_or(0)));
+  const auto peer = NodeOf(world, absl::StrCat(to.value_or(0)));
   if (!peer.ok()) return peer.status();
-  for (const auto& node : world_->nodes()) {
-    if (node->id == from.value_or(node->id) && node->id != (*peer)->id) world_->Disconnect(*node, **peer);
+  for (const auto& node : world.nodes()) {
+    if (node->id == from.value_or(node->id) && node->id != (*peer)->id) world.Disconnect(*node, **peer);
   }
   return absl::OkStatus();
 }
 
-absl::Status Interpreter::Cut(Words words) {
+absl::Status Cut(World& world, Arguments words) {
   std::optional<int> from;
   std::optional<int> to;
   if (const absl::Status link = ParseLink(words[0], &from, &to); !link.ok()) return link;
-  for (const auto& a : world_->nodes()) {
-    for (const auto& b : world_->nodes()) {
-      if (a != b && a->id == from.value_or(a->id) && b->id == to.value_or(b->id)) world_->network().Cut(a->id, b->id);
+  for (const auto& a : world.nodes()) {
+    for (const auto& b : world.nodes()) {
+      if (a != b && a->id == from.value_or(a->id) && b->id == to.value_or(b->id)) world.network().Cut(a->id, b->id);
     }
   }
   return absl::OkStatus();
 }
 
-absl::Status Interpreter::Isolate(Words words) {
-  const auto node = NodeOf(words[0]);
+absl::Status Isolate(World& world, Arguments words) {
+  const auto node = NodeOf(world, words[0]);
   if (!node.ok()) return node.status();
-  for (const auto& peer : world_->nodes()) {
+  for (const auto& peer : world.nodes()) {
     if (peer.get() == *node) continue;
-    world_->network().Cut((*node)->id, peer->id);
-    world_->network().Cut(peer->id, (*node)->id);
+    world.network().Cut((*node)->id, peer->id);
+    world.network().Cut(peer->id, (*node)->id);
   }
   return absl::OkStatus();
 }
 
-absl::Status Interpreter::Heal(Words words) {
+absl::Status Heal(World& world, Arguments words) {
   if (words.empty()) {
-    world_->network().HealAll();
+    world.network().HealAll();
     return absl::OkStatus();
   }
   std::optional<int> from;
   std::optional<int> to;
   if (const absl::Status link = ParseLink(words[0], &from, &to); !link.ok()) return link;
-  for (const auto& a : world_->nodes()) {
-    for (const auto& b : world_->nodes()) {
-      if (a->id == from.value_or(a->id) && b->id == to.value_or(b->id)) world_->network().Heal(a->id, b->id);
+  for (const auto& a : world.nodes()) {
+    for (const auto& b : world.nodes()) {
+      if (a->id == from.value_or(a->id) && b->id == to.value_or(b->id)) world.network().Heal(a->id, b->id);
     }
   }
   return absl::OkStatus();
+}
+
+}  // namespace
+
+std::vector<Verb> MessageVerbs() {
+  return {
+      {"tick TIME [NODE...]", 1, kMany, Tick},
+      {"campaign NODE", 1, 1, Campaign},
+      {"elect NODE", 1, 1, Elect},
+      {"run TIME", 1, 1, RunFor},
+      {"deliver [MESSAGES]", 0, 3, Deliver},
+      {"drop [MESSAGES]", 0, 3, Drop},
+      {"duplicate [MESSAGES]", 0, 3, Duplicate},
+      {"reorder [LINK] [TYPE] [= N...]", 0, kMany, Reorder},
+      {"newer-record LINK", 1, 1, NewerRecord},
+      {"hold [LINK] [TYPE]", 0, 2, Hold},
+      {"release [LINK] [TYPE]", 0, 2, Release},
+      {"stabilize [verbose]", 0, 1, Stabilize},
+      {"network", 0, 0, ShowNetwork},
+      {"connect NODE->NODE", 1, 1, Connect},
+      {"disconnect NODE->NODE", 1, 1, Disconnect},
+      {"cut LINK", 1, 1, Cut},
+      {"isolate NODE", 1, 1, Isolate},
+      {"heal [LINK]", 0, 1, Heal},
+  };
 }
 
 }  // namespace quorate::scenarios

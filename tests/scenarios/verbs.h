@@ -1,0 +1,42 @@
+// The verbs of the scenario language. Each is a function of the world and the words that follow it, and has a row at
+// the end of its file.
+#ifndef QUORATE_TESTS_SCENARIOS_VERBS_H_
+#define QUORATE_TESTS_SCENARIOS_VERBS_H_
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/types/span.h"
+#include "scenarios/world.h"
+
+namespace quorate::scenarios {
+
+using Arguments = absl::Span<const std::string>;
+
+struct Verb {
+  const char* usage;  // begins with the name
+  size_t arguments_min;
+  size_t arguments_max;
+  absl::Status (*run)(World& world, Arguments words);
+};
+inline constexpr size_t kMany = 100;
+
+std::vector<Verb> NodeVerbs();
+std::vector<Verb> MessageVerbs();
+std::vector<Verb> RequestVerbs();
+
+absl::StatusOr<Node*> NodeOf(World& world, absl::string_view word);
+absl::StatusOr<Node*> RunningNode(World& world, absl::string_view word);
+// All nodes when there are no words.
+absl::StatusOr<std::vector<Node*>> NodesOf(World& world, Arguments words);
+
+// A predicate of `expect`: nullopt when it holds, else the state that was found instead. An error: no such predicate.
+absl::StatusOr<std::optional<std::string>> CheckPredicate(World& world, Arguments words);
+
+}  // namespace quorate::scenarios
+
+#endif  // QUORATE_TESTS_SCENARIOS_VERBS_H_
