@@ -3,6 +3,6 @@ quorate_simulated(quorate_partition_simulated ROOMS partition DEPENDS quorate::b
 quorate_optimize_lightly(quorate_partition_simulated)
 
 quorate_test(partition
-  SOURCES invariants_test.cc mutants_test.cc random_test.cc replica_test.cc world.cc world_controller.cc world_disk.cc
-          world_producers.cc world_referee.cc
+  SOURCES invariants_test.cc model_controller.cc model_log.cc mutants_test.cc random_test.cc replica_test.cc world.cc
+          world_brokers.cc world_clients.cc world_referee.cc
   DEPENDS quorate_partition_simulated)

@@ -38,11 +38,11 @@ inline void OneFault(World& world, Xoshiro& random, int replicas) {
   switch (random.Below(8)) {
     case 0:
     case 1:
-      if (world.alive(id)) world.Crash(id);
+      if (world.alive(id)) world.brokers().Crash(id);
       return;
     case 2:
     case 3:
-      if (!world.alive(id)) world.Start(id);
+      if (!world.alive(id)) world.brokers().Start(id);
       return;
     case 4:
       world.CutLink(id, other);
@@ -51,10 +51,10 @@ inline void OneFault(World& world, Xoshiro& random, int replicas) {
       world.HealLinks();
       return;
     case 6:
-      world.MoveLeadership();
+      world.brokers().MoveLeadership();
       return;
     case 7:
-      world.Fence(id);
+      world.brokers().Fence(id);
       return;
   }
 }
@@ -66,20 +66,20 @@ inline Life LiveOnce(uint64_t seed) {
   for (int step = 0; step < 60; ++step) {
     world.RunFor(absl::Milliseconds(random.Below(step % 10 == 0 ? 600 : 40)));
     for (int producer = 0; producer < options.producers; ++producer) {
-      if (random.Below(2) == 0) world.Produce(producer);
+      if (random.Below(2) == 0) world.clients().Produce(producer);
     }
     if (random.Below(3) == 0) OneFault(world, random, options.replicas);
-    if (options.deletes_records && random.Below(8) == 0) world.DeleteRecords();
+    if (options.deletes_records && random.Below(8) == 0) world.clients().DeleteRecords();
   }
   world.HealLinks();
   world.StopDropping();
   for (int id = 1; id <= options.replicas; ++id) {
-    if (!world.alive(id)) world.Start(id);
+    if (!world.alive(id)) world.brokers().Start(id);
   }
   Life life;
   life.settled = world.RunUntil([&] { return world.Settled(); }, absl::Seconds(20));
-  world.CheckTheEnd();
-  life.violations = world.violations();
+  world.referee().CheckTheEnd();
+  life.violations = world.referee().violations();
   life.description = world.Describe();
   life.totals = world.totals();
   return life;

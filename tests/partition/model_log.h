@@ -1,0 +1,30 @@
+// A partition's log as plain data, in the place of the journal.
+#ifndef QUORATE_TESTS_PARTITION_MODEL_LOG_H_
+#define QUORATE_TESTS_PARTITION_MODEL_LOG_H_
+
+#include <cstdint>
+#include <vector>
+
+#include "partition/replica.h"
+
+namespace quorate::partition {
+
+struct StoredBatch {
+  BatchInfo info;
+  int64_t record = 0;  // stands for what is in it
+};
+
+struct ModelLog {
+  Offset start, high_watermark, end;
+  std::vector<EpochStart> epochs;
+  std::vector<StoredBatch> batches;  // also below the start, for what is known of producers
+
+  void Append(const std::vector<StoredBatch>& appended, Offset high_watermark_then);
+  void Change(const LogChange& change);
+  [[nodiscard]] StoredLog Opened() const;
+  [[nodiscard]] const StoredBatch* At(Offset offset) const;
+};
+
+}  // namespace quorate::partition
+
+#endif  // QUORATE_TESTS_PARTITION_MODEL_LOG_H_

@@ -1,0 +1,58 @@
+// Idempotent producers, which send five batches at a time until they are acknowledged, and an operator who deletes
+// records.
+#ifndef QUORATE_TESTS_PARTITION_WORLD_CLIENTS_H_
+#define QUORATE_TESTS_PARTITION_WORLD_CLIENTS_H_
+
+#include <cstdint>
+#include <vector>
+
+#include "partition/model_controller.h"
+#include "partition/stage.h"
+#include "partition/world_brokers.h"
+#include "partition/world_referee.h"
+
+namespace quorate::partition {
+
+class WorldClients {
+ public:
+  WorldClients(Stage& stage, ModelController& controller, WorldReferee& referee, WorldBrokers& brokers)
+      : stage_(stage),
+        controller_(controller),
+        referee_(referee),
+        brokers_(brokers),
+        producers_(static_cast<size_t>(stage.options.producers)) {}
+
+  void Produce(int producer);
+  void DeleteRecords();
+  [[nodiscard]] size_t Unacknowledged() const;
+
+ private:
+  struct Batch {
+    int64_t record = 0;
+    size_t number = 0;  // of this producer
+    BatchInfo info;
+    bool on_its_way = false;
+  };
+
+  struct Producer {
+    std::deque<Batch> open;  // not acknowledged yet, in order
+    int32_t next_sequence = 0;
+    size_t batches = 0;
+  };
+
+  void SendOpen(int producer);
+  void OnProduceRequest(int id, int producer, const Batch& batch);
+  void OnProduceAnswer(int producer, int64_t record, int16_t error, Offset offset);
+
+  Stage& stage_;
+  ModelController& controller_;
+  WorldReferee& referee_;
+  WorldBrokers& brokers_;
+
+  std::vector<Producer> producers_;
+  int64_t last_record_ = 0;
+};
+
+}  // namespace quorate::partition
+
+#endif  // QUORATE_TESTS_PARTITION_WORLD_CLIENTS_H_

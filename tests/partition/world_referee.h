@@ -1,0 +1,45 @@
+// Looks at each step of a World whether the promises in world.h hold.
+#ifndef QUORATE_TESTS_PARTITION_WORLD_REFEREE_H_
+#define QUORATE_TESTS_PARTITION_WORLD_REFEREE_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "partition/model_controller.h"
+#include "partition/stage.h"
+
+namespace quorate::partition {
+
+class WorldReferee {
+ public:
+  WorldReferee(Stage& stage, ModelController& controller) : stage_(stage), controller_(controller) {}
+
+  void Complain(std::string what);
+  void Check(int id);
+  void CheckMember(NodeId member);
+  void CheckTheEnd();
+  void OnAcknowledged(int64_t record, Offset offset);
+  void OnProduced(int64_t record, int producer, int64_t sequence) { sequence_of_[record] = {producer, sequence}; }
+  void OnDeleted(Offset below) { deleted_below_ = std::max(deleted_below_, below); }
+
+  [[nodiscard]] Offset deleted_below() const { return deleted_below_; }
+  [[nodiscard]] const std::vector<std::string>& violations() const { return violations_; }
+
+ private:
+  Stage& stage_;
+  ModelController& controller_;
+
+  std::map<int64_t, Offset> acknowledged_;  // by record
+  std::map<int64_t, int64_t> shown_;        // offset -> record, of all that was ever below a high watermark
+  std::map<int64_t, std::pair<int, int64_t>> sequence_of_;  // record -> producer, its number there
+  Offset deleted_below_;
+  std::vector<std::string> violations_;
+};
+
+}  // namespace quorate::partition
+
+#endif  // QUORATE_TESTS_PARTITION_WORLD_REFEREE_H_
