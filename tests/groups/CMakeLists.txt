@@ -4,10 +4,10 @@ quorate_simulated(quorate_groups_simulated ROOMS groups DEPENDS quorate::base qu
 quorate_optimize_lightly(quorate_groups_simulated)
 
 quorate_test(groups
-  SOURCES assignor_test.cc classic_group_test.cc consumer_group_test.cc consumer_random_test.cc
-          consumer_records_test.cc consumer_world.cc consumer_world_classic.cc damage_test.cc group_table_test.cc
-          mixed_group_test.cc mutants_test.cc offsets_test.cc random_test.cc records_test.cc static_members_test.cc
-          subscription_test.cc world.cc world_members.cc world_referee.cc
+  SOURCES assignor_test.cc classic_group_test.cc consumer_group_test.cc consumer_random_test.cc consumer_records_test.cc
+          consumer_world.cc damage_test.cc group_table_test.cc mixed_group_test.cc model_consumer.cc mutants_test.cc
+          offsets_test.cc random_test.cc records_test.cc static_members_test.cc subscription_test.cc world_host.cc
+          world_members.cc world_referee.cc
   DEPENDS quorate_groups_simulated)
 # Requests are written with the fields that matter.
 target_compile_options(test_groups PRIVATE -Wno-missing-field-initializers)

@@ -37,22 +37,22 @@ inline void OneFault(World& world, Xoshiro& random, int members) {
     case 0:
     case 1:
     case 2:
-      if (!world.alive(member)) return world.StartMember(member);
-      return world.SuspendMember(member);
+      if (!world.members().alive(member)) return world.members().StartMember(member);
+      return world.members().SuspendMember(member);
     case 3:
-      if (world.alive(member)) world.CrashMember(member);
+      if (world.members().alive(member)) world.members().CrashMember(member);
       return;
     case 4:
-      if (world.alive(member)) world.StopMember(member);
+      if (world.members().alive(member)) world.members().StopMember(member);
       return;
     case 5:
       // Restarted at once: its former life isn't over yet for the others.
-      if (world.alive(member)) world.CrashMember(member);
-      return world.StartMember(member);
+      if (world.members().alive(member)) world.members().CrashMember(member);
+      return world.members().StartMember(member);
     case 6:
-      return world.AskForStrayId();
+      return world.members().AskForStrayId();
     case 7:
-      return world.DeleteOffset();
+      return world.members().DeleteOffset();
   }
 }
 
@@ -63,22 +63,22 @@ inline Life LiveOnce(uint64_t seed) {
   for (int step = 0; step < 40; ++step) {
     world.RunFor(absl::Milliseconds(random.Below(step % 8 == 0 ? 20'000 : 3000)));
     OneFault(world, random, options.members);
-    world.CheckReplay();
+    world.host().CheckReplay();
   }
   world.StopFailing();
   for (int member = 0; member < options.members; ++member) {
-    if (!world.alive(member)) world.StartMember(member);
+    if (!world.members().alive(member)) world.members().StartMember(member);
   }
   Life life;
   // A fenced member stops, and somebody starts it again.
   for (int i = 0; i < 30 && !life.settled; ++i) {
-    life.settled = world.RunUntil([&] { return world.Settled(); }, absl::Seconds(10));
+    life.settled = world.RunUntil([&] { return world.members().Settled(); }, absl::Seconds(10));
     for (int member = 0; member < options.members; ++member) {
-      if (!world.alive(member)) world.StartMember(member);
+      if (!world.members().alive(member)) world.members().StartMember(member);
     }
   }
   world.RunFor(absl::Seconds(40));
-  world.CheckTheEnd();
+  world.host().CheckTheEnd();
   life.violations = world.violations();
   life.description = world.Describe();
   life.totals = world.totals();

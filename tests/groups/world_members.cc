@@ -1,9 +1,15 @@
-// What the members do: as Kafka's consumers, with one request at a time.
-#include "absl/strings/str_cat.h"
+#include "groups/world_members.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
 #include "groups/member.h"
-#include "groups/world.h"
 #include "wire/errors.h"
 
 namespace quorate::groups {
@@ -21,7 +27,7 @@ std::vector<int32_t> PartitionsOf(const std::string& assignment) {
 
 }  // namespace
 
-void World::StartMember(int number) {
+void WorldMembers::StartMember(int number) {
   Member& m = member(number);
   m.alive = true;
   m.id.clear();
@@ -29,7 +35,7 @@ void World::StartMember(int number) {
   Join(number);
 }
 
-void World::CrashMember(int number) {
+void WorldMembers::CrashMember(int number) {
   Member& m = member(number);
   m.alive = false;
   m.working = false;
@@ -37,21 +43,23 @@ void World::CrashMember(int number) {
   ++m.life;
 }
 
-void World::StopMember(int number) {
+void WorldMembers::StopMember(int number) {
   Member& m = member(number);
   wire::LeaveGroupRequest leave{.group_id = "g", .members = {{.member_id = m.id, .group_instance_id = m.instance}}};
   if (!m.id.empty()) Ask(number, leave, 5, [](const Response&) {});
   CrashMember(number);
 }
 
-void World::SuspendMember(int number) { member(number).suspended_for = absl::Seconds(5) + Below(absl::Seconds(20)); }
+void WorldMembers::SuspendMember(int number) {
+  member(number).suspended_for = absl::Seconds(5) + stage_.Below(absl::Seconds(20));
+}
 
-void World::AskForStrayId() {
+void WorldMembers::AskForStrayId() {
   Ask(0, JoinRequest({.session_ms = kSessionMs}), 9, [](const Response&) {});
 }
 
 // One that no member of the group needs.
-void World::DeleteOffset() {
+void WorldMembers::DeleteOffset() {
   wire::OffsetDeleteRequest request{.group_id = "simple", .topics = {{.name = "t", .partitions = {{0}}}}};
   wire::OffsetCommitRequest commit;
   commit.group_id = "simple";
@@ -60,35 +68,35 @@ void World::DeleteOffset() {
   Ask(0, request, 0, [](const Response&) {});
 }
 
-void World::Join(int number) {
+void WorldMembers::Join(int number) {
   Member& m = member(number);
   m.working = false;
   JoinFields fields{.id = m.id, .session_ms = kSessionMs, .instance = m.instance};
   Ask(number, JoinRequest(fields), 9,
       [=, this](const Response& r) { OnJoined(number, std::get<wire::JoinGroupResponse>(r)); });
   // Sometimes it doesn't want to wait, and asks again.
-  if (random_.Below(20) != 0) return;
+  if (stage_.random.Below(20) != 0) return;
   ++m.life;
-  After(Below(absl::Seconds(2)), [=, this, life = m.life] {
+  stage_.After(stage_.Below(absl::Seconds(2)), [=, this, life = m.life] {
     if (member(number).life == life) Join(number);
   });
 }
 
-void World::JoinLater(int number, int16_t error) {
+void WorldMembers::JoinLater(int number, int16_t error) {
   Member& m = member(number);
   m.working = false;
   if (error == wire::kUnknownMemberId) m.id.clear();
   if (error == wire::kFencedInstanceId) {
-    ++totals_.fenced;
+    ++stage_.totals.fenced;
     return CrashMember(number);
   }
-  if (error == wire::kUnknownMemberId || error == wire::kIllegalGeneration) ++totals_.fenced;
-  After(Below(absl::Milliseconds(200)), [=, this, life = m.life] {
+  if (error == wire::kUnknownMemberId || error == wire::kIllegalGeneration) ++stage_.totals.fenced;
+  stage_.After(stage_.Below(absl::Milliseconds(200)), [=, this, life = m.life] {
     if (member(number).life == life) Join(number);
   });
 }
 
-void World::OnJoined(int number, const wire::JoinGroupResponse& answer) {
+void WorldMembers::OnJoined(int number, const wire::JoinGroupResponse& answer) {
   Member& m = member(number);
   if (answer.error_code == wire::kMemberIdRequired) {
     m.id = answer.member_id;
@@ -97,9 +105,9 @@ void World::OnJoined(int number, const wire::JoinGroupResponse& answer) {
   if (answer.error_code != 0) return JoinLater(number, answer.error_code);
   m.id = answer.member_id;
   m.generation = answer.generation_id;
-  totals_.generations = std::max(totals_.generations, m.generation);
+  stage_.totals.generations = std::max(stage_.totals.generations, m.generation);
   std::map<std::string, std::vector<int32_t>> shares;
-  for (int32_t p = 0; p < options_.partitions && !answer.members.empty() && !answer.skip_assignment; ++p) {
+  for (int32_t p = 0; p < stage_.options.partitions && !answer.members.empty() && !answer.skip_assignment; ++p) {
     // Another one gets the first each time, so that partitions move.
     const auto turn = static_cast<size_t>(p + answer.generation_id) % answer.members.size();
     shares[answer.members[turn].member_id].push_back(p);
@@ -115,7 +123,7 @@ void World::OnJoined(int number, const wire::JoinGroupResponse& answer) {
   Ask(number, sync, 5, [=, this](const Response& r) { OnSynced(number, std::get<wire::SyncGroupResponse>(r)); });
 }
 
-void World::OnSynced(int number, const wire::SyncGroupResponse& answer) {
+void WorldMembers::OnSynced(int number, const wire::SyncGroupResponse& answer) {
   if (answer.error_code != 0) return JoinLater(number, answer.error_code);
   const std::vector<int32_t> partitions = PartitionsOf(answer.assignment);
   member(number).positions.clear();
@@ -126,7 +134,7 @@ void World::OnSynced(int number, const wire::SyncGroupResponse& answer) {
   Ask(number, fetch, 9, [=, this](const Response& r) { OnFetched(number, std::get<wire::OffsetFetchResponse>(r)); });
 }
 
-void World::OnFetched(int number, const wire::OffsetFetchResponse& answer) {
+void WorldMembers::OnFetched(int number, const wire::OffsetFetchResponse& answer) {
   Member& m = member(number);
   if (answer.groups.at(0).error_code != 0) return JoinLater(number, answer.groups[0].error_code);
   for (const auto& partition : answer.groups[0].topics.at(0).partitions) {
@@ -137,15 +145,15 @@ void World::OnFetched(int number, const wire::OffsetFetchResponse& answer) {
 }
 
 // Reads for a while, and commits or says that it lives.
-void World::Work(int number) {
+void WorldMembers::Work(int number) {
   Member& m = member(number);
-  const absl::Duration pause = Below(absl::Seconds(3)) + std::exchange(m.suspended_for, absl::ZeroDuration());
-  After(pause, [=, this, life = m.life] {
+  const absl::Duration pause = stage_.Below(absl::Seconds(3)) + std::exchange(m.suspended_for, absl::ZeroDuration());
+  stage_.After(pause, [=, this, life = m.life] {
     Member& m = member(number);
     if (m.life != life) return;
-    for (auto& [partition, position] : m.positions) position += static_cast<int64_t>(random_.Below(5));
+    for (auto& [partition, position] : m.positions) position += static_cast<int64_t>(stage_.random.Below(5));
     const auto go_on = [=, this](int16_t error) { error == 0 ? Work(number) : JoinLater(number, error); };
-    if (random_.Below(2) == 0 && !m.positions.empty()) return Commit(number, go_on);
+    if (stage_.random.Below(2) == 0 && !m.positions.empty()) return Commit(number, go_on);
     const wire::HeartbeatRequest beat{
         .group_id = "g", .generation_id = m.generation, .member_id = m.id, .group_instance_id = m.instance};
     Ask(number, beat, 4, [=, this](const Response& r) {
@@ -157,7 +165,7 @@ void World::Work(int number) {
   });
 }
 
-void World::Commit(int number, const std::function<void(int16_t)>& done) {
+void WorldMembers::Commit(int number, const std::function<void(int16_t)>& done) {
   const Member& m = member(number);
   wire::OffsetCommitRequest request;
   request.group_id = "g";
@@ -172,6 +180,41 @@ void World::Commit(int number, const std::function<void(int16_t)>& done) {
   Ask(number, request, 9, [done](const Response& r) {
     done(std::get<wire::OffsetCommitResponse>(r).topics.at(0).partitions.at(0).error_code);
   });
+}
+
+void WorldMembers::Ask(int number, Request request, int16_t version, std::function<void(const Response&)> done) {
+  const auto back = [this, number, life = member(number).life, done = std::move(done)](const Response& response) {
+    stage_.After(stage_.Below(stage_.options.delay_max), [this, number, life, done, response] {
+      if (member(number).life == life) done(response);
+    });
+  };
+  stage_.After(stage_.Below(stage_.options.delay_max), [this, number, version, request = std::move(request), back] {
+    host_.Receive(number, request, version, back);
+  });
+}
+
+bool WorldMembers::Settled() const {
+  std::set<int32_t> owned;
+  size_t sum = 0;
+  std::set<int32_t> generations;
+  for (const Member& m : members_) {
+    if (!m.alive || !m.working) return false;
+    generations.insert(m.generation);
+    sum += m.positions.size();
+    for (const auto& [partition, position] : m.positions) owned.insert(partition);
+  }
+  return generations.size() == 1 && sum == owned.size() &&
+         owned.size() == static_cast<size_t>(stage_.options.partitions);
+}
+
+std::string WorldMembers::Describe() const {
+  std::string text;
+  for (const Member& m : members_) {
+    absl::StrAppend(&text, "\n", m.id, m.alive ? "" : " (dead)", m.working ? " works" : "", " generation ",
+                    m.generation, " partitions");
+    for (const auto& [partition, position] : m.positions) absl::StrAppend(&text, " ", partition, "@", position);
+  }
+  return text;
 }
 
 }  // namespace quorate::groups

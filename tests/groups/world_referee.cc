@@ -1,9 +1,14 @@
+#include "groups/world_referee.h"
+
 #include <algorithm>
+#include <memory>
+#include <optional>
+#include <set>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
 #include "groups/records.h"
-#include "groups/world.h"
-#include "wire/errors.h"
 
 namespace quorate::groups {
 namespace {
@@ -49,38 +54,38 @@ std::vector<Record> Compacted(const std::vector<Record>& log) {
 
 }  // namespace
 
-void World::Complain(std::string what) {
+void WorldReferee::Complain(std::string what) {
   if (violations_.size() < 10) violations_.push_back(std::move(what));
 }
 
-void World::CheckAnswer(const Open& open, const Response& response) {
-  if (const auto* commit = std::get_if<wire::OffsetCommitRequest>(&open.request)) {
+void WorldReferee::CheckAnswer(const Request& request, const OffsetByPartition& floor, const Response& response) {
+  if (const auto* commit = std::get_if<wire::OffsetCommitRequest>(&request)) {
     if (commit->group_id != "g") return;
     const auto& answer = std::get<wire::OffsetCommitResponse>(response);
     for (size_t i = 0; i < commit->topics[0].partitions.size(); ++i) {
       if (answer.topics.at(0).partitions.at(i).error_code != 0) continue;
       int64_t& highest = acknowledged_[commit->topics[0].partitions[i].partition_index];
       highest = std::max(highest, commit->topics[0].partitions[i].committed_offset);
-      ++totals_.commits;
+      ++stage_.totals.commits;
     }
   }
   if (const auto* fetch = std::get_if<wire::OffsetFetchResponse>(&response)) {
     if (fetch->groups.at(0).error_code != 0) return;
     for (const auto& partition : fetch->groups[0].topics.at(0).partitions) {
-      const auto before = open.acknowledged.find(partition.partition_index);
-      if (before == open.acknowledged.end() || partition.committed_offset >= before->second) continue;
+      const auto before = floor.find(partition.partition_index);
+      if (before == floor.end() || partition.committed_offset >= before->second) continue;
       Complain(absl::StrCat("partition ", partition.partition_index, " is back at ", partition.committed_offset,
                             ", though ", before->second, " was acknowledged"));
     }
   }
-  if (const auto* sync = std::get_if<wire::SyncGroupRequest>(&open.request)) {
+  if (const auto* sync = std::get_if<wire::SyncGroupRequest>(&request)) {
     const auto& answer = std::get<wire::SyncGroupResponse>(response);
     if (answer.error_code != 0) return;
     CheckClaim(*sync, answer.assignment);
   }
 }
 
-void World::CheckClaim(const wire::SyncGroupRequest& sync, const std::string& assignment) {
+void WorldReferee::CheckClaim(const wire::SyncGroupRequest& sync, const std::string& assignment) {
   const std::string who = sync.group_instance_id.value_or(sync.member_id);
   for (const char digit : assignment) {
     if (digit == ',') continue;
@@ -92,63 +97,36 @@ void World::CheckClaim(const wire::SyncGroupRequest& sync, const std::string& as
 }
 
 // Once nobody is left, the generations may begin anew.
-void World::LookAtLog(const std::vector<Record>& records) {
+void WorldReferee::LookAtLog(const std::vector<Record>& records) {
   for (const Record& record : records) {
     if (record.key != EncodeGroupKey("g")) continue;
     if (!record.value.has_value() || DecodeGroupValue(*record.value)->members.empty()) owners_.clear();
   }
 }
 
-void World::CheckReplay() {
-  if (coordinator_ == nullptr || !appending_.empty()) return;
+void WorldReferee::CompareWithLog(Coordinator* coordinator, const std::vector<Record>& whole) {
   const auto described =
-      Probe<wire::DescribeGroupsResponse>(coordinator_.get(), Time(), wire::DescribeGroupsRequest{{"g"}}, 6);
+      Probe<wire::DescribeGroupsResponse>(coordinator, stage_.Time(), wire::DescribeGroupsRequest{{"g"}}, 6);
   const bool stable = described.groups.at(0).group_state == "Stable";
-  const std::string known = Known(coordinator_.get(), Time(), stable);
-  for (const std::vector<Record>& log : {log_, Compacted(log_)}) {
+  const std::string known = Known(coordinator, stage_.Time(), stable);
+  for (const std::vector<Record>& log : {whole, Compacted(whole)}) {
     Xoshiro random(1);
     const std::unique_ptr<Coordinator> other = Coordinator::Make({}, &random);
-    for (const Record& record : log) {
-      const std::optional<absl::string_view> value =
-          record.value.has_value() ? std::optional<absl::string_view>(*record.value) : std::nullopt;
-      if (!other->Replay(record.key, value).ok()) Complain("a record can't be read");
-    }
+    ReplayInto(other.get(), log);
     Effects effects;
-    other->Start(Time(), topics_.image(), &effects);
-    const std::string read = Known(other.get(), Time(), stable);
+    other->Start(stage_.Time(), stage_.topics.image(), &effects);
+    const std::string read = Known(other.get(), stage_.Time(), stable);
     if (read != known) Complain(absl::StrCat("the log says ", read, ", the coordinator ", known));
-    ++totals_.replays_compared;
+    ++stage_.totals.replays_compared;
   }
 }
 
-void World::CheckTheEnd() {
-  CheckReplay();
-  for (const auto& [token, open] : open_) {
-    if (now_ - open.since > absl::Seconds(30)) Complain(absl::StrCat("request ", token, " was never answered"));
+void WorldReferee::ReplayInto(Coordinator* other, const std::vector<Record>& log) {
+  for (const Record& record : log) {
+    const std::optional<absl::string_view> value =
+        record.value.has_value() ? std::optional<absl::string_view>(*record.value) : std::nullopt;
+    if (!other->Replay(record.key, value).ok()) Complain("a record can't be read");
   }
-}
-
-bool World::Settled() const {
-  std::set<int32_t> owned;
-  size_t sum = 0;
-  std::set<int32_t> generations;
-  for (const Member& m : members_) {
-    if (!m.alive || !m.working) return false;
-    generations.insert(m.generation);
-    sum += m.positions.size();
-    for (const auto& [partition, position] : m.positions) owned.insert(partition);
-  }
-  return generations.size() == 1 && sum == owned.size() && owned.size() == static_cast<size_t>(options_.partitions);
-}
-
-std::string World::Describe() const {
-  std::string text = absl::StrCat("open ", open_.size(), ", held ", held_.size(), ", appending ", appending_.size());
-  for (const Member& m : members_) {
-    absl::StrAppend(&text, "\n", m.id, m.alive ? "" : " (dead)", m.working ? " works" : "", " generation ",
-                    m.generation, " partitions");
-    for (const auto& [partition, position] : m.positions) absl::StrAppend(&text, " ", partition, "@", position);
-  }
-  return text;
 }
 
 }  // namespace quorate::groups

@@ -1,0 +1,99 @@
+// A consumer of a ConsumerWorld, in either protocol. It makes requests and takes answers; the world carries them.
+#ifndef QUORATE_TESTS_GROUPS_MODEL_CONSUMER_H_
+#define QUORATE_TESTS_GROUPS_MODEL_CONSUMER_H_
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/xoshiro.h"
+#include "groups/consumer_group.h"
+#include "groups/topics.h"
+
+namespace quorate::groups {
+
+struct ConsumerTotals {
+  int64_t moves = 0;  // partitions that a consumer began to read
+  int64_t fenced = 0;
+  int64_t restarts = 0;
+  int64_t revocations = 0;
+};
+
+// The part of the world that consumers see.
+struct ConsumerStage {
+  explicit ConsumerStage(uint64_t seed) : random(seed) {}
+
+  Xoshiro random;
+  Topics topics;
+  Now now{.time = Instant::FromNanos(1), .wall_ms = 1};
+  std::vector<std::string> violations;
+  ConsumerTotals totals;
+};
+
+struct ConsumerSettings {
+  std::string id;
+  std::optional<std::string> instance;
+  std::optional<std::string> assignor;
+  bool classic = false;  // speaks the classic protocol
+  // A classic consumer that is eager gives up everything before it joins. The others say which partitions they still
+  // read, and join once more when they had to give one up.
+  bool eager = false;
+};
+
+class ModelConsumer {
+ public:
+  ModelConsumer(ConsumerStage* stage, ConsumerSettings settings) : stage_(stage), settings_(std::move(settings)) {}
+
+  void Subscribe(std::vector<std::string> topics, std::string expression);
+  // Does the work that is due, and returns the request to send now.
+  std::optional<Request> Poll();
+  void OnAnswer(Instant sent, const Response& response);
+  // `for_good`: a static member gives its place up.
+  [[nodiscard]] Request Leave(bool for_good) const;
+
+  [[nodiscard]] const ConsumerSettings& settings() const { return settings_; }
+  [[nodiscard]] const std::set<PartitionId>& reads() const { return reads_; }
+  [[nodiscard]] bool joined() const { return epoch_ != 0; }
+  [[nodiscard]] bool settled() const {
+    return joined() && !told_.has_value() && (!settings_.classic || next_ == Next::kBeat);
+  }
+
+ private:
+  enum class Next : uint8_t { kJoin, kSync, kBeat };
+
+  void Tell(std::set<PartitionId> partitions);
+  void Obey();
+  void GiveUp();
+
+  Request Beat();
+  void OnHeartbeat(Instant sent, const wire::ConsumerGroupHeartbeatResponse& response);
+
+  Request BeatClassic();
+  Request JoinClassic();
+  void OnJoined(const wire::JoinGroupResponse& response);
+  void OnSynced(const wire::SyncGroupResponse& response);
+  void OnBeaten(int16_t error);
+
+  ConsumerStage* stage_;
+  ConsumerSettings settings_;
+  std::vector<std::string> topics_;
+  std::string expression_;
+
+  Next next_ = Next::kJoin;  // in the classic protocol
+  int32_t epoch_ = 0;
+  std::set<PartitionId> reads_;
+  std::optional<std::set<PartitionId>> told_;  // what it will read from `obeys_at_` on
+  Instant obeys_at_;
+  bool says_all_ = true;     // an answer was lost
+  bool says_reads_ = false;  // what it reads has changed
+  Instant beats_at_;
+  Instant asked_;  // when it sent the last request, if it speaks the classic protocol
+  Instant heard_;  // when it sent the last request that was answered
+};
+
+}  // namespace quorate::groups
+
+#endif  // QUORATE_TESTS_GROUPS_MODEL_CONSUMER_H_

@@ -1,0 +1,57 @@
+// The ground that all parts of a World stand on: time, dice and the topic.
+#ifndef QUORATE_TESTS_GROUPS_STAGE_H_
+#define QUORATE_TESTS_GROUPS_STAGE_H_
+
+#include <cstdint>
+#include <map>
+
+#include "absl/time/time.h"
+#include "base/xoshiro.h"
+#include "groups/coordinator.h"
+#include "groups/topics.h"
+#include "support/agenda.h"
+
+namespace quorate::groups {
+
+struct WorldOptions {
+  uint64_t seed = 1;
+  int members = 3;
+  int partitions = 5;
+  int static_members = 1;  // the first ones
+  int fail_permille = 0;   // of appends
+  absl::Duration delay_max = absl::Milliseconds(20);
+  absl::Duration append_max = absl::Milliseconds(10);
+  absl::Duration initial_rebalance_delay = absl::ZeroDuration();
+};
+
+// The events of a run, counted.
+struct WorldTotals {
+  int generations = 0;
+  int commits = 0;
+  int fenced = 0;  // requests of former lives and old generations
+  int coordinators = 0;
+  int replays_compared = 0;
+};
+
+using OffsetByPartition = std::map<int32_t, int64_t>;
+
+struct Stage : testing::Agenda {
+  explicit Stage(const WorldOptions& given) : options(given), random(given.seed) {
+    topics.Create("t", options.partitions);
+  }
+
+  absl::Duration Below(absl::Duration max) {
+    return absl::Microseconds(random.Below(static_cast<uint64_t>(absl::ToInt64Microseconds(max)) + 1));
+  }
+
+  Now Time() const { return {.time = now(), .wall_ms = 1'000'000 + now().nanos() / 1'000'000}; }
+
+  WorldOptions options;
+  Xoshiro random;
+  Topics topics;
+  WorldTotals totals;
+};
+
+}  // namespace quorate::groups
+
+#endif  // QUORATE_TESTS_GROUPS_STAGE_H_

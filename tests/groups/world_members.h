@@ -1,0 +1,66 @@
+// The members of a World. They behave as Kafka's consumers do, with one request at a time.
+#ifndef QUORATE_TESTS_GROUPS_WORLD_MEMBERS_H_
+#define QUORATE_TESTS_GROUPS_WORLD_MEMBERS_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "groups/stage.h"
+#include "groups/world_host.h"
+
+namespace quorate::groups {
+
+class WorldMembers {
+ public:
+  WorldMembers(Stage& stage, WorldHost& host) : stage_(stage), host_(host) {
+    for (int i = 0; i < stage.options.members; ++i) {
+      Member& member = members_.emplace_back();
+      if (i < stage.options.static_members) member.instance = absl::StrCat("i", i);
+    }
+  }
+
+  void StartMember(int number);
+  void CrashMember(int number);
+  void StopMember(int number);     // it says good-bye
+  void SuspendMember(int number);  // for so long that others think that it is dead; then it goes on as if nothing was
+  void AskForStrayId();            // somebody gets a member id, and never comes back
+  void DeleteOffset();
+  [[nodiscard]] bool Settled() const;
+  [[nodiscard]] std::string Describe() const;
+  [[nodiscard]] bool alive(int member) const { return members_[static_cast<size_t>(member)].alive; }
+
+ private:
+  struct Member {
+    bool alive = false;
+    int life = 0;
+    std::optional<std::string> instance;
+    std::string id;
+    int32_t generation = -1;
+    bool working = false;
+    OffsetByPartition positions;  // of the partitions that it has
+    absl::Duration suspended_for;
+  };
+
+  Member& member(int number) { return members_[static_cast<size_t>(number)]; }
+  void Join(int number);
+  void JoinLater(int number, int16_t error);
+  void OnJoined(int number, const wire::JoinGroupResponse& answer);
+  void OnSynced(int number, const wire::SyncGroupResponse& answer);
+  void OnFetched(int number, const wire::OffsetFetchResponse& answer);
+  void Work(int number);
+  void Commit(int number, const std::function<void(int16_t)>& done);
+  // The answer comes back to the member unless that has crashed since.
+  void Ask(int number, Request request, int16_t version, std::function<void(const Response&)> done);
+
+  Stage& stage_;
+  WorldHost& host_;
+
+  std::vector<Member> members_;
+};
+
+}  // namespace quorate::groups
+
+#endif  // QUORATE_TESTS_GROUPS_WORLD_MEMBERS_H_

@@ -1,0 +1,40 @@
+// Looks at each answer and at the log of a World whether the promises in world.h hold.
+#ifndef QUORATE_TESTS_GROUPS_WORLD_REFEREE_H_
+#define QUORATE_TESTS_GROUPS_WORLD_REFEREE_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "groups/stage.h"
+
+namespace quorate::groups {
+
+class WorldReferee {
+ public:
+  explicit WorldReferee(Stage& stage) : stage_(stage) {}
+
+  void Complain(std::string what);
+  // `floor`: the offsets that were acknowledged when the request came.
+  void CheckAnswer(const Request& request, const OffsetByPartition& floor, const Response& response);
+  void LookAtLog(const std::vector<Record>& records);
+  void CompareWithLog(Coordinator* coordinator, const std::vector<Record>& whole);
+  void ReplayInto(Coordinator* other, const std::vector<Record>& log);
+  [[nodiscard]] const OffsetByPartition& acknowledged() const { return acknowledged_; }
+  [[nodiscard]] const std::vector<std::string>& violations() const { return violations_; }
+
+ private:
+  void CheckClaim(const wire::SyncGroupRequest& sync, const std::string& assignment);
+
+  Stage& stage_;
+
+  OffsetByPartition acknowledged_;                             // the highest by partition
+  std::map<std::pair<int32_t, int32_t>, std::string> owners_;  // by generation and partition
+  std::vector<std::string> violations_;
+};
+
+}  // namespace quorate::groups
+
+#endif  // QUORATE_TESTS_GROUPS_WORLD_REFEREE_H_
