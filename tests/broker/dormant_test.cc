@@ -16,7 +16,7 @@ bool IsrsBecome(ReplicasCluster& cluster, size_t size) {
   return cluster.RunUntil(
       [&] {
         for (int index = 0; index < kDormant; ++index) {
-          if (cluster.Partition(index).isr.size() != size) return false;
+          if (cluster.controller().Partition(index).isr.size() != size) return false;
         }
         return true;
       },
@@ -38,8 +38,8 @@ TEST_CASE("The first record wakes its partition on all brokers, also on those th
   const uint64_t seed = GENERATE(range(1u, 21u));
   ReplicasCluster cluster(
       {.seed = seed, .partitions = kDormant, .min_insync_replicas = 3, .metadata_delay_max = absl::Milliseconds(100)});
-  cluster.Produce(0);
-  REQUIRE(cluster.RunUntil([&] { return cluster.all_acknowledged(); }, absl::Milliseconds(450)));
+  cluster.clients().Produce(0);
+  REQUIRE(cluster.RunUntil([&] { return cluster.clients().all_acknowledged(); }, absl::Milliseconds(450)));
   for (int id = 1; id <= 3; ++id) CHECK(cluster.LogsOn(id) == 1);
   CHECK(cluster.totals().isr_changes == 0);
 }
@@ -48,8 +48,8 @@ TEST_CASE("A broker that was away when a partition woke is woken when it is back
   ReplicasCluster cluster({.partitions = kDormant});
   cluster.Crash(2, testing::Survival::kNone);
   REQUIRE(IsrsBecome(cluster, 2));
-  cluster.Produce(0);
-  REQUIRE(cluster.RunUntil([&] { return cluster.all_acknowledged(); }, absl::Seconds(1)));
+  cluster.clients().Produce(0);
+  REQUIRE(cluster.RunUntil([&] { return cluster.clients().all_acknowledged(); }, absl::Seconds(1)));
   cluster.Start(2);
   REQUIRE(IsrsBecome(cluster, 3));
   CHECK(cluster.LogsOn(2) == 1);

@@ -1,10 +1,12 @@
 #include "broker/replicas_cluster.h"
 
-#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <utility>
 
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "broker/replicas_cluster_link.h"
-#include "quorate/status.h"
+#include "broker/slow_executors.h"
 #include "support/catch.h"
 
 namespace quorate::broker {
@@ -14,76 +16,64 @@ constexpr char kPath[] = "/data";
 
 }  // namespace
 
-ReplicasCluster::ReplicasCluster(ClusterOptions options)
-    : options_(options), random_(options.seed), controller_(ControllerFor(options), options.seed) {
-  newest_.image = MetadataImage::Empty();
-  producers_.resize(static_cast<size_t>(options_.producers));
-  nodes_.push_back(nullptr);
-  for (int id = 1; id <= options_.brokers; ++id) {
-    nodes_.push_back(std::make_unique<Node>(options_.seed * 100 + static_cast<uint64_t>(id)));
-    Node& self = node(id);
-    self.link = std::make_shared<Link>(this, id);
+ReplicasCluster::ReplicasCluster(const ClusterOptions& options) : stage_(options) {
+  stage_.nodes.push_back(nullptr);
+  for (int id = 1; id <= stage_.options.brokers; ++id) {
+    stage_.nodes.push_back(std::make_unique<ClusterNode>(stage_.options.seed * 100 + static_cast<uint64_t>(id)));
+    ClusterNode& self = stage_.node(id);
+    links_.try_emplace(id, stage_, controller_, calls_, id);
     REQUIRE(self.files.CreateDirectories(kPath).ok());
     REQUIRE(self.files.SyncDirectory("/").ok());
     Start(id);
   }
-  Tick();
+  controller_.Tick();
   REQUIRE(RunUntil(
       [&] {
-        for (int id = 1; id <= options_.brokers; ++id) {
-          const BrokerInfo* broker = controller_.image()->FindBroker(NodeId(id));
+        for (int id = 1; id <= stage_.options.brokers; ++id) {
+          const BrokerInfo* broker = controller_.quorum().image()->FindBroker(NodeId(id));
           if (broker == nullptr || broker->fenced) return false;
         }
         return true;
       },
       absl::Seconds(5)));
-  topic_ = controller_.Create({"orders", options_.partitions, options_.brokers, {}}).id;
-  Publish();
+  controller_.CreateTopic();
 }
 
 ReplicasCluster::~ReplicasCluster() {
-  for (int id = 1; id <= options_.brokers; ++id) {
-    if (alive(id)) Crash(id, testing::Survival::kAll);
+  for (int id = 1; id <= stage_.options.brokers; ++id) {
+    if (stage_.alive(id)) Crash(id, testing::Survival::kAll);
   }
-  executor_.RunFor(absl::Seconds(1));
+  stage_.executor.RunFor(absl::Seconds(1));
 }
 
 bool ReplicasCluster::RunUntil(const std::function<bool()>& done, absl::Duration time) {
-  const Instant end = clock_.Now() + time;
-  while (clock_.Now() < end) {
+  const Instant end = stage_.clock.Now() + time;
+  while (stage_.clock.Now() < end) {
     if (done()) return true;
     RunFor(absl::Milliseconds(10));
   }
   return done();
 }
 
-absl::Duration ReplicasCluster::Below(absl::Duration max) {
-  return absl::Microseconds(1 + random_.Below(static_cast<uint64_t>(absl::ToInt64Microseconds(max))));
-}
-
-void ReplicasCluster::Later(absl::Duration delay, Task task) {
-  executor_.PostAt(clock_.Now() + delay, std::move(task));
-}
-
 // ---- A broker's life ----
 
 void ReplicasCluster::Start(int id) {
-  Node& self = node(id);
+  ClusterNode& self = stage_.node(id);
   const int life = ++self.life;
-  self.disk_threads = std::make_shared<SlowExecutors>(this);
-  self.threads = std::make_unique<testing::ManualExecutorFactory>(&executor_);
+  self.disk_threads = std::make_unique<SlowExecutors>(stage_);
+  self.threads = std::make_unique<testing::ManualExecutorFactory>(&stage_.executor);
   journal::JournalOptions journal;
   journal.path = kPath;
   journal.directory_id = DirectoryId(Uuid(500, static_cast<uint64_t>(id) + 200));
   journal.create = life == 1;
-  if (options_.answers_before_sync) journal.flush = journal::FlushMode::kNone;
+  if (stage_.options.answers_before_sync) journal.flush = journal::FlushMode::kNone;
   journal.segment_bytes = 64u << 10;
   journal.journal_bytes = 1u << 20;
   journal.tail_bytes = 64u << 10;
   journal.reserve_bytes = 0;
   journal.files = &self.files;
   journal.executors = self.disk_threads.get();
-  journal.clock = &clock_;
+  journal.clock = &stage_.clock;
   absl::StatusOr<std::unique_ptr<journal::Journal>> opened = journal::Journal::Open(std::move(journal));
   INFO(opened.status());
   REQUIRE(opened.ok());
@@ -92,19 +82,19 @@ void ReplicasCluster::Start(int id) {
   ReplicasOptions options;
   options.self = NodeId(id);
   options.request_timeout = absl::Milliseconds(300);
-  options.replica_lag_time_max = options_.lag_time_max;
-  options.fetch_wait_max = options_.fetch_wait_max;
+  options.replica_lag_time_max = stage_.options.lag_time_max;
+  options.fetch_wait_max = stage_.options.fetch_wait_max;
   options.fetch_backoff = absl::Milliseconds(200);
   ReplicasDependencies needs;
-  needs.clock = &clock_;
-  needs.random = &random_;
+  needs.clock = &stage_.clock;
+  needs.random = &stage_.random;
   needs.executors = self.threads.get();
   needs.journal = self.journal.get();
-  needs.controller = self.link.get();
-  needs.producer_ids = self.link.get();
-  needs.channel = self.link.get();
+  needs.controller = &links_.at(id);
+  needs.producer_ids = &links_.at(id);
+  needs.channel = &links_.at(id);
   needs.log_sink = NullLogSink();
-  needs.settings = [min = options_.min_insync_replicas](const MetadataImage&, const TopicInfo&) {
+  needs.settings = [min = stage_.options.min_insync_replicas](const MetadataImage&, const TopicInfo&) {
     partition::Settings settings;
     settings.min_insync_replicas = min;
     return settings;
@@ -123,24 +113,24 @@ void ReplicasCluster::Start(int id) {
   broker.session_timeout = kSession;
   LifecycleListener listener;
   listener.on_change = [this, id, life](const LifecycleStatus& now) {
-    Node& me = node(id);
+    ClusterNode& me = stage_.node(id);
     if (me.life == life && me.replicas != nullptr) me.replicas->SetBrokerEpoch(now.epoch);
   };
-  self.lifecycle =
-      Lifecycle::Make(std::move(broker), &clock_, &random_, &executor_, self.link.get(), nullptr, std::move(listener));
+  self.lifecycle = Lifecycle::Make(std::move(broker), &stage_.clock, &stage_.random, &stage_.executor, &links_.at(id),
+                                   nullptr, std::move(listener));
   // It begins with the metadata that it has, perhaps as the leader that it was.
-  self.heard = news_.size();
+  self.heard = controller_.published();
   self.shown.clear();
   MetadataDelta everything;
   everything.base = MetadataImage::Empty();
   everything.everything = true;
-  self.replicas->OnMetadata(newest_.image, everything);
+  self.replicas->OnMetadata(controller_.newest().image, everything);
   self.lifecycle->Start();
   self.lifecycle->SetReady();
 }
 
 void ReplicasCluster::Crash(int id, testing::Survival survival) {
-  Node& self = node(id);
+  ClusterNode& self = stage_.node(id);
   self.files.Crash();
   ++self.life;
   self.lifecycle->Stop();
@@ -150,30 +140,24 @@ void ReplicasCluster::Crash(int id, testing::Survival survival) {
   self.threads = nullptr;
   self.files.Restart(survival);
   // Whoever waits for it sees the connection break.
-  for (const auto& [number, call] : calls_) {
-    if (call->to == id) Later(Below(options_.delay_max), [call = call] { call->Fail("the connection broke"); });
+  for (const auto& [number, call] : calls_.open) {
+    if (call->to == id)
+      stage_.Later(stage_.Below(stage_.options.delay_max), [call = call] { call->Fail("the connection broke"); });
   }
 }
 
 // ---- What came of it ----
 
-PartitionInfo ReplicasCluster::Partition(int index) const {
-  return controller_.image()->FindPartition(topic_, index).value();
-}
-
 bool ReplicasCluster::Settled() {
-  if (!all_acknowledged()) return false;
-  for (int index = 0; index < options_.partitions; ++index) {
-    if (Partition(index).isr.size() != static_cast<size_t>(options_.brokers)) return false;
+  if (!clients_.all_acknowledged()) return false;
+  for (int index = 0; index < stage_.options.partitions; ++index) {
+    if (controller_.Partition(index).isr.size() != static_cast<size_t>(stage_.options.brokers)) return false;
   }
-  for (int id = 1; id <= options_.brokers; ++id) Consume(id);
-  for (int index = 0; index < options_.partitions; ++index) {
-    const auto next = shown_.lower_bound({index + 1, Offset()});
-    const bool is_empty = next == shown_.begin() || std::prev(next)->first.first != index;
-    const Offset shown = is_empty ? Offset() : std::prev(next)->first.second + 1;
-    const Offset end = std::max(shown, acknowledged_end_[index]);
-    for (int id = 1; id <= options_.brokers; ++id) {
-      if (node(id).shown[index] != end) return false;
+  for (int id = 1; id <= stage_.options.brokers; ++id) clients_.Consume(id);
+  for (int index = 0; index < stage_.options.partitions; ++index) {
+    const Offset end = referee_.KnownEnd(index);
+    for (int id = 1; id <= stage_.options.brokers; ++id) {
+      if (stage_.node(id).shown[index] != end) return false;
     }
   }
   return true;
@@ -181,19 +165,19 @@ bool ReplicasCluster::Settled() {
 
 std::string ReplicasCluster::Describe() {
   std::string text;
-  for (int index = 0; index < options_.partitions; ++index) {
-    const PartitionInfo partition = Partition(index);
+  for (int index = 0; index < stage_.options.partitions; ++index) {
+    const PartitionInfo partition = controller_.Partition(index);
     absl::StrAppend(&text, "partition ", index, ": leader ", partition.leader.value(), " epoch ",
                     partition.leader_epoch, "/", partition.partition_epoch, " isr");
     for (const NodeId member : partition.isr) absl::StrAppend(&text, " ", member.value());
-    for (int id = 1; id <= options_.brokers; ++id) {
-      absl::StrAppend(&text, alive(id) ? "; shown by " : "; shown by the dead ", id, ": ",
-                      node(id).shown[index].value());
+    for (int id = 1; id <= stage_.options.brokers; ++id) {
+      absl::StrAppend(&text, stage_.alive(id) ? "; shown by " : "; shown by the dead ", id, ": ",
+                      stage_.node(id).shown[index].value());
     }
     absl::StrAppend(&text, "\n");
   }
-  for (const Producer& producer : producers_) absl::StrAppend(&text, "producer has open ", producer.open.size(), "\n");
-  absl::StrAppend(&text, calls_.size(), " requests between brokers are open\n");
+  text += clients_.DescribeProducers();
+  absl::StrAppend(&text, calls_.open.size(), " requests between brokers are open\n");
   return text;
 }
 

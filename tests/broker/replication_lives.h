@@ -54,7 +54,7 @@ inline void OneFault(ReplicasCluster& cluster, Xoshiro& random, int brokers) {
       cluster.HealLinks();
       return;
     case 7:
-      cluster.NewController();
+      cluster.controller().NewController();
       return;
   }
 }
@@ -69,9 +69,9 @@ inline Life LiveOnce(const ClusterOptions& options) {
   for (int step = 0; step < 50; ++step) {
     cluster.RunFor(absl::Milliseconds(random.Below(step % 10 == 9 ? 1000 : 60)));
     for (int producer = 0; producer < options.producers; ++producer) {
-      if (random.Below(2) == 0) cluster.Produce(producer);
+      if (random.Below(2) == 0) cluster.clients().Produce(producer);
     }
-    cluster.Consume(static_cast<int>(1 + random.Below(static_cast<uint64_t>(options.brokers))));
+    cluster.clients().Consume(static_cast<int>(1 + random.Below(static_cast<uint64_t>(options.brokers))));
     if (random.Below(4) == 0) OneFault(cluster, random, options.brokers);
   }
   cluster.HealLinks();
@@ -81,8 +81,8 @@ inline Life LiveOnce(const ClusterOptions& options) {
   }
   Life life;
   life.settled = cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(20));
-  cluster.CheckTheEnd();
-  life.violations = cluster.violations();
+  cluster.referee().CheckTheEnd();
+  life.violations = cluster.referee().violations();
   life.description = cluster.Describe();
   life.totals = cluster.totals();
   return life;

@@ -9,14 +9,14 @@ void MustSettle(ReplicasCluster& cluster) {
   const bool settled = cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(10));
   INFO(cluster.Describe());
   REQUIRE(settled);
-  cluster.CheckTheEnd();
-  REQUIRE(cluster.violations() == std::vector<std::string>());
+  cluster.referee().CheckTheEnd();
+  REQUIRE(cluster.referee().violations() == std::vector<std::string>());
 }
 
 TEST_CASE("Records are on all brokers before they are acknowledged, and all show them") {
   ReplicasCluster cluster({});
   for (int i = 0; i < 50; ++i) {
-    for (int producer = 0; producer < 3; ++producer) cluster.Produce(producer);
+    for (int producer = 0; producer < 3; ++producer) cluster.clients().Produce(producer);
     cluster.RunFor(absl::Milliseconds(20));
   }
   MustSettle(cluster);
@@ -26,9 +26,9 @@ TEST_CASE("Records are on all brokers before they are acknowledged, and all show
 TEST_CASE("A broker loses its power while it leads: the others go on, and it comes back into the ISR") {
   ReplicasCluster cluster({});
   for (int i = 0; i < 100; ++i) {
-    for (int producer = 0; producer < 3; ++producer) cluster.Produce(producer);
+    for (int producer = 0; producer < 3; ++producer) cluster.clients().Produce(producer);
     cluster.RunFor(absl::Milliseconds(20));
-    const int leader = cluster.Partition(0).leader.value();
+    const int leader = cluster.controller().Partition(0).leader.value();
     if (i == 30) cluster.Crash(leader, testing::Survival::kNone);
     for (int id = 1; id <= 3 && i == 70; ++id) {
       if (!cluster.alive(id)) cluster.Start(id);
@@ -45,13 +45,13 @@ TEST_CASE("A leader dies, and its followers go on under the next one long before
     const auto produce_until = [&](int64_t acknowledged, absl::Duration time) {
       return cluster.RunUntil(
           [&] {
-            cluster.Produce(0);
+            cluster.clients().Produce(0);
             return cluster.totals().acknowledged >= acknowledged;
           },
           time);
     };
     REQUIRE(produce_until(50, absl::Seconds(5)));
-    cluster.Crash(cluster.Partition(0).leader.value(), testing::Survival::kAll);
+    cluster.Crash(cluster.controller().Partition(0).leader.value(), testing::Survival::kAll);
     cluster.RunFor(absl::Milliseconds(5));  // what it said last arrives
     INFO("seed " << seed);
     CHECK(produce_until(cluster.totals().acknowledged + 1, absl::Milliseconds(150)));
@@ -61,7 +61,7 @@ TEST_CASE("A leader dies, and its followers go on under the next one long before
 TEST_CASE("All brokers lose their power at once, and nothing that was acknowledged is lost") {
   ReplicasCluster cluster({});
   for (int i = 0; i < 60; ++i) {
-    for (int producer = 0; producer < 3; ++producer) cluster.Produce(producer);
+    for (int producer = 0; producer < 3; ++producer) cluster.clients().Produce(producer);
     cluster.RunFor(absl::Milliseconds(5));
   }
   for (int id = 1; id <= 3; ++id) cluster.Crash(id, testing::Survival::kNone);

@@ -24,7 +24,7 @@ TEST_CASE("The functions of a class are defined in one file", "[tidy]") {
   CHECK(ClassDefinedIn("Engine::~Engine() {") == "Engine");
   CHECK(ClassDefinedIn("Engine::Kind KindOf(int id) {").empty());
   std::map<std::pair<std::string, std::string>, std::string> homes;  // by folder and class
-  for (const SourceFile& file : ReadSources({"lib"})) {
+  for (const SourceFile& file : ReadSources({"lib", "tests", "bench", "examples"})) {
     if (!file.path.ends_with(".cc")) continue;
     for (const std::string& line : file.code) {
       const std::string name = ClassDefinedIn(line);

@@ -1,33 +1,27 @@
-// How a broker of a ReplicasCluster reaches the others and the controller, and the threads of its disk.
-#ifndef QUORATE_TESTS_BROKER_REPLICAS_CLUSTER_LINK_H_
-#define QUORATE_TESTS_BROKER_REPLICAS_CLUSTER_LINK_H_
+// The way from one broker of a ReplicasCluster to the others and to the controller. Messages are late, or lost with
+// their connection.
+#ifndef QUORATE_TESTS_BROKER_CLUSTER_LINK_H_
+#define QUORATE_TESTS_BROKER_CLUSTER_LINK_H_
 
+#include <cstdint>
+#include <map>
 #include <memory>
-#include <string>
 #include <utility>
 
-#include "broker/replicas_cluster.h"
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "broker/cluster_controller.h"
+#include "broker/replica_channel.h"
 
 namespace quorate::broker {
 
-inline constexpr absl::Duration kHeartbeat = absl::Milliseconds(100);
-inline constexpr absl::Duration kSession = absl::Milliseconds(400);
-// In cut links: the controller is nobody's broker.
-inline constexpr int kController = 0;
-
-inline controller::ControllerConfig ControllerFor(const ClusterOptions& options) {
-  controller::ControllerConfig config = controller::TestConfig();
-  config.broker_session_timeout = kSession;
-  config.default_partitions = options.partitions;
-  return config;
-}
-
 // A request of a broker to another one, until it is answered or its connection breaks.
-struct ReplicasCluster::Call {
+struct OpenCall {
   int from = 0;
   int to = 0;
   uint64_t number = 0;
-  std::map<uint64_t, std::shared_ptr<Call>>* open = nullptr;
+  std::map<uint64_t, std::shared_ptr<OpenCall>>* open = nullptr;
   absl::AnyInvocable<void(absl::Status) &&> fail;  // null once it is over
 
   // True once.
@@ -39,9 +33,15 @@ struct ReplicasCluster::Call {
   void Fail(const char* why);
 };
 
-class ReplicasCluster::Link final : public ReplicaChannel, public ControllerChannel, public ProducerIdSource {
+struct OpenCalls {
+  std::map<uint64_t, std::shared_ptr<OpenCall>> open;  // by number
+  uint64_t last = 0;
+};
+
+class ClusterLink final : public ReplicaChannel, public ControllerChannel, public ProducerIdSource {
  public:
-  Link(ReplicasCluster* cluster, int self) : cluster_(*cluster), self_(self) {}
+  ClusterLink(ClusterStage& stage, ClusterController& controller, OpenCalls& calls, int self)
+      : stage_(stage), controller_(controller), calls_(calls), self_(self) {}
 
   void Fetch(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
              Done<wire::FetchResponse> done) override;
@@ -62,22 +62,12 @@ class ReplicasCluster::Link final : public ReplicaChannel, public ControllerChan
   template <typename T, typename Decide>
   void AskController(ChannelDone<T> done, Decide decide);
 
-  ReplicasCluster& cluster_;
+  ClusterStage& stage_;
+  ClusterController& controller_;
+  OpenCalls& calls_;
   const int self_;
-};
-
-// Serial executors whose tasks take time, as a disk's do.
-class ReplicasCluster::SlowExecutors final : public ExecutorFactory {
- public:
-  explicit SlowExecutors(ReplicasCluster* cluster) : cluster_(*cluster), inner_(&cluster->executor_) {}
-  std::unique_ptr<Executor> MakeSerial(absl::string_view name) override;
-
- private:
-  class Slow;
-  ReplicasCluster& cluster_;
-  testing::ManualExecutorFactory inner_;
 };
 
 }  // namespace quorate::broker
 
-#endif  // QUORATE_TESTS_BROKER_REPLICAS_CLUSTER_LINK_H_
+#endif  // QUORATE_TESTS_BROKER_CLUSTER_LINK_H_

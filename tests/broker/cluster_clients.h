@@ -1,0 +1,60 @@
+// The clients of a ReplicasCluster: producers that send each record until it is acknowledged, each to one partition,
+// and a consumer at each broker.
+#ifndef QUORATE_TESTS_BROKER_CLUSTER_CLIENTS_H_
+#define QUORATE_TESTS_BROKER_CLUSTER_CLIENTS_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "broker/cluster_controller.h"
+#include "broker/cluster_referee.h"
+#include "broker/cluster_stage.h"
+
+namespace quorate::broker {
+
+class ClusterClients {
+ public:
+  ClusterClients(ClusterStage& stage, ClusterController& controller, ClusterReferee& referee)
+      : stage_(stage),
+        controller_(controller),
+        referee_(referee),
+        producers_(static_cast<size_t>(stage.options.producers)) {}
+
+  void Produce(int producer);
+  [[nodiscard]] bool all_acknowledged() const;
+  // Reads what `broker` shows and wasn't read in this life of it.
+  void Consume(int id);
+  [[nodiscard]] std::string DescribeProducers() const;
+
+ private:
+  struct Batch {
+    std::vector<std::string> values;
+    std::shared_ptr<const std::string> bytes;
+    size_t number = 0;  // of this producer
+    bool on_its_way = false;
+  };
+
+  struct Producer {
+    std::deque<Batch> open;  // not acknowledged yet, in order
+    int32_t next_sequence = 0;
+    size_t batches = 0;
+    int64_t records = 0;
+  };
+
+  void SendOpen(int producer);
+  void Send(int producer, const Batch& batch);
+  void OnProduced(int producer, size_t number, int16_t error, Offset base);
+  void ConsumePartition(int id, int index);
+  void OnConsumed(int id, int index, const wire::FetchResponse& response);
+
+  ClusterStage& stage_;
+  ClusterController& controller_;
+  ClusterReferee& referee_;
+
+  std::vector<Producer> producers_;
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_TESTS_BROKER_CLUSTER_CLIENTS_H_

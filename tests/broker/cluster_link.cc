@@ -1,0 +1,206 @@
+#include "broker/cluster_link.h"
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "quorate/status.h"
+#include "wire/codec.h"
+#include "wire/messages/fetch.h"
+#include "wire/messages/list_offsets.h"
+
+namespace quorate::broker {
+namespace {
+
+constexpr int16_t kFollowerFetchVersion = 18;
+constexpr int16_t kListOffsetsVersion = 9;
+
+// Through bytes, as over a socket.
+template <typename Response>
+Received<Response> Carry(const Response& response, int16_t version) {
+  wire::Writer out;
+  wire::Encode(response, version, &out);
+  auto frame = std::make_shared<std::string>();
+  for (const Piece& piece : out.Finish()) {
+    if (piece.file == nullptr) {
+      absl::StrAppend(frame.get(), piece.memory);
+      continue;
+    }
+    std::string bytes;
+    REQUIRE(piece.file->ReadAt(piece.position, piece.length, &bytes).ok());
+    frame->append(bytes);
+  }
+  absl::StatusOr<Response> decoded = wire::Decode<Response>(*frame, version, frame);
+  REQUIRE(decoded.ok());
+  return {std::make_shared<const Response>(*std::move(decoded)), frame};
+}
+
+}  // namespace
+
+// ---- Between brokers ----
+
+void OpenCall::Fail(const char* why) {
+  if (End()) std::move(fail)(MakeError(Reason::kUnreachable, Outcome::kUnknown, why));
+}
+
+template <typename Response, typename Serve>
+void ClusterLink::Ask(NodeId to, absl::Duration timeout, Done<Response> done, Serve serve) {
+  auto call = std::make_shared<OpenCall>();
+  call->from = self_;
+  call->to = to.value();
+  call->open = &calls_.open;
+  auto shared = std::make_shared<Done<Response>>(std::move(done));
+  call->fail = [shared](absl::Status why) { std::move (*shared)(std::move(why)); };
+  call->number = ++calls_.last;
+  calls_.open.emplace(call->number, call);
+  stage_.Later(timeout, [call] { call->Fail("no answer"); });
+  const auto breaks = [this] {
+    return stage_.random.Below(1000) < static_cast<uint64_t>(stage_.options.break_permille);
+  };
+  stage_.Later(stage_.Below(stage_.options.delay_max), [this, call, shared, serve, breaks]() mutable {
+    if (!stage_.Reaches(call->from, call->to)) return;  // silence
+    if (!stage_.alive(call->to)) {
+      ReportGone(NodeId(call->to));
+      return call->Fail("connection refused");
+    }
+    if (breaks()) return call->Fail("the connection broke on the way there");
+    serve(*stage_.node(call->to).replicas,
+          [this, call, shared, breaks, life = stage_.node(call->to).life](auto response) {
+            if (stage_.node(call->to).life != life) return;  // the dead say nothing
+            const auto received = std::make_shared<Received<Response>>(std::move(response));
+            stage_.Later(stage_.Below(stage_.options.delay_max), [this, call, shared, received, breaks] {
+              if (!stage_.Reaches(call->from, call->to)) return;
+              if (breaks()) return call->Fail("the connection broke on the way back");
+              if (call->End()) std::move (*shared)(std::move(*received));
+            });
+          });
+  });
+}
+
+void ClusterLink::Fetch(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
+                        Done<wire::FetchResponse> done) {
+  ++stage_.totals.fetches;
+  if (stage_.options.fetches_blindly) {
+    auto blind = std::make_shared<wire::FetchRequest>(*request);
+    for (auto& topic : blind->topics) {
+      for (auto& partition : topic.partitions) partition.last_fetched_epoch = -1;
+    }
+    request = std::move(blind);
+  }
+  Ask<wire::FetchResponse>(leader, timeout, std::move(done), [request](Replicas& replicas, auto answer) {
+    replicas.Fetch({}, kFollowerFetchVersion, *request, [answer](const wire::FetchResponse& response) mutable {
+      answer(Carry(response, kFollowerFetchVersion));
+    });
+  });
+}
+
+void ClusterLink::ListOffsets(NodeId leader, std::shared_ptr<const wire::ListOffsetsRequest> request,
+                              absl::Duration timeout, Done<wire::ListOffsetsResponse> done) {
+  Ask<wire::ListOffsetsResponse>(leader, timeout, std::move(done), [request](Replicas& replicas, auto answer) {
+    replicas.ListOffsets(
+        {}, kListOffsetsVersion, *request,
+        [answer](const wire::ListOffsetsResponse& response) mutable { answer(Carry(response, kListOffsetsVersion)); });
+  });
+}
+
+// ---- To the controller ----
+
+template <typename T, typename Decide>
+void ClusterLink::AskController(ChannelDone<T> done, Decide decide) {
+  stage_.Later(stage_.Below(stage_.options.delay_max), [this, done = std::move(done), decide]() mutable {
+    const auto is_lost = [&] {
+      return !stage_.Reaches(self_, kController) ||
+             stage_.random.Below(1000) < static_cast<uint64_t>(stage_.options.break_permille);
+    };
+    absl::StatusOr<T> answer = MakeError(Reason::kUnreachable, Outcome::kUnknown, "the connection broke");
+    if (!is_lost()) {
+      absl::StatusOr<T> decided = decide(controller_.quorum().controller(), controller_.Now());
+      controller_.Publish();
+      if (!is_lost()) answer = std::move(decided);
+    }
+    stage_.Later(
+        stage_.Below(stage_.options.delay_max),
+        [done = std::move(done), answer = std::move(answer)]() mutable { std::move(done)(std::move(answer)); });
+  });
+}
+
+void ClusterLink::Register(Registration registration, absl::Duration /*timeout*/, ChannelDone<BrokerEpoch> done) {
+  controller::BrokerRegistrationRequest request;
+  request.broker = registration.broker;
+  request.cluster = registration.cluster_id;
+  request.incarnation = registration.incarnation;
+  request.endpoints = registration.endpoints;
+  request.features = registration.features;
+  request.log_dirs = registration.log_dirs;
+  request.previous_epoch = registration.previous_epoch;
+  AskController<BrokerEpoch>(std::move(done),
+                             [request, this](controller::Controller& controller,
+                                             const controller::RequestContext& now) -> absl::StatusOr<BrokerEpoch> {
+                               auto answer = controller_.quorum().Take(controller.RegisterBroker(request, now));
+                               if (!answer.ok()) return answer.status();
+                               return answer->epoch;
+                             });
+}
+
+void ClusterLink::SendHeartbeat(Heartbeat heartbeat, absl::Duration /*timeout*/, ChannelDone<HeartbeatReply> done) {
+  const controller::BrokerHeartbeatRequest request{heartbeat.broker, heartbeat.epoch, heartbeat.metadata_end - 1,
+                                                   heartbeat.want_fence, heartbeat.want_shutdown};
+  AskController<HeartbeatReply>(
+      std::move(done),
+      [request, this](controller::Controller& controller,
+                      const controller::RequestContext& now) -> absl::StatusOr<HeartbeatReply> {
+        auto answer = controller_.quorum().Take(controller.Heartbeat(request, now));
+        if (!answer.ok()) return answer.status();
+        return HeartbeatReply{answer->is_caught_up, answer->is_fenced, answer->should_shut_down};
+      });
+}
+
+void ClusterLink::AlterPartition(IsrChangeRequest asked, absl::Duration /*timeout*/, ChannelDone<IsrChangeReply> done) {
+  controller::AlterPartitionRequest request;
+  request.broker = asked.broker;
+  request.epoch = asked.epoch;
+  for (const IsrChange& change : asked.changes) {
+    controller::AlterPartitionRequest::Partition& partition = request.partitions.emplace_back();
+    partition.id = change.id;
+    partition.leader_epoch = change.leader_epoch;
+    partition.partition_epoch = change.partition_epoch;
+    partition.recovery = change.recovery;
+    for (const IsrChange::Member& member : change.isr) partition.new_isr.push_back({member.broker, member.epoch});
+  }
+  AskController<IsrChangeReply>(
+      std::move(done),
+      [request, this](controller::Controller& controller,
+                      const controller::RequestContext& now) -> absl::StatusOr<IsrChangeReply> {
+        auto answer = controller_.quorum().Take(controller.AlterPartition(request, now));
+        if (!answer.ok()) return answer.status();
+        IsrChangeReply reply;
+        for (const auto& partition : answer->partitions) {
+          if (partition.status.ok()) ++stage_.totals.isr_changes;
+          reply.outcomes.push_back({partition.id, KafkaErrorOf(partition.status), ""});
+        }
+        return reply;
+      });
+}
+
+// As nodes do when a connection breaks and the next one is refused.
+void ClusterLink::ReportGone(NodeId broker) {
+  const MetadataImage& image = *controller_.newest().image;
+  const BrokerInfo* gone = image.FindBroker(broker);
+  if (!stage_.alive(self_) || gone == nullptr || gone->fenced) return;
+  const controller::BrokerGoneRequest request{NodeId(self_), image.FindBroker(NodeId(self_))->epoch, broker,
+                                              gone->epoch};
+  AskController<bool>([](const absl::StatusOr<bool>&) {},
+                      [request, this](controller::Controller& controller,
+                                      const controller::RequestContext& now) -> absl::StatusOr<bool> {
+                        auto answer = controller_.quorum().Take(controller.BrokerGone(request, now));
+                        if (!answer.ok()) return answer.status();
+                        return answer->fenced;
+                      });
+}
+
+void ClusterLink::NextBlock(NodeId /*broker*/, BrokerEpoch /*epoch*/, absl::Duration /*timeout*/,
+                            ChannelDone<ProducerIdBlock> done) {
+  std::move(done)(ProducerIdBlock{1'000'000, 1000});
+}
+
+}  // namespace quorate::broker

@@ -1,0 +1,88 @@
+// The ground that all parts of a ReplicasCluster stand on: time, dice, the brokers, and the links that are cut.
+#ifndef QUORATE_TESTS_BROKER_CLUSTER_STAGE_H_
+#define QUORATE_TESTS_BROKER_CLUSTER_STAGE_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "base/xoshiro.h"
+#include "broker/lifecycle.h"
+#include "broker/replicas.h"
+#include "journal/journal.h"
+#include "quorate/testing/manual_executor.h"
+#include "testing/sim_file_system.h"
+
+namespace quorate::broker {
+
+inline constexpr absl::Duration kHeartbeat = absl::Milliseconds(100);
+inline constexpr absl::Duration kSession = absl::Milliseconds(400);
+// In cut links: the controller is nobody's broker.
+inline constexpr int kController = 0;
+
+struct ClusterOptions {
+  uint64_t seed = 1;
+  int brokers = 3;
+  int partitions = 2;
+  int producers = 3;
+  int min_insync_replicas = 1;
+  int break_permille = 0;  // of connections, at a request
+  absl::Duration delay_max = absl::Milliseconds(2);
+  absl::Duration disk_max = absl::Milliseconds(2);
+  absl::Duration metadata_delay_max = absl::Milliseconds(20);
+  absl::Duration lag_time_max = absl::Milliseconds(500);
+  absl::Duration fetch_wait_max = absl::Milliseconds(100);
+  int idle_steps = 0;  // of a random life: faults come, and nobody uses the partitions yet
+  // Mistakes that the referee has to notice.
+  bool answers_before_sync = false;  // the journals do
+  bool fetches_blindly = false;      // followers don't say of which epoch their last record is, as before KIP-320
+};
+
+struct ClusterTotals {
+  int64_t acknowledged = 0;
+  int64_t shown = 0;
+  int64_t fetches = 0;
+  int elections = 0;
+  int isr_changes = 0;
+};
+
+struct ClusterNode {
+  explicit ClusterNode(uint64_t seed) : files(seed) {}
+  testing::SimFileSystem files;
+  std::unique_ptr<ExecutorFactory> disk_threads;
+  std::unique_ptr<testing::ManualExecutorFactory> threads;
+  std::unique_ptr<journal::Journal> journal;
+  std::shared_ptr<Lifecycle> lifecycle;
+  std::unique_ptr<Replicas> replicas;  // null: it is down
+  int life = 0;
+  size_t heard = 0;             // of the controller's news
+  std::map<int, Offset> shown;  // by partition: what was read of it in this life
+};
+
+struct ClusterStage {
+  explicit ClusterStage(const ClusterOptions& given) : options(given), random(given.seed) {}
+
+  ClusterNode& node(int id) { return *nodes[static_cast<size_t>(id)]; }
+  [[nodiscard]] bool alive(int broker) const { return nodes[static_cast<size_t>(broker)]->replicas != nullptr; }
+  [[nodiscard]] bool Reaches(int from, int to) const { return from == to || !cut.contains(std::minmax(from, to)); }
+  absl::Duration Below(absl::Duration max) {
+    return absl::Microseconds(1 + random.Below(static_cast<uint64_t>(absl::ToInt64Microseconds(max))));
+  }
+  void Later(absl::Duration delay, Task task) { executor.PostAt(clock.Now() + delay, std::move(task)); }
+
+  ClusterOptions options;
+  Xoshiro random;
+  testing::ManualClock clock;
+  testing::ManualExecutor executor{&clock};
+  std::vector<std::unique_ptr<ClusterNode>> nodes;  // from 1
+  std::set<std::pair<int, int>> cut;
+  ClusterTotals totals;
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_TESTS_BROKER_CLUSTER_STAGE_H_
