@@ -26,6 +26,23 @@ bool IsStrange(char c) {
   return !absl::ascii_isgraph(static_cast<unsigned char>(c)) || c == '/' || c == '@' || c == ',';
 }
 
+std::string FindBesideRemote(absl::Span<const Voter> voters, NodeId reader, bool (*is_sought)(absl::string_view host)) {
+  const Voter* local = nullptr;
+  const Voter* elsewhere = nullptr;
+  for (const Voter& voter : voters) {
+    if (voter.endpoints.empty()) continue;
+    if (!IsOwnMachine(voter.endpoints.front().host)) {
+      elsewhere = &voter;
+    } else if (voter.key.id != reader && is_sought(voter.endpoints.front().host)) {
+      local = &voter;
+    }
+  }
+  if (local == nullptr || elsewhere == nullptr) return "";
+  return absl::StrCat("has voter ", local->key.id.value(), " at ", local->endpoints.front().host,
+                      ", which leads everybody to his own machine, and voter ", elsewhere->key.id.value(), " at ",
+                      elsewhere->endpoints.front().host, "; give each the address at which the others find it");
+}
+
 }  // namespace
 
 bool IsAnyAddress(absl::string_view host) {
@@ -94,20 +111,11 @@ std::vector<std::string> FindVoterFaults(absl::Span<const Voter> voters) {
 }
 
 std::string FindLocalAddress(absl::Span<const Voter> voters, NodeId reader) {
-  const Voter* local = nullptr;
-  const Voter* elsewhere = nullptr;
-  for (const Voter& voter : voters) {
-    if (voter.endpoints.empty()) continue;
-    if (!IsOwnMachine(voter.endpoints.front().host)) {
-      elsewhere = &voter;
-    } else if (voter.key.id != reader) {
-      local = &voter;
-    }
-  }
-  if (local == nullptr || elsewhere == nullptr) return "";
-  return absl::StrCat("has voter ", local->key.id.value(), " at ", local->endpoints.front().host,
-                      ", which leads everybody to his own machine, and voter ", elsewhere->key.id.value(), " at ",
-                      elsewhere->endpoints.front().host, "; give each the address at which the others find it");
+  return FindBesideRemote(voters, reader, IsOwnMachine);
+}
+
+std::string FindAnyAddress(absl::Span<const Voter> voters, NodeId reader) {
+  return FindBesideRemote(voters, reader, IsAnyAddress);
 }
 
 }  // namespace quorate

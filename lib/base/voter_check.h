@@ -5,7 +5,7 @@
 //
 // A wrong address in a voter set can keep a quorum from ever electing again (fault F-N15). Some wrong ones look right
 // on the machine where they were typed: "0.0.0.0" and "localhost" lead whoever uses them to himself. They are good as
-// long as all voters run on one machine, and then all of them have such addresses.
+// long as all voters run on one machine.
 //
 // Findings are the rest of a sentence, to be put behind the name of what was given ("voter 3 " + …); empty: nothing is
 // wrong. What was stored or comes from a peer is only measured against limits.h: it was accepted once, and may stay.
@@ -34,9 +34,12 @@ std::string FindAddressFault(const Endpoint& endpoint);
 std::string FindVoterFault(const Voter& voter);
 // A voter set by itself: its size, ids that are there twice, and each voter. All that is wrong.
 std::vector<std::string> FindVoterFaults(absl::Span<const Voter> voters);
-// Voters of whom `reader` can't reach one, or who can't reach each other (kNoNode), because an address is only good on
-// its own machine: "has voter 1 at localhost, …". `reader` knows himself, whatever his own entry says.
+// A voter that `reader` (kNoNode: any of them) may not reach, because its address is only good on its own machine while
+// another voter's is not: "has voter 1 at localhost, …". The reader's own entry doesn't count. This is a reason to
+// warn: the other address may be a name of the same machine.
 std::string FindLocalAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
+// The same for any-addresses alone, which are a reason to refuse.
+std::string FindAnyAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
 
 }  // namespace quorate
 

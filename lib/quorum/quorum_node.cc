@@ -147,7 +147,7 @@ void FillDefaults(QuorumDependencies* dependencies) {
 
 namespace {
 
-// Who is told "localhost" looks for the other at home. Only where all run on one machine that is right.
+// A peer that is told "0.0.0.0" calls its own machine. That is right only where all voters run on one.
 absl::Status CheckReach(const QuorumOptions& options) {
   std::vector<Voter> voters = options.initial_voters;
   NodeId reader = options.self.id;
@@ -156,7 +156,7 @@ absl::Status CheckReach(const QuorumOptions& options) {
     voter.endpoints = options.advertised_endpoints;  // which the others are told
     reader = kNoNode;
   }
-  const std::string fault = FindLocalAddress(voters, reader);
+  const std::string fault = FindAnyAddress(voters, reader);
   if (fault.empty()) return absl::OkStatus();
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("initial_voters ", fault));
 }

@@ -212,7 +212,7 @@ absl::Status CheckIdentity(const DirectoryIdentity& identity) {
       return Invalid(absl::StrCat("initial_voters has voter ", voter.key.id.value(), ", which has no endpoint"));
     }
   }
-  const std::string local = FindLocalAddress(voters);
+  const std::string local = FindAnyAddress(voters);
   if (!local.empty()) return Invalid(absl::StrCat("initial_voters ", local));
   return absl::OkStatus();
 }

@@ -19,11 +19,9 @@ TEST_CASE("F-N15: a voter must be where the others find it, and the refusal says
     const char* host;
     const char* why;
   };
-  const Case bad =
-      GENERATE(Case{"", "endpoint without a host"}, Case{"0.0.0.0", "leads everybody to his own machine"},
-               Case{"::", "leads everybody to his own machine"}, Case{"::1", "leads everybody to his own machine"},
-               Case{"localhost", "leads everybody to his own machine"}, Case{"[::1]", "without brackets"},
-               Case{"node 2", "a character that no host name has"});
+  const Case bad = GENERATE(Case{"", "endpoint without a host"}, Case{"0.0.0.0", "leads everybody to his own machine"},
+                            Case{"::", "leads everybody to his own machine"}, Case{"[::1]", "without brackets"},
+                            Case{"node 2", "a character that no host name has"});
   INFO(bad.host);
   const absl::Status refused =
       StartWith(1, [&](QuorumOptions& options) { options.initial_voters[1].endpoints[0].host = bad.host; });
@@ -43,11 +41,16 @@ TEST_CASE("Where all voters run on one machine, its own addresses are right", "[
   CHECK(started.ok());
 }
 
-TEST_CASE("A member's own entry may say localhost, if the others are told better", "[quorum]") {
-  const auto own = [](QuorumOptions& options) { options.initial_voters[0].endpoints[0].host = "localhost"; };
+TEST_CASE("A loopback address may stand beside host names, which can be those of the same machine", "[quorum]") {
+  const char* const host = GENERATE("localhost", "127.0.0.1", "::1");
+  CHECK(StartWith(1, [&](QuorumOptions& options) { options.initial_voters[1].endpoints[0].host = host; }).ok());
+}
+
+TEST_CASE("A member's own entry may say 0.0.0.0, if the others are told better", "[quorum]") {
+  const auto own = [](QuorumOptions& options) { options.initial_voters[0].endpoints[0].host = "0.0.0.0"; };
   CHECK(StartWith(1, own).ok());
   CHECK(ReasonOf(StartWith(2, own)) == Reason::kInvalidArgument);
-  const absl::Status told = StartWith(1, [](QuorumOptions& options) { options.advertised_endpoints[0].host = "::1"; });
+  const absl::Status told = StartWith(1, [](QuorumOptions& options) { options.advertised_endpoints[0].host = "::"; });
   CHECK(ReasonOf(told) == Reason::kInvalidArgument);
 }
 

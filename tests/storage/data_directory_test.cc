@@ -85,7 +85,7 @@ TEST_CASE("format refuses an identity that can't be") {
   identity.initial_voters = ThreeVoters();
   identity.initial_voters->at(2).endpoints[0].host = std::string(256, 'h');
   refused(identity, "voter 3");
-  for (const char* local : {"0.0.0.0", "::1", "localhost"}) {
+  for (const char* local : {"0.0.0.0", "::"}) {
     identity.initial_voters = ThreeVoters();
     identity.initial_voters->at(1).endpoints[0].host = local;
     refused(identity, absl::StrCat("voter 2 at ", local, ", which leads everybody to his own machine"));
