@@ -52,7 +52,7 @@ class Clock {
   virtual ~Clock() = default;
   // Monotonic: for every timeout and deadline.
   virtual Instant Now() = 0;
-  // Wall clock: for display and record timestamps only; nothing is ordered by it (fault F-P07).
+  // Wall clock: for display and record timestamps only; nothing is ordered by it.
   virtual absl::Time WallNow() = 0;
 };
 

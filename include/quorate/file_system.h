@@ -1,13 +1,13 @@
 // File: quorate/file_system.h
 //
-// The only way to the disk (rule R-08): every file-system call of the library goes through these two
+// The only way to the disk: every file-system call of the library goes through these two
 // interfaces, with its full result, so that a test can take the disk away at any call. System() in
 // quorate/system.h is the real one.
 //
 // Contract for implementations: a call that returns OK did all of what was asked (no short writes);
 // an error says call, path and errno in its message and carries Reason::kStorage. Nothing is durable
 // before Sync (file contents) and SyncDirectory (names in that directory) returned OK, and after an
-// error of either, nothing that was unsynced may be trusted any more (fault F-D09).
+// error of either, nothing that was unsynced may be trusted any more.
 #ifndef QUORATE_FILE_SYSTEM_H_
 #define QUORATE_FILE_SYSTEM_H_
 

@@ -1,6 +1,6 @@
 // File: quorate/limits.h
 //
-// Every bound of the library in one place (fault F-X04): what arrives over a network or from a disk
+// Every bound of the library in one place: what arrives over a network or from a disk
 // is measured against these before memory is taken for it. Options may lower a limit, never raise it.
 #ifndef QUORATE_LIMITS_H_
 #define QUORATE_LIMITS_H_
@@ -15,11 +15,11 @@ inline constexpr size_t kBatchBytesMax = 8u << 20;
 inline constexpr uint32_t kBatchRecordsMax = 1u << 20;
 // One proposal: all its records must fit into one batch with room for the header.
 inline constexpr size_t kProposalBytesMax = kBatchBytesMax - 4096;
-// What a leader may have on its way to one follower before it hears back.
+// Bytes that a leader may have on their way to one follower before it hears back.
 inline constexpr uint32_t kFetchCreditBytesMax = 16u << 20;
 // One message between peers, encoded: a fetch answer holds at least one batch.
 inline constexpr size_t kPeerMessageBytesMax = kBatchBytesMax + (1u << 20);
-// What may wait for one peer that doesn't read; over it the stream is cut (fault F-N13).
+// Bytes that may wait for one peer that doesn't read; above it the stream is cut.
 inline constexpr size_t kPeerSendQueueBytesMax = 32u << 20;
 // One request or answer of the admin and broker services.
 inline constexpr size_t kRpcMessageBytesMax = 16u << 20;
@@ -41,7 +41,7 @@ inline constexpr uint64_t kSnapshotBytesMax = 1ull << 40;
 inline constexpr size_t kPeerTextBytesMax = 512;
 // Voters in a quorum, observers that a leader remembers, endpoints of one node.
 inline constexpr size_t kVotersMax = 31;
-// Removed replicas that the voter set remembers, the latest (M-36).
+// Removed replicas that the voter set remembers, the latest.
 inline constexpr size_t kRemovedVotersMax = 64;
 inline constexpr size_t kObserversMax = 4096;
 inline constexpr size_t kEndpointsMax = 16;

@@ -2,13 +2,13 @@
 //
 // What quorum members say to each other: plain structs, made and understood by lib/raft, carried by
 // any Transport. They are datagrams in spirit: each may be lost, repeated, delayed or reordered, and
-// every handler copes (fault F-N01). Terms and rules are KRaft's (KIP-595, 853, 996, 1166).
+// every handler copes. Terms and rules are KRaft's (KIP-595, 853, 996, 1166).
 //
 // Replication is pull with a standing order. A follower opens a *fetch session* with a FetchRequest
 // that names the position to send from; the leader then pushes FetchResponses as there is something
 // new, as long as no more than `credit_bytes` are on their way. Later FetchRequests of the same session
 // acknowledge: `fetch_offset` says what has arrived, `durable_end` how far it is on disk. Only the
-// latter counts towards a commit (rule M-13). A gap, a truncation or a role change opens a new session.
+// latter counts towards a commit. A gap, a truncation or a role change opens a new session.
 #ifndef QUORATE_MESSAGES_H_
 #define QUORATE_MESSAGES_H_
 
@@ -34,7 +34,7 @@ enum class PeerError : uint8_t {
   kWrongVoter = 4,           // INVALID_VOTER_KEY: not addressed to me
   kWrongCluster = 5,         // INCONSISTENT_CLUSTER_ID
   kInvalidRequest = 6,       // INVALID_REQUEST: fields that make no sense
-  kFencedReplica = 7,        // this replica's disk went back in time (fault F-P11)
+  kFencedReplica = 7,        // this replica's disk went back in time
   kShuttingDown = 8,         // BROKER_NOT_AVAILABLE
   kSnapshotNotFound = 9,     // SNAPSHOT_NOT_FOUND: gone, or replaced by a newer one
   kPositionOutOfRange = 10,  // POSITION_OUT_OF_RANGE: behind the end of the snapshot
@@ -92,7 +92,7 @@ struct FetchRequest {
   Offset durable_end;        // how far its log is on disk; <= fetch_offset
   Offset high_watermark;     // as it knows it; lets the leader tell it news at once (KIP-1166)
   uint32_t credit_bytes = 0;
-  uint64_t read_round = 0;              // echo of the latest read round seen from this leader (M-28)
+  uint64_t read_round = 0;              // echo of the latest read round seen from this leader
   uint8_t priority = kPriorityDefault;  // the sender's; kPriorityNever: don't name it as a successor
 };
 struct FetchResponse {
@@ -102,7 +102,7 @@ struct FetchResponse {
   uint64_t session = 0;  // of the request
   Offset base_offset;    // where `batches` begin, or would
   Offset high_watermark;
-  // Set when the logs differ: the leader's last epoch at or before the asker's, and where it ends (M-19).
+  // Set when the logs differ: the leader's last epoch at or before the asker's, and where it ends.
   std::optional<LogPosition> diverging;
   // Set when the position is only available as a snapshot (KIP-630).
   std::optional<LogPosition> snapshot;
@@ -124,7 +124,7 @@ struct ReadResponse {
 };
 
 // A piece of the leader's snapshot, from byte `position` on (KIP-630). `expected` is empty in the first request and
-// says from then on which file the bytes before `position` are of: another one means to begin anew (M-23).
+// says from then on which file the bytes before `position` are of: another one means to begin anew.
 struct SnapshotRequest {
   Epoch epoch;
   LogPosition snapshot;
@@ -144,7 +144,7 @@ struct SnapshotResponse {
   Bytes data;
 };
 
-// "Who is there, and what do you speak?": a leader asks it of an endpoint before it commits it (fault F-N15).
+// "Who is there, and what do you speak?": a leader asks it of an endpoint before it commits it.
 struct ProbeRequest {
   Epoch epoch;
 };
@@ -182,7 +182,7 @@ struct Message {
   // receiver then accepts it as its own. A zero directory matches any.
   ReplicaKey to;
   // In a response: the incarnation and number of the request that it answers, so that an answer to a
-  // previous life or an abandoned request is dropped (fault F-N08). In a request: its own.
+  // previous life or an abandoned request is dropped. In a request: its own.
   IncarnationId request_incarnation;
   uint64_t request_id = 0;
   MessageBody body;

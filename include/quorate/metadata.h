@@ -44,7 +44,7 @@ namespace quorate {
 
 using TopicId = StrongUuid<struct TopicIdTag>;
 // One registration of a broker: the offset of the record that registered it, so that a later
-// registration of the same id always has a larger epoch (rule of KIP-631; fault F-B01).
+// registration of the same id always has a larger epoch (KIP-631).
 using BrokerEpoch = StrongInt<struct BrokerEpochTag, int64_t>;
 inline constexpr BrokerEpoch kNoBrokerEpoch{-1};
 
@@ -142,7 +142,7 @@ struct MetadataProvenance {
   friend bool operator==(const MetadataProvenance&, const MetadataProvenance&) = default;
 };
 
-// A canonical summary of a state: equal for equal contents, however they came about (invariant I-17).
+// A canonical summary of a state: equal for equal contents, however they came about.
 // Finds accidents, not attackers.
 struct MetadataDigest {
   uint64_t high = 0;

@@ -122,7 +122,7 @@ class Node {
   virtual ~Node() = default;  // = Shutdown(0)
 
   // How long the host should wait before Start: not zero when the last lives on this data directory ended badly, soon
-  // one after the other (F-P05, docs/durability.md). Nobody waits but the host: `quorate server` does, and a host whose
+  // one after the other (docs/durability.md). Nobody waits but the host: `quorate server` does, and a host whose
   // supervisor has a backoff of its own, or that is killed on purpose, need not. A node that is destroyed instead of
   // started doesn't count.
   [[nodiscard]] virtual absl::Duration start_backoff() const = 0;

@@ -131,10 +131,10 @@ struct QuorumDescription {
   std::optional<PendingVoterChange> voter_change;  // only on the leader
   LogPosition snapshot;                            // the newest here; {0, 0}: none
   // How long the oldest write under way on this node's disk, be it of the log or of a vote, has taken so far; zero:
-  // there is none. A leader resigns when it reaches timeouts.disk_stall (F-D12).
+  // there is none. A leader resigns when it reaches timeouts.disk_stall.
   absl::Duration disk_age;
   // How long the state machine has been at what it was given; zero: it has applied everything. From
-  // timeouts.apply_stall on it is stuck (F-H02).
+  // timeouts.apply_stall on it is stuck.
   absl::Duration apply_age;
   bool apply_stalled = false;
   absl::Status fault;  // why it halted; OK while it runs
@@ -166,9 +166,9 @@ class QuorumNode {
 
   // ---- The quorum itself. As Propose, these must be sent to the leader (kNotLeader and a hint elsewhere); each ends
   // with one terminal status and may be repeated: what is so already is OK. The refusals are in docs/status.md.
-  // Adds a voter once its endpoint answers as that replica and it has caught up as an observer (M-32, M-34, M-37).
+  // Adds a voter once its endpoint answers as that replica and it has caught up as an observer.
   virtual void AddVoter(Voter voter, VoterChangeOptions options, absl::AnyInvocable<void(absl::Status) &&> done) = 0;
-  // Removes a voter, the leader itself included, unless the rest could not go on without it (M-35).
+  // Removes a voter, the leader itself included, unless the rest could not go on without it.
   virtual void RemoveVoter(ReplicaKey key, VoterChangeOptions options,
                            absl::AnyInvocable<void(absl::Status) &&> done) = 0;
   // Hands leadership to `to`, or to the best voter: takes no proposals, waits until it has everything, and lets it

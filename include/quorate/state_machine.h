@@ -47,7 +47,7 @@ class SnapshotSource {
  public:
   virtual ~SnapshotSource() = default;
   // The next record of the snapshot, at most limits::kSnapshotRecordBytesMax bytes; nullopt: that was all. The same
-  // state must give the same records in the same order on every node. An error abandons the snapshot (F-H07).
+  // state must give the same records in the same order on every node. An error abandons the snapshot.
   virtual absl::StatusOr<std::optional<std::string>> Next() = 0;
 };
 
@@ -61,7 +61,7 @@ class SnapshotRecords {
 
 // Called by one thread at a time (the node's apply thread), never with a lock of quorate held. A call
 // may block; the quorum goes on without it. It may call into the QuorumNode, but must not wait there
-// for its own progress. An error, or an exception, halts the node: a record is never skipped (F-H01).
+// for its own progress. An error, or an exception, halts the node: a record is never skipped.
 class StateMachine {
  public:
   virtual ~StateMachine() = default;

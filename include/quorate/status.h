@@ -53,11 +53,11 @@ enum class Reason : uint8_t {
   kRefused,           // a rule of the metadata says no; see KafkaErrorOf
   // Why the voter set isn't changed (KIP-853 has one error for most of these).
   kChangePending,       // another change is under way, or its record isn't committed yet
-  kLeaderNotReady,      // the leader hasn't committed a record of its own epoch yet (M-32)
-  kVoterExists,         // that id votes already, on another data directory (M-37)
+  kLeaderNotReady,      // the leader hasn't committed a record of its own epoch yet
+  kVoterExists,         // that id votes already, on another data directory
   kVoterNotFound,       // no such voter
-  kVoterRemoved,        // it was removed, and asks to be let in again by itself (M-36)
-  kNotCaughtUp,         // it doesn't fetch, or not fast enough (M-34)
+  kVoterRemoved,        // it was removed, and asks to be let in again by itself
+  kNotCaughtUp,         // it doesn't fetch, or not fast enough
   kUnsupportedVersion,  // its build doesn't support the kraft.version in force
   kUnsafeChange,        // too few of the remaining voters are alive to go on
   kNoEndpoint,          // a voter has no endpoint in the voter set, so that another one couldn't reach it

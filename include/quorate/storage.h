@@ -10,7 +10,7 @@
 // exactly once, also when the object is closed or destroyed (then with kShuttingDown).
 //
 // Failure: after the first write or sync error a store is dead. Every later call completes with that
-// same error; nothing is retried (faults F-D08, F-D09). The node halts.
+// same error; nothing is retried. The node halts.
 #ifndef QUORATE_STORAGE_H_
 #define QUORATE_STORAGE_H_
 
@@ -33,7 +33,7 @@ namespace quorate {
 struct ElectionState {
   Epoch epoch = {};
   ReplicaKey voted_for = {};  // id kNoNode: nobody in this epoch yet
-  NodeId leader = kNoNode;    // for information; a restarted leader never leads again in its epoch (M-02)
+  NodeId leader = kNoNode;    // for information; a restarted leader never leads again in its epoch
   friend bool operator==(const ElectionState&, const ElectionState&) = default;
 };
 
@@ -49,9 +49,9 @@ class ElectionStateStore {
   virtual ~ElectionStateStore() = default;
   // nullopt: it doesn't know. A node refuses to run on what is another's.
   [[nodiscard]] virtual std::optional<StoreOwner> owner() const { return std::nullopt; }
-  // nullopt only for a directory that was just formatted. Damage is an error, never "empty" (F-D04).
+  // nullopt only for a directory that was just formatted. Damage is an error, never "empty".
   virtual absl::StatusOr<std::optional<ElectionState>> Load() = 0;
-  // `done(OK)` means: on disk. A vote leaves the node only after it (M-01).
+  // `done(OK)` means: on disk. A vote leaves the node only after it.
   virtual void Store(const ElectionState& state, absl::AnyInvocable<void(absl::Status) &&> done) = 0;
 };
 
@@ -70,12 +70,12 @@ class LogStore {
   // As ElectionStateStore's.
   [[nodiscard]] virtual std::optional<StoreOwner> owner() const { return std::nullopt; }
 
-  // Recovers the log: cuts a torn tail, refuses corruption, makes what is left durable
+  // Recovers the log: cuts a torn tail, refuses corruption, syncs the remaining batches,
   // and calls `visit` with every batch from the start, in order. An error of `visit` ends Open with it.
   virtual absl::StatusOr<LogBounds> Open(absl::FunctionRef<absl::Status(const Batch&)> visit) = 0;
 
   // After Open. The log once ended here or later, and what was there can't be read any more, though it may have been
-  // acknowledged. Until this replica has it again, it neither stands for election nor votes for who has less.
+  // acknowledged. Until this replica has it again, it neither stands for election nor votes for a shorter log.
   [[nodiscard]] virtual std::optional<LogPosition> lost_end() const { return std::nullopt; }
   // Where the log lies, for messages: a directory. Empty: nowhere that has a name.
   [[nodiscard]] virtual std::string place() const { return {}; }
@@ -89,11 +89,11 @@ class LogStore {
   virtual void TruncateSuffix(Offset new_end, Done done) = 0;
 
   // Forgets what lies below `start.end`, a batch boundary of the log; `start.epoch` is the epoch of the record before
-  // it. `done(OK)`: the new start is on disk; the space comes back in time. A start at or below the present one
+  // it. `done(OK)`: the new start is on disk; the space comes back in time. A start at or below the present one
   // changes nothing and is OK.
   virtual void TrimPrefix(LogPosition start, Done done) = 0;
 
-  // Drops the whole log and goes on, empty, at `start`: the end of a snapshot that was installed (M-22). A crash leaves
+  // Drops the whole log and goes on, empty, at `start`: the end of a snapshot that was installed. A crash leaves
   // the old log or the new one. Ordered with Append.
   virtual void ResetTo(LogPosition start, Done done) = 0;
 
@@ -111,7 +111,7 @@ class LogStore {
 // Threads: every call may block; callers use a thread of their own for it. The store is used by one thread at a time,
 // so is each writer and each reader; readers and writers of one store may be used at the same time.
 //
-// Failure: an error of a writer is an error of that snapshot only (F-D11): the writer is destroyed, nothing of the
+// Failure: an error of a writer is an error of that snapshot only: the writer is destroyed, nothing of the
 // unfinished file stays behind (of a received one: what was there, to be resumed).
 
 // A whole file, as its receiver learns of it before it has it.
@@ -161,7 +161,7 @@ class SnapshotStore {
   // Begins a snapshot of this node's own. Destroyed without Finish, it leaves nothing.
   virtual absl::StatusOr<std::unique_ptr<SnapshotWriter>> Create(LogPosition id) = 0;
   // Begins one that comes from another node, or goes on with it when the partial one is exactly this; another
-  // partial one is removed. Destroyed without Finish, it stays to be resumed (M-23).
+  // partial one is removed. Destroyed without Finish, it stays to be resumed.
   virtual absl::StatusOr<std::unique_ptr<SnapshotWriter>> Receive(const SnapshotInfo& expected) = 0;
   // NotFound when there is none. A reader outlasts the removal of its snapshot.
   virtual absl::StatusOr<std::unique_ptr<SnapshotReader>> OpenReader(LogPosition id) = 0;

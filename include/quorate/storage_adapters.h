@@ -2,7 +2,7 @@
 //
 // The storage that quorate brings: in memory, and in files. A data directory must be formatted before use,
 // once, by `quorate storage format` or FormatDirectory: a node that finds its files missing never
-// starts afresh by itself (rules M-39, F-D15).
+// starts afresh by itself.
 #ifndef QUORATE_STORAGE_ADAPTERS_H_
 #define QUORATE_STORAGE_ADAPTERS_H_
 
@@ -29,7 +29,7 @@ std::unique_ptr<SnapshotStore> NewMemorySnapshotStore();
 
 // ---- Files -----------------------------------------------------------------------------------------
 
-// Whose directory it is; written by format, checked at every start (F-D05). On disk:
+// The identity of a data directory; written by format, checked at every start. On disk:
 // meta.properties (Kafka's keys: version, cluster.id, node.id, directory.id).
 struct DirectoryIdentity {
   ClusterId cluster_id = {};
@@ -71,7 +71,7 @@ class DataDirectory {
   [[nodiscard]] virtual const DirectoryIdentity& identity() const = 0;
   // How many lives on this directory ended badly before this one, soon one after the other, and how long the host
   // should therefore wait before it makes the stores: from the sixth on, one second, then twice as long each time, up
-  // to a minute (F-P05). Advice; nothing else depends on it. To stop in order is to destroy this object and its stores.
+  // to a minute. Advice; nothing else depends on it. To stop in order is to destroy this object and its stores.
   [[nodiscard]] virtual int32_t unclean_starts() const { return 0; }
   [[nodiscard]] virtual absl::Duration start_backoff() const { return absl::ZeroDuration(); }
   // Each once.

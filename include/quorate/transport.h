@@ -6,7 +6,7 @@
 //
 // A transport is a postman, not a protocol: it may lose, repeat, delay and reorder messages, but delivers
 // each one whole and unchanged, or not at all. It checks the cluster id and the addressee of each
-// message before anybody else sees it (faults F-N09 to F-N11), and says when a connection breaks, because that
+// message before anybody else sees it, and says when a connection breaks, because that
 // is how a crashed leader is noticed first.
 #ifndef QUORATE_TRANSPORT_H_
 #define QUORATE_TRANSPORT_H_

@@ -39,7 +39,7 @@ class InProcessNetwork {
   virtual std::unique_ptr<RpcClient> MakeRpcClient() = 0;
 
   // Faults for tests: cuts or restores what goes from one address to another. A cut breaks the connections that
-  // `from` opened to `to`; one that `to` opened stays, but what `from` answers on it is lost (F-N03: a one-way
+  // `from` opened to `to`; one that `to` opened stays, but what `from` answers on it is lost (a one-way
   // partition). RPC clients have no address of their own; theirs is "".
   virtual void SetLink(const std::string& from_address, const std::string& to_address, bool up) = 0;
 
@@ -109,10 +109,10 @@ class GrpcTransport : public Transport {
     uint64_t disconnects = 0;        // losses reported to the handler
     uint64_t dropped_no_path = 0;    // sent to a peer that isn't connected
     uint64_t dropped_invalid = 0;    // ours, but not fit to be sent: foreign identity, a field or a size out of bounds
-    uint64_t cut_slow_readers = 0;   // streams cut because their queue was full (F-N13)
+    uint64_t cut_slow_readers = 0;   // streams cut because their queue was full
     uint64_t refused_hellos = 0;     // wrong cluster, wrong replica, ourselves, malformed
-    uint64_t refused_malformed = 0;  // messages that don't decode (F-N06)
-    uint64_t refused_address = 0;    // messages for somebody else or in the wrong direction (F-N10, F-N11)
+    uint64_t refused_malformed = 0;  // messages that don't decode
+    uint64_t refused_address = 0;    // messages for somebody else or in the wrong direction
   };
   [[nodiscard]] virtual Counters counters() const = 0;
 };

@@ -26,7 +26,7 @@ struct VoterChange {
   };
   Kind kind = Kind::kAdd;
   Voter voter = {};
-  // Asked for by the replica itself and not by a person: refused for a replica that was removed before (M-36).
+  // Asked for by the replica itself and not by a person: refused for a replica that was removed before.
   bool automatic = false;
   friend bool operator==(const VoterChange&, const VoterChange&) = default;
 };
@@ -41,8 +41,8 @@ struct VoterChangeOptions {
 // A change that the leader works on.
 struct PendingVoterChange {
   enum class Phase : uint8_t {
-    kProbing,     // the endpoint is being asked who it is (fault F-N15)
-    kCatchingUp,  // the newcomer fetches what it lacks (M-34)
+    kProbing,     // the endpoint is being asked who it is
+    kCatchingUp,  // the newcomer fetches what it lacks
     kCommitting,  // the new set is in the log, and in force; a majority of it has to store it
   };
   VoterChange change;

@@ -41,10 +41,10 @@ std::string IdAround(const std::string& text, size_t dash) {
   return std::regex_search(around, id, kId) ? id.str() : "";
 }
 
-std::map<std::string, std::string> FirstUses() {
+std::map<std::string, std::string> FirstUses(const std::vector<std::string>& folders) {
   std::map<std::string, std::string> uses;
   const fs::path root(QUORATE_SOURCE_DIR);
-  for (const char* folder : {"lib", "include", "proto", "tests", "examples", "bench", "docs"}) {
+  for (const std::string& folder : folders) {
     for (const auto& entry : fs::recursive_directory_iterator(root / folder)) {
       const std::string path = fs::relative(entry.path(), root).string();
       if (!entry.is_regular_file() || IsQuoted(path)) continue;
@@ -78,7 +78,7 @@ std::vector<Rule> RulesOf(const std::string& page) {
 
 TEST_CASE("Each rule that is named by an id has its line in docs/rules.md", "[tidy]") {
   const fs::path root(QUORATE_SOURCE_DIR);
-  const std::map<std::string, std::string> uses = FirstUses();
+  const std::map<std::string, std::string> uses = FirstUses({"lib", "proto", "tests", "examples", "bench", "docs"});
   REQUIRE(uses.size() > 200);
   std::set<std::string> known;
   for (const Rule& rule : RulesOf(TextOf(root / "docs/rules.md"))) {
@@ -93,6 +93,11 @@ TEST_CASE("Each rule that is named by an id has its line in docs/rules.md", "[ti
   for (const auto& [id, path] : uses) {
     if (known.count(id) == 0) FAIL_CHECK(path << " names " << id << ", which docs/rules.md doesn't explain");
   }
+}
+
+TEST_CASE("Public headers state a rule, and not its id", "[tidy]") {
+  const std::map<std::string, std::string> none;
+  CHECK(FirstUses({"include"}) == none);
 }
 
 TEST_CASE("A line of docs/rules.md names its rule, a file and a test", "[tidy]") {

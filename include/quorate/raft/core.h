@@ -12,10 +12,10 @@
 // The core takes one event at a time - a message, the time, "this much is on disk", "that connection broke", a
 // proposal - and leaves effects: messages to send, log operations, election state to store, reads to
 // make. It has no thread, clock, file, socket, log line or randomness of its own: all is handed in, so that
-// the same events give the same effects, byte for byte, and a failure replays from its seed. Whoever drives it
+// the same events give the same effects, byte for byte, and a failure replays from its seed. Its driver
 // (lib/quorum) owns the order "store, then speak"; the core makes that order impossible to get wrong by
-// holding back every message until the election state that it speaks for is stored (M-01, I-03), and by
-// acknowledging only offsets that it was told are durable (M-13, M-14).
+// holding back every message until the election state that it speaks for is stored, and by
+// acknowledging only offsets that it was told are durable.
 //
 // Why events as methods and effects as data, and not callbacks: a callback runs in the middle of a
 // transition, sees half of it, and may call back in. Effects are looked at when the event is over.
@@ -52,7 +52,7 @@ struct CoreConfig {
   ClusterId cluster_id;
   ReplicaKey self;
   IncarnationId incarnation;
-  bool may_vote = true;  // false: an observer for ever (M-12)
+  bool may_vote = true;  // false: an observer for ever
   uint8_t priority = kPriorityDefault;
   std::vector<Endpoint> advertised_endpoints;  // ours; empty: as the voter set says
   bool auto_join = false;
@@ -75,18 +75,18 @@ struct RecoveredState {
   struct VotersAt {
     Offset offset;  // of the control record
     std::vector<Voter> voters;
-    std::vector<ReplicaKey> removed;  // replicas that were removed, the oldest first (M-36)
+    std::vector<ReplicaKey> removed;  // replicas that were removed, the oldest first
   };
   std::optional<ElectionState> election;
   // As it is after the driver has reset it to the newest snapshot, should that be ahead of it.
   LogBounds log;
-  // The newest snapshot that was verified, with the voter set as of its end (M-40).
+  // The newest snapshot that was verified, with the voter set as of its end.
   struct Snapshot {
     SnapshotInfo info;
     VotersAt voters;  // offset kNoOffset: none recorded up to there
   };
   std::optional<Snapshot> snapshot;
-  // One that was being received (M-23).
+  // A snapshot that was being received when the node stopped.
   std::optional<SnapshotInfo> partial_snapshot;
   uint64_t partial_snapshot_bytes = 0;
   std::vector<EpochStart> epochs;  // ascending
@@ -103,7 +103,7 @@ struct TruncateLog {
 struct AppendLog {
   Batch batch;
 };
-// The leader's log begins after ours ends: a snapshot was installed, the log goes on behind it (M-22).
+// The leader's log begins after ours ends: a snapshot was installed, the log goes on behind it.
 struct ResetLog {
   LogPosition start;
 };
@@ -228,7 +228,7 @@ class Core {
   virtual void PeerConnected(Instant now, NodeId peer) = 0;
   virtual void PeerDisconnected(Instant now, NodeId peer) = 0;
   virtual void ElectionStateStored(Instant now, uint64_t sequence) = 0;
-  // The log is on disk up to `durable_end`, as of the truncations that `generation` counts (F-D13).
+  // The log is on disk up to `durable_end`, as of the truncations that `generation` counts.
   virtual void LogDurable(Instant now, Offset durable_end, uint64_t generation) = 0;
   virtual void LogRead(Instant now, uint64_t id, absl::StatusOr<std::vector<Batch>> batches) = 0;
   // Appends one batch of records, in this node's epoch. Returns its base offset. Refuses with
@@ -247,7 +247,7 @@ class Core {
   // Hands leadership over: to `to`, or to the best voter. The end comes as Effects::transfers with this id.
   virtual void TransferLeadership(Instant now, uint64_t id, std::optional<NodeId> to, Instant deadline) = 0;
   // The driver's state machine takes nothing any more, or it does again. While it doesn't, this node doesn't stand for
-  // election, and a leader hands over as soon as there is somebody who can (F-H02).
+  // election, and a leader hands over as soon as there is somebody who can.
   virtual void ApplyStalled(Instant now, bool stalled) = 0;
   // The host is sure that this leader is dead.
   virtual void SuspectLeader(Instant now, NodeId leader) = 0;
@@ -258,7 +258,7 @@ class Core {
   virtual void SnapshotDamaged(Instant now, LogPosition id) = 0;
   virtual void SnapshotChunkRead(Instant now, uint64_t id, absl::StatusOr<SnapshotChunk> chunk) = 0;
   virtual void SnapshotChunkWritten(Instant now, uint64_t id, absl::Status written) = 0;
-  // `voters`: as the snapshot says (M-40). An error: the file is bad, and was removed. kUnsupportedVersion: it is good,
+  // `voters`: as the snapshot says. An error: the file is bad, and was removed. kUnsupportedVersion: it is good,
   // and written by a later version; the node stops.
   virtual void SnapshotVerified(Instant now, uint64_t id, absl::StatusOr<RecoveredState::VotersAt> voters) = 0;
   // Gives leadership up and says so, the best successor first (KIP-595 EndQuorumEpoch); no-op elsewhere.
@@ -286,7 +286,7 @@ class Core {
   virtual Offset durable_end() const = 0;
   // Follower: for how long its leader may be silent at present (raft/silence.h); zero in every other role.
   virtual absl::Duration silence_timeout() const = 0;
-  // Since when the oldest append or vote waits for the disk; nullopt: none does (F-D12).
+  // Since when the oldest append or vote waits for the disk; nullopt: none does.
   virtual std::optional<Instant> disk_waits_since() const = 0;
   virtual Offset high_watermark() const = 0;
   virtual Offset epoch_start() const = 0;  // leader: offset of its LeaderChange record
@@ -295,7 +295,7 @@ class Core {
   virtual const std::vector<Voter>& voters() const = 0;
   // The set before the one in force, while that isn't committed.
   virtual const std::vector<Voter>* committed_voters() const = 0;  // null: voters() is
-  // The voter set in force at `end`, for a snapshot of it; offset kNoOffset: no record says (M-40).
+  // The voter set in force at `end`, for a snapshot of it; offset kNoOffset: no record says.
   virtual RecoveredState::VotersAt VotersAsOf(Offset end) const = 0;
   virtual Epoch EpochAt(Offset offset) const = 0;  // of a record in the log
   virtual std::optional<PendingVoterChange> voter_change() const = 0;

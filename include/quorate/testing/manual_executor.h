@@ -48,7 +48,7 @@ class ManualClock final : public Clock {
   // Monotonic time never goes back: AdvanceTo an earlier instant does nothing.
   void AdvanceTo(Instant when);
   void Advance(absl::Duration by) { AdvanceTo(Now() + by); }
-  // Makes the wall clock jump, in either direction (fault F-P07).
+  // Makes the wall clock jump, in either direction.
   void JumpWall(absl::Duration by);
 
  private:

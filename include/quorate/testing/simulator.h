@@ -10,14 +10,14 @@
 //       [] { return std::make_unique<MyWorkload>(); });
 //   if (!result.ok()) std::cerr << result.failure->report;
 //
-// What is checked: the quorum's own invariants after every event (docs/testing.md lists them), and of your state
+// A run checks the quorum's own invariants after every event (docs/rules.md lists them), and of your state
 // machine that it
 //   - is a function of the records: the same records give the same results and the same snapshot on every node, in
-//     every life of it, whatever the clock and the generator of a node show (fault F-H04);
+//     every life of it, whatever the clock and the generator of a node show;
 //   - forgets nothing in a snapshot: a second copy is loaded from one now and then, fed with the same records from
-//     there on, and must answer the same (I-18);
+//     there on, and must answer the same;
 //   - answers its clients as a single copy would: every answer to a client must be the one that your own state machine
-//     gives when the committed records are fed to it alone, in an order that clients could have seen (I-20).
+//     gives when the committed records are fed to it alone, in an order that clients could have seen.
 //
 // The first seed that fails is made smaller - fewer faults, fewer nodes, fewer clients, less time - and reported, with
 // what it takes to run it again. What you hand in runs on the calling thread; what it throws while the quorum calls it
@@ -118,7 +118,7 @@ using TransportAdapter = std::function<std::unique_ptr<Transport>(std::unique_pt
 
 struct SimulationFailure {
   uint64_t seed = 0;
-  std::string invariant;  // "I-17"; empty if nothing ran, because what was asked for makes no sense
+  std::string invariant;  // its id in docs/rules.md; empty if the options make no sense, so that nothing ran
   std::string what;       // one sentence
   std::string report;     // all of it, for people: what, when, and the least list of faults that does it
   std::string plan;       // for ReplaySimulation

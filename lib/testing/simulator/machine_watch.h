@@ -1,5 +1,5 @@
 // The host's state machine, watched: it gets what is committed, in order, once (I-23), answers the same everywhere
-// (I-17), and can be told from its snapshot (I-18).
+// (I-17, F-H04), and can be told from its snapshot (I-18).
 //
 // Results are compared by offset with those of every other node and life. Now and then a snapshot is captured: its
 // digest is compared likewise, a *twin* is made from it, and from then on the twin gets the same records and has to
