@@ -29,10 +29,7 @@ class CoreTrio {
 
   raft::Core& leader() { return *members_[static_cast<size_t>(leader_)].core; }
   raft::Core& follower() { return *members_[static_cast<size_t>((leader_ + 1) % kCores)].core; }
-  // A message of the leader to that follower, and back.
-  [[nodiscard]] Message FromLeader(MessageBody body) const {
-    return Between(leader_, follower_index(), std::move(body));
-  }
+  // A message of that follower to the leader.
   [[nodiscard]] Message FromFollower(MessageBody body) const {
     return Between(follower_index(), leader_, std::move(body));
   }

@@ -24,9 +24,8 @@
 
 namespace quorate::groups {
 
-// Epochs that aren't one.
+// Values of a member's epoch with a meaning of their own. A member that leaves for good sends -1.
 inline constexpr int32_t kEpochOfJoin = 0;
-inline constexpr int32_t kEpochOfLeave = -1;
 inline constexpr int32_t kEpochOfAbsence = -2;  // of a member with an instance id that will be back
 
 struct ConsumerMember {

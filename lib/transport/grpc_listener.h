@@ -54,7 +54,6 @@ class GrpcListenerImpl final : public GrpcListener, private grpc::CallbackGeneri
                                     grpc::ByteBuffer* response, absl::string_view method, RpcHandler* handler);
   void Configure(grpc::ServerBuilder* builder);
   void HandOver(net::AcceptedConnection connection);
-  void EndOverdueCalls();
 
   GrpcListenerOptions options_;
   std::unique_ptr<net::AcceptLoop> loop_;

@@ -161,9 +161,7 @@ class Cluster {
     image_ = image;
     using metadata::CheckMoment;
     const absl::Status legal =
-        checks_ ? history_.Observe(image_, delta,
-                                   controller_.has_upkeep() ? CheckMoment::kWithUpkeep : CheckMoment::kAfterBatch)
-                : absl::OkStatus();
+        history_.Observe(image_, delta, controller_.has_upkeep() ? CheckMoment::kWithUpkeep : CheckMoment::kAfterBatch);
     INFO(legal.message());
     REQUIRE(legal.ok());
     REQUIRE(controller_.uncommitted()->digest() == image_->digest());
@@ -183,8 +181,6 @@ class Cluster {
     }
   }
   void set_check_each_record() { check_each_record_ = true; }
-  // Each check costs a pass over everything.
-  void set_checks(bool checks) { checks_ = checks; }
   // Records in one batch since the last call.
   size_t TakeLargest() { return std::exchange(largest_, 0); }
 
@@ -207,7 +203,6 @@ class Cluster {
   metadata::HistoryChecker history_;
   std::vector<metadata::Record> log_;
   bool check_each_record_ = false;
-  bool checks_ = true;
   size_t largest_ = 0;
 };
 

@@ -49,7 +49,6 @@ class Machine final : private Clock, private ExecutorFactory {
   [[nodiscard]] bool paused() const { return paused_; }
   // 1000: as it should be; 500: half as fast.
   void SetClockRate(int64_t permille);
-  [[nodiscard]] int64_t clock_rate() const { return rate_permille_; }
   // The wall clock jumps, in either direction.
   void JumpWall(absl::Duration by) { wall_offset_ += by; }
   // Nothing gets through to the disk until then (F-D12).
