@@ -113,6 +113,7 @@ absl::StatusOr<Decision<BootstrapResponse>> Controller::Bootstrap(const RequestC
       if (config_.quorate_version_max > 0) {
         draft.Add(metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), config_.quorate_version_max});
       }
+      if (absl::Status status = draft.Settle(); !status.ok()) return status;
     }
     upkeep_.Decide(draft);
     return BootstrapResponse{};

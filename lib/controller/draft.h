@@ -29,6 +29,7 @@ class Draft {
   // The offset that the next record will get.
   [[nodiscard]] Offset next_offset() const { return next_offset_ + static_cast<int64_t>(records_.size()); }
   [[nodiscard]] size_t size() const { return records_.size(); }
+  [[nodiscard]] bool is_settled() const { return settled_ == records_.size(); }
 
   // Not inline: gcc 12 takes the moves of the variant, once inlined, for reads of uninitialized memory.
   void Add(metadata::Record record);

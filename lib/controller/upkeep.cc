@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/container/flat_hash_set.h"
+#include "base/invariant.h"
 #include "controller/partition_change.h"
 #include "controller/slice.h"
 #include "controller/unclean_elections.h"
@@ -167,7 +168,7 @@ bool Upkeep::IsLeaving(NodeId broker) const {
 
 // Of one sweep only: the next one may concern the same partitions.
 void Upkeep::Decide(Draft& draft) const {
-  if (sweeps_.empty()) return;
+  if (sweeps_.empty() || !QUORATE_INVARIANT(draft.is_settled(), "records=", draft.size())) return;
   const size_t end = draft.size() + config_.slice_records;
   draft.Reserve(end);
   Look(config_, draft.image()).Walk(sweeps_.front(), [&](Slot, PartitionChangeRecord record) {

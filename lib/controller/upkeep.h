@@ -48,7 +48,7 @@ class Upkeep {
   // member. False: it isn't done yet; ask again.
   bool Drop(const MetadataImage& image, NodeId broker);
 
-  // Adds the records of the next slice. What the draft has already must be settled.
+  // Adds the records of the next slice. The draft must be settled.
   void Decide(Draft& draft) const;
   // Forgets what is done. After each change of the image; costs what there is to look at, up to a slice.
   void Advance(const MetadataImage& image);

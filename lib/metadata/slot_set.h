@@ -19,6 +19,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "base/invariant.h"
 #include "metadata/ref.h"
 
 namespace quorate::metadata {
@@ -46,6 +47,7 @@ class SlotSet {
   }
   // The smallest; the set must not be empty.
   [[nodiscard]] Slot First() const {
+    QUORATE_INVARIANT(!empty());
     Slot first = 0;
     ForEach([&first](Slot slot) {
       first = slot;

@@ -6,6 +6,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "base/invariant.h"
 #include "metadata/digest.h"
 #include "metadata/section.h"
 #include "quorate/limits.h"
@@ -62,6 +63,7 @@ std::optional<Slot> TopicsState::FindTopicSlot(const TopicId& id) const {
 }
 
 TopicInfo TopicsState::InfoOf(Slot topic) const {
+  if (!QUORATE_INVARIANT(topic < topics.size() && !free_topics.Contains(topic), "slot=", topic)) return {};
   const TopicState& state = topics[topic];
   return {state.id, state.name.view(), state.partition_count};
 }

@@ -11,6 +11,8 @@
 #include <cstdint>
 #include <mutex>
 
+#include "base/invariant.h"
+
 namespace quorate::service {
 
 class Gate {
@@ -24,6 +26,7 @@ class Gate {
   }
   void Leave() {
     const std::lock_guard<std::mutex> lock(mutex_);
+    if (!QUORATE_INVARIANT(inside_ > 0)) return;
     if (--inside_ == 0 && closed_) empty_.notify_all();
   }
   void CloseAndWait() {

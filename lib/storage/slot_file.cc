@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/crc32c.h"
+#include "base/invariant.h"
 #include "base/little_endian.h"
 #include "quorate/status.h"
 
@@ -125,6 +126,10 @@ absl::Status SlotFile::Mirror() {
 }
 
 absl::Status SlotFile::WriteSlot(size_t slot) {
+  // The failed write may have torn its slot, and this one would put the other at risk.
+  if (!QUORATE_INVARIANT(!failed_, "file=", path_)) {
+    return MakeError(Reason::kStorage, Outcome::kNotApplied, absl::StrCat(path_, ": an earlier write has failed"));
+  }
   if (value_.size() > kValueBytesMax) {
     return MakeError(
         Reason::kInvalidArgument, Outcome::kNotApplied,
@@ -141,8 +146,10 @@ absl::Status SlotFile::WriteSlot(size_t slot) {
   std::memcpy(at + kValueAt, value_.data(), value_.size());
   WriteLittleEndian(Crc32c(absl::string_view(at, kCrcAt)), at + kCrcAt);
   const absl::string_view piece(block.data(), block.size());
-  if (absl::Status status = file_->WriteAt(slot * kBlockBytes, {piece}); !status.ok()) return status;
-  return file_->Sync();
+  absl::Status status = file_->WriteAt(slot * kBlockBytes, {piece});
+  if (status.ok()) status = file_->Sync();
+  failed_ = !status.ok();
+  return status;
 }
 
 }  // namespace quorate::storage

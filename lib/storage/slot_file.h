@@ -67,6 +67,7 @@ class SlotFile {
   uint64_t sequence_ = 0;
   size_t newest_ = 0;
   bool mirrored_ = false;  // the other slot is known to be durable with the same value
+  bool failed_ = false;
   std::string value_;
   std::string damage_;
 };

@@ -18,6 +18,8 @@
 #include <mutex>
 #include <utility>
 
+#include "base/invariant.h"
+
 namespace quorate::transport {
 
 template <typename Frame>
@@ -59,6 +61,7 @@ class OutQueue {
   Next Written(bool ok, bool* more_behind) {
     Entry done;  // freed outside the lock
     const std::lock_guard<std::mutex> lock(mutex_);
+    if (!QUORATE_INVARIANT(writing_)) return Next::kIdle;
     writing_ = false;
     bytes_ -= current_.bytes;
     done = std::move(current_);

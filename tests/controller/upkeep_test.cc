@@ -6,6 +6,7 @@
 
 #include "controller/cluster.h"
 #include "controller/errors.h"
+#include "support/broken_invariant.h"
 
 namespace quorate::controller {
 namespace {
@@ -198,6 +199,19 @@ TEST_CASE("a broker with many partitions is removed, and its id is free once it 
   large.CheckEach([](const PartitionInfo& p) { return p.leader != NodeId(1) && p.isr.size() == 2; });
   CHECK(large.cluster.Take(large.cluster.controller().RegisterBroker(Back(1, false), large.cluster.ctx())).ok());
   CHECK(large.cluster.TakeLargest() <= kSlice);
+}
+
+TEST_CASE("a slice isn't decided on a draft whose records its image lacks", "[controller][invariant]") {
+  Large large;
+  large.Die(1);
+  const ControllerConfig config = Large::Config();
+  Upkeep upkeep(config);
+  upkeep.Begin(large.image());
+  REQUIRE(upkeep.pending());
+  Draft draft(large.cluster.image(), large.image().provenance().end);
+  draft.Add(metadata::NoOpRecord{});
+  CHECK(Breaks("draft.is_settled()", [&] { upkeep.Decide(draft); }));
+  CHECK(draft.size() == 1);
 }
 
 }  // namespace

@@ -3,9 +3,11 @@ if(NOT TARGET quorate_service)
 endif()
 # The codec is held against what protoc makes of the same messages. Only here, so it isn't installed.
 quorate_proto(proposals_proto PROTOS quorate/v1/proposals.proto)
+target_compile_options(quorate_proposals_proto PRIVATE $<$<CONFIG:Release>:-Og>)
 get_property(rooms GLOBAL PROPERTY QUORATE_ROOMS)
 list(REMOVE_ITEM rooms quorate_proposals_proto)
 set_property(GLOBAL PROPERTY QUORATE_ROOMS ${rooms})
 quorate_test(service
-  SOURCES codec_test.cc failover_test.cc flow_test.cc message_queue_test.cc proposal_cluster.cc proposal_test.cc shared_port_test.cc
+  SOURCES codec_test.cc failover_test.cc flow_test.cc gate_test.cc message_queue_test.cc proposal_cluster.cc
+          proposal_test.cc shared_port_test.cc
   DEPENDS quorate::service quorate::proposals_proto)

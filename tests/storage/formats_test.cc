@@ -15,6 +15,7 @@
 #include "storage/identity_files.h"
 #include "storage/segment_format.h"
 #include "storage/slot_file.h"
+#include "support/broken_invariant.h"
 #include "support/catch.h"
 
 namespace quorate::storage {
@@ -79,6 +80,18 @@ TEST_CASE("quorum-state, version 1") {
   absl::StatusOr<SlotFile> file = SlotFile::Open(&files, "/f", kElectionStateMagic, kDirectory);
   REQUIRE(file.ok());
   CHECK(*ParseElectionState(file->value(), "/f") == state);
+}
+
+TEST_CASE("a slot file isn't written again after a failed write", "[invariant]") {
+  testing::SimFileSystem files;
+  REQUIRE(SlotFile::Create(&files, "/f", kElectionStateMagic, kDirectory, "first").ok());
+  absl::StatusOr<SlotFile> file = SlotFile::Open(&files, "/f", kElectionStateMagic, kDirectory);
+  REQUIRE(file.ok());
+  files.FailCall(1);
+  REQUIRE_FALSE(file->Write("second").ok());
+  const uint64_t calls = files.calls();
+  CHECK(Breaks("!failed_", [&] { CHECK_FALSE(file->Write("third").ok()); }));
+  CHECK(files.calls() == calls);
 }
 
 TEST_CASE("checkpoint, as it was before logs could be trimmed, is still read (F-P12)") {

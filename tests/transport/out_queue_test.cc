@@ -5,6 +5,7 @@
 #include <thread>
 #include <vector>
 
+#include "support/broken_invariant.h"
 #include "support/catch.h"
 
 namespace quorate::transport {
@@ -104,6 +105,12 @@ TEST_CASE("senders, completions and the close race", "[transport]") {
     CHECK(finishes.load() == 1);
     CHECK(overlaps.load() == 0);
   }
+}
+
+TEST_CASE("only a write that began can end", "[transport][invariant]") {
+  Queue queue(100);
+  bool more = false;
+  CHECK(Breaks("writing_", [&] { CHECK(queue.Written(true, &more) == Queue::Next::kIdle); }));
 }
 
 }  // namespace

@@ -1,0 +1,25 @@
+// The preconditions of this room's classes are checked at every call. Here callers break them.
+#include "metadata/slot_set.h"
+#include "metadata/topics_state.h"
+#include "support/broken_invariant.h"
+#include "support/catch.h"
+
+namespace quorate::metadata {
+namespace {
+
+TEST_CASE("an empty set has no first slot", "[metadata][invariant]") {
+  CHECK(Breaks("!empty()", [] { (void)SlotSet().First(); }));
+}
+
+TEST_CASE("only a slot in use has a topic", "[metadata][invariant]") {
+  TopicsState state;
+  const TopicId id(Uuid(1, 1));
+  REQUIRE(state.AddTopic(id, "gone").ok());
+  const Slot slot = state.FindTopicSlot(id).value();
+  CHECK(Breaks("topic < topics.size()", [&] { (void)state.InfoOf(slot + 1); }));
+  REQUIRE(state.RemoveTopic(id).ok());
+  CHECK(Breaks("!free_topics.Contains(topic)", [&] { (void)state.InfoOf(slot); }));
+}
+
+}  // namespace
+}  // namespace quorate::metadata
