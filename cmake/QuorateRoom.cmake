@@ -80,21 +80,33 @@ include(QuorateBuildTime)
 
 set_property(GLOBAL PROPERTY QUORATE_ROOMS "")
 
+# COLD_SOURCES are on no path that is ever hot, such as that of a record or of a commit, and are optimised lightly. Both
+# kinds go into one archive.
 function(quorate_room name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;DEPENDS;PRIVATE_DEPENDS" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "SOURCES;COLD_SOURCES;DEPENDS;PRIVATE_DEPENDS" ${ARGN})
   set(target quorate_${name})
   add_library(${target} STATIC ${ARG_SOURCES})
   add_library(quorate::${name} ALIAS ${target})
   set_target_properties(${target} PROPERTIES EXPORT_NAME ${name} LINKER_LANGUAGE CXX)
-  target_compile_features(${target} PUBLIC cxx_std_20)
-  target_include_directories(${target}
-    PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>
-    PRIVATE ${PROJECT_SOURCE_DIR}/lib)
-  target_link_libraries(${target} PUBLIC ${ARG_DEPENDS} PRIVATE ${ARG_PRIVATE_DEPENDS} $<BUILD_INTERFACE:quorate_build_flags>)
   quorate_use_precompiled(${target} quorate_common_headers)
+  set(parts ${target})
+  if(ARG_COLD_SOURCES)
+    add_library(${target}_cold OBJECT ${ARG_COLD_SOURCES})
+    quorate_optimize_lightly(${target}_cold)
+    target_sources(${target} PRIVATE $<TARGET_OBJECTS:${target}_cold>)
+    list(APPEND parts ${target}_cold)
+  endif()
+  foreach(part IN LISTS parts)
+    target_compile_features(${part} PUBLIC cxx_std_20)
+    target_include_directories(${part}
+      PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>
+      PRIVATE ${PROJECT_SOURCE_DIR}/lib)
+    target_link_libraries(${part} PUBLIC ${ARG_DEPENDS} PRIVATE ${ARG_PRIVATE_DEPENDS} $<BUILD_INTERFACE:quorate_build_flags>)
+  endforeach()
   set_property(GLOBAL APPEND PROPERTY QUORATE_ROOMS ${target})
-  # What the room is made of: tests/simulator builds some rooms once more, with hooks in them.
-  list(TRANSFORM ARG_SOURCES PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/ OUTPUT_VARIABLE sources)
+  # The room's files: tests build some rooms once more, with hooks in them.
+  set(sources ${ARG_SOURCES} ${ARG_COLD_SOURCES})
+  list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
   set_property(GLOBAL PROPERTY QUORATE_SOURCES_${name} ${sources})
 endfunction()
 

@@ -45,12 +45,11 @@ if(RDKAFKA_FOUND)
   target_compile_definitions(quorate_cli PUBLIC QUORATE_CLI_HAS_KAFKA_CLIENT)
   target_link_libraries(quorate_cli PRIVATE PkgConfig::RDKAFKA)
 endif()
-quorate_use_precompiled(quorate_cli quorate_common_headers)
 quorate_optimize_lightly(quorate_cli)
 
 add_executable(quorate main.cc)
 target_link_libraries(quorate PRIVATE quorate_cli quorate_build_flags)
-quorate_use_precompiled(quorate quorate_common_headers)
+quorate_optimize_lightly(quorate)
 # build/<preset>/bin/quorate: where scripts and people find it.
 set_target_properties(quorate PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 # Commands are short, and most of their time went into loading libraries. What tells the thread sanitizer of gRPC's order

@@ -4,7 +4,10 @@
 #include <spdlog/spdlog.h>
 
 #include <array>
+#include <string>
 #include <utility>
+
+#include "absl/strings/str_cat.h"
 
 namespace quorate::cli {
 
@@ -30,8 +33,8 @@ class SpdlogSink final : public LogSink {
 
   void Write(LogLevel level, absl::string_view component, absl::string_view line) override {
     const size_t index = static_cast<size_t>(level);
-    logger_.log(kLevels[index], "{} [{}] {}", kNames[index], spdlog::string_view_t(component.data(), component.size()),
-                spdlog::string_view_t(line.data(), line.size()));
+    const std::string text = absl::StrCat(kNames[index], " [", component, "] ", line);
+    logger_.log(kLevels[index], spdlog::string_view_t(text));
   }
 
  private:

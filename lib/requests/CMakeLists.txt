@@ -8,3 +8,5 @@ quorate_room(requests
           server_calls.cc service.cc strict_parse.cc unregister_broker.cc
   DEPENDS quorate::config quorate::controller quorate::grpc quorate::metadata quorate::quorum
   PRIVATE_DEPENDS quorate::admin_proto)
+quorate_optimize_lightly(quorate_requests)
+target_compile_options(quorate_admin_proto PRIVATE $<$<CONFIG:Release>:-O1>)

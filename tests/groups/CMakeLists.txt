@@ -1,7 +1,6 @@
 # The room with seeded bugs in it: the random lives have to find them.
 quorate_simulated(quorate_groups_simulated ROOMS groups DEPENDS quorate::base quorate::metadata quorate::wire
   PRIVATE_DEPENDS PkgConfig::LIBRE2)
-quorate_optimize_lightly(quorate_groups_simulated)
 
 quorate_test(groups
   SOURCES assignor_test.cc classic_group_test.cc consumer_group_test.cc consumer_random_test.cc consumer_records_test.cc

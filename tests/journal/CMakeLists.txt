@@ -1,6 +1,5 @@
 # The room with seeded bugs in it: the crash runs have to find them.
 quorate_simulated(quorate_journal_simulated ROOMS journal DEPENDS quorate::base quorate::system quorate::wire)
-quorate_optimize_lightly(quorate_journal_simulated)
 
 quorate_test(journal
   SOURCES adoption_test.cc catalog_test.cc changes_test.cc compaction_test.cc crash_model.cc crash_run.cc crash_test.cc

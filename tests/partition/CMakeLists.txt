@@ -1,6 +1,5 @@
 # The room with seeded bugs in it: the random lives have to find them.
 quorate_simulated(quorate_partition_simulated ROOMS partition DEPENDS quorate::base quorate::wire)
-quorate_optimize_lightly(quorate_partition_simulated)
 
 quorate_test(partition
   SOURCES invariants_test.cc model_controller.cc model_log.cc mutants_test.cc random_test.cc replica_test.cc world.cc

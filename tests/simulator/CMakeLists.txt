@@ -6,7 +6,7 @@ add_executable(quorate-sim batch.cc cover.cc main.cc mutants.cc replay.cc sectio
   ${PROJECT_SOURCE_DIR}/lib/testing/simulator/hooks.cc)
 target_link_libraries(quorate-sim PRIVATE $<TARGET_FILE:quorate_testing> quorate_simulated quorate_flags quorate_build_flags)
 add_dependencies(quorate-sim quorate_testing)
-quorate_use_precompiled(quorate-sim quorate_common_headers)
+quorate_optimize_lightly(quorate-sim)
 
 file(GLOB stored CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/seeds/*.txt)
 function(simulator_test name)

@@ -3,7 +3,6 @@ add_library(quorate_all_messages STATIC all_messages.cc)
 target_include_directories(quorate_all_messages PRIVATE ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(quorate_all_messages PUBLIC quorate::wire PRIVATE quorate_build_flags)
 quorate_optimize_lightly(quorate_all_messages)
-quorate_use_precompiled(quorate_all_messages quorate_common_headers)
 
 quorate_test(wire
   SOURCES allocations.cc batch_check_test.cc compression_test.cc invariants_test.cc random_frames_test.cc
