@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <vector>
 
 #include "absl/strings/string_view.h"
 #include "quorate/file_system.h"
@@ -25,6 +26,12 @@ struct Piece {
 
   [[nodiscard]] uint64_t size() const { return file == nullptr ? memory.size() : length; }
 };
+
+inline uint64_t SizeOf(const std::vector<Piece>& pieces) {
+  uint64_t size = 0;
+  for (const Piece& piece : pieces) size += piece.size();
+  return size;
+}
 
 }  // namespace quorate
 

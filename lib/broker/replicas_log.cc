@@ -128,12 +128,6 @@ void CutAt(Offset limit, std::vector<Piece>* pieces) {
   }
 }
 
-uint64_t SizeOf(const std::vector<Piece>& pieces) {
-  uint64_t size = 0;
-  for (const Piece& piece : pieces) size += piece.size();
-  return size;
-}
-
 void WalkLog(journal::Journal* journal, journal::PartitionKey key, Offset from, Offset to, Visitor visit,
              absl::AnyInvocable<void(absl::Status) &&> done) {
   Step(std::make_shared<Walk>(Walk{journal, key, from, to, std::move(visit), std::move(done)}));

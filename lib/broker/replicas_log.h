@@ -46,7 +46,6 @@ partition::BatchInfo ToInfo(const wire::BatchHeader& header, const PieceWalk& wa
 
 // Whole batches that begin below `limit`.
 void CutAt(Offset limit, std::vector<Piece>* pieces);
-uint64_t SizeOf(const std::vector<Piece>& pieces);
 
 // Calls `visit` for each batch that ends above `from` and begins below `to`, until it returns false. Then `done`.
 using Visitor = absl::AnyInvocable<bool(const wire::BatchHeader& header, const PieceWalk& walk)>;

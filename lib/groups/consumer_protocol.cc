@@ -65,7 +65,7 @@ std::string WriteAssignment(int16_t version, const std::vector<NamedPartitions>&
     for (const int32_t partition : topic.partitions) out.Int(partition);
   }
   out.Int(int32_t{-1});  // no user data
-  return out.own();
+  return std::string(out.own());
 }
 
 std::vector<NamedPartitions> ReadAssignment(absl::string_view assignment) {

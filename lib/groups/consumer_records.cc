@@ -38,22 +38,22 @@ struct AssignmentFields {
   std::vector<TopicPartitions> revoking;
 };
 
-void Describe(auto& f, wire::Of<ConsumerGroupKey> auto& m) { f("GroupId", m.group); }
+void Describe(wire::Fields& f, ConsumerGroupKey& m) { f("GroupId", m.group); }
 
-void Describe(auto& f, wire::Of<ItemKey> auto& m) {
+void Describe(wire::Fields& f, ItemKey& m) {
   f("GroupId", m.group);
   f("MemberId", m.item);
 }
 
-void Describe(auto& f, wire::Of<TopicPartitions> auto& m) {
+void Describe(wire::Fields& f, TopicPartitions& m) {
   f("TopicId", m.topic_id);
   f("Partitions", m.partitions);
   f("AssignmentEpochs", m.epochs, Tag(0));
 }
 
-void Describe(auto& f, wire::Of<TargetFields> auto& m) { f("TopicPartitions", m.topics); }
+void Describe(wire::Fields& f, TargetFields& m) { f("TopicPartitions", m.topics); }
 
-void Describe(auto& f, wire::Of<AssignmentFields> auto& m) {
+void Describe(wire::Fields& f, AssignmentFields& m) {
   f("MemberEpoch", m.epoch);
   f("PreviousMemberEpoch", m.previous_epoch);
   f("State", m.state);
@@ -111,27 +111,27 @@ std::optional<std::string> TakeNullableText(wire::Reader* in) {
 
 }  // namespace
 
-void Describe(auto& f, wire::Of<GroupEpochValue> auto& m) {
+void Describe(wire::Fields& f, GroupEpochValue& m) {
   f("Epoch", m.epoch);
   f("MetadataHash", m.topics_hash, Tag(0));
 }
 
-void Describe(auto& f, wire::Of<TargetEpochValue> auto& m) {
+void Describe(wire::Fields& f, TargetEpochValue& m) {
   f("AssignmentEpoch", m.epoch);
   f("AssignmentTimestamp", m.computed_ms, Tag(0));
 }
 
-void Describe(auto& f, wire::Of<MemberValue::Protocol> auto& m) {
+void Describe(wire::Fields& f, MemberValue::Protocol& m) {
   f("Name", m.name);
   f("Metadata", m.metadata, kBytes);
 }
 
-void Describe(auto& f, wire::Of<MemberValue::Classic> auto& m) {
+void Describe(wire::Fields& f, MemberValue::Classic& m) {
   f("SessionTimeoutMs", m.session_timeout_ms);
   f("SupportedProtocols", m.protocols);
 }
 
-void Describe(auto& f, wire::Of<ExpressionValue> auto& m) {
+void Describe(wire::Fields& f, ExpressionValue& m) {
   f("Topics", m.topics);
   f("Version", m.metadata_offset);
   f("Timestamp", m.resolved_ms);
@@ -185,12 +185,12 @@ std::string EncodeMember(const MemberValue& value) {
   PutNullable(&out, value.assignor);
   wire::Writer classic;
   classic.Uvarint(value.classic.has_value() ? 1 : 0);
-  if (value.classic.has_value()) wire::FieldWriter(&classic, 0, true).Write(*value.classic);
+  if (value.classic.has_value()) wire::WriteFields(wire::ValueOf(*value.classic), 0, true, &classic);
   out.Uvarint(1);  // one tagged field
   out.Uvarint(0);
   out.Uvarint(static_cast<uint32_t>(classic.size()));
   out.Bytes(classic.own());
-  return out.own();
+  return std::string(out.own());
 }
 
 absl::StatusOr<MemberValue> DecodeMember(absl::string_view value) {
@@ -210,7 +210,7 @@ absl::StatusOr<MemberValue> DecodeMember(absl::string_view value) {
     const uint32_t tag = in.Uvarint();
     wire::Reader field(in.Bytes(in.Uvarint()));
     if (tag != 0 || field.Uvarint() == 0) continue;
-    wire::FieldReader(&field, 0, true).Read(out.classic.emplace(MemberValue::Classic()));
+    wire::ReadFields(wire::ValueOf(out.classic.emplace(MemberValue::Classic())), 0, true, &field);
     if (!field.ok()) in.Fail();
   }
   if (!in.ok() || version != 0) {

@@ -3,7 +3,7 @@
 // Only for .cc files that know a record of __consumer_offsets. Each struct is described once, as messages are
 // (wire/describe.h):
 //
-//   void Describe(auto& f, wire::Of<GroupKey> auto& m) { f("group", m.group); }
+//   void Describe(wire::Fields& f, GroupKey& m) { f("group", m.group); }
 //   std::string key = EncodeKey(RecordType::kGroup, GroupKey{id});
 //
 // A key is a number that says what the record is about, and fields that never change. A value is its version, and
@@ -32,47 +32,45 @@ struct ValueVersions {
   int16_t flexible_since = 0;
 };
 
-template <typename Fields>
-std::string EncodeKey(RecordType type, const Fields& fields) {
+template <typename Struct>
+std::string EncodeKey(RecordType type, const Struct& fields) {
   wire::Writer out;
   out.Int(static_cast<int16_t>(type));
-  wire::FieldWriter(&out, 0, false).Write(fields);
-  return out.own();
+  wire::WriteFields(wire::ValueOf(fields), 0, false, &out);
+  return std::string(out.own());
 }
 
-template <typename Fields>
-std::string EncodeValue(const Fields& fields, int16_t version, ValueVersions known) {
+template <typename Struct>
+std::string EncodeValue(const Struct& fields, int16_t version, ValueVersions known) {
   wire::Writer out;
   out.Int(version);
-  wire::FieldWriter(&out, version, version >= known.flexible_since).Write(fields);
-  return out.own();
+  wire::WriteFields(wire::ValueOf(fields), version, version >= known.flexible_since, &out);
+  return std::string(out.own());
 }
 
-template <typename Fields>
-absl::StatusOr<Fields> DecodeKey(absl::string_view key) {
+template <typename Struct>
+absl::StatusOr<Struct> DecodeKey(absl::string_view key) {
   wire::Reader in(key);
   const auto type = in.Int<int16_t>();
-  wire::FieldReader reader(&in, 0, false);
-  Fields fields;
-  reader.Read(fields);
+  Struct fields;
+  wire::ReadFields(wire::ValueOf(fields), 0, false, &in);
   if (in.ok()) return fields;
   return absl::DataLossError(absl::StrCat("a key of type ", type, " in __consumer_offsets ends early"));
 }
 
-template <typename Fields>
-absl::StatusOr<Fields> DecodeValue(absl::string_view value, ValueVersions known) {
+template <typename Struct>
+absl::StatusOr<Struct> DecodeValue(absl::string_view value, ValueVersions known) {
   wire::Reader in(value);
   const auto version = in.Int<int16_t>();
   if (in.ok() && (version < 0 || version > known.max)) {
     return absl::DataLossError(
         absl::StrCat("a value in __consumer_offsets has version ", version, "; known are 0 to ", known.max));
   }
-  wire::FieldReader reader(&in, version, version >= known.flexible_since);
-  Fields fields;
-  reader.Read(fields);
+  Struct fields;
+  const char* const failed = wire::ReadFields(wire::ValueOf(fields), version, version >= known.flexible_since, &in);
   if (in.ok()) return fields;
   return absl::DataLossError(
-      absl::StrCat("a value of version ", version, " in __consumer_offsets: ", reader.failed(), " ends early"));
+      absl::StrCat("a value of version ", version, " in __consumer_offsets: ", failed, " ends early"));
 }
 
 }  // namespace quorate::groups

@@ -17,17 +17,17 @@ struct GroupKey {
   std::string group;
 };
 
-void Describe(auto& f, wire::Of<GroupKey> auto& m) { f("group", m.group); }
+void Describe(wire::Fields& f, GroupKey& m) { f("group", m.group); }
 
 }  // namespace
 
-void Describe(auto& f, wire::Of<OffsetKey> auto& m) {
+void Describe(wire::Fields& f, OffsetKey& m) {
   f("group", m.group);
   f("topic", m.topic);
   f("partition", m.partition);
 }
 
-void Describe(auto& f, wire::Of<OffsetValue> auto& m) {
+void Describe(wire::Fields& f, OffsetValue& m) {
   f("offset", m.offset);
   f("leaderEpoch", m.leader_epoch, Since(3));
   f("metadata", m.metadata);
@@ -36,7 +36,7 @@ void Describe(auto& f, wire::Of<OffsetValue> auto& m) {
   f("topicId", m.topic_id, Tag(0).Since(4));
 }
 
-void Describe(auto& f, wire::Of<GroupValue::Member> auto& m) {
+void Describe(wire::Fields& f, GroupValue::Member& m) {
   f("memberId", m.member_id);
   f("groupInstanceId", m.group_instance_id, Since(3));
   f("clientId", m.client_id);
@@ -47,7 +47,7 @@ void Describe(auto& f, wire::Of<GroupValue::Member> auto& m) {
   f("assignment", m.assignment, kBytes);
 }
 
-void Describe(auto& f, wire::Of<GroupValue> auto& m) {
+void Describe(wire::Fields& f, GroupValue& m) {
   f("protocolType", m.protocol_type);
   f("generation", m.generation);
   f("protocol", m.protocol);

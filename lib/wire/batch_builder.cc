@@ -43,7 +43,7 @@ void BatchBuilder::Add(const NewRecord& record) {
 std::string BatchBuilder::Build() {
   const auto compression = static_cast<Compression>(header_.codec());
   const std::string records =
-      compression == Compression::kNone ? records_.own() : Compress(compression, records_.own());
+      compression == Compression::kNone ? std::string(records_.own()) : Compress(compression, records_.own());
   QUORATE_INVARIANT(header_.records_count > 0 && header_.last_offset_delta == header_.records_count - 1,
                     "records=", header_.records_count, " last_delta=", header_.last_offset_delta);
   QUORATE_INVARIANT(records.size() <= INT32_MAX - kBatchHeaderBytes, "bytes=", records.size());

@@ -1,7 +1,7 @@
 // File: wire/codec.h
 //
 // A message's body to bytes and back, in each version that its API has (wire/api.h). Works for each struct of
-// wire/messages/; their .cc files hold the code. Headers of frames: wire/frame.h.
+// wire/messages/; their .cc files describe them. Headers of frames: wire/frame.h.
 //
 //   absl::StatusOr<MetadataRequest> request = Decode<MetadataRequest>(frame->body, frame->header.api_version);
 //
@@ -12,26 +12,48 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "wire/api.h"
+#include "wire/field_printer.h"
+#include "wire/field_writer.h"
+#include "wire/fields.h"
 #include "wire/writer.h"
 
 namespace quorate::wire {
+
+// A message with its description, which stands in its .cc file (QUORATE_WIRE_MESSAGE).
+template <typename Message>
+Value MessageValue(const Message& message);
+
+// Decode, into a message that the caller made.
+absl::Status DecodeInto(Value message, ApiKey key, absl::string_view body, int16_t version,
+                        std::shared_ptr<const void> owner);
 
 // InvalidArgument says which field ends early or can't be; the connection that brought it has to be closed. Bytes
 // behind a complete message are ignored, as Kafka does (K-B3). Fields that the version lacks keep their defaults.
 // Records aren't copied: they point into `body`, which `owner` keeps alive, or else the caller.
 template <typename Message>
-absl::StatusOr<Message> Decode(absl::string_view body, int16_t version, std::shared_ptr<const void> owner = nullptr);
+absl::StatusOr<Message> Decode(absl::string_view body, int16_t version, std::shared_ptr<const void> owner = nullptr) {
+  absl::StatusOr<Message> message(absl::in_place);  // filled where it is returned
+  absl::Status read = DecodeInto(MessageValue(*message), Message::kKey, body, version, std::move(owner));
+  if (!read.ok()) message = std::move(read);
+  return message;
+}
 
 // Fields that the version lacks are left out.
 template <typename Message>
-void Encode(const Message& message, int16_t version, Writer* out);
+void Encode(const Message& message, int16_t version, Writer* out) {
+  WriteFields(MessageValue(message), version, ApiOf(Message::kKey).IsFlexible(version), out);
+}
 
 // The fields of that version as JSON, by Kafka's names, for logs and tests. Records are only counted.
 template <typename Message>
-std::string ToText(const Message& message, int16_t version);
+std::string ToText(const Message& message, int16_t version) {
+  return PrintFields(MessageValue(message), version);
+}
 
 }  // namespace quorate::wire
 

@@ -7,24 +7,18 @@
 #ifndef QUORATE_WIRE_RULE_H_
 #define QUORATE_WIRE_RULE_H_
 
-#include <concepts>
 #include <cstdint>
 #include <limits>
-#include <optional>
-#include <string>
-#include <type_traits>
 #include <vector>
 
-#include "absl/strings/string_view.h"
 #include "base/piece.h"
-#include "quorate/types.h"
 
 namespace quorate::wire {
 
 struct Rule {
   int16_t since = 0;
   int16_t until = std::numeric_limits<int16_t>::max();
-  int16_t nullable_since = 0;  // of a std::optional
+  int16_t nullable_since = 0;  // of a std::optional; that of a struct is nullable in all versions
   bool bytes = false;          // a std::string holds bytes and not text
 
   [[nodiscard]] constexpr Rule Since(int version) const {
@@ -63,49 +57,7 @@ struct Tag {
   int64_t default_value;  // of a number
 };
 
-// Takes any field, for those that a pass over a struct leaves alone.
-struct AnyField {
-  AnyField(const auto& /*field*/) {}  // NOLINT(google-explicit-constructor)
-};
-
-// Which struct a Describe is about; the reader passes it to be filled, the writer as a constant.
-template <typename M, typename Message>
-concept Of = std::same_as<std::remove_const_t<M>, Message>;
-
 using Records = std::vector<Piece>;
-
-template <typename T>
-inline constexpr bool kIsNumber = std::is_arithmetic_v<T>;
-template <typename T>
-inline constexpr bool kIsStruct = std::is_class_v<T>;
-template <typename T>
-inline constexpr bool kIsStruct<std::vector<T>> = false;
-template <typename T>
-inline constexpr bool kIsStruct<std::optional<T>> = false;
-template <>
-inline constexpr bool kIsStruct<std::string> = false;
-template <>
-inline constexpr bool kIsStruct<absl::string_view> = false;
-template <>
-inline constexpr bool kIsStruct<Uuid> = false;
-
-template <typename T>
-bool IsDefault(const T& field, const Tag& tag) {
-  if constexpr (kIsNumber<T>) {
-    return field == static_cast<T>(tag.default_value);
-  } else if constexpr (requires { field.empty(); }) {
-    return field.empty();
-  } else if constexpr (requires { field.has_value(); }) {
-    return !field.has_value();
-  } else {
-    return field == T();
-  }
-}
-
-template <typename T>
-bool IsSent(const T& field, const Tag& tag, int16_t version) {
-  return version >= tag.since && !IsDefault(field, tag);
-}
 
 }  // namespace quorate::wire
 

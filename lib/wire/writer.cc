@@ -7,28 +7,15 @@ namespace {
 
 // Up to here a copy costs less than one more entry in the system's list of buffers.
 constexpr size_t kCopiedBytesMax = 512;
+// Room that a writer takes ahead. Most answers fit into it, and so need one allocation.
+constexpr size_t kSpareBytes = 128;
 
 }  // namespace
 
-// Not inlined: each field of each message calls it.
-[[gnu::noinline]] void Writer::Bytes(absl::string_view bytes) { own_.append(bytes.data(), bytes.size()); }
+// The string doubles its capacity by itself.
+[[gnu::noinline]] void Writer::Grow(size_t bytes) { own_.resize(used_ + bytes + kSpareBytes); }
 
-void Writer::Uvarint(uint32_t value) {
-  while (value >= 0x80) {
-    own_.push_back(static_cast<char>(value | 0x80));
-    value >>= 7;
-  }
-  own_.push_back(static_cast<char>(value));
-}
-
-void Writer::ZigZag(int64_t value) {
-  uint64_t bits = (static_cast<uint64_t>(value) << 1) ^ static_cast<uint64_t>(value >> 63);
-  while (bits >= 0x80) {
-    own_.push_back(static_cast<char>(bits | 0x80));
-    bits >>= 7;
-  }
-  own_.push_back(static_cast<char>(bits));
-}
+void Writer::ZigZag(int64_t value) { Varint((static_cast<uint64_t>(value) << 1) ^ static_cast<uint64_t>(value >> 63)); }
 
 void Writer::Append(const Piece& piece) {
   if (piece.size() == 0) return;
@@ -36,11 +23,12 @@ void Writer::Append(const Piece& piece) {
     Bytes(piece.memory);
     return;
   }
-  foreign_.push_back({own_.size(), piece});
+  foreign_.push_back({used_, piece});
   foreign_bytes_ += piece.size();
 }
 
 std::vector<Piece> Writer::Finish() {
+  own_.resize(used_);
   auto own = std::make_shared<const std::string>(std::move(own_));
   std::vector<Piece> pieces;
   pieces.reserve(2 * foreign_.size() + 1);

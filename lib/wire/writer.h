@@ -7,6 +7,7 @@
 #ifndef QUORATE_WIRE_WRITER_H_
 #define QUORATE_WIRE_WRITER_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -22,18 +23,16 @@ class Writer {
  public:
   template <typename T>
   void Int(T value) {
-    char bytes[sizeof(T)];
-    WriteBigEndian(value, bytes);
-    Bytes({bytes, sizeof(T)});
+    WriteBigEndian(value, Extend(sizeof(T)));
   }
-  void Uvarint(uint32_t value);
+  void Uvarint(uint32_t value) { Varint(value); }
   void ZigZag(int64_t value);
-  void Bytes(absl::string_view bytes);
+  void Bytes(absl::string_view bytes) { std::copy(bytes.begin(), bytes.end(), Extend(bytes.size())); }
   void Append(const Piece& piece);
 
-  [[nodiscard]] size_t size() const { return own_.size() + foreign_bytes_; }
-  // What was copied, without the foreign pieces.
-  [[nodiscard]] const std::string& own() const { return own_; }
+  [[nodiscard]] size_t size() const { return used_ + foreign_bytes_; }
+  // The bytes that were copied, without the foreign pieces. Valid until the next write.
+  [[nodiscard]] absl::string_view own() const { return {own_.data(), used_}; }
   // Overwrites four bytes that were written before any foreign piece.
   void PatchInt32(size_t position, int32_t value) { WriteBigEndian(value, own_.data() + position); }
 
@@ -45,7 +44,20 @@ class Writer {
     size_t position;  // how much of own_ comes before it
     Piece piece;
   };
-  std::string own_;
+
+  // Room for the next `bytes`. Appending to a string instead costs two calls for each number.
+  char* Extend(size_t bytes) {
+    if (used_ + bytes > own_.size()) Grow(bytes);
+    return own_.data() + std::exchange(used_, used_ + bytes);
+  }
+  void Grow(size_t bytes);
+  void Varint(uint64_t value) {
+    for (; value >= 0x80; value >>= 7) Int(static_cast<uint8_t>(value | 0x80));
+    Int(static_cast<uint8_t>(value));
+  }
+
+  std::string own_;  // written up to used_
+  size_t used_ = 0;
   std::vector<Foreign> foreign_;
   size_t foreign_bytes_ = 0;
 };

@@ -25,7 +25,7 @@ inline std::string Subscription(const std::vector<std::string>& topics) {
   }
   out.Int<int32_t>(-1);
   out.Int<int32_t>(0);
-  return out.own();
+  return std::string(out.own());
 }
 
 struct JoinFields {

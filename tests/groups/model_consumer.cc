@@ -165,7 +165,7 @@ Request ModelConsumer::JoinClassic() {
   request.rebalance_timeout_ms = 60'000;
   request.member_id = settings_.id;
   request.protocol_type = "consumer";
-  request.protocols = {{.name = "range", .metadata = subscription.own()}};
+  request.protocols = {{.name = "range", .metadata = std::string(subscription.own())}};
   return request;
 }
 

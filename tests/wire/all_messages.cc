@@ -31,13 +31,18 @@
 namespace quorate::wire {
 namespace {
 
+// Decode, Encode and ToText without their templates, which would be compiled for each message.
+absl::StatusOr<Again> ReadAndWrite(Value message, ApiKey key, absl::string_view body, int16_t version) {
+  if (absl::Status read = DecodeInto(message, key, body, version, nullptr); !read.ok()) return read;
+  Writer out;
+  WriteFields(message, version, ApiOf(key).IsFlexible(version), &out);
+  return Again{Join(out.Finish()), PrintFields(message, version)};
+}
+
 template <typename Message>
 absl::StatusOr<Again> ReadAndWrite(absl::string_view body, int16_t version) {
-  absl::StatusOr<Message> message = Decode<Message>(body, version);
-  if (!message.ok()) return message.status();
-  Writer out;
-  Encode(*message, version, &out);
-  return Again{Join(out.Finish()), ToText(*message, version)};
+  Message message;
+  return ReadAndWrite(MessageValue(message), Message::kKey, body, version);
 }
 
 }  // namespace

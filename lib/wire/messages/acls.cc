@@ -4,7 +4,7 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<DescribeAclsRequest> auto& m) {
+void Describe(Fields& f, DescribeAclsRequest& m) {
   f("ResourceTypeFilter", m.resource_type_filter);
   f("ResourceNameFilter", m.resource_name_filter);
   f("PatternTypeFilter", m.pattern_type_filter);
@@ -16,21 +16,21 @@ void Describe(auto& f, Of<DescribeAclsRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(DescribeAclsRequest)
 
-void Describe(auto& f, Of<DescribeAclsResponse::AclDescription> auto& m) {
+void Describe(Fields& f, DescribeAclsResponse::AclDescription& m) {
   f("Principal", m.principal);
   f("Host", m.host);
   f("Operation", m.operation);
   f("PermissionType", m.permission_type);
 }
 
-void Describe(auto& f, Of<DescribeAclsResponse::DescribeAclsResource> auto& m) {
+void Describe(Fields& f, DescribeAclsResponse::DescribeAclsResource& m) {
   f("ResourceType", m.resource_type);
   f("ResourceName", m.resource_name);
   f("PatternType", m.pattern_type);
   f("Acls", m.acls);
 }
 
-void Describe(auto& f, Of<DescribeAclsResponse> auto& m) {
+void Describe(Fields& f, DescribeAclsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
@@ -39,7 +39,7 @@ void Describe(auto& f, Of<DescribeAclsResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(DescribeAclsResponse)
 
-void Describe(auto& f, Of<CreateAclsRequest::AclCreation> auto& m) {
+void Describe(Fields& f, CreateAclsRequest::AclCreation& m) {
   f("ResourceType", m.resource_type);
   f("ResourceName", m.resource_name);
   f("ResourcePatternType", m.resource_pattern_type);
@@ -49,23 +49,23 @@ void Describe(auto& f, Of<CreateAclsRequest::AclCreation> auto& m) {
   f("PermissionType", m.permission_type);
 }
 
-void Describe(auto& f, Of<CreateAclsRequest> auto& m) { f("Creations", m.creations); }
+void Describe(Fields& f, CreateAclsRequest& m) { f("Creations", m.creations); }
 
 QUORATE_WIRE_MESSAGE(CreateAclsRequest)
 
-void Describe(auto& f, Of<CreateAclsResponse::AclCreationResult> auto& m) {
+void Describe(Fields& f, CreateAclsResponse::AclCreationResult& m) {
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
 }
 
-void Describe(auto& f, Of<CreateAclsResponse> auto& m) {
+void Describe(Fields& f, CreateAclsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("Results", m.results);
 }
 
 QUORATE_WIRE_MESSAGE(CreateAclsResponse)
 
-void Describe(auto& f, Of<DeleteAclsRequest::DeleteAclsFilter> auto& m) {
+void Describe(Fields& f, DeleteAclsRequest::DeleteAclsFilter& m) {
   f("ResourceTypeFilter", m.resource_type_filter);
   f("ResourceNameFilter", m.resource_name_filter);
   f("PatternTypeFilter", m.pattern_type_filter);
@@ -75,11 +75,11 @@ void Describe(auto& f, Of<DeleteAclsRequest::DeleteAclsFilter> auto& m) {
   f("PermissionType", m.permission_type);
 }
 
-void Describe(auto& f, Of<DeleteAclsRequest> auto& m) { f("Filters", m.filters); }
+void Describe(Fields& f, DeleteAclsRequest& m) { f("Filters", m.filters); }
 
 QUORATE_WIRE_MESSAGE(DeleteAclsRequest)
 
-void Describe(auto& f, Of<DeleteAclsResponse::DeleteAclsMatchingAcl> auto& m) {
+void Describe(Fields& f, DeleteAclsResponse::DeleteAclsMatchingAcl& m) {
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
   f("ResourceType", m.resource_type);
@@ -91,13 +91,13 @@ void Describe(auto& f, Of<DeleteAclsResponse::DeleteAclsMatchingAcl> auto& m) {
   f("PermissionType", m.permission_type);
 }
 
-void Describe(auto& f, Of<DeleteAclsResponse::DeleteAclsFilterResult> auto& m) {
+void Describe(Fields& f, DeleteAclsResponse::DeleteAclsFilterResult& m) {
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
   f("MatchingAcls", m.matching_acls);
 }
 
-void Describe(auto& f, Of<DeleteAclsResponse> auto& m) {
+void Describe(Fields& f, DeleteAclsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("FilterResults", m.filter_results);
 }

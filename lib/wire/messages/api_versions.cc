@@ -4,7 +4,7 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<ApiVersionsRequest> auto& m) {
+void Describe(Fields& f, ApiVersionsRequest& m) {
   f("ClientSoftwareName", m.client_software_name, Since(3));
   f("ClientSoftwareVersion", m.client_software_version, Since(3));
   f("ClusterId", m.cluster_id, Since(5));
@@ -13,25 +13,25 @@ void Describe(auto& f, Of<ApiVersionsRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(ApiVersionsRequest)
 
-void Describe(auto& f, Of<ApiVersionsResponse::ApiVersion> auto& m) {
+void Describe(Fields& f, ApiVersionsResponse::ApiVersion& m) {
   f("ApiKey", m.api_key);
   f("MinVersion", m.min_version);
   f("MaxVersion", m.max_version);
 }
 
-void Describe(auto& f, Of<ApiVersionsResponse::SupportedFeatureKey> auto& m) {
+void Describe(Fields& f, ApiVersionsResponse::SupportedFeatureKey& m) {
   f("Name", m.name);
   f("MinVersion", m.min_version);
   f("MaxVersion", m.max_version);
 }
 
-void Describe(auto& f, Of<ApiVersionsResponse::FinalizedFeatureKey> auto& m) {
+void Describe(Fields& f, ApiVersionsResponse::FinalizedFeatureKey& m) {
   f("Name", m.name);
   f("MaxVersionLevel", m.max_version_level);
   f("MinVersionLevel", m.min_version_level);
 }
 
-void Describe(auto& f, Of<ApiVersionsResponse> auto& m) {
+void Describe(Fields& f, ApiVersionsResponse& m) {
   f("ErrorCode", m.error_code);
   f("ApiKeys", m.api_keys);
   f("ThrottleTimeMs", m.throttle_time_ms, Since(1));

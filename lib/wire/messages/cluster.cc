@@ -4,7 +4,7 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<DescribeClusterRequest> auto& m) {
+void Describe(Fields& f, DescribeClusterRequest& m) {
   f("IncludeClusterAuthorizedOperations", m.include_cluster_authorized_operations);
   f("EndpointType", m.endpoint_type, Since(1));
   f("IncludeFencedBrokers", m.include_fenced_brokers, Since(2));
@@ -12,7 +12,7 @@ void Describe(auto& f, Of<DescribeClusterRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(DescribeClusterRequest)
 
-void Describe(auto& f, Of<DescribeClusterResponse::DescribeClusterBroker> auto& m) {
+void Describe(Fields& f, DescribeClusterResponse::DescribeClusterBroker& m) {
   f("BrokerId", m.broker_id);
   f("Host", m.host);
   f("Port", m.port);
@@ -20,7 +20,7 @@ void Describe(auto& f, Of<DescribeClusterResponse::DescribeClusterBroker> auto& 
   f("IsFenced", m.is_fenced, Since(2));
 }
 
-void Describe(auto& f, Of<DescribeClusterResponse> auto& m) {
+void Describe(Fields& f, DescribeClusterResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
@@ -33,14 +33,14 @@ void Describe(auto& f, Of<DescribeClusterResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(DescribeClusterResponse)
 
-void Describe(auto& f, Of<DescribeTopicPartitionsRequest::TopicRequest> auto& m) { f("Name", m.name); }
+void Describe(Fields& f, DescribeTopicPartitionsRequest::TopicRequest& m) { f("Name", m.name); }
 
-void Describe(auto& f, Of<DescribeTopicPartitionsRequest::Cursor> auto& m) {
+void Describe(Fields& f, DescribeTopicPartitionsRequest::Cursor& m) {
   f("TopicName", m.topic_name);
   f("PartitionIndex", m.partition_index);
 }
 
-void Describe(auto& f, Of<DescribeTopicPartitionsRequest> auto& m) {
+void Describe(Fields& f, DescribeTopicPartitionsRequest& m) {
   f("Topics", m.topics);
   f("ResponsePartitionLimit", m.response_partition_limit);
   f("Cursor", m.cursor);
@@ -48,7 +48,7 @@ void Describe(auto& f, Of<DescribeTopicPartitionsRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(DescribeTopicPartitionsRequest)
 
-void Describe(auto& f, Of<DescribeTopicPartitionsResponse::Partition> auto& m) {
+void Describe(Fields& f, DescribeTopicPartitionsResponse::Partition& m) {
   f("ErrorCode", m.error_code);
   f("PartitionIndex", m.partition_index);
   f("LeaderId", m.leader_id);
@@ -60,7 +60,7 @@ void Describe(auto& f, Of<DescribeTopicPartitionsResponse::Partition> auto& m) {
   f("OfflineReplicas", m.offline_replicas);
 }
 
-void Describe(auto& f, Of<DescribeTopicPartitionsResponse::Topic> auto& m) {
+void Describe(Fields& f, DescribeTopicPartitionsResponse::Topic& m) {
   f("ErrorCode", m.error_code);
   f("Name", m.name);
   f("TopicId", m.topic_id);
@@ -69,12 +69,12 @@ void Describe(auto& f, Of<DescribeTopicPartitionsResponse::Topic> auto& m) {
   f("TopicAuthorizedOperations", m.topic_authorized_operations);
 }
 
-void Describe(auto& f, Of<DescribeTopicPartitionsResponse::Cursor> auto& m) {
+void Describe(Fields& f, DescribeTopicPartitionsResponse::Cursor& m) {
   f("TopicName", m.topic_name);
   f("PartitionIndex", m.partition_index);
 }
 
-void Describe(auto& f, Of<DescribeTopicPartitionsResponse> auto& m) {
+void Describe(Fields& f, DescribeTopicPartitionsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("Topics", m.topics);
   f("NextCursor", m.next_cursor);

@@ -4,13 +4,13 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<DescribeConfigsRequest::DescribeConfigsResource> auto& m) {
+void Describe(Fields& f, DescribeConfigsRequest::DescribeConfigsResource& m) {
   f("ResourceType", m.resource_type);
   f("ResourceName", m.resource_name);
   f("ConfigurationKeys", m.configuration_keys);
 }
 
-void Describe(auto& f, Of<DescribeConfigsRequest> auto& m) {
+void Describe(Fields& f, DescribeConfigsRequest& m) {
   f("Resources", m.resources);
   f("IncludeSynonyms", m.include_synonyms);
   f("IncludeDocumentation", m.include_documentation, Since(3));
@@ -18,13 +18,13 @@ void Describe(auto& f, Of<DescribeConfigsRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(DescribeConfigsRequest)
 
-void Describe(auto& f, Of<DescribeConfigsResponse::DescribeConfigsSynonym> auto& m) {
+void Describe(Fields& f, DescribeConfigsResponse::DescribeConfigsSynonym& m) {
   f("Name", m.name);
   f("Value", m.value);
   f("Source", m.source);
 }
 
-void Describe(auto& f, Of<DescribeConfigsResponse::DescribeConfigsResourceResult> auto& m) {
+void Describe(Fields& f, DescribeConfigsResponse::DescribeConfigsResourceResult& m) {
   f("Name", m.name);
   f("Value", m.value);
   f("ReadOnly", m.read_only);
@@ -35,7 +35,7 @@ void Describe(auto& f, Of<DescribeConfigsResponse::DescribeConfigsResourceResult
   f("Documentation", m.documentation, Since(3));
 }
 
-void Describe(auto& f, Of<DescribeConfigsResponse::DescribeConfigsResult> auto& m) {
+void Describe(Fields& f, DescribeConfigsResponse::DescribeConfigsResult& m) {
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
   f("ResourceType", m.resource_type);
@@ -43,88 +43,88 @@ void Describe(auto& f, Of<DescribeConfigsResponse::DescribeConfigsResult> auto& 
   f("Configs", m.configs);
 }
 
-void Describe(auto& f, Of<DescribeConfigsResponse> auto& m) {
+void Describe(Fields& f, DescribeConfigsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("Results", m.results);
 }
 
 QUORATE_WIRE_MESSAGE(DescribeConfigsResponse)
 
-void Describe(auto& f, Of<AlterConfigsRequest::AlterableConfig> auto& m) {
+void Describe(Fields& f, AlterConfigsRequest::AlterableConfig& m) {
   f("Name", m.name);
   f("Value", m.value);
 }
 
-void Describe(auto& f, Of<AlterConfigsRequest::AlterConfigsResource> auto& m) {
+void Describe(Fields& f, AlterConfigsRequest::AlterConfigsResource& m) {
   f("ResourceType", m.resource_type);
   f("ResourceName", m.resource_name);
   f("Configs", m.configs);
 }
 
-void Describe(auto& f, Of<AlterConfigsRequest> auto& m) {
+void Describe(Fields& f, AlterConfigsRequest& m) {
   f("Resources", m.resources);
   f("ValidateOnly", m.validate_only);
 }
 
 QUORATE_WIRE_MESSAGE(AlterConfigsRequest)
 
-void Describe(auto& f, Of<AlterConfigsResponse::AlterConfigsResourceResponse> auto& m) {
+void Describe(Fields& f, AlterConfigsResponse::AlterConfigsResourceResponse& m) {
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
   f("ResourceType", m.resource_type);
   f("ResourceName", m.resource_name);
 }
 
-void Describe(auto& f, Of<AlterConfigsResponse> auto& m) {
+void Describe(Fields& f, AlterConfigsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("Responses", m.responses);
 }
 
 QUORATE_WIRE_MESSAGE(AlterConfigsResponse)
 
-void Describe(auto& f, Of<IncrementalAlterConfigsRequest::AlterableConfig> auto& m) {
+void Describe(Fields& f, IncrementalAlterConfigsRequest::AlterableConfig& m) {
   f("Name", m.name);
   f("ConfigOperation", m.config_operation);
   f("Value", m.value);
 }
 
-void Describe(auto& f, Of<IncrementalAlterConfigsRequest::AlterConfigsResource> auto& m) {
+void Describe(Fields& f, IncrementalAlterConfigsRequest::AlterConfigsResource& m) {
   f("ResourceType", m.resource_type);
   f("ResourceName", m.resource_name);
   f("Configs", m.configs);
 }
 
-void Describe(auto& f, Of<IncrementalAlterConfigsRequest> auto& m) {
+void Describe(Fields& f, IncrementalAlterConfigsRequest& m) {
   f("Resources", m.resources);
   f("ValidateOnly", m.validate_only);
 }
 
 QUORATE_WIRE_MESSAGE(IncrementalAlterConfigsRequest)
 
-void Describe(auto& f, Of<IncrementalAlterConfigsResponse::AlterConfigsResourceResponse> auto& m) {
+void Describe(Fields& f, IncrementalAlterConfigsResponse::AlterConfigsResourceResponse& m) {
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
   f("ResourceType", m.resource_type);
   f("ResourceName", m.resource_name);
 }
 
-void Describe(auto& f, Of<IncrementalAlterConfigsResponse> auto& m) {
+void Describe(Fields& f, IncrementalAlterConfigsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("Responses", m.responses);
 }
 
 QUORATE_WIRE_MESSAGE(IncrementalAlterConfigsResponse)
 
-void Describe(auto& f, Of<ListConfigResourcesRequest> auto& m) { f("ResourceTypes", m.resource_types, Since(1)); }
+void Describe(Fields& f, ListConfigResourcesRequest& m) { f("ResourceTypes", m.resource_types, Since(1)); }
 
 QUORATE_WIRE_MESSAGE(ListConfigResourcesRequest)
 
-void Describe(auto& f, Of<ListConfigResourcesResponse::ConfigResource> auto& m) {
+void Describe(Fields& f, ListConfigResourcesResponse::ConfigResource& m) {
   f("ResourceName", m.resource_name);
   f("ResourceType", m.resource_type, Since(1));
 }
 
-void Describe(auto& f, Of<ListConfigResourcesResponse> auto& m) {
+void Describe(Fields& f, ListConfigResourcesResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("ConfigResources", m.config_resources);

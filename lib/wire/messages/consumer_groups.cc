@@ -4,12 +4,12 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<ConsumerGroupHeartbeatRequest::TopicPartitions> auto& m) {
+void Describe(Fields& f, ConsumerGroupHeartbeatRequest::TopicPartitions& m) {
   f("TopicId", m.topic_id);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<ConsumerGroupHeartbeatRequest> auto& m) {
+void Describe(Fields& f, ConsumerGroupHeartbeatRequest& m) {
   f("GroupId", m.group_id);
   f("MemberId", m.member_id);
   f("MemberEpoch", m.member_epoch);
@@ -24,16 +24,14 @@ void Describe(auto& f, Of<ConsumerGroupHeartbeatRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(ConsumerGroupHeartbeatRequest)
 
-void Describe(auto& f, Of<ConsumerGroupHeartbeatResponse::TopicPartitions> auto& m) {
+void Describe(Fields& f, ConsumerGroupHeartbeatResponse::TopicPartitions& m) {
   f("TopicId", m.topic_id);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<ConsumerGroupHeartbeatResponse::Assignment> auto& m) {
-  f("TopicPartitions", m.topic_partitions);
-}
+void Describe(Fields& f, ConsumerGroupHeartbeatResponse::Assignment& m) { f("TopicPartitions", m.topic_partitions); }
 
-void Describe(auto& f, Of<ConsumerGroupHeartbeatResponse> auto& m) {
+void Describe(Fields& f, ConsumerGroupHeartbeatResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
@@ -45,24 +43,22 @@ void Describe(auto& f, Of<ConsumerGroupHeartbeatResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(ConsumerGroupHeartbeatResponse)
 
-void Describe(auto& f, Of<ConsumerGroupDescribeRequest> auto& m) {
+void Describe(Fields& f, ConsumerGroupDescribeRequest& m) {
   f("GroupIds", m.group_ids);
   f("IncludeAuthorizedOperations", m.include_authorized_operations);
 }
 
 QUORATE_WIRE_MESSAGE(ConsumerGroupDescribeRequest)
 
-void Describe(auto& f, Of<ConsumerGroupDescribeResponse::TopicPartitions> auto& m) {
+void Describe(Fields& f, ConsumerGroupDescribeResponse::TopicPartitions& m) {
   f("TopicId", m.topic_id);
   f("TopicName", m.topic_name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<ConsumerGroupDescribeResponse::Assignment> auto& m) {
-  f("TopicPartitions", m.topic_partitions);
-}
+void Describe(Fields& f, ConsumerGroupDescribeResponse::Assignment& m) { f("TopicPartitions", m.topic_partitions); }
 
-void Describe(auto& f, Of<ConsumerGroupDescribeResponse::Member> auto& m) {
+void Describe(Fields& f, ConsumerGroupDescribeResponse::Member& m) {
   f("MemberId", m.member_id);
   f("InstanceId", m.instance_id);
   f("RackId", m.rack_id);
@@ -76,7 +72,7 @@ void Describe(auto& f, Of<ConsumerGroupDescribeResponse::Member> auto& m) {
   f("MemberType", m.member_type, Since(1));
 }
 
-void Describe(auto& f, Of<ConsumerGroupDescribeResponse::DescribedGroup> auto& m) {
+void Describe(Fields& f, ConsumerGroupDescribeResponse::DescribedGroup& m) {
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
   f("GroupId", m.group_id);
@@ -88,7 +84,7 @@ void Describe(auto& f, Of<ConsumerGroupDescribeResponse::DescribedGroup> auto& m
   f("AuthorizedOperations", m.authorized_operations);
 }
 
-void Describe(auto& f, Of<ConsumerGroupDescribeResponse> auto& m) {
+void Describe(Fields& f, ConsumerGroupDescribeResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("Groups", m.groups);
 }

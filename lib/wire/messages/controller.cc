@@ -4,20 +4,20 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<BrokerRegistrationRequest::Listener> auto& m) {
+void Describe(Fields& f, BrokerRegistrationRequest::Listener& m) {
   f("Name", m.name);
   f("Host", m.host);
   f("Port", m.port);
   f("SecurityProtocol", m.security_protocol);
 }
 
-void Describe(auto& f, Of<BrokerRegistrationRequest::Feature> auto& m) {
+void Describe(Fields& f, BrokerRegistrationRequest::Feature& m) {
   f("Name", m.name);
   f("MinSupportedVersion", m.min_supported_version);
   f("MaxSupportedVersion", m.max_supported_version);
 }
 
-void Describe(auto& f, Of<BrokerRegistrationRequest> auto& m) {
+void Describe(Fields& f, BrokerRegistrationRequest& m) {
   f("BrokerId", m.broker_id);
   f("ClusterId", m.cluster_id);
   f("IncarnationId", m.incarnation_id);
@@ -31,7 +31,7 @@ void Describe(auto& f, Of<BrokerRegistrationRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(BrokerRegistrationRequest)
 
-void Describe(auto& f, Of<BrokerRegistrationResponse> auto& m) {
+void Describe(Fields& f, BrokerRegistrationResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("BrokerEpoch", m.broker_epoch);
@@ -39,7 +39,7 @@ void Describe(auto& f, Of<BrokerRegistrationResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(BrokerRegistrationResponse)
 
-void Describe(auto& f, Of<BrokerHeartbeatRequest> auto& m) {
+void Describe(Fields& f, BrokerHeartbeatRequest& m) {
   f("BrokerId", m.broker_id);
   f("BrokerEpoch", m.broker_epoch);
   f("CurrentMetadataOffset", m.current_metadata_offset);
@@ -51,7 +51,7 @@ void Describe(auto& f, Of<BrokerHeartbeatRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(BrokerHeartbeatRequest)
 
-void Describe(auto& f, Of<BrokerHeartbeatResponse> auto& m) {
+void Describe(Fields& f, BrokerHeartbeatResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("IsCaughtUp", m.is_caught_up);
@@ -61,20 +61,20 @@ void Describe(auto& f, Of<BrokerHeartbeatResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(BrokerHeartbeatResponse)
 
-void Describe(auto& f, Of<ControllerRegistrationRequest::Listener> auto& m) {
+void Describe(Fields& f, ControllerRegistrationRequest::Listener& m) {
   f("Name", m.name);
   f("Host", m.host);
   f("Port", m.port);
   f("SecurityProtocol", m.security_protocol);
 }
 
-void Describe(auto& f, Of<ControllerRegistrationRequest::Feature> auto& m) {
+void Describe(Fields& f, ControllerRegistrationRequest::Feature& m) {
   f("Name", m.name);
   f("MinSupportedVersion", m.min_supported_version);
   f("MaxSupportedVersion", m.max_supported_version);
 }
 
-void Describe(auto& f, Of<ControllerRegistrationRequest> auto& m) {
+void Describe(Fields& f, ControllerRegistrationRequest& m) {
   f("ControllerId", m.controller_id);
   f("IncarnationId", m.incarnation_id);
   f("ZkMigrationReady", m.zk_migration_ready);
@@ -84,7 +84,7 @@ void Describe(auto& f, Of<ControllerRegistrationRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(ControllerRegistrationRequest)
 
-void Describe(auto& f, Of<ControllerRegistrationResponse> auto& m) {
+void Describe(Fields& f, ControllerRegistrationResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
@@ -92,12 +92,12 @@ void Describe(auto& f, Of<ControllerRegistrationResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(ControllerRegistrationResponse)
 
-void Describe(auto& f, Of<AlterPartitionRequest::BrokerState> auto& m) {
+void Describe(Fields& f, AlterPartitionRequest::BrokerState& m) {
   f("BrokerId", m.broker_id);
   f("BrokerEpoch", m.broker_epoch);
 }
 
-void Describe(auto& f, Of<AlterPartitionRequest::PartitionData> auto& m) {
+void Describe(Fields& f, AlterPartitionRequest::PartitionData& m) {
   f("PartitionIndex", m.partition_index);
   f("LeaderEpoch", m.leader_epoch);
   f("NewIsr", m.new_isr, Until(2));
@@ -106,12 +106,12 @@ void Describe(auto& f, Of<AlterPartitionRequest::PartitionData> auto& m) {
   f("PartitionEpoch", m.partition_epoch);
 }
 
-void Describe(auto& f, Of<AlterPartitionRequest::TopicData> auto& m) {
+void Describe(Fields& f, AlterPartitionRequest::TopicData& m) {
   f("TopicId", m.topic_id);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<AlterPartitionRequest> auto& m) {
+void Describe(Fields& f, AlterPartitionRequest& m) {
   f("BrokerId", m.broker_id);
   f("BrokerEpoch", m.broker_epoch);
   f("Topics", m.topics);
@@ -119,7 +119,7 @@ void Describe(auto& f, Of<AlterPartitionRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(AlterPartitionRequest)
 
-void Describe(auto& f, Of<AlterPartitionResponse::PartitionData> auto& m) {
+void Describe(Fields& f, AlterPartitionResponse::PartitionData& m) {
   f("PartitionIndex", m.partition_index);
   f("ErrorCode", m.error_code);
   f("LeaderId", m.leader_id);
@@ -129,12 +129,12 @@ void Describe(auto& f, Of<AlterPartitionResponse::PartitionData> auto& m) {
   f("PartitionEpoch", m.partition_epoch);
 }
 
-void Describe(auto& f, Of<AlterPartitionResponse::TopicData> auto& m) {
+void Describe(Fields& f, AlterPartitionResponse::TopicData& m) {
   f("TopicId", m.topic_id);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<AlterPartitionResponse> auto& m) {
+void Describe(Fields& f, AlterPartitionResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("Topics", m.topics);
@@ -142,14 +142,14 @@ void Describe(auto& f, Of<AlterPartitionResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(AlterPartitionResponse)
 
-void Describe(auto& f, Of<AllocateProducerIdsRequest> auto& m) {
+void Describe(Fields& f, AllocateProducerIdsRequest& m) {
   f("BrokerId", m.broker_id);
   f("BrokerEpoch", m.broker_epoch);
 }
 
 QUORATE_WIRE_MESSAGE(AllocateProducerIdsRequest)
 
-void Describe(auto& f, Of<AllocateProducerIdsResponse> auto& m) {
+void Describe(Fields& f, AllocateProducerIdsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("ProducerIdStart", m.producer_id_start);
@@ -158,21 +158,19 @@ void Describe(auto& f, Of<AllocateProducerIdsResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(AllocateProducerIdsResponse)
 
-void Describe(auto& f, Of<AssignReplicasToDirsRequest::PartitionData> auto& m) {
-  f("PartitionIndex", m.partition_index);
-}
+void Describe(Fields& f, AssignReplicasToDirsRequest::PartitionData& m) { f("PartitionIndex", m.partition_index); }
 
-void Describe(auto& f, Of<AssignReplicasToDirsRequest::TopicData> auto& m) {
+void Describe(Fields& f, AssignReplicasToDirsRequest::TopicData& m) {
   f("TopicId", m.topic_id);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<AssignReplicasToDirsRequest::DirectoryData> auto& m) {
+void Describe(Fields& f, AssignReplicasToDirsRequest::DirectoryData& m) {
   f("Id", m.id);
   f("Topics", m.topics);
 }
 
-void Describe(auto& f, Of<AssignReplicasToDirsRequest> auto& m) {
+void Describe(Fields& f, AssignReplicasToDirsRequest& m) {
   f("BrokerId", m.broker_id);
   f("BrokerEpoch", m.broker_epoch);
   f("Directories", m.directories);
@@ -180,22 +178,22 @@ void Describe(auto& f, Of<AssignReplicasToDirsRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(AssignReplicasToDirsRequest)
 
-void Describe(auto& f, Of<AssignReplicasToDirsResponse::PartitionData> auto& m) {
+void Describe(Fields& f, AssignReplicasToDirsResponse::PartitionData& m) {
   f("PartitionIndex", m.partition_index);
   f("ErrorCode", m.error_code);
 }
 
-void Describe(auto& f, Of<AssignReplicasToDirsResponse::TopicData> auto& m) {
+void Describe(Fields& f, AssignReplicasToDirsResponse::TopicData& m) {
   f("TopicId", m.topic_id);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<AssignReplicasToDirsResponse::DirectoryData> auto& m) {
+void Describe(Fields& f, AssignReplicasToDirsResponse::DirectoryData& m) {
   f("Id", m.id);
   f("Topics", m.topics);
 }
 
-void Describe(auto& f, Of<AssignReplicasToDirsResponse> auto& m) {
+void Describe(Fields& f, AssignReplicasToDirsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("Directories", m.directories);
@@ -203,7 +201,7 @@ void Describe(auto& f, Of<AssignReplicasToDirsResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(AssignReplicasToDirsResponse)
 
-void Describe(auto& f, Of<EnvelopeRequest> auto& m) {
+void Describe(Fields& f, EnvelopeRequest& m) {
   f("RequestData", m.request_data, kBytes);
   f("RequestPrincipal", m.request_principal, kBytes);
   f("ClientHostAddress", m.client_host_address, kBytes);
@@ -211,7 +209,7 @@ void Describe(auto& f, Of<EnvelopeRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(EnvelopeRequest)
 
-void Describe(auto& f, Of<EnvelopeResponse> auto& m) {
+void Describe(Fields& f, EnvelopeResponse& m) {
   f("ResponseData", m.response_data, kBytes);
   f("ErrorCode", m.error_code);
 }

@@ -4,35 +4,35 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<DeleteRecordsRequest::DeleteRecordsPartition> auto& m) {
+void Describe(Fields& f, DeleteRecordsRequest::DeleteRecordsPartition& m) {
   f("PartitionIndex", m.partition_index);
   f("Offset", m.offset);
 }
 
-void Describe(auto& f, Of<DeleteRecordsRequest::DeleteRecordsTopic> auto& m) {
+void Describe(Fields& f, DeleteRecordsRequest::DeleteRecordsTopic& m) {
   f("Name", m.name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<DeleteRecordsRequest> auto& m) {
+void Describe(Fields& f, DeleteRecordsRequest& m) {
   f("Topics", m.topics);
   f("TimeoutMs", m.timeout_ms);
 }
 
 QUORATE_WIRE_MESSAGE(DeleteRecordsRequest)
 
-void Describe(auto& f, Of<DeleteRecordsResponse::DeleteRecordsPartitionResult> auto& m) {
+void Describe(Fields& f, DeleteRecordsResponse::DeleteRecordsPartitionResult& m) {
   f("PartitionIndex", m.partition_index);
   f("LowWatermark", m.low_watermark);
   f("ErrorCode", m.error_code);
 }
 
-void Describe(auto& f, Of<DeleteRecordsResponse::DeleteRecordsTopicResult> auto& m) {
+void Describe(Fields& f, DeleteRecordsResponse::DeleteRecordsTopicResult& m) {
   f("Name", m.name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<DeleteRecordsResponse> auto& m) {
+void Describe(Fields& f, DeleteRecordsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("Topics", m.topics);
 }

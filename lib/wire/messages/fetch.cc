@@ -4,12 +4,12 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<FetchRequest::ReplicaState> auto& m) {
+void Describe(Fields& f, FetchRequest::ReplicaState& m) {
   f("ReplicaId", m.replica_id);
   f("ReplicaEpoch", m.replica_epoch);
 }
 
-void Describe(auto& f, Of<FetchRequest::FetchPartition> auto& m) {
+void Describe(Fields& f, FetchRequest::FetchPartition& m) {
   f("Partition", m.partition);
   f("CurrentLeaderEpoch", m.current_leader_epoch, Since(9));
   f("FetchOffset", m.fetch_offset);
@@ -20,19 +20,19 @@ void Describe(auto& f, Of<FetchRequest::FetchPartition> auto& m) {
   f("HighWatermark", m.high_watermark, Tag(1).Since(18).Default(INT64_MAX));
 }
 
-void Describe(auto& f, Of<FetchRequest::FetchTopic> auto& m) {
+void Describe(Fields& f, FetchRequest::FetchTopic& m) {
   f("Topic", m.topic, Until(12));
   f("TopicId", m.topic_id, Since(13));
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<FetchRequest::ForgottenTopic> auto& m) {
+void Describe(Fields& f, FetchRequest::ForgottenTopic& m) {
   f("Topic", m.topic, Until(12));
   f("TopicId", m.topic_id, Since(13));
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<FetchRequest> auto& m) {
+void Describe(Fields& f, FetchRequest& m) {
   f("ClusterId", m.cluster_id, Tag(0).Since(12));
   f("ReplicaId", m.replica_id, Until(14));
   f("ReplicaState", m.replica_state, Tag(1).Since(15));
@@ -49,27 +49,27 @@ void Describe(auto& f, Of<FetchRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(FetchRequest)
 
-void Describe(auto& f, Of<FetchResponse::EpochEndOffset> auto& m) {
+void Describe(Fields& f, FetchResponse::EpochEndOffset& m) {
   f("Epoch", m.epoch);
   f("EndOffset", m.end_offset);
 }
 
-void Describe(auto& f, Of<FetchResponse::LeaderIdAndEpoch> auto& m) {
+void Describe(Fields& f, FetchResponse::LeaderIdAndEpoch& m) {
   f("LeaderId", m.leader_id);
   f("LeaderEpoch", m.leader_epoch);
 }
 
-void Describe(auto& f, Of<FetchResponse::SnapshotId> auto& m) {
+void Describe(Fields& f, FetchResponse::SnapshotId& m) {
   f("EndOffset", m.end_offset);
   f("Epoch", m.epoch);
 }
 
-void Describe(auto& f, Of<FetchResponse::AbortedTransaction> auto& m) {
+void Describe(Fields& f, FetchResponse::AbortedTransaction& m) {
   f("ProducerId", m.producer_id);
   f("FirstOffset", m.first_offset);
 }
 
-void Describe(auto& f, Of<FetchResponse::PartitionData> auto& m) {
+void Describe(Fields& f, FetchResponse::PartitionData& m) {
   f("PartitionIndex", m.partition_index);
   f("ErrorCode", m.error_code);
   f("HighWatermark", m.high_watermark);
@@ -83,20 +83,20 @@ void Describe(auto& f, Of<FetchResponse::PartitionData> auto& m) {
   f("Records", m.records);
 }
 
-void Describe(auto& f, Of<FetchResponse::FetchableTopicResponse> auto& m) {
+void Describe(Fields& f, FetchResponse::FetchableTopicResponse& m) {
   f("Topic", m.topic, Until(12));
   f("TopicId", m.topic_id, Since(13));
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<FetchResponse::NodeEndpoint> auto& m) {
+void Describe(Fields& f, FetchResponse::NodeEndpoint& m) {
   f("NodeId", m.node_id);
   f("Host", m.host);
   f("Port", m.port);
   f("Rack", m.rack);
 }
 
-void Describe(auto& f, Of<FetchResponse> auto& m) {
+void Describe(Fields& f, FetchResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code, Since(7));
   f("SessionId", m.session_id, Since(7));

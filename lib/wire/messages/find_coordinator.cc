@@ -4,7 +4,7 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<FindCoordinatorRequest> auto& m) {
+void Describe(Fields& f, FindCoordinatorRequest& m) {
   f("Key", m.key, Until(3));
   f("KeyType", m.key_type, Since(1));
   f("CoordinatorKeys", m.coordinator_keys, Since(4));
@@ -12,7 +12,7 @@ void Describe(auto& f, Of<FindCoordinatorRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(FindCoordinatorRequest)
 
-void Describe(auto& f, Of<FindCoordinatorResponse::Coordinator> auto& m) {
+void Describe(Fields& f, FindCoordinatorResponse::Coordinator& m) {
   f("Key", m.key);
   f("NodeId", m.node_id);
   f("Host", m.host);
@@ -21,7 +21,7 @@ void Describe(auto& f, Of<FindCoordinatorResponse::Coordinator> auto& m) {
   f("ErrorMessage", m.error_message);
 }
 
-void Describe(auto& f, Of<FindCoordinatorResponse> auto& m) {
+void Describe(Fields& f, FindCoordinatorResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms, Since(1));
   f("ErrorCode", m.error_code, Until(3));
   f("ErrorMessage", m.error_message, Since(1).Until(3));

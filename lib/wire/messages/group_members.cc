@@ -4,12 +4,12 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<JoinGroupRequest::Protocol> auto& m) {
+void Describe(Fields& f, JoinGroupRequest::Protocol& m) {
   f("Name", m.name);
   f("Metadata", m.metadata, kBytes);
 }
 
-void Describe(auto& f, Of<JoinGroupRequest> auto& m) {
+void Describe(Fields& f, JoinGroupRequest& m) {
   f("GroupId", m.group_id);
   f("SessionTimeoutMs", m.session_timeout_ms);
   f("RebalanceTimeoutMs", m.rebalance_timeout_ms, Since(1));
@@ -22,13 +22,13 @@ void Describe(auto& f, Of<JoinGroupRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(JoinGroupRequest)
 
-void Describe(auto& f, Of<JoinGroupResponse::Member> auto& m) {
+void Describe(Fields& f, JoinGroupResponse::Member& m) {
   f("MemberId", m.member_id);
   f("GroupInstanceId", m.group_instance_id, Since(5));
   f("Metadata", m.metadata, kBytes);
 }
 
-void Describe(auto& f, Of<JoinGroupResponse> auto& m) {
+void Describe(Fields& f, JoinGroupResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms, Since(2));
   f("ErrorCode", m.error_code);
   f("GenerationId", m.generation_id);
@@ -42,12 +42,12 @@ void Describe(auto& f, Of<JoinGroupResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(JoinGroupResponse)
 
-void Describe(auto& f, Of<SyncGroupRequest::Assignment> auto& m) {
+void Describe(Fields& f, SyncGroupRequest::Assignment& m) {
   f("MemberId", m.member_id);
   f("Assignment", m.assignment, kBytes);
 }
 
-void Describe(auto& f, Of<SyncGroupRequest> auto& m) {
+void Describe(Fields& f, SyncGroupRequest& m) {
   f("GroupId", m.group_id);
   f("GenerationId", m.generation_id);
   f("MemberId", m.member_id);
@@ -59,7 +59,7 @@ void Describe(auto& f, Of<SyncGroupRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(SyncGroupRequest)
 
-void Describe(auto& f, Of<SyncGroupResponse> auto& m) {
+void Describe(Fields& f, SyncGroupResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms, Since(1));
   f("ErrorCode", m.error_code);
   f("ProtocolType", m.protocol_type, Since(5));
@@ -69,7 +69,7 @@ void Describe(auto& f, Of<SyncGroupResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(SyncGroupResponse)
 
-void Describe(auto& f, Of<HeartbeatRequest> auto& m) {
+void Describe(Fields& f, HeartbeatRequest& m) {
   f("GroupId", m.group_id);
   f("GenerationId", m.generation_id);
   f("MemberId", m.member_id);
@@ -78,20 +78,20 @@ void Describe(auto& f, Of<HeartbeatRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(HeartbeatRequest)
 
-void Describe(auto& f, Of<HeartbeatResponse> auto& m) {
+void Describe(Fields& f, HeartbeatResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms, Since(1));
   f("ErrorCode", m.error_code);
 }
 
 QUORATE_WIRE_MESSAGE(HeartbeatResponse)
 
-void Describe(auto& f, Of<LeaveGroupRequest::MemberIdentity> auto& m) {
+void Describe(Fields& f, LeaveGroupRequest::MemberIdentity& m) {
   f("MemberId", m.member_id);
   f("GroupInstanceId", m.group_instance_id);
   f("Reason", m.reason, Since(5));
 }
 
-void Describe(auto& f, Of<LeaveGroupRequest> auto& m) {
+void Describe(Fields& f, LeaveGroupRequest& m) {
   f("GroupId", m.group_id);
   f("MemberId", m.member_id, Until(2));
   f("Members", m.members, Since(3));
@@ -99,13 +99,13 @@ void Describe(auto& f, Of<LeaveGroupRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(LeaveGroupRequest)
 
-void Describe(auto& f, Of<LeaveGroupResponse::MemberResponse> auto& m) {
+void Describe(Fields& f, LeaveGroupResponse::MemberResponse& m) {
   f("MemberId", m.member_id);
   f("GroupInstanceId", m.group_instance_id);
   f("ErrorCode", m.error_code);
 }
 
-void Describe(auto& f, Of<LeaveGroupResponse> auto& m) {
+void Describe(Fields& f, LeaveGroupResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms, Since(1));
   f("ErrorCode", m.error_code);
   f("Members", m.members, Since(3));

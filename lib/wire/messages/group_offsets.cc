@@ -4,20 +4,20 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<OffsetCommitRequest::Partition> auto& m) {
+void Describe(Fields& f, OffsetCommitRequest::Partition& m) {
   f("PartitionIndex", m.partition_index);
   f("CommittedOffset", m.committed_offset);
   f("CommittedLeaderEpoch", m.committed_leader_epoch, Since(6));
   f("CommittedMetadata", m.committed_metadata);
 }
 
-void Describe(auto& f, Of<OffsetCommitRequest::Topic> auto& m) {
+void Describe(Fields& f, OffsetCommitRequest::Topic& m) {
   f("Name", m.name, Until(9));
   f("TopicId", m.topic_id, Since(10));
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<OffsetCommitRequest> auto& m) {
+void Describe(Fields& f, OffsetCommitRequest& m) {
   f("GroupId", m.group_id);
   f("GenerationIdOrMemberEpoch", m.generation_id_or_member_epoch);
   f("MemberId", m.member_id);
@@ -28,43 +28,43 @@ void Describe(auto& f, Of<OffsetCommitRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(OffsetCommitRequest)
 
-void Describe(auto& f, Of<OffsetCommitResponse::Partition> auto& m) {
+void Describe(Fields& f, OffsetCommitResponse::Partition& m) {
   f("PartitionIndex", m.partition_index);
   f("ErrorCode", m.error_code);
 }
 
-void Describe(auto& f, Of<OffsetCommitResponse::Topic> auto& m) {
+void Describe(Fields& f, OffsetCommitResponse::Topic& m) {
   f("Name", m.name, Until(9));
   f("TopicId", m.topic_id, Since(10));
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<OffsetCommitResponse> auto& m) {
+void Describe(Fields& f, OffsetCommitResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms, Since(3));
   f("Topics", m.topics);
 }
 
 QUORATE_WIRE_MESSAGE(OffsetCommitResponse)
 
-void Describe(auto& f, Of<OffsetFetchRequest::Topic> auto& m) {
+void Describe(Fields& f, OffsetFetchRequest::Topic& m) {
   f("Name", m.name);
   f("PartitionIndexes", m.partition_indexes);
 }
 
-void Describe(auto& f, Of<OffsetFetchRequest::Topics> auto& m) {
+void Describe(Fields& f, OffsetFetchRequest::Topics& m) {
   f("Name", m.name, Until(9));
   f("TopicId", m.topic_id, Since(10));
   f("PartitionIndexes", m.partition_indexes);
 }
 
-void Describe(auto& f, Of<OffsetFetchRequest::Group> auto& m) {
+void Describe(Fields& f, OffsetFetchRequest::Group& m) {
   f("GroupId", m.group_id);
   f("MemberId", m.member_id, Since(9));
   f("MemberEpoch", m.member_epoch, Since(9));
   f("Topics", m.topics);
 }
 
-void Describe(auto& f, Of<OffsetFetchRequest> auto& m) {
+void Describe(Fields& f, OffsetFetchRequest& m) {
   f("GroupId", m.group_id, Until(7));
   f("Topics", m.topics, Until(7).NullableSince(2));
   f("Groups", m.groups, Since(8));
@@ -73,7 +73,7 @@ void Describe(auto& f, Of<OffsetFetchRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(OffsetFetchRequest)
 
-void Describe(auto& f, Of<OffsetFetchResponse::Partition> auto& m) {
+void Describe(Fields& f, OffsetFetchResponse::Partition& m) {
   f("PartitionIndex", m.partition_index);
   f("CommittedOffset", m.committed_offset);
   f("CommittedLeaderEpoch", m.committed_leader_epoch, Since(5));
@@ -81,12 +81,12 @@ void Describe(auto& f, Of<OffsetFetchResponse::Partition> auto& m) {
   f("ErrorCode", m.error_code);
 }
 
-void Describe(auto& f, Of<OffsetFetchResponse::Topic> auto& m) {
+void Describe(Fields& f, OffsetFetchResponse::Topic& m) {
   f("Name", m.name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<OffsetFetchResponse::Partitions> auto& m) {
+void Describe(Fields& f, OffsetFetchResponse::Partitions& m) {
   f("PartitionIndex", m.partition_index);
   f("CommittedOffset", m.committed_offset);
   f("CommittedLeaderEpoch", m.committed_leader_epoch);
@@ -94,19 +94,19 @@ void Describe(auto& f, Of<OffsetFetchResponse::Partitions> auto& m) {
   f("ErrorCode", m.error_code);
 }
 
-void Describe(auto& f, Of<OffsetFetchResponse::Topics> auto& m) {
+void Describe(Fields& f, OffsetFetchResponse::Topics& m) {
   f("Name", m.name, Until(9));
   f("TopicId", m.topic_id, Since(10));
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<OffsetFetchResponse::Group> auto& m) {
+void Describe(Fields& f, OffsetFetchResponse::Group& m) {
   f("GroupId", m.group_id);
   f("Topics", m.topics);
   f("ErrorCode", m.error_code);
 }
 
-void Describe(auto& f, Of<OffsetFetchResponse> auto& m) {
+void Describe(Fields& f, OffsetFetchResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms, Since(3));
   f("Topics", m.topics, Until(7));
   f("ErrorCode", m.error_code, Since(2).Until(7));
@@ -115,31 +115,31 @@ void Describe(auto& f, Of<OffsetFetchResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(OffsetFetchResponse)
 
-void Describe(auto& f, Of<OffsetDeleteRequest::Partition> auto& m) { f("PartitionIndex", m.partition_index); }
+void Describe(Fields& f, OffsetDeleteRequest::Partition& m) { f("PartitionIndex", m.partition_index); }
 
-void Describe(auto& f, Of<OffsetDeleteRequest::Topic> auto& m) {
+void Describe(Fields& f, OffsetDeleteRequest::Topic& m) {
   f("Name", m.name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<OffsetDeleteRequest> auto& m) {
+void Describe(Fields& f, OffsetDeleteRequest& m) {
   f("GroupId", m.group_id);
   f("Topics", m.topics);
 }
 
 QUORATE_WIRE_MESSAGE(OffsetDeleteRequest)
 
-void Describe(auto& f, Of<OffsetDeleteResponse::Partition> auto& m) {
+void Describe(Fields& f, OffsetDeleteResponse::Partition& m) {
   f("PartitionIndex", m.partition_index);
   f("ErrorCode", m.error_code);
 }
 
-void Describe(auto& f, Of<OffsetDeleteResponse::Topic> auto& m) {
+void Describe(Fields& f, OffsetDeleteResponse::Topic& m) {
   f("Name", m.name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<OffsetDeleteResponse> auto& m) {
+void Describe(Fields& f, OffsetDeleteResponse& m) {
   f("ErrorCode", m.error_code);
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("Topics", m.topics);

@@ -4,21 +4,21 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<ListGroupsRequest> auto& m) {
+void Describe(Fields& f, ListGroupsRequest& m) {
   f("StatesFilter", m.states_filter, Since(4));
   f("TypesFilter", m.types_filter, Since(5));
 }
 
 QUORATE_WIRE_MESSAGE(ListGroupsRequest)
 
-void Describe(auto& f, Of<ListGroupsResponse::ListedGroup> auto& m) {
+void Describe(Fields& f, ListGroupsResponse::ListedGroup& m) {
   f("GroupId", m.group_id);
   f("ProtocolType", m.protocol_type);
   f("GroupState", m.group_state, Since(4));
   f("GroupType", m.group_type, Since(5));
 }
 
-void Describe(auto& f, Of<ListGroupsResponse> auto& m) {
+void Describe(Fields& f, ListGroupsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms, Since(1));
   f("ErrorCode", m.error_code);
   f("Groups", m.groups);
@@ -26,14 +26,14 @@ void Describe(auto& f, Of<ListGroupsResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(ListGroupsResponse)
 
-void Describe(auto& f, Of<DescribeGroupsRequest> auto& m) {
+void Describe(Fields& f, DescribeGroupsRequest& m) {
   f("Groups", m.groups);
   f("IncludeAuthorizedOperations", m.include_authorized_operations, Since(3));
 }
 
 QUORATE_WIRE_MESSAGE(DescribeGroupsRequest)
 
-void Describe(auto& f, Of<DescribeGroupsResponse::DescribedGroupMember> auto& m) {
+void Describe(Fields& f, DescribeGroupsResponse::DescribedGroupMember& m) {
   f("MemberId", m.member_id);
   f("GroupInstanceId", m.group_instance_id, Since(4));
   f("ClientId", m.client_id);
@@ -42,7 +42,7 @@ void Describe(auto& f, Of<DescribeGroupsResponse::DescribedGroupMember> auto& m)
   f("MemberAssignment", m.member_assignment, kBytes);
 }
 
-void Describe(auto& f, Of<DescribeGroupsResponse::DescribedGroup> auto& m) {
+void Describe(Fields& f, DescribeGroupsResponse::DescribedGroup& m) {
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message, Since(6));
   f("GroupId", m.group_id);
@@ -53,24 +53,24 @@ void Describe(auto& f, Of<DescribeGroupsResponse::DescribedGroup> auto& m) {
   f("AuthorizedOperations", m.authorized_operations, Since(3));
 }
 
-void Describe(auto& f, Of<DescribeGroupsResponse> auto& m) {
+void Describe(Fields& f, DescribeGroupsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms, Since(1));
   f("Groups", m.groups);
 }
 
 QUORATE_WIRE_MESSAGE(DescribeGroupsResponse)
 
-void Describe(auto& f, Of<DeleteGroupsRequest> auto& m) { f("GroupsNames", m.groups_names); }
+void Describe(Fields& f, DeleteGroupsRequest& m) { f("GroupsNames", m.groups_names); }
 
 QUORATE_WIRE_MESSAGE(DeleteGroupsRequest)
 
-void Describe(auto& f, Of<DeleteGroupsResponse::DeletableGroupResult> auto& m) {
+void Describe(Fields& f, DeleteGroupsResponse::DeletableGroupResult& m) {
   f("GroupId", m.group_id);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message, Since(3));
 }
 
-void Describe(auto& f, Of<DeleteGroupsResponse> auto& m) {
+void Describe(Fields& f, DeleteGroupsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("Results", m.results);
 }

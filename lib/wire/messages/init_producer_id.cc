@@ -4,7 +4,7 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<InitProducerIdRequest> auto& m) {
+void Describe(Fields& f, InitProducerIdRequest& m) {
   f("TransactionalId", m.transactional_id);
   f("TransactionTimeoutMs", m.transaction_timeout_ms);
   f("ProducerId", m.producer_id, Since(3));
@@ -13,7 +13,7 @@ void Describe(auto& f, Of<InitProducerIdRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(InitProducerIdRequest)
 
-void Describe(auto& f, Of<InitProducerIdResponse> auto& m) {
+void Describe(Fields& f, InitProducerIdResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("ProducerId", m.producer_id);

@@ -4,18 +4,18 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<ListOffsetsRequest::ListOffsetsPartition> auto& m) {
+void Describe(Fields& f, ListOffsetsRequest::ListOffsetsPartition& m) {
   f("PartitionIndex", m.partition_index);
   f("CurrentLeaderEpoch", m.current_leader_epoch, Since(4));
   f("Timestamp", m.timestamp);
 }
 
-void Describe(auto& f, Of<ListOffsetsRequest::ListOffsetsTopic> auto& m) {
+void Describe(Fields& f, ListOffsetsRequest::ListOffsetsTopic& m) {
   f("Name", m.name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<ListOffsetsRequest> auto& m) {
+void Describe(Fields& f, ListOffsetsRequest& m) {
   f("ReplicaId", m.replica_id);
   f("IsolationLevel", m.isolation_level, Since(2));
   f("Topics", m.topics);
@@ -24,7 +24,7 @@ void Describe(auto& f, Of<ListOffsetsRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(ListOffsetsRequest)
 
-void Describe(auto& f, Of<ListOffsetsResponse::ListOffsetsPartitionResponse> auto& m) {
+void Describe(Fields& f, ListOffsetsResponse::ListOffsetsPartitionResponse& m) {
   f("PartitionIndex", m.partition_index);
   f("ErrorCode", m.error_code);
   f("Timestamp", m.timestamp);
@@ -32,12 +32,12 @@ void Describe(auto& f, Of<ListOffsetsResponse::ListOffsetsPartitionResponse> aut
   f("LeaderEpoch", m.leader_epoch, Since(4));
 }
 
-void Describe(auto& f, Of<ListOffsetsResponse::ListOffsetsTopicResponse> auto& m) {
+void Describe(Fields& f, ListOffsetsResponse::ListOffsetsTopicResponse& m) {
   f("Name", m.name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<ListOffsetsResponse> auto& m) {
+void Describe(Fields& f, ListOffsetsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms, Since(2));
   f("Topics", m.topics);
 }

@@ -4,12 +4,12 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<MetadataRequest::Topic> auto& m) {
+void Describe(Fields& f, MetadataRequest::Topic& m) {
   f("TopicId", m.topic_id, Since(10));
   f("Name", m.name, NullableSince(10));
 }
 
-void Describe(auto& f, Of<MetadataRequest> auto& m) {
+void Describe(Fields& f, MetadataRequest& m) {
   f("Topics", m.topics, NullableSince(1));
   f("AllowAutoTopicCreation", m.allow_auto_topic_creation, Since(4));
   f("IncludeClusterAuthorizedOperations", m.include_cluster_authorized_operations, Since(8).Until(10));
@@ -18,14 +18,14 @@ void Describe(auto& f, Of<MetadataRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(MetadataRequest)
 
-void Describe(auto& f, Of<MetadataResponse::Broker> auto& m) {
+void Describe(Fields& f, MetadataResponse::Broker& m) {
   f("NodeId", m.node_id);
   f("Host", m.host);
   f("Port", m.port);
   f("Rack", m.rack, Since(1));
 }
 
-void Describe(auto& f, Of<MetadataResponse::Partition> auto& m) {
+void Describe(Fields& f, MetadataResponse::Partition& m) {
   f("ErrorCode", m.error_code);
   f("PartitionIndex", m.partition_index);
   f("LeaderId", m.leader_id);
@@ -35,7 +35,7 @@ void Describe(auto& f, Of<MetadataResponse::Partition> auto& m) {
   f("OfflineReplicas", m.offline_replicas, Since(5));
 }
 
-void Describe(auto& f, Of<MetadataResponse::Topic> auto& m) {
+void Describe(Fields& f, MetadataResponse::Topic& m) {
   f("ErrorCode", m.error_code);
   f("Name", m.name, NullableSince(12));
   f("TopicId", m.topic_id, Since(10));
@@ -44,7 +44,7 @@ void Describe(auto& f, Of<MetadataResponse::Topic> auto& m) {
   f("TopicAuthorizedOperations", m.topic_authorized_operations, Since(8));
 }
 
-void Describe(auto& f, Of<MetadataResponse> auto& m) {
+void Describe(Fields& f, MetadataResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms, Since(3));
   f("Brokers", m.brokers);
   f("ClusterId", m.cluster_id, Since(2));

@@ -4,18 +4,18 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<ProduceRequest::PartitionProduceData> auto& m) {
+void Describe(Fields& f, ProduceRequest::PartitionProduceData& m) {
   f("Index", m.index);
   f("Records", m.records);
 }
 
-void Describe(auto& f, Of<ProduceRequest::TopicProduceData> auto& m) {
+void Describe(Fields& f, ProduceRequest::TopicProduceData& m) {
   f("Name", m.name, Until(12));
   f("TopicId", m.topic_id, Since(13));
   f("PartitionData", m.partition_data);
 }
 
-void Describe(auto& f, Of<ProduceRequest> auto& m) {
+void Describe(Fields& f, ProduceRequest& m) {
   f("TransactionalId", m.transactional_id);
   f("Acks", m.acks);
   f("TimeoutMs", m.timeout_ms);
@@ -24,17 +24,17 @@ void Describe(auto& f, Of<ProduceRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(ProduceRequest)
 
-void Describe(auto& f, Of<ProduceResponse::BatchIndexAndErrorMessage> auto& m) {
+void Describe(Fields& f, ProduceResponse::BatchIndexAndErrorMessage& m) {
   f("BatchIndex", m.batch_index);
   f("BatchIndexErrorMessage", m.batch_index_error_message);
 }
 
-void Describe(auto& f, Of<ProduceResponse::LeaderIdAndEpoch> auto& m) {
+void Describe(Fields& f, ProduceResponse::LeaderIdAndEpoch& m) {
   f("LeaderId", m.leader_id);
   f("LeaderEpoch", m.leader_epoch);
 }
 
-void Describe(auto& f, Of<ProduceResponse::PartitionProduceResponse> auto& m) {
+void Describe(Fields& f, ProduceResponse::PartitionProduceResponse& m) {
   f("Index", m.index);
   f("ErrorCode", m.error_code);
   f("BaseOffset", m.base_offset);
@@ -45,20 +45,20 @@ void Describe(auto& f, Of<ProduceResponse::PartitionProduceResponse> auto& m) {
   f("CurrentLeader", m.current_leader, Tag(0).Since(10));
 }
 
-void Describe(auto& f, Of<ProduceResponse::TopicProduceResponse> auto& m) {
+void Describe(Fields& f, ProduceResponse::TopicProduceResponse& m) {
   f("Name", m.name, Until(12));
   f("TopicId", m.topic_id, Since(13));
   f("PartitionResponses", m.partition_responses);
 }
 
-void Describe(auto& f, Of<ProduceResponse::NodeEndpoint> auto& m) {
+void Describe(Fields& f, ProduceResponse::NodeEndpoint& m) {
   f("NodeId", m.node_id);
   f("Host", m.host);
   f("Port", m.port);
   f("Rack", m.rack);
 }
 
-void Describe(auto& f, Of<ProduceResponse> auto& m) {
+void Describe(Fields& f, ProduceResponse& m) {
   f("Responses", m.responses);
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("NodeEndpoints", m.node_endpoints, Tag(0).Since(10));

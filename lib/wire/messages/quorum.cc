@@ -4,18 +4,18 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<DescribeQuorumRequest::PartitionData> auto& m) { f("PartitionIndex", m.partition_index); }
+void Describe(Fields& f, DescribeQuorumRequest::PartitionData& m) { f("PartitionIndex", m.partition_index); }
 
-void Describe(auto& f, Of<DescribeQuorumRequest::TopicData> auto& m) {
+void Describe(Fields& f, DescribeQuorumRequest::TopicData& m) {
   f("TopicName", m.topic_name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<DescribeQuorumRequest> auto& m) { f("Topics", m.topics); }
+void Describe(Fields& f, DescribeQuorumRequest& m) { f("Topics", m.topics); }
 
 QUORATE_WIRE_MESSAGE(DescribeQuorumRequest)
 
-void Describe(auto& f, Of<DescribeQuorumResponse::ReplicaState> auto& m) {
+void Describe(Fields& f, DescribeQuorumResponse::ReplicaState& m) {
   f("ReplicaId", m.replica_id);
   f("ReplicaDirectoryId", m.replica_directory_id, Since(2));
   f("LogEndOffset", m.log_end_offset);
@@ -23,7 +23,7 @@ void Describe(auto& f, Of<DescribeQuorumResponse::ReplicaState> auto& m) {
   f("LastCaughtUpTimestamp", m.last_caught_up_timestamp, Since(1));
 }
 
-void Describe(auto& f, Of<DescribeQuorumResponse::PartitionData> auto& m) {
+void Describe(Fields& f, DescribeQuorumResponse::PartitionData& m) {
   f("PartitionIndex", m.partition_index);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message, Since(2));
@@ -34,23 +34,23 @@ void Describe(auto& f, Of<DescribeQuorumResponse::PartitionData> auto& m) {
   f("Observers", m.observers);
 }
 
-void Describe(auto& f, Of<DescribeQuorumResponse::TopicData> auto& m) {
+void Describe(Fields& f, DescribeQuorumResponse::TopicData& m) {
   f("TopicName", m.topic_name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<DescribeQuorumResponse::Listener> auto& m) {
+void Describe(Fields& f, DescribeQuorumResponse::Listener& m) {
   f("Name", m.name);
   f("Host", m.host);
   f("Port", m.port);
 }
 
-void Describe(auto& f, Of<DescribeQuorumResponse::Node> auto& m) {
+void Describe(Fields& f, DescribeQuorumResponse::Node& m) {
   f("NodeId", m.node_id);
   f("Listeners", m.listeners);
 }
 
-void Describe(auto& f, Of<DescribeQuorumResponse> auto& m) {
+void Describe(Fields& f, DescribeQuorumResponse& m) {
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message, Since(2));
   f("Topics", m.topics);
@@ -59,13 +59,13 @@ void Describe(auto& f, Of<DescribeQuorumResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(DescribeQuorumResponse)
 
-void Describe(auto& f, Of<AddRaftVoterRequest::Listener> auto& m) {
+void Describe(Fields& f, AddRaftVoterRequest::Listener& m) {
   f("Name", m.name);
   f("Host", m.host);
   f("Port", m.port);
 }
 
-void Describe(auto& f, Of<AddRaftVoterRequest> auto& m) {
+void Describe(Fields& f, AddRaftVoterRequest& m) {
   f("ClusterId", m.cluster_id);
   f("TimeoutMs", m.timeout_ms);
   f("VoterId", m.voter_id);
@@ -76,7 +76,7 @@ void Describe(auto& f, Of<AddRaftVoterRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(AddRaftVoterRequest)
 
-void Describe(auto& f, Of<AddRaftVoterResponse> auto& m) {
+void Describe(Fields& f, AddRaftVoterResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
@@ -84,7 +84,7 @@ void Describe(auto& f, Of<AddRaftVoterResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(AddRaftVoterResponse)
 
-void Describe(auto& f, Of<RemoveRaftVoterRequest> auto& m) {
+void Describe(Fields& f, RemoveRaftVoterRequest& m) {
   f("ClusterId", m.cluster_id);
   f("VoterId", m.voter_id);
   f("VoterDirectoryId", m.voter_directory_id);
@@ -92,7 +92,7 @@ void Describe(auto& f, Of<RemoveRaftVoterRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(RemoveRaftVoterRequest)
 
-void Describe(auto& f, Of<RemoveRaftVoterResponse> auto& m) {
+void Describe(Fields& f, RemoveRaftVoterResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
@@ -100,18 +100,18 @@ void Describe(auto& f, Of<RemoveRaftVoterResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(RemoveRaftVoterResponse)
 
-void Describe(auto& f, Of<UpdateRaftVoterRequest::Listener> auto& m) {
+void Describe(Fields& f, UpdateRaftVoterRequest::Listener& m) {
   f("Name", m.name);
   f("Host", m.host);
   f("Port", m.port);
 }
 
-void Describe(auto& f, Of<UpdateRaftVoterRequest::KRaftVersionFeature> auto& m) {
+void Describe(Fields& f, UpdateRaftVoterRequest::KRaftVersionFeature& m) {
   f("MinSupportedVersion", m.min_supported_version);
   f("MaxSupportedVersion", m.max_supported_version);
 }
 
-void Describe(auto& f, Of<UpdateRaftVoterRequest> auto& m) {
+void Describe(Fields& f, UpdateRaftVoterRequest& m) {
   f("ClusterId", m.cluster_id);
   f("CurrentLeaderEpoch", m.current_leader_epoch);
   f("VoterId", m.voter_id);
@@ -122,14 +122,14 @@ void Describe(auto& f, Of<UpdateRaftVoterRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(UpdateRaftVoterRequest)
 
-void Describe(auto& f, Of<UpdateRaftVoterResponse::CurrentLeader> auto& m) {
+void Describe(Fields& f, UpdateRaftVoterResponse::CurrentLeader& m) {
   f("LeaderId", m.leader_id);
   f("LeaderEpoch", m.leader_epoch);
   f("Host", m.host);
   f("Port", m.port);
 }
 
-void Describe(auto& f, Of<UpdateRaftVoterResponse> auto& m) {
+void Describe(Fields& f, UpdateRaftVoterResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("CurrentLeader", m.current_leader, Tag(0));
@@ -137,14 +137,14 @@ void Describe(auto& f, Of<UpdateRaftVoterResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(UpdateRaftVoterResponse)
 
-void Describe(auto& f, Of<UpdateFeaturesRequest::FeatureUpdateKey> auto& m) {
+void Describe(Fields& f, UpdateFeaturesRequest::FeatureUpdateKey& m) {
   f("Feature", m.feature);
   f("MaxVersionLevel", m.max_version_level);
   f("AllowDowngrade", m.allow_downgrade, Until(0));
   f("UpgradeType", m.upgrade_type, Since(1));
 }
 
-void Describe(auto& f, Of<UpdateFeaturesRequest> auto& m) {
+void Describe(Fields& f, UpdateFeaturesRequest& m) {
   f("timeoutMs", m.timeout_ms);
   f("FeatureUpdates", m.feature_updates);
   f("ValidateOnly", m.validate_only, Since(1));
@@ -152,13 +152,13 @@ void Describe(auto& f, Of<UpdateFeaturesRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(UpdateFeaturesRequest)
 
-void Describe(auto& f, Of<UpdateFeaturesResponse::UpdatableFeatureResult> auto& m) {
+void Describe(Fields& f, UpdateFeaturesResponse::UpdatableFeatureResult& m) {
   f("Feature", m.feature);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
 }
 
-void Describe(auto& f, Of<UpdateFeaturesResponse> auto& m) {
+void Describe(Fields& f, UpdateFeaturesResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
@@ -167,11 +167,11 @@ void Describe(auto& f, Of<UpdateFeaturesResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(UpdateFeaturesResponse)
 
-void Describe(auto& f, Of<UnregisterBrokerRequest> auto& m) { f("BrokerId", m.broker_id); }
+void Describe(Fields& f, UnregisterBrokerRequest& m) { f("BrokerId", m.broker_id); }
 
 QUORATE_WIRE_MESSAGE(UnregisterBrokerRequest)
 
-void Describe(auto& f, Of<UnregisterBrokerResponse> auto& m) {
+void Describe(Fields& f, UnregisterBrokerResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);

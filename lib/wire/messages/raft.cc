@@ -4,7 +4,7 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<VoteRequest::PartitionData> auto& m) {
+void Describe(Fields& f, VoteRequest::PartitionData& m) {
   f("PartitionIndex", m.partition_index);
   f("ReplicaEpoch", m.replica_epoch);
   f("ReplicaId", m.replica_id);
@@ -15,12 +15,12 @@ void Describe(auto& f, Of<VoteRequest::PartitionData> auto& m) {
   f("PreVote", m.pre_vote, Since(2));
 }
 
-void Describe(auto& f, Of<VoteRequest::TopicData> auto& m) {
+void Describe(Fields& f, VoteRequest::TopicData& m) {
   f("TopicName", m.topic_name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<VoteRequest> auto& m) {
+void Describe(Fields& f, VoteRequest& m) {
   f("ClusterId", m.cluster_id);
   f("VoterId", m.voter_id, Since(1));
   f("Topics", m.topics);
@@ -28,7 +28,7 @@ void Describe(auto& f, Of<VoteRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(VoteRequest)
 
-void Describe(auto& f, Of<VoteResponse::PartitionData> auto& m) {
+void Describe(Fields& f, VoteResponse::PartitionData& m) {
   f("PartitionIndex", m.partition_index);
   f("ErrorCode", m.error_code);
   f("LeaderId", m.leader_id);
@@ -36,18 +36,18 @@ void Describe(auto& f, Of<VoteResponse::PartitionData> auto& m) {
   f("VoteGranted", m.vote_granted);
 }
 
-void Describe(auto& f, Of<VoteResponse::TopicData> auto& m) {
+void Describe(Fields& f, VoteResponse::TopicData& m) {
   f("TopicName", m.topic_name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<VoteResponse::NodeEndpoint> auto& m) {
+void Describe(Fields& f, VoteResponse::NodeEndpoint& m) {
   f("NodeId", m.node_id);
   f("Host", m.host);
   f("Port", m.port);
 }
 
-void Describe(auto& f, Of<VoteResponse> auto& m) {
+void Describe(Fields& f, VoteResponse& m) {
   f("ErrorCode", m.error_code);
   f("Topics", m.topics);
   f("NodeEndpoints", m.node_endpoints, Tag(0).Since(1));
@@ -55,25 +55,25 @@ void Describe(auto& f, Of<VoteResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(VoteResponse)
 
-void Describe(auto& f, Of<BeginQuorumEpochRequest::PartitionData> auto& m) {
+void Describe(Fields& f, BeginQuorumEpochRequest::PartitionData& m) {
   f("PartitionIndex", m.partition_index);
   f("VoterDirectoryId", m.voter_directory_id, Since(1));
   f("LeaderId", m.leader_id);
   f("LeaderEpoch", m.leader_epoch);
 }
 
-void Describe(auto& f, Of<BeginQuorumEpochRequest::TopicData> auto& m) {
+void Describe(Fields& f, BeginQuorumEpochRequest::TopicData& m) {
   f("TopicName", m.topic_name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<BeginQuorumEpochRequest::LeaderEndpoint> auto& m) {
+void Describe(Fields& f, BeginQuorumEpochRequest::LeaderEndpoint& m) {
   f("Name", m.name);
   f("Host", m.host);
   f("Port", m.port);
 }
 
-void Describe(auto& f, Of<BeginQuorumEpochRequest> auto& m) {
+void Describe(Fields& f, BeginQuorumEpochRequest& m) {
   f("ClusterId", m.cluster_id);
   f("VoterId", m.voter_id, Since(1));
   f("Topics", m.topics);
@@ -82,25 +82,25 @@ void Describe(auto& f, Of<BeginQuorumEpochRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(BeginQuorumEpochRequest)
 
-void Describe(auto& f, Of<BeginQuorumEpochResponse::PartitionData> auto& m) {
+void Describe(Fields& f, BeginQuorumEpochResponse::PartitionData& m) {
   f("PartitionIndex", m.partition_index);
   f("ErrorCode", m.error_code);
   f("LeaderId", m.leader_id);
   f("LeaderEpoch", m.leader_epoch);
 }
 
-void Describe(auto& f, Of<BeginQuorumEpochResponse::TopicData> auto& m) {
+void Describe(Fields& f, BeginQuorumEpochResponse::TopicData& m) {
   f("TopicName", m.topic_name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<BeginQuorumEpochResponse::NodeEndpoint> auto& m) {
+void Describe(Fields& f, BeginQuorumEpochResponse::NodeEndpoint& m) {
   f("NodeId", m.node_id);
   f("Host", m.host);
   f("Port", m.port);
 }
 
-void Describe(auto& f, Of<BeginQuorumEpochResponse> auto& m) {
+void Describe(Fields& f, BeginQuorumEpochResponse& m) {
   f("ErrorCode", m.error_code);
   f("Topics", m.topics);
   f("NodeEndpoints", m.node_endpoints, Tag(0).Since(1));
@@ -108,12 +108,12 @@ void Describe(auto& f, Of<BeginQuorumEpochResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(BeginQuorumEpochResponse)
 
-void Describe(auto& f, Of<EndQuorumEpochRequest::ReplicaInfo> auto& m) {
+void Describe(Fields& f, EndQuorumEpochRequest::ReplicaInfo& m) {
   f("CandidateId", m.candidate_id);
   f("CandidateDirectoryId", m.candidate_directory_id);
 }
 
-void Describe(auto& f, Of<EndQuorumEpochRequest::PartitionData> auto& m) {
+void Describe(Fields& f, EndQuorumEpochRequest::PartitionData& m) {
   f("PartitionIndex", m.partition_index);
   f("LeaderId", m.leader_id);
   f("LeaderEpoch", m.leader_epoch);
@@ -121,18 +121,18 @@ void Describe(auto& f, Of<EndQuorumEpochRequest::PartitionData> auto& m) {
   f("PreferredCandidates", m.preferred_candidates, Since(1));
 }
 
-void Describe(auto& f, Of<EndQuorumEpochRequest::TopicData> auto& m) {
+void Describe(Fields& f, EndQuorumEpochRequest::TopicData& m) {
   f("TopicName", m.topic_name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<EndQuorumEpochRequest::LeaderEndpoint> auto& m) {
+void Describe(Fields& f, EndQuorumEpochRequest::LeaderEndpoint& m) {
   f("Name", m.name);
   f("Host", m.host);
   f("Port", m.port);
 }
 
-void Describe(auto& f, Of<EndQuorumEpochRequest> auto& m) {
+void Describe(Fields& f, EndQuorumEpochRequest& m) {
   f("ClusterId", m.cluster_id);
   f("Topics", m.topics);
   f("LeaderEndpoints", m.leader_endpoints, Since(1));
@@ -140,25 +140,25 @@ void Describe(auto& f, Of<EndQuorumEpochRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(EndQuorumEpochRequest)
 
-void Describe(auto& f, Of<EndQuorumEpochResponse::PartitionData> auto& m) {
+void Describe(Fields& f, EndQuorumEpochResponse::PartitionData& m) {
   f("PartitionIndex", m.partition_index);
   f("ErrorCode", m.error_code);
   f("LeaderId", m.leader_id);
   f("LeaderEpoch", m.leader_epoch);
 }
 
-void Describe(auto& f, Of<EndQuorumEpochResponse::TopicData> auto& m) {
+void Describe(Fields& f, EndQuorumEpochResponse::TopicData& m) {
   f("TopicName", m.topic_name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<EndQuorumEpochResponse::NodeEndpoint> auto& m) {
+void Describe(Fields& f, EndQuorumEpochResponse::NodeEndpoint& m) {
   f("NodeId", m.node_id);
   f("Host", m.host);
   f("Port", m.port);
 }
 
-void Describe(auto& f, Of<EndQuorumEpochResponse> auto& m) {
+void Describe(Fields& f, EndQuorumEpochResponse& m) {
   f("ErrorCode", m.error_code);
   f("Topics", m.topics);
   f("NodeEndpoints", m.node_endpoints, Tag(0).Since(1));
@@ -166,12 +166,12 @@ void Describe(auto& f, Of<EndQuorumEpochResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(EndQuorumEpochResponse)
 
-void Describe(auto& f, Of<FetchSnapshotRequest::SnapshotId> auto& m) {
+void Describe(Fields& f, FetchSnapshotRequest::SnapshotId& m) {
   f("EndOffset", m.end_offset);
   f("Epoch", m.epoch);
 }
 
-void Describe(auto& f, Of<FetchSnapshotRequest::PartitionSnapshot> auto& m) {
+void Describe(Fields& f, FetchSnapshotRequest::PartitionSnapshot& m) {
   f("Partition", m.partition);
   f("CurrentLeaderEpoch", m.current_leader_epoch);
   f("SnapshotId", m.snapshot_id);
@@ -179,12 +179,12 @@ void Describe(auto& f, Of<FetchSnapshotRequest::PartitionSnapshot> auto& m) {
   f("ReplicaDirectoryId", m.replica_directory_id, Tag(0).Since(1));
 }
 
-void Describe(auto& f, Of<FetchSnapshotRequest::TopicSnapshot> auto& m) {
+void Describe(Fields& f, FetchSnapshotRequest::TopicSnapshot& m) {
   f("Name", m.name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<FetchSnapshotRequest> auto& m) {
+void Describe(Fields& f, FetchSnapshotRequest& m) {
   f("ClusterId", m.cluster_id, Tag(0));
   f("ReplicaId", m.replica_id);
   f("MaxBytes", m.max_bytes);
@@ -193,17 +193,17 @@ void Describe(auto& f, Of<FetchSnapshotRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(FetchSnapshotRequest)
 
-void Describe(auto& f, Of<FetchSnapshotResponse::SnapshotId> auto& m) {
+void Describe(Fields& f, FetchSnapshotResponse::SnapshotId& m) {
   f("EndOffset", m.end_offset);
   f("Epoch", m.epoch);
 }
 
-void Describe(auto& f, Of<FetchSnapshotResponse::LeaderIdAndEpoch> auto& m) {
+void Describe(Fields& f, FetchSnapshotResponse::LeaderIdAndEpoch& m) {
   f("LeaderId", m.leader_id);
   f("LeaderEpoch", m.leader_epoch);
 }
 
-void Describe(auto& f, Of<FetchSnapshotResponse::PartitionSnapshot> auto& m) {
+void Describe(Fields& f, FetchSnapshotResponse::PartitionSnapshot& m) {
   f("Index", m.index);
   f("ErrorCode", m.error_code);
   f("SnapshotId", m.snapshot_id);
@@ -213,18 +213,18 @@ void Describe(auto& f, Of<FetchSnapshotResponse::PartitionSnapshot> auto& m) {
   f("UnalignedRecords", m.unaligned_records);
 }
 
-void Describe(auto& f, Of<FetchSnapshotResponse::TopicSnapshot> auto& m) {
+void Describe(Fields& f, FetchSnapshotResponse::TopicSnapshot& m) {
   f("Name", m.name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<FetchSnapshotResponse::NodeEndpoint> auto& m) {
+void Describe(Fields& f, FetchSnapshotResponse::NodeEndpoint& m) {
   f("NodeId", m.node_id);
   f("Host", m.host);
   f("Port", m.port);
 }
 
-void Describe(auto& f, Of<FetchSnapshotResponse> auto& m) {
+void Describe(Fields& f, FetchSnapshotResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("Topics", m.topics);

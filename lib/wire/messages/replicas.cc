@@ -4,12 +4,12 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<ElectLeadersRequest::TopicPartitions> auto& m) {
+void Describe(Fields& f, ElectLeadersRequest::TopicPartitions& m) {
   f("Topic", m.topic);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<ElectLeadersRequest> auto& m) {
+void Describe(Fields& f, ElectLeadersRequest& m) {
   f("ElectionType", m.election_type, Since(1));
   f("TopicPartitions", m.topic_partitions);
   f("TimeoutMs", m.timeout_ms);
@@ -17,18 +17,18 @@ void Describe(auto& f, Of<ElectLeadersRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(ElectLeadersRequest)
 
-void Describe(auto& f, Of<ElectLeadersResponse::PartitionResult> auto& m) {
+void Describe(Fields& f, ElectLeadersResponse::PartitionResult& m) {
   f("PartitionId", m.partition_id);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
 }
 
-void Describe(auto& f, Of<ElectLeadersResponse::ReplicaElectionResult> auto& m) {
+void Describe(Fields& f, ElectLeadersResponse::ReplicaElectionResult& m) {
   f("Topic", m.topic);
   f("PartitionResult", m.partition_result);
 }
 
-void Describe(auto& f, Of<ElectLeadersResponse> auto& m) {
+void Describe(Fields& f, ElectLeadersResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code, Since(1));
   f("ReplicaElectionResults", m.replica_election_results);
@@ -36,17 +36,17 @@ void Describe(auto& f, Of<ElectLeadersResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(ElectLeadersResponse)
 
-void Describe(auto& f, Of<AlterPartitionReassignmentsRequest::ReassignablePartition> auto& m) {
+void Describe(Fields& f, AlterPartitionReassignmentsRequest::ReassignablePartition& m) {
   f("PartitionIndex", m.partition_index);
   f("Replicas", m.replicas);
 }
 
-void Describe(auto& f, Of<AlterPartitionReassignmentsRequest::ReassignableTopic> auto& m) {
+void Describe(Fields& f, AlterPartitionReassignmentsRequest::ReassignableTopic& m) {
   f("Name", m.name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<AlterPartitionReassignmentsRequest> auto& m) {
+void Describe(Fields& f, AlterPartitionReassignmentsRequest& m) {
   f("TimeoutMs", m.timeout_ms);
   f("AllowReplicationFactorChange", m.allow_replication_factor_change, Since(1));
   f("Topics", m.topics);
@@ -54,18 +54,18 @@ void Describe(auto& f, Of<AlterPartitionReassignmentsRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(AlterPartitionReassignmentsRequest)
 
-void Describe(auto& f, Of<AlterPartitionReassignmentsResponse::ReassignablePartitionResponse> auto& m) {
+void Describe(Fields& f, AlterPartitionReassignmentsResponse::ReassignablePartitionResponse& m) {
   f("PartitionIndex", m.partition_index);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
 }
 
-void Describe(auto& f, Of<AlterPartitionReassignmentsResponse::ReassignableTopicResponse> auto& m) {
+void Describe(Fields& f, AlterPartitionReassignmentsResponse::ReassignableTopicResponse& m) {
   f("Name", m.name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<AlterPartitionReassignmentsResponse> auto& m) {
+void Describe(Fields& f, AlterPartitionReassignmentsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("AllowReplicationFactorChange", m.allow_replication_factor_change, Since(1));
   f("ErrorCode", m.error_code);
@@ -75,31 +75,31 @@ void Describe(auto& f, Of<AlterPartitionReassignmentsResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(AlterPartitionReassignmentsResponse)
 
-void Describe(auto& f, Of<ListPartitionReassignmentsRequest::ListPartitionReassignmentsTopics> auto& m) {
+void Describe(Fields& f, ListPartitionReassignmentsRequest::ListPartitionReassignmentsTopics& m) {
   f("Name", m.name);
   f("PartitionIndexes", m.partition_indexes);
 }
 
-void Describe(auto& f, Of<ListPartitionReassignmentsRequest> auto& m) {
+void Describe(Fields& f, ListPartitionReassignmentsRequest& m) {
   f("TimeoutMs", m.timeout_ms);
   f("Topics", m.topics);
 }
 
 QUORATE_WIRE_MESSAGE(ListPartitionReassignmentsRequest)
 
-void Describe(auto& f, Of<ListPartitionReassignmentsResponse::OngoingPartitionReassignment> auto& m) {
+void Describe(Fields& f, ListPartitionReassignmentsResponse::OngoingPartitionReassignment& m) {
   f("PartitionIndex", m.partition_index);
   f("Replicas", m.replicas);
   f("AddingReplicas", m.adding_replicas);
   f("RemovingReplicas", m.removing_replicas);
 }
 
-void Describe(auto& f, Of<ListPartitionReassignmentsResponse::OngoingTopicReassignment> auto& m) {
+void Describe(Fields& f, ListPartitionReassignmentsResponse::OngoingTopicReassignment& m) {
   f("Name", m.name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<ListPartitionReassignmentsResponse> auto& m) {
+void Describe(Fields& f, ListPartitionReassignmentsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
@@ -108,28 +108,28 @@ void Describe(auto& f, Of<ListPartitionReassignmentsResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(ListPartitionReassignmentsResponse)
 
-void Describe(auto& f, Of<DescribeLogDirsRequest::DescribableLogDirTopic> auto& m) {
+void Describe(Fields& f, DescribeLogDirsRequest::DescribableLogDirTopic& m) {
   f("Topic", m.topic);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<DescribeLogDirsRequest> auto& m) { f("Topics", m.topics); }
+void Describe(Fields& f, DescribeLogDirsRequest& m) { f("Topics", m.topics); }
 
 QUORATE_WIRE_MESSAGE(DescribeLogDirsRequest)
 
-void Describe(auto& f, Of<DescribeLogDirsResponse::DescribeLogDirsPartition> auto& m) {
+void Describe(Fields& f, DescribeLogDirsResponse::DescribeLogDirsPartition& m) {
   f("PartitionIndex", m.partition_index);
   f("PartitionSize", m.partition_size);
   f("OffsetLag", m.offset_lag);
   f("IsFutureKey", m.is_future_key);
 }
 
-void Describe(auto& f, Of<DescribeLogDirsResponse::DescribeLogDirsTopic> auto& m) {
+void Describe(Fields& f, DescribeLogDirsResponse::DescribeLogDirsTopic& m) {
   f("Name", m.name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<DescribeLogDirsResponse::DescribeLogDirsResult> auto& m) {
+void Describe(Fields& f, DescribeLogDirsResponse::DescribeLogDirsResult& m) {
   f("ErrorCode", m.error_code);
   f("LogDir", m.log_dir);
   f("Topics", m.topics);
@@ -138,7 +138,7 @@ void Describe(auto& f, Of<DescribeLogDirsResponse::DescribeLogDirsResult> auto& 
   f("IsCordoned", m.is_cordoned, Since(5));
 }
 
-void Describe(auto& f, Of<DescribeLogDirsResponse> auto& m) {
+void Describe(Fields& f, DescribeLogDirsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code, Since(3));
   f("Results", m.results);

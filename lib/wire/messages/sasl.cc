@@ -4,22 +4,22 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<SaslHandshakeRequest> auto& m) { f("Mechanism", m.mechanism); }
+void Describe(Fields& f, SaslHandshakeRequest& m) { f("Mechanism", m.mechanism); }
 
 QUORATE_WIRE_MESSAGE(SaslHandshakeRequest)
 
-void Describe(auto& f, Of<SaslHandshakeResponse> auto& m) {
+void Describe(Fields& f, SaslHandshakeResponse& m) {
   f("ErrorCode", m.error_code);
   f("Mechanisms", m.mechanisms);
 }
 
 QUORATE_WIRE_MESSAGE(SaslHandshakeResponse)
 
-void Describe(auto& f, Of<SaslAuthenticateRequest> auto& m) { f("AuthBytes", m.auth_bytes, kBytes); }
+void Describe(Fields& f, SaslAuthenticateRequest& m) { f("AuthBytes", m.auth_bytes, kBytes); }
 
 QUORATE_WIRE_MESSAGE(SaslAuthenticateRequest)
 
-void Describe(auto& f, Of<SaslAuthenticateResponse> auto& m) {
+void Describe(Fields& f, SaslAuthenticateResponse& m) {
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
   f("AuthBytes", m.auth_bytes, kBytes);

@@ -4,25 +4,25 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<DescribeUserScramCredentialsRequest::UserName> auto& m) { f("Name", m.name); }
+void Describe(Fields& f, DescribeUserScramCredentialsRequest::UserName& m) { f("Name", m.name); }
 
-void Describe(auto& f, Of<DescribeUserScramCredentialsRequest> auto& m) { f("Users", m.users); }
+void Describe(Fields& f, DescribeUserScramCredentialsRequest& m) { f("Users", m.users); }
 
 QUORATE_WIRE_MESSAGE(DescribeUserScramCredentialsRequest)
 
-void Describe(auto& f, Of<DescribeUserScramCredentialsResponse::CredentialInfo> auto& m) {
+void Describe(Fields& f, DescribeUserScramCredentialsResponse::CredentialInfo& m) {
   f("Mechanism", m.mechanism);
   f("Iterations", m.iterations);
 }
 
-void Describe(auto& f, Of<DescribeUserScramCredentialsResponse::DescribeUserScramCredentialsResult> auto& m) {
+void Describe(Fields& f, DescribeUserScramCredentialsResponse::DescribeUserScramCredentialsResult& m) {
   f("User", m.user);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
   f("CredentialInfos", m.credential_infos);
 }
 
-void Describe(auto& f, Of<DescribeUserScramCredentialsResponse> auto& m) {
+void Describe(Fields& f, DescribeUserScramCredentialsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
@@ -31,12 +31,12 @@ void Describe(auto& f, Of<DescribeUserScramCredentialsResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(DescribeUserScramCredentialsResponse)
 
-void Describe(auto& f, Of<AlterUserScramCredentialsRequest::ScramCredentialDeletion> auto& m) {
+void Describe(Fields& f, AlterUserScramCredentialsRequest::ScramCredentialDeletion& m) {
   f("Name", m.name);
   f("Mechanism", m.mechanism);
 }
 
-void Describe(auto& f, Of<AlterUserScramCredentialsRequest::ScramCredentialUpsertion> auto& m) {
+void Describe(Fields& f, AlterUserScramCredentialsRequest::ScramCredentialUpsertion& m) {
   f("Name", m.name);
   f("Mechanism", m.mechanism);
   f("Iterations", m.iterations);
@@ -44,20 +44,20 @@ void Describe(auto& f, Of<AlterUserScramCredentialsRequest::ScramCredentialUpser
   f("SaltedPassword", m.salted_password, kBytes);
 }
 
-void Describe(auto& f, Of<AlterUserScramCredentialsRequest> auto& m) {
+void Describe(Fields& f, AlterUserScramCredentialsRequest& m) {
   f("Deletions", m.deletions);
   f("Upsertions", m.upsertions);
 }
 
 QUORATE_WIRE_MESSAGE(AlterUserScramCredentialsRequest)
 
-void Describe(auto& f, Of<AlterUserScramCredentialsResponse::AlterUserScramCredentialsResult> auto& m) {
+void Describe(Fields& f, AlterUserScramCredentialsResponse::AlterUserScramCredentialsResult& m) {
   f("User", m.user);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
 }
 
-void Describe(auto& f, Of<AlterUserScramCredentialsResponse> auto& m) {
+void Describe(Fields& f, AlterUserScramCredentialsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("Results", m.results);
 }

@@ -4,17 +4,17 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<CreateTopicsRequest::CreatableReplicaAssignment> auto& m) {
+void Describe(Fields& f, CreateTopicsRequest::CreatableReplicaAssignment& m) {
   f("PartitionIndex", m.partition_index);
   f("BrokerIds", m.broker_ids);
 }
 
-void Describe(auto& f, Of<CreateTopicsRequest::CreatableTopicConfig> auto& m) {
+void Describe(Fields& f, CreateTopicsRequest::CreatableTopicConfig& m) {
   f("Name", m.name);
   f("Value", m.value);
 }
 
-void Describe(auto& f, Of<CreateTopicsRequest::CreatableTopic> auto& m) {
+void Describe(Fields& f, CreateTopicsRequest::CreatableTopic& m) {
   f("Name", m.name);
   f("NumPartitions", m.num_partitions);
   f("ReplicationFactor", m.replication_factor);
@@ -22,7 +22,7 @@ void Describe(auto& f, Of<CreateTopicsRequest::CreatableTopic> auto& m) {
   f("Configs", m.configs);
 }
 
-void Describe(auto& f, Of<CreateTopicsRequest> auto& m) {
+void Describe(Fields& f, CreateTopicsRequest& m) {
   f("Topics", m.topics);
   f("timeoutMs", m.timeout_ms);
   f("validateOnly", m.validate_only);
@@ -30,7 +30,7 @@ void Describe(auto& f, Of<CreateTopicsRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(CreateTopicsRequest)
 
-void Describe(auto& f, Of<CreateTopicsResponse::CreatableTopicConfigs> auto& m) {
+void Describe(Fields& f, CreateTopicsResponse::CreatableTopicConfigs& m) {
   f("Name", m.name);
   f("Value", m.value);
   f("ReadOnly", m.read_only);
@@ -38,7 +38,7 @@ void Describe(auto& f, Of<CreateTopicsResponse::CreatableTopicConfigs> auto& m) 
   f("IsSensitive", m.is_sensitive);
 }
 
-void Describe(auto& f, Of<CreateTopicsResponse::CreatableTopicResult> auto& m) {
+void Describe(Fields& f, CreateTopicsResponse::CreatableTopicResult& m) {
   f("Name", m.name);
   f("TopicId", m.topic_id, Since(7));
   f("ErrorCode", m.error_code);
@@ -49,19 +49,19 @@ void Describe(auto& f, Of<CreateTopicsResponse::CreatableTopicResult> auto& m) {
   f("Configs", m.configs, Since(5));
 }
 
-void Describe(auto& f, Of<CreateTopicsResponse> auto& m) {
+void Describe(Fields& f, CreateTopicsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("Topics", m.topics);
 }
 
 QUORATE_WIRE_MESSAGE(CreateTopicsResponse)
 
-void Describe(auto& f, Of<DeleteTopicsRequest::DeleteTopicState> auto& m) {
+void Describe(Fields& f, DeleteTopicsRequest::DeleteTopicState& m) {
   f("Name", m.name);
   f("TopicId", m.topic_id);
 }
 
-void Describe(auto& f, Of<DeleteTopicsRequest> auto& m) {
+void Describe(Fields& f, DeleteTopicsRequest& m) {
   f("Topics", m.topics, Since(6));
   f("TopicNames", m.topic_names, Until(5));
   f("TimeoutMs", m.timeout_ms);
@@ -69,31 +69,29 @@ void Describe(auto& f, Of<DeleteTopicsRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(DeleteTopicsRequest)
 
-void Describe(auto& f, Of<DeleteTopicsResponse::DeletableTopicResult> auto& m) {
+void Describe(Fields& f, DeleteTopicsResponse::DeletableTopicResult& m) {
   f("Name", m.name, NullableSince(6));
   f("TopicId", m.topic_id, Since(6));
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message, Since(5));
 }
 
-void Describe(auto& f, Of<DeleteTopicsResponse> auto& m) {
+void Describe(Fields& f, DeleteTopicsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("Responses", m.responses);
 }
 
 QUORATE_WIRE_MESSAGE(DeleteTopicsResponse)
 
-void Describe(auto& f, Of<CreatePartitionsRequest::CreatePartitionsAssignment> auto& m) {
-  f("BrokerIds", m.broker_ids);
-}
+void Describe(Fields& f, CreatePartitionsRequest::CreatePartitionsAssignment& m) { f("BrokerIds", m.broker_ids); }
 
-void Describe(auto& f, Of<CreatePartitionsRequest::CreatePartitionsTopic> auto& m) {
+void Describe(Fields& f, CreatePartitionsRequest::CreatePartitionsTopic& m) {
   f("Name", m.name);
   f("Count", m.count);
   f("Assignments", m.assignments);
 }
 
-void Describe(auto& f, Of<CreatePartitionsRequest> auto& m) {
+void Describe(Fields& f, CreatePartitionsRequest& m) {
   f("Topics", m.topics);
   f("TimeoutMs", m.timeout_ms);
   f("ValidateOnly", m.validate_only);
@@ -101,13 +99,13 @@ void Describe(auto& f, Of<CreatePartitionsRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(CreatePartitionsRequest)
 
-void Describe(auto& f, Of<CreatePartitionsResponse::CreatePartitionsTopicResult> auto& m) {
+void Describe(Fields& f, CreatePartitionsResponse::CreatePartitionsTopicResult& m) {
   f("Name", m.name);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
 }
 
-void Describe(auto& f, Of<CreatePartitionsResponse> auto& m) {
+void Describe(Fields& f, CreatePartitionsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("Results", m.results);
 }

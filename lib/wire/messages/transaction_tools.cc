@@ -4,16 +4,16 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<DescribeProducersRequest::TopicRequest> auto& m) {
+void Describe(Fields& f, DescribeProducersRequest::TopicRequest& m) {
   f("Name", m.name);
   f("PartitionIndexes", m.partition_indexes);
 }
 
-void Describe(auto& f, Of<DescribeProducersRequest> auto& m) { f("Topics", m.topics); }
+void Describe(Fields& f, DescribeProducersRequest& m) { f("Topics", m.topics); }
 
 QUORATE_WIRE_MESSAGE(DescribeProducersRequest)
 
-void Describe(auto& f, Of<DescribeProducersResponse::ProducerState> auto& m) {
+void Describe(Fields& f, DescribeProducersResponse::ProducerState& m) {
   f("ProducerId", m.producer_id);
   f("ProducerEpoch", m.producer_epoch);
   f("LastSequence", m.last_sequence);
@@ -22,35 +22,35 @@ void Describe(auto& f, Of<DescribeProducersResponse::ProducerState> auto& m) {
   f("CurrentTxnStartOffset", m.current_txn_start_offset);
 }
 
-void Describe(auto& f, Of<DescribeProducersResponse::PartitionResponse> auto& m) {
+void Describe(Fields& f, DescribeProducersResponse::PartitionResponse& m) {
   f("PartitionIndex", m.partition_index);
   f("ErrorCode", m.error_code);
   f("ErrorMessage", m.error_message);
   f("ActiveProducers", m.active_producers);
 }
 
-void Describe(auto& f, Of<DescribeProducersResponse::TopicResponse> auto& m) {
+void Describe(Fields& f, DescribeProducersResponse::TopicResponse& m) {
   f("Name", m.name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<DescribeProducersResponse> auto& m) {
+void Describe(Fields& f, DescribeProducersResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("Topics", m.topics);
 }
 
 QUORATE_WIRE_MESSAGE(DescribeProducersResponse)
 
-void Describe(auto& f, Of<DescribeTransactionsRequest> auto& m) { f("TransactionalIds", m.transactional_ids); }
+void Describe(Fields& f, DescribeTransactionsRequest& m) { f("TransactionalIds", m.transactional_ids); }
 
 QUORATE_WIRE_MESSAGE(DescribeTransactionsRequest)
 
-void Describe(auto& f, Of<DescribeTransactionsResponse::TopicData> auto& m) {
+void Describe(Fields& f, DescribeTransactionsResponse::TopicData& m) {
   f("Topic", m.topic);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<DescribeTransactionsResponse::TransactionState> auto& m) {
+void Describe(Fields& f, DescribeTransactionsResponse::TransactionState& m) {
   f("ErrorCode", m.error_code);
   f("TransactionalId", m.transactional_id);
   f("TransactionState", m.transaction_state);
@@ -61,14 +61,14 @@ void Describe(auto& f, Of<DescribeTransactionsResponse::TransactionState> auto& 
   f("Topics", m.topics);
 }
 
-void Describe(auto& f, Of<DescribeTransactionsResponse> auto& m) {
+void Describe(Fields& f, DescribeTransactionsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("TransactionStates", m.transaction_states);
 }
 
 QUORATE_WIRE_MESSAGE(DescribeTransactionsResponse)
 
-void Describe(auto& f, Of<ListTransactionsRequest> auto& m) {
+void Describe(Fields& f, ListTransactionsRequest& m) {
   f("StateFilters", m.state_filters);
   f("ProducerIdFilters", m.producer_id_filters);
   f("DurationFilter", m.duration_filter, Since(1));
@@ -77,13 +77,13 @@ void Describe(auto& f, Of<ListTransactionsRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(ListTransactionsRequest)
 
-void Describe(auto& f, Of<ListTransactionsResponse::TransactionState> auto& m) {
+void Describe(Fields& f, ListTransactionsResponse::TransactionState& m) {
   f("TransactionalId", m.transactional_id);
   f("ProducerId", m.producer_id);
   f("TransactionState", m.transaction_state);
 }
 
-void Describe(auto& f, Of<ListTransactionsResponse> auto& m) {
+void Describe(Fields& f, ListTransactionsResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("UnknownStateFilters", m.unknown_state_filters);

@@ -4,12 +4,12 @@
 
 namespace quorate::wire {
 
-void Describe(auto& f, Of<AddPartitionsToTxnRequest::AddPartitionsToTxnTopic> auto& m) {
+void Describe(Fields& f, AddPartitionsToTxnRequest::AddPartitionsToTxnTopic& m) {
   f("Name", m.name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction> auto& m) {
+void Describe(Fields& f, AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction& m) {
   f("TransactionalId", m.transactional_id);
   f("ProducerId", m.producer_id);
   f("ProducerEpoch", m.producer_epoch);
@@ -17,7 +17,7 @@ void Describe(auto& f, Of<AddPartitionsToTxnRequest::AddPartitionsToTxnTransacti
   f("Topics", m.topics);
 }
 
-void Describe(auto& f, Of<AddPartitionsToTxnRequest> auto& m) {
+void Describe(Fields& f, AddPartitionsToTxnRequest& m) {
   f("Transactions", m.transactions, Since(4));
   f("V3AndBelowTransactionalId", m.v3_and_below_transactional_id, Until(3));
   f("V3AndBelowProducerId", m.v3_and_below_producer_id, Until(3));
@@ -27,22 +27,22 @@ void Describe(auto& f, Of<AddPartitionsToTxnRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(AddPartitionsToTxnRequest)
 
-void Describe(auto& f, Of<AddPartitionsToTxnResponse::AddPartitionsToTxnPartitionResult> auto& m) {
+void Describe(Fields& f, AddPartitionsToTxnResponse::AddPartitionsToTxnPartitionResult& m) {
   f("PartitionIndex", m.partition_index);
   f("PartitionErrorCode", m.partition_error_code);
 }
 
-void Describe(auto& f, Of<AddPartitionsToTxnResponse::AddPartitionsToTxnTopicResult> auto& m) {
+void Describe(Fields& f, AddPartitionsToTxnResponse::AddPartitionsToTxnTopicResult& m) {
   f("Name", m.name);
   f("ResultsByPartition", m.results_by_partition);
 }
 
-void Describe(auto& f, Of<AddPartitionsToTxnResponse::AddPartitionsToTxnResult> auto& m) {
+void Describe(Fields& f, AddPartitionsToTxnResponse::AddPartitionsToTxnResult& m) {
   f("TransactionalId", m.transactional_id);
   f("TopicResults", m.topic_results);
 }
 
-void Describe(auto& f, Of<AddPartitionsToTxnResponse> auto& m) {
+void Describe(Fields& f, AddPartitionsToTxnResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code, Since(4));
   f("ResultsByTransaction", m.results_by_transaction, Since(4));
@@ -51,7 +51,7 @@ void Describe(auto& f, Of<AddPartitionsToTxnResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(AddPartitionsToTxnResponse)
 
-void Describe(auto& f, Of<AddOffsetsToTxnRequest> auto& m) {
+void Describe(Fields& f, AddOffsetsToTxnRequest& m) {
   f("TransactionalId", m.transactional_id);
   f("ProducerId", m.producer_id);
   f("ProducerEpoch", m.producer_epoch);
@@ -60,14 +60,14 @@ void Describe(auto& f, Of<AddOffsetsToTxnRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(AddOffsetsToTxnRequest)
 
-void Describe(auto& f, Of<AddOffsetsToTxnResponse> auto& m) {
+void Describe(Fields& f, AddOffsetsToTxnResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
 }
 
 QUORATE_WIRE_MESSAGE(AddOffsetsToTxnResponse)
 
-void Describe(auto& f, Of<EndTxnRequest> auto& m) {
+void Describe(Fields& f, EndTxnRequest& m) {
   f("TransactionalId", m.transactional_id);
   f("ProducerId", m.producer_id);
   f("ProducerEpoch", m.producer_epoch);
@@ -76,7 +76,7 @@ void Describe(auto& f, Of<EndTxnRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(EndTxnRequest)
 
-void Describe(auto& f, Of<EndTxnResponse> auto& m) {
+void Describe(Fields& f, EndTxnResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("ErrorCode", m.error_code);
   f("ProducerId", m.producer_id, Since(5));
@@ -85,20 +85,20 @@ void Describe(auto& f, Of<EndTxnResponse> auto& m) {
 
 QUORATE_WIRE_MESSAGE(EndTxnResponse)
 
-void Describe(auto& f, Of<TxnOffsetCommitRequest::Partition> auto& m) {
+void Describe(Fields& f, TxnOffsetCommitRequest::Partition& m) {
   f("PartitionIndex", m.partition_index);
   f("CommittedOffset", m.committed_offset);
   f("CommittedLeaderEpoch", m.committed_leader_epoch, Since(2));
   f("CommittedMetadata", m.committed_metadata);
 }
 
-void Describe(auto& f, Of<TxnOffsetCommitRequest::Topic> auto& m) {
+void Describe(Fields& f, TxnOffsetCommitRequest::Topic& m) {
   f("Name", m.name, Until(5));
   f("TopicId", m.topic_id, Since(6));
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<TxnOffsetCommitRequest> auto& m) {
+void Describe(Fields& f, TxnOffsetCommitRequest& m) {
   f("TransactionalId", m.transactional_id);
   f("GroupId", m.group_id);
   f("ProducerId", m.producer_id);
@@ -111,30 +111,30 @@ void Describe(auto& f, Of<TxnOffsetCommitRequest> auto& m) {
 
 QUORATE_WIRE_MESSAGE(TxnOffsetCommitRequest)
 
-void Describe(auto& f, Of<TxnOffsetCommitResponse::Partition> auto& m) {
+void Describe(Fields& f, TxnOffsetCommitResponse::Partition& m) {
   f("PartitionIndex", m.partition_index);
   f("ErrorCode", m.error_code);
 }
 
-void Describe(auto& f, Of<TxnOffsetCommitResponse::Topic> auto& m) {
+void Describe(Fields& f, TxnOffsetCommitResponse::Topic& m) {
   f("Name", m.name, Until(5));
   f("TopicId", m.topic_id, Since(6));
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<TxnOffsetCommitResponse> auto& m) {
+void Describe(Fields& f, TxnOffsetCommitResponse& m) {
   f("ThrottleTimeMs", m.throttle_time_ms);
   f("Topics", m.topics);
 }
 
 QUORATE_WIRE_MESSAGE(TxnOffsetCommitResponse)
 
-void Describe(auto& f, Of<WriteTxnMarkersRequest::WritableTxnMarkerTopic> auto& m) {
+void Describe(Fields& f, WriteTxnMarkersRequest::WritableTxnMarkerTopic& m) {
   f("Name", m.name);
   f("PartitionIndexes", m.partition_indexes);
 }
 
-void Describe(auto& f, Of<WriteTxnMarkersRequest::WritableTxnMarker> auto& m) {
+void Describe(Fields& f, WriteTxnMarkersRequest::WritableTxnMarker& m) {
   f("ProducerId", m.producer_id);
   f("ProducerEpoch", m.producer_epoch);
   f("TransactionResult", m.transaction_result);
@@ -143,26 +143,26 @@ void Describe(auto& f, Of<WriteTxnMarkersRequest::WritableTxnMarker> auto& m) {
   f("TransactionVersion", m.transaction_version, Since(2));
 }
 
-void Describe(auto& f, Of<WriteTxnMarkersRequest> auto& m) { f("Markers", m.markers); }
+void Describe(Fields& f, WriteTxnMarkersRequest& m) { f("Markers", m.markers); }
 
 QUORATE_WIRE_MESSAGE(WriteTxnMarkersRequest)
 
-void Describe(auto& f, Of<WriteTxnMarkersResponse::WritableTxnMarkerPartitionResult> auto& m) {
+void Describe(Fields& f, WriteTxnMarkersResponse::WritableTxnMarkerPartitionResult& m) {
   f("PartitionIndex", m.partition_index);
   f("ErrorCode", m.error_code);
 }
 
-void Describe(auto& f, Of<WriteTxnMarkersResponse::WritableTxnMarkerTopicResult> auto& m) {
+void Describe(Fields& f, WriteTxnMarkersResponse::WritableTxnMarkerTopicResult& m) {
   f("Name", m.name);
   f("Partitions", m.partitions);
 }
 
-void Describe(auto& f, Of<WriteTxnMarkersResponse::WritableTxnMarkerResult> auto& m) {
+void Describe(Fields& f, WriteTxnMarkersResponse::WritableTxnMarkerResult& m) {
   f("ProducerId", m.producer_id);
   f("Topics", m.topics);
 }
 
-void Describe(auto& f, Of<WriteTxnMarkersResponse> auto& m) { f("Markers", m.markers); }
+void Describe(Fields& f, WriteTxnMarkersResponse& m) { f("Markers", m.markers); }
 
 QUORATE_WIRE_MESSAGE(WriteTxnMarkersResponse)
 

@@ -1,0 +1,158 @@
+#include "wire/field_reader.h"
+
+#include <bit>
+#include <string>
+
+namespace quorate::wire {
+namespace {
+
+using Kind = Type::Kind;
+
+// As a pass it reads the fields that stand in their place, one after the other.
+class FieldReader final : public Fields {
+ public:
+  FieldReader(Reader* in, int16_t version, bool flexible) : Fields(version), in_(*in), flexible_(flexible) {}
+
+  void ReadStruct(Value value) {
+    PassOver(value);
+    if (flexible_) ReadTagged(value);
+  }
+
+  [[nodiscard]] const char* failed() const { return failed_; }
+
+ private:
+  // Reads the one field that has this tag, if the struct has one.
+  class OfTag final : public Fields {
+   public:
+    OfTag(FieldReader* reader, uint32_t tag) : Fields(reader->version()), reader_(*reader), tag_(tag) {}
+    using Fields::PassOver;
+
+   private:
+    void OnTagged(const char* name, Value field, uint32_t tag, bool /*is_default*/) override {
+      if (tag == tag_) reader_.OnField(name, field, {});
+    }
+    FieldReader& reader_;
+    const uint32_t tag_;
+  };
+
+  void OnField(const char* name, Value field, Rule rule) override {
+    if (!in_.ok()) return;
+    Read(field, rule);
+    Note(name);
+  }
+
+  void Note(const char* name) {
+    if (!in_.ok() && failed_ == nullptr) failed_ = name;
+  }
+
+  void ReadTagged(Value of_struct) {
+    for (uint32_t left = in_.Uvarint(); left > 0 && in_.ok(); --left) {
+      const uint32_t tag = in_.Uvarint();
+      const uint32_t size = in_.Uvarint();
+      const size_t behind = in_.rest().size() - size;
+      if (!in_.ok() || size > in_.rest().size()) {
+        in_.Fail();
+        break;
+      }
+      OfTag(this, tag).PassOver(of_struct);
+      // Bytes that a newer client put behind the known part are skipped, like unknown tags.
+      if (in_.rest().size() < behind) in_.Fail();
+      in_.Bytes(in_.rest().size() - behind);
+    }
+    Note("tagged fields");
+  }
+
+  template <typename T>
+  void ReadInt(Value value) {
+    value.As<T>() = in_.Int<T>();
+  }
+
+  // Inlined, so that a number costs one call and no more.
+  [[gnu::always_inline]] void Read(Value value, Rule rule) {
+    switch (value.type->kind) {
+      case Kind::kInt8:
+        return ReadInt<int8_t>(value);
+      case Kind::kInt16:
+        return ReadInt<int16_t>(value);
+      case Kind::kUint16:
+        return ReadInt<uint16_t>(value);
+      case Kind::kInt32:
+        return ReadInt<int32_t>(value);
+      case Kind::kInt64:
+        return ReadInt<int64_t>(value);
+      case Kind::kBool:
+        value.As<bool>() = in_.Int<int8_t>() != 0;
+        return;
+      case Kind::kDouble:
+        value.As<double>() = std::bit_cast<double>(in_.Int<uint64_t>());
+        return;
+      case Kind::kUuid: {
+        const auto high = in_.Int<uint64_t>();
+        value.As<Uuid>() = Uuid(high, in_.Int<uint64_t>());
+        return;
+      }
+      case Kind::kStruct:
+        return ReadStruct(value);
+      case Kind::kNullable:
+        return ReadNullable(value, rule);
+      case Kind::kString:
+      case Kind::kView:
+      case Kind::kRecords:
+      case Kind::kArray:
+        return Fill(value, Length(*value.type, rule));
+    }
+  }
+
+  // Before flexible versions text has two bytes of length, and anything else four. Negative: null.
+  int64_t Length(const Type& type, Rule rule) {
+    if (flexible_) return static_cast<int64_t>(in_.Uvarint()) - 1;
+    return type.kind == Kind::kString && !rule.bytes ? in_.Int<int16_t>() : in_.Int<int32_t>();
+  }
+
+  void ReadNullable(Value value, Rule rule) {
+    const Type& inner = *value.type->element;
+    // A struct has a byte in the place of a length.
+    const int64_t length = inner.kind == Kind::kStruct ? in_.Int<int8_t>() : Length(inner, rule);
+    const Value element{value.type->reset(value.address, length < 0 ? 0 : 1), &inner};
+    if (length < 0) return version() >= rule.nullable_since ? void() : in_.Fail();
+    if (inner.kind == Kind::kStruct) return ReadStruct(element);
+    Fill(element, length);
+  }
+
+  void Fill(Value value, int64_t length) {
+    if (length < 0) return in_.Fail();  // null, where null isn't allowed (K-B1)
+    if (value.type->kind == Kind::kArray) return FillArray(value, static_cast<size_t>(length));
+    const absl::string_view bytes = in_.Bytes(static_cast<size_t>(length));
+    if (value.type->kind == Kind::kString) {
+      value.As<std::string>().assign(bytes.data(), bytes.size());
+    } else if (value.type->kind == Kind::kView) {
+      value.As<absl::string_view>() = bytes;
+    } else {
+      Records& records = value.As<Records>();
+      records.clear();
+      if (!bytes.empty()) records.push_back({.owner = in_.owner(), .memory = bytes});
+    }
+  }
+
+  void FillArray(Value array, size_t count) {
+    // Each element has a byte at least, so a count that lies is found before memory is taken for it.
+    if (count > in_.rest().size()) return in_.Fail();
+    if (!in_.TakeMemory(count * array.type->element->size)) return;
+    void* const first = array.type->reset(array.address, count);
+    for (size_t i = 0; i < count && in_.ok(); ++i) Read(array.Element(first, i), {});
+  }
+
+  Reader& in_;
+  const bool flexible_;
+  const char* failed_ = nullptr;
+};
+
+}  // namespace
+
+const char* ReadFields(Value of_struct, int16_t version, bool flexible, Reader* in) {
+  FieldReader reader(in, version, flexible);
+  reader.ReadStruct(of_struct);
+  return reader.failed();
+}
+
+}  // namespace quorate::wire

@@ -1,0 +1,181 @@
+// File: wire/fields.h
+//
+// How a description (wire/describe.h) hands the fields of a struct to the reader, the writer and the printer: each
+// field as its address and a constant that tells its type. So these three are ordinary functions, compiled once for all
+// messages, and a message adds little more than one call for each of its fields.
+//
+// Why not templates all the way down: six passes for each of 330 structs make half a megabyte of code, and the longest
+// step of the build.
+//
+// Constants and plain values; any thread.
+#ifndef QUORATE_WIRE_FIELDS_H_
+#define QUORATE_WIRE_FIELDS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <type_traits>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "quorate/types.h"
+#include "wire/rule.h"
+
+namespace quorate::wire {
+
+class Fields;
+
+// The elements of a std::vector, or the one or none of a std::optional.
+struct Elements {
+  void* first;
+  size_t count;
+};
+
+struct Type {
+  enum class Kind : uint8_t {
+    kBool,
+    kInt8,
+    kInt16,
+    kUint16,
+    kInt32,
+    kInt64,
+    kDouble,
+    kUuid,
+    kString,   // std::string
+    kView,     // absl::string_view
+    kRecords,  // Records
+    kStruct,
+    kArray,     // std::vector
+    kNullable,  // std::optional
+  };
+  Kind kind;
+  size_t size = 0;  // in memory
+
+  // Of a struct.
+  void (*describe)(Fields& fields, void* value) = nullptr;
+  // Of an array and of a nullable. `reset` puts `count` new elements in the place of the old, and returns the first.
+  const Type* element = nullptr;
+  Elements (*elements)(void* value) = nullptr;
+  void* (*reset)(void* value, size_t count) = nullptr;
+};
+
+// A message, a field or an element.
+struct Value {
+  void* address;
+  const Type* type;
+
+  template <typename T>
+  [[nodiscard]] T& As() const {
+    return *static_cast<T*>(address);
+  }
+  // The element at `index` of this array or nullable.
+  [[nodiscard]] Value Element(void* first, size_t index) const {
+    return {static_cast<char*>(first) + index * type->element->size, type->element};
+  }
+};
+
+// A struct, unless one of the types below. Its Describe is found in its own namespace.
+template <typename T>
+inline constexpr Type kTypeOf = {
+    .kind = Type::Kind::kStruct, .size = sizeof(T), .describe = [](Fields& fields, void* value) {
+      Describe(fields, *static_cast<T*>(value));
+    }};
+
+template <typename T>
+inline constexpr Type kTypeOf<std::vector<T>> = {.kind = Type::Kind::kArray,
+                                                 .size = sizeof(std::vector<T>),
+                                                 .element = &kTypeOf<T>,
+                                                 .elements =
+                                                     [](void* value) {
+                                                       auto& array = *static_cast<std::vector<T>*>(value);
+                                                       return Elements{array.data(), array.size()};
+                                                     },
+                                                 .reset = [](void* value, size_t count) -> void* {
+                                                   auto& array = *static_cast<std::vector<T>*>(value);
+                                                   std::vector<T>(count).swap(array);  // far less code than resize
+                                                   return array.data();
+                                                 }};
+
+template <typename T>
+inline constexpr Type kTypeOf<std::optional<T>> = {
+    .kind = Type::Kind::kNullable,
+    .size = sizeof(std::optional<T>),
+    .element = &kTypeOf<T>,
+    .elements =
+        [](void* value) {
+          auto& nullable = *static_cast<std::optional<T>*>(value);
+          return nullable.has_value() ? Elements{&*nullable, 1} : Elements{nullptr, 0};
+        },
+    .reset = [](void* value, size_t count) -> void* {
+      static_assert(kTypeOf<T>.kind >= Type::Kind::kString, "Kafka has no null for numbers and ids");
+      auto& nullable = *static_cast<std::optional<T>*>(value);
+      nullable.reset();
+      // clang takes a nested struct for one without a default constructor.
+      return count == 0 ? nullptr : &nullable.emplace(T());
+    }};
+
+#define QUORATE_WIRE_TYPE(T, Name) \
+  template <>                      \
+  inline constexpr Type kTypeOf<T> = {.kind = Type::Kind::Name, .size = sizeof(T)};
+QUORATE_WIRE_TYPE(bool, kBool)
+QUORATE_WIRE_TYPE(int8_t, kInt8)
+QUORATE_WIRE_TYPE(int16_t, kInt16)
+QUORATE_WIRE_TYPE(uint16_t, kUint16)
+QUORATE_WIRE_TYPE(int32_t, kInt32)
+QUORATE_WIRE_TYPE(int64_t, kInt64)
+QUORATE_WIRE_TYPE(double, kDouble)
+QUORATE_WIRE_TYPE(Uuid, kUuid)
+QUORATE_WIRE_TYPE(std::string, kString)
+QUORATE_WIRE_TYPE(absl::string_view, kView)
+QUORATE_WIRE_TYPE(Records, kRecords)
+#undef QUORATE_WIRE_TYPE
+
+// One description serves all three, so a constant loses its const here. Only the reader changes a value.
+template <typename T>
+Value ValueOf(const T& value) {
+  return {const_cast<T*>(&value), &kTypeOf<T>};
+}
+
+// One pass over the fields of a struct. Fields that the version lacks are left out.
+class Fields {
+ public:
+  template <typename T>
+  void operator()(const char* name, T& field, Rule rule = {}) {
+    if (rule.Has(version_)) OnField(name, ValueOf(field), rule);
+  }
+  template <typename T>
+  void operator()(const char* name, T& field, const Tag& tag) {
+    if (version_ >= tag.since) OnTagged(name, ValueOf(field), tag.number, IsDefault(field, tag));
+  }
+
+ protected:
+  explicit Fields(int16_t version) : version_(version) {}
+  ~Fields() = default;
+
+  [[nodiscard]] int16_t version() const { return version_; }
+  void PassOver(Value of_struct) { of_struct.type->describe(*this, of_struct.address); }
+
+ private:
+  virtual void OnField(const char* /*name*/, Value /*field*/, Rule /*rule*/) {}
+  virtual void OnTagged(const char* /*name*/, Value /*field*/, uint32_t /*tag*/, bool /*is_default*/) {}
+
+  template <typename T>
+  static bool IsDefault(const T& field, const Tag& tag) {
+    if constexpr (std::is_arithmetic_v<T>) {
+      return field == static_cast<T>(tag.default_value);
+    } else if constexpr (requires { field.empty(); }) {
+      return field.empty();
+    } else if constexpr (requires { field.has_value(); }) {
+      return !field.has_value();
+    } else {
+      return field == T();
+    }
+  }
+
+  const int16_t version_;
+};
+
+}  // namespace quorate::wire
+
+#endif  // QUORATE_WIRE_FIELDS_H_
