@@ -109,8 +109,8 @@ std::string NameOf(const Cell& cell) {
 
 void AddRow(const Cell& cell, const Measured& measured, Table* table) {
   const LoadResult& load = measured.load;
-  nlohmann::json first = ToString(cell.path).data();
-  nlohmann::json size = cell.load.rate > 0 ? nlohmann::json(cell.load.rate) : nlohmann::json(cell.load.callers);
+  TableCell first = ToString(cell.path).data();
+  TableCell size = cell.load.rate > 0 ? TableCell(cell.load.rate) : TableCell(cell.load.callers);
   table->rows.push_back({std::move(first), std::move(size), cell.load.value_bytes, load.ops_per_s(), load.p50_us,
                          load.p90_us, load.p99_us, load.p999_us, measured.cpu_ms_per_1000,
                          measured.disk_bytes_per_commit, measured.rss_mib});

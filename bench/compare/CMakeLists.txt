@@ -21,6 +21,7 @@ target_link_libraries(quorate_compare PUBLIC quorate_bench_support quorate_bench
                       PRIVATE quorate_build_flags)
 add_executable(compare main.cc)
 target_link_libraries(compare PRIVATE quorate_compare quorate_flags quorate_build_flags)
+quorate_optimize_lightly(compare)
 
 # What run.sh builds.
 add_custom_target(compare_all DEPENDS commit compare register_host report)

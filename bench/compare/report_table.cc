@@ -76,20 +76,20 @@ class Tabulator {
     return it->second * scale;
   }
 
-  static nlohmann::json Json(const Value& value) {
-    return value.has_value() ? nlohmann::json(*value) : nlohmann::json();
+  static bench::TableCell CellOf(const Value& value) {
+    return value.has_value() ? bench::TableCell(*value) : bench::TableCell();
   }
 
   using PerContender = std::function<Value(const std::string& name)>;
   // One row. `bar` as text and as a judgement, which is silent where something wasn't measured.
   void Row(const std::string& work, const PerContender& value, const Value& in_process, const std::string& bar,
            const std::function<std::optional<bool>()>& reached) {
-    std::vector<nlohmann::json> row = {work};
-    for (const Contender& contender : contenders_) row.push_back(Json(value(contender.name)));
-    row.push_back(Json(in_process));
+    std::vector<bench::TableCell> row = {work};
+    for (const Contender& contender : contenders_) row.push_back(CellOf(value(contender.name)));
+    row.push_back(CellOf(in_process));
     row.push_back(bar);
     const std::optional<bool> verdict = reached();
-    row.push_back(!verdict.has_value() ? nlohmann::json() : nlohmann::json(*verdict ? "yes" : "no"));
+    row.push_back(!verdict.has_value() ? bench::TableCell() : bench::TableCell(*verdict ? "yes" : "no"));
     table_.rows.push_back(std::move(row));
   }
 

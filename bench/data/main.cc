@@ -116,7 +116,7 @@ int Run(const Flags& flags, Results* results) {
   int failed = 0;
   for (const Row& row : Rows(flags)) {
     if (!flags.only.empty() && row.figure.find(flags.only) == std::string::npos) continue;
-    std::vector<nlohmann::json> cells = {row.name};
+    std::vector<TableCell> cells = {row.name};
     for (const auto& [name, system] : systems) {
       const absl::StatusOr<double> figure = Measure(row, system);
       if (figure.ok()) {

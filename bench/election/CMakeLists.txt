@@ -4,6 +4,7 @@ target_include_directories(election PRIVATE ${PROJECT_SOURCE_DIR}/lib ${CMAKE_CU
                            ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(election PRIVATE quorate_bench_support quorate::quorum quorate::grpc quorate_flags quorate_processes
                       quorate_build_flags)
+quorate_optimize_lightly(election)
 # That the program works, whatever the machine is doing; never how fast.
 if(QUORATE_BUILD_TESTS)
   add_test(NAME bench_election COMMAND election --quick)

@@ -28,7 +28,7 @@ std::vector<Samples> PhasesOf(const FailoverResult& result) {
   return phases;
 }
 
-nlohmann::json PercentileOrNull(const std::vector<double>& values, double p) {
+TableCell PercentileOrNull(const std::vector<double>& values, double p) {
   if (values.empty()) return {};
   return Percentile(Sorted(values), p);
 }
@@ -59,7 +59,7 @@ void AddPhases(const Scenario& scenario, const std::vector<Samples>& phases, Res
   Chart chart{table.name, CaptionOf(scenario), "milliseconds", "share of the trials", true, false, true, {}};
   for (const Samples& phase : phases) {
     const std::vector<double> sorted = Sorted(phase.milliseconds);
-    std::vector<nlohmann::json> row = {phase.name, sorted.size()};
+    std::vector<TableCell> row = {phase.name, sorted.size()};
     for (double p : {0.0, 50.0, 90.0, 99.0, 100.0}) row.push_back(Percentile(sorted, p));
     table.rows.push_back(std::move(row));
     chart.lines.push_back({phase.name, Cdf(phase)});
@@ -88,7 +88,7 @@ void AddScenarios(const std::vector<Scenario>& scenarios, Results* results) {
     AddPhases(scenario, phases, results);
     const FailoverResult& result = scenario.result;
     const std::vector<double> sorted = Sorted(result.first_write.milliseconds);
-    std::vector<nlohmann::json> row = {CaptionOf(scenario), sorted.size()};
+    std::vector<TableCell> row = {CaptionOf(scenario), sorted.size()};
     for (double p : {0.0, 50.0, 90.0, 99.0, 100.0}) row.push_back(Percentile(sorted, p));
     // Only who goes silent without a sign is found out by silence.
     const bool silent = scenario.fault == Fault::kHang || scenario.fault == Fault::kCut;

@@ -115,9 +115,9 @@ void AddRow(const Cell& cell, const SweepOutcome& outcome, Table* table, Results
   const std::vector<double> written = Sorted(outcome.written.milliseconds);
   const int64_t minimum = absl::ToInt64Milliseconds(cell.silence_min);
   const int64_t width = absl::ToInt64Milliseconds(cell.width);
-  std::vector<nlohmann::json> row = {absl::StrCat(cell.world.caption, cell.noticed ? ", crash" : ", silent"),
-                                     cell.noticed ? nlohmann::json() : nlohmann::json(minimum), width, written.size(),
-                                     Percentile(known, 50)};
+  std::vector<TableCell> row = {absl::StrCat(cell.world.caption, cell.noticed ? ", crash" : ", silent"),
+                                cell.noticed ? TableCell() : TableCell(minimum), width, written.size(),
+                                Percentile(known, 50)};
   const std::string prefix =
       absl::StrCat("election.virtual.", cell.world.name, ".", DeathOf(cell), ".", minimum, ".", width, ".");
   for (const auto& [column, p] : {std::pair("median", 50.0), {"p90", 90.0}, {"p99", 99.0}, {"max", 100.0}}) {

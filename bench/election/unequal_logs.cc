@@ -124,7 +124,7 @@ void PublishUnequal(const std::string& chart_name, const std::string& title, con
   for (const Samples& line : lines) {
     chart.lines.push_back({line.name, Cdf(line)});
     const std::vector<double> sorted = Sorted(line.milliseconds);
-    std::vector<nlohmann::json> row = {line.name, sorted.size()};
+    std::vector<TableCell> row = {line.name, sorted.size()};
     const std::string key =
         absl::StrReplaceAll(line.name, {{"Raft, ", "raft."}, {"quorate, ", "quorate."}, {" ", "_"}});
     for (const auto& [column, p] :

@@ -13,4 +13,5 @@ target_link_libraries(register_host PRIVATE quorate_register_host quorate_build_
 add_library(quorate_bench_cluster STATIC cleanup.cc cluster.cc usage.cc)
 target_link_libraries(quorate_bench_cluster PUBLIC quorate_register_client quorate_processes quorate::storage
                       PRIVATE quorate_build_flags)
+quorate_optimize_lightly(quorate_bench_cluster)
 quorate_use_precompiled_in(quorate_common_headers .)

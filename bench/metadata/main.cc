@@ -40,9 +40,8 @@ int Main(int argc, char** argv) {
   const absl::Status status = RunEvents(size, [&](const Event& event) {
     const auto ms = [](absl::Duration time) { return absl::ToDoubleMilliseconds(time); };
     const EventCost& cost = event.cost;
-    using Cell = nlohmann::json;
     table.rows.push_back({event.name, cost.records, cost.controller.turns, ms(cost.controller.longest),
-                          ms(cost.controller.all), cost.led > absl::ZeroDuration() ? Cell(ms(cost.led)) : Cell(),
+                          ms(cost.controller.all), cost.led > absl::ZeroDuration() ? ms(cost.led) : TableCell(),
                           cost.follower.turns, ms(cost.follower.longest), ms(cost.follower.all)});
   });
   results.tables.push_back(std::move(table));

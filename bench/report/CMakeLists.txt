@@ -1,4 +1,4 @@
-# One page of a folder of results. The page is a library of its own for its test (tests/report).
+# One page of a folder of results. The page is a library of its own for its test (tests/bench).
 add_library(quorate_bench_page STATIC page.cc)
 target_link_libraries(quorate_bench_page PUBLIC quorate_bench_support PRIVATE quorate_build_flags)
 add_executable(report main.cc)

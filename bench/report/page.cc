@@ -37,7 +37,7 @@ std::string Escape(absl::string_view text) {
   return absl::StrReplaceAll(text, {{"&", "&amp;"}, {"<", "&lt;"}, {">", "&gt;"}, {"\"", "&quot;"}});
 }
 
-std::string Text(const json& value) { return Escape(CellText(value)); }
+std::string Text(const json& value) { return Escape(TableCell::FromJson(value).ToText()); }
 
 std::string TableToHtml(const json& table) {
   std::string html = absl::StrCat("<div class=\"wide\"><table><caption>",

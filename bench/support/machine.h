@@ -2,7 +2,7 @@
 #ifndef QUORATE_BENCH_SUPPORT_MACHINE_H_
 #define QUORATE_BENCH_SUPPORT_MACHINE_H_
 
-#include <nlohmann/json.hpp>
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 
 namespace quorate::bench {

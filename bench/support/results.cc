@@ -4,9 +4,9 @@
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
+#include <nlohmann/json.hpp>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
@@ -24,7 +24,7 @@ std::string TableText(const Table& table) {
   for (const std::string& column : table.columns) widths.push_back(column.size());
   for (const auto& row : table.rows) {
     for (size_t i = 0; i < row.size() && i < widths.size(); ++i) {
-      widths[i] = std::max(widths[i], CellText(row[i]).size());
+      widths[i] = std::max(widths[i], row[i].ToText().size());
     }
   }
   std::string text = absl::StrCat(table.caption, "\n");
@@ -38,7 +38,7 @@ std::string TableText(const Table& table) {
   };
   add_row([&](size_t i) { return table.columns[i]; });
   for (const auto& row : table.rows) {
-    add_row([&](size_t i) { return i < row.size() ? CellText(row[i]) : std::string(); });
+    add_row([&](size_t i) { return i < row.size() ? row[i].ToText() : std::string(); });
   }
   return text;
 }
@@ -54,15 +54,6 @@ absl::Status WriteFile(const std::filesystem::path& path, const std::string& tex
 
 }  // namespace
 
-std::string CellText(const nlohmann::json& cell) {
-  if (cell.is_null()) return "-";
-  if (cell.is_string()) return cell.get<std::string>();
-  if (cell.is_number_integer()) return absl::StrCat(cell.get<int64_t>());
-  const double value = cell.get<double>();
-  const double size = std::abs(value);
-  return absl::StrFormat("%.*f", size >= 1000 ? 0 : size >= 100 ? 1 : size >= 10 ? 2 : 3, value);
-}
-
 void AddSamples(Results& results, const std::string& prefix, const std::string& caption,
                 const std::vector<Samples>& samples) {
   Table table{prefix, caption, {"milliseconds", "trials"}, {}};
@@ -70,9 +61,9 @@ void AddSamples(Results& results, const std::string& prefix, const std::string& 
   for (const auto& [column, p] : kColumns) table.columns.push_back(column);
   for (const Samples& one : samples) {
     const std::vector<double> sorted = Sorted(one.milliseconds);
-    std::vector<nlohmann::json> row = {one.name, sorted.size()};
+    std::vector<TableCell> row = {one.name, sorted.size()};
     for (const auto& [column, p] : kColumns) {
-      row.push_back(sorted.empty() ? nlohmann::json() : nlohmann::json(Percentile(sorted, p)));
+      row.push_back(sorted.empty() ? TableCell() : Percentile(sorted, p));
       if (sorted.empty()) continue;
       const std::string figure =
           absl::StrCat(prefix, ".", absl::StrReplaceAll(one.name, {{" ", "_"}}), ".", column, "_ms");
@@ -99,8 +90,13 @@ std::string CommandLine(int argc, const char* const* argv) {
 nlohmann::json ToJson(const Results& results) {
   nlohmann::json tables = nlohmann::json::array();
   for (const Table& table : results.tables) {
+    nlohmann::json rows = nlohmann::json::array();
+    for (const auto& row : table.rows) {
+      rows.push_back(nlohmann::json::array());
+      for (const TableCell& cell : row) rows.back().push_back(cell.ToJson());
+    }
     tables.push_back(
-        {{"name", table.name}, {"caption", table.caption}, {"columns", table.columns}, {"rows", table.rows}});
+        {{"name", table.name}, {"caption", table.caption}, {"columns", table.columns}, {"rows", std::move(rows)}});
   }
   nlohmann::json charts = nlohmann::json::array();
   for (const Chart& chart : results.charts) charts.push_back(ChartToJson(chart));
@@ -130,7 +126,7 @@ std::string ToMarkdown(const Table& table) {
   for (size_t i = 0; i < table.columns.size(); ++i) text += i == 0 ? "---|" : "---:|";
   for (const auto& row : table.rows) {
     text += "\n|";
-    for (const nlohmann::json& cell : row) absl::StrAppend(&text, " ", CellText(cell), " |");
+    for (const TableCell& cell : row) absl::StrAppend(&text, " ", cell.ToText(), " |");
   }
   return text + "\n";
 }

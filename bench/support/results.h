@@ -16,7 +16,7 @@
 #define QUORATE_BENCH_SUPPORT_RESULTS_H_
 
 #include <map>
-#include <nlohmann/json.hpp>
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,14 +25,15 @@
 #include "absl/strings/string_view.h"
 #include "support/histogram.h"
 #include "support/samples.h"
+#include "support/table_cell.h"
 
 namespace quorate::bench {
 
 struct Table {
   std::string name;  // of a file: lower case, without blanks
   std::string caption;
-  std::vector<std::string> columns;               // the first names the rows
-  std::vector<std::vector<nlohmann::json>> rows;  // strings, numbers, or null for "not measured"
+  std::vector<std::string> columns;  // the first names the rows
+  std::vector<std::vector<TableCell>> rows;
 };
 
 struct Chart {
@@ -72,9 +73,6 @@ nlohmann::json ToJson(const Results& results);
 // The tables as text with aligned columns, for a terminal.
 std::string ToText(const Results& results);
 std::string ToMarkdown(const Table& table);
-// What all tables show of a cell: a number has four figures, which are enough for anything measured here; counts stay
-// whole; null is a dash.
-std::string CellText(const nlohmann::json& cell);
 
 // Prints the tables and notes to standard output; writes <folder>/<benchmark>.json and <folder>/<benchmark>-<chart>.svg
 // unless `folder` is empty (it is created). The machine is described at the moment of the call.

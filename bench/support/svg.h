@@ -4,7 +4,7 @@
 #ifndef QUORATE_BENCH_SUPPORT_SVG_H_
 #define QUORATE_BENCH_SUPPORT_SVG_H_
 
-#include <nlohmann/json.hpp>
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 
 #include "absl/status/statusor.h"

@@ -1,1 +1,7 @@
-quorate_test(bench SOURCES histogram_test.cc results_test.cc DEPENDS quorate_bench_support)
+set(sources histogram_test.cc page_test.cc results_test.cc)
+set(depends quorate_bench_page quorate_bench_support)
+if(QUORATE_GRPC)
+  list(APPEND sources compare_client_test.cc compare_loop_test.cc compare_wire_test.cc)
+  list(APPEND depends quorate_compare)
+endif()
+quorate_test(bench SOURCES ${sources} DEPENDS ${depends} LABELS bench)

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <fstream>
 #include <limits>
+#include <nlohmann/json.hpp>
 #include <sstream>
 
 #include "support/catch.h"
@@ -147,7 +148,7 @@ TEST_CASE("Samples become a table, a chart and figures", "[bench]") {
   CHECK(results.figures.at("election.kill.first_write.max_ms") == 3);
   CHECK(results.figures.count("election.kill.none.median_ms") == 0);
   REQUIRE(results.tables.size() == 1);
-  CHECK(results.tables[0].rows.at(1).at(2).is_null());
+  CHECK(results.tables[0].rows.at(1).at(2).ToJson().is_null());
   REQUIRE(results.charts.size() == 1);
   CHECK(results.charts[0].steps);
   CHECK(results.charts[0].lines[0].points.size() == 3);

@@ -1,10 +1,9 @@
 // The protocols of bench/compare, byte by byte: a client that is wrong about them measures something else.
-#include "compare/wire.h"
-
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "compare/wire.h"
 #include "host/protocol.h"
 #include "support/catch.h"
 

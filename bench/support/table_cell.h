@@ -1,0 +1,39 @@
+// One cell of a benchmark's table: a text, a count, a measured number, or nothing for "not measured".
+//
+// A type of its own and not a JSON value, whose templates cost each file that fills a table more than its own code.
+#ifndef QUORATE_BENCH_SUPPORT_TABLE_CELL_H_
+#define QUORATE_BENCH_SUPPORT_TABLE_CELL_H_
+
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <nlohmann/json_fwd.hpp>
+#include <string>
+#include <utility>
+#include <variant>
+
+namespace quorate::bench {
+
+class TableCell {
+ public:
+  // Implicit, so that a row is a list of its values.
+  TableCell(std::nullptr_t = nullptr) {}
+  TableCell(std::string text) : value_(std::move(text)) {}
+  TableCell(const char* text) : value_(std::string(text)) {}
+  TableCell(std::integral auto count) : value_(static_cast<int64_t>(count)) {}
+  TableCell(double number) : value_(number) {}
+
+  // Throws nlohmann::json::type_error for an array, an object or a truth value.
+  static TableCell FromJson(const nlohmann::json& json);
+  [[nodiscard]] nlohmann::json ToJson() const;
+  // As all tables show it: a number has four figures, which are enough for anything measured here; counts stay whole;
+  // nothing is a dash.
+  [[nodiscard]] std::string ToText() const;
+
+ private:
+  std::variant<std::nullptr_t, std::string, int64_t, double> value_;
+};
+
+}  // namespace quorate::bench
+
+#endif  // QUORATE_BENCH_SUPPORT_TABLE_CELL_H_
