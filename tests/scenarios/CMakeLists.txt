@@ -3,6 +3,6 @@
 #   QUORATE_REWRITE=1 ctest -R scenarios    takes over what the scripts print now
 quorate_test(scenarios
   SOURCES interpreter.cc message_verbs.cc network.cc node_verbs.cc predicates.cc request_verbs.cc scenarios_test.cc
-          script.cc transcript.cc verbs.cc words.cc world.cc ../raft/core_driver.cc ../raft/referee.cc
-  DEPENDS quorate::raft)
+          script.cc transcript.cc verbs.cc words.cc world.cc
+  DEPENDS quorate_core_driver)
 target_compile_definitions(test_scenarios PRIVATE QUORATE_SCENARIO_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
