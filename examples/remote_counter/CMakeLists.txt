@@ -1,5 +1,5 @@
 # By itself, against an installed quorate: cmake -S . -B build -DCMAKE_PREFIX_PATH=/opt/quorate
-if(CMAKE_CURRENT_SOURCE_DIR STREQUAL CMAKE_SOURCE_DIR)
+if(NOT PROJECT_NAME STREQUAL "quorate")
   cmake_minimum_required(VERSION 3.25)
   project(remote_counter LANGUAGES CXX)
   find_package(quorate REQUIRED COMPONENTS service)

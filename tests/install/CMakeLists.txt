@@ -7,9 +7,9 @@ endif()
 set(prefix ${CMAKE_CURRENT_BINARY_DIR}/prefix)
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 
-set(sanitize)
+set(flags "${QUORATE_COMPILER_HEAP}")
 if(QUORATE_SANITIZE)
-  set(sanitize -fsanitize=${QUORATE_SANITIZE})
+  string(APPEND flags " -fsanitize=${QUORATE_SANITIZE}")
 endif()
 # What tells the thread sanitizer of gRPC's order isn't installed (tests/support/tsan_grpc.cc).
 set(grpc_objects)
@@ -17,52 +17,50 @@ if(TARGET quorate_tsan_grpc)
   set(grpc_objects "OBJECTS=$<JOIN:$<TARGET_OBJECTS:quorate_tsan_grpc>, >")
 endif()
 
-# stranger(name …): a test that runs build.cmake with these variables.
-function(stranger name)
-  cmake_parse_arguments(ARG "" "FIXTURE" "VARIABLES" ${ARGN})
-  set(definitions)
-  foreach(variable IN LISTS ARG_VARIABLES)
-    list(APPEND definitions -D${variable})
-  endforeach()
-  add_test(NAME install_${name} COMMAND ${CMAKE_COMMAND}
-    -DBUILD=${CMAKE_CURRENT_BINARY_DIR}/${name} -DPREFIX=${prefix} -DCXX=${CMAKE_CXX_COMPILER}
-    -DCXX_FLAGS=${sanitize}
-    -DGENERATOR=${CMAKE_GENERATOR} -DBUILD_TYPE=${CMAKE_BUILD_TYPE} -DLAUNCHER=${QUORATE_CCACHE}
-    ${definitions} -P ${here}/build.cmake)
-  set_tests_properties(install_${name} PROPERTIES LABELS install)
+# A test install_NAME that runs a script with these variables, once the test of the fixture AFTER has passed.
+function(install_test name script)
+  cmake_parse_arguments(ARG "" "AFTER" "VARIABLES" ${ARGN})
+  list(TRANSFORM ARG_VARIABLES PREPEND -D)
+  add_test(NAME install_${name} COMMAND ${CMAKE_COMMAND} -DPREFIX=${prefix} ${ARG_VARIABLES} -P ${here}/${script}.cmake)
+  set_tests_properties(install_${name} PROPERTIES LABELS install FIXTURES_SETUP ${name} FIXTURES_REQUIRED "${ARG_AFTER}")
   quorate_timeout(install_${name} 1200)
-  if(NOT ARG_FIXTURE STREQUAL "none")
-    set_tests_properties(install_${name} PROPERTIES FIXTURES_REQUIRED installed)
-  endif()
+endfunction()
+
+function(build_strangers name)
+  install_test(build_${name} build ${ARGN} BUILD=${CMAKE_CURRENT_BINARY_DIR}/${name} CXX=${CMAKE_CXX_COMPILER}
+    "CXX_FLAGS=${flags}" GENERATOR=${CMAKE_GENERATOR} BUILD_TYPE=${CMAKE_BUILD_TYPE} LAUNCHER=${QUORATE_CCACHE})
+  set_tests_properties(install_build_${name} PROPERTIES PROCESSORS 2
+    ENVIRONMENT "${QUORATE_COMPILER_ENVIRONMENT};CMAKE_BUILD_PARALLEL_LEVEL=2")
+endfunction()
+
+function(run_stranger name build program)
+  install_test(${name} run AFTER build_${build} VARIABLES PROGRAM=${CMAKE_CURRENT_BINARY_DIR}/${build}/${program} ${ARGN})
 endfunction()
 
 get_property(tools GLOBAL PROPERTY QUORATE_KAFKA_TOOLS)
 list(LENGTH tools tools)
-add_test(NAME install_prefix COMMAND ${CMAKE_COMMAND} -DBUILD=${PROJECT_BINARY_DIR} -DPREFIX=${prefix} -DTOOLS=${tools}
-  -DSOURCE=${PROJECT_SOURCE_DIR} -P ${here}/install.cmake)
-set_tests_properties(install_prefix PROPERTIES TIMEOUT 120 LABELS install FIXTURES_SETUP installed)
-
+install_test(prefix install VARIABLES BUILD=${PROJECT_BINARY_DIR} TOOLS=${tools} SOURCE=${PROJECT_SOURCE_DIR})
 if(TARGET quorate)
-  add_test(NAME install_program COMMAND ${CMAKE_COMMAND} -DBUILD=${PROJECT_BINARY_DIR} -DPREFIX=${prefix}
-    -P ${here}/program.cmake)
-  set_tests_properties(install_program PROPERTIES TIMEOUT 120 LABELS install FIXTURES_REQUIRED installed)
+  install_test(program program AFTER prefix VARIABLES BUILD=${PROJECT_BINARY_DIR})
 endif()
 
-stranger(raft VARIABLES PROJECT=${here}/raft PROGRAM=stranger_raft MUST_NOT_NEED=grpc|protobuf)
-stranger(quorum VARIABLES PROJECT=${here}/quorum PROGRAM=stranger_quorum MUST_NOT_NEED=grpc|protobuf)
-stranger(pkgconfig VARIABLES MODE=pkg-config SOURCES=${here}/quorum/main.cc PACKAGE=quorate-quorum PROGRAM=stranger
-  MUST_NOT_NEED=grpc|protobuf)
-stranger(subdirectory FIXTURE none VARIABLES PROJECT=${here}/subdirectory PROGRAM=stranger_subdirectory
-  QUORATE_SOURCE_DIR=${PROJECT_SOURCE_DIR} MUST_NOT_NEED=grpc|protobuf)
-# The example is a project of its own when it is configured by itself.
-if(TARGET quorate_testing)
-  stranger(testing VARIABLES PROJECT=${PROJECT_SOURCE_DIR}/examples/test_your_state_machine
-    PROGRAM=test_your_state_machine ARGUMENTS=--fixed MUST_NOT_NEED=grpc|protobuf)
+set(light MUST_NOT_NEED=grpc|protobuf)
+set(projects ${here}/raft ${here}/quorum ${PROJECT_SOURCE_DIR}/examples/test_your_state_machine)
+run_stranger(raft together stranger_raft ${light})
+run_stranger(quorum together stranger_quorum ${light})
+run_stranger(testing together test_your_state_machine ARGUMENTS=--fixed ${light})
+if(QUORATE_GRPC)
+  list(APPEND projects ${PROJECT_SOURCE_DIR}/examples/remote_counter ${here}/node)
+  run_stranger(service together remote_counter)
+  run_stranger(node together stranger_node)
 endif()
-if(TARGET quorate_service)
-  stranger(service VARIABLES PROJECT=${PROJECT_SOURCE_DIR}/examples/remote_counter PROGRAM=remote_counter
-    ${grpc_objects})
-endif()
-if(TARGET quorate_node)
-  stranger(node VARIABLES PROJECT=${here}/node PROGRAM=stranger_node ${grpc_objects})
-endif()
+list(JOIN projects "|" projects)
+build_strangers(together AFTER prefix VARIABLES PROJECT=${here}/together PROJECTS=${projects} ${grpc_objects})
+
+build_strangers(pkgconfig AFTER prefix VARIABLES MODE=pkg-config SOURCES=${here}/quorum/main.cc PACKAGE=quorate-quorum
+  ${light})
+run_stranger(pkgconfig pkgconfig stranger ${light})
+
+# A build of its own: its targets have the names of the installed ones.
+build_strangers(subdirectory VARIABLES PROJECT=${here}/subdirectory QUORATE_SOURCE_DIR=${PROJECT_SOURCE_DIR})
+run_stranger(subdirectory subdirectory stranger_subdirectory ${light})

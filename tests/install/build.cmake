@@ -1,17 +1,8 @@
-# Builds one stranger's program and runs it, with ARGUMENTS or a directory of its own. MODE pkg-config: with the
-# compiler alone, as a Makefile would.
+# Builds strangers' programs into BUILD: those of a CMake PROJECT or, with MODE pkg-config, one with the compiler alone,
+# as a Makefile would. With -Og, which takes the least time.
+include(${CMAKE_CURRENT_LIST_DIR}/command.cmake)
 file(REMOVE_RECURSE ${BUILD})
 file(MAKE_DIRECTORY ${BUILD})
-
-function(run)
-  execute_process(COMMAND ${ARGN} OUTPUT_VARIABLE output ERROR_VARIABLE output RESULT_VARIABLE result)
-  list(JOIN ARGN " " command)
-  message("$ ${command}\n${output}")
-  if(NOT result EQUAL 0)
-    message(FATAL_ERROR "failed: ${command}")
-  endif()
-  set(output "${output}" PARENT_SCOPE)
-endfunction()
 
 if(MODE STREQUAL "pkg-config")
   file(GLOB_RECURSE pc ${PREFIX}/*/pkgconfig/${PACKAGE}.pc)
@@ -26,7 +17,7 @@ if(MODE STREQUAL "pkg-config")
     message(FATAL_ERROR "${PACKAGE} asks for what it shouldn't need: ${flags}")
   endif()
   separate_arguments(flags UNIX_COMMAND "${flags} ${CXX_FLAGS}")
-  run(${CXX} -o ${BUILD}/${PROGRAM} ${SOURCES} ${flags})
+  run(${CXX} -Og -o ${BUILD}/stranger ${SOURCES} ${flags})
 else()
   set(launcher)
   if(LAUNCHER)
@@ -36,22 +27,12 @@ else()
   if(OBJECTS)
     # Not among the linker's flags: the checks of the compiler would be linked with them, too.
     file(WRITE ${BUILD}/objects.cmake "link_libraries(${OBJECTS})\n")
-    set(objects -DCMAKE_PROJECT_INCLUDE=${BUILD}/objects.cmake)
+    set(objects -DCMAKE_PROJECT_remote_counter_INCLUDE=${BUILD}/objects.cmake
+      -DCMAKE_PROJECT_stranger_node_INCLUDE=${BUILD}/objects.cmake)
   endif()
   run(${CMAKE_COMMAND} -S ${PROJECT} -B ${BUILD} -G ${GENERATOR} -DCMAKE_PREFIX_PATH=${PREFIX}
     -DCMAKE_CXX_COMPILER=${CXX} -DCMAKE_BUILD_TYPE=${BUILD_TYPE} "-DCMAKE_CXX_FLAGS=${CXX_FLAGS}" ${launcher}
     "-DCMAKE_CXX_FLAGS_RELEASE=-Og -DNDEBUG" ${objects}
-    -DQUORATE_SOURCE_DIR=${QUORATE_SOURCE_DIR})
-  run(${CMAKE_COMMAND} --build ${BUILD} --target ${PROGRAM})
+    -DPROJECTS=${PROJECTS} -DQUORATE_SOURCE_DIR=${QUORATE_SOURCE_DIR} --no-warn-unused-cli)
+  run(${CMAKE_COMMAND} --build ${BUILD})
 endif()
-
-if(MUST_NOT_NEED)
-  run(ldd ${BUILD}/${PROGRAM})
-  if(output MATCHES "${MUST_NOT_NEED}")
-    message(FATAL_ERROR "${PROGRAM} is linked with what it shouldn't need: ${MUST_NOT_NEED}")
-  endif()
-endif()
-if(NOT ARGUMENTS)
-  set(ARGUMENTS ${BUILD}/data)
-endif()
-run(${BUILD}/${PROGRAM} ${ARGUMENTS})

@@ -1,0 +1,10 @@
+# run(COMMAND…): shows it with what it prints, which is `output` afterwards. Ends the script if it fails.
+function(run)
+  execute_process(COMMAND ${ARGN} OUTPUT_VARIABLE output ERROR_VARIABLE output RESULT_VARIABLE result)
+  list(JOIN ARGN " " command)
+  message("$ ${command}\n${output}")
+  if(NOT result EQUAL 0)
+    message(FATAL_ERROR "failed: ${command}")
+  endif()
+  set(output "${output}" PARENT_SCOPE)
+endfunction()
