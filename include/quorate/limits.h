@@ -62,7 +62,7 @@ inline constexpr size_t kTopicNameBytesMax = 249;
 inline constexpr size_t kReplicasMax = 32;
 inline constexpr size_t kTopicsMax = 1u << 24;
 inline constexpr size_t kPartitionsMax = 1u << 24;
-// What one broker may register: data directories, features, a rack's name.
+// Bounds of one broker's registration: data directories, features, a rack's name.
 inline constexpr size_t kLogDirsMax = 256;
 inline constexpr size_t kFeaturesMax = 256;
 inline constexpr size_t kRackNameBytesMax = 255;

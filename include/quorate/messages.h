@@ -1,6 +1,6 @@
 // File: quorate/messages.h
 //
-// What quorum members say to each other: plain structs, made and understood by lib/raft, carried by
+// The messages between quorum members: plain structs, made and understood by lib/raft, carried by
 // any Transport. They are datagrams in spirit: each may be lost, repeated, delayed or reordered, and
 // every handler copes. Terms and rules are KRaft's (KIP-595, 853, 996, 1166).
 //
@@ -41,7 +41,7 @@ enum class PeerError : uint8_t {
   kVoterChangeRefused = 11,  // a voter change that a rule forbids; the message says which
 };
 
-// Who the sender believes leads `epoch`; id kNoNode when it doesn't know.
+// The leader of `epoch`, as the sender believes; id kNoNode when it doesn't know.
 struct LeaderInfo {
   NodeId id = kNoNode;
   std::vector<Endpoint> endpoints;

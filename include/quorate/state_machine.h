@@ -1,6 +1,6 @@
 // File: quorate/state_machine.h
 //
-// What a host replicates: its own state machine, fed with committed records in log order.
+// The host's own state machine, which is fed with committed records in log order.
 //
 //   class Counter : public quorate::StateMachine {
 //     absl::Status Apply(absl::Span<const quorate::CommittedRecord> records) override {
@@ -32,7 +32,7 @@ struct CommittedRecord {
   std::string* result = nullptr;
 };
 
-// Who leads, as this node knows it. `leader` is kNoNode while nobody is known.
+// The leader, as this node knows it. `leader` is kNoNode while nobody is known.
 struct Leadership {
   Epoch epoch = {};
   NodeId leader = kNoNode;

@@ -1,6 +1,6 @@
 // File: quorate/storage.h
 //
-// What a quorum member keeps on disk, as interfaces: its log and its election state. quorate brings a
+// The interfaces to a quorum member's disk: its log and its election state. quorate brings a
 // file adapter and a memory adapter (quorate/storage_adapters.h); a host may bring its own and run the
 // conformance suites of quorate::testing on it.
 //
@@ -168,7 +168,7 @@ class SnapshotStore {
   // Durable when it returns. OK when there is none.
   virtual absl::Status Remove(LogPosition id) = 0;
   virtual absl::Status RemovePartial() = 0;
-  // What a person has to look for, in a message: the path, where there is a file.
+  // The snapshot's name in a message for people: the path, where there is a file.
   [[nodiscard]] virtual std::string NameOf(LogPosition id) const {
     return "the snapshot up to offset " + std::to_string(id.end.value());
   }

@@ -23,7 +23,7 @@ class Draft {
  public:
   Draft(MetadataImagePtr base, Offset next_offset) : image_(std::move(base)), next_offset_(next_offset) {}
 
-  // What the records up to the last Settle() make of the base.
+  // The base, with the records up to the last Settle() applied.
   [[nodiscard]] const MetadataImage& image() const { return *image_; }
   [[nodiscard]] const MetadataImagePtr& settled() const { return image_; }
   // The offset that the next record will get.

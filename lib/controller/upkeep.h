@@ -1,6 +1,6 @@
 // File: controller/upkeep.h
 //
-// What is left to be done at partitions once a broker came into service, went out of it, or was removed, a slice at a
+// The changes that partitions need once a broker came into service, went out of it, or was removed, a slice at a
 // time. The record that says so of the broker comes first, and takes effect for all its partitions: it gets into no
 // ISR and leads nothing new. Its partitions follow, those that it leads first.
 //
@@ -41,7 +41,7 @@ class Upkeep {
   void Begin(const MetadataImage& image);
   // This broker registered, was removed, or changed its state.
   void Note(const MetadataImage& image, NodeId broker);
-  // Who leads may be decided otherwise from now on.
+  // The rules for electing leaders may have changed.
   void NoteRules(const MetadataImage& image);
 
   // Takes a broker that is out of service, and may have lost what it acknowledged, out of every ISR that has another

@@ -42,7 +42,7 @@ class CatchUp {
                       " target=", target_.value());
     silent_since_ = std::max(begun_, last_fetch.value_or(begun_));
     if (now >= Deadline()) return State::kSilent;
-    // What it acknowledged long ago doesn't show that it is there now.
+    // An old acknowledgement doesn't show that the replica is alive now.
     if (durable_end < target_ || !last_fetch.has_value() || now - *last_fetch >= round_max_) return State::kRunning;
     if (now - round_begun_ < round_max_) return State::kDone;
     if (++rounds_ >= kRoundsMax) return State::kTooSlow;

@@ -11,7 +11,7 @@
 //
 // Not protobuf: the core links nothing but Abseil, and these bytes are part of the log for ever. Decoding is
 // strict: an unknown version or type, a count over a limit, an id twice, or one byte too many is refused, never
-// skipped (F-P12), because a voter record that two nodes read differently is a split cluster. What is unknown has a
+// skipped (F-P12), because a voter record that two nodes read differently is a split cluster. An unknown record has a
 // reason of its own, kUnsupportedVersion: bytes that are intact, and were written by a later version. A node stops at
 // it, before it is in its log; what a record does, it does from the moment when it is there.
 #ifndef QUORATE_RAFT_CONTROL_RECORDS_H_

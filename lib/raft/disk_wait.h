@@ -1,4 +1,4 @@
-// What the disk of this node owes: appends and votes that were given to it and that it hasn't reported yet, with the
+// The writes that this node's disk owes: appends and votes that it was given and hasn't reported yet, with the
 // time since when. A disk that stalls is seen here first, and by everybody who asks in the same figure: the watchdog of
 // a leader (F-D12), and the operator (QuorumDescription::disk_age).
 //
@@ -6,7 +6,7 @@
 // nothing to do is not slow, and one that finishes what came late before what came early is.
 //
 // A slow disk isn't a hanging one. A leader that gave up whenever its disk is slow would leave a quorum without any
-// leader where all disks are: on a bad day of a shared volume, on small cloud machines, during a scrub. What matters is
+// leader where all disks are: on a bad day of a shared volume, on small cloud machines, during a scrub. The question is
 // whether another replica would do better, and the others say so themselves: they acknowledge when they have stored
 // what the leader still waits for. So a leader measures how long that takes them (DisksElsewhere), and its own disk
 // hangs when it takes a multiple of the longest of these.

@@ -48,7 +48,7 @@ class LeaderWatch {
   // Somebody turns out to lead the present epoch.
   void Found(const LeaderInfo& leader);
   void MovedTo(std::vector<Endpoint> endpoints) { info_.endpoints = std::move(endpoints); }
-  // Nobody is followed any more. What is known against the leader of this epoch stays.
+  // Nobody is followed any more. The evidence against the leader of this epoch stays.
   void Forget() { info_ = LeaderInfo(); }
 
   // ---- Whether it lives, and leads. -------------------------------------------------------------------

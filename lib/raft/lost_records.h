@@ -13,7 +13,7 @@
 // that one had acknowledged. An empty log is that, or the beginning of a new cluster, where all logs are empty. So it
 // votes for those that are empty as well, and for nobody who has records, until it has everything that was committed
 // when its leader was elected; unless the records came after a vote of its own, for somebody who had none: then it was
-// there from the beginning. What it can't tell any more is that it was killed while it caught up: then it is taken for
+// there from the beginning. It can't tell any more that it was killed while it caught up: then it is taken for
 // one that lags.
 //
 // Only the newest epoch's vote is stored, so a replica that is started again may have forgotten that it was there from

@@ -7,7 +7,7 @@
 // which puts an end to what earlier leaders left uncommitted, nor while its own last change isn't committed (M-32).
 //
 // The checks come in the order of KIP-853, and each has a Reason of its own: KRaft answers seven of these with
-// REQUEST_TIMED_OUT, and an operator can't tell "wait a moment" from "you mistyped the directory". What needs waiting
+// REQUEST_TIMED_OUT, and an operator can't tell "wait a moment" from "you mistyped the directory". A check that waits
 // (does it answer at that address, does it keep up, is it committed) is in membership.cc.
 //
 // Pure functions of what they are given.
@@ -28,7 +28,7 @@
 
 namespace quorate::raft {
 
-// What the leader knows when it judges.
+// The facts by which the leader judges a change.
 struct MembershipView {
   const VoterSet* voters = nullptr;      // in force
   bool leader_ready = false;             // it has committed a record of its own epoch
@@ -52,7 +52,7 @@ absl::StatusOr<Verdict> JudgeVoterChange(const MembershipView& view, const Voter
 // stopped.
 absl::Status JudgeStop(const MembershipView& view, const ReplicaKey& key);
 
-// What the endpoint answered when it was asked who it is. An error: the refusal.
+// Judges the endpoint's answer to the question who it is. An error: the refusal.
 absl::Status JudgeProbe(const VoterChange& change, const ReplicaKey& from, const ProbeResponse& answer,
                         int16_t kraft_version);
 

@@ -26,7 +26,7 @@ class Peers {
   // Something happened that may change who has to be reached, or where.
   void Recheck() { recheck_ = true; }
   [[nodiscard]] bool TakeRecheck() { return std::exchange(recheck_, false); }
-  // Exactly these have to be reached from now on. What the driver has to do about that is added to `changes`.
+  // Exactly these have to be reached from now on. Peers to connect or to drop are added to `changes`.
   void Want(Addresses wanted, std::vector<PeerAddress>* changes);
   [[nodiscard]] const Addresses& addresses() const { return addresses_; }
 

@@ -66,7 +66,7 @@ bool Progress::Acknowledge(const FetchRequest& request) {
     return false;
   }
   doubted_ = false;  // it proved that it lives
-  // What was never sent can't have arrived.
+  // A follower can't have received records that were never sent.
   if (request.fetch_offset > send_position_) return false;
   const bool news =
       request.fetch_offset > fetch_offset_ || request.durable_end > durable_end_ || request.read_round > read_round_;

@@ -1,4 +1,4 @@
-// What a leader knows of each other replica, for one epoch of leadership: its fetch session and how far it is durable.
+// A leader's view of each other replica, for one epoch of leadership: its fetch session and how far it is durable.
 //
 // Two positions, never confused. `fetch_offset` is what has arrived there and says what to send next; only
 // `durable_end` counts for a commit (M-13). Both start anew with each epoch: what a follower held under an
@@ -39,7 +39,7 @@ namespace quorate::raft {
 
 class Progress {
  public:
-  // What a FetchRequest is, by its incarnation and session.
+  // The kind of a FetchRequest, by its incarnation and session.
   enum class Arrival {
     kNewSession,
     kSameSession,

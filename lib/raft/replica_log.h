@@ -60,7 +60,7 @@ class ReplicaLog {
   // True when the durable end moved.
   bool Durable(Offset durable_end, uint64_t generation);
 
-  // What the driver has to do to the log since the last call, in order.
+  // The operations on the log that the driver owes since the last call, in order.
   std::vector<LogOperation> TakeOperations();
 
  private:

@@ -2,8 +2,8 @@
 //
 // The core holds exactly one of them (core_state.h), and puts the next one in its place when the role changes. So all
 // that belonged to a role is gone with it, and nothing of a former life is taken for something of this one: no late
-// vote counts in a new election, and no position of a follower in a new epoch (M-17). What a replica knows whatever its
-// role is - its log, its epoch and vote, who leads - is the core's.
+// vote counts in a new election, and no position of a follower in a new epoch (M-17). The log, the epoch, the vote and
+// the leader outlast roles, and are the core's.
 //
 // Plain data; the rules are the core's. Not thread-safe.
 #ifndef QUORATE_RAFT_ROLE_STATE_H_

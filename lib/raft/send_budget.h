@@ -1,6 +1,6 @@
 // How fast a leader hands out snapshots: a token bucket, as time instead of tokens.
 //
-// What was sent is paid for with the time that it takes at the configured rate; nothing is sent while more than a short
+// Sent bytes are paid for with the time that they take at the configured rate; nothing is sent while more than a short
 // burst is unpaid. Keeping one moment, "paid at", needs no refill timer and no fractions of tokens, and says directly
 // when to look again.
 //

@@ -15,7 +15,7 @@
 // That is the weather of the last seconds. Some things are rare and come back all the same: a lost packet on an idle
 // connection costs a retransmission timeout, a quarter of a second, every few minutes. A mean has forgotten the last
 // one when the next one comes. So we also remember the worst lateness of the last five to ten minutes, and wait two
-// beats plus twice that, if it is more. What happened once is no emergency the second time.
+// beats plus twice that, if it is more. So a pause that happened once causes no election the second time.
 //
 // Details that matter:
 //  - A sample is the longest gap in a window of one beat, not each gap: under load signs come by the thousand, and

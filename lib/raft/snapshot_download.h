@@ -37,7 +37,7 @@ class SnapshotDownload {
   // So many bytes are written.
   [[nodiscard]] uint64_t position() const { return position_; }
   [[nodiscard]] bool complete() const { return info_.bytes > 0 && position_ == info_.bytes; }
-  // What to ask for next.
+  // The request for the next piece.
   [[nodiscard]] SnapshotRequest Request(Epoch epoch, uint32_t bytes_max) const;
 
   // Looks at a piece; learns size and digest from the first.

@@ -1,4 +1,4 @@
-// What followers asked of a leader's snapshots, and the reads that answer them.
+// Followers' requests for a leader's snapshots, and the reads that answer them.
 //
 // One question per follower: a later one takes the place of the one before, a repeated one changes nothing, and each is
 // answered once. Few reads run at a time, and whose turn it is goes round, so that however many followers load a

@@ -37,7 +37,7 @@ class VoterHistory {
   // was configured.
   [[nodiscard]] const VoterSet* BeforeUncommitted(Offset committed) const;
   [[nodiscard]] bool has_record() const { return !entries_.empty(); }
-  // What was in force at `end`, which is not below the log's start: by the last record before it.
+  // The voter set in force at `end`, which is not below the log's start: by the last record before it.
   [[nodiscard]] RecoveredState::VotersAt AsOf(Offset end) const;
 
  private:

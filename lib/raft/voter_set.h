@@ -1,4 +1,4 @@
-// Who votes: one configuration of the quorum, sorted by replica key, so that whoever iterates it does so in the
+// The voters: one configuration of the quorum, sorted by replica key, so that it is iterated in the
 // same order everywhere (determinism), and each node id at most once (M-37).
 //
 // It also remembers who was removed (M-36): a removed replica that still runs must not let itself in again. That is

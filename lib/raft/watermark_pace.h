@@ -7,7 +7,7 @@
 // upon a commit - the high watermark waits for the next batch; when none comes within kWait, the row was over, and it
 // is told. Lone writes, and the first few of a new leader, never wait.
 //
-// What is late by kWait at most is that followers apply the end of a row. A linearizable read there doesn't wait for
+// Followers apply the end of a row of writes late, by kWait at most. A linearizable read there doesn't wait for
 // it: the round that confirms a read tells the high watermark.
 #ifndef QUORATE_RAFT_WATERMARK_PACE_H_
 #define QUORATE_RAFT_WATERMARK_PACE_H_

@@ -46,7 +46,7 @@ class SlotFile {
 
   [[nodiscard]] const std::string& value() const { return value_; }
   [[nodiscard]] const std::string& path() const { return path_; }
-  // What Open found wrong with the one bad slot; empty when both were good.
+  // The damage that Open found in the one bad slot; empty when both were good.
   [[nodiscard]] const std::string& damage() const { return damage_; }
 
   // Durable when it returns OK.

@@ -1,6 +1,6 @@
 // File: wire/rule.h
 //
-// What a message's description says of a field beside its name and type: the versions that have it, since when it may
+// A field's rules in a message's description, beside its name and type: the versions that have it, since when it may
 // be null, its tag. wire/describe.h shows how descriptions look.
 //
 // Constants; any thread.

@@ -66,7 +66,7 @@ struct CoreConfig {
   size_t tail_cache_bytes = 8u << 20;
 };
 
-// What Start continues from. Filled by Recovery (quorate/raft/recovery.h) while the log is opened.
+// The state that Start continues from. Filled by Recovery (quorate/raft/recovery.h) while the log is opened.
 struct RecoveredState {
   struct EpochStart {
     Epoch epoch;
@@ -208,7 +208,7 @@ struct Effects {
   std::optional<absl::Status> halt;
 };
 
-// What the leader knows of another replica; for Describe.
+// The leader's view of another replica; for Describe.
 struct ReplicaProgress {
   ReplicaKey key;
   Offset durable_end = kNoOffset;
@@ -267,7 +267,7 @@ class Core {
   // The driver's own failure (storage): becomes halted with this cause, silently.
   virtual void Halt(absl::Status cause) = 0;
 
-  // What has to be done since the last call. Call after every event or every few.
+  // The effects since the last call. Call after every event or every few.
   virtual Effects TakeEffects() = 0;
 
   // ---- State. ------------------------------------------------------------------------------------
@@ -278,7 +278,7 @@ class Core {
   virtual const LeaderInfo& leader() const = 0;  // as known until the next event; id kNoNode when unknown
   virtual LogPosition log_start() const = 0;
   virtual LogPosition snapshot() const = 0;  // the newest; {0, 0}: none
-  // What this replica has forgotten, or may have, and what follows for its vote; empty: nothing.
+  // A sentence on the records that this replica has lost, or may have, and on its vote; empty: it lost none.
   virtual std::string missing_records() const = 0;
   // Leader: when somebody last asked for a piece of a snapshot that is to be had here. nullopt: nobody has.
   virtual std::optional<Instant> snapshot_asked_at() const = 0;
