@@ -75,45 +75,51 @@ struct Value {
   }
 };
 
-// A struct, unless one of the types below. Its Describe is found in its own namespace.
+// The functions of a Type.
 template <typename T>
-inline constexpr Type kTypeOf = {
-    .kind = Type::Kind::kStruct, .size = sizeof(T), .describe = [](Fields& fields, void* value) {
-      Describe(fields, *static_cast<T*>(value));
-    }};
+struct Access {
+  // The struct's Describe is found in its own namespace.
+  static void DescribeStruct(Fields& fields, void* value) { Describe(fields, *static_cast<T*>(value)); }
+
+  static Elements OfArray(void* value) {
+    auto& array = *static_cast<std::vector<T>*>(value);
+    return {array.data(), array.size()};
+  }
+  static void* ResetArray(void* value, size_t count) {
+    auto& array = *static_cast<std::vector<T>*>(value);
+    std::vector<T>(count).swap(array);  // far less code than resize
+    return array.data();
+  }
+
+  static Elements OfNullable(void* value) {
+    auto& nullable = *static_cast<std::optional<T>*>(value);
+    return nullable.has_value() ? Elements{&*nullable, 1} : Elements{nullptr, 0};
+  }
+  static void* ResetNullable(void* value, size_t count) {
+    static_assert(std::is_class_v<T> && !std::is_same_v<T, Uuid>, "Kafka has no null for numbers and ids");
+    auto& nullable = *static_cast<std::optional<T>*>(value);
+    nullable.reset();
+    return count == 0 ? nullptr : &nullable.emplace(T());  // clang sees no default constructor of a nested struct
+  }
+};
+
+// A struct, unless it is one of the types below.
+template <typename T>
+inline constexpr Type kTypeOf = {Type::Kind::kStruct, sizeof(T), &Access<T>::DescribeStruct};
 
 template <typename T>
 inline constexpr Type kTypeOf<std::vector<T>> = {.kind = Type::Kind::kArray,
                                                  .size = sizeof(std::vector<T>),
                                                  .element = &kTypeOf<T>,
-                                                 .elements =
-                                                     [](void* value) {
-                                                       auto& array = *static_cast<std::vector<T>*>(value);
-                                                       return Elements{array.data(), array.size()};
-                                                     },
-                                                 .reset = [](void* value, size_t count) -> void* {
-                                                   auto& array = *static_cast<std::vector<T>*>(value);
-                                                   std::vector<T>(count).swap(array);  // far less code than resize
-                                                   return array.data();
-                                                 }};
+                                                 .elements = &Access<T>::OfArray,
+                                                 .reset = &Access<T>::ResetArray};
 
 template <typename T>
-inline constexpr Type kTypeOf<std::optional<T>> = {
-    .kind = Type::Kind::kNullable,
-    .size = sizeof(std::optional<T>),
-    .element = &kTypeOf<T>,
-    .elements =
-        [](void* value) {
-          auto& nullable = *static_cast<std::optional<T>*>(value);
-          return nullable.has_value() ? Elements{&*nullable, 1} : Elements{nullptr, 0};
-        },
-    .reset = [](void* value, size_t count) -> void* {
-      static_assert(kTypeOf<T>.kind >= Type::Kind::kString, "Kafka has no null for numbers and ids");
-      auto& nullable = *static_cast<std::optional<T>*>(value);
-      nullable.reset();
-      // clang takes a nested struct for one without a default constructor.
-      return count == 0 ? nullptr : &nullable.emplace(T());
-    }};
+inline constexpr Type kTypeOf<std::optional<T>> = {.kind = Type::Kind::kNullable,
+                                                   .size = sizeof(std::optional<T>),
+                                                   .element = &kTypeOf<T>,
+                                                   .elements = &Access<T>::OfNullable,
+                                                   .reset = &Access<T>::ResetNullable};
 
 #define QUORATE_WIRE_TYPE(T, Name) \
   template <>                      \
