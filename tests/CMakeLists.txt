@@ -7,8 +7,6 @@ target_compile_features(quorate_catch_main PUBLIC cxx_std_20)
 if(Catch2_VERSION VERSION_GREATER_EQUAL 3)
   target_compile_definitions(quorate_catch_main PUBLIC QUORATE_CATCH2_V3)
 endif()
-# No try and catch around each assertion: an exception ends its test case instead of its CHECK, and fails it all the same.
-target_compile_definitions(quorate_catch_main PUBLIC CATCH_CONFIG_FAST_COMPILE)
 target_compile_options(quorate_catch_main PRIVATE $<$<CONFIG:Release>:-Og>)
 quorate_precompile(quorate_test_headers ${QUORATE_COMMON_HEADERS} <filesystem> <fstream>
   ${CMAKE_CURRENT_SOURCE_DIR}/support/catch.h)

@@ -16,7 +16,7 @@
 namespace quorate::testing {
 namespace {
 
-constexpr absl::Duration kPatience = absl::Seconds(60);
+constexpr absl::Duration kProducerPatience = absl::Seconds(60);
 
 std::vector<std::string> CommandLine(const Cluster& cluster, const std::string& topic, int rate,
                                      const std::vector<std::string>& settings) {
@@ -51,7 +51,8 @@ int64_t SteadyProducer::Acknowledged() const {
 
 void SteadyProducer::AwaitMore(int64_t records) {
   const int64_t before = Acknowledged();
-  const bool came = WaitUntil([&] { return Acknowledged() > before + records || !process_->running(); }, kPatience);
+  const bool came =
+      WaitUntil([&] { return Acknowledged() > before + records || !process_->running(); }, kProducerPatience);
   const std::string said = output();
   INFO(said.substr(said.size() - std::min<size_t>(said.size(), 2000)));
   REQUIRE(came);
@@ -60,7 +61,7 @@ void SteadyProducer::AwaitMore(int64_t records) {
 
 std::string SteadyProducer::Finish() {
   process_->Signal(SIGTERM);
-  const std::optional<ProcessEnd> end = process_->WaitForEnd(3 * kPatience);
+  const std::optional<ProcessEnd> end = process_->WaitForEnd(3 * kProducerPatience);
   const std::string text = output();
   std::string result = text.size() < 2 ? text : text.substr(text.find_last_of('\n', text.size() - 2) + 1);
   INFO(result);

@@ -1,17 +1,12 @@
-# The driver, the referee and clusters of bare cores, for these tests and the scenarios. Random lives spend their time here.
-add_library(quorate_core_driver STATIC cluster_disks.cc cluster_network.cc core_cluster.cc core_driver.cc referee.cc)
-target_include_directories(quorate_core_driver PUBLIC ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
-target_link_libraries(quorate_core_driver PUBLIC quorate::raft PRIVATE quorate_build_flags)
-quorate_optimize_lightly(quorate_core_driver)
-
 quorate_test(raft
-  SOURCES apply_stall_test.cc arithmetic_test.cc control_records_test.cc core_parts_test.cc deposed_leader_test.cc
-          disk_wait_test.cc election_rules_test.cc election_test.cc endings_test.cc fetch_rules_test.cc
-          invariants_test.cc lasting_trouble_test.cc leader_loss_rules_test.cc log_start_test.cc lost_records_test.cc
+  SOURCES apply_stall_test.cc arithmetic_test.cc cluster_disks.cc cluster_network.cc control_records_test.cc
+          core_cluster.cc core_driver.cc core_parts_test.cc deposed_leader_test.cc disk_wait_test.cc
+          election_rules_test.cc election_test.cc endings_test.cc fetch_rules_test.cc invariants_test.cc
+          lasting_trouble_test.cc leader_loss_rules_test.cc log_start_test.cc lost_records_test.cc
           membership_moves_test.cc membership_races_test.cc membership_rules_test.cc membership_test.cc random_test.cc
-          reads_test.cc replication_rules_test.cc silence_test.cc snapshot_fetch_rules_test.cc
+          reads_test.cc referee.cc replication_rules_test.cc silence_test.cc snapshot_fetch_rules_test.cc
           snapshot_install_rules_test.cc snapshot_parts_test.cc snapshot_rules_test.cc snapshot_test.cc transfer_test.cc
           watermark_pace_test.cc
-  DEPENDS quorate_core_driver)
+  DEPENDS quorate::raft)
 add_test(NAME raft_links_no_more
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/links_no_more.sh $<TARGET_FILE:quorate_raft> $<TARGET_FILE:quorate_base>)

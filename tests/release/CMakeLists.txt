@@ -15,5 +15,6 @@ add_custom_command(OUTPUT schemas.pb
 target_sources(test_release PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/schemas.pb)
 
 # Does nothing without the last release's program (rolling_update.sh).
-quorate_test(release_rolling SOURCES kafka_clients.cc rolling_update_test.cc DEPENDS quorate_clients_support
-  LABELS cluster TIMEOUT 900)
+if(TARGET quorate)
+  quorate_test(release_rolling PROGRAM cluster SOURCES kafka_clients.cc rolling_update_test.cc LABELS cluster TIMEOUT 900)
+endif()

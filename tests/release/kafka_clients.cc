@@ -15,7 +15,7 @@
 namespace quorate::testing {
 namespace {
 
-constexpr absl::Duration kPatience = absl::Seconds(180);
+constexpr absl::Duration kUpdatePatience = absl::Seconds(180);
 constexpr int kRate = 200;
 
 void Create(Cluster& cluster, const std::string& name, int16_t replication_factor) {
@@ -32,7 +32,7 @@ void Create(Cluster& cluster, const std::string& name, int16_t replication_facto
 std::string RunJava(const std::string& program, const std::vector<std::string>& args) {
   std::vector<std::string> command = Java({absl::StrCat(CLIENTS_DIR "/java/", program, ".java")}, "error");
   command.insert(command.end(), args.begin(), args.end());
-  return RunCommand(command, kPatience).text;
+  return RunCommand(command, kUpdatePatience).text;
 }
 
 bool AllInSync(AdminClient& admin, const std::vector<std::string>& topics) {
@@ -83,7 +83,7 @@ void CheckService(Cluster& cluster) {
     REQUIRE(cluster.Stop(id).has_value());
     cluster.Start(id);
     REQUIRE(cluster.WaitUntilInService({1, 2, 3}));
-    REQUIRE(WaitUntil([&] { return AllInSync(*admin, topics); }, kPatience));
+    REQUIRE(WaitUntil([&] { return AllInSync(*admin, topics); }, kUpdatePatience));
   }
   to_old.AwaitMore(kRate / 2);
   to_new.AwaitMore(kRate / 2);
