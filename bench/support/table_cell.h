@@ -16,12 +16,13 @@ namespace quorate::bench {
 
 class TableCell {
  public:
-  // Implicit, so that a row is a list of its values.
+  // NOLINTBEGIN(google-explicit-constructor): a row is a list of its values.
   TableCell(std::nullptr_t = nullptr) {}
   TableCell(std::string text) : value_(std::move(text)) {}
   TableCell(const char* text) : value_(std::string(text)) {}
   TableCell(std::integral auto count) : value_(static_cast<int64_t>(count)) {}
   TableCell(double number) : value_(number) {}
+  // NOLINTEND(google-explicit-constructor)
 
   // Throws nlohmann::json::type_error for an array, an object or a truth value.
   static TableCell FromJson(const nlohmann::json& json);
