@@ -23,6 +23,8 @@ PartitionInfo Changed(PartitionInfo partition, const PartitionChangeRecord& chan
 }
 
 void SortUnique(std::vector<PartitionId>& partitions) {
+  const auto out_of_order = [](const PartitionId& one, const PartitionId& next) { return !(one < next); };
+  if (std::adjacent_find(partitions.begin(), partitions.end(), out_of_order) == partitions.end()) return;
   // The partitions of a topic mostly come in a row and in order: then sorting the rows is all that it takes.
   std::vector<absl::Span<const PartitionId>> rows;
   for (size_t begin = 0, end = 0; begin < partitions.size(); begin = end) {
