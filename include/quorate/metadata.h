@@ -62,9 +62,12 @@ inline constexpr int16_t kMetadataVersionMax = 25;
 //   0: what 0.1 knows
 //   1: records beyond those of brokers, topics and features; requests beyond 0.1's
 //   2: leaders wake their followers, so a partition is dormant on all brokers until it is used
+//   3: eligible leader replicas, recovery from the longest log, replicas that are being added
 inline constexpr absl::string_view kQuorateVersionFeature = "quorate.version";
 inline constexpr int16_t kQuorateVersionMin = 0;
-inline constexpr int16_t kQuorateVersionMax = 2;
+inline constexpr int16_t kQuorateVersionMax = 3;
+// The first level whose records, messages and disk formats release 0.2 can't read.
+inline constexpr int16_t kQuorateVersionElr = 3;
 
 // Kafka's codes for the security of a listener.
 enum class SecurityProtocol : int16_t { kPlaintext = 0, kSsl = 1, kSaslPlaintext = 2, kSaslSsl = 3 };
@@ -119,6 +122,16 @@ struct PartitionInfo {
   int32_t leader_epoch = 0;     // grows when the leader changes
   int32_t partition_epoch = 0;  // grows at every change
   LeaderRecoveryState recovery = LeaderRecoveryState::kRecovered;
+  // The lists below are subsets of `replicas`, in its order, and empty below kQuorateVersionElr.
+  //
+  // Eligible leader replicas (KIP-966): outside the ISR, but known to have every committed record.
+  ReplicaList elr = {};
+  // A reassignment in progress. It completes when all of `adding_replicas` are in the ISR.
+  ReplicaList adding_replicas = {};
+  ReplicaList removing_replicas = {};
+  // The leader epoch that began with the last election that may have lost committed records; -1 if there was none.
+  // Elections below kQuorateVersionElr aren't recorded.
+  int32_t lossy_leader_epoch = -1;
 
   [[nodiscard]] bool HasReplica(NodeId broker) const;
   [[nodiscard]] bool InIsr(NodeId broker) const;

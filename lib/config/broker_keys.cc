@@ -46,7 +46,7 @@ constexpr Key kBrokerRows[] = {
     Int("quorate.quorum.apply.stall.ms", "30000", Bounds{0, kHour},
         "A controller that has been at one piece of the log for so long hands leadership over; 0: never."),
 
-    Int("quorate.version.max", "2", Bounds{kQuorateVersionMin, kQuorateVersionMax},
+    Int("quorate.version.max", "3", Bounds{kQuorateVersionMin, kQuorateVersionMax},
         "As active controller, this node raises the feature quorate.version no further."),
 
     // ---- Data ----
