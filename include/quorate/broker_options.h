@@ -67,6 +67,9 @@ struct BrokerOptions {
   absl::Duration transactional_id_expiration = absl::Hours(24 * 7);  // transactional.id.expiration.ms
   // transaction.abort.timed.out.transaction.cleanup.interval.ms
   absl::Duration transaction_timeout_check_interval = absl::Seconds(10);
+
+  // ---- Scrubbing ----------------------------------------------------------------------------------
+  uint64_t scrub_bytes_per_second = 8u << 20;  // quorate.data.scrub.bytes.per.second; 0: never
 };
 
 }  // namespace quorate

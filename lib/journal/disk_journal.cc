@@ -413,9 +413,17 @@ std::vector<KnownPartition> DiskJournal::Partitions() const {
     std::vector<KnownPartition> out;
     out.reserve(catalog.partitions.size());
     for (const auto& [key, log] : catalog.partitions) {
-      out.push_back({key, log.topic, log.start, log.high_watermark, log.end, log.TotalBytes(), !log.damage.empty()});
+      out.push_back({key, log.topic, log.start, log.high_watermark, log.end, log.TotalBytes(), !log.damage.empty(),
+                     log.UndamagedEnd(), log.LastBatchEpoch()});
     }
     return out;
+  });
+}
+
+std::vector<OffsetRange> DiskJournal::DamagedRanges(PartitionKey key) const {
+  return catalog_.With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(key);
+    return log == nullptr ? std::vector<OffsetRange>() : log->damaged;
   });
 }
 

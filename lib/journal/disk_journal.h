@@ -35,6 +35,7 @@ class DiskJournal final : public Journal {
 
   [[nodiscard]] std::vector<KnownPartition> Partitions() const override;
   [[nodiscard]] bool Has(PartitionKey key) override;
+  [[nodiscard]] std::vector<OffsetRange> DamagedRanges(PartitionKey key) const override;
   [[nodiscard]] std::optional<int64_t> LastBrokerEpoch() const override { return last_broker_epoch_; }
 
   void Create(PartitionKey key, std::string topic, Done done) override;

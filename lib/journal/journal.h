@@ -68,6 +68,13 @@ struct PartitionAppend {
   Offset high_watermark;  // as the caller knows it; what is stored is a lower bound
 };
 
+// The offsets from `begin` up to, but not including, `end`.
+struct OffsetRange {
+  Offset begin;
+  Offset end;
+  friend bool operator==(const OffsetRange&, const OffsetRange&) = default;
+};
+
 // What is on disk of one partition.
 struct PartitionState {
   Offset start;
@@ -79,6 +86,9 @@ struct PartitionState {
   // Which file rotted where, if that is known; else empty. All else can be read. A follower had better Reset the
   // partition and fetch it anew.
   std::string damage;
+  // The offsets that can't be read: sorted, disjoint, between start and end. A range goes when its offsets leave the
+  // log, or when the scrubber finds them intact again.
+  std::vector<OffsetRange> damaged = {};
 };
 
 struct KnownPartition {
@@ -87,8 +97,10 @@ struct KnownPartition {
   Offset start;
   Offset high_watermark;
   Offset end;
-  uint64_t bytes = 0;    // of all batches, in files and in the journal
-  bool damaged = false;  // Open says how
+  uint64_t bytes = 0;            // of all batches, in files and in the journal
+  bool damaged = false;          // Open says how
+  Offset undamaged_end = {};     // the first damaged offset, or else the end
+  Epoch last_epoch = Epoch(-1);  // the leader epoch of the last batch, damaged or not; -1: there is none
 };
 
 // When a file of a partition is rolled, as Kafka's topic configurations say.
@@ -146,6 +158,8 @@ struct JournalOptions {
   uint64_t reserve_bytes = 256u << 20;
   uint64_t compaction_bytes = 64u << 20;  // of keys, in a pass over a partition
   size_t open_files = 512;                // of partitions: half for readers, half to settle
+  // quorate.data.scrub.bytes.per.second: how fast the scrubber verifies segments; 0: it doesn't run.
+  uint64_t scrub_bytes_per_second = 8u << 20;
   absl::Duration settle_age = absl::Seconds(10);
 
   FileSystem* files = nullptr;           // null: PosixFileSystem()
@@ -155,6 +169,9 @@ struct JournalOptions {
   // The first write or sync failed: the directory is out of service until the next start. Called once, on the journal's
   // thread, without a lock held; must not wait for the journal. May be null.
   std::function<void(absl::Status)> on_out_of_service;
+  // A partition's damaged ranges have changed, because damage was found or has turned out to be gone. Called on one of
+  // the journal's threads, without a lock held; must not wait for the journal. May be null.
+  std::function<void(PartitionKey)> on_damage;
 };
 
 class Journal {
@@ -175,6 +192,8 @@ class Journal {
   [[nodiscard]] virtual std::vector<KnownPartition> Partitions() const = 0;
   // Whether the partition was created and not removed since, be that on disk yet or not.
   [[nodiscard]] virtual bool Has(PartitionKey key) = 0;
+  // As PartitionState::damaged. A range is listed before a Read reports it. Empty for unknown partitions.
+  [[nodiscard]] virtual std::vector<OffsetRange> DamagedRanges(PartitionKey key) const = 0;
   // The last one that SetBrokerEpoch stored, if this directory has everything that it ever acknowledged; else nullopt.
   [[nodiscard]] virtual std::optional<int64_t> LastBrokerEpoch() const = 0;
 
@@ -192,7 +211,7 @@ class Journal {
   // start. Lower than the present start: nothing happens. Above the end: kInvalidArgument, see Reset.
   virtual void RaiseStart(PartitionKey key, Offset start, Done done) = 0;
   // Nothing at or above the new end comes back. That end is the answer: `offset`, or the beginning of the batch that
-  // holds it. High watermark and epochs go down with it.
+  // holds it, or of the damaged range. High watermark and epochs go down with it.
   virtual void Truncate(PartitionKey key, Offset offset, OffsetDone done) = 0;
   // The partition is empty: start, high watermark and end are `offset`.
   virtual void Reset(PartitionKey key, Offset offset, Done done) = 0;
@@ -218,7 +237,8 @@ class Journal {
   // Read.
   virtual std::optional<std::vector<Piece>> ReadTail(PartitionKey key, Offset from, size_t max_bytes) = 0;
   // What is on disk, also what isn't in memory. Pieces lie in memory, or are ranges of files that have a descriptor().
-  // Below the start or above the end: kInvalidArgument. A batch that rotted: kCorruption with file and offset.
+  // Below the start or above the end: kInvalidArgument. Every read verifies its batches: it stops before a damaged
+  // range, and inside one it is kCorruption.
   virtual void Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone done) = 0;
   // The state with all that was called before. Unknown partitions: kInvalidArgument.
   virtual void Open(PartitionKey key, StateDone done) = 0;

@@ -365,7 +365,8 @@ absl::StatusOr<PartitionState> LogReader::ReadState(const PartitionKey& key) con
     return *found;
   });
   if (!log.has_value()) return InvalidError(absl::StrCat("there is no partition ", key.topic.ToString()));
-  PartitionState state{log->start, log->high_watermark, log->end, log->epochs, kNoOffset, {}, log->damage};
+  PartitionState state{log->start, log->high_watermark, log->end,    log->epochs, kNoOffset,
+                       {},         log->damage,         log->damaged};
   // A note saves reading: one that can't be had costs time, and an older one less of it.
   for (size_t i = log->notes.size(); i-- > 0 && state.note_offset == kNoOffset;) {
     absl::StatusOr<std::string> note = ReadNote(key, log->topic, log->notes[i]);

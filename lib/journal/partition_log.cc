@@ -226,6 +226,13 @@ uint64_t PartitionLog::OldestPosition() const {
   return oldest;
 }
 
+Epoch PartitionLog::LastBatchEpoch() const {
+  // A leader that has written nothing yet has an epoch that begins at the end.
+  const auto last =
+      std::find_if(epochs.rbegin(), epochs.rend(), [&](const EpochStart& one) { return one.start < end; });
+  return last == epochs.rend() ? Epoch(-1) : last->epoch;
+}
+
 const Note* PartitionLog::NewestNote() const { return notes.empty() ? nullptr : &notes.back(); }
 
 }  // namespace quorate::journal

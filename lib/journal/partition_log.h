@@ -58,9 +58,10 @@ struct PartitionLog {
   std::vector<LogFile> files;
   std::vector<Run> runs;
   std::vector<Note> notes;
-  bool sweep = false;  // the directory may hold files, or bytes of files, that aren't named here
-  std::string damage;  // what rotted in it, with file and offset; empty: nothing that is known
-  Offset cleaned_to;   // compaction left no key twice below this
+  bool sweep = false;                // the directory may hold files, or bytes of files, that aren't named here
+  std::string damage;                // what rotted in it, with file and offset; empty: nothing that is known
+  std::vector<OffsetRange> damaged;  // as PartitionState::damaged
+  Offset cleaned_to;                 // compaction left no key twice below this
   // Batches of an older epoch came behind those of a newer one: `epochs` doesn't say any more which batch has which.
   bool epochs_fell = false;
 
@@ -93,6 +94,8 @@ struct PartitionLog {
   [[nodiscard]] uint64_t RunBytes() const;           // of it, in the journal
   [[nodiscard]] Offset FileEnd(size_t index) const;  // the offset behind the file's last batch, or a little above
   [[nodiscard]] uint64_t OldestPosition() const;     // that it needs of the journal; UINT64_MAX: none
+  [[nodiscard]] Offset UndamagedEnd() const { return damaged.empty() ? end : damaged.front().begin; }
+  [[nodiscard]] Epoch LastBatchEpoch() const;  // -1: there is no batch
   // The newest note at or below the end; null: none.
   [[nodiscard]] const Note* NewestNote() const;
 
