@@ -98,7 +98,7 @@ class Upkeep::Look {
     return !record.has_value() || take(slot, *std::move(record));
   }
 
-  const MetadataImage& image_;
+  [[maybe_unused]] const MetadataImage& image_;
   const TopicsState& topics_;
   UncleanElections unclean_;
   absl::flat_hash_set<NodeId> active_;

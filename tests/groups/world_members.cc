@@ -63,7 +63,8 @@ void WorldMembers::DeleteOffset() {
   wire::OffsetDeleteRequest request{.group_id = "simple", .topics = {{.name = "t", .partitions = {{0}}}}};
   wire::OffsetCommitRequest commit;
   commit.group_id = "simple";
-  commit.topics = {{.name = "t", .topic_id = {}, .partitions = {{0}, {1}}}};
+  commit.topics = {{.name = "t", .topic_id = {}, .partitions = {}}};
+  for (int32_t index : {0, 1}) commit.topics[0].partitions.emplace_back().partition_index = index;
   Ask(0, commit, 9, [](const Response&) {});
   Ask(0, request, 0, [](const Response&) {});
 }
