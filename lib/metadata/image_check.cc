@@ -48,7 +48,12 @@ absl::Status CheckPartition(const MetadataImage& image, const PartitionId& id, c
     return info != nullptr && info->active();
   };
   const std::string where = absl::StrCat("partition ", Show(id), " (", Show(p), ")");
-  if (p.isr.empty()) return Broken(absl::StrCat(where, " has an empty ISR"));
+  for (NodeId member : p.elr) {
+    if (p.InIsr(member)) return Broken(absl::StrCat(where, " has a replica in both its ISR and its ELR"));
+    if (moment == CheckMoment::kAfterBatch && p.leader == kNoNode && active(member)) {
+      return Broken(absl::StrCat(where, " has no leader although an eligible replica is active"));
+    }
+  }
   for (NodeId member : p.isr) {
     if (!p.HasReplica(member)) return Broken(absl::StrCat(where, " has an ISR member that is no replica"));
     if (!active(member) && p.leader != kNoNode && moment != CheckMoment::kWithUpkeep) {

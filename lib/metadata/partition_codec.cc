@@ -117,6 +117,7 @@ class Writer {
 // The result lies in `out`.
 absl::string_view Encode(const PartitionRecord& record, Writer& out) {
   const PartitionInfo& info = record.info;
+  if (IsExtended(info)) return {};
   if (info.replicas.size() > limits::kReplicasMax || info.isr.size() > limits::kReplicasMax) return {};
   out.Id(record.id);
   out.List(kReplicas, info.replicas);
@@ -129,6 +130,7 @@ absl::string_view Encode(const PartitionRecord& record, Writer& out) {
 }
 
 absl::string_view Encode(const PartitionChangeRecord& record, Writer& out) {
+  if (record.is_extended()) return {};
   if ((record.isr && record.isr->size() > limits::kReplicasMax) ||
       (record.replicas && record.replicas->size() > limits::kReplicasMax)) {
     return {};

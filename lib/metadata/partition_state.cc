@@ -4,8 +4,10 @@
 #include <atomic>
 #include <cstring>
 #include <new>
+#include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "metadata/records.h"
 #include "quorate/status.h"
 
 namespace quorate::metadata {
@@ -25,6 +27,17 @@ int PositionOf(const ReplicaList& replicas, NodeId broker) {
   return it == replicas.end() ? -1 : static_cast<int>(it - replicas.begin());
 }
 
+// Nullopt if a member is no replica, or is named twice.
+std::optional<uint32_t> MaskOf(const ReplicaList& replicas, const ReplicaList& members) {
+  uint32_t mask = 0;
+  for (const NodeId member : members) {
+    const int position = PositionOf(replicas, member);
+    if (position < 0 || ((mask >> position) & 1) != 0) return std::nullopt;
+    mask |= uint32_t{1} << position;
+  }
+  return mask;
+}
+
 }  // namespace
 
 PartitionState::PartitionState(const PartitionState& other)
@@ -35,9 +48,10 @@ PartitionState::PartitionState(const PartitionState& other)
       isr_(other.isr_),
       replica_count_(other.replica_count_),
       leader_(other.leader_),
-      recovery_(other.recovery_) {
+      recovery_(other.recovery_),
+      extended_(other.extended_) {
   std::memcpy(inline_, other.inline_, sizeof(inline_));
-  if (replica_count_ > kInline) References(block()).fetch_add(1, std::memory_order_relaxed);
+  if (has_block()) References(block()).fetch_add(1, std::memory_order_relaxed);
 }
 
 PartitionState& PartitionState::operator=(const PartitionState& other) {
@@ -54,22 +68,22 @@ int32_t* PartitionState::block() const {
   return block;
 }
 
-const int32_t* PartitionState::ids() const { return replica_count_ <= kInline ? inline_ : block() + 1; }
+const int32_t* PartitionState::ids() const { return has_block() ? block() + kFirstId : inline_; }
 
 void PartitionState::SetReplicas(const ReplicaList& replicas) {
   replica_count_ = static_cast<uint8_t>(replicas.size());
   int32_t* ids = inline_;
-  if (replicas.size() > kInline) {
-    auto* block = new int32_t[replicas.size() + 1];
-    block[0] = 1;
+  if (has_block()) {
+    auto* block = new int32_t[replicas.size() + kFirstId]();
+    block[kReferences] = 1;
     std::memcpy(inline_, &block, sizeof(block));
-    ids = block + 1;
+    ids = block + kFirstId;
   }
   for (NodeId id : replicas) *ids++ = id.value();
 }
 
 void PartitionState::Release() {
-  if (replica_count_ <= kInline) return;
+  if (!has_block()) return;
   int32_t* shared = block();
   if (References(shared).fetch_sub(1, std::memory_order_acq_rel) == 1) delete[] shared;
 }
@@ -89,6 +103,11 @@ int PartitionState::Find(NodeId broker) const {
 bool PartitionState::InIsr(NodeId broker) const {
   const int position = Find(broker);
   return position >= 0 && in_isr(static_cast<size_t>(position));
+}
+
+bool PartitionState::InElr(NodeId broker) const {
+  const int position = has_elr() ? Find(broker) : -1;
+  return position >= 0 && ((static_cast<uint32_t>(block()[kElr]) >> position) & 1) != 0;
 }
 
 bool PartitionState::Change(const ReplicaList* isr, const NodeId* leader, const LeaderRecoveryState* recovery) {
@@ -148,7 +167,24 @@ absl::StatusOr<PartitionState> PartitionState::Pack(Slot topic, int32_t partitio
   state.leader_epoch_ = info.leader_epoch;
   state.partition_epoch_ = info.partition_epoch;
   state.recovery_ = static_cast<int8_t>(info.recovery);
+  const std::optional<uint32_t> elr = MaskOf(info.replicas, info.elr);
+  const std::optional<uint32_t> adding = MaskOf(info.replicas, info.adding_replicas);
+  const std::optional<uint32_t> removing = MaskOf(info.replicas, info.removing_replicas);
+  if (!elr || !adding || !removing) {
+    return Impossible(partition, "an eligible, adding or removing replica twice, or one that is none of its replicas");
+  }
+  if (info.lossy_leader_epoch < -1 || info.lossy_leader_epoch > info.leader_epoch) {
+    return Impossible(partition, absl::StrCat("a lossy election in leader epoch ", info.lossy_leader_epoch));
+  }
+  state.extended_ = IsExtended(info);
   state.SetReplicas(info.replicas);
+  if (state.extended_) {
+    int32_t* block = state.block();
+    block[kElr] = static_cast<int32_t>(*elr);
+    block[kAdding] = static_cast<int32_t>(*adding);
+    block[kRemoving] = static_cast<int32_t>(*removing);
+    block[kLossyEpoch] = info.lossy_leader_epoch;
+  }
   return state;
 }
 
@@ -172,6 +208,16 @@ void PartitionState::UnpackInto(PartitionInfo& info) const {
   info.leader_epoch = leader_epoch_;
   info.partition_epoch = partition_epoch_;
   info.recovery = recovery();
+  const auto unpack = [&](Word word, ReplicaList& members) {
+    members.clear();
+    for (size_t i = 0; extended_ && i < replica_count_; ++i) {
+      if (((static_cast<uint32_t>(block()[word]) >> i) & 1) != 0) members.push_back(NodeId(all[i]));
+    }
+  };
+  unpack(kElr, info.elr);
+  unpack(kAdding, info.adding_replicas);
+  unpack(kRemoving, info.removing_replicas);
+  info.lossy_leader_epoch = extended_ ? block()[kLossyEpoch] : -1;
 }
 
 }  // namespace quorate::metadata

@@ -1,10 +1,11 @@
 // File: metadata/partition_state.h
 //
 // One partition in 40 bytes, without a heap object for up to four replicas. A PartitionInfo, with its
-// two lists, takes 64 and is made from this at each lookup; millions of them are never held.
+// lists, is far larger and is made from this at each lookup; millions of them are never held.
 //
 // What makes it small: the ISR is a bit mask over the positions in the replica list (it is a subset of
-// it by definition), and the leader is a position too. Replicas beyond four live in a shared block.
+// it by definition), and the leader is a position too. Replicas beyond four live in a shared block, and so do
+// the fields that few partitions use: the ELR, a reassignment and the lossy epoch.
 //
 // Thread contract: a value; copies may be used by different threads.
 #ifndef QUORATE_METADATA_PARTITION_STATE_H_
@@ -49,14 +50,24 @@ class PartitionState {
   [[nodiscard]] bool SameReplicas(const PartitionState& other) const;
   // Whether `broker` is in the ISR.
   [[nodiscard]] bool InIsr(NodeId broker) const;
+  [[nodiscard]] bool InElr(NodeId broker) const;
+  [[nodiscard]] bool HasReplica(NodeId broker) const { return Find(broker) >= 0; }
+  [[nodiscard]] bool has_elr() const { return extended_ && block()[kElr] != 0; }
+  [[nodiscard]] bool is_reassigning() const { return extended_ && (block()[kAdding] | block()[kRemoving]) != 0; }
+  // As IsExtended says of its PartitionInfo.
+  [[nodiscard]] bool is_extended() const { return extended_; }
 
  private:
   static constexpr size_t kInline = 4;
+  // The words of a block. The three sets are bit masks, like the ISR.
+  enum Word : uint8_t { kReferences, kElr, kAdding, kRemoving, kLossyEpoch, kFirstId };
+
+  [[nodiscard]] bool has_block() const { return extended_ || replica_count_ > kInline; }
 
   [[nodiscard]] int Find(NodeId broker) const;  // its position; -1: it is no replica
 
   [[nodiscard]] const int32_t* ids() const;
-  [[nodiscard]] int32_t* block() const;  // the shared block of more than kInline replicas: count, ids
+  [[nodiscard]] int32_t* block() const;  // only if has_block()
   void SetReplicas(const ReplicaList& replicas);
   void Release();
 
@@ -69,6 +80,7 @@ class PartitionState {
   uint8_t replica_count_ = 0;
   int8_t leader_ = -1;
   int8_t recovery_ = 0;
+  bool extended_ = false;
 };
 
 static_assert(sizeof(PartitionState) == 40, "docs/metadata.md promises 40 bytes for each partition");

@@ -179,6 +179,10 @@ void ToProto(const PartitionRecord& record, v1::Record* out) {
   to->set_leader_epoch(record.info.leader_epoch);
   to->set_partition_epoch(record.info.partition_epoch);
   to->set_leader_recovery_state(static_cast<int32_t>(record.info.recovery));
+  PutReplicas(record.info.elr, to->mutable_eligible_leader_replicas());
+  PutReplicas(record.info.adding_replicas, to->mutable_adding_replicas());
+  PutReplicas(record.info.removing_replicas, to->mutable_removing_replicas());
+  if (record.info.lossy_leader_epoch != -1) to->set_lossy_leader_epoch(record.info.lossy_leader_epoch);
 }
 
 absl::StatusOr<Record> FromProto(const v1::PartitionRecord& from) {
@@ -188,6 +192,10 @@ absl::StatusOr<Record> FromProto(const v1::PartitionRecord& from) {
   if (absl::Status s = TakeReplicas(from.isr(), &record.info.isr); !s.ok()) return s;
   if (absl::Status s = TakeLeader(from.leader(), &record.info.leader); !s.ok()) return s;
   if (absl::Status s = TakeRecovery(from.leader_recovery_state(), &record.info.recovery); !s.ok()) return s;
+  if (absl::Status s = TakeReplicas(from.eligible_leader_replicas(), &record.info.elr); !s.ok()) return s;
+  if (absl::Status s = TakeReplicas(from.adding_replicas(), &record.info.adding_replicas); !s.ok()) return s;
+  if (absl::Status s = TakeReplicas(from.removing_replicas(), &record.info.removing_replicas); !s.ok()) return s;
+  if (from.has_lossy_leader_epoch()) record.info.lossy_leader_epoch = from.lossy_leader_epoch();
   record.info.leader_epoch = from.leader_epoch();
   record.info.partition_epoch = from.partition_epoch();
   return record;
@@ -201,6 +209,10 @@ void ToProto(const PartitionChangeRecord& record, v1::Record* out) {
   if (record.leader) to->set_leader(record.leader->value());
   if (record.replicas) PutReplicas(*record.replicas, to->mutable_replicas()->mutable_ids());
   if (record.recovery) to->set_leader_recovery_state(static_cast<int32_t>(*record.recovery));
+  if (record.elr) PutReplicas(*record.elr, to->mutable_eligible_leader_replicas()->mutable_ids());
+  if (record.adding_replicas) PutReplicas(*record.adding_replicas, to->mutable_adding_replicas()->mutable_ids());
+  if (record.removing_replicas) PutReplicas(*record.removing_replicas, to->mutable_removing_replicas()->mutable_ids());
+  if (record.lossy_leader_epoch) to->set_lossy_leader_epoch(*record.lossy_leader_epoch);
 }
 
 absl::StatusOr<Record> FromProto(const v1::PartitionChangeRecord& from) {
@@ -215,6 +227,18 @@ absl::StatusOr<Record> FromProto(const v1::PartitionChangeRecord& from) {
   if (from.has_replicas()) {
     if (absl::Status s = TakeReplicas(from.replicas().ids(), &record.replicas.emplace()); !s.ok()) return s;
   }
+  if (from.has_eligible_leader_replicas()) {
+    if (absl::Status s = TakeReplicas(from.eligible_leader_replicas().ids(), &record.elr.emplace()); !s.ok()) return s;
+  }
+  if (from.has_adding_replicas()) {
+    if (absl::Status s = TakeReplicas(from.adding_replicas().ids(), &record.adding_replicas.emplace()); !s.ok())
+      return s;
+  }
+  if (from.has_removing_replicas()) {
+    if (absl::Status s = TakeReplicas(from.removing_replicas().ids(), &record.removing_replicas.emplace()); !s.ok())
+      return s;
+  }
+  if (from.has_lossy_leader_epoch()) record.lossy_leader_epoch = from.lossy_leader_epoch();
   if (from.has_leader_recovery_state()) {
     if (absl::Status s = TakeRecovery(from.leader_recovery_state(), &record.recovery.emplace()); !s.ok()) return s;
   }

@@ -68,10 +68,22 @@ struct PartitionChangeRecord {
   std::optional<NodeId> leader;
   std::optional<ReplicaList> replicas;
   std::optional<LeaderRecoveryState> recovery;
+  std::optional<ReplicaList> elr = {};
+  std::optional<ReplicaList> adding_replicas = {};
+  std::optional<ReplicaList> removing_replicas = {};
+  std::optional<int32_t> lossy_leader_epoch = {};
 
-  [[nodiscard]] bool changes_nothing() const { return !isr && !leader && !replicas && !recovery; }
+  // Whether it has a field that needs kQuorateVersionElr.
+  [[nodiscard]] bool is_extended() const { return elr || adding_replicas || removing_replicas || lossy_leader_epoch; }
+  [[nodiscard]] bool changes_nothing() const { return !isr && !leader && !replicas && !recovery && !is_extended(); }
   friend bool operator==(const PartitionChangeRecord&, const PartitionChangeRecord&) = default;
 };
+
+// Whether the partition uses a field that needs kQuorateVersionElr.
+inline bool IsExtended(const PartitionInfo& info) {
+  return !info.elr.empty() || !info.adding_replicas.empty() || !info.removing_replicas.empty() ||
+         info.lossy_leader_epoch != -1;
+}
 
 // What `change` makes of a partition.
 PartitionInfo Changed(PartitionInfo partition, const PartitionChangeRecord& change);

@@ -14,6 +14,10 @@ PartitionInfo Changed(PartitionInfo partition, const PartitionChangeRecord& chan
   if (change.replicas) partition.replicas = *change.replicas;
   if (change.isr) partition.isr = *change.isr;
   if (change.recovery) partition.recovery = *change.recovery;
+  if (change.elr) partition.elr = *change.elr;
+  if (change.adding_replicas) partition.adding_replicas = *change.adding_replicas;
+  if (change.removing_replicas) partition.removing_replicas = *change.removing_replicas;
+  if (change.lossy_leader_epoch) partition.lossy_leader_epoch = *change.lossy_leader_epoch;
   if (change.leader) {
     partition.leader = *change.leader;
     ++partition.leader_epoch;
@@ -96,7 +100,8 @@ absl::Status TopicsSection::Apply(const PartitionChangeRecord& record, const Ima
   if (changes != nullptr) changes->partitions.push_back(record.id);
   PartitionState changed = partitions[slot];
   const auto given = [](const auto& field) { return field.has_value() ? &*field : nullptr; };
-  if (record.replicas || !changed.Change(given(record.isr), given(record.leader), given(record.recovery))) {
+  if (record.replicas || record.is_extended() ||
+      !changed.Change(given(record.isr), given(record.leader), given(record.recovery))) {
     return ChangePartition(record.id, Changed(partitions[slot].Unpack(), record));
   }
   ReplacePartition(slot, changed);

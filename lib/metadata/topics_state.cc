@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
 #include "metadata/digest.h"
+#include "metadata/records.h"
 #include "metadata/section.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -28,6 +29,15 @@ EntryHash HashReplicas(const PartitionId& id, const PartitionState& partition) {
   return hash;
 }
 
+// Added only where IsExtended, so that the digest of other partitions equals that of release 0.2.
+void HashExtension(EntryHash& hash, const PartitionInfo& info) {
+  for (const ReplicaList* members : {&info.elr, &info.adding_replicas, &info.removing_replicas}) {
+    hash.Add(members->size());
+    for (const NodeId member : *members) hash.Add(static_cast<uint64_t>(member.value()));
+  }
+  hash.Add(static_cast<uint64_t>(info.lossy_leader_epoch));
+}
+
 MetadataDigest HashLeadership(EntryHash hash, const PartitionState& partition) {
   size_t isr_size = 0;
   for (size_t i = 0; i < partition.replica_count(); ++i) isr_size += partition.in_isr(i) ? 1 : 0;
@@ -37,6 +47,7 @@ MetadataDigest HashLeadership(EntryHash hash, const PartitionState& partition) {
   }
   hash.Add(static_cast<uint64_t>(partition.leader().value())).Add(static_cast<uint64_t>(partition.leader_epoch()));
   hash.Add(static_cast<uint64_t>(partition.partition_epoch())).Add(static_cast<uint64_t>(partition.recovery()));
+  if (partition.is_extended()) HashExtension(hash, partition.Unpack());
   return hash.Finish();
 }
 
@@ -295,6 +306,7 @@ MetadataDigest HashPartition(const PartitionId& id, const PartitionInfo& info) {
   for (NodeId member : info.isr) hash.Add(static_cast<uint64_t>(member.value()));
   hash.Add(static_cast<uint64_t>(info.leader.value())).Add(static_cast<uint64_t>(info.leader_epoch));
   hash.Add(static_cast<uint64_t>(info.partition_epoch)).Add(static_cast<uint64_t>(info.recovery));
+  if (IsExtended(info)) HashExtension(hash, info);
   return hash.Finish();
 }
 
