@@ -3,4 +3,5 @@ quorate_room(controller
   SOURCES broker_epoch.cc configs.cc controller.cc draft.cc election.cc features.cc isr.cc leader_balance.cc
           leader_elections.cc new_partitions.cc partition_change.cc placement.cc producer_ids.cc registration_check.cc
           registry.cc sessions.cc topic_name.cc topics.cc unclean_elections.cc upkeep.cc version.cc
+          log_recovery.cc min_isr.cc offsets_replicas.cc
   DEPENDS quorate::config quorate::metadata quorate::wire)

@@ -14,6 +14,7 @@
 #include "config/keys.h"
 #include "controller/bounds.h"
 #include "controller/errors.h"
+#include "controller/min_isr.h"
 #include "metadata/version_gate.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -126,6 +127,24 @@ absl::Status CheckValues(const ConfigResource& resource, const ConfigMap& values
                                                      : config::CheckBrokerConfigs(values, resource.name.empty());
 }
 
+// Keeps eligible leader replicas true to min.insync.replicas.
+absl::Status PrepareMinIsr(const ConfigResource& resource, const ConfigMap& present, const ConfigMap& values,
+                           Draft& draft) {
+  const auto value_in = [](const ConfigMap& map) {
+    const auto found = map.find(kMinIsrKey);
+    return found == map.end() ? absl::string_view() : absl::string_view(found->second);
+  };
+  if (draft.image().quorate_version() < kQuorateVersionElr || value_in(present) == value_in(values)) {
+    return absl::OkStatus();
+  }
+  if (resource.type == ConfigResourceType::kTopic || resource.name.empty()) {
+    ClearElrs(resource.name, draft);
+  } else if (values.contains(kMinIsrKey)) {
+    return InvalidConfig("min.insync.replicas can't be set for one broker; set it for a topic or for all brokers.");
+  }
+  return absl::OkStatus();
+}
+
 absl::Status AlterOne(const AlterConfigsRequest::Resource& asked, bool replace, Draft& draft) {
   const MetadataImage& image = draft.image();
   const config::Resource kind =
@@ -137,6 +156,7 @@ absl::Status AlterOne(const AlterConfigsRequest::Resource& asked, bool replace, 
   if (absl::Status bad = Apply(asked.changes, kind, values); !bad.ok()) return bad;
   if (absl::Status bad = CheckValues(asked.resource, values); !bad.ok()) return bad;
   if (absl::Status unknown = CheckExists(asked.resource, image); !unknown.ok()) return unknown;
+  if (absl::Status bad = PrepareMinIsr(asked.resource, *present, values, draft); !bad.ok()) return bad;
 
   for (const auto& [key, value] : *present) {
     if (!values.contains(key)) draft.Add(metadata::ConfigRecord{asked.resource, key, std::nullopt});

@@ -12,7 +12,9 @@
 #include "controller/features.h"
 #include "controller/isr.h"
 #include "controller/leader_elections.h"
+#include "controller/min_isr.h"
 #include "controller/new_partitions.h"
+#include "controller/offsets_replicas.h"
 #include "controller/producer_ids.h"
 #include "controller/registry.h"
 #include "controller/slice.h"
@@ -69,12 +71,14 @@ void Controller::Claim(MetadataImagePtr committed, Epoch epoch, Instant now) {
   upkeep_.Advance(*uncommitted_);
   may_shut_down_ = true;
   NoteShutdowns();
+  NoteDefaults();
 }
 
 void Controller::Renounce() {
   uncommitted_ = nullptr;
   prospect_ = Prospect();
   upkeep_.Clear();
+  reports_.Clear();
   sessions_.Clear();
 }
 
@@ -188,8 +192,9 @@ absl::StatusOr<Decision<AlterConfigsResponse>> Controller::AlterConfigs(const Al
 
 absl::StatusOr<Decision<ElectLeadersResponse>> Controller::ElectLeaders(const ElectLeadersRequest& request,
                                                                         const RequestContext& ctx) {
-  return Make<ElectLeadersResponse>(
-      ctx, [&](Draft& draft, Portion& portion) { return controller::ElectLeaders(request, config_, portion, draft); });
+  return Make<ElectLeadersResponse>(ctx, [&](Draft& draft, Portion& portion) {
+    return controller::ElectLeaders(request, config_, reports_, portion, draft);
+  });
 }
 
 absl::StatusOr<Decision<UpdateFeaturesResponse>> Controller::UpdateFeatures(const UpdateFeaturesRequest& request,
@@ -204,6 +209,11 @@ absl::StatusOr<Decision<BrokerGoneResponse>> Controller::BrokerGone(const Broker
                                                                     const RequestContext& ctx) {
   return Make<BrokerGoneResponse>(
       ctx, [&](Draft& draft) { return controller::BrokerGone(request, config_, ctx.now, sessions_, draft); });
+}
+
+absl::StatusOr<Decision<ReportLogsResponse>> Controller::ReportLogs(const ReportLogsRequest& request,
+                                                                    const RequestContext& ctx) {
+  return Make<ReportLogsResponse>(ctx, [&](Draft& draft) { return controller::ReportLogs(request, reports_, draft); });
 }
 
 absl::StatusOr<Decision<RaiseVersionResponse>> Controller::RaiseVersion(const RaiseVersionRequest& request,
@@ -228,6 +238,10 @@ absl::StatusOr<Decision<TickResponse>> Controller::Tick(const RequestContext& ct
     upkeep_.Advance(*uncommitted_);  // further than a slice's worth of looks, if nothing is to be done there
     if (!upkeep_.pending()) {
       // By itself: what a fenced broker led has a leader first.
+      if (draft.size() == 0 && defaults_due_) {
+        AddOffsetsReplicas(config_, draft);
+        PublishMinIsr(config_, draft);
+      }
       if (draft.size() == 0) balance_.OnTime(ctx.now, draft);
       return response;
     }
@@ -239,7 +253,7 @@ absl::StatusOr<Decision<TickResponse>> Controller::Tick(const RequestContext& ct
 
 Instant Controller::NextDeadline() const {
   if (!active()) return Instant::Infinite();
-  return upkeep_.pending() ? Instant() : std::min(NextSessionEnd(), balance_.next_deadline());
+  return upkeep_.pending() || defaults_due_ ? Instant() : std::min(NextSessionEnd(), balance_.next_deadline());
 }
 
 Instant Controller::NextSessionEnd() const { return active() ? sessions_.NextDeadline() : Instant::Infinite(); }
@@ -267,7 +281,12 @@ absl::Status Controller::Replay(absl::Span<const metadata::Record> records, Offs
   for (const metadata::Record& record : records) Note(record);
   upkeep_.Advance(*uncommitted_);
   NoteShutdowns();
+  NoteDefaults();
   return absl::OkStatus();
+}
+
+void Controller::NoteDefaults() {
+  defaults_due_ = MustPublishMinIsr(config_, *uncommitted_) || OffsetsNeedReplicas(config_, *uncommitted_);
 }
 
 void Controller::Note(const metadata::Record& record) {
@@ -276,6 +295,9 @@ void Controller::Note(const metadata::Record& record) {
   } else if (const auto* change = std::get_if<metadata::PartitionChangeRecord>(&record)) {
     balance_.OnChanged();
     if (change->leader && change->recovery == LeaderRecoveryState::kRecovering) ++unclean_elections_;
+    if (change->leader) reports_.Forget(change->id);
+  } else if (const auto* deletion = std::get_if<metadata::RemoveTopicRecord>(&record)) {
+    reports_.ForgetTopic(deletion->id);
   } else if (const auto* setting = std::get_if<metadata::ConfigRecord>(&record)) {
     if (setting->key == kUncleanElectionKey) upkeep_.NoteRules(*uncommitted_);
   } else if (const auto* registration = std::get_if<metadata::RegisterBrokerRecord>(&record)) {

@@ -53,6 +53,7 @@
 #include "controller/config.h"
 #include "controller/draft.h"
 #include "controller/leader_balance.h"
+#include "controller/log_recovery.h"
 #include "controller/requests.h"
 #include "controller/sessions.h"
 #include "controller/upkeep.h"
@@ -105,6 +106,7 @@ class Controller {
   absl::StatusOr<Decision<UpdateFeaturesResponse>> UpdateFeatures(const UpdateFeaturesRequest& request,
                                                                   const RequestContext& ctx);
   absl::StatusOr<Decision<BrokerGoneResponse>> BrokerGone(const BrokerGoneRequest& request, const RequestContext& ctx);
+  absl::StatusOr<Decision<ReportLogsResponse>> ReportLogs(const ReportLogsRequest& request, const RequestContext& ctx);
 
   // A heartbeat of this broker arrived at `when`, and waits for its turn: it lives.
   void Hear(NodeId broker, BrokerEpoch epoch, Instant when);
@@ -139,6 +141,7 @@ class Controller {
   void Note(const metadata::Record& record);
   void NoteBroker(NodeId id);
   void NoteShutdowns();
+  void NoteDefaults();
 
   // What the last decision would make of the uncommitted image.
   struct Prospect {
@@ -152,11 +155,13 @@ class Controller {
   Random& random_;
   Sessions sessions_;
   LeaderBalance balance_;
-  Upkeep upkeep_{config_};
+  LogReports reports_;
+  Upkeep upkeep_{config_, reports_};
   Epoch epoch_;
   MetadataImagePtr uncommitted_;
   Prospect prospect_;
   uint64_t unclean_elections_ = 0;
+  bool defaults_due_ = false;   // min.insync.replicas is to be published, or the offsets topic needs replicas
   bool may_shut_down_ = false;  // a broker in controlled shutdown has, or had, partitions to leave
 };
 

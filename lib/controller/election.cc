@@ -10,6 +10,11 @@ bool IsActive(const MetadataImage& image, NodeId broker) {
 }
 
 Election Elect(const PartitionInfo& current, const ReplicaList& isr, ElectionMode mode, Acceptable acceptable) {
+  return Elect(current, isr, {}, kNoNode, mode, acceptable);
+}
+
+Election Elect(const PartitionInfo& current, const ReplicaList& isr, const ReplicaList& elr, NodeId best_log,
+               ElectionMode mode, Acceptable acceptable) {
   auto valid = [&](NodeId replica) {
     return std::find(isr.begin(), isr.end(), replica) != isr.end() && acceptable(replica);
   };
@@ -18,7 +23,17 @@ Election Elect(const PartitionInfo& current, const ReplicaList& isr, ElectionMod
   for (NodeId replica : current.replicas) {
     if (valid(replica)) return {replica};
   }
+  for (NodeId replica : elr) {
+    if (acceptable(replica)) return {replica};
+  }
+  if (isr.empty() && elr.empty()) {
+    // A sole replica has the best log without being asked.
+    if (current.replicas.size() == 1 && acceptable(current.replicas.front()))
+      return {current.replicas.front(), false, true};
+    if (mode == ElectionMode::kRecovery && acceptable(best_log)) return {best_log, false, true};
+  }
   if (mode == ElectionMode::kUnclean) {
+    if (best_log != kNoNode && acceptable(best_log)) return {best_log, true};
     for (NodeId replica : current.replicas) {
       if (acceptable(replica)) return {replica, true};
     }

@@ -1,8 +1,8 @@
 // File: controller/election.h
 //
 // Who should lead a partition (kraft: KIP-631; unclean: KIP-106, KIP-704). A leader comes from the ISR,
-// whose members have everything that was ever acknowledged; an unclean election trades that for
-// availability and says so in its result.
+// or else from the eligible leader replicas (KIP-966): both have every committed record. Any other election may lose
+// records, and says so in its result.
 //
 // Pure functions.
 #ifndef QUORATE_CONTROLLER_ELECTION_H_
@@ -19,6 +19,7 @@ enum class ElectionMode : uint8_t {
   kOnline,     // keep the leader if it will do, else the first replica that will
   kPreferred,  // the first replica of all if it will do, else as kOnline
   kUnclean,    // as kOnline, and if nobody will, the first acceptable replica outside the ISR
+  kRecovery,   // as kOnline, and if no replica can prove that it is complete, the one with the best log
 };
 
 // May this broker lead? In general: registered, unfenced, not in controlled shutdown. Events override it
@@ -30,11 +31,15 @@ bool IsActive(const MetadataImage& image, NodeId broker);
 struct Election {
   NodeId leader = kNoNode;
   bool unclean = false;
+  bool recovered = false;  // no replica could prove that it is complete, and this one has the best log
   friend bool operator==(const Election&, const Election&) = default;
 };
 
 // `isr` is the one that the partition is going to have; `current` the partition as it is.
 Election Elect(const PartitionInfo& current, const ReplicaList& isr, ElectionMode mode, Acceptable acceptable);
+// The same with `elr`, the eligible replicas. `best_log` is the replica known to have the best log, or kNoNode.
+Election Elect(const PartitionInfo& current, const ReplicaList& isr, const ReplicaList& elr, NodeId best_log,
+               ElectionMode mode, Acceptable acceptable);
 
 }  // namespace quorate::controller
 

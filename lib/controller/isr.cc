@@ -33,7 +33,8 @@ void LeaveIsrs(const ControllerConfig& config, const absl::btree_set<NodeId>& br
       // A partition that several of them leave is changed once.
       if (*std::find_if(current.isr.begin(), current.isr.end(), leaves) != broker) return true;
       const PartitionTarget target{current.isr, unclean.ModeOf(id.topic), std::nullopt};
-      if (auto record = BuildPartitionChange(id, current, target, acceptable)) draft.Add(*std::move(record));
+      if (auto record = BuildPartitionChange(id, current, target, acceptable, RulesOf(image, id.topic)))
+        draft.Add(*std::move(record));
       return true;
     });
   }
@@ -43,10 +44,12 @@ void DropFromIsrs(const ControllerConfig& config, NodeId broker, Draft& draft) {
   const MetadataImage& image = draft.image();
   UncleanElections unclean(config, image);
   auto acceptable = [&](NodeId replica) { return replica != broker && IsActive(image, replica); };
-  image.ForEachIsrOf(broker, [&](const PartitionId& id, const PartitionInfo& current) {
-    PartitionTarget target{current.isr, unclean.ModeOf(id.topic), std::nullopt};
-    std::erase(target.isr, broker);
-    if (auto record = BuildPartitionChange(id, current, target, acceptable)) draft.Add(*std::move(record));
+  image.ForEachReplicaOf(broker, [&](const PartitionId& id, const PartitionInfo& current) {
+    if (!current.InIsr(broker) && std::find(current.elr.begin(), current.elr.end(), broker) == current.elr.end())
+      return true;
+    const PartitionTarget target{current.isr, unclean.ModeOf(id.topic), std::nullopt, broker};
+    if (auto record = BuildPartitionChange(id, current, target, acceptable, RulesOf(image, id.topic)))
+      draft.Add(*std::move(record));
     return true;
   });
 }
@@ -58,7 +61,8 @@ void ElectLeaderless(const ControllerConfig& config, NodeId broker, Draft& draft
   auto elect = [&](const PartitionId& id, const PartitionInfo& current) {
     if (current.leader != kNoNode || !current.HasReplica(broker)) return true;
     const PartitionTarget target{current.isr, unclean.ModeOf(id.topic), std::nullopt};
-    if (auto record = BuildPartitionChange(id, current, target, acceptable)) draft.Add(*std::move(record));
+    if (auto record = BuildPartitionChange(id, current, target, acceptable, RulesOf(image, id.topic)))
+      draft.Add(*std::move(record));
     return true;
   };
   if (image.leaderless_count() < image.ReplicaCount(broker)) {
@@ -160,7 +164,7 @@ absl::StatusOr<PartitionInfo> AlterOne(const AlterPartitionRequest& request,
   PartitionTarget target{{}, ElectionMode::kOnline, asked.recovery};
   for (const IsrMember& member : asked.new_isr) target.isr.push_back(member.broker);
   auto acceptable = [&](NodeId replica) { return IsActive(image, replica); };
-  auto record = BuildPartitionChange(asked.id, *current, target, acceptable);
+  auto record = BuildPartitionChange(asked.id, *current, target, acceptable, RulesOf(image, asked.id.topic));
   if (!record) return *current;
   PartitionInfo changed = metadata::Changed(*current, *record);
   draft.Add(*std::move(record));

@@ -23,8 +23,8 @@ namespace quorate::controller {
 // stays whole. Costs what they replicate.
 void LeaveIsrs(const ControllerConfig& config, const absl::btree_set<NodeId>& brokers, Draft& draft);
 
-// Takes a broker that may have lost what it acknowledged, and that is out of service, out of every ISR that has another
-// member, be that one in service or not. Costs what the broker replicates.
+// Takes a broker that may have lost what it acknowledged, and that is out of service, out of every ISR and
+// ELR. Costs what the broker replicates.
 void DropFromIsrs(const ControllerConfig& config, NodeId broker, Draft& draft);
 
 // Elects leaders for partitions that have none, now that `broker` may lead. Costs what the broker

@@ -57,8 +57,8 @@ void LeaderBalance::OnTime(Instant now, Draft& draft) {
         return false;
       }
       const PartitionInfo current = partition.Unpack();
-      auto record =
-          BuildPartitionChange({topic.id, p}, current, {current.isr, ElectionMode::kPreferred, {}}, is_active);
+      auto record = BuildPartitionChange({topic.id, p}, current, {current.isr, ElectionMode::kPreferred, {}}, is_active,
+                                         RulesOf(image, topic.id));
       if (record.has_value()) draft.Add(*std::move(record));
     }
     return true;

@@ -32,10 +32,13 @@ absl::Status NotNeeded() {
   return MakeKafkaError(wire::kElectionNotNeeded, "Leader election not needed for topic partition.");
 }
 
-absl::Status ElectOne(const PartitionId& id, const PartitionInfo& current, bool unclean, Draft& draft) {
+absl::Status ElectOne(const PartitionId& id, const PartitionInfo& current, bool unclean, const LogReports& reports,
+                      Draft& draft) {
   const MetadataImage& image = draft.image();
-  const PartitionTarget target{current.isr, unclean ? ElectionMode::kUnclean : ElectionMode::kPreferred, std::nullopt};
-  auto record = BuildPartitionChange(id, current, target, [&](NodeId replica) { return IsActive(image, replica); });
+  const PartitionTarget target{current.isr, unclean ? ElectionMode::kUnclean : ElectionMode::kPreferred, std::nullopt,
+                               kNoNode, reports.BestActive(image, id, current)};
+  auto record = BuildPartitionChange(
+      id, current, target, [&](NodeId replica) { return IsActive(image, replica); }, RulesOf(image, id.topic));
   if (record.has_value() && record->leader.has_value()) {
     draft.Add(*std::move(record));
     return absl::OkStatus();
@@ -46,7 +49,8 @@ absl::Status ElectOne(const PartitionId& id, const PartitionInfo& current, bool 
   return MakeKafkaError(wire::kPreferredLeaderNotAvailable, "The preferred leader was not available.");
 }
 
-absl::Status ElectAsked(const ElectLeadersRequest::Partition& asked, bool unclean, Draft& draft) {
+absl::Status ElectAsked(const ElectLeadersRequest::Partition& asked, bool unclean, const LogReports& reports,
+                        Draft& draft) {
   const MetadataImage& image = draft.image();
   const std::optional<TopicInfo> topic = image.FindTopic(asked.topic);
   if (!topic.has_value()) {
@@ -58,10 +62,11 @@ absl::Status ElectAsked(const ElectLeadersRequest::Partition& asked, bool unclea
                           absl::StrCat("No such partition as ", asked.topic, "-", asked.partition));
   }
   if (!IsNeeded(*current, unclean)) return NotNeeded();
-  return ElectOne({topic->id, asked.partition}, *current, unclean, draft);
+  return ElectOne({topic->id, asked.partition}, *current, unclean, reports, draft);
 }
 
-ElectLeadersResponse ElectAll(bool unclean, const ControllerConfig& config, Portion& portion, Draft& draft) {
+ElectLeadersResponse ElectAll(bool unclean, const ControllerConfig& config, const LogReports& reports, Portion& portion,
+                              Draft& draft) {
   const metadata::TopicsState& topics = draft.image().state().topics();
   ElectLeadersResponse response;
   size_t looks = config.slice_records * kLooksPerRecord;
@@ -78,14 +83,14 @@ ElectLeadersResponse ElectAll(bool unclean, const ControllerConfig& config, Port
       const metadata::PartitionState& state = topics.partitions[topic.SlotOf(id.partition)];
       if (!IsNeeded(state, unclean)) continue;
       response.partitions.push_back(
-          {std::string(topic.name.view()), id.partition, ElectOne(id, state.Unpack(), unclean, draft)});
+          {std::string(topic.name.view()), id.partition, ElectOne(id, state.Unpack(), unclean, reports, draft)});
     }
   }
   return response;
 }
 
-ElectLeadersResponse ElectListed(const ElectLeadersRequest& request, const ControllerConfig& config, Portion& portion,
-                                 Draft& draft) {
+ElectLeadersResponse ElectListed(const ElectLeadersRequest& request, const ControllerConfig& config,
+                                 const LogReports& reports, Portion& portion, Draft& draft) {
   const auto& all = *request.partitions;
   // What may be too much as a whole is decided as a whole.
   const size_t most = all.size() <= limits::kRecordsPerOperationMax ? config.slice_records : all.size();
@@ -100,7 +105,7 @@ ElectLeadersResponse ElectListed(const ElectLeadersRequest& request, const Contr
       break;
     }
     response.partitions.push_back(
-        {all[i].topic, all[i].partition, first ? ElectAsked(all[i], request.unclean, draft) : NotNeeded()});
+        {all[i].topic, all[i].partition, first ? ElectAsked(all[i], request.unclean, reports, draft) : NotNeeded()});
   }
   return response;
 }
@@ -108,9 +113,10 @@ ElectLeadersResponse ElectListed(const ElectLeadersRequest& request, const Contr
 }  // namespace
 
 absl::StatusOr<ElectLeadersResponse> ElectLeaders(const ElectLeadersRequest& request, const ControllerConfig& config,
-                                                  Portion& portion, Draft& draft) {
-  ElectLeadersResponse response = request.partitions.has_value() ? ElectListed(request, config, portion, draft)
-                                                                 : ElectAll(request.unclean, config, portion, draft);
+                                                  const LogReports& reports, Portion& portion, Draft& draft) {
+  ElectLeadersResponse response = request.partitions.has_value()
+                                      ? ElectListed(request, config, reports, portion, draft)
+                                      : ElectAll(request.unclean, config, reports, portion, draft);
   if (draft.size() > limits::kRecordsPerOperationMax) return TooManyRecords();
   return response;
 }

@@ -11,6 +11,7 @@
 #include "controller/admin_requests.h"
 #include "controller/config.h"
 #include "controller/draft.h"
+#include "controller/log_recovery.h"
 #include "controller/slice.h"
 
 namespace quorate::controller {
@@ -18,7 +19,7 @@ namespace quorate::controller {
 // Each partition succeeds or fails by itself. An error refuses the whole request: POLICY_VIOLATION, more elections than
 // one request may have.
 absl::StatusOr<ElectLeadersResponse> ElectLeaders(const ElectLeadersRequest& request, const ControllerConfig& config,
-                                                  Portion& portion, Draft& draft);
+                                                  const LogReports& reports, Portion& portion, Draft& draft);
 
 }  // namespace quorate::controller
 

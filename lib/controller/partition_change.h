@@ -9,15 +9,18 @@
 //     acknowledged, so the first that comes back may lead (fault F-B06);
 //   * a leader is written, and so the leader epoch raised, exactly when the leader changes. Shrinking or
 //     growing the ISR doesn't raise it (Kafka's rule since metadata.version 3.6-IV0);
-//   * every record raises the partition epoch; a change that changes nothing is no record.
-//
-// Reassignment (completing it is the first step of each change) and eligible leader replicas (KIP-966:
-// recomputed before the election) take their place at the start of BuildPartitionChange.
+//   * every record raises the partition epoch; a change that changes nothing is no record;
+//   * a replica that leaves an ISR which is then below min.insync.replicas is eligible to lead (KIP-966), until the ISR
+//     has that size again;
+//   * a replica that may have lost records leaves both lists, even as their last member;
+//   * a reassignment completes with the change that brings its last adding replica into the ISR.
 //
 // Pure functions.
 #ifndef QUORATE_CONTROLLER_PARTITION_CHANGE_H_
 #define QUORATE_CONTROLLER_PARTITION_CHANGE_H_
 
+#include <cstddef>
+#include <cstdint>
 #include <optional>
 
 #include "controller/election.h"
@@ -30,12 +33,26 @@ struct PartitionTarget {
   ReplicaList isr;
   ElectionMode mode = ElectionMode::kOnline;
   std::optional<LeaderRecoveryState> recovery;  // absent: as it is, unless an unclean election says otherwise
+  NodeId distrusted = kNoNode;                  // may have lost records, so it leaves the ISR and the ELR
+  NodeId best_log = kNoNode;  // for kUnclean and kRecovery: the replica with the best log, if one is known
 };
+
+// The part of the metadata that the rules depend on.
+struct PartitionRules {
+  int16_t level = 0;  // of quorate.version
+  size_t min_isr = 1;
+};
+PartitionRules RulesOf(const MetadataImage& image, const TopicId& topic);
 
 // The record that takes the partition from `current` to `target`; nullopt if it is there already.
 std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const PartitionId& id, const PartitionInfo& current,
                                                                     const PartitionTarget& target,
-                                                                    Acceptable acceptable);
+                                                                    Acceptable acceptable, const PartitionRules& rules);
+
+// The record that begins to move the partition to the replicas `target`. It keeps its present replicas until the new
+// ones are in sync. Needs kQuorateVersionElr, and at least one new replica.
+metadata::PartitionChangeRecord BeginReassignment(const PartitionId& id, const PartitionInfo& current,
+                                                  const ReplicaList& target);
 
 // `members` in the order of `replicas`, as every ISR is written.
 ReplicaList InReplicaOrder(const ReplicaList& replicas, const ReplicaList& members);

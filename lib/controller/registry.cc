@@ -167,7 +167,7 @@ absl::StatusOr<BrokerRegistrationResponse> RegisterBroker(const BrokerRegistrati
   }
   if (!keeps_its_data) {  // fault F-B03
     if (absl::Status status = draft.Settle(); !status.ok()) return status;
-    if (FitsOneSlice(config, draft.image(), {request.broker})) {
+    if (DropFitsOneSlice(config, draft.image(), request.broker)) {
       DropFromIsrs(config, request.broker, draft);
     } else if (draft.size() > 0 || !upkeep.Drop(draft.image(), request.broker)) {
       // What the draft has, if anything, is that its session is over. The next tick says the same.
@@ -234,7 +234,7 @@ absl::StatusOr<UnregisterBrokerResponse> UnregisterBroker(const UnregisterBroker
   }
   // Nobody expects it back: an ISR without it is better than one that waits for it.
   const metadata::UnregisterBrokerRecord removal{broker->id, broker->epoch};
-  if (FitsOneSlice(config, draft.image(), {removal.broker})) DropFromIsrs(config, removal.broker, draft);
+  if (DropFitsOneSlice(config, draft.image(), removal.broker)) DropFromIsrs(config, removal.broker, draft);
   draft.Add(removal);
   return UnregisterBrokerResponse{};
 }

@@ -7,6 +7,7 @@
 #ifndef QUORATE_CONTROLLER_REQUESTS_H_
 #define QUORATE_CONTROLLER_REQUESTS_H_
 
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -95,6 +96,30 @@ struct BrokerGoneRequest {
 struct BrokerGoneResponse {
   // Out of service, now or before. False: it was heard since, or registered anew; who still can't reach it looks again.
   bool fenced = false;
+};
+
+// The end of one replica's log, for elections in which no replica can prove that it is complete.
+struct ReplicaLog {
+  int32_t last_epoch = -1;  // the leader epoch of its last record; -1 if it has none
+  int64_t intact_end = 0;   // the offset of its first damaged record, or `end`
+  int64_t end = 0;
+  // The better log is the greater one.
+  friend auto operator<=>(const ReplicaLog&, const ReplicaLog&) = default;
+};
+// A broker describes its logs of partitions that have no leader, and gives up the eligibility of damaged ones.
+struct ReportLogsRequest {
+  struct Partition {
+    PartitionId id;
+    int32_t leader_epoch = -1;  // of the partition, when the log was read
+    ReplicaLog log = {};
+  };
+  NodeId broker = kNoNode;
+  BrokerEpoch epoch = kNoBrokerEpoch;
+  std::vector<Partition> partitions = {};  // at most kReportedLogsMax
+};
+inline constexpr size_t kReportedLogsMax = 500;
+struct ReportLogsResponse {
+  std::vector<std::string> log_lines;  // for the controller's own log; they aren't sent
 };
 
 struct IsrMember {

@@ -32,11 +32,24 @@ bool FitsOneSlice(const ControllerConfig& config, const MetadataImage& image, co
   return in_sync <= config.slice_records && replicas <= config.slice_records * kLooksPerRecord;
 }
 
+bool DropFitsOneSlice(const ControllerConfig& config, const MetadataImage& image, NodeId broker) {
+  if (!FitsOneSlice(config, image, {broker})) return false;
+  const TopicsState& topics = image.state().topics();
+  const metadata::Holdings* held = topics.holdings.Find(broker);
+  if (held == nullptr) return true;
+  size_t changes = held->in_isr;
+  held->replicates.ForEachFrom(0, [&](Slot slot) {
+    if (topics.partitions[slot].InElr(broker)) ++changes;
+    return changes <= config.slice_records;
+  });
+  return changes <= config.slice_records;
+}
+
 // Looks at partitions where they lie: most of them need nothing.
 class Upkeep::Look {
  public:
-  Look(const ControllerConfig& config, const MetadataImage& image)
-      : image_(image), topics_(image.state().topics()), unclean_(config, image) {
+  Look(const ControllerConfig& config, const LogReports& reports, const MetadataImage& image)
+      : image_(image), reports_(reports), topics_(image.state().topics()), unclean_(config, image) {
     image.ForEachBroker([this](const BrokerInfo& broker) {
       if (broker.active()) active_.insert(broker.id);
       return true;
@@ -79,7 +92,7 @@ class Upkeep::Look {
         }
         return false;
       case Kind::kIsDropped:
-        return partition.InIsr(sweep.broker);
+        return partition.InIsr(sweep.broker) || partition.InElr(sweep.broker);
       case Kind::kIsInSync:
         return partition.leader() != kNoNode && partition.InIsr(sweep.broker);
     }
@@ -92,13 +105,15 @@ class Upkeep::Look {
     partition.UnpackInto(current_);
     target_.isr = current_.isr;
     target_.mode = unclean_.ModeOf(id.topic);
-    if (sweep.kind == Kind::kIsDropped) std::erase(target_.isr, sweep.broker);
-    auto record =
-        BuildPartitionChange(id, current_, target_, [this](NodeId replica) { return active_.contains(replica); });
+    target_.distrusted = sweep.kind == Kind::kIsDropped ? sweep.broker : kNoNode;
+    target_.best_log = reports_.BestActive(image_, id, current_);
+    auto record = BuildPartitionChange(
+        id, current_, target_, [this](NodeId replica) { return active_.contains(replica); }, RulesOf(image_, id.topic));
     return !record.has_value() || take(slot, *std::move(record));
   }
 
-  [[maybe_unused]] const MetadataImage& image_;
+  const MetadataImage& image_;
+  const LogReports& reports_;
   const TopicsState& topics_;
   UncleanElections unclean_;
   absl::flat_hash_set<NodeId> active_;
@@ -135,7 +150,8 @@ void Upkeep::Note(const MetadataImage& image, NodeId broker) {
     return;
   }
   if (image.LeaderCount(broker) > 0) Add(Kind::kLeads, broker);
-  if (image.IsrCount(broker) > 0) Add(info == nullptr ? Kind::kIsDropped : Kind::kIsInSync, broker);
+  if (info == nullptr && image.ReplicaCount(broker) > 0) Add(Kind::kIsDropped, broker);
+  if (info != nullptr && image.IsrCount(broker) > 0) Add(Kind::kIsInSync, broker);
 }
 
 bool Upkeep::Drop(const MetadataImage& image, NodeId broker) {
@@ -171,7 +187,7 @@ void Upkeep::Decide(Draft& draft) const {
   if (sweeps_.empty() || !QUORATE_INVARIANT(draft.is_settled(), "records=", draft.size())) return;
   const size_t end = draft.size() + config_.slice_records;
   draft.Reserve(end);
-  Look(config_, draft.image()).Walk(sweeps_.front(), [&](Slot, PartitionChangeRecord record) {
+  Look(config_, reports_, draft.image()).Walk(sweeps_.front(), [&](Slot, PartitionChangeRecord record) {
     draft.Add(std::move(record));
     return draft.size() < end;
   });
@@ -179,7 +195,7 @@ void Upkeep::Decide(Draft& draft) const {
 
 void Upkeep::Advance(const MetadataImage& image) {
   if (sweeps_.empty()) return;
-  Look look(config_, image);
+  Look look(config_, reports_, image);
   while (!sweeps_.empty()) {
     Sweep& first = sweeps_.front();
     const std::optional<Slot> left = look.Walk(first, [](Slot, const PartitionChangeRecord&) { return false; });

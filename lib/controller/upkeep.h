@@ -23,6 +23,7 @@
 #include "absl/functional/function_ref.h"
 #include "controller/config.h"
 #include "controller/draft.h"
+#include "controller/log_recovery.h"
 #include "metadata/records.h"
 #include "metadata/slot_set.h"
 #include "quorate/metadata.h"
@@ -32,9 +33,12 @@ namespace quorate::controller {
 // Whether the partitions that these brokers replicate can be changed in one decision.
 bool FitsOneSlice(const ControllerConfig& config, const MetadataImage& image, const std::vector<NodeId>& brokers);
 
+// The same for taking one broker out of its ISRs and ELRs.
+bool DropFitsOneSlice(const ControllerConfig& config, const MetadataImage& image, NodeId broker);
+
 class Upkeep {
  public:
-  explicit Upkeep(const ControllerConfig& config) : config_(config) {}
+  Upkeep(const ControllerConfig& config, const LogReports& reports) : config_(config), reports_(reports) {}
 
   void Clear();
   // Whatever a former controller left.
@@ -44,8 +48,8 @@ class Upkeep {
   // The rules for electing leaders may have changed.
   void NoteRules(const MetadataImage& image);
 
-  // Takes a broker that is out of service, and may have lost what it acknowledged, out of every ISR that has another
-  // member. False: it isn't done yet; ask again.
+  // Takes a broker that is out of service, and may have lost what it acknowledged, out of every ISR and
+  // ELR. False: it isn't done yet; ask again.
   bool Drop(const MetadataImage& image, NodeId broker);
 
   // Adds the records of the next slice. The draft must be settled.
@@ -75,6 +79,7 @@ class Upkeep {
   void Remove(NodeId broker);
 
   const ControllerConfig& config_;
+  const LogReports& reports_;
   std::vector<Sweep> sweeps_;  // the most urgent one first
   absl::btree_set<NodeId> dropped_;
 };

@@ -26,6 +26,7 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
   listener.on_failed = [this](absl::Status why) { parts_.halt(std::move(why)); };
   isr_keeper_ = broker::IsrKeeper::Make(options_.id, dependencies_.clock, parts_.executor, parts_.controller,
                                         options_.broker_heartbeat_interval, dependencies_.log_sink);
+  log_reporter_ = parts_.data->MakeLogReporter(parts_.executor);
   lifecycle_ = broker::Lifecycle::Make(std::move(broker), dependencies_.clock, dependencies_.random, parts_.executor,
                                        parts_.controller, dependencies_.log_sink, std::move(listener));
 }
@@ -38,11 +39,13 @@ void BrokerRole::Start() {
 void BrokerRole::Stop() {
   lifecycle_->Stop();
   isr_keeper_->Stop();
+  log_reporter_->Stop();
 }
 
 void BrokerRole::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) {
   isr_keeper_->OnMetadata(image, delta);
   parts_.data->OnMetadata(image, delta);
+  log_reporter_->OnMetadata(image, delta);
   lifecycle_->OnMetadata(image->provenance().end);
   if (std::exchange(noted_version_, image->quorate_version()) != image->quorate_version()) {
     parts_.executor->Post([this] { TellWhoKeepsIsrs(); });
@@ -67,6 +70,7 @@ void BrokerRole::OnControllerChanged() {
 }
 
 void BrokerRole::OnBrokerStatus(const broker::LifecycleStatus& now) {
+  log_reporter_->SetBrokerEpoch(now.epoch);
   const bool leads = now.state == BrokerState::kRecovery || now.state == BrokerState::kRunning;
   if (now.epoch != kNoBrokerEpoch) parts_.data->OnRegistered(now.epoch);
   if (KafkaErrorOf(now.problem) == wire::kDuplicateBrokerRegistration) parts_.data->OnFormerLifeInTheWay();

@@ -57,6 +57,7 @@ class BrokerRole {
   const NodeOptions& options_;
   const NodeDependencies& dependencies_;
   Parts parts_;
+  std::shared_ptr<LogReporter> log_reporter_;
   std::shared_ptr<broker::Lifecycle> lifecycle_;
   std::shared_ptr<broker::IsrKeeper> isr_keeper_;
   int16_t noted_version_ = 0;  // strand only

@@ -100,8 +100,8 @@ absl::Status DataPlane::OpenJournal() {
   path_ = std::move(records->path);
   directory_ = records->id;
   journal_ = std::move(records->journal);
-  proven_epoch_ =
-      BrokerEpoch(records->had_journal ? journal_->LastBrokerEpoch().value_or(kNoBrokerEpoch.value()) : INT64_MAX);
+  // A new journal proves nothing: its disk may have been formatted with the id of one that held records.
+  proven_epoch_ = BrokerEpoch(journal_->LastBrokerEpoch().value_or(kNoBrokerEpoch.value()));
   return absl::OkStatus();
 }
 
@@ -243,6 +243,10 @@ kafka::LogDir DataPlane::DescribeDirectory() const {
   return directory;
 }
 
+std::shared_ptr<LogReporter> DataPlane::MakeLogReporter(Executor* executor) {
+  return std::make_shared<LogReporter>(given_.options->id, given_.clock, executor, journal_.get(), given_.requests);
+}
+
 broker::ConsumerChannel* DataPlane::consumers() {
   if (replica_client_ != nullptr) return replica_client_.get();
   return rpc_channel_.get();
@@ -252,7 +256,8 @@ void DataPlane::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& d
   if (replicas_ == nullptr) return;
   replicas_->OnMetadata(image, delta);
   if (watch_ != nullptr) watch_->OnMetadata(image, delta);
-  if (delta.everything || !delta.topic_configs.empty() || !delta.broker_configs.empty()) replicas_->OnSettingsChanged();
+  if (delta.everything || delta.features_changed || !delta.topic_configs.empty() || !delta.broker_configs.empty())
+    replicas_->OnSettingsChanged();
 }
 
 void DataPlane::OnRegistered(BrokerEpoch epoch) {

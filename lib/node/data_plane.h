@@ -31,6 +31,7 @@
 #include "kafka/server.h"
 #include "net/io_threads.h"
 #include "node/broker_watch.h"
+#include "node/log_reporter.h"
 #include "node/rpc_replicas.h"
 #include "quorate/node.h"
 #include "requests/requests.h"
@@ -68,9 +69,10 @@ class DataPlane {
 
   // Where records are: the first of log.dirs.
   [[nodiscard]] DirectoryId directory() const { return directory_; }
-  // The last registration of this broker, if its directory has everything that it acknowledged since (K-R6). INT64_MAX:
-  // it never acknowledged a record.
+  // The last registration of this broker, if its directory has everything that it acknowledged since (K-R6).
   [[nodiscard]] BrokerEpoch proven_epoch() const { return proven_epoch_; }
+  // For a broker only. The caller stops it before this object is destroyed.
+  std::shared_ptr<LogReporter> MakeLogReporter(Executor* executor);
 
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   void OnRegistered(BrokerEpoch epoch);

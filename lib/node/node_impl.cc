@@ -34,6 +34,9 @@ controller::ControllerConfig MakeControllerConfig(const NodeOptions& options, co
   config.unclean_leader_election_enable = options.unclean_leader_election;
   config.quorate_version_max = options.quorate_version_max;
   const auto number = [&](absl::string_view key) { return config::BrokerNumber(options.properties, key); };
+  config.min_insync_replicas =
+      static_cast<int32_t>(config::BrokerNumber(config::FileValues(options), "min.insync.replicas"));
+  config.offsets_replication_factor = options.broker.offsets_topic_replication_factor;
   config.leader_balance_interval = number("auto.leader.rebalance.enable") == 0
                                        ? absl::InfiniteDuration()
                                        : absl::Seconds(number("leader.imbalance.check.interval.seconds"));

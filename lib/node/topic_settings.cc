@@ -1,10 +1,12 @@
 #include "node/topic_settings.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <initializer_list>
 #include <optional>
 
 #include "config/topic_settings.h"
+#include "controller/min_isr.h"
 
 namespace quorate::node {
 namespace {
@@ -34,6 +36,11 @@ partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo&
       config::Resolve({&image.TopicConfigs(topic.id), &image.BrokerConfigs(broker), &image.ClusterConfigs(), &file});
   partition::Settings settings;
   settings.min_insync_replicas = now.min_insync_replicas;
+  if (image.quorate_version() >= kQuorateVersionElr) {
+    // A lower value of this broker's own would let the high watermark pass replicas that the controller holds eligible.
+    settings.min_insync_replicas =
+        std::max(now.min_insync_replicas, static_cast<int32_t>(controller::MinIsrOf(image, topic.id)));
+  }
   settings.max_message_bytes = now.max_message_bytes;
   settings.max_decompressed_message_bytes = now.max_decompressed_message_bytes;
   if (now.compression != config::CompressionType::kProducer)

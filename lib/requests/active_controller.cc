@@ -137,8 +137,23 @@ absl::Status ActiveController::Propose(absl::Span<const metadata::Record> record
                             absl::StrCat("the controller can't replay its own decision: ", replayed.message())));
   } else {
     decided_.Add(records, controller_.uncommitted());
+    LogLossyElections(records);
   }
   return absl::OkStatus();
+}
+
+void ActiveController::LogLossyElections(absl::Span<const metadata::Record> records) {
+  const metadata::PartitionChangeRecord* first = nullptr;
+  size_t count = 0;
+  for (const metadata::Record& record : records) {
+    const auto* change = std::get_if<metadata::PartitionChangeRecord>(&record);
+    if (change != nullptr && change->lossy_leader_epoch.has_value() && count++ == 0) first = change;
+  }
+  if (first == nullptr) return;
+  Log(LogLevel::kWarning, absl::StrCat("event=lossy_election partitions=", count, " first=",
+                                       controller_.uncommitted()->FindTopic(first->id.topic).value_or(TopicInfo()).name,
+                                       "-", first->id.partition, " leader=", first->leader.value_or(kNoNode).value(),
+                                       " cause=\"the leader can't prove that it has every committed record\""));
 }
 
 void ActiveController::OnProposalFailed(Epoch epoch, const absl::Status& why) {

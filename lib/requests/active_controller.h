@@ -125,6 +125,9 @@ class ActiveController {
       ArmTimer();
       return;
     }
+    if constexpr (std::is_same_v<Response, controller::ReportLogsResponse>) {
+      for (const std::string& line : decision->response.log_lines) Log(LogLevel::kWarning, line);
+    }
     if (goes_on) controller::Join(std::move(before.response), &decision->response);
     if (decision->next.has_value()) {
       const absl::Status refused = decision->records.empty()
@@ -163,6 +166,7 @@ class ActiveController {
   void OnProposalFailed(Epoch epoch, const absl::Status& why);
   void ReclaimWhenSettled();
   [[nodiscard]] Instant NextTick() const;
+  void LogLossyElections(absl::Span<const metadata::Record> records);
   void ArmTimer();
   void OnTimer();
   void LookAtVersion();

@@ -302,6 +302,53 @@ absl::StatusOr<controller::AllocateProducerIdsResponse> DecodeAllocatedIds(absl:
   return controller::AllocateProducerIdsResponse{in.first(), in.count()};
 }
 
+// ---- Reports of logs -------------------------------------------------------------------------------
+
+std::string EncodeLogReport(const controller::ReportLogsRequest& request) {
+  v1::ReportLogsRequest out;
+  out.set_broker_id(request.broker.value());
+  out.set_broker_epoch(request.epoch.value());
+  for (const controller::ReportLogsRequest::Partition& partition : request.partitions) {
+    v1::ReportLogsRequest::Partition* to = out.add_partitions();
+    UuidToWire(partition.id.topic.value(), to->mutable_topic_id());
+    to->set_partition(partition.id.partition);
+    to->set_leader_epoch(partition.leader_epoch);
+    to->set_last_epoch(partition.log.last_epoch);
+    to->set_intact_end(partition.log.intact_end);
+    to->set_end(partition.log.end);
+  }
+  return out.SerializeAsString();
+}
+
+absl::StatusOr<controller::ReportLogsRequest> DecodeLogReport(absl::string_view bytes) {
+  v1::ReportLogsRequest in;
+  if (absl::Status parsed = ParseStrictly(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status bad = CheckSender(in); !bad.ok()) return bad;
+  if (static_cast<size_t>(in.partitions_size()) > controller::kReportedLogsMax) {
+    return Invalid(absl::StrCat("a report has at most ", controller::kReportedLogsMax, " partitions"));
+  }
+  controller::ReportLogsRequest request{NodeId(in.broker_id()), BrokerEpoch(in.broker_epoch())};
+  for (const v1::ReportLogsRequest::Partition& from : in.partitions()) {
+    if (from.last_epoch() < -1 || from.intact_end() < 0 || from.intact_end() > from.end()) {
+      return Invalid("last_epoch must be -1 or more, and intact_end between 0 and end");
+    }
+    request.partitions.push_back({{TopicId(UuidFromWire(from.topic_id())), from.partition()},
+                                  from.leader_epoch(),
+                                  {from.last_epoch(), from.intact_end(), from.end()}});
+  }
+  return request;
+}
+
+std::string EncodeLogsReported(const controller::ReportLogsResponse&) {
+  return v1::ReportLogsResponse().SerializeAsString();
+}
+
+absl::StatusOr<controller::ReportLogsResponse> DecodeLogsReported(absl::string_view bytes) {
+  v1::ReportLogsResponse in;
+  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  return controller::ReportLogsResponse{};
+}
+
 // ---- A broker that is gone -------------------------------------------------------------------------
 
 std::string EncodeBrokerGone(const controller::BrokerGoneRequest& request) {

@@ -42,6 +42,11 @@ absl::StatusOr<controller::BrokerGoneRequest> DecodeBrokerGone(absl::string_view
 std::string EncodeBrokerFenced(const controller::BrokerGoneResponse& response);
 absl::StatusOr<controller::BrokerGoneResponse> DecodeBrokerFenced(absl::string_view bytes);
 
+std::string EncodeLogReport(const controller::ReportLogsRequest& request);
+absl::StatusOr<controller::ReportLogsRequest> DecodeLogReport(absl::string_view bytes);
+std::string EncodeLogsReported(const controller::ReportLogsResponse& response);
+absl::StatusOr<controller::ReportLogsResponse> DecodeLogsReported(absl::string_view bytes);
+
 }  // namespace quorate::requests
 
 #endif  // QUORATE_REQUESTS_BROKER_CODEC_H_

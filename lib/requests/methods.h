@@ -33,6 +33,7 @@ inline constexpr char kBrokerHeartbeat[] = "/quorate.v1.Controller/BrokerHeartbe
 inline constexpr char kAlterPartition[] = "/quorate.v1.Controller/AlterPartition";
 inline constexpr char kAllocateProducerIds[] = "/quorate.v1.Controller/AllocateProducerIds";
 inline constexpr char kBrokerGone[] = "/quorate.v1.Controller/BrokerGone";
+inline constexpr char kReportLogs[] = "/quorate.v1.Controller/ReportLogs";
 
 }  // namespace quorate::requests
 

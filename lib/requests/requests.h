@@ -69,6 +69,8 @@ template <>
 struct AnswerTo<controller::AllocateProducerIdsRequest> : Is<controller::AllocateProducerIdsResponse> {};
 template <>
 struct AnswerTo<controller::BrokerGoneRequest> : Is<controller::BrokerGoneResponse> {};
+template <>
+struct AnswerTo<controller::ReportLogsRequest> : Is<controller::ReportLogsResponse> {};
 // Answered by this node, from what it knows.
 template <>
 struct AnswerTo<DescribeConfigsRequest> : Is<DescribeConfigsResponse> {};

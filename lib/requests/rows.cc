@@ -119,6 +119,11 @@ Row FromLevel1(Row row) {
   row.level = [](const void*) { return int16_t{1}; };
   return row;
 }
+// Release 0.2 doesn't know it.
+Row FromLevel3(Row row) {
+  row.level = [](const void*) { return kQuorateVersionElr; };
+  return row;
+}
 Row Repeatable(Row row) {
   row.repeatable = [](const void*) { return true; };
   return row;
@@ -265,6 +270,7 @@ std::vector<Row> BrokerRows() {
   using Heartbeat = controller::BrokerHeartbeatRequest;
   using IsrChange = controller::AlterPartitionRequest;
   using Allocation = controller::AllocateProducerIdsRequest;
+  using Logs = controller::ReportLogsRequest;
   using Gone = controller::BrokerGoneRequest;
   std::vector<Row> rows = {
       OfBrokers(ByController<Registration>(kRegisterBroker,
@@ -284,6 +290,10 @@ std::vector<Row> BrokerRows() {
                                                     {&EncodeAllocateIds, &Unmarked<Allocation, &DecodeAllocateIds>,
                                                      &Alone<Allocation, &EncodeAllocatedIds>, &DecodeAllocatedIds},
                                                     &Controller::AllocateProducerIds))),
+      FromLevel3(OfBrokers(ByController<Logs>(
+          kReportLogs,
+          {&EncodeLogReport, &Unmarked<Logs, &DecodeLogReport>, &Alone<Logs, &EncodeLogsReported>, &DecodeLogsReported},
+          &Controller::ReportLogs))),
       FromLevel1(OfBrokers(ByController<Gone>(kBrokerGone,
                                               {&EncodeBrokerGone, &Unmarked<Gone, &DecodeBrokerGone>,
                                                &Alone<Gone, &EncodeBrokerFenced>, &DecodeBrokerFenced},

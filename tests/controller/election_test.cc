@@ -97,11 +97,11 @@ TEST_CASE("what a change writes") {
   SECTION("nothing, when nothing changes") {
     auto current = Partition({1, 2, 3}, {1, 2, 3}, 1);
     CHECK_FALSE(
-        BuildPartitionChange(id, current, {ReplicasOf({3, 1, 2}), {}, {}}, AcceptableAmong(ReplicasOf({1, 2, 3}))));
+        BuildPartitionChange(id, current, {ReplicasOf({3, 1, 2}), {}, {}}, AcceptableAmong(ReplicasOf({1, 2, 3})), {}));
   }
   SECTION("a shrunk ISR without a leader, so that the leader epoch stays") {
     auto record = BuildPartitionChange(id, Partition({1, 2, 3}, {1, 2, 3}, 1), {ReplicasOf({3, 1}), {}, {}},
-                                       AcceptableAmong(ReplicasOf({1, 3})));
+                                       AcceptableAmong(ReplicasOf({1, 3})), {});
     REQUIRE(record);
     CHECK(record->isr == ReplicasOf({1, 3}));
     CHECK_FALSE(record->leader);
@@ -109,21 +109,23 @@ TEST_CASE("what a change writes") {
   }
   SECTION("a new leader together with the ISR") {
     auto record = BuildPartitionChange(id, Partition({1, 2, 3}, {1, 2, 3}, 1), {ReplicasOf({2, 3}), {}, {}},
-                                       AcceptableAmong(ReplicasOf({2, 3})));
+                                       AcceptableAmong(ReplicasOf({2, 3})), {});
     REQUIRE(record);
     CHECK(record->isr == ReplicasOf({2, 3}));
     CHECK(record->leader == NodeId(2));
   }
   SECTION("F-B06: no leader, and the last ISR member kept") {
-    auto record = BuildPartitionChange(id, Partition({1, 2}, {1}, 1), {{}, {}, {}}, AcceptableAmong(ReplicasOf({2})));
+    auto record =
+        BuildPartitionChange(id, Partition({1, 2}, {1}, 1), {{}, {}, {}}, AcceptableAmong(ReplicasOf({2})), {});
     REQUIRE(record);
     CHECK_FALSE(record->isr);
     CHECK(record->leader == kNoNode);
-    CHECK_FALSE(BuildPartitionChange(id, Partition({1, 2}, {1}, -1), {{}, {}, {}}, AcceptableAmong(ReplicasOf({2}))));
+    CHECK_FALSE(
+        BuildPartitionChange(id, Partition({1, 2}, {1}, -1), {{}, {}, {}}, AcceptableAmong(ReplicasOf({2})), {}));
   }
   SECTION("F-B06: an unclean leader is alone in the ISR and has to recover") {
     auto record = BuildPartitionChange(id, Partition({1, 2}, {1}, 1), {{}, ElectionMode::kUnclean, {}},
-                                       AcceptableAmong(ReplicasOf({2})));
+                                       AcceptableAmong(ReplicasOf({2})), {});
     REQUIRE(record);
     CHECK(record->isr == ReplicasOf({2}));
     CHECK(record->leader == NodeId(2));

@@ -267,15 +267,15 @@ TEST_CASE("F-B03: a new incarnation leaves all ISRs in the batch that registers 
   cluster.Pass(absl::Seconds(8));  // 1 is silent too long, and nobody ticked yet: it is unfenced still
   auto decision = cluster.controller().RegisterBroker(Registration(1, 2), cluster.ctx());
   REQUIRE(decision.ok());
-  CHECK(decision->records.size() == 5);
-  CHECK(decision->response.epoch.value() == cluster.end().value() + 4);
+  CHECK(decision->records.size() == 6);
+  CHECK(decision->response.epoch.value() == cluster.end().value() + 5);
   cluster.Commit(decision->records);
   CHECK(cluster.At(led).isr == Nodes({2}));
   CHECK(cluster.At(led).leader == NodeId(2));
   CHECK(cluster.At(led).leader_epoch == 1);
   CHECK(cluster.At(followed).isr == Nodes({2}));
   CHECK(cluster.At(followed).partition_epoch == 1);
-  CHECK(cluster.At(alone).isr == Nodes({1}));
+  CHECK(cluster.At(alone).isr.empty());
   CHECK(cluster.At(alone).leader == kNoNode);
   cluster.Send(cluster.Beat(1));
   CHECK(cluster.At(alone).leader == NodeId(1));

@@ -205,7 +205,8 @@ TEST_CASE("a slice isn't decided on a draft whose records its image lacks", "[co
   Large large;
   large.Die(1);
   const ControllerConfig config = Large::Config();
-  Upkeep upkeep(config);
+  const LogReports reports;
+  Upkeep upkeep(config, reports);
   upkeep.Begin(large.image());
   REQUIRE(upkeep.pending());
   Draft draft(large.cluster.image(), large.image().provenance().end);

@@ -1,0 +1,155 @@
+#include "controller/log_recovery.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/container/btree_set.h"
+#include "absl/strings/str_cat.h"
+#include "controller/broker_epoch.h"
+#include "controller/partition_change.h"
+#include "metadata/version_gate.h"
+
+namespace quorate::controller {
+namespace {
+
+// One line stands for all partitions of a request, so that a million partitions don't flood the log.
+struct PartitionTally {
+  size_t count = 0;
+  std::string first;
+
+  void Add(const MetadataImage& image, const PartitionId& id, absl::string_view cause) {
+    if (count++ > 0) return;
+    first = absl::StrCat(image.FindTopic(id.topic)->name, "-", id.partition, " cause=\"", cause, "\"");
+  }
+  void AppendLine(absl::string_view event, std::vector<std::string>& lines) const {
+    if (count > 0) lines.push_back(absl::StrCat("event=", event, " partitions=", count, " first=", first));
+  }
+};
+
+std::string JoinBrokers(const ReplicaList& brokers) {
+  std::string text;
+  for (const NodeId broker : brokers) absl::StrAppend(&text, text.empty() ? "" : ",", broker.value());
+  return text;
+}
+
+// Why the partition can't be given to `best` yet; empty if it can.
+std::string RecoveryObstacle(const MetadataImage& image, const LogReports& reports, const PartitionId& id,
+                             const PartitionInfo& partition, NodeId best) {
+  if (!partition.isr.empty() || !partition.elr.empty()) {
+    ReplicaList complete = partition.isr;
+    complete.insert(complete.end(), partition.elr.begin(), partition.elr.end());
+    return absl::StrCat("it waits for one of the brokers with every committed record: ", JoinBrokers(complete));
+  }
+  const ReplicaLog* best_log = reports.Find(image, id, partition, best);
+  ReplicaList silent;
+  ReplicaList better;
+  for (const NodeId replica : partition.replicas) {
+    const ReplicaLog* log = reports.Find(image, id, partition, replica);
+    if (log == nullptr) {
+      silent.push_back(replica);
+    } else if (best_log == nullptr || *log > *best_log) {
+      better.push_back(replica);
+    }
+  }
+  if (!silent.empty()) {
+    return absl::StrCat("no replica can prove that it is complete; it waits for the logs of these brokers: ",
+                        JoinBrokers(silent));
+  }
+  if (!better.empty()) return absl::StrCat("it waits for the fenced brokers with a better log: ", JoinBrokers(better));
+  return {};
+}
+
+}  // namespace
+
+bool LogReports::Add(NodeId broker, BrokerEpoch epoch, const ReportLogsRequest::Partition& reported) {
+  const Report report{broker, epoch, reported.leader_epoch, reported.log};
+  std::vector<Report>& known = reports_[reported.id];
+  if (std::find(known.begin(), known.end(), report) != known.end()) return false;
+  std::erase_if(known, [broker](const Report& other) { return other.broker == broker; });
+  known.push_back(report);
+  return true;
+}
+
+void LogReports::ForgetTopic(const TopicId& topic) {
+  reports_.erase(reports_.lower_bound({topic, 0}), reports_.upper_bound({topic, INT32_MAX}));
+}
+
+const ReplicaLog* LogReports::Find(const MetadataImage& image, const PartitionId& id, const PartitionInfo& partition,
+                                   NodeId replica) const {
+  const auto known = reports_.find(id);
+  const BrokerInfo* broker = known == reports_.end() ? nullptr : image.FindBroker(replica);
+  if (broker == nullptr) return nullptr;
+  for (const Report& report : known->second) {
+    if (report.broker == replica && report.broker_epoch == broker->epoch &&
+        report.leader_epoch == partition.leader_epoch) {
+      return &report.log;
+    }
+  }
+  return nullptr;
+}
+
+NodeId LogReports::BestActive(const MetadataImage& image, const PartitionId& id, const PartitionInfo& partition) const {
+  NodeId best = kNoNode;
+  const ReplicaLog* best_log = nullptr;
+  for (const NodeId replica : partition.replicas) {
+    const ReplicaLog* log = Find(image, id, partition, replica);
+    if (log == nullptr || !IsActive(image, replica) || (best_log != nullptr && *log <= *best_log)) continue;
+    best = replica;
+    best_log = log;
+  }
+  return best;
+}
+
+absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, LogReports& reports, Draft& draft) {
+  const MetadataImage& image = draft.image();
+  if (absl::Status old = metadata::RequireQuorateVersion(image, kQuorateVersionElr, "Reporting logs"); !old.ok())
+    return old;
+  if (absl::Status stale = RequireBrokerEpoch(image, request.broker, request.epoch); !stale.ok()) return stale;
+  const auto is_active = [&image](NodeId replica) { return IsActive(image, replica); };
+  PartitionTally damaged;
+  PartitionTally offline;
+  PartitionTally recovered;
+  absl::btree_set<PartitionId> seen;
+  for (const ReportLogsRequest::Partition& reported : request.partitions) {
+    const PartitionId& id = reported.id;
+    const std::optional<PartitionInfo> current = image.FindPartition(id.topic, id.partition);
+    if (!current || !current->HasReplica(request.broker) || current->leader_epoch != reported.leader_epoch ||
+        !seen.insert(id).second) {
+      continue;
+    }
+    PartitionTarget target{current->isr, ElectionMode::kOnline, std::nullopt};
+    const bool is_eligible = std::find(current->elr.begin(), current->elr.end(), request.broker) != current->elr.end();
+    if (is_eligible && reported.log.intact_end < reported.log.end) {
+      target.distrusted = request.broker;
+      damaged.Add(image, id, absl::StrCat("the log of broker ", request.broker.value(), " is damaged"));
+    } else if (current->leader == kNoNode) {
+      const bool is_new = reports.Add(request.broker, request.epoch, reported);
+      target.mode = ElectionMode::kRecovery;
+      target.best_log = reports.BestActive(image, id, *current);
+      if (const std::string obstacle = RecoveryObstacle(image, reports, id, *current, target.best_log);
+          !obstacle.empty()) {
+        if (is_new) offline.Add(image, id, obstacle);
+        continue;
+      }
+      const ReplicaLog& log = *reports.Find(image, id, *current, target.best_log);
+      recovered.Add(image, id,
+                    absl::StrCat("no replica can prove that it is complete; broker ", target.best_log.value(),
+                                 " leads with the best log, whose last epoch is ", log.last_epoch,
+                                 "; records from offset ", log.intact_end, " on may be missing"));
+    } else {
+      continue;
+    }
+    if (auto record = BuildPartitionChange(id, *current, target, is_active, RulesOf(image, id.topic)))
+      draft.Add(*std::move(record));
+  }
+  ReportLogsResponse response;
+  damaged.AppendLine("replica_not_eligible", response.log_lines);
+  offline.AppendLine("partition_offline", response.log_lines);
+  recovered.AppendLine("partition_recovered", response.log_lines);
+  return response;
+}
+
+}  // namespace quorate::controller

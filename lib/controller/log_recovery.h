@@ -1,0 +1,55 @@
+// File: controller/log_recovery.h
+//
+// Elects a leader for a partition whose ISR and ELR are both empty. Once every assigned replica has reported its log
+// under its current broker epoch, the highest last epoch leads, then the highest undamaged end. Length alone would let
+// the uncommitted tail of a deposed leader win.
+//
+// Reports are in no record. Brokers repeat them while a partition has no leader, so a new controller gets them again.
+//
+// Not thread-safe; owned by the controller.
+#ifndef QUORATE_CONTROLLER_LOG_RECOVERY_H_
+#define QUORATE_CONTROLLER_LOG_RECOVERY_H_
+
+#include <cstdint>
+#include <vector>
+
+#include "absl/container/btree_map.h"
+#include "absl/status/statusor.h"
+#include "controller/draft.h"
+#include "controller/requests.h"
+#include "quorate/metadata.h"
+
+namespace quorate::controller {
+
+class LogReports {
+ public:
+  // Returns false if the same report was known.
+  bool Add(NodeId broker, BrokerEpoch epoch, const ReportLogsRequest::Partition& reported);
+  void Forget(const PartitionId& id) { reports_.erase(id); }
+  void ForgetTopic(const TopicId& topic);
+  void Clear() { reports_.clear(); }
+
+  // Null unless the replica has reported under its current broker epoch and the partition's current leader epoch.
+  [[nodiscard]] const ReplicaLog* Find(const MetadataImage& image, const PartitionId& id,
+                                       const PartitionInfo& partition, NodeId replica) const;
+  // The active replica with the best reported log; kNoNode if there is none.
+  [[nodiscard]] NodeId BestActive(const MetadataImage& image, const PartitionId& id,
+                                  const PartitionInfo& partition) const;
+
+ private:
+  struct Report {
+    NodeId broker;
+    BrokerEpoch broker_epoch;
+    int32_t leader_epoch = -1;
+    ReplicaLog log;
+    friend bool operator==(const Report&, const Report&) = default;
+  };
+
+  absl::btree_map<PartitionId, std::vector<Report>> reports_;  // at most one for each replica
+};
+
+absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, LogReports& reports, Draft& draft);
+
+}  // namespace quorate::controller
+
+#endif  // QUORATE_CONTROLLER_LOG_RECOVERY_H_

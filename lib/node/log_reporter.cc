@@ -1,0 +1,175 @@
+#include "node/log_reporter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "metadata/image_state.h"
+
+namespace quorate::node {
+namespace {
+
+constexpr absl::Duration kReportBackoffMin = absl::Milliseconds(100);
+constexpr absl::Duration kReportBackoffMax = absl::Seconds(8);
+constexpr absl::Duration kReportTimeout = absl::Seconds(5);
+
+bool NeedsLogReport(const metadata::PartitionState& partition, NodeId self) {
+  if (partition.leader() != kNoNode) return partition.InElr(self);
+  return partition.replica_count() > 1 && partition.HasReplica(self);
+}
+
+}  // namespace
+
+controller::ReplicaLog DescribeLog(const journal::PartitionState& state) {
+  controller::ReplicaLog log{-1, state.end.value(), state.end.value()};
+  // An epoch without a record doesn't count: a later leader may have committed older records that this log lacks.
+  for (const journal::EpochStart& epoch : state.epochs) {
+    if (epoch.start < state.end) log.last_epoch = epoch.epoch.value();
+  }
+  // Retention has emptied this log. It must still win against a stale replica that holds the deleted records.
+  if (log.last_epoch < 0 && state.end > Offset(0) && !state.epochs.empty())
+    log.last_epoch = state.epochs.front().epoch.value();
+  if (!state.damaged.empty()) {
+    log.intact_end = std::min(state.damaged.front().begin, state.end).value();
+  } else if (!state.damage.empty()) {
+    log.intact_end = state.start.value();
+  }
+  return log;
+}
+
+LogReporter::LogReporter(NodeId self, Clock* clock, Executor* executor, journal::Journal* journal,
+                         requests::Requests* requests)
+    : self_(self), clock_(clock), executor_(executor), journal_(journal), requests_(requests) {}
+
+void LogReporter::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) {
+  const metadata::TopicsState& topics = image->state().topics();
+  const std::lock_guard<std::mutex> lock(mutex_);
+  // A new epoch of the metadata log means a new controller, which has no reports.
+  bool changed = delta.everything || delta.features_changed || !delta.brokers.empty() ||
+                 image->provenance().epoch != image_->provenance().epoch;
+  image_ = image;
+  if (delta.everything) {
+    watched_.clear();
+    if (const metadata::Holdings* held = topics.holdings.Find(self_); held != nullptr) {
+      held->replicates.ForEachFrom(0, [&](metadata::Slot slot) {
+        if (NeedsLogReport(topics.partitions[slot], self_)) watched_.insert(topics.IdOf(topics.partitions[slot]));
+        return true;
+      });
+    }
+  }
+  for (const MetadataDelta::Topic& deleted : delta.topics_deleted) {
+    watched_.erase(watched_.lower_bound({deleted.id, 0}), watched_.upper_bound({deleted.id, INT32_MAX}));
+  }
+  const metadata::TopicState* topic = nullptr;
+  for (const PartitionId& id : delta.partitions) {
+    if (topic == nullptr || topic->id != id.topic) {
+      const std::optional<metadata::Slot> slot = topics.FindTopicSlot(id.topic);
+      topic = slot.has_value() ? &topics.topics[*slot] : nullptr;
+    }
+    if (topic != nullptr && id.partition < topic->partition_count &&
+        NeedsLogReport(topics.partitions[topic->SlotOf(id.partition)], self_)) {
+      watched_.insert(id);
+      changed = true;
+    } else {
+      watched_.erase(id);
+    }
+  }
+  if (changed) ReportSoonLocked();
+}
+
+void LogReporter::SetBrokerEpoch(BrokerEpoch epoch) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (std::exchange(epoch_, epoch) != epoch) ReportSoonLocked();
+}
+
+void LogReporter::Stop() {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (std::exchange(stopped_, true)) return;
+  if (timer_ != Executor::kNoTimer) executor_->Cancel(timer_);
+}
+
+void LogReporter::ReportSoonLocked() {
+  backoff_ = kReportBackoffMin;
+  if (!batch_.has_value()) ScheduleRoundLocked(absl::ZeroDuration());
+}
+
+void LogReporter::ScheduleRoundLocked(absl::Duration delay) {
+  if (stopped_ || watched_.empty()) return;
+  if (timer_ != Executor::kNoTimer) executor_->Cancel(timer_);
+  timer_ = executor_->PostAt(clock_->Now() + delay, [self = shared_from_this()] {
+    const std::lock_guard<std::mutex> lock(self->mutex_);
+    if (self->stopped_ || self->batch_.has_value()) return;
+    self->ReadBatchLocked(PartitionId());
+  });
+}
+
+void LogReporter::ReadBatchLocked(const PartitionId& from) {
+  batch_.reset();
+  // Each of these conditions changes only with an event that starts a new round.
+  const BrokerInfo* broker = image_->FindBroker(self_);
+  if (broker == nullptr || broker->epoch != epoch_ || image_->quorate_version() < kQuorateVersionElr) return;
+  batch_ = Batch{{self_, epoch_}, std::nullopt, 1};
+  auto at = watched_.lower_bound(from);
+  for (size_t taken = 0; at != watched_.end() && taken < controller::kReportedLogsMax; ++at, ++taken) {
+    std::optional<PartitionInfo> partition = image_->FindPartition(at->topic, at->partition);
+    if (!partition.has_value()) continue;
+    const journal::PartitionKey key{at->topic.value(), at->partition};
+    if (journal_->Has(key)) {
+      ++batch_->unread;
+      journal_->Open(
+          key, [self = shared_from_this(), id = *at, partition = *std::move(partition)](
+                   const absl::StatusOr<journal::PartitionState>& state) { self->OnLogRead(id, partition, state); });
+    } else if (partition->leader == kNoNode) {
+      batch_->request.partitions.push_back({*at, partition->leader_epoch});
+    }
+  }
+  if (at != watched_.end()) batch_->next = *at;
+  FinishReadLocked();
+}
+
+void LogReporter::OnLogRead(const PartitionId& id, const PartitionInfo& partition,
+                            const absl::StatusOr<journal::PartitionState>& state) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (stopped_) return;
+  // A log that can't be read may be the best one, so it isn't reported as empty.
+  if (state.ok()) {
+    const controller::ReplicaLog log = DescribeLog(*state);
+    if (partition.leader == kNoNode || log.intact_end < log.end)
+      batch_->request.partitions.push_back({id, partition.leader_epoch, log});
+  }
+  FinishReadLocked();
+}
+
+void LogReporter::FinishReadLocked() {
+  if (--batch_->unread == 0) executor_->Post([self = shared_from_this()] { self->Send(); });
+}
+
+void LogReporter::Send() {
+  std::unique_lock<std::mutex> lock(mutex_);
+  if (stopped_) return;
+  controller::ReportLogsRequest request = std::move(batch_->request);
+  lock.unlock();
+  if (request.partitions.empty()) return OnSent(true);
+  CallContext context;
+  context.deadline = clock_->Now() + kReportTimeout;
+  requests_->Call(std::move(request), context,
+                  [self = shared_from_this()](const absl::StatusOr<controller::ReportLogsResponse>& response) {
+                    self->OnSent(response.ok());
+                  });
+}
+
+void LogReporter::OnSent(bool ok) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (stopped_) return;
+  if (ok && batch_->next.has_value()) {
+    executor_->Post([self = shared_from_this(), next = *batch_->next] {
+      const std::lock_guard<std::mutex> again(self->mutex_);
+      if (!self->stopped_) self->ReadBatchLocked(next);
+    });
+    return;
+  }
+  batch_.reset();
+  ScheduleRoundLocked(backoff_);
+  backoff_ = std::min(backoff_ * 2, kReportBackoffMax);
+}
+
+}  // namespace quorate::node

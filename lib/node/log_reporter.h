@@ -1,0 +1,76 @@
+// File: node/log_reporter.h
+//
+// Reports this broker's logs to the active controller (controller/log_recovery.h): those of partitions without a
+// leader, and damaged ones for which this broker is an eligible leader replica. The logs are described by the journal,
+// so no dormant partition is opened.
+//
+// A round covers all such partitions, one request at a time. Rounds repeat with a backoff for as long as there are any,
+// because the controller keeps reports in memory only.
+//
+// Thread-safe. The work runs on the executor.
+#ifndef QUORATE_NODE_LOG_REPORTER_H_
+#define QUORATE_NODE_LOG_REPORTER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <optional>
+
+#include "absl/container/btree_set.h"
+#include "absl/time/time.h"
+#include "controller/requests.h"
+#include "journal/journal.h"
+#include "quorate/environment.h"
+#include "quorate/metadata.h"
+#include "requests/requests.h"
+
+namespace quorate::node {
+
+controller::ReplicaLog DescribeLog(const journal::PartitionState& state);
+
+class LogReporter : public std::enable_shared_from_this<LogReporter> {
+ public:
+  // The pointers are used until Stop has returned and the executor has finished its current task.
+  LogReporter(NodeId self, Clock* clock, Executor* executor, journal::Journal* journal, requests::Requests* requests);
+
+  void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
+  void SetBrokerEpoch(BrokerEpoch epoch);
+  void Stop();
+
+ private:
+  // The rest of a round is the watched partitions from `next` on.
+  struct Batch {
+    controller::ReportLogsRequest request;
+    std::optional<PartitionId> next;
+    size_t unread = 0;  // logs that the journal has yet to describe
+  };
+
+  void ReportSoonLocked();
+  void ScheduleRoundLocked(absl::Duration delay);
+  void ReadBatchLocked(const PartitionId& from);
+  void OnLogRead(const PartitionId& id, const PartitionInfo& partition,
+                 const absl::StatusOr<journal::PartitionState>& state);
+  void FinishReadLocked();
+  void Send();
+  void OnSent(bool ok);
+
+  const NodeId self_;
+  Clock* const clock_;
+  Executor* const executor_;
+  journal::Journal* const journal_;
+  requests::Requests* const requests_;
+
+  std::mutex mutex_;  // guards all below
+  MetadataImagePtr image_ = MetadataImage::Empty();
+  BrokerEpoch epoch_ = kNoBrokerEpoch;
+  absl::btree_set<PartitionId> watched_;  // without a leader, or with this broker in the ELR
+  std::optional<Batch> batch_;            // set during a round
+  absl::Duration backoff_;
+  Executor::TimerId timer_ = Executor::kNoTimer;
+  bool stopped_ = false;
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_NODE_LOG_REPORTER_H_

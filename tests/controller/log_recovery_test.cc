@@ -1,0 +1,232 @@
+// A leader is chosen by what it can prove: the ISR, then the ELR, then the best log of all replicas.
+#include "controller/log_recovery.h"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_join.h"
+#include "controller/cluster.h"
+#include "controller/min_isr.h"
+
+namespace quorate::controller {
+namespace {
+
+// Three brokers and a topic on all of them.
+struct ProofCluster : Cluster {
+  explicit ProofCluster(const std::string& min_isr, const ControllerConfig& config = TestConfig(),
+                        int32_t partitions = 1)
+      : Cluster(config) {
+    Start({1, 2, 3});
+    CreateTopicsRequest::Topic topic{"t", -1, -1, {}, {{"min.insync.replicas", min_isr}}};
+    for (int32_t p = 0; p < partitions; ++p) topic.assignments.push_back({p, Nodes({1, 2, 3})});
+    id = {Create(topic).id, 0};
+  }
+
+  void Stop(std::initializer_list<int> brokers) {
+    for (const int broker : brokers) {
+      Fence(broker);
+      Upkeep();
+    }
+  }
+  void Restart(int broker, bool has_proof) {
+    Pass(absl::Seconds(10));
+    image()->ForEachBroker([this](const BrokerInfo& other) {
+      if (!other.fenced) controller().Hear(other.id, other.epoch, now());
+      return true;
+    });
+    BrokerRegistrationRequest request = Registration(broker, ++incarnation);
+    if (has_proof) request.previous_epoch = image()->FindBroker(NodeId(broker))->epoch;
+    if (!Take(controller().RegisterBroker(request, ctx())).ok()) {
+      Upkeep();
+      REQUIRE(Take(controller().RegisterBroker(request, ctx())).ok());
+    }
+    REQUIRE_FALSE(Send(Beat(broker)).is_fenced);
+    Upkeep();
+  }
+  void RestartAllWithoutProof() {
+    Stop({3, 2, 1});
+    for (const int broker : {1, 2, 3}) Restart(broker, false);
+  }
+  // Returns the controller's log lines.
+  std::string Report(int broker, ReplicaLog log) {
+    const auto response =
+        Take(controller().ReportLogs({NodeId(broker), Beat(broker).epoch, {{id, At(id).leader_epoch, log}}}, ctx()));
+    REQUIRE(response.ok());
+    return absl::StrJoin(response->log_lines, "\n");
+  }
+  absl::Status Configure(const metadata::ConfigResource& resource, const std::string& key, const std::string& value) {
+    AlterConfigsRequest request;
+    auto& asked = request.resources.emplace_back();
+    asked.resource = resource;
+    auto& change = asked.changes.emplace_back();
+    change.key = key;
+    change.operation = ConfigOperation::kSet;
+    change.value = value;
+    return Take(controller().AlterConfigs(request, ctx()))->resources.at(0).status;
+  }
+
+  PartitionId id;
+  uint64_t incarnation = 1;
+};
+
+const metadata::ConfigResource kProofTopic{metadata::ConfigResourceType::kTopic, "t"};
+
+TEST_CASE("an eligible replica leads when the last member of the ISR has lost its disk") {
+  ProofCluster c("2");
+  c.set_check_each_record();
+  c.Stop({3});
+  CHECK(c.At(c.id).elr.empty());
+  c.Stop({2, 1});
+  CHECK(c.At(c.id).elr == Nodes({2}));
+  c.Restart(1, false);
+  c.Restart(3, true);
+  CHECK(c.At(c.id).isr.empty());
+  c.Report(1, {});
+  CHECK(absl::StrContains(c.Report(3, {0, 10, 10}), "every committed record: 2"));
+  CHECK(c.At(c.id).leader == kNoNode);
+  c.Restart(2, true);
+  const PartitionInfo now = c.At(c.id);
+  CHECK(now.leader == NodeId(2));
+  CHECK(now.isr == Nodes({2}));
+  CHECK(now.elr.empty());
+  CHECK(now.lossy_leader_epoch == -1);
+  CHECK(now.recovery == LeaderRecoveryState::kRecovered);
+}
+
+TEST_CASE("eligibility ends") {
+  ProofCluster c("2");
+  c.Stop({3, 2});
+  REQUIRE(c.At(c.id).elr == Nodes({2}));
+  SECTION("with a restart without proof") { c.Restart(2, false); }
+  SECTION("with the broker's removal") { REQUIRE(c.Take(c.controller().UnregisterBroker({NodeId(2)}, c.ctx())).ok()); }
+  SECTION("with a change of min.insync.replicas") {
+    REQUIRE(c.Configure(kProofTopic, "retention.ms", "1000").ok());
+    REQUIRE(c.At(c.id).elr == Nodes({2}));
+    REQUIRE(c.Configure(kProofTopic, "min.insync.replicas", "1").ok());
+  }
+  SECTION("with damage") {
+    c.Restart(2, true);
+    c.Report(2, {0, 10, 10});
+    REQUIRE(c.At(c.id).elr == Nodes({2}));
+    c.Report(2, {0, 4, 10});
+  }
+  SECTION("when the ISR has its minimum again") {
+    c.Restart(3, true);
+    const PartitionInfo now = c.At(c.id);
+    const AlterPartitionRequest::Partition grown{
+        c.id, now.leader_epoch, {{NodeId(1)}, {NodeId(3)}}, LeaderRecoveryState::kRecovered, now.partition_epoch};
+    REQUIRE(c.Take(c.controller().AlterPartition({NodeId(1), c.Beat(1).epoch, {grown}}, c.ctx())).ok());
+  }
+  CHECK(c.At(c.id).elr.empty());
+  CHECK(c.At(c.id).leader == NodeId(1));
+}
+
+TEST_CASE("min.insync.replicas of the controller's file becomes that of all brokers") {
+  ControllerConfig config = TestConfig();
+  config.min_insync_replicas = 2;
+  ProofCluster c("1", config);
+  REQUIRE(c.controller().NextDeadline() <= c.now());
+  REQUIRE(c.Take(c.controller().Tick(c.ctx())).ok());
+  CHECK(c.controller().NextDeadline() > c.now());
+  const PartitionId plain = c.CreateOn("plain", {1, 2});
+  CHECK(MinIsrOf(*c.image(), c.id.topic) == 1);
+  c.Stop({2});
+  CHECK(c.At(plain).elr == Nodes({2}));
+  CHECK_FALSE(c.Configure(metadata::ResourceOf(NodeId(1)), "min.insync.replicas", "1").ok());
+  REQUIRE(c.Configure(metadata::ResourceOf(kNoNode), "min.insync.replicas", "1").ok());
+  CHECK(c.At(plain).elr.empty());
+}
+
+TEST_CASE("without proof the best log leads once every replica has reported") {
+  ProofCluster c(GENERATE("1", "2", "3"));
+  c.RestartAllWithoutProof();
+  CHECK(absl::StrContains(c.Report(1, {3, 900, 900}), "logs of these brokers: 2,3"));
+  CHECK(c.Report(1, {3, 900, 900}).empty());
+  c.Report(2, {4, 50, 200});
+  REQUIRE(c.At(c.id).leader == kNoNode);
+  SECTION("at once") { CHECK(absl::StrContains(c.Report(3, {4, 100, 100}), "offset 100 on may be missing")); }
+  SECTION("to a new controller") {
+    c.Elect();
+    c.Report(3, {4, 100, 100});
+    c.Report(1, {3, 900, 900});
+    REQUIRE(c.At(c.id).leader == kNoNode);
+    c.Report(2, {4, 50, 200});
+  }
+  SECTION("under its current broker epoch") {
+    c.Stop({1});
+    c.Restart(1, false);
+    c.Report(3, {4, 100, 100});
+    REQUIRE(c.At(c.id).leader == kNoNode);
+    c.Report(1, {});
+  }
+  SECTION("and is in service") {
+    c.Stop({3});
+    CHECK(absl::StrContains(c.Report(3, {4, 100, 100}), "better log: 3"));
+    REQUIRE_FALSE(c.Send(c.Beat(3)).is_fenced);
+    c.Report(3, {4, 100, 100});
+  }
+  const PartitionInfo now = c.At(c.id);
+  CHECK(now.leader == NodeId(3));
+  CHECK(now.isr == Nodes({3}));
+  CHECK(now.lossy_leader_epoch == now.leader_epoch);
+}
+
+TEST_CASE("a sole replica without proof leads again, in a lossy epoch") {
+  ProofCluster c("1");
+  const PartitionId sole = c.CreateOn("sole", {1});
+  c.Stop({1});
+  c.Restart(1, false);
+  CHECK(c.At(sole).leader == NodeId(1));
+  CHECK(c.At(sole).lossy_leader_epoch == c.At(sole).leader_epoch);
+}
+
+TEST_CASE("an unclean election takes the best log that was reported") {
+  ProofCluster c("1");
+  c.Stop({3, 2, 1});
+  c.Restart(2, true);
+  c.Restart(3, true);
+  c.Report(2, {0, 10, 10});
+  c.Report(3, {0, 20, 20});
+  REQUIRE(c.At(c.id).leader == kNoNode);
+  SECTION("by the setting") {
+    REQUIRE(c.Configure(kProofTopic, "unclean.leader.election.enable", "true").ok());
+    c.Upkeep();
+  }
+  SECTION("by an operator") {
+    ElectLeadersRequest request;
+    request.unclean = true;
+    REQUIRE(c.Take(c.controller().ElectLeaders(request, c.ctx())).ok());
+  }
+  CHECK(c.At(c.id).leader == NodeId(3));
+  CHECK(c.At(c.id).lossy_leader_epoch == c.At(c.id).leader_epoch);
+}
+
+TEST_CASE("a broker without proof leaves many ELRs in slices") {
+  ControllerConfig config = TestConfig();
+  config.slice_records = 4;
+  ProofCluster c("2", config, 20);
+  c.Stop({3, 2});
+  REQUIRE(c.At({c.id.topic, 19}).elr == Nodes({2}));
+  c.TakeLargest();
+  c.Restart(2, false);
+  CHECK(c.TakeLargest() <= 4);
+  for (int32_t p = 0; p < 20; ++p) CHECK(c.At({c.id.topic, p}).elr.empty());
+}
+
+TEST_CASE("below level 3 a last member without proof doesn't lead, and no new field is written") {
+  ControllerConfig config = TestConfig();
+  config.quorate_version_max = 2;
+  ProofCluster c("2", config);
+  c.Stop({3, 2, 1});
+  c.Restart(1, false);
+  CHECK(c.At(c.id).leader == kNoNode);
+  for (const metadata::Record& record : c.log()) {
+    const auto* change = std::get_if<metadata::PartitionChangeRecord>(&record);
+    CHECK((change == nullptr || !change->is_extended()));
+  }
+}
+
+}  // namespace
+}  // namespace quorate::controller
