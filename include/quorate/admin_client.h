@@ -65,6 +65,8 @@ struct PartitionDescription {
   int32_t partition_epoch = 0;
   std::vector<NodeId> replicas;  // the preferred leader first
   std::vector<NodeId> isr;
+  // Eligible leader replicas (KIP-966). Absent below level 3 of quorate.version.
+  std::optional<std::vector<NodeId>> elr = {};
 };
 
 // `stale`, here and below: the node that answered can't reach a majority of the controllers, and shows what it knew

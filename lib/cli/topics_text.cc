@@ -38,6 +38,7 @@ Json TopicAsJson(const TopicDescription& topic, const PartitionFilter& filter) {
                               {"partitionEpoch", partition.partition_epoch},
                               {"replicas", IdsAsJson(partition.replicas)},
                               {"isr", IdsAsJson(partition.isr)}});
+    if (partition.elr.has_value()) partitions.back()["elr"] = IdsAsJson(*partition.elr);
   }
   return Json{{"name", topic.name},
               {"topicId", topic.topic_id.ToString()},
@@ -58,7 +59,7 @@ void PrintTopic(std::ostream& out, const TopicDescription& topic, const Partitio
     out << "\tTopic: " << topic.name << "\tPartition: " << partition.partition
         << "\tLeader: " << (partition.leader == kNoNode ? std::string("none") : absl::StrCat(partition.leader.value()))
         << "\tReplicas: " << JoinIds(partition.replicas) << "\tIsr: " << JoinIds(partition.isr)
-        << "\tElr: N/A\tLastKnownElr: N/A\n";
+        << "\tElr: " << (partition.elr.has_value() ? JoinIds(*partition.elr) : "N/A") << "\tLastKnownElr: N/A\n";
   }
 }
 

@@ -41,10 +41,14 @@ class RpcAdminClient final : public AdminClient {
   absl::StatusOr<std::vector<TopicDescription>> DescribeTopics(std::optional<std::vector<std::string>> names) override {
     requests::DescribeTopicsCall call;
     call.names = std::move(names);
+    call.with_elr = true;
     std::vector<TopicDescription> all;
     while (true) {
       absl::StatusOr<requests::TopicsPage> page = Decoded(
           Ask(requests::kDescribeTopics, requests::EncodeDescribeTopics(call), Effect::kNone), &requests::DecodeTopics);
+      // A server of an earlier release refuses the field.
+      if (!page.ok() && ReasonOf(page.status()) == Reason::kInvalidArgument && std::exchange(call.with_elr, false))
+        continue;
       if (!page.ok()) return page.status();
       std::move(page->topics.begin(), page->topics.end(), std::back_inserter(all));
       if (page->continue_after.empty()) return all;

@@ -44,6 +44,7 @@ absl::StatusOr<controller::UpdateFeaturesRequest> DecodeUpdateFeatures(absl::str
 struct DescribeTopicsCall {
   std::optional<std::vector<std::string>> names;  // nullopt: all, after `after`
   std::string after;
+  bool with_elr = false;
 };
 std::string EncodeDescribeTopics(const DescribeTopicsCall& call);
 absl::StatusOr<DescribeTopicsCall> DecodeDescribeTopics(absl::string_view bytes);

@@ -65,6 +65,7 @@ std::string EncodeDescribeTopics(const DescribeTopicsCall& call) {
     for (const std::string& name : *call.names) out.add_names(name);
   }
   out.set_after(call.after);
+  out.set_with_elr(call.with_elr);
   return out.SerializeAsString();
 }
 
@@ -75,6 +76,7 @@ absl::StatusOr<DescribeTopicsCall> DecodeDescribeTopics(absl::string_view bytes)
   if (in.all() && in.names_size() > 0) return Invalid("names must not be given together with all");
   DescribeTopicsCall call;
   call.after = in.after();
+  call.with_elr = in.with_elr();
   if (!in.all()) {
     call.names.emplace();
     std::set<absl::string_view> seen;
@@ -105,7 +107,7 @@ size_t ConfigsToWire(const ConfigMap& own, const config::Values& shared, v1::Top
   return bytes;
 }
 
-void ToWire(const MetadataImage& image, const TopicInfo& topic, v1::TopicState* out) {
+void ToWire(const MetadataImage& image, const TopicInfo& topic, bool with_elr, v1::TopicState* out) {
   out->set_name(topic.name.data(), topic.name.size());
   out->set_topic_id(topic.id.ToString());
   image.ForEachPartition(topic.id, [&](const PartitionId& id, const PartitionInfo& partition) {
@@ -117,6 +119,9 @@ void ToWire(const MetadataImage& image, const TopicInfo& topic, v1::TopicState* 
     to->set_partition_epoch(partition.partition_epoch);
     for (const NodeId replica : partition.replicas) to->add_replicas(replica.value());
     for (const NodeId member : partition.isr) to->add_isr(member.value());
+    if (with_elr) {
+      for (const NodeId member : partition.elr) to->add_elr(member.value());
+    }
     return true;
   });
 }
@@ -127,6 +132,7 @@ std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& c
                          const config::Values& shared) {
   v1::DescribeTopicsResponse out;
   out.set_stale(stale);
+  out.set_has_elr(call.with_elr && image.quorate_version() >= kQuorateVersionElr);
   size_t partitions = 0;
   // A topic is never cut in two. One is always taken, so that the asker gets on.
   const auto has_room = [&](const TopicInfo& topic) {
@@ -134,7 +140,7 @@ std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& c
   };
   const auto add = [&](const TopicInfo& topic) {
     v1::TopicState* to = out.add_topics();
-    ToWire(image, topic, to);
+    ToWire(image, topic, out.has_elr(), to);
     const size_t config_bytes = ConfigsToWire(image.TopicConfigs(topic.id), shared, to);
     partitions += static_cast<size_t>(topic.partition_count) + config_bytes / kPartitionBytes + 1;
   };
@@ -199,6 +205,10 @@ absl::StatusOr<TopicsPage> DecodeTopics(absl::string_view bytes) {
       description.partition_epoch = partition.partition_epoch();
       for (const int32_t replica : partition.replicas()) description.replicas.push_back(NodeId(replica));
       for (const int32_t member : partition.isr()) description.isr.push_back(NodeId(member));
+      if (in.has_elr()) {
+        description.elr.emplace();
+        for (const int32_t member : partition.elr()) description.elr->push_back(NodeId(member));
+      }
       to.partitions.push_back(std::move(description));
     }
     page.topics.push_back(std::move(to));

@@ -50,7 +50,7 @@ void ServeBrokerApis(const Backend& backend, ApiTable* table) {
   ServeUpdateFeatures(backend, table);
   ServeUnregisterBroker(backend, table);
   ServeFindCoordinator(backend, table);
-  ServeListReassignments(table);
+  ServeListReassignments(backend, table);
   ServeDescribeQuorum(backend, table);
   ServeRaftVoters(backend, table);
   if (backend.log_dirs != nullptr) ServeDescribeLogDirs(backend, table);

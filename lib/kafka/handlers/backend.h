@@ -81,7 +81,7 @@ void ServeAlterConfigs(const Backend& backend, ApiTable* table);     // and Incr
 void ServeUpdateFeatures(const Backend& backend, ApiTable* table);
 void ServeFindCoordinator(const Backend& backend, ApiTable* table);
 void ServeDescribeLogDirs(const Backend& backend, ApiTable* table);
-void ServeListReassignments(ApiTable* table);
+void ServeListReassignments(const Backend& backend, ApiTable* table);
 void ServeDescribeQuorum(const Backend& backend, ApiTable* table);
 void ServeRaftVoters(const Backend& backend, ApiTable* table);  // AddRaftVoter and RemoveRaftVoter
 // Produce, Fetch, ListOffsets, OffsetForLeaderEpoch, DeleteRecords, InitProducerId.

@@ -72,6 +72,7 @@ class Page {
     shown.offline_replicas = std::move(partition.offline);
     // Empty and not null: Java's client of 3.9 dies of null.
     shown.eligible_leader_replicas.emplace();
+    for (const NodeId replica : info.elr) shown.eligible_leader_replicas->push_back(replica.value());
     shown.last_known_elr.emplace();
   }
 

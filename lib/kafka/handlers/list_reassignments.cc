@@ -1,19 +1,73 @@
-// ListPartitionReassignments: kafka-topics --describe asks it of every broker. Partitions can't be reassigned yet, so
-// none is being reassigned.
+// ListPartitionReassignments: the partitions with adding or removing replicas. kafka-topics --describe asks for them,
+// too.
+#include <cstdint>
+#include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "kafka/handlers/backend.h"
+#include "metadata/image_state.h"
 #include "wire/messages/replicas.h"
 
 namespace quorate::kafka {
+namespace {
 
-void ServeListReassignments(ApiTable* table) {
+std::vector<int32_t> ReassignedIds(const ReplicaList& replicas) {
+  std::vector<int32_t> ids;
+  for (const NodeId replica : replicas) ids.push_back(replica.value());
+  return ids;
+}
+
+// `indexes` is null for all partitions of the topic. Unknown partitions are left out, as in Kafka.
+void AddReassignments(const MetadataImage& image, const TopicInfo& topic, const std::vector<int32_t>* indexes,
+                      wire::ListPartitionReassignmentsResponse& response) {
+  const metadata::TopicsState& topics = image.state().topics();
+  const metadata::TopicState& state = topics.topics[*topics.FindTopicSlot(topic.id)];
+  wire::ListPartitionReassignmentsResponse::OngoingTopicReassignment ongoing;
+  const auto add = [&](int32_t index) {
+    if (index < 0 || index >= state.partition_count || !topics.partitions[state.SlotOf(index)].is_reassigning()) return;
+    const PartitionInfo info = topics.partitions[state.SlotOf(index)].Unpack();
+    ongoing.partitions.push_back({index, ReassignedIds(info.replicas), ReassignedIds(info.adding_replicas),
+                                  ReassignedIds(info.removing_replicas)});
+  };
+  if (indexes == nullptr) {
+    for (int32_t index = 0; index < state.partition_count; ++index) add(index);
+  } else {
+    for (const int32_t index : *indexes) add(index);
+  }
+  if (ongoing.partitions.empty()) return;
+  ongoing.name = std::string(topic.name);
+  response.topics.push_back(std::move(ongoing));
+}
+
+wire::ListPartitionReassignmentsResponse ListReassignments(const MetadataImage& image,
+                                                           const wire::ListPartitionReassignmentsRequest& request) {
+  wire::ListPartitionReassignmentsResponse response;
+  if (!request.topics.has_value()) {
+    image.ForEachTopic([&](const TopicInfo& topic) {
+      AddReassignments(image, topic, nullptr, response);
+      return true;
+    });
+    return response;
+  }
+  for (const auto& asked : *request.topics) {
+    if (const std::optional<TopicInfo> topic = image.FindTopic(asked.name))
+      AddReassignments(image, *topic, &asked.partition_indexes, response);
+  }
+  return response;
+}
+
+}  // namespace
+
+void ServeListReassignments(const Backend& backend, ApiTable* table) {
   using wire::ListPartitionReassignmentsRequest;
   using wire::ListPartitionReassignmentsResponse;
   table->Serve<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse>(
       {.listeners = kAllListeners},
-      [](const Call&, const ListPartitionReassignmentsRequest&, Reply<ListPartitionReassignmentsResponse> reply) {
-        std::move(reply)(ListPartitionReassignmentsResponse{});
+      [requests = backend.requests](const Call&, const ListPartitionReassignmentsRequest& request,
+                                    Reply<ListPartitionReassignmentsResponse> reply) {
+        std::move(reply)(ListReassignments(*requests->Image(), request));
       });
 }
 
