@@ -172,8 +172,9 @@ void IsrProposals::SendDue() {
   round->unanswered = round->entries.size();
   for (Round::Entry& entry : round->entries) {
     entry.host->Tell([self = shared_from_this(), round, &entry](Replica& replica, Effects* out) {
-      entry.leads = replica.role() == Replica::Role::kLeader && replica.assignment().replicas.size() > 1;
       entry.proposal = replica.ProposeIsr(self->context_->clock->Now(), out);
+      entry.leads = entry.proposal.has_value() ||  // a replica without a log may resign
+                    (replica.role() == Replica::Role::kLeader && replica.assignment().replicas.size() > 1);
       if (--round->unanswered == 0) self->context_->executor->Post([self, round] { self->Send(round); });
     });
   }

@@ -49,6 +49,11 @@ class ReplicaChannel {
                      Done<wire::FetchResponse> done) = 0;
   virtual void ListOffsets(NodeId leader, std::shared_ptr<const wire::ListOffsetsRequest> request,
                            absl::Duration timeout, Done<wire::ListOffsetsResponse> done) = 0;
+  // A request without partitions that shows whether the broker responds. It should not wait behind other requests.
+  virtual void Probe(NodeId broker, std::shared_ptr<const wire::ListOffsetsRequest> request, absl::Duration timeout,
+                     Done<wire::ListOffsetsResponse> done) {
+    ListOffsets(broker, std::move(request), timeout, std::move(done));
+  }
   // Records that a producer in this process has for partitions that `leader` leads. Not with acks=0, which has no
   // answer.
   virtual void Produce(NodeId /*leader*/, std::shared_ptr<const wire::ProduceRequest> /*request*/,

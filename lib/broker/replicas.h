@@ -29,6 +29,7 @@
 #include "absl/time/time.h"
 #include "base/call_context.h"
 #include "broker/controller_channel.h"
+#include "partition/adaptive_timeout.h"
 #include "partition/settings.h"
 #include "quorate/environment.h"
 #include "quorate/log_sink.h"
@@ -79,6 +80,7 @@ struct ReplicasOptions {
   NodeId self = kNoNode;
   absl::Duration request_timeout = absl::Seconds(30);            // of requests to the controller and to other brokers
   absl::Duration replica_lag_time_max = absl::Seconds(30);       // replica.lag.time.max.ms
+  partition::SilenceBounds silence = {};                         // quorate.broker.silence.{min,max}.ms
   absl::Duration fetch_wait_max = absl::Milliseconds(500);       // replica.fetch.wait.max.ms
   absl::Duration fetch_backoff = absl::Seconds(1);               // replica.fetch.backoff.ms
   int32_t fetch_min_bytes = 1;                                   // replica.fetch.min.bytes

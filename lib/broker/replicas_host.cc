@@ -39,7 +39,8 @@ PartitionHost::PartitionHost(std::shared_ptr<HostContext> context, PartitionId i
             if (StopIfBroken()) CarryOut();
           },
           nullptr, [this] { return shared_from_this(); }),
-      replica_options_{context_->options.self, context_->options.replica_lag_time_max, min_insync_replicas},
+      replica_options_{context_->options.self, context_->options.replica_lag_time_max, min_insync_replicas,
+                       context_->options.silence},
       replica_(replica_options_) {}
 
 void PartitionHost::Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers,

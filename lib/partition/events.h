@@ -10,6 +10,7 @@
 
 #include "absl/time/time.h"
 #include "absl/types/span.h"
+#include "partition/adaptive_timeout.h"
 #include "partition/batch_info.h"
 #include "partition/epoch_list.h"
 #include "partition/followers.h"
@@ -24,6 +25,7 @@ struct ReplicaOptions {
   NodeId self = kNoNode;
   absl::Duration lag_time_max = absl::Seconds(30);
   int32_t min_insync_replicas = 1;
+  SilenceBounds silence = {};
 };
 
 // The partition as the metadata has it.

@@ -5,6 +5,14 @@
 #include "base/invariant.h"
 
 namespace quorate::partition {
+namespace {
+
+// Each return of a slow follower costs the producers another timeout.
+constexpr absl::Duration kRejoinBackoffMin = absl::Seconds(1);
+constexpr int kRejoinDoublingsMax = 6;
+constexpr absl::Duration kStallsForgottenAfter = absl::Minutes(2);
+
+}  // namespace
 
 void Followers::Reset(Instant now, const PartitionInfo& partition, NodeId self) {
   followers_.clear();
@@ -42,6 +50,11 @@ void Followers::OnFetch(Instant now, NodeId id, BrokerEpoch epoch, Offset from, 
   } else if (follower.leader_end_at_last_fetch != kNoOffset && from >= follower.leader_end_at_last_fetch) {
     follower.caught_up = std::max(follower.caught_up.value_or(follower.last_fetch), follower.last_fetch);
   }
+  if (epoch != follower.epoch && follower.epoch != kNoBrokerEpoch) {  // a new process starts without a backoff
+    follower.stalls = 0;
+    follower.rejoin_at = Instant();
+  }
+  if (from > follower.end || from >= leader_end) follower.stalled = false;
   follower.end = from;
   follower.start = start;
   follower.epoch = epoch;
@@ -52,6 +65,22 @@ void Followers::OnFetch(Instant now, NodeId id, BrokerEpoch epoch, Offset from, 
 void Followers::OnAppend(Instant now, Offset end) {
   for (Follower& follower : followers_) {
     if (follower.end == end) follower.caught_up = now;
+  }
+}
+
+void Followers::MarkBehind(NodeId id) {
+  for (Follower& follower : followers_) {
+    if (follower.id == id) follower.caught_up.reset();
+  }
+}
+
+void Followers::MarkStalled(Instant now, NodeId id) {
+  for (Follower& follower : followers_) {
+    if (follower.id != id) continue;
+    if (now - follower.rejoin_at > kStallsForgottenAfter) follower.stalls = 0;
+    follower.stalled = true;
+    follower.rejoin_at = now + kRejoinBackoffMin * (1 << follower.stalls);
+    follower.stalls = std::min(follower.stalls + 1, kRejoinDoublingsMax);
   }
 }
 

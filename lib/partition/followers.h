@@ -38,6 +38,9 @@ struct Follower {
   std::optional<Instant> caught_up;
   Offset leader_end_at_last_fetch = kNoOffset;
   Instant last_fetch;
+  bool stalled = false;  // it held up the other replicas, and has made no progress since
+  int stalls = 0;        // recent ones; each doubles the backoff
+  Instant rejoin_at;     // the end of that backoff; in the past once it is over
 
   [[nodiscard]] bool IsCaughtUp(Offset leader_end, Instant now, absl::Duration lag_time_max) const {
     return end == leader_end || (caught_up.has_value() && now - *caught_up <= lag_time_max);
@@ -54,6 +57,9 @@ class Followers {
   // The log goes on behind `end`: until now, whoever had all below it had everything. One that has nothing to fetch
   // doesn't say so again and again.
   void OnAppend(Instant now, Offset end);
+  // The follower has lost records that it had acknowledged.
+  void MarkBehind(NodeId id);
+  void MarkStalled(Instant now, NodeId id);
 
   [[nodiscard]] const Follower* Find(NodeId id) const;
   [[nodiscard]] const std::vector<Follower>& all() const { return followers_; }

@@ -39,6 +39,7 @@ void Leading::Begin(Instant now, std::optional<IsrProposal> inherited, Effects* 
   }
   const std::optional<Offset> led_before = log_.epochs().StartOf(assignment_.leader_epoch);
   epoch_start_ = led_before.value_or(log_.end());
+  last_round_end_ = log_.end();
   if (!led_before.has_value()) {
     log_.BeginEpoch(assignment_.leader_epoch, log_.end());
     epoch_durable_ = false;
@@ -71,10 +72,18 @@ void Leading::OnTime(Instant now, Effects* out) {
   committed_writes_.Expire(now, &out->finished);
   durable_writes_.Expire(now, &out->finished);
   deletions_.Expire(now, &out->finished);
+  CheckRound(now, out);
+  if (now < backoff_end_) return;
+  backoff_end_ = Instant::Infinite();
+  for (const Follower& follower : followers_.all()) {
+    if (follower.rejoin_at > now) backoff_end_ = std::min(backoff_end_, follower.rejoin_at);
+  }
+  out->isr = true;
 }
 
 Instant Leading::next_deadline() const {
-  return std::min({committed_writes_.next_deadline(), durable_writes_.next_deadline(), deletions_.next_deadline()});
+  return std::min({committed_writes_.next_deadline(), durable_writes_.next_deadline(), deletions_.next_deadline(),
+                   round_.has_value() ? round_->next_check : Instant::Infinite(), backoff_end_});
 }
 
 void Leading::CheckInvariants() const {
@@ -131,6 +140,7 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
     admission.append = true;
     log_.Append(appended, write.wall_ms);
     end = appended.end();
+    if (!round_.has_value()) TrackRound(now);
     log_.readers().Reach(ReadLimit::kEnd, FollowerLimit(), &out->wake);
   }
   if (write.acks != 0) {
@@ -166,10 +176,11 @@ bool Leading::CountsForWatermark(const Follower& follower, Instant now) const {
     }
   }
   // A follower that is about to join is waited for: under a steady load the watermark would always be ahead of it.
-  return MayJoinIsr(follower) && follower.IsCaughtUp(log_.end(), now, options_.lag_time_max);
+  return IsJoining(follower, now);
 }
 
 void Leading::AdvanceWatermark(Instant now, Effects* out) {
+  TrackRound(now);
   if (!HasMinIsr()) return;
   Offset everywhere = log_.durable();
   for (const Follower& follower : followers_.all()) {
@@ -206,11 +217,20 @@ ReadPlan Leading::PlanFollowerRead(const FollowerFetch& fetch) const {
 void Leading::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* out) {
   const ReadPlan plan = PlanFollowerRead(fetch);
   if (plan.error != 0 || plan.diverging.has_value()) return;
+  const Follower* follower = followers_.Find(fetch.replica);
+  // A follower that works through a backlog isn't stalled, as long as no producer waits for it.
+  const bool gains = round_.has_value() && !HasRound(*follower) && fetch.from > follower->end;
+  if (gains && committed_writes_.size() == 0 && Contains(assignment_.isr, fetch.replica)) {
+    round_->waited = absl::ZeroDuration();
+  }
   followers_.OnFetch(now, fetch.replica, fetch.epoch, fetch.from, fetch.start, log_.end());
   AdvanceWatermark(now, out);
   FinishDeletions(out);
-  const Follower* follower = followers_.Find(fetch.replica);
-  if (!Contains(assignment_.isr, fetch.replica) && MayJoinIsr(*follower) && follower->end >= log_.high_watermark()) {
+  if (Contains(assignment_.isr, fetch.replica)) {
+    if (fetch.from >= log_.high_watermark()) return;
+    followers_.MarkBehind(fetch.replica);  // it lacks committed records, and must not be elected
+    out->isr = true;
+  } else if (IsJoining(*follower, now) && follower->end >= log_.high_watermark()) {
     out->isr = true;
   }
 }
@@ -227,6 +247,27 @@ bool Leading::MayJoinIsr(const Follower& follower) const {
   return is_eligible && follower.end >= epoch_start_ && follower.start >= log_.durable_start();
 }
 
+// An old fetch proves nothing: below min.insync.replicas the high watermark stands still, and a follower that was
+// dropped for its silence still seems to have reached it.
+bool Leading::IsJoining(const Follower& follower, Instant now) const {
+  return MayJoinIsr(follower) && !follower.stalled && now >= follower.rejoin_at &&
+         follower.IsCaughtUp(log_.end(), now, options_.lag_time_max);
+}
+
+// The ISR without this leader; empty if it stays.
+std::vector<IsrMember> Leading::Successors(Instant now, bool resigns) const {
+  std::vector<IsrMember> successors;
+  if (!resigns && !disk_stalled_) return successors;
+  for (const Follower& follower : followers_.all()) {
+    if (Contains(assignment_.isr, follower.id) && follower.IsCaughtUp(log_.end(), now, options_.lag_time_max)) {
+      successors.push_back({follower.id, follower.epoch});
+    }
+  }
+  const bool is_early = !resigns && round_.has_value() && now - round_->began <= options_.lag_time_max;
+  if (is_early && successors.size() < EarlyIsrFloor()) successors.clear();
+  return successors;
+}
+
 std::vector<IsrMember> Leading::WantedIsr(Instant now) const {
   std::vector<IsrMember> wanted;
   for (const NodeId id : assignment_.replicas) {
@@ -235,18 +276,26 @@ std::vector<IsrMember> Leading::WantedIsr(Instant now) const {
       wanted.push_back({id, kNoBrokerEpoch});  // the leader itself
     } else if (Contains(assignment_.isr, id)) {
       if (follower->IsCaughtUp(log_.end(), now, options_.lag_time_max)) wanted.push_back({id, follower->epoch});
-    } else if (MayJoinIsr(*follower) && follower->end >= log_.high_watermark()) {
+    } else if (IsJoining(*follower, now) && follower->end >= log_.high_watermark()) {
       wanted.push_back({id, follower->epoch});
     }
+  }
+  for (const Follower& follower : followers_.all()) {
+    if (!follower.stalled || wanted.size() <= EarlyIsrFloor()) continue;
+    std::erase_if(wanted, [&](const IsrMember& member) { return member.id == follower.id; });
   }
   return wanted;
 }
 
-std::optional<IsrProposal> Leading::ProposeIsr(Instant now, Effects* out) {
+std::optional<IsrProposal> Leading::ProposeIsr(Instant now, bool resigns, Effects* out) {
   if (proposal_.has_value()) return proposal_;
   // The controller refuses a list with a broker that it has fenced, and is about to take it out itself.
   for (const Peer& peer : peers_) {
     if (Contains(assignment_.isr, peer.id) && !peer.active) return std::nullopt;
+  }
+  if (std::vector<IsrMember> successors = Successors(now, resigns); !successors.empty()) {
+    proposal_ = IsrProposal{std::move(successors), assignment_.leader_epoch, assignment_.partition_epoch};
+    return proposal_;
   }
   std::vector<IsrMember> wanted = WantedIsr(now);
   const bool same = wanted.size() == assignment_.isr.size() &&
@@ -266,7 +315,12 @@ void Leading::OnIsrAnswer(Instant now, const IsrProposal& proposal, int16_t erro
   const bool current = proposal_.has_value() && proposal_->leader_epoch == proposal.leader_epoch &&
                        proposal_->partition_epoch == proposal.partition_epoch;
   // These two say for certain that nothing was changed. After all others, 0 too, the metadata will tell (K-R23).
-  if (!current || (error != wire::kIneligibleReplica && error != wire::kOperationNotAttempted)) return;
+  const bool is_refused = error == wire::kIneligibleReplica || error == wire::kOperationNotAttempted;
+  // A controller of release 0.2 takes no resignation.
+  const bool is_too_new = error == wire::kInvalidRequest &&
+                          std::none_of(proposal.isr.begin(), proposal.isr.end(),
+                                       [this](const IsrMember& member) { return member.id == options_.self; });
+  if (!current || (!is_refused && !is_too_new)) return;
   proposal_.reset();
   AdvanceWatermark(now, out);
 }

@@ -11,6 +11,8 @@
 // finds the epoch in its log waits for the next one (K-R6). For the same reason followers get nothing of an epoch
 // before it is durable that the epoch began.
 //
+// A replica that holds up the others leaves the ISR early, the leader included (leading_stalls.cc).
+//
 // replica.h documents the events. One thread at a time.
 #ifndef QUORATE_PARTITION_LEADING_H_
 #define QUORATE_PARTITION_LEADING_H_
@@ -59,7 +61,8 @@ class Leading {
 
   [[nodiscard]] ReadPlan PlanFollowerRead(const FollowerFetch& fetch) const;
   void OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* out);
-  std::optional<IsrProposal> ProposeIsr(Instant now, Effects* out);
+  // With `resigns` the proposal lacks the leader, if another member can take over.
+  std::optional<IsrProposal> ProposeIsr(Instant now, bool resigns, Effects* out);
   void OnIsrAnswer(Instant now, const IsrProposal& proposal, int16_t error, Effects* out);
   [[nodiscard]] ReplicaList FollowersToWake() const;
 
@@ -67,11 +70,35 @@ class Leading {
   void CheckInvariants() const;
 
  private:
+  // The replication of the log up to one offset.
+  struct Round {
+    Offset end;
+    Instant began;
+    Instant next_check;
+    bool others_done = false;    // enough replicas have the records to go on without the rest
+    absl::Duration waited = {};  // since then, counted in checks
+    bool found_stall = false;
+  };
+  struct RoundProgress {
+    size_t members_done = 0;  // of the ISR
+    bool leader_lags = false;
+    bool follower_lags = false;
+  };
+
   [[nodiscard]] bool HasMinIsr() const;
   [[nodiscard]] Offset FollowerLimit() const;
   [[nodiscard]] bool CountsForWatermark(const Follower& follower, Instant now) const;
   [[nodiscard]] bool MayJoinIsr(const Follower& follower) const;
+  [[nodiscard]] bool IsJoining(const Follower& follower, Instant now) const;
   [[nodiscard]] std::vector<IsrMember> WantedIsr(Instant now) const;
+  [[nodiscard]] std::vector<IsrMember> Successors(Instant now, bool resigns) const;
+
+  // Only Kafka's timeouts take the ISR below this size.
+  [[nodiscard]] size_t EarlyIsrFloor() const;
+  [[nodiscard]] bool HasRound(const Follower& follower) const;
+  [[nodiscard]] RoundProgress ProgressOfRound(Instant now) const;
+  void TrackRound(Instant now);
+  void CheckRound(Instant now, Effects* out);
 
   const ReplicaOptions& options_;
   const PartitionInfo& assignment_;
@@ -86,6 +113,12 @@ class Leading {
   WaitingWrites committed_writes_;  // acks=all
   WaitingWrites durable_writes_;    // acks=1
   WaitingWrites deletions_;
+
+  std::optional<Round> round_;
+  Offset last_round_end_;
+  AdaptiveTimeout timeout_;
+  bool disk_stalled_ = false;                  // the followers have records that this leader's disk still lacks
+  Instant backoff_end_ = Instant::Infinite();  // the next Follower::rejoin_at that a follower waits for
 };
 
 }  // namespace quorate::partition

@@ -14,6 +14,7 @@ void Replica::Forget(ReplicaOptions options) {
   closed_with_ = 0;
   refusal_ = LastRefusal();
   inherited_.reset();
+  resigns_from_.reset();
   placement_ = Placement();
   placement_.partition.leader_epoch = -1;
   placement_.partition.partition_epoch = -1;
@@ -35,6 +36,8 @@ void Replica::OnAssignment(Instant now, const PartitionInfo& partition, std::vec
     if (open()) BeginRole(now, out);
   } else if (leading() != nullptr) {
     leading()->OnPlacement(now, out);
+  } else if (resigns_from_ == partition.leader_epoch) {
+    out->isr = true;
   }
   CheckInvariants();
 }
@@ -121,15 +124,33 @@ void Replica::OnStartDurable(Instant /*now*/, Offset start, Effects* out) {
 
 // ---- The replicas in sync ----
 
+void Replica::Resign(Instant /*now*/, Effects* out) {
+  if (assignment().leader != options_.self) return;
+  resigns_from_ = assignment().leader_epoch;
+  out->isr = true;
+}
+
 std::optional<IsrProposal> Replica::ProposeIsr(Instant now, Effects* out) {
-  if (leading() == nullptr) return std::nullopt;
-  std::optional<IsrProposal> proposal = leading()->ProposeIsr(now, out);
+  const bool resigns = resigns_from_ == assignment().leader_epoch;
+  if (leading() == nullptr) {
+    if (!resigns) return std::nullopt;
+    IsrProposal others{{}, assignment().leader_epoch, assignment().partition_epoch};
+    for (const NodeId member : assignment().isr) {
+      if (member != options_.self) others.isr.push_back({member, kNoBrokerEpoch});
+    }
+    if (others.isr.empty()) return std::nullopt;
+    return others;
+  }
+  std::optional<IsrProposal> proposal = leading()->ProposeIsr(now, resigns, out);
   CheckInvariants();
   return proposal;
 }
 
 void Replica::OnIsrAnswer(Instant now, const IsrProposal& proposal, int16_t error, Effects* out) {
   if (leading() != nullptr) leading()->OnIsrAnswer(now, proposal, error, out);
+  // A closed replica gets no metadata, so only the response ends its resignation.
+  const bool is_over = error == wire::kFencedLeaderEpoch || error == wire::kUnknownTopicId;
+  if (is_over && resigns_from_ == proposal.leader_epoch) resigns_from_.reset();
 }
 
 ReplicaList Replica::FollowersToWake() const {

@@ -67,6 +67,9 @@ class Replica {
   std::optional<IsrProposal> ProposeIsr(Instant now, Effects* out);
   // `error` is Kafka's number for this partition.
   void OnIsrAnswer(Instant now, const IsrProposal& proposal, int16_t error, Effects* out);
+  // This replica can't serve. For the rest of this leader epoch it proposes an ISR without itself whenever another
+  // member can take over. Needs no open log; does nothing unless the metadata name it the leader. Forget undoes it.
+  void Resign(Instant now, Effects* out);
   // Before the log is open: this was proposed while the partition was dormant, and counts like the replica's own.
   void InheritProposal(IsrProposal proposal) { inherited_ = std::move(proposal); }
   // Followers in service that may not know that the partition is in use: they haven't fetched from this leader in their
@@ -132,6 +135,7 @@ class Replica {
   LogState log_;
   int16_t closed_with_ = 0;
   LastRefusal refusal_;
+  std::optional<int32_t> resigns_from_;                    // a leader epoch
   std::optional<IsrProposal> inherited_;                   // until it leads
   std::variant<std::monostate, Leading, Following> role_;  // in the order of Role
 };

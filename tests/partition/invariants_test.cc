@@ -76,13 +76,13 @@ TEST_CASE("a leader notices when its log or its placement changes behind its bac
     CHECK(Breaks("epoch_start_ <= log_.end()", check));
   }
   SECTION("a proposal for old metadata") {
-    REQUIRE(leading.ProposeIsr(late, &one.out).has_value());
+    REQUIRE(leading.ProposeIsr(late, /*resigns=*/false, &one.out).has_value());
     ++info.partition_epoch;
     CHECK(Breaks("proposal_->partition_epoch ==", check));
   }
   SECTION("no replica of its own") {
     info.replicas = {NodeId(2)};
-    CHECK(Breaks("!wanted.empty()", [&] { leading.ProposeIsr(late, &one.out); }));
+    CHECK(Breaks("!wanted.empty()", [&] { leading.ProposeIsr(late, /*resigns=*/false, &one.out); }));
   }
 }
 

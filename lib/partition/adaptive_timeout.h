@@ -1,0 +1,56 @@
+// File: partition/adaptive_timeout.h
+//
+// A failure-detection timeout that follows recent latencies: the lower bound plus twice the highest recent latency, at
+// most the upper bound. A peak halves every five seconds, so a busy cluster gets more time and a calm one fails over
+// quickly.
+//
+// A value; one thread at a time.
+#ifndef QUORATE_PARTITION_ADAPTIVE_TIMEOUT_H_
+#define QUORATE_PARTITION_ADAPTIVE_TIMEOUT_H_
+
+#include <algorithm>
+#include <cstdint>
+
+#include "absl/time/time.h"
+#include "quorate/environment.h"
+
+namespace quorate::partition {
+
+struct SilenceBounds {
+  absl::Duration min = absl::InfiniteDuration();  // infinite: only Kafka's timeouts apply
+  absl::Duration max = absl::InfiniteDuration();  // wins if it is below `min`
+
+  [[nodiscard]] bool enabled() const { return min != absl::InfiniteDuration(); }
+  // Detectors count silence in checks, not by the clock: a pause of the observer then counts as one interval.
+  [[nodiscard]] absl::Duration check_interval() const {
+    return std::clamp(std::min(min, max) / 4, absl::Milliseconds(10), absl::Milliseconds(250));
+  }
+};
+
+class AdaptiveTimeout {
+ public:
+  void Observe(Instant now, absl::Duration latency) {
+    if (latency < Peak(now)) return;
+    peak_ = latency;
+    peak_at_ = now;
+  }
+
+  [[nodiscard]] absl::Duration Get(Instant now, const SilenceBounds& bounds) const {
+    return std::min(bounds.min + 2 * Peak(now), bounds.max);
+  }
+
+ private:
+  static constexpr absl::Duration kHalfLife = absl::Seconds(5);
+
+  [[nodiscard]] absl::Duration Peak(Instant now) const {
+    if (now - peak_at_ < kHalfLife) return peak_;
+    return peak_ / (int64_t{1} << std::min<int64_t>((now - peak_at_) / kHalfLife, 32));
+  }
+
+  absl::Duration peak_;
+  Instant peak_at_;
+};
+
+}  // namespace quorate::partition
+
+#endif  // QUORATE_PARTITION_ADAPTIVE_TIMEOUT_H_

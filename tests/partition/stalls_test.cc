@@ -1,0 +1,183 @@
+// A leader finds the replica that holds up the others, be it a follower or itself.
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "partition/replica.h"
+#include "support/catch.h"
+#include "wire/errors.h"
+
+namespace quorate::partition {
+namespace {
+
+using Ids = std::vector<int>;
+
+// Broker 1 leads the replicas 1, 2 and 3. Proposals take effect at once.
+struct LeaderOfThree {
+  explicit LeaderOfThree(int32_t min_isr = 1)
+      : replica({NodeId(1), absl::Seconds(30), min_isr, {absl::Milliseconds(750), absl::Seconds(5)}}) {
+    info.replicas = info.isr = {NodeId(1), NodeId(2), NodeId(3)};
+    info.leader = NodeId(1);
+    info.leader_epoch = info.partition_epoch = 0;
+    replica.OnOpened(now, StoredLog(), &effects);
+    Assign();
+    replica.OnEpochDurable(now, 0, &effects);
+    Catch({2, 3});
+  }
+
+  void Assign() {
+    replica.OnAssignment(now, info, {{NodeId(2), BrokerEpoch(2), true}, {NodeId(3), BrokerEpoch(3), true}}, &effects);
+  }
+  void Append(int16_t acks = -1) {
+    BatchInfo batch;
+    batch.last_delta = 0;
+    REQUIRE(replica.Append(now, batch, {.token = ++token, .acks = acks}, &effects).append);
+  }
+  void Fetch(int id, Offset from) {
+    replica.OnFollowerFetch(now, {NodeId(id), BrokerEpoch(id), from, Offset(0), 0, from > Offset(0) ? 0 : -1},
+                            &effects);
+  }
+  // These replicas have the whole log on their disks.
+  void Catch(const Ids& ids) {
+    for (const int id : ids) id == 1 ? replica.OnDurable(now, replica.end(), &effects) : Fetch(id, replica.end());
+  }
+  // Returns the ISR afterwards. Like its host, it asks for a proposal only when the effects say so.
+  Ids Pass(absl::Duration time) {
+    const Instant end = now + time;
+    for (Decide(); replica.next_deadline() <= end; Decide()) {
+      now = std::max(now, replica.next_deadline());
+      replica.OnTime(now, &effects);
+    }
+    now = end;
+    Ids isr;
+    for (const NodeId id : info.isr) isr.push_back(id.value());
+    return isr;
+  }
+  void Decide() {
+    if (!std::exchange(effects.isr, false)) return;
+    const std::optional<IsrProposal> proposal = replica.ProposeIsr(now, &effects);
+    if (!proposal.has_value()) return;
+    info.isr.clear();
+    for (const IsrMember& member : proposal->isr) info.isr.push_back(member.id);
+    ++info.partition_epoch;
+    if (!Contains(info.isr, info.leader)) {
+      info.leader = info.isr.front();
+      ++info.leader_epoch;
+    }
+    Assign();
+  }
+
+  Instant now = Instant() + absl::Hours(1);
+  PartitionInfo info;
+  Replica replica;
+  Effects effects;
+  uint64_t token = 0;
+};
+
+TEST_CASE("a stalled follower is dropped within a second, and rejoins after a growing backoff", "[stalls]") {
+  LeaderOfThree leader;
+  for (const int backoff : {1, 2, 4}) {
+    leader.Append();
+    leader.Catch({1, 2});
+    CHECK(leader.Pass(absl::Milliseconds(700)) == Ids{1, 2, 3});
+    CHECK(leader.Pass(absl::Milliseconds(100)) == Ids{1, 2});
+    CHECK(leader.replica.high_watermark() == leader.replica.end());
+    leader.Catch({3});
+    CHECK(leader.Pass(absl::Seconds(backoff) - absl::Milliseconds(100)) == Ids{1, 2});
+    CHECK(leader.Pass(absl::Milliseconds(100)) == Ids{1, 2, 3});
+  }
+  CHECK(leader.replica.next_deadline() == Instant::Infinite());  // idle: no timer
+}
+
+TEST_CASE("a leader whose disk hangs hands over within a second", "[stalls]") {
+  LeaderOfThree leader;
+  leader.Append(GENERATE(int16_t{-1}, int16_t{1}));
+  leader.Catch({2, 3});
+  CHECK(leader.Pass(absl::Seconds(1)) == Ids{2, 3});
+}
+
+TEST_CASE("nobody leaves early when too few replicas would remain", "[stalls]") {
+  const auto [min_isr, healthy] = GENERATE(std::pair(1, Ids{}), std::pair(1, Ids{1}), std::pair(1, Ids{2}),
+                                           std::pair(3, Ids{1, 2}), std::pair(3, Ids{2, 3}));
+  LeaderOfThree leader(min_isr);
+  leader.Append();
+  leader.Catch(healthy);
+  CHECK(leader.Pass(absl::Seconds(29)) == Ids{1, 2, 3});
+}
+
+TEST_CASE("below the floor a leader whose disk hangs hands over after Kafka's lag timeout", "[stalls]") {
+  LeaderOfThree leader(3);
+  leader.Append();
+  leader.Catch({2, 3});
+  CHECK(leader.Pass(absl::Seconds(31)) == Ids{2, 3});
+}
+
+TEST_CASE("a busy partition keeps its ISR", "[stalls]") {
+  LeaderOfThree leader;
+  SECTION("the leader itself was paused") {
+    leader.Append();
+    leader.Catch({1, 2});
+    leader.now = leader.now + absl::Seconds(10);
+    CHECK(leader.Pass(absl::Milliseconds(300)) == Ids{1, 2, 3});
+  }
+  SECTION("all replicas are slow, and one more so") {
+    leader.Append();
+    leader.Pass(absl::Seconds(1));
+    leader.Catch({1, 2});
+    CHECK(leader.Pass(absl::Seconds(2)) == Ids{1, 2, 3});
+  }
+  SECTION("a follower works through a backlog for which no producer waits") {
+    leader.Append(1);
+    for (int i = 0; i < 10; ++i) leader.Append(1);
+    leader.Catch({1, 2});
+    for (int64_t from = 1; from <= 8; ++from) {
+      CHECK(leader.Pass(absl::Seconds(3)) == Ids{1, 2, 3});
+      leader.Fetch(3, Offset(from));
+    }
+  }
+}
+
+TEST_CASE("followers that were dropped for silence don't rejoin without a fetch", "[stalls]") {
+  LeaderOfThree leader(2);
+  leader.Append();
+  leader.Catch({1});
+  leader.Pass(absl::Seconds(31));
+  for (int i = 0; i < 3; ++i) {
+    leader.effects.isr = true;  // the periodic check for lag
+    CHECK(leader.Pass(absl::Seconds(1)) == Ids{1});
+  }
+  leader.Catch({2});
+  CHECK(leader.Pass(absl::ZeroDuration()) == Ids{1, 2});
+}
+
+TEST_CASE("a member that fetches below the high watermark leaves the ISR at once", "[stalls]") {
+  LeaderOfThree leader;
+  leader.Append();
+  leader.Catch({1, 2, 3});
+  leader.Pass(absl::ZeroDuration());
+  leader.Fetch(3, Offset(0));
+  CHECK(leader.Pass(absl::ZeroDuration()) == Ids{1, 2});
+}
+
+TEST_CASE("a leader resigns with or without a log, once another member can take over", "[stalls]") {
+  LeaderOfThree leader;
+  SECTION("its log is closed") {
+    leader.replica.Close(wire::kKafkaStorageError, &leader.effects);
+    leader.replica.Resign(leader.now, &leader.effects);
+    CHECK(leader.Pass(absl::ZeroDuration()) == Ids{2, 3});
+  }
+  SECTION("it is the only member at first") {
+    leader.Append();
+    leader.Catch({1});
+    leader.Pass(absl::Seconds(31));
+    leader.replica.Resign(leader.now, &leader.effects);
+    CHECK(leader.Pass(absl::Seconds(1)) == Ids{1});
+    leader.Catch({3});
+    CHECK(leader.Pass(absl::ZeroDuration()) == Ids{1, 3});
+    CHECK(leader.Pass(absl::ZeroDuration()) == Ids{3});
+  }
+}
+
+}  // namespace
+}  // namespace quorate::partition
