@@ -33,7 +33,7 @@ struct Work {
 };
 
 std::string StateOf(const BrokerDescription& broker) {
-  if (broker.in_controlled_shutdown) return "shutting down";
+  if (broker.in_controlled_shutdown && !broker.fenced) return "shutting down";
   return broker.fenced ? "fenced" : "running";
 }
 

@@ -4,4 +4,5 @@ quorate_room(controller
           leader_elections.cc new_partitions.cc partition_change.cc placement.cc producer_ids.cc registration_check.cc
           registry.cc sessions.cc topic_name.cc topics.cc unclean_elections.cc upkeep.cc version.cc
           log_recovery.cc min_isr.cc offsets_replicas.cc
+          broker_gone.cc suspicions.cc
   DEPENDS quorate::config quorate::metadata quorate::wire)

@@ -27,6 +27,7 @@ struct ControllerConfig {
   int16_t bootstrap_metadata_version = kMetadataVersionMax;  // of a new cluster
   int16_t quorate_version_max = kQuorateVersionMax;          // quorate.version.max: it is raised no further
   size_t slice_records = 500;                                // of partitions, in one decision (controller/slice.h)
+  NodeId self = kNoNode;  // node.id: a broker in the same process is no second witness
 };
 
 }  // namespace quorate::controller

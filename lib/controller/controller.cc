@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "controller/broker_gone.h"
 #include "controller/configs.h"
 #include "controller/errors.h"
 #include "controller/features.h"
@@ -58,6 +59,7 @@ Controller::Controller(ControllerConfig config, Random& random)
 void Controller::Claim(MetadataImagePtr committed, Epoch epoch, Instant now) {
   uncommitted_ = std::move(committed);
   epoch_ = epoch;
+  suspicions_.Clear();
   balance_.Begin(now);
   sessions_.Clear();
   uncommitted_->ForEachBroker([&](const BrokerInfo& broker) {
@@ -146,7 +148,8 @@ absl::StatusOr<Decision<UnregisterBrokerResponse>> Controller::UnregisterBroker(
 absl::StatusOr<Decision<AlterPartitionResponse>> Controller::AlterPartition(const AlterPartitionRequest& request,
                                                                             const RequestContext& ctx) {
   return Make<AlterPartitionResponse>(ctx, [&](Draft& draft, Portion& portion) {
-    absl::StatusOr<AlterPartitionResponse> response = controller::AlterPartition(request, config_, portion, draft);
+    absl::StatusOr<AlterPartitionResponse> response =
+        controller::AlterPartition(request, config_, ctx.now, suspicions_, portion, draft);
     if (response.ok()) response->controller_epoch = epoch_;
     return response;
   });
@@ -207,8 +210,9 @@ absl::StatusOr<Decision<UpdateFeaturesResponse>> Controller::UpdateFeatures(cons
 
 absl::StatusOr<Decision<BrokerGoneResponse>> Controller::BrokerGone(const BrokerGoneRequest& request,
                                                                     const RequestContext& ctx) {
-  return Make<BrokerGoneResponse>(
-      ctx, [&](Draft& draft) { return controller::BrokerGone(request, config_, ctx.now, sessions_, draft); });
+  return Make<BrokerGoneResponse>(ctx, [&](Draft& draft) {
+    return controller::BrokerGone(request, config_, ctx.now, sessions_, suspicions_, draft);
+  });
 }
 
 absl::StatusOr<Decision<ReportLogsResponse>> Controller::ReportLogs(const ReportLogsRequest& request,
@@ -242,7 +246,7 @@ absl::StatusOr<Decision<TickResponse>> Controller::Tick(const RequestContext& ct
         AddOffsetsReplicas(config_, draft);
         PublishMinIsr(config_, draft);
       }
-      if (draft.size() == 0) balance_.OnTime(ctx.now, draft);
+      if (draft.size() == 0) balance_.OnTime(ctx.now, suspicions_, draft);
       return response;
     }
     if (absl::Status status = draft.Settle(); !status.ok()) return status;
@@ -314,6 +318,7 @@ void Controller::NoteBroker(NodeId id) {
   const BrokerInfo* broker = uncommitted_->FindBroker(id);
   if (broker == nullptr) {
     sessions_.Forget(id);
+    suspicions_.Forget(id);
   } else if (broker->fenced) {
     sessions_.Untrack(id);
   } else {

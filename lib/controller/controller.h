@@ -56,6 +56,7 @@
 #include "controller/log_recovery.h"
 #include "controller/requests.h"
 #include "controller/sessions.h"
+#include "controller/suspicions.h"
 #include "controller/upkeep.h"
 #include "metadata/records.h"
 #include "quorate/environment.h"
@@ -154,6 +155,7 @@ class Controller {
   const ControllerConfig config_;
   Random& random_;
   Sessions sessions_;
+  Suspicions suspicions_{config_.leader_balance_interval};
   LeaderBalance balance_;
   LogReports reports_;
   Upkeep upkeep_{config_, reports_};

@@ -102,7 +102,8 @@ absl::Status CheckVersion(const AlterPartitionRequest& request, const AlterParti
 }
 
 absl::Status CheckMembers(const AlterPartitionRequest::Partition& asked, const PartitionInfo& current,
-                          const MetadataImage& image, const std::string& name) {
+                          const MetadataImage& image, Instant now, const Suspicions& suspicions,
+                          const std::string& name) {
   ReplicaList seen;
   for (const IsrMember& member : asked.new_isr) {
     const bool doubled = std::find(seen.begin(), seen.end(), member.broker) != seen.end();
@@ -113,9 +114,13 @@ absl::Status CheckMembers(const AlterPartitionRequest::Partition& asked, const P
     }
     seen.push_back(member.broker);
   }
-  if (std::find(seen.begin(), seen.end(), current.leader) == seen.end()) {
-    return MakeKafkaError(kInvalidRequest, absl::StrCat("The new ISR of ", name, " lacks its leader, broker ",
-                                                        current.leader.value(), "."));
+  const bool resigns = std::find(seen.begin(), seen.end(), current.leader) == seen.end();
+  // Only a member of the ISR is known to have all committed records.
+  if (resigns &&
+      (seen.empty() || !std::all_of(seen.begin(), seen.end(), [&](NodeId id) { return current.InIsr(id); }))) {
+    return MakeKafkaError(kInvalidRequest,
+                          absl::StrCat("The new ISR of ", name, " lacks its leader, broker ", current.leader.value(),
+                                       ", and isn't a part of the present one."));
   }
   if (asked.recovery == LeaderRecoveryState::kRecovering) {
     if (asked.new_isr.size() > 1) {
@@ -139,6 +144,8 @@ absl::Status CheckMembers(const AlterPartitionRequest::Partition& asked, const P
       why = "is fenced";
     } else if (member.epoch != kNoBrokerEpoch && member.epoch != broker->epoch) {
       why = "was registered anew since";
+    } else if ((resigns || !current.InIsr(member.broker)) && suspicions.IsSuspect(*broker, now)) {
+      why = "can't be reached by two other brokers";
     }
     if (!why.empty()) {
       return MakeKafkaError(kIneligibleReplica, absl::StrCat("Broker ", member.broker.value(),
@@ -149,7 +156,8 @@ absl::Status CheckMembers(const AlterPartitionRequest::Partition& asked, const P
 }
 
 absl::StatusOr<PartitionInfo> AlterOne(const AlterPartitionRequest& request,
-                                       const AlterPartitionRequest::Partition& asked, Draft& draft) {
+                                       const AlterPartitionRequest::Partition& asked, Instant now,
+                                       Suspicions& suspicions, Draft& draft) {
   const MetadataImage& image = draft.image();
   if (!image.FindTopic(asked.id.topic)) {
     return MakeKafkaError(kUnknownTopicId,
@@ -159,13 +167,15 @@ absl::StatusOr<PartitionInfo> AlterOne(const AlterPartitionRequest& request,
   const std::optional<PartitionInfo> current = image.FindPartition(asked.id.topic, asked.id.partition);
   if (!current) return MakeKafkaError(kUnknownTopicOrPartition, absl::StrCat("There is no ", name, "."));
   if (absl::Status status = CheckVersion(request, asked, *current, name); !status.ok()) return status;
-  if (absl::Status status = CheckMembers(asked, *current, image, name); !status.ok()) return status;
+  if (absl::Status status = CheckMembers(asked, *current, image, now, suspicions, name); !status.ok()) return status;
 
   PartitionTarget target{{}, ElectionMode::kOnline, asked.recovery};
   for (const IsrMember& member : asked.new_isr) target.isr.push_back(member.broker);
   auto acceptable = [&](NodeId replica) { return IsActive(image, replica); };
   auto record = BuildPartitionChange(asked.id, *current, target, acceptable, RulesOf(image, asked.id.topic));
   if (!record) return *current;
+  const bool resigns = std::find(target.isr.begin(), target.isr.end(), request.broker) == target.isr.end();
+  if (resigns) suspicions.Penalize(*image.FindBroker(request.broker), now);
   PartitionInfo changed = metadata::Changed(*current, *record);
   draft.Add(*std::move(record));
   return changed;
@@ -174,7 +184,8 @@ absl::StatusOr<PartitionInfo> AlterOne(const AlterPartitionRequest& request,
 }  // namespace
 
 absl::StatusOr<AlterPartitionResponse> AlterPartition(const AlterPartitionRequest& request,
-                                                      const ControllerConfig& config, Portion& portion, Draft& draft) {
+                                                      const ControllerConfig& config, Instant now,
+                                                      Suspicions& suspicions, Portion& portion, Draft& draft) {
   if (absl::Status stale = RequireBrokerEpoch(draft.image(), request.broker, request.epoch); !stale.ok()) return stale;
   AlterPartitionResponse response;
   absl::btree_set<PartitionId> seen;
@@ -187,7 +198,7 @@ absl::StatusOr<AlterPartitionResponse> AlterPartition(const AlterPartitionReques
     if (!seen.insert(asked.id).second) {  // rests on what came of the first
       if (absl::Status status = draft.Settle(); !status.ok()) return status;
     }
-    absl::StatusOr<PartitionInfo> result = AlterOne(request, asked, draft);
+    absl::StatusOr<PartitionInfo> result = AlterOne(request, asked, now, suspicions, draft);
     AlterPartitionResponse::Partition answer{asked.id, result.status(), {}};
     if (result.ok()) answer.info = *std::move(result);
     response.partitions.push_back(std::move(answer));

@@ -15,6 +15,7 @@
 #include "controller/draft.h"
 #include "controller/requests.h"
 #include "controller/slice.h"
+#include "controller/suspicions.h"
 
 namespace quorate::controller {
 
@@ -33,8 +34,10 @@ void ElectLeaderless(const ControllerConfig& config, NodeId broker, Draft& draft
 
 // A leader's request. An error refuses all of it; the response has a status for each partition, and the
 // draft the records of those that are well.
+// A leader resigns with an ISR that lacks it; another member then leads.
 absl::StatusOr<AlterPartitionResponse> AlterPartition(const AlterPartitionRequest& request,
-                                                      const ControllerConfig& config, Portion& portion, Draft& draft);
+                                                      const ControllerConfig& config, Instant now,
+                                                      Suspicions& suspicions, Portion& portion, Draft& draft);
 
 }  // namespace quorate::controller
 

@@ -28,7 +28,7 @@ void LeaderBalance::Begin(Instant now) {
   at_.reset();
 }
 
-void LeaderBalance::OnTime(Instant now, Draft& draft) {
+void LeaderBalance::OnTime(Instant now, const Suspicions& suspicions, Draft& draft) {
   if (now < due_) return;
   if (!at_.has_value()) {
     due_ = now + interval_;
@@ -52,6 +52,11 @@ void LeaderBalance::OnTime(Instant now, Draft& draft) {
     for (int32_t p = 0; p < state.partition_count; ++p) {
       const metadata::PartitionState& partition = topics.partitions[state.SlotOf(p)];
       if (!MayLead(image, partition)) continue;
+      const BrokerInfo& preferred = *image.FindBroker(partition.replica(0));
+      if (suspicions.IsPenalized(preferred, now) || suspicions.IsSuspect(preferred, now)) {
+        changed_ = true;  // a later pass moves it
+        continue;
+      }
       if (draft.size() - before >= kElectionsMax) {
         next = std::string(topic.name);
         return false;

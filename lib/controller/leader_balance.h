@@ -17,6 +17,7 @@
 
 #include "absl/time/time.h"
 #include "controller/draft.h"
+#include "controller/suspicions.h"
 #include "quorate/environment.h"
 
 namespace quorate::controller {
@@ -33,7 +34,7 @@ class LeaderBalance {
 
   [[nodiscard]] Instant next_deadline() const { return due_; }
   // At that time, or later: one slice. The next one is due at once, if there is more to look at.
-  void OnTime(Instant now, Draft& draft);
+  void OnTime(Instant now, const Suspicions& suspicions, Draft& draft);
 
  private:
   const absl::Duration interval_;

@@ -127,7 +127,8 @@ class StripedPlacer {
 std::vector<PlacementBroker> UsableBrokers(const MetadataImage& image) {
   std::vector<PlacementBroker> usable;
   image.ForEachBroker([&usable](const BrokerInfo& broker) {
-    if (!broker.in_controlled_shutdown) usable.push_back({broker.id, broker.rack, broker.fenced});
+    // Release 0.2 leaves the mark on a broker that has stopped.
+    if (broker.fenced || !broker.in_controlled_shutdown) usable.push_back({broker.id, broker.rack, broker.fenced});
     return true;
   });
   return usable;

@@ -6,7 +6,6 @@
 
 #include "absl/container/btree_set.h"
 #include "absl/strings/str_cat.h"
-#include "controller/broker_epoch.h"
 #include "controller/errors.h"
 #include "controller/isr.h"
 #include "controller/registration_check.h"
@@ -75,13 +74,6 @@ std::string WhereItIs(const BrokerInfo& broker) {
   return broker.endpoints.empty() ? std::string() : absl::StrCat(" at ", broker.endpoints[0].address.Address());
 }
 
-void Fence(const ControllerConfig& config, const std::vector<NodeId>& brokers, Draft& draft) {
-  if (FitsOneSlice(config, draft.image(), brokers)) LeaveIsrs(config, {brokers.begin(), brokers.end()}, draft);
-  for (NodeId id : brokers) {
-    draft.Add(metadata::BrokerRegistrationChangeRecord{id, draft.image().FindBroker(id)->epoch, true, std::nullopt});
-  }
-}
-
 // A broker's process has ended, and a new one is there before anybody missed it. Others may have died at the same
 // moment, in a power cut, and look alive until their sessions end: were they left alone in the ISRs, nobody could lead
 // once they stay away. So this waits until each of the others has been heard, or is known to have ended, too. Then all
@@ -104,6 +96,16 @@ bool FenceEnded(const ControllerConfig& config, NodeId broker, const Sessions& s
 }
 
 }  // namespace
+
+void Fence(const ControllerConfig& config, const std::vector<NodeId>& brokers, Draft& draft) {
+  if (FitsOneSlice(config, draft.image(), brokers)) LeaveIsrs(config, {brokers.begin(), brokers.end()}, draft);
+  for (NodeId id : brokers) {
+    const BrokerInfo& broker = *draft.image().FindBroker(id);
+    std::optional<bool> shutting_down;  // a controlled shutdown ends here
+    if (broker.in_controlled_shutdown) shutting_down = false;
+    draft.Add(metadata::BrokerRegistrationChangeRecord{id, broker.epoch, true, shutting_down});
+  }
+}
 
 std::vector<NodeId> FenceSilent(const ControllerConfig& config, Instant now, const Sessions& sessions, Draft& draft) {
   std::vector<NodeId> silent = sessions.Stale(now);
@@ -237,34 +239,6 @@ absl::StatusOr<UnregisterBrokerResponse> UnregisterBroker(const UnregisterBroker
   if (DropFitsOneSlice(config, draft.image(), removal.broker)) DropFromIsrs(config, removal.broker, draft);
   draft.Add(removal);
   return UnregisterBrokerResponse{};
-}
-
-absl::StatusOr<BrokerGoneResponse> BrokerGone(const BrokerGoneRequest& request, const ControllerConfig& config,
-                                              Instant now, Sessions& sessions, Draft& draft) {
-  const MetadataImage& image = draft.image();
-  if (absl::Status stale = RequireBrokerEpoch(image, request.reporter, request.reporter_epoch); !stale.ok()) {
-    return stale;
-  }
-  if (request.reporter == request.broker) {
-    return MakeKafkaError(
-        kInvalidRequest, absl::StrCat("Broker ", request.broker.value(), " reports itself gone; it may fence itself."));
-  }
-  const BrokerInfo* broker = image.FindBroker(request.broker);
-  if (broker == nullptr) return BrokerGoneResponse{true};
-  if (broker->epoch != request.epoch) return BrokerGoneResponse{false};
-  if (broker->fenced) return BrokerGoneResponse{true};
-  const std::optional<Instant> heard = sessions.LastHeard(request.broker);
-  const bool outlived = sessions.OutlivedReport(request.broker, request.epoch);
-  const absl::Duration silence = outlived ? config.broker_session_timeout / 3 : absl::ZeroDuration();
-  if (heard.has_value() && *heard > now + -std::max(request.ago, silence)) return BrokerGoneResponse{false};
-  if (sessions.OverSince(request.reporter).has_value()) {
-    // The reporter itself has ended and comes back. Who ended with it is fenced with it, when it registers (F-B06).
-    sessions.SetOver(request.broker, now);
-    return BrokerGoneResponse{false};
-  }
-  sessions.SetReportedGone(request.broker, request.epoch, now);
-  Fence(config, {request.broker}, draft);
-  return BrokerGoneResponse{true};
 }
 
 }  // namespace quorate::controller

@@ -33,11 +33,8 @@ absl::StatusOr<BrokerHeartbeatResponse> Heartbeat(const BrokerHeartbeatRequest& 
 absl::StatusOr<UnregisterBrokerResponse> UnregisterBroker(const UnregisterBrokerRequest& request,
                                                           const ControllerConfig& config, Draft& draft);
 
-// Fences a broker that another one found dead, unless it was heard since. A broker that came back after such a report
-// wasn't dead: in the same epoch a further one is believed only once it has been silent for a third of its session, so
-// that one reporter behind a wall of its own doesn't take the others out of service again and again.
-absl::StatusOr<BrokerGoneResponse> BrokerGone(const BrokerGoneRequest& request, const ControllerConfig& config,
-                                              Instant now, Sessions& sessions, Draft& draft);
+// Takes registered brokers out of service, together.
+void Fence(const ControllerConfig& config, const std::vector<NodeId>& brokers, Draft& draft);
 
 // Takes the brokers whose sessions ended out of service, together; returns them, the longest silent first.
 std::vector<NodeId> FenceSilent(const ControllerConfig& config, Instant now, const Sessions& sessions, Draft& draft);

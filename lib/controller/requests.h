@@ -92,6 +92,7 @@ struct BrokerGoneRequest {
   NodeId broker = kNoNode;
   BrokerEpoch epoch = kNoBrokerEpoch;         // that it was registered in when it went
   absl::Duration ago = absl::ZeroDuration();  // since its port refused
+  bool silent = false;  // it doesn't respond to probes, but may be alive; from quorate.version 3 on
 };
 struct BrokerGoneResponse {
   // Out of service, now or before. False: it was heard since, or registered anew; who still can't reach it looks again.

@@ -73,6 +73,11 @@ std::optional<Instant> Sessions::LastHeard(NodeId broker) const {
   return it == sessions_.end() ? std::nullopt : it->second.heard;
 }
 
+absl::Duration Sessions::SilenceOf(NodeId broker, Instant now) const {
+  auto it = sessions_.find(broker);
+  return it == sessions_.end() ? absl::InfiniteDuration() : now - it->second.valid_until + timeout_;
+}
+
 bool Sessions::OutlivedReport(NodeId broker, BrokerEpoch epoch) const {
   auto it = sessions_.find(broker);
   return it != sessions_.end() && it->second.gone_epoch == epoch && it->second.heard > it->second.gone_at;

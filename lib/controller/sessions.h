@@ -59,6 +59,8 @@ class Sessions {
   [[nodiscard]] bool Valid(NodeId broker, Instant now) const;
   [[nodiscard]] Offset MetadataOffset(NodeId broker) const;  // kNoOffset until it said
   [[nodiscard]] std::optional<Instant> LastHeard(NodeId broker) const;
+  // Since it was heard, or since this controller became active.
+  [[nodiscard]] absl::Duration SilenceOf(NodeId broker, Instant now) const;
   // It was heard after it had been reported gone in this epoch: the report was false.
   [[nodiscard]] bool OutlivedReport(NodeId broker, BrokerEpoch epoch) const;
   [[nodiscard]] std::optional<Offset> ShutdownOffset(NodeId broker) const;

@@ -19,8 +19,10 @@ namespace quorate::kafka {
 namespace {
 
 constexpr size_t kWaitingCallsMax = 1024;
-// After a loss, so many attempts find out whether the broker is gone.
-constexpr int kAttemptsAfterLoss = 4;
+// A dying process may accept and reset connections for a while. After a loss, attempts follow each other closely at
+// first, and go on with the usual backoff until one succeeds or is refused, or the time is over.
+constexpr absl::Duration kFastAttemptsAfterLoss = absl::Seconds(1);
+constexpr absl::Duration kAttemptsAfterLoss = absl::Seconds(10);
 constexpr absl::Duration kShortLife = absl::Milliseconds(100);
 // Every broker from Kafka 2.4 on knows it.
 constexpr int16_t kApiVersionsVersion = 3;
@@ -87,6 +89,7 @@ class ConnectionImpl final : public ClientConnection,
   int failures_ = 0;
   Instant stands_since_;
   bool lost_ = false;  // a connection that stood is gone, and it isn't known yet why
+  Instant lost_at_;
   bool gone_ = false;  // nobody listened there when we looked last
   Instant next_attempt_;
   Instant answer_due_ = Instant::Infinite();  // to ApiVersions
@@ -172,6 +175,7 @@ void ConnectionImpl::Connect(absl::Duration after) {
     const std::lock_guard<std::mutex> lock(self->mutex_);
     if (self->stopped_ || self->state_ != State::kIdle) return;
     self->lost_ = self->gone_;
+    self->lost_at_ = net::MonotonicNow();
     self->ConnectLocked();
   });
 }
@@ -179,7 +183,7 @@ void ConnectionImpl::Connect(absl::Duration after) {
 void ConnectionImpl::Look() {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (stopped_ || state_ == State::kReady) return;
-  lost_ = true;
+  if (!std::exchange(lost_, true)) lost_at_ = net::MonotonicNow();
   if (state_ == State::kIdle) ConnectLocked();
 }
 
@@ -272,7 +276,9 @@ void ConnectionImpl::OnAttemptFailed(const absl::Status& why, bool refused) {
     state_ = State::kIdle;
     waiting.swap(waiting_);
     BackOffLocked();
-    if (lost_ && (refused || failures_ >= kAttemptsAfterLoss)) {
+    const Instant now = net::MonotonicNow();
+    if (lost_ && !refused && now - lost_at_ < kFastAttemptsAfterLoss) next_attempt_ = now + 2 * options_.backoff_min;
+    if (lost_ && (refused || now - lost_at_ >= kAttemptsAfterLoss)) {
       lost_ = false;
       gone = refused && !stopped_;
       gone_ = gone;
@@ -296,7 +302,8 @@ void ConnectionImpl::OnClosed(absl::Status why) {
     stood = state_ == State::kReady;
     if (stood) {
       state_ = State::kIdle;
-      lost_ = true;
+      lost_ = options_.on_gone != nullptr;
+      lost_at_ = net::MonotonicNow();
       // Who hangs up right after the greeting may do it again.
       if (net::MonotonicNow() - stands_since_ < kShortLife) {
         BackOffLocked();

@@ -39,6 +39,10 @@ class ClientImpl final : public ReplicaClient {
                    Done<wire::ListOffsetsResponse> done) override {
     Ask({leader, Lane::kOther}, std::move(request), kListOffsetsOldest, timeout, std::move(done));
   }
+  void Probe(NodeId broker, std::shared_ptr<const wire::ListOffsetsRequest> request, absl::Duration timeout,
+             Done<wire::ListOffsetsResponse> done) override {
+    Ask({broker, Lane::kProbe}, std::move(request), kListOffsetsOldest, timeout, std::move(done));
+  }
   void Produce(NodeId leader, std::shared_ptr<const wire::ProduceRequest> request, absl::Duration timeout,
                Done<wire::ProduceResponse> done) override {
     Ask({leader, Lane::kProduce}, std::move(request), kProduceOldest, timeout, std::move(done));
@@ -65,7 +69,7 @@ class ClientImpl final : public ReplicaClient {
   void Stop() override;
 
  private:
-  enum class Lane : uint8_t { kFetch, kOther, kProduce, kGroups, kFirstRead };  // and one for each further read
+  enum class Lane : uint8_t { kFetch, kOther, kProduce, kGroups, kProbe, kFirstRead };  // and one for each further read
   using Key = std::pair<NodeId, Lane>;
 
   // Null once it is stopped.

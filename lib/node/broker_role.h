@@ -17,6 +17,7 @@
 #include "absl/time/time.h"
 #include "broker/isr_keeper.h"
 #include "broker/lifecycle.h"
+#include "node/broker_probes.h"
 #include "node/data_plane.h"
 #include "node/image_slot.h"
 #include "node/status_board.h"
@@ -37,6 +38,7 @@ class BrokerRole {
     const ImageSlot* image;
     StatusBoard* status;
     absl::AnyInvocable<void(absl::Status)> halt;  // stops the node
+    requests::Requests* requests = nullptr;
   };
   BrokerRole(const NodeOptions& options, const NodeDependencies& dependencies, Parts parts);
 
@@ -60,7 +62,8 @@ class BrokerRole {
   std::shared_ptr<LogReporter> log_reporter_;
   std::shared_ptr<broker::Lifecycle> lifecycle_;
   std::shared_ptr<broker::IsrKeeper> isr_keeper_;
-  int16_t noted_version_ = 0;  // strand only
+  std::shared_ptr<BrokerProbes> probes_;  // null: only Kafka's timeouts find a silent broker
+  int16_t noted_version_ = 0;             // strand only
   // Executor only: our registration, while we may lead; and why we leave.
   BrokerEpoch leading_epoch_ = kNoBrokerEpoch;
   absl::Status leaves_because_;

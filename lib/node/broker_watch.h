@@ -3,7 +3,8 @@
 // Notices at once when another broker dies: its connections break, and a new one is refused. Whoever notices tells the
 // active controller, so that what the dead one led has a new leader within milliseconds, and no ISR waits for it until
 // its session ends. This node holds a connection to each broker in service, because most of the time it fetches from a
-// few of them only. A broker that is silent, but not refused, is the business of its session.
+// few of them only. A broker that is silent, but not refused, is the business of
+// broker_probes.h.
 //
 // The controller may know better, or be sure that it does: then this looks again after a third of a session, for as
 // long as the broker is in service and can't be reached. A report without an answer, perhaps because the dead one was

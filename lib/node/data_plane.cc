@@ -12,6 +12,7 @@
 #include "journal/journal.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/cluster_text.h"
+#include "node/broker_probes.h"
 #include "node/group_options.h"
 #include "node/records_directory.h"
 #include "node/rpc_kafka.h"
@@ -138,6 +139,7 @@ void DataPlane::MakeReplicas() {
   broker::ReplicasOptions replicas;
   replicas.self = options.id;
   replicas.replica_lag_time_max = options.broker.replica_lag_time_max;
+  replicas.silence = SilenceBoundsOf(options);
   replicas.fetch_wait_max = options.broker.replica_fetch_wait_max;
   replicas.fetch_backoff = options.broker.replica_fetch_backoff;
   replicas.fetch_min_bytes = options.broker.replica_fetch_bytes_min;

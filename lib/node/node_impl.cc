@@ -27,6 +27,7 @@ constexpr absl::Duration kCreateTopicMax = absl::Seconds(10);  // one that a pro
 controller::ControllerConfig MakeControllerConfig(const NodeOptions& options, const ClusterId& cluster_id) {
   controller::ControllerConfig config;
   config.cluster_id = cluster_id;
+  config.self = options.id;
   config.broker_session_timeout = options.broker_session_timeout;
   config.default_partitions = options.num_partitions;
   config.default_replication_factor = options.default_replication_factor;
@@ -233,7 +234,8 @@ void NodeImpl::MakeBroker() {
                           .data = data_.get(),
                           .image = &slot_,
                           .status = &status_,
-                          .halt = [this](absl::Status why) { HaltBecause(std::move(why)); }};
+                          .halt = [this](absl::Status why) { HaltBecause(std::move(why)); },
+                          .requests = requests_.get()};
   broker_ = std::make_unique<BrokerRole>(options_, dependencies_, std::move(parts));
 }
 

@@ -358,6 +358,7 @@ std::string EncodeBrokerGone(const controller::BrokerGoneRequest& request) {
   out.set_gone_id(request.broker.value());
   out.set_gone_epoch(request.epoch.value());
   out.set_ago_ms(absl::ToInt64Milliseconds(request.ago));
+  out.set_silent(request.silent);
   return out.SerializeAsString();
 }
 
@@ -374,6 +375,7 @@ absl::StatusOr<controller::BrokerGoneRequest> DecodeBrokerGone(absl::string_view
   request.broker = NodeId(in.gone_id());
   request.epoch = BrokerEpoch(in.gone_epoch());
   request.ago = absl::Milliseconds(in.ago_ms());
+  request.silent = in.silent();
   return request;
 }
 

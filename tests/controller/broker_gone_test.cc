@@ -18,11 +18,118 @@ bool Fences(Cluster& cluster, const BrokerGoneRequest& request) {
   return response->fenced;
 }
 
-TEST_CASE("who is reported gone, and wasn't heard since, is fenced at once") {
+BrokerGoneRequest Silent(const Cluster& cluster, int reporter, int silent) {
+  BrokerGoneRequest request = Report(cluster, reporter, silent);
+  request.silent = true;
+  return request;
+}
+
+// The leader proposes this ISR; returns Kafka's error.
+int16_t ProposeIsr(Cluster& cluster, const PartitionId& id, std::initializer_list<int> isr) {
+  const PartitionInfo now = cluster.At(id);
+  AlterPartitionRequest::Partition change{id, now.leader_epoch, {}, now.recovery, now.partition_epoch};
+  for (const int member : isr) change.new_isr.push_back({NodeId(member)});
+  const AlterPartitionRequest request{now.leader, cluster.image()->FindBroker(now.leader)->epoch, {change}};
+  const auto response = cluster.Take(cluster.controller().AlterPartition(request, cluster.ctx()));
+  REQUIRE(response.ok());
+  return KafkaErrorOf(response->partitions[0].status);
+}
+
+TEST_CASE("a broker behind a firewall of its own takes over nothing") {
+  Cluster cluster;
+  cluster.Start({1, 2, 3});
+  cluster.CreateOn("t", {1, 2, 3});
+  const size_t logged = cluster.log().size();
+  for (int second = 0; second < 20; ++second) {
+    cluster.Pass(absl::Seconds(1));
+    for (const int healthy : {1, 2}) {
+      CHECK_FALSE(Fences(cluster, Report(cluster, 3, healthy)));
+      CHECK_FALSE(Fences(cluster, Silent(cluster, 3, healthy)));
+    }
+    for (const int id : {1, 2, 3}) cluster.Send(cluster.Beat(id));
+  }
+  CHECK(cluster.log().size() == logged);
+}
+
+TEST_CASE("brokers that die together are fenced once the controller misses them, unless it is the only witness") {
+  ControllerConfig config = TestConfig();
+  config.self = NodeId(GENERATE(3, 9));
+  Cluster cluster(config);
+  cluster.Start({1, 2, 3});
+  cluster.Pass(absl::Milliseconds(100));
+  CHECK_FALSE(Fences(cluster, Report(cluster, 3, 1)));
+  cluster.Pass(absl::Seconds(3));
+  CHECK(Fences(cluster, Report(cluster, 3, 1)) == (config.self == NodeId(9)));
+}
+
+TEST_CASE("a broker that two others can't reach loses its leaderships, and leaves the ISRs above the floor") {
+  Cluster cluster;
+  cluster.Start({1, 2, 3});
+  const PartitionId three = cluster.CreateOn("three", {1, 2, 3});
+  const PartitionId two = cluster.CreateOn("two", {1, 2});
+  const PartitionId one = cluster.CreateOn("one", {1});
+  const PartitionId strict{
+      cluster.Create({"strict", -1, -1, {{0, Nodes({2, 1, 3})}}, {{"min.insync.replicas", "3"}}}).id, 0};
+  CHECK_FALSE(Fences(cluster, Silent(cluster, 2, 1)));
+  cluster.Pass(absl::Seconds(2));  // that report is stale
+  CHECK_FALSE(Fences(cluster, Silent(cluster, 3, 1)));
+  CHECK(cluster.At(three).leader == NodeId(1));
+  CHECK_FALSE(Fences(cluster, Silent(cluster, 2, 1)));
+  CHECK(cluster.At(three).leader == NodeId(2));
+  CHECK(cluster.At(three).isr == Nodes({2, 3}));
+  CHECK(cluster.At(two).leader == NodeId(2));
+  CHECK(cluster.At(two).isr == Nodes({1, 2}));
+  CHECK(cluster.At(one).leader == NodeId(1));
+  CHECK(cluster.At(strict).isr.size() == 3);
+
+  CHECK(ProposeIsr(cluster, three, {1, 2, 3}) == kIneligibleReplica);
+  CHECK(ProposeIsr(cluster, two, {1}) == kIneligibleReplica);
+  cluster.Pass(absl::Seconds(2));
+  CHECK(ProposeIsr(cluster, three, {1, 2, 3}) == 0);
+}
+
+TEST_CASE("a leader resigns to members of the ISR, and balancing waits longer after each time") {
+  ControllerConfig config = TestConfig();
+  config.broker_session_timeout = absl::Hours(10);
+  Cluster cluster(config);
+  cluster.Start({1, 2, 3});
+  const PartitionId id = cluster.CreateOn("t", {1, 2, 3});
+  REQUIRE(ProposeIsr(cluster, id, {1, 2}) == 0);
+  CHECK(ProposeIsr(cluster, id, {}) == kInvalidRequest);
+  CHECK(ProposeIsr(cluster, id, {3}) == kInvalidRequest);
+  for (const int expected : {2, 4, 8}) {
+    REQUIRE(ProposeIsr(cluster, id, {2}) == 0);
+    CHECK(cluster.At(id).leader == NodeId(2));
+    REQUIRE(ProposeIsr(cluster, id, {1, 2}) == 0);
+    int intervals = 0;
+    for (; cluster.At(id).leader == NodeId(2) && intervals < 20; ++intervals) {
+      cluster.Pass(config.leader_balance_interval);
+      REQUIRE(cluster.Take(cluster.controller().Tick(cluster.ctx())).ok());
+    }
+    CHECK(intervals == expected);
+  }
+}
+
+TEST_CASE("a broker that has shut down gracefully is fenced, and still gets replicas of new topics") {
+  Cluster cluster;
+  cluster.Start({1, 2, 3});
+  cluster.CreateOn("t", {1, 2, 3});
+  BrokerHeartbeatRequest leave = cluster.Beat(1);
+  leave.want_shut_down = true;
+  REQUIRE_FALSE(cluster.Send(leave).should_shut_down);
+  for (const int id : {2, 3}) cluster.Send(cluster.Beat(id));
+  REQUIRE(cluster.Send(leave).should_shut_down);
+  CHECK(cluster.image()->FindBroker(NodeId(1))->fenced);
+  CHECK_FALSE(cluster.image()->FindBroker(NodeId(1))->in_controlled_shutdown);
+  CHECK(cluster.Create({"new", 1, 3}).status.ok());
+}
+
+TEST_CASE("a broker that refuses all others, and wasn't heard since, is fenced at once") {
   Cluster cluster;
   cluster.Start({1, 2, 3});
   const PartitionId id = cluster.CreateOn("t", {1, 2});
   cluster.Pass(absl::Milliseconds(100));
+  CHECK_FALSE(Fences(cluster, Report(cluster, 3, 1)));
   CHECK(Fences(cluster, Report(cluster, 2, 1)));
   CHECK(cluster.image()->FindBroker(NodeId(1))->fenced);
   CHECK(cluster.At(id).leader == NodeId(2));

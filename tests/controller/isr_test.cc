@@ -106,7 +106,7 @@ TEST_CASE("F-B05: each thing that can be stale or wrong has its own error") {
          f.asked().new_isr = f.Members({1, 2, 2});
        },
        kInvalidRequest},
-      {"ISR without the leader",
+      {"ISR without the leader, and with a newcomer",
        [](Fixture& f) {
          f.asked().new_isr = f.Members({2, 3});
        },

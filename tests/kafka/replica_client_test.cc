@@ -100,7 +100,10 @@ struct Follower {
     ReplicaClientOptions options;
     options.self = NodeId(1);
     options.listener = "INTERNAL";
-    options.image = [this] { return image; };
+    options.image = [this] {
+      ++lookups;
+      return image;
+    };
     options.on_broker_gone = [this](NodeId broker) {
       if (broker == kLeader) ++gone;
     };
@@ -120,6 +123,7 @@ struct Follower {
 
   MetadataImagePtr image = MetadataImage::Empty();
   std::atomic<int> gone{0};
+  std::atomic<int> lookups{0};  // one for each attempt to connect
   const std::unique_ptr<net::IoThreads> threads = *net::IoThreads::Start();
   std::unique_ptr<ReplicaClient> client;
 };
@@ -245,6 +249,20 @@ TEST_CASE("A broker that is only watched is known to be gone, and looked for aga
   follower.client->Watch(kLeader, absl::ZeroDuration());
   CHECK(WaitUntil([&] { return leader->server.server->counters().connections == 1; }, absl::Seconds(10)));
   CHECK(follower.gone == 2);
+}
+
+TEST_CASE("A broker that accepts and closes connections while it dies is known to be gone", "[kafka]") {
+  Leader leader;
+  Follower follower;
+  follower.Knows(leader.server.port());
+  AnswerHeard<wire::FetchResponse> answered;
+  follower.client->Fetch(kLeader, Fetch(1), absl::Seconds(20), answered.Done());
+  REQUIRE(answered.Wait().ok());
+  leader.server.server->Stop(absl::ZeroDuration());  // its port stays open
+  REQUIRE(WaitUntil([&] { return follower.lookups > 8; }, absl::Seconds(10)));
+  CHECK(follower.gone == 0);
+  leader.server.loop->Stop();
+  CHECK(WaitUntil([&] { return follower.gone == 1; }, absl::Seconds(10)));
 }
 
 TEST_CASE("A call ends at its deadline, and takes the connection with it", "[kafka]") {

@@ -4,4 +4,5 @@ quorate_test(node
           node_test.cc power_cut_test.cc producer_test.cc publisher_hub_test.cc real_node_test.cc
           records_crash_test.cc requests_test.cc rolling_restart_test.cc snapshot_test.cc test_cluster_test.cc
           upgrade_test.cc
+          broker_probes_test.cc
   DEPENDS quorate::node quorate::testing)

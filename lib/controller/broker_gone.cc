@@ -1,0 +1,115 @@
+#include "controller/broker_gone.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "controller/broker_epoch.h"
+#include "controller/errors.h"
+#include "controller/min_isr.h"
+#include "controller/registry.h"
+#include "quorate/status.h"
+
+namespace quorate::controller {
+namespace {
+
+// A fruitless scan of a suspect's partitions is followed by this pause for each of them.
+constexpr absl::Duration kScanBackoffPerReplica = absl::Microseconds(10);
+
+bool IsCertainlyDead(const BrokerInfo& broker, const ControllerConfig& config, const MetadataImage& image, Instant now,
+                     const Sessions& sessions, const Suspicions& suspicions) {
+  if (broker.id == config.self) return false;
+  const auto misses_heartbeat = [&](NodeId id) {
+    return sessions.SilenceOf(id, now) >= config.broker_session_timeout / 3;
+  };
+  // A broker that outlived such a verdict sits behind a firewall, and isn't fenced again and again for it.
+  if (sessions.OutlivedReport(broker.id, broker.epoch) && !misses_heartbeat(broker.id)) return false;
+  const std::optional<Instant> heard = sessions.LastHeard(broker.id);
+  bool is_refused = false;
+  bool is_refused_elsewhere = false;  // than on this node
+  bool has_abstainers = false;        // dead themselves, or they can't tell a refusal from silence
+  bool has_objectors = false;
+  image.ForEachBroker([&](const BrokerInfo& other) {
+    if (other.id == broker.id || other.fenced) return true;
+    const std::optional<Instant> refused_at = suspicions.RefusedAt(broker, other.id);
+    if (refused_at.has_value() && !(heard > *refused_at)) {
+      is_refused = true;
+      is_refused_elsewhere = is_refused_elsewhere || other.id != config.self;
+    } else if (other.active()) {
+      const bool abstains = misses_heartbeat(other.id) || suspicions.IsWitness(broker, other.id, now);
+      (abstains ? has_abstainers : has_objectors) = true;
+    }
+    return !has_objectors;
+  });
+  if (!is_refused || has_objectors) return false;
+  // The controller, which misses the heartbeats, stands in for the abstainers.
+  return !has_abstainers || (is_refused_elsewhere && misses_heartbeat(broker.id));
+}
+
+// One slice of changes; the witnesses' next reports bring the rest. The ISR never falls below min.insync.replicas here,
+// so the eligible leader replicas stay as they are.
+void Demote(const BrokerInfo& suspect, const ControllerConfig& config, Instant now, Suspicions& suspicions,
+            Draft& draft) {
+  if (!suspicions.MayScan(suspect, now)) return;
+  const MetadataImage& image = draft.image();
+  const auto is_healthy = [&](NodeId id) {
+    const BrokerInfo* broker = image.FindBroker(id);
+    return broker != nullptr && broker->active() && !suspicions.IsSuspect(*broker, now);
+  };
+  image.ForEachIsrOf(suspect.id, [&](const PartitionId& id, const PartitionInfo& current) {
+    const auto successor = std::find_if(current.isr.begin(), current.isr.end(), is_healthy);
+    if (current.leader == kNoNode || successor == current.isr.end()) return true;
+    metadata::PartitionChangeRecord record;
+    record.id = id;
+    if (current.leader == suspect.id) record.leader = *successor;
+    const auto healthy = static_cast<size_t>(std::count_if(successor, current.isr.end(), is_healthy));
+    if (healthy >= std::max<size_t>(2, MinIsrOf(image, id.topic))) {
+      record.isr = current.isr;
+      std::erase(*record.isr, suspect.id);
+    }
+    if (!record.changes_nothing()) draft.Add(std::move(record));
+    return draft.size() < config.slice_records;
+  });
+  if (draft.size() > 0) {
+    suspicions.Penalize(suspect, now);
+  } else {
+    suspicions.DelayScan(suspect, now + kScanBackoffPerReplica * image.ReplicaCount(suspect.id));
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<BrokerGoneResponse> BrokerGone(const BrokerGoneRequest& request, const ControllerConfig& config,
+                                              Instant now, Sessions& sessions, Suspicions& suspicions, Draft& draft) {
+  const MetadataImage& image = draft.image();
+  if (absl::Status stale = RequireBrokerEpoch(image, request.reporter, request.reporter_epoch); !stale.ok()) {
+    return stale;
+  }
+  if (request.reporter == request.broker) {
+    return MakeKafkaError(
+        kInvalidRequest, absl::StrCat("Broker ", request.broker.value(), " reports itself gone; it may fence itself."));
+  }
+  const BrokerInfo* broker = image.FindBroker(request.broker);
+  if (broker == nullptr) return BrokerGoneResponse{true};
+  if (broker->epoch != request.epoch) return BrokerGoneResponse{false};
+  if (broker->fenced) return BrokerGoneResponse{true};
+  std::optional<Instant> refused_at;
+  if (!request.silent) refused_at = now + -request.ago;
+  if (sessions.OverSince(request.reporter).has_value()) {
+    // The reporter itself has ended and comes back. Who ended with it is fenced with it, when it registers (F-B06).
+    if (refused_at.has_value() && !(sessions.LastHeard(broker->id) > *refused_at)) sessions.SetOver(broker->id, now);
+    return BrokerGoneResponse{false};
+  }
+  if (image.FindBroker(request.reporter)->fenced) return BrokerGoneResponse{false};
+  suspicions.Report(*broker, request.reporter, now, refused_at);
+  if (IsCertainlyDead(*broker, config, image, now, sessions, suspicions)) {
+    sessions.SetReportedGone(request.broker, request.epoch, now);
+    Fence(config, {request.broker}, draft);
+    return BrokerGoneResponse{true};
+  }
+  if (suspicions.IsSuspect(*broker, now)) Demote(*broker, config, now, suspicions, draft);
+  return BrokerGoneResponse{false};
+}
+
+}  // namespace quorate::controller

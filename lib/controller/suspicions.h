@@ -1,0 +1,65 @@
+// File: controller/suspicions.h
+//
+// What brokers have reported about each other, and which of them recently failed as leaders. Soft state like the
+// sessions: witnesses repeat their reports to a new controller. All of it belongs to one registration of a broker.
+//
+// Not thread-safe; owned by the controller.
+#ifndef QUORATE_CONTROLLER_SUSPICIONS_H_
+#define QUORATE_CONTROLLER_SUSPICIONS_H_
+
+#include <optional>
+
+#include "absl/container/btree_map.h"
+#include "absl/time/time.h"
+#include "quorate/environment.h"
+#include "quorate/metadata.h"
+
+namespace quorate::controller {
+
+class Suspicions {
+ public:
+  // `balance_interval` is that of preferred-leader elections.
+  explicit Suspicions(absl::Duration balance_interval) : balance_interval_(balance_interval) {}
+
+  void Clear() { brokers_.clear(); }
+  void Forget(NodeId broker) { brokers_.erase(broker); }
+
+  // `witness` can't reach the broker. `refused_at`: the broker's port refused a connection then.
+  void Report(const BrokerInfo& broker, NodeId witness, Instant now, std::optional<Instant> refused_at);
+  [[nodiscard]] bool IsWitness(const BrokerInfo& broker, NodeId witness, Instant now) const;
+  [[nodiscard]] std::optional<Instant> RefusedAt(const BrokerInfo& broker, NodeId witness) const;
+  // Two different brokers can't reach it at present. It then joins no ISR and takes over no partition.
+  [[nodiscard]] bool IsSuspect(const BrokerInfo& broker, Instant now) const;
+
+  // A scan of a suspect's partitions that finds nothing to change isn't repeated with each report.
+  [[nodiscard]] bool MayScan(const BrokerInfo& broker, Instant now) const;
+  void DelayScan(const BrokerInfo& broker, Instant until) { Of(broker).next_scan = until; }
+
+  // The broker lost a leadership through a fault. Balancing avoids it for two intervals, twice as long after each
+  // relapse.
+  void Penalize(const BrokerInfo& broker, Instant now);
+  [[nodiscard]] bool IsPenalized(const BrokerInfo& broker, Instant now) const;
+
+ private:
+  struct Witness {
+    Instant reported_at;
+    std::optional<Instant> refused_at;
+  };
+  struct Entry {
+    BrokerEpoch epoch = kNoBrokerEpoch;
+    absl::btree_map<NodeId, Witness> witnesses;
+    Instant next_scan;
+    Instant penalized_at;
+    absl::Duration penalty;
+  };
+
+  Entry& Of(const BrokerInfo& broker);
+  [[nodiscard]] const Entry* Find(const BrokerInfo& broker) const;
+
+  const absl::Duration balance_interval_;
+  absl::btree_map<NodeId, Entry> brokers_;
+};
+
+}  // namespace quorate::controller
+
+#endif  // QUORATE_CONTROLLER_SUSPICIONS_H_

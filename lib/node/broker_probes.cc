@@ -1,0 +1,147 @@
+#include "node/broker_probes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "config/fields.h"
+#include "wire/messages/list_offsets.h"
+
+namespace quorate::node {
+namespace {
+
+// Each broker has as many observers: two witnesses remain when two of them fail with it.
+constexpr size_t kProbeTargetsMax = 4;
+// A report may be on its way to a controller that hangs itself.
+constexpr absl::Duration kSilenceReportTimeout = absl::Milliseconds(500);
+constexpr absl::Duration kSilenceLogInterval = absl::Seconds(30);
+
+}  // namespace
+
+partition::SilenceBounds SilenceBoundsOf(const NodeOptions& options) {
+  return {absl::Milliseconds(config::BrokerNumber(options.properties, "quorate.broker.silence.min.ms")),
+          absl::Milliseconds(config::BrokerNumber(options.properties, "quorate.broker.silence.max.ms"))};
+}
+
+BrokerProbes::BrokerProbes(Parts parts) : parts_(std::move(parts)) {}
+
+void BrokerProbes::SetBrokerEpoch(BrokerEpoch epoch) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  epoch_ = epoch;
+  if (!scheduled_ && !stopped_ && epoch != kNoBrokerEpoch) ScheduleCheck(parts_.clock->Now());
+}
+
+void BrokerProbes::Stop() {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  stopped_ = true;
+}
+
+void BrokerProbes::ScheduleCheck(Instant now) {
+  scheduled_ = true;
+  const Instant due = now + parts_.bounds.check_interval();
+  parts_.executor->PostAt(due, [weak = weak_from_this(), due] {
+    if (const auto self = weak.lock()) self->Check(due);
+  });
+}
+
+std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& image) const {
+  std::vector<const BrokerInfo*> others;
+  // An older controller would refuse the reports.
+  if (image.quorate_version() < kQuorateVersionElr) return others;
+  image.ForEachBroker([&](const BrokerInfo& broker) {
+    if (broker.id != parts_.self && broker.active()) others.push_back(image.FindBroker(broker.id));
+    return true;
+  });
+  if (others.size() < 2) return {};  // there is no second witness
+  std::sort(others.begin(), others.end(), [this](const BrokerInfo* a, const BrokerInfo* b) {
+    return std::pair(a->id < parts_.self, a->id) < std::pair(b->id < parts_.self, b->id);
+  });
+  others.resize(std::min(others.size(), kProbeTargetsMax));
+  return others;
+}
+
+void BrokerProbes::Check(Instant due) {
+  std::unique_lock<std::mutex> lock(mutex_);
+  scheduled_ = false;
+  if (stopped_ || epoch_ == kNoBrokerEpoch) return;
+  const Instant now = parts_.clock->Now();
+  ScheduleCheck(now);
+  own_timeout_.Observe(now, now - due);
+  const MetadataImagePtr image = parts_.requests->Image();
+  const std::vector<const BrokerInfo*> chosen = ChooseTargets(*image);
+  std::erase_if(targets_, [&](const auto& target) {
+    return std::none_of(chosen.begin(), chosen.end(), [&](const BrokerInfo* broker) {
+      return broker->id == target.first && broker->epoch == target.second.epoch;
+    });
+  });
+  std::vector<const BrokerInfo*> to_probe;
+  std::vector<const BrokerInfo*> to_report;
+  std::vector<NodeId> to_log;
+  for (const BrokerInfo* broker : chosen) {
+    Target& target = targets_[broker->id];
+    target.epoch = broker->epoch;
+    if (target.silence >= std::max(target.timeout.Get(now, parts_.bounds), own_timeout_.Get(now, parts_.bounds))) {
+      target.suspected = true;
+    }
+    target.silence += parts_.bounds.check_interval();
+    if (!std::exchange(target.probing, true)) to_probe.push_back(broker);
+    if (!target.suspected) continue;
+    if (!std::exchange(target.reporting, true)) to_report.push_back(broker);
+    if (now < target.log_again_at) continue;
+    target.log_again_at = now + kSilenceLogInterval;
+    to_log.push_back(broker->id);
+  }
+  const BrokerEpoch own_epoch = epoch_;
+  lock.unlock();
+  for (const NodeId id : to_log) {
+    if (parts_.log_sink == nullptr) break;
+    parts_.log_sink->Write(LogLevel::kWarning, "broker", absl::StrCat("event=broker_silent broker=", id.value()));
+  }
+  for (const BrokerInfo* broker : to_report) SendReport(*broker, own_epoch);
+  for (const BrokerInfo* broker : to_probe) SendProbe(*broker);
+}
+
+void BrokerProbes::SendProbe(const BrokerInfo& broker) {
+  auto request = std::make_shared<wire::ListOffsetsRequest>();
+  request->replica_id = parts_.self.value();
+  parts_.channel->Probe(broker.id, std::move(request), parts_.bounds.max,
+                        [weak = weak_from_this(), id = broker.id, sent_at = parts_.clock->Now()](const auto& response) {
+                          if (const auto self = weak.lock()) self->OnProbed(id, sent_at, response.ok());
+                        });
+}
+
+void BrokerProbes::OnProbed(NodeId broker, Instant sent_at, bool responded) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  const auto found = targets_.find(broker);
+  if (stopped_ || found == targets_.end()) return;
+  Target& target = found->second;
+  target.probing = false;
+  if (!responded) return;
+  const Instant now = parts_.clock->Now();
+  // A broker that responds late each time stays suspected, and buys itself no more time.
+  if (target.suspected && now - sent_at > target.timeout.Get(now, parts_.bounds)) return;
+  target.timeout.Observe(now, std::min(now - sent_at, parts_.bounds.min / 2));
+  target.silence = absl::ZeroDuration();
+  target.suspected = false;
+}
+
+void BrokerProbes::SendReport(const BrokerInfo& broker, BrokerEpoch own_epoch) {
+  controller::BrokerGoneRequest request;
+  request.reporter = parts_.self;
+  request.reporter_epoch = own_epoch;
+  request.broker = broker.id;
+  request.epoch = broker.epoch;
+  request.silent = true;
+  CallContext context;
+  context.deadline = parts_.clock->Now() + kSilenceReportTimeout;
+  parts_.requests->Call(
+      request, context,
+      [weak = weak_from_this(), id = broker.id](const absl::StatusOr<controller::BrokerGoneResponse>& /*response*/) {
+        const auto self = weak.lock();
+        if (self == nullptr) return;
+        const std::lock_guard<std::mutex> lock(self->mutex_);
+        if (const auto found = self->targets_.find(id); found != self->targets_.end()) found->second.reporting = false;
+      });
+}
+
+}  // namespace quorate::node

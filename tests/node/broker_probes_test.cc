@@ -1,0 +1,49 @@
+// Whole nodes find a silent broker long before its session ends.
+#include "node/records_fixture.h"
+#include "support/catch.h"
+
+namespace quorate::node {
+namespace {
+
+TEST_CASE("A broker that falls silent loses its partitions within two seconds, and gets back into their ISRs") {
+  const bool is_controller = GENERATE(false, true);
+  RecordsCluster cluster(3);
+  cluster.StartAll();
+  REQUIRE(cluster.Await([&] { return cluster.AllBrokersRunning(); }));
+  const int controller = cluster.AwaitController();
+  const int silent = is_controller ? controller : Other(controller);
+  const int observer = Other(silent);
+  REQUIRE(cluster.Create(observer, "t", 3, 3).ok());
+  const auto all = [&](auto holds) {
+    for (int32_t p = 0; p < 3; ++p) {
+      const std::optional<PartitionInfo> partition = cluster.Partition(observer, "t", p);
+      if (!partition.has_value() || !holds(*partition)) return false;
+    }
+    return true;
+  };
+  const std::unique_ptr<Producer> producer = cluster.MakeProducer(observer);
+  const auto write = [&](int32_t p) {
+    ProducerRecord record;
+    record.topic = "t";
+    record.partition = p;
+    record.value = "v";
+    return cluster.Send(*producer, record).ok();
+  };
+  for (int32_t p = 0; p < 2; ++p) REQUIRE(write(p));  // the third partition stays dormant
+  CHECK_FALSE(cluster.Await([&] { return !all([](const PartitionInfo& p) { return p.partition_epoch == 0; }); },
+                            absl::Seconds(10)));
+
+  const Instant began = cluster.clock().Now();
+  cluster.Isolate(silent, true);
+  const auto is_out = [&](const PartitionInfo& p) { return p.leader != kNoNode && !p.InIsr(NodeId(silent)); };
+  REQUIRE(cluster.Await([&] { return all(is_out); }));
+  for (int32_t p = 0; p < 3; ++p) CHECK(write(p));
+  CHECK(cluster.clock().Now() - began < absl::Seconds(2));
+  CHECK_FALSE(cluster.Await([&] { return !all(is_out); }, absl::Seconds(5)));
+
+  cluster.Isolate(silent, false);
+  CHECK(cluster.Await([&] { return all([](const PartitionInfo& p) { return p.isr.size() == 3; }); }, absl::Minutes(2)));
+}
+
+}  // namespace
+}  // namespace quorate::node
