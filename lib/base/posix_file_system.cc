@@ -20,10 +20,10 @@
 #include <cstdio>
 #include <cstdlib>
 #include <optional>
-#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 
@@ -35,18 +35,6 @@ constexpr mode_t kFileMode = 0640;
 constexpr mode_t kDirectoryMode = 0750;
 constexpr size_t kZeroBlockBytes = 256u << 10;
 constexpr size_t kPiecesPerCall = IOV_MAX;
-
-// "pwritev /data/x: No space left on device (errno 28)". A missing file has absl's NotFound as its code,
-// so that callers can tell it from a disk that fails.
-absl::Status ErrnoError(absl::string_view call, absl::string_view path, int error) {
-  const absl::Status status =
-      MakeError(Reason::kStorage, Outcome::kUnknown,
-                absl::StrCat(call, " ", path, ": ", std::generic_category().message(error), " (errno ", error, ")"));
-  if (error != ENOENT) return status;
-  absl::Status not_found(absl::StatusCode::kNotFound, status.message());
-  status.ForEachPayload([&](absl::string_view url, const absl::Cord& payload) { not_found.SetPayload(url, payload); });
-  return not_found;
-}
 
 template <typename Call>
 auto RetryOnEintr(Call call) {
@@ -157,7 +145,8 @@ class PosixFile final : public File {
     constexpr unsigned kFlags = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE;
     const int result = RetryOnEintr(
         [&] { return ::sync_file_range(descriptor_, static_cast<off_t>(offset), static_cast<off_t>(length), kFlags); });
-    return result == 0 ? absl::OkStatus() : ErrnoError("sync_file_range", path_, errno);
+    // Without the call, the next sync has more to do.
+    return result == 0 || IsUnsupportedCall(errno) ? absl::OkStatus() : ErrnoError("sync_file_range", path_, errno);
   }
 
   [[nodiscard]] int descriptor() const override { return descriptor_; }
@@ -193,6 +182,11 @@ absl::StatusOr<bool> StatIsDirectory(const std::string& path, bool* exists) {
   if (*exists) return S_ISDIR(info.st_mode);
   if (errno == ENOENT || errno == ENOTDIR) return false;
   return ErrnoError("stat", path, errno);
+}
+
+// Without sync_file_range, a failed write-out of a single file shows only in that file's own sync.
+bool HasSyncFileRange(int descriptor) {
+  return ::sync_file_range(descriptor, 0, 0, 0) == 0 || !IsUnsupportedCall(errno);
 }
 
 // syncfs flushes the device's cache on these two, and tells of write errors from Linux 5.8 on.
@@ -353,11 +347,12 @@ absl::Status PosixFileSystemAdapter::SyncAll(const std::string& directory) {
   const int open_error = errno;
   RestoreReserve();
   if (descriptor < 0) return ErrnoError("open", directory, open_error);
-  const bool reliable = SyncsAllReliably(descriptor);
+  const bool reliable = SyncsAllReliably(descriptor) && HasSyncFileRange(descriptor);
   const int result = reliable ? RetryOnEintr([&] { return ::syncfs(descriptor); }) : 0;
   const int error = errno;
   ::close(descriptor);
-  if (!reliable) return absl::UnimplementedError(absl::StrCat("no syncfs for ", directory));
+  if (!reliable || (result != 0 && IsUnsupportedCall(error)))
+    return absl::UnimplementedError(absl::StrCat("no syncfs for ", directory));
   return result == 0 ? absl::OkStatus() : ErrnoError("syncfs", directory, error);
 }
 

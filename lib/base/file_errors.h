@@ -1,0 +1,71 @@
+// File: base/file_errors.h
+//
+// Tells the errors of a file system apart by their errno. The number is part of the message (quorate/file_system.h),
+// so it survives callers that wrap the message in one of their own.
+//
+// Pure functions; any thread.
+#ifndef QUORATE_BASE_FILE_ERRORS_H_
+#define QUORATE_BASE_FILE_ERRORS_H_
+
+#include <cerrno>
+#include <system_error>
+
+#include "absl/status/status.h"
+#include "absl/strings/cord.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "quorate/status.h"
+
+namespace quorate {
+
+// "pwritev /data/x: No space left on device (errno 28)". A missing file has absl's NotFound as its code, so that
+// callers can tell it from a disk that fails.
+inline absl::Status ErrnoError(absl::string_view call, absl::string_view path, int error) {
+  absl::Status status =
+      MakeError(Reason::kStorage, Outcome::kUnknown,
+                absl::StrCat(call, " ", path, ": ", std::generic_category().message(error), " (errno ", error, ")"));
+  if (error != ENOENT) return status;
+  absl::Status not_found(absl::StatusCode::kNotFound, status.message());
+  status.ForEachPayload([&](absl::string_view url, const absl::Cord& payload) { not_found.SetPayload(url, payload); });
+  return not_found;
+}
+
+// 0 if the error names no errno.
+inline int ErrnoOf(const absl::Status& error) {
+  constexpr absl::string_view kMark = "(errno ";
+  absl::string_view text = error.message();
+  const size_t at = text.rfind(kMark);
+  if (at == absl::string_view::npos) return absl::IsNotFound(error) ? ENOENT : 0;
+  text.remove_prefix(at + kMark.size());
+  int number = 0;
+  return absl::SimpleAtoi(text.substr(0, text.find(')')), &number) ? number : 0;
+}
+
+// The call failed before it touched the disk, and can be repeated.
+inline bool IsOutOfDescriptors(const absl::Status& error) {
+  const int number = ErrnoOf(error);
+  return number == EMFILE || number == ENFILE;
+}
+
+// Blocks, inodes or quota are used up.
+inline bool IsOutOfSpace(const absl::Status& error) {
+  const int number = ErrnoOf(error);
+  return number == ENOSPC || number == EDQUOT;
+}
+
+// The file, or a directory on its path, doesn't exist.
+inline bool IsMissingFile(const absl::Status& error) {
+  const int number = ErrnoOf(error);
+  return number == ENOENT || number == ENOTDIR;
+}
+
+// The kernel, the file system or a sandbox doesn't offer the call.
+constexpr bool IsUnsupportedCall(int number) {
+  return number == ENOSYS || number == EPERM || number == EACCES || number == EOPNOTSUPP || number == EINVAL ||
+         number == ESPIPE;
+}
+
+}  // namespace quorate
+
+#endif  // QUORATE_BASE_FILE_ERRORS_H_
