@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
 #include "base/simulation.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -12,6 +13,9 @@
 
 namespace quorate::quorum {
 namespace {
+
+// A snapshot that can't be read halts the node, so a lack of descriptors is waited out (F-P09).
+constexpr absl::Duration kDescriptorBackoff = absl::Milliseconds(100);
 
 absl::Status GivenUp(absl::string_view why) {
   return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, absl::StrCat("the snapshot was given up: ", why));
@@ -153,7 +157,12 @@ void SnapshotWorker::VerifySlice(std::unique_ptr<VerifyJob> job) {
 }
 
 void SnapshotWorker::OpenRecords(LogPosition id, Done<absl::StatusOr<std::unique_ptr<SnapshotFileReader>>> done) {
-  executor_->Post([this, id, done = std::move(done)]() mutable { std::move(done)(OpenFile(id)); });
+  executor_->Post([this, id, done = std::move(done)]() mutable {
+    absl::StatusOr<std::unique_ptr<SnapshotFileReader>> file = OpenFile(id);
+    if (!IsOutOfDescriptors(file.status()) || stopping_->load()) return std::move(done)(std::move(file));
+    executor_->PostAt(clock_->Now() + kDescriptorBackoff,
+                      [this, id, done = std::move(done)]() mutable { OpenRecords(id, std::move(done)); });
+  });
 }
 
 // ---- Pieces for a follower -------------------------------------------------------------------------
@@ -161,7 +170,11 @@ void SnapshotWorker::OpenRecords(LogPosition id, Done<absl::StatusOr<std::unique
 void SnapshotWorker::ReadChunk(LogPosition id, uint64_t position, uint32_t bytes_max,
                                Done<absl::StatusOr<raft::SnapshotChunk>> done) {
   auto read = [this, id, position, bytes_max, done = std::move(done)]() mutable {
-    std::move(done)(ReadChunkNow(id, position, bytes_max));
+    absl::StatusOr<raft::SnapshotChunk> chunk = ReadChunkNow(id, position, bytes_max);
+    if (!IsOutOfDescriptors(chunk.status()) || stopping_->load()) return std::move(done)(std::move(chunk));
+    executor_->PostAt(clock_->Now() + kDescriptorBackoff, [=, this, done = std::move(done)]() mutable {
+      ReadChunk(id, position, bytes_max, std::move(done));
+    });
   };
   if (QUORATE_BUGGIFY("late-snapshot-chunk")) {
     executor_->PostAt(clock_->Now() + absl::Milliseconds(200), std::move(read));

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
 #include "base/invariant.h"
 #include "base/simulation.h"
 #include "quorate/status.h"
@@ -222,7 +223,7 @@ absl::Status FileLogStore::Stage(const Batch& batch) {
   if (!active().HasRoomFor(frame_bytes)) {
     // What belongs to the old segment is durable before the new one exists: only the last can be torn.
     if (absl::Status status = FlushStaged(); !status.ok()) return status;
-    if (absl::Status status = Roll(); !status.ok()) return status;
+    if (absl::Status status = Roll(); !status.ok() && !CanPostponeRoll(status)) return status;
   }
   if (staged_.empty()) staged_position_ = active().end_position();
   const FrameHeader header{static_cast<uint32_t>(batch.size()), batch.base_offset(), durable_end_, log_->end.crc};
@@ -270,6 +271,19 @@ absl::Status FileLogStore::Roll() {
   log_->segments.push_back(std::make_unique<Segment>(path, *std::move(file), place_.directory_id, log_->end, capacity));
   rolled_ = true;
   return absl::OkStatus();
+}
+
+bool FileLogStore::CanPostponeRoll(const absl::Status& error) {
+  if (!IsOutOfDescriptors(error) && !IsOutOfSpace(error)) return false;
+  // Once the new segment has its name, a start would look for the next batch there.
+  const absl::StatusOr<bool> exists =
+      place_.files->Exists(JoinPath(place_.directory, SegmentName(log_->end.position.end)));
+  if (!exists.ok() || *exists) return false;
+  if (std::exchange(postponed_at_, active().base()) != active().base()) {
+    place_.log_sink->Write(LogLevel::kWarning, "storage",
+                           absl::StrCat("event=roll_postponed error=\"", error.message(), "\""));
+  }
+  return true;
 }
 
 absl::Status FileLogStore::Truncate(Offset new_end) {

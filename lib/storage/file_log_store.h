@@ -84,6 +84,8 @@ class FileLogStore final : public LogStore {
   absl::Status Stage(const Batch& batch);
   absl::Status FlushStaged();
   absl::Status Roll();
+  // No descriptor or inode is free for a new segment, so the active one grows beyond its capacity.
+  bool CanPostponeRoll(const absl::Status& error);
   absl::Status Truncate(Offset new_end);
   absl::Status Trim(LogPosition start);
   absl::Status Reset(LogPosition start);
@@ -115,6 +117,8 @@ class FileLogStore final : public LogStore {
   uint64_t staged_position_ = 0;
   bool checkpoint_timer_ = false;
   bool rolled_ = false;  // a segment was filled in this life: the next one will be
+  // The base of the last segment whose roll was postponed.
+  Offset postponed_at_ = kNoOffset;
 
   std::unique_ptr<Executor> background_;  // zeros ahead of use, trimmed segments
   SegmentPreparer preparer_;

@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
 #include "quorate/status.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/testing/manual_executor.h"
@@ -193,6 +194,23 @@ TEST_CASE("the same snapshot, received and taken, is one", "[quorum][snapshot]")
   REQUIRE(bench.written->ok());
   CHECK(**bench.written == received);
   CHECK(bench.FirstBytes()->info == received);
+}
+
+TEST_CASE("a snapshot is read once there are descriptors again (F-P09)", "[quorum][snapshot]") {
+  Bench bench;
+  bench.Write(1);
+  bench.executor.RunUntilIdle();
+  bench.files.SetHook([](const testing::FileCallInfo& info) {
+    return info.call == testing::FileCall::kOpen ? ErrnoError("open", info.path, EMFILE) : absl::OkStatus();
+  });
+  std::vector<absl::Status> results;
+  bench.worker->ReadChunk(kAt, 0, 100, [&](const auto& chunk) { results.push_back(chunk.status()); });
+  bench.worker->OpenRecords(kAt, [&](const auto& records) { results.push_back(records.status()); });
+  bench.executor.RunFor(absl::Seconds(1));
+  CHECK(results.empty());
+  bench.files.SetHook(nullptr);
+  bench.executor.RunFor(absl::Seconds(1));
+  CHECK(results == std::vector<absl::Status>(2));
 }
 
 TEST_CASE("a bad received file is removed when it is alone", "[quorum][snapshot]") {

@@ -1,9 +1,11 @@
 // The log while it runs: groups, segments, errors (rules R-01, R-09; faults F-D02, F-D08, F-D09, F-D10).
 #include <algorithm>
+#include <cerrno>
 #include <string>
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "base/file_errors.h"
 #include "storage/file_log_store.h"
 #include "storage/fixtures.h"
 #include "storage/segment_format.h"
@@ -138,6 +140,24 @@ TEST_CASE("a log rolls into its prepared segment without a new descriptor (F-P09
   machine.Stop();
   REQUIRE(machine.Start().ok());
   CHECK(SameBytes(machine.recovered, batches));
+}
+
+TEST_CASE("a log that gets no file for a new segment goes on in the old one (F-P09)") {
+  for (const int error : {EMFILE, ENOSPC}) {
+    Running machine;
+    const std::vector<Batch> batches = Batches(12, 5000);
+    for (size_t i = 0; i < batches.size(); ++i) {
+      machine.files.SetHook([&](const FileCallInfo& info) {
+        return info.call == FileCall::kOpen && i < 9 ? ErrnoError("open", info.path, error) : absl::OkStatus();
+      });
+      REQUIRE(machine.Append({batches[i]}).ok());
+      machine.files.SetHook(nullptr);
+    }
+    CHECK(absl::StrContains(machine.sink->text(), "event=roll_postponed"));
+    machine.Stop();
+    REQUIRE(machine.Start().ok());
+    CHECK(SameBytes(machine.recovered, batches));
+  }
 }
 
 TEST_CASE("after the first write or sync error the log is dead (F-D08, F-D09)") {
