@@ -72,6 +72,8 @@ constexpr Key kBrokerRows[] = {
          "The newest records, kept in memory for consumers and followers."),
     Long("quorate.data.reserve.bytes", "268435456", AtLeast(0),
          "With less than this free on the disk no more records are taken."),
+    Long("quorate.data.scrub.bytes.per.second", "8388608", AtLeast(0),
+         "How fast stored records are verified in the background; 0: never."),
     Long("log.retention.check.interval.ms", "300000", AtLeast(1),
          "How often records are looked for that are old enough to be deleted."),
     ClusterWide(Long("log.cleaner.backoff.ms", "15000", AtLeast(0),

@@ -22,6 +22,7 @@ void AddBrokerFields(BrokerOptions& broker, std::vector<Field>* fields) {
       {"quorate.data.journal.bytes", &broker.journal_bytes},
       {"quorate.data.tail.bytes", &broker.tail_bytes},
       {"quorate.data.reserve.bytes", &broker.reserve_bytes},
+      {"quorate.data.scrub.bytes.per.second", &broker.scrub_bytes_per_second},
       {"log.retention.check.interval.ms", &broker.retention_check_interval},
       {"log.cleaner.backoff.ms", &broker.compaction_check_interval},
       {"replica.lag.time.max.ms", &broker.replica_lag_time_max},

@@ -152,6 +152,8 @@ void Catalog::QueueAll() {
 
 void Catalog::Queue(const PartitionKey& key, PartitionLog* log, uint64_t position) {
   if (std::exchange(log->queued, true)) return;
+  // A partition that has nothing in the journal keeps this place in the queue for the batches that it gets later.
+  if (position == UINT64_MAX) position = applied;
   const auto next = std::upper_bound(unsettled.begin(), unsettled.end(), position,
                                      [](uint64_t value, const Unsettled& other) { return value < other.position; });
   unsettled.insert(next, Unsettled{key, position});  // nearly always the last
@@ -166,6 +168,10 @@ std::string EncodeWatermarks(const std::vector<Watermark>& watermarks) {
     AppendLittleEndian(watermark.offset.value(), &out);
   }
   return out;
+}
+
+uint64_t Catalog::OldestNeeded() const {
+  return unsettled.empty() ? applied : std::min(applied, unsettled.front().position);
 }
 
 std::optional<BatchesSummary> Summarize(absl::Span<const absl::string_view> pieces) {

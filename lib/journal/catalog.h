@@ -58,6 +58,8 @@ class Catalog {
   // After a replay: a new life begins, and all that has something in the journal waits for the settler.
   void QueueAll();
   void Queue(const PartitionKey& key, PartitionLog* log, uint64_t position);
+  // No queued partition needs the journal below this position.
+  [[nodiscard]] uint64_t OldestNeeded() const;
 
   std::map<PartitionKey, PartitionLog> partitions;
   std::vector<Removal> removals;    // oldest first

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/little_endian.h"
+#include "journal/damaged_ranges.h"
 #include "quorate/limits.h"
 
 namespace quorate::journal {
@@ -40,7 +41,10 @@ bool TakePartition(ByteReader* reader, PartitionLog* log) {
   const auto flags = reader->Take<uint8_t>();
   log->sweep = (flags & kSweepFlag) != 0;
   log->epochs_fell = (flags & kEpochsFellFlag) != 0;
-  log->damage = std::string(reader->TakeString<uint16_t>(kDamageBytesMax));
+  log->damage = DecodeDamage(reader->TakeString<uint16_t>(kDamageBytesMax), &log->damaged);
+  // Release 0.2.0 keeps the text as it is when it moves the start or the end.
+  RemoveRange({Offset(0), log->start}, &log->damaged);
+  RemoveRange({log->end, Offset(INT64_MAX)}, &log->damaged);
   TakeList(reader, &log->epochs, [&] {
     const Epoch epoch(reader->Take<int32_t>());
     return EpochStart{epoch, Offset(reader->Take<int64_t>())};
@@ -75,7 +79,7 @@ void AppendPartition(const PartitionKey& key, const PartitionLog& log, uint64_t 
   AppendLittleEndian(log.cleaned_to.value(), out);
   const int flags = (log.sweep ? kSweepFlag : 0) | (log.epochs_fell ? kEpochsFellFlag : 0);
   AppendLittleEndian(static_cast<uint8_t>(flags), out);
-  const absl::string_view damage = absl::string_view(log.damage).substr(0, kDamageBytesMax);
+  const std::string damage = EncodeDamage(log.damaged, log.damage).substr(0, kDamageBytesMax);
   AppendLittleEndian(static_cast<uint16_t>(damage.size()), out);
   out->append(damage.data(), damage.size());
   AppendLittleEndian(static_cast<uint32_t>(log.epochs.size()), out);

@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
 #include "base/invariant.h"
+#include "journal/errors.h"
 #include "journal/names.h"
 #include "journal/offset_index.h"
 #include "journal/open_files.h"
@@ -14,9 +16,6 @@ namespace quorate::journal {
 namespace {
 
 constexpr uint64_t kCompactionStepBytes = 1u << 20;
-// The index of any file has room for entries that far apart. With less between them, as a topic may want it, the file
-// that takes the place of several smaller ones would be full too early.
-constexpr uint32_t kIndexIntervalMin = INT32_MAX / (kIndexBytesMax / kIndexEntryBytes) + 1;
 
 }  // namespace
 
@@ -28,11 +27,19 @@ Offset CompactionPass::EndOf(size_t index) const {
 }
 
 absl::Status CompactionPass::OpenNext() {
-  const LogFile& log = job_.log[next_file_++];
-  std::string path;
-  absl::StatusOr<std::unique_ptr<File>> file = OpenLogFile(job_.files, job_.directory, log, kLogSuffix, &path);
+  SegmentBounds bounds{job_.log[next_file_], EndOf(next_file_), job_.log_start, job_.epochs};
+  ++next_file_;
+  absl::StatusOr<std::unique_ptr<File>> index =
+      OpenLogFile(job_.files, job_.directory, bounds.file, kIndexSuffix, &path_);
+  absl::StatusOr<std::unique_ptr<File>> file = OpenLogFile(job_.files, job_.directory, bounds.file, kLogSuffix, &path_);
+  if (IsMissingFile(file.status())) {
+    damaged_ = {bounds.file.base, bounds.end};
+    return CorruptionError(path_, 0, "the file is gone");
+  }
   if (!file.ok()) return file.status();
-  scanner_ = std::make_unique<LogScanner>(*std::move(file), std::move(path), log);
+  file_ = *std::move(file);
+  index_ = index.ok() ? *std::move(index) : nullptr;
+  scanner_ = std::make_unique<SegmentScanner>(file_.get(), index_.get(), std::move(bounds), kCompactionStepBytes);
   return absl::OkStatus();
 }
 
@@ -42,9 +49,16 @@ absl::StatusOr<std::optional<wire::Batch>> CompactionPass::NextBatch() {
       if (next_file_ == files_end_) return std::nullopt;
       if (absl::Status status = OpenNext(); !status.ok()) return status;
     }
-    absl::StatusOr<std::optional<wire::Batch>> batch = scanner_->Next();
-    if (!batch.ok() || batch->has_value()) return batch;
-    scanner_ = nullptr;
+    const absl::StatusOr<std::optional<SegmentScanner::Item>> item = scanner_->Next(Offset(0));
+    if (!item.ok()) return item.status();
+    if (!item->has_value()) {
+      scanner_ = nullptr;
+    } else if ((*item)->batch.has_value()) {
+      return (*item)->batch;
+    } else if ((*item)->offsets.end > job_.log_start) {  // damage below the start is dropped
+      damaged_ = (*item)->offsets;
+      return CorruptionError(path_, (*item)->position, (*item)->problem);
+    }
   }
 }
 
@@ -128,6 +142,7 @@ absl::Status CompactionPass::BeginGroup() {
   options.directory = job_.directory;
   options.limits.segment_bytes = INT32_MAX;
   options.limits.segment_age = absl::InfiniteDuration();
+  // With denser entries, as a topic may want them, the index of the merged file would be full too early.
   options.limits.index_interval_bytes = std::max(job_.file_limits.index_interval_bytes, kIndexIntervalMin);
   options.now_ms = job_.now_ms;
   options.pass = job_.number;
@@ -138,9 +153,13 @@ absl::Status CompactionPass::BeginGroup() {
 BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed) {
   const wire::BatchHeader& header = batch.header;
   if (Offset(header.base_offset) >= keys_end_) return BatchFate::kAsItIs;
-  const CleaningTimes times{job_.now_ms, absl::ToInt64Milliseconds(job_.limits.delete_retention)};
+  CleaningTimes times{job_.now_ms, absl::ToInt64Milliseconds(job_.limits.delete_retention)};
+  // New horizons are the same, but none has passed.
+  if (job_.is_partial) times = {0, times.now_ms + std::min(times.delete_retention_ms, INT64_MAX - times.now_ms)};
   const int64_t since_ms = job_.now_ms - absl::ToInt64Milliseconds(job_.limits.producer_expiration);
-  const bool keep = survey_.IsLastOfProducer(header, since_ms);
+  // The first file behind damage mustn't vanish: its base offset says where the damage ends.
+  const bool holds_border = job_.is_partial && group_begin_ == 0 && writer_->files().front().bytes == 0;
+  const bool keep = holds_border || survey_.IsLastOfProducer(header, since_ms);
   if (header.is_control()) {
     if (open_data_.erase(header.producer_id) > 0) return BatchFate::kAsItIs;
     return CleanMarker(batch, keep, times, changed);

@@ -24,8 +24,8 @@
 #include "journal/journal.h"
 #include "journal/key_map.h"
 #include "journal/log_file.h"
-#include "journal/log_scanner.h"
 #include "journal/log_writer.h"
+#include "journal/segment_scanner.h"
 
 namespace quorate::journal {
 
@@ -37,7 +37,11 @@ class CompactionPass {
     std::vector<LogFile> log;  // oldest first: all that may be compacted
     Offset end;                // behind the last of them
     Offset cleaned_to;         // below this no key is there twice
-    uint64_t number = 0;       // of the pass; never used twice
+    Offset log_start;
+    std::vector<EpochStart> epochs;  // empty: unknown
+    // Earlier files are left out, and may have older values of a key. So no tombstone or marker may go.
+    bool is_partial = false;
+    uint64_t number = 0;  // of the pass; never used twice
     FileLimits file_limits;
     CompactionLimits limits;
     int64_t now_ms = 0;
@@ -54,6 +58,8 @@ class CompactionPass {
   // kDiskFull: there is too little room for the new files. What has changed places by then stays so.
   absl::StatusOr<Progress> Step();
   [[nodiscard]] const Change& change() const { return change_; }
+  // The offsets that a kCorruption of Step is about.
+  [[nodiscard]] OffsetRange damaged() const { return damaged_; }
   // Removes the files that were written and didn't take anybody's place.
   void Discard();
 
@@ -76,7 +82,11 @@ class CompactionPass {
   Phase phase_ = Phase::kSurvey;
   size_t next_file_ = 0;  // to be opened
   size_t files_end_ = 0;  // of this phase, or of the group
-  std::unique_ptr<LogScanner> scanner_;
+  std::string path_;      // of file_
+  std::unique_ptr<File> file_;
+  std::unique_ptr<File> index_;
+  std::unique_ptr<SegmentScanner> scanner_;
+  OffsetRange damaged_ = {};
 
   CompactionSurvey survey_;
   KeyMap keys_;

@@ -67,7 +67,7 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
   const uint64_t catalogs = hooks_.catalogs_written();
   return catalog_->With([&](const Catalog& catalog) -> std::optional<Candidate> {
     const PartitionLog* log = catalog.Find(key);
-    if (log == nullptr || !log->damage.empty()) return std::nullopt;
+    if (log == nullptr) return std::nullopt;
     const Offset end = std::min(log->high_watermark, limits.last_stable);
     Candidate found;
     found.known = true;
@@ -77,6 +77,11 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
     // The last file still grows.
     for (size_t i = 0; i + 1 < log->files.size() && log->FileEnd(i) <= end; ++i) {
       const LogFile& file = log->files[i];
+      // The files up to the last damage stay as they are: they may be the only copy.
+      if (!log->damaged.empty() && file.base < log->damaged.back().end) {
+        found.job.is_partial = true;
+        continue;
+      }
       const bool too_young = limits.min_lag > absl::ZeroDuration() &&
                              now_ms - file.max_timestamp < absl::ToInt64Milliseconds(limits.min_lag);
       if (too_young) break;
@@ -94,6 +99,8 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
     if (found.dirty < limits.min_dirty_ratio && !too_old) return std::nullopt;
     found.job.directory = JoinPath(options_.path, PartitionDirectoryName(log->topic, key.partition));
     found.job.cleaned_to = log->cleaned_to;
+    found.job.log_start = log->start;
+    if (!log->epochs_fell) found.job.epochs = log->epochs;
     found.job.limits = limits;
     found.job.now_ms = now_ms;
     return found;
@@ -157,15 +164,18 @@ void Compactor::OnWritten(const absl::Status& status) {
 
 void Compactor::Finish(const absl::Status& status) {
   pass_->Discard();
+  const OffsetRange damaged = pass_->damaged();
   pass_ = nullptr;
   const bool current = IsCurrent();
-  catalog_->With([&](Catalog& catalog) {
+  const uint64_t generation = catalog_->With([&](Catalog& catalog) -> uint64_t {
     PartitionLog* log = catalog.Find(key_);
-    if (log != nullptr && log->pass == number_) log->pass = 0;
+    if (log == nullptr || log->pass != number_) return 0;
+    log->pass = 0;
+    return log->generation;
   });
   // Files that went away under the pass are no failure.
   const absl::Status result = current ? status : absl::OkStatus();
-  if (ReasonOf(result) == Reason::kCorruption) hooks_.damaged(key_, result);
+  if (ReasonOf(result) == Reason::kCorruption) hooks_.damaged(key_, generation, damaged, result);
   Answer(key_, result);
   if (!requests_.empty()) Schedule(absl::ZeroDuration());
 }

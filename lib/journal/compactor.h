@@ -33,7 +33,7 @@ class Compactor {
     std::function<FileLimits(const PartitionKey&)> file_limits;             // as the caller said
     std::function<bool(uint64_t bytes)> has_room;                           // on the disk
     std::function<void(const PartitionKey&, Change, Journal::Done)> write;  // into the journal
-    std::function<void(const PartitionKey&, const absl::Status&)> damaged;  // a file rotted
+    std::function<void(const PartitionKey&, uint64_t generation, OffsetRange, const absl::Status&)> damaged;
   };
 
   // All that is pointed to outlives it.

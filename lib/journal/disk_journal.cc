@@ -20,6 +20,7 @@
 namespace quorate::journal {
 namespace {
 
+constexpr uint64_t kJournalSegmentsMin = 8;
 constexpr uint64_t kQueueOverdraft = 4;  // times queue_bytes: who doesn't ask HasRoom is refused there
 
 absl::Status UnknownPartition(const PartitionKey& key) {
@@ -29,6 +30,11 @@ absl::Status UnknownPartition(const PartitionKey& key) {
 absl::Status FullError(const std::string& path) {
   return MakeError(Reason::kDiskFull, Outcome::kNotApplied,
                    absl::StrCat("the file system of ", path, " has too little room for records"));
+}
+
+absl::Status StalledError(const std::string& path) {
+  return MakeError(Reason::kDiskFull, Outcome::kNotApplied,
+                   absl::StrCat("the journal of ", path, " is full, and its records can't be written to segments"));
 }
 
 // nullopt: a broker can't vouch for what this directory has, because something of it is lost or may be.
@@ -56,8 +62,11 @@ absl::StatusOr<std::unique_ptr<Journal>> DiskJournal::Open(JournalOptions option
   if (options.executors == nullptr) options.executors = ThreadExecutorFactory();
   if (options.clock == nullptr) options.clock = SystemClock();
   if (options.log_sink == nullptr) options.log_sink = NullLogSink();
+  // Space is freed segment by segment, and never the active one's.
+  options.segment_bytes = std::min(options.segment_bytes, options.journal_bytes / kJournalSegmentsMin);
   options.segment_bytes = RoundUp(std::max(options.segment_bytes, 2 * kBlockBytes), kBlockBytes);
-  auto segments = std::make_unique<JournalSegments>(options.files, options.path, options.segment_bytes);
+  auto segments =
+      std::make_unique<JournalSegments>(options.files, options.path, options.segment_bytes, options.journal_bytes);
   absl::StatusOr<RecoveredJournal> state = RecoverJournal(options, segments.get());
   if (!state.ok()) return state.status();
   return std::unique_ptr<Journal>(new DiskJournal(std::move(options), std::move(segments), *std::move(state)));
@@ -69,7 +78,8 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
       segments_(std::move(segments)),
       queue_(options_.tail_bytes),
       space_(std::make_unique<FreeSpace>(options_, &catalog_)),
-      reader_(options_, segments_.get(), &catalog_),
+      damage_(options_, &catalog_, [this] { settler_->SaveCatalogs(); }),
+      reader_(options_, segments_.get(), &catalog_, &damage_),
       read_executor_(options_.executors->MakeSerial("quorate-read")),
       settle_executor_(options_.executors->MakeSerial("quorate-settle")),
       executor_(options_.executors->MakeSerial("quorate-journal")),
@@ -78,10 +88,13 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
     catalog = std::move(state.catalog);
     catalog.QueueAll();
   });
-  settler_ = std::make_unique<Settler>(options_, segments_.get(), &catalog_, &reader_, settle_executor_.get(),
+  settler_ = std::make_unique<Settler>(options_, segments_.get(), &catalog_, &reader_, &damage_, settle_executor_.get(),
                                        loop_.SettlerHooks(), std::move(state.catalogs));
   loop_.Attach(settler_.get());
   compactor_ = std::make_unique<Compactor>(options_, &catalog_, settle_executor_.get(), CompactorHooks());
+  scrubber_ = std::make_unique<Scrubber>(
+      options_, Scrubber::Parts{&catalog_, &damage_, &reader_, settler_.get(), settle_executor_.get()});
+  scrubber_->Start();
   settler_->Wake();
   // Nothing that this life acknowledges is certain to survive it: that has to be on disk before.
   if (options_.flush == FlushMode::kNone && last_broker_epoch_.has_value()) {
@@ -96,6 +109,7 @@ DiskJournal::~DiskJournal() {
   }
   settler_->Stop();
   compactor_->Stop();
+  scrubber_->Stop();
   settle_executor_.reset();
   executor_.reset();  // works off the queue
   read_executor_.reset();
@@ -177,6 +191,7 @@ void DiskJournal::Append(std::vector<PartitionAppend> appends, Done done) {
 absl::Status DiskJournal::CheckAppends(const std::vector<PartitionAppend>& appends,
                                        const std::vector<BatchesSummary>& summaries) {
   if (!queue_.dead.ok()) return queue_.dead;
+  if (settler_->stalled() && segments_->used_bytes() >= options_.journal_bytes) return StalledError(options_.path);
   if (queue_.bytes > kQueueOverdraft * options_.queue_bytes) {
     return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                      absl::StrCat("more than ", kQueueOverdraft * options_.queue_bytes, " bytes wait for the journal"));
@@ -348,7 +363,6 @@ absl::StatusOr<std::vector<Piece>> DiskJournal::ReadAnywhere(const PartitionKey&
   std::optional<Offset> in_memory_from;
   while (true) {
     absl::StatusOr<std::vector<Piece>> pieces = reader_.Read(key, from, max_bytes);
-    if (ReasonOf(pieces.status()) == Reason::kCorruption) NoteDamage(key, pieces.status());
     if (!pieces.ok() || !pieces->empty()) return pieces;
     std::lock_guard<std::mutex> lock(queue_.mutex);
     const Tail::Partition* partition = FindPartition(key);
@@ -358,19 +372,6 @@ absl::StatusOr<std::vector<Piece>> DiskJournal::ReadAnywhere(const PartitionKey&
     return queue_.tail.Read(*partition, std::max(from, partition->known_from), max_bytes)
         .value_or(std::vector<Piece>());
   }
-}
-
-// Open says so from now on, and after the next start the broker doesn't vouch for this directory.
-void DiskJournal::NoteDamage(const PartitionKey& key, const absl::Status& damage) {
-  const bool is_new = catalog_.With([&](Catalog& catalog) {
-    PartitionLog* log = catalog.Find(key);
-    if (log == nullptr || !log->damage.empty()) return false;
-    log->damage = std::string(damage.message());
-    return true;
-  });
-  if (!is_new) return;
-  options_.log_sink->Write(LogLevel::kError, "journal",
-                           absl::StrCat("event=batch_damaged error=\"", damage.message(), "\""));
 }
 
 void DiskJournal::Open(PartitionKey key, StateDone done) {
@@ -391,6 +392,7 @@ void DiskJournal::WhenRoom(Task ready) {
 absl::Status DiskJournal::CheckAppend() const {
   const FreeSpace::State space = space_->Look();
   std::lock_guard<std::mutex> lock(queue_.mutex);
+  if (queue_.dead.ok() && settler_->stalled() && loop_.IsJournalFull()) return StalledError(options_.path);
   return queue_.dead.ok() && space != FreeSpace::State::kEnough ? FullError(options_.path) : queue_.dead;
 }
 
@@ -492,7 +494,9 @@ Compactor::Hooks DiskJournal::CompactorHooks() {
     std::lock_guard<std::mutex> lock(queue_.mutex);
     loop_.Enqueue(ChangeCall{key, std::move(change), std::move(done), queue_.dead}, 0);
   };
-  hooks.damaged = [this](const PartitionKey& key, const absl::Status& damage) { NoteDamage(key, damage); };
+  hooks.damaged = [this](const PartitionKey& key, uint64_t generation, OffsetRange range, const absl::Status& error) {
+    damage_.Mark(key, generation, range, error.message());
+  };
   return hooks;
 }
 

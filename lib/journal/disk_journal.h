@@ -15,11 +15,13 @@
 #include "journal/call_queue.h"
 #include "journal/catalog.h"
 #include "journal/compactor.h"
+#include "journal/damage_tracker.h"
 #include "journal/free_space.h"
 #include "journal/journal.h"
 #include "journal/journal_segments.h"
 #include "journal/log_reader.h"
 #include "journal/recovery.h"
+#include "journal/scrubber.h"
 #include "journal/settler.h"
 #include "journal/tail.h"
 #include "journal/write_loop.h"
@@ -76,7 +78,6 @@ class DiskJournal final : public Journal {
 
   // On the thread `quorate-read`: what is on disk, or else what follows in memory behind a gap.
   absl::StatusOr<std::vector<Piece>> ReadAnywhere(const PartitionKey& key, Offset from, size_t max_bytes);
-  void NoteDamage(const PartitionKey& key, const absl::Status& damage);
 
   Compactor::Hooks CompactorHooks();
 
@@ -89,6 +90,7 @@ class DiskJournal final : public Journal {
   int64_t broker_epoch_ = kNoEpoch;  // guarded by the queue's lock; as SetBrokerEpoch said
   const std::unique_ptr<FreeSpace> space_;
 
+  DamageTracker damage_;
   LogReader reader_;
   std::unique_ptr<Executor> read_executor_;
   std::unique_ptr<Executor> settle_executor_;
@@ -96,6 +98,7 @@ class DiskJournal final : public Journal {
   WriteLoop loop_;
   std::unique_ptr<Settler> settler_;
   std::unique_ptr<Compactor> compactor_;
+  std::unique_ptr<Scrubber> scrubber_;
 };
 
 }  // namespace quorate::journal

@@ -4,6 +4,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
 #include "quorate/status.h"
 
 namespace quorate::journal {
@@ -67,6 +68,10 @@ bool FreeSpace::HasRoomFor(uint64_t bytes) {
 
 absl::Status ExplainFull(FileSystem* files, const std::string& path, uint64_t bytes, absl::Status error) {
   if (error.ok() || ReasonOf(error) != Reason::kStorage) return error;
+  if (IsOutOfSpace(error) || IsOutOfDescriptors(error)) {
+    return MakeError(Reason::kDiskFull, Outcome::kUnknown, error.message());
+  }
+  if (ErrnoOf(error) != 0) return error;
   const absl::StatusOr<uint64_t> free = files->FreeBytes(path);
   if (!free.ok() || *free >= bytes + kMetadataBytes) return error;
   return MakeError(Reason::kDiskFull, Outcome::kUnknown, absl::StrCat("the disk is full: ", error.message()));

@@ -51,7 +51,8 @@ class FreeSpace {
   State state_ = State::kEnough;  // guarded by mutex_
 };
 
-// `error` came from a call that wanted `bytes` on the file system of `path`. kDiskFull if that is why; else as it is.
+// `error` came from a call that wanted `bytes` on the file system of `path`. kDiskFull if blocks, inodes, quota or
+// descriptors have run out, so that waiting helps; else as it is.
 absl::Status ExplainFull(FileSystem* files, const std::string& path, uint64_t bytes, absl::Status error);
 
 }  // namespace quorate::journal

@@ -3,14 +3,16 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/file_errors.h"
 #include "base/invariant.h"
 #include "journal/free_space.h"
 #include "journal/names.h"
 
 namespace quorate::journal {
 
-JournalSegments::JournalSegments(FileSystem* files, std::string directory, uint64_t segment_bytes)
-    : files_(files), directory_(std::move(directory)), segment_bytes_(segment_bytes) {}
+JournalSegments::JournalSegments(FileSystem* files, std::string directory, uint64_t segment_bytes,
+                                 uint64_t journal_bytes)
+    : files_(files), directory_(std::move(directory)), segment_bytes_(segment_bytes), journal_bytes_(journal_bytes) {}
 
 void JournalSegments::AddUsed(JournalSegment segment) {
   std::lock_guard<std::mutex> lock(mutex_);
@@ -42,7 +44,13 @@ absl::StatusOr<JournalSegment> JournalSegments::Begin(uint64_t position, uint64_
     if (!old.has_value()) break;
     // Whoever still reads it keeps the file, without a name; and one of another size is of no use.
     const bool useless = old->file.use_count() > 1 || old->capacity != next.capacity;
-    absl::Status status = useless ? files_->Remove(old->path) : files_->Rename(old->path, next.path);
+    absl::Status status = absl::OkStatus();
+    if (useless) {
+      status = files_->Remove(old->path);
+    } else if (old->path != next.path) {
+      status = files_->Rename(old->path, next.path);
+    }
+    if (IsMissingFile(status)) continue;
     if (!status.ok()) {
       AddFree(*std::move(old));
       return ExplainFull(files_, directory_, 0, std::move(status));
@@ -59,7 +67,11 @@ absl::StatusOr<JournalSegment> JournalSegments::Begin(uint64_t position, uint64_
     next.file = *std::move(file);
   }
   // Before its first use: a frame in a file without a name would be lost.
-  if (absl::Status status = files_->SyncDirectory(directory_); !status.ok()) return status;
+  if (absl::Status status = files_->SyncDirectory(directory_); !status.ok()) {
+    if (!IsOutOfDescriptors(status)) return status;
+    AddFree(std::move(next));  // the next attempt takes it
+    return ExplainFull(files_, directory_, 0, std::move(status));
+  }
   AddUsed(next);
   return next;
 }
@@ -70,6 +82,29 @@ void JournalSegments::Release(uint64_t position) {
     free_.push_back(std::move(used_.front()));
     used_.pop_front();
   }
+}
+
+bool JournalSegments::CanRelease(uint64_t position) const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return used_.size() > 1 && used_.front().end() <= position;
+}
+
+void JournalSegments::RemoveSurplus() {
+  std::vector<JournalSegment> surplus;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    uint64_t bytes = 0;
+    for (const JournalSegment& segment : used_) bytes += segment.capacity;
+    for (JournalSegment& segment : std::exchange(free_, {})) {
+      // A file behind the used ones has a name that Begin may want. It stays, so that only Begin touches it.
+      const bool is_ahead = used_.empty() || segment.position >= used_.back().end();
+      const bool stays = is_ahead || (segment.capacity == segment_bytes_ && bytes + segment.capacity <= journal_bytes_);
+      if (stays) bytes += segment.capacity;
+      (stays ? free_ : surplus).push_back(std::move(segment));
+    }
+  }
+  // The next start finds a file that stays behind.
+  for (const JournalSegment& segment : surplus) files_->Remove(segment.path).IgnoreError();
 }
 
 std::optional<JournalSegment> JournalSegments::Find(uint64_t position) const {

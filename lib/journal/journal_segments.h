@@ -33,7 +33,7 @@ struct JournalSegment {
 class JournalSegments {
  public:
   // `files` outlives it.
-  JournalSegments(FileSystem* files, std::string directory, uint64_t segment_bytes);
+  JournalSegments(FileSystem* files, std::string directory, uint64_t segment_bytes, uint64_t journal_bytes);
 
   // As a start finds them, in the order of their positions.
   void AddUsed(JournalSegment segment);
@@ -44,6 +44,9 @@ class JournalSegments {
   absl::StatusOr<JournalSegment> Begin(uint64_t position, uint64_t bytes);
   // Nothing below `position` is needed any more, by no catalog on disk.
   void Release(uint64_t position);
+  [[nodiscard]] bool CanRelease(uint64_t position) const;  // Release would free a segment
+  // Removes the free files that can't be used again, or that the journal's limit has no room for.
+  void RemoveSurplus();
 
   // Where `position` lies.
   [[nodiscard]] std::optional<JournalSegment> Find(uint64_t position) const;
@@ -55,6 +58,7 @@ class JournalSegments {
   FileSystem* const files_;
   const std::string directory_;
   const uint64_t segment_bytes_;
+  const uint64_t journal_bytes_;
 
   mutable std::mutex mutex_;
   std::deque<JournalSegment> used_;   // guarded by mutex_; by position

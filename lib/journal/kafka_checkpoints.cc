@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
 #include "journal/names.h"
 
 namespace quorate::journal {
@@ -23,6 +24,7 @@ struct Checkpoint {
 
 absl::Status Write(FileSystem* files, const Checkpoint& checkpoint) {
   const absl::StatusOr<std::unique_ptr<File>> file = files->Open(checkpoint.path, OpenMode::kOpenOrCreate);
+  if (IsMissingFile(file.status())) return absl::OkStatus();  // the partition has lost its directory
   if (!file.ok()) return file.status();
   if (absl::Status status = (*file)->Truncate(0); !status.ok()) return status;
   return (*file)->WriteAt(0, {absl::StrCat("0\n", checkpoint.lines, "\n", checkpoint.text)});

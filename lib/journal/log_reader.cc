@@ -6,20 +6,23 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/crc32c.h"
+#include "base/file_errors.h"
 #include "base/little_endian.h"
+#include "journal/damaged_ranges.h"
 #include "journal/errors.h"
 #include "journal/journal_format.h"
 #include "journal/names.h"
-#include "journal/stored_batches.h"
+#include "journal/offset_index.h"
 #include "journal/tail.h"
 #include "wire/record_batch.h"
 
 namespace quorate::journal {
 namespace {
 
-constexpr int kAttempts = 16;                  // what is read may settle, and settle again, meanwhile
-constexpr size_t kCheckedPartsMax = 1u << 14;  // per file
-constexpr size_t kPartBytesMax = 4u << 20;     // read into memory at once, unless one batch is larger
+constexpr int kAttempts = 16;              // what is read may settle, and settle again, meanwhile
+constexpr size_t kResumePointsMax = 1024;  // per file
+constexpr uint64_t kLocateBytes = 8u << 10;
+constexpr size_t kPartBytesMax = 4u << 20;  // read into memory at once, unless one batch is larger
 
 Piece MakePiece(std::string bytes, absl::string_view* part) {
   const auto owner = std::make_shared<const std::string>(std::move(bytes));
@@ -29,12 +32,14 @@ Piece MakePiece(std::string bytes, absl::string_view* part) {
 
 }  // namespace
 
-LogReader::LogReader(const JournalOptions& options, JournalSegments* segments, const SharedCatalog* catalog)
+LogReader::LogReader(const JournalOptions& options, JournalSegments* segments, const SharedCatalog* catalog,
+                     DamageTracker* damage)
     : files_(options.files),
       directory_(options.path),
       codec_(options.directory_id),
       segments_(segments),
       catalog_(catalog),
+      damage_(damage),
       open_(options.open_files / 2) {}
 
 absl::StatusOr<LogReader::Source> LogReader::FindSource(const PartitionKey& key, Offset from, size_t max_bytes) const {
@@ -49,15 +54,12 @@ absl::StatusOr<LogReader::Source> LogReader::FindSource(const PartitionKey& key,
     source.generation = log->generation;
     source.directory = JoinPath(directory_, PartitionDirectoryName(log->topic, key.partition));
     if (from == log->end) return source;
+    const OffsetRange* damaged = NextRange(log->damaged, from);
+    source.readable_end = damaged == nullptr ? log->end : damaged->begin;
     const bool in_files = !log->files.empty() && (log->runs.empty() || from < log->runs.front().first);
     if (in_files) {
-      auto next = std::upper_bound(log->files.begin(), log->files.end(), from,
-                                   [](Offset offset, const LogFile& file) { return offset < file.base; });
-      if (next != log->files.begin()) --next;
       source.kind = Source::Kind::kFile;
-      source.file = *next;
-      source.file_end = log->FileEnd(static_cast<size_t>(next - log->files.begin()));
-      if (!log->epochs_fell) source.epochs = log->epochs;
+      source.segment = log->BoundsAt(from);
       return source;
     }
     auto run = std::lower_bound(log->runs.begin(), log->runs.end(), from,
@@ -78,19 +80,35 @@ bool LogReader::StillThere(const PartitionKey& key, const Source& source) const 
   });
 }
 
+absl::Status LogReader::CheckReadable(const PartitionKey& key, Offset from) const {
+  return catalog_->With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(key);
+    const OffsetRange* damaged = log == nullptr ? nullptr : NextRange(log->damaged, from);
+    if (damaged == nullptr || damaged->begin > from) return absl::OkStatus();
+    return MakeError(Reason::kCorruption, Outcome::kNotApplied,
+                     absl::StrCat("the offsets from ", damaged->begin.value(), " to ", damaged->end.value() - 1, " of ",
+                                  log->topic, "-", key.partition, " are damaged; last finding: ", log->damage));
+  });
+}
+
 absl::StatusOr<std::vector<Piece>> LogReader::Read(const PartitionKey& key, Offset from, size_t max_bytes) {
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     const absl::StatusOr<Source> source = FindSource(key, from, max_bytes);
     if (!source.ok()) return source.status();
     if (source->kind == Source::Kind::kNothing) return std::vector<Piece>();
-    absl::StatusOr<std::optional<std::vector<Piece>>> pieces = source->kind == Source::Kind::kJournal
-                                                                   ? ReadRuns(*source, from, max_bytes)
-                                                                   : ReadFile(key, *source, from, max_bytes);
+    if (source->readable_end <= from) {
+      if (absl::Status damaged = CheckReadable(key, from); !damaged.ok()) return damaged;
+      continue;
+    }
+    Pieces pieces = source->kind == Source::Kind::kJournal ? ReadRuns(key, *source, from, max_bytes)
+                                                           : ReadFile(key, *source, from, max_bytes);
     if (!pieces.ok()) return pieces.status();
     if (!pieces->has_value()) continue;
     if (!(*pieces)->empty()) return **std::move(pieces);
     // All that the file has lies before `from`: the batch is the first one behind it.
-    from = source->kind == Source::Kind::kFile ? AfterFile(key, source->file, from) : from + 1;
+    const Offset behind =
+        source->kind == Source::Kind::kFile ? AfterFile(key, source->segment.file, from) : source->runs.back().last + 1;
+    from = std::min(behind, source->readable_end);
   }
   return MakeError(Reason::kOverloaded, Outcome::kNotApplied, "what is to be read moves all the time; read again");
 }
@@ -151,123 +169,152 @@ absl::StatusOr<std::string> LogReader::ReadToSettle(const Run& run, std::string*
   return **std::move(bytes);
 }
 
-absl::StatusOr<std::optional<std::vector<Piece>>> LogReader::ReadRuns(const Source& source, Offset from,
-                                                                      size_t max_bytes) const {
+LogReader::Pieces LogReader::ReadRuns(const PartitionKey& key, const Source& source, Offset from,
+                                      size_t max_bytes) const {
   std::vector<Piece> pieces;
+  const auto mark = [&](OffsetRange range, const absl::Status& damage) -> Pieces {
+    damage_->Mark(key, source.generation, range, damage.message());
+    // The batches before the damage can be served.
+    if (pieces.empty()) return std::nullopt;
+    return pieces;
+  };
   for (const Run& run : source.runs) {
     std::string path;
     uint64_t position = 0;
     absl::StatusOr<std::optional<std::string>> bytes = ReadRun(run, &path, &position);
-    if (bytes.ok() && !bytes->has_value()) return std::nullopt;
-    absl::Status status = bytes.status();
-    absl::string_view all;
-    Piece piece;
-    if (status.ok()) {
-      piece = MakePiece(**std::move(bytes), &all);
-      piece.memory = SelectBatches(all.substr(0, CountedBytes(run, all)), from, max_bytes);
-      const auto skipped = static_cast<uint64_t>(piece.memory.empty() ? 0 : piece.memory.data() - all.data());
-      const BatchCheck check = CheckBatches(piece.memory, piece.memory.size(), {Offset(0), run.last + 1, {}});
-      if (!check.problem.empty()) status = CorruptionError(path, position + skipped + check.good_bytes, check.problem);
-      piece.memory = piece.memory.substr(0, check.good_bytes);
+    if (ReasonOf(bytes.status()) == Reason::kCorruption) {
+      return mark({pieces.empty() ? std::min(from, run.first) : run.first, run.last + 1}, bytes.status());
     }
-    if (!piece.memory.empty()) pieces.push_back(std::move(piece));
-    // What came before the damage can be served.
-    if (!status.ok() && pieces.empty()) return status;
-    if (!status.ok()) break;
+    if (!bytes.ok()) return bytes.status();
+    if (!bytes->has_value()) return std::nullopt;
+    absl::string_view all;
+    const Piece whole = MakePiece(**std::move(bytes), &all);
+    size_t taken = 0;
+    for (absl::string_view rest = all.substr(0, CountedBytes(run, all)); const auto batch = wire::TakeBatch(&rest);) {
+      // The frame's checksum vouches for the base offsets, but not for a batch's own count.
+      const OffsetRange offsets{Offset(batch->header.base_offset),
+                                rest.empty() ? run.last + 1 : Offset(wire::ReadBatchHeader(rest.data()).base_offset)};
+      if (offsets.end <= from) continue;
+      if (offsets.begin >= source.readable_end) return pieces;
+      if (taken > 0 && taken + batch->bytes.size() > max_bytes) return pieces;
+      if (!wire::HasRightCrc(batch->bytes)) {
+        const auto at = position + static_cast<uint64_t>(batch->bytes.data() - all.data());
+        return mark({pieces.empty() ? std::min(from, offsets.begin) : offsets.begin, offsets.end},
+                    CorruptionError(path, at, "a batch's checksum is wrong"));
+      }
+      if (batch->header.last_offset() < from.value()) continue;
+      if (taken == 0) pieces.push_back(Piece{whole.owner, batch->bytes});
+      taken += batch->bytes.size();
+      pieces.back().memory = absl::string_view(pieces.back().memory.data(), taken);
+    }
   }
   return pieces;
 }
 
-absl::StatusOr<std::optional<BatchPlace>> LogReader::Locate(const OpenLog& open, const Source& source, Offset offset) {
-  const LogFile& log = source.file;
-  HeaderReader headers(open.file.get(), open.path, log.bytes, source.file_end);
-  if (open.next_position > 0 && offset == open.next) {
-    return FindBatch(std::move(headers), offset, open.next_position, open.next);
-  }
-  const std::optional<IndexEntry> hint =
-      open.index == nullptr ? std::nullopt : LookUp(open.index.get(), log.base, offset);
-  if (hint.has_value() && static_cast<uint64_t>(hint->position) < log.bytes) {
-    const auto position = static_cast<uint64_t>(hint->position);
-    const absl::StatusOr<wire::BatchHeader> there = headers.At(position);
-    const bool good = there.ok() && there->base_offset <= offset.value() &&
-                      there->last_offset() == (log.base + hint->relative_offset).value();
-    if (good) return FindBatch(std::move(headers), offset, position, Offset(there->base_offset));
-  }
-  return FindBatch(std::move(headers), offset, 0, log.base);
+absl::StatusOr<std::optional<SegmentScanner::Item>> LogReader::Locate(const OpenLog& open, const Source& source,
+                                                                      Offset offset) {
+  SegmentScanner scanner(open.file.get(), open.index.get(), source.segment, kLocateBytes);
+  if (absl::Status status = scanner.Seek(offset); !status.ok()) return status;
+  return scanner.Next(offset);
 }
 
-absl::StatusOr<std::optional<OpenLog>> LogReader::OpenFile(const PartitionKey& key, const Source& source) const {
-  OpenLog log;
-  log.generation = source.generation;
+absl::StatusOr<std::shared_ptr<OpenLog>> LogReader::OpenFile(const PartitionKey& key, const Source& source) const {
+  auto log = std::make_shared<OpenLog>();
+  log->generation = source.generation;
   absl::StatusOr<std::unique_ptr<File>> file =
-      OpenLogFile(files_, source.directory, source.file, kLogSuffix, &log.path);
+      OpenLogFile(files_, source.directory, source.segment.file, kLogSuffix, &log->path);
   std::string index_path;
   absl::StatusOr<std::unique_ptr<File>> index =
-      OpenLogFile(files_, source.directory, source.file, kIndexSuffix, &index_path);
-  if (index.ok()) log.index = *std::move(index);
+      OpenLogFile(files_, source.directory, source.segment.file, kIndexSuffix, &index_path);
   // A name may have gone to another file between the look into the catalog and here.
-  if (!StillThere(key, source)) return std::nullopt;
+  if (!StillThere(key, source)) return std::shared_ptr<OpenLog>();
   if (!file.ok()) return file.status();
-  log.file = *std::move(file);
+  if (IsOutOfDescriptors(index.status())) return index.status();
+  log->file = *std::move(file);
+  if (index.ok()) log->index = *std::move(index);
   return log;
 }
 
-absl::StatusOr<std::optional<std::vector<Piece>>> LogReader::ReadFile(const PartitionKey& key, const Source& source,
-                                                                      Offset from, size_t max_bytes) {
-  OpenLog* log = open_.Find(key, source.file.base, source.generation);
+LogReader::Pieces LogReader::ReadFile(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes) {
+  const Offset base = source.segment.file.base;
+  std::shared_ptr<OpenLog> log = open_.Find(key, base, source.generation);
   if (log == nullptr) {
-    absl::StatusOr<std::optional<OpenLog>> opened = OpenFile(key, source);
+    absl::StatusOr<std::shared_ptr<OpenLog>> opened = OpenFile(key, source);
+    if (IsOutOfDescriptors(opened.status())) {
+      CloseAllFiles();
+      opened = OpenFile(key, source);
+    }
+    if (IsMissingFile(opened.status())) {
+      damage_->Mark(key, source.generation, {std::min(from, base), source.segment.end}, opened.status().message());
+      return std::nullopt;
+    }
     if (!opened.ok()) return opened.status();
-    if (!opened->has_value()) return std::nullopt;
-    log = open_.Add(key, source.file.base, **std::move(opened));
+    if (*opened == nullptr) return std::nullopt;
+    log = *std::move(opened);
+    open_.Add(key, base, log);
   }
-  // Parts that were checked, one behind the other, are one range of the file.
-  Piece range{log->file, {}, log->file.get(), 0, 0};
-  for (auto part = log->checked.find(from); part != log->checked.end(); part = log->checked.find(part->second.next)) {
-    if (range.length + part->second.length > max_bytes) break;
-    if (range.length == 0) range.position = part->second.position;
-    range.length += part->second.length;
-  }
-  if (range.length > 0) return std::vector<Piece>{std::move(range)};
-  absl::StatusOr<Piece> piece = ReadPart(log, source, from, max_bytes);
-  if (!piece.ok()) return piece.status();
-  std::vector<Piece> pieces;
-  if (!piece->memory.empty()) pieces.push_back(*std::move(piece));
-  return pieces;
+  return ReadPart(key, source, log.get(), from, max_bytes);
 }
 
-absl::StatusOr<Piece> LogReader::ReadPart(OpenLog* log, const Source& source, Offset from, size_t max_bytes) const {
-  const absl::StatusOr<std::optional<BatchPlace>> place = Locate(*log, source, from);
-  if (!place.ok()) return place.status();
-  if (!place->has_value()) return Piece();
-  const uint64_t position = (*place)->position;
-  const uint64_t wanted = std::max<uint64_t>((*place)->header.size(), std::min(max_bytes, kPartBytesMax));
-  std::string bytes;
-  const uint64_t length = std::min(wanted, source.file.bytes - position);
-  const uint64_t with_next = std::min(length + wire::kBatchHeaderBytes, source.file.bytes - position);
-  if (absl::Status status = log->file->ReadAt(position, with_next, &bytes); !status.ok()) return status;
-  absl::string_view all;
-  Piece piece = MakePiece(std::move(bytes), &all);
-  size_t selected = (*place)->header.size();
-  absl::string_view rest = all.substr(0, length);
-  for (rest.remove_prefix(std::min(selected, rest.size())); const auto batch = wire::TakeBatch(&rest);) {
-    if (selected + batch->bytes.size() > max_bytes) break;
-    selected += batch->bytes.size();
+LogReader::Pieces LogReader::ReadPart(const PartitionKey& key, const Source& source, OpenLog* log, Offset from,
+                                      size_t max_bytes) const {
+  SegmentScanner scanner(log->file.get(), log->index.get(), source.segment,
+                         std::min(max_bytes, kPartBytesMax) + wire::kBatchHeaderBytes);
+  if (const auto known = log->resume_at.find(from); known != log->resume_at.end()) {
+    scanner.Resume(known->second, from);
+  } else if (absl::Status status = scanner.Seek(from); !status.ok()) {
+    return status;
   }
-  const BatchCheck check = CheckBatches(all, selected, {(*place)->begin, source.file_end, source.epochs});
-  // What came before the damage can be served.
-  if (check.good_bytes == 0) return CorruptionError(log->path, position, check.problem);
-  piece.memory = all.substr(0, check.good_bytes);
-  // Whoever reads on from here asks for the offset behind it.
-  rest = piece.memory;
-  while (const std::optional<wire::Batch> batch = wire::TakeBatch(&rest)) {
-    log->next = Offset(batch->header.next_offset());
+  absl::StatusOr<std::optional<SegmentScanner::Item>> item = scanner.Next(from);
+  if (!item.ok()) return item.status();
+  if (!item->has_value()) return std::vector<Piece>();
+  const uint64_t position = (*item)->position;
+  Piece piece{scanner.window(), {}};
+  Offset next = from;
+  while (item.ok() && item->has_value()) {
+    const SegmentScanner::Item found = **item;
+    if (!found.batch.has_value()) {
+      damage_->Mark(key, source.generation, {std::min(next, found.offsets.begin), found.offsets.end},
+                    CorruptionError(log->path, found.position, found.problem).message());
+      if (piece.memory.empty()) return std::nullopt;
+      break;  // the batches before the damage can be served
+    }
+    if (found.offsets.end > source.readable_end) break;
+    const char* begin = piece.memory.empty() ? found.batch->bytes.data() : piece.memory.data();
+    piece.memory = absl::string_view(begin, piece.memory.size() + found.batch->bytes.size());
+    next = found.offsets.end;
+    const std::optional<uint64_t> more = scanner.BufferedBatchBytes();
+    if (!more.has_value() || piece.memory.size() + *more > max_bytes) break;
+    item = scanner.Next(next);
   }
-  log->next_position = position + piece.memory.size();
-  if (log->file->descriptor() >= 0 && log->checked.size() < kCheckedPartsMax) {
-    log->checked[from] = CheckedPart{position, piece.memory.size(), log->next};
+  if (piece.memory.empty()) return std::vector<Piece>();
+  if (log->resume_at.size() >= kResumePointsMax) log->resume_at.clear();
+  log->resume_at[next] = position + piece.memory.size();
+  // Several readers of the same batches share the page cache, instead of holding a copy each.
+  const bool is_repeated = from >= log->served.begin && next <= log->served.end;
+  if (is_repeated && log->file->descriptor() >= 0) {
+    piece = Piece{log->file, {}, log->file.get(), position, piece.memory.size()};
+  } else if (!is_repeated) {
+    log->served = {from >= log->served.begin && from <= log->served.end ? log->served.begin : from, next};
   }
-  return piece;
+  return std::vector<Piece>{std::move(piece)};
+}
+
+void LogReader::CloseObsoleteFiles() {
+  open_.CloseIf([this](const PartitionKey& key, uint64_t generation) {
+    return catalog_->With([&](const Catalog& catalog) {
+      const PartitionLog* log = catalog.Find(key);
+      return log == nullptr || log->generation != generation;
+    });
+  });
+}
+
+void LogReader::CloseFilesOf(const PartitionKey& key) {
+  open_.CloseIf([&](const PartitionKey& other, uint64_t /*generation*/) { return other == key; });
+}
+
+void LogReader::CloseAllFiles() {
+  open_.CloseIf([](const PartitionKey& /*key*/, uint64_t /*generation*/) { return true; });
 }
 
 Offset LogReader::SeekTime(const PartitionKey& key, Offset from, int64_t timestamp) const {
@@ -275,32 +322,39 @@ Offset LogReader::SeekTime(const PartitionKey& key, Offset from, int64_t timesta
   if (!source.ok() || source->kind != Source::Kind::kFile) return from;
   std::string path;
   const absl::StatusOr<std::unique_ptr<File>> index =
-      OpenLogFile(files_, source->directory, source->file, kTimeIndexSuffix, &path);
+      OpenLogFile(files_, source->directory, source->segment.file, kTimeIndexSuffix, &path);
   const std::optional<TimeIndexEntry> entry = index.ok() ? LookUpTime(index->get(), timestamp) : std::nullopt;
   if (!entry.has_value()) return from;
-  const absl::StatusOr<std::optional<OpenLog>> log = OpenFile(key, *source);
-  if (!log.ok() || !log->has_value()) return from;
+  const absl::StatusOr<std::shared_ptr<OpenLog>> log = OpenFile(key, *source);
+  if (!log.ok() || *log == nullptr) return from;
   // An index may have rotted: the batch that it names has to be there.
-  const Offset named = source->file.base + entry->relative_offset;
-  const absl::StatusOr<std::optional<BatchPlace>> place = Locate(**log, *source, named);
-  const bool good = place.ok() && place->has_value() && (*place)->header.last_offset() == named.value() &&
-                    (*place)->header.max_timestamp == entry->timestamp;
-  return good ? std::max(from, Offset((*place)->header.base_offset)) : from;
+  const Offset named = source->segment.file.base + entry->relative_offset;
+  const absl::StatusOr<std::optional<SegmentScanner::Item>> place = Locate(**log, *source, named);
+  if (!place.ok() || !place->has_value() || !(*place)->batch.has_value()) return from;
+  const wire::BatchHeader& header = (*place)->batch->header;
+  const bool good = header.last_offset() == named.value() && header.max_timestamp == entry->timestamp;
+  return good ? std::max(from, Offset(header.base_offset)) : from;
 }
 
 absl::StatusOr<Change> LogReader::FindCut(const PartitionKey& key, Offset offset) const {
   Change cut;
   cut.type = Change::Type::kTruncate;
-  cut.offset = offset;
   const std::optional<std::pair<Offset, Offset>> bounds =
       catalog_->With([&](const Catalog& catalog) -> std::optional<std::pair<Offset, Offset>> {
         const PartitionLog* log = catalog.Find(key);
         if (log == nullptr) return std::nullopt;
+        const OffsetRange* damaged = NextRange(log->damaged, offset);
+        if (damaged != nullptr) offset = std::min(offset, damaged->begin);
         return std::pair(log->start, log->end);
       });
   if (!bounds.has_value()) return InvalidError("there is no such partition");
   cut.offset = std::min(offset, bounds->second);
   if (offset <= bounds->first || offset >= bounds->second) return cut;
+  // Inside damage the borders of batches are unknown, so all of it goes.
+  const auto cut_damage_from = [&](Offset begin) {
+    cut.offset = std::clamp(begin, bounds->first, offset);
+    return cut;
+  };
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     const absl::StatusOr<Source> source = FindSource(key, offset, 0);
     if (!source.ok()) return source.status();
@@ -309,21 +363,24 @@ absl::StatusOr<Change> LogReader::FindCut(const PartitionKey& key, Offset offset
       std::string path;
       uint64_t position = 0;
       const absl::StatusOr<std::optional<std::string>> bytes = ReadRun(source->runs.front(), &path, &position);
+      if (ReasonOf(bytes.status()) == Reason::kCorruption) return cut_damage_from(source->runs.front().first);
       if (!bytes.ok()) return bytes.status();
       if (!bytes->has_value()) continue;  // it has settled
       const absl::string_view first = SelectBatches(**bytes, offset, 0);
       if (!first.empty()) cut.offset = std::min(offset, Offset(wire::ReadBatchHeader(first.data()).base_offset));
       return cut;
     }
-    const absl::StatusOr<std::optional<OpenLog>> log = OpenFile(key, *source);
+    const absl::StatusOr<std::shared_ptr<OpenLog>> log = OpenFile(key, *source);
+    if (IsMissingFile(log.status())) return cut_damage_from(source->segment.file.base);
     if (!log.ok()) return log.status();
-    if (!log->has_value()) continue;
-    const absl::StatusOr<std::optional<BatchPlace>> place = Locate(**log, *source, offset);
+    if (*log == nullptr) continue;
+    const absl::StatusOr<std::optional<SegmentScanner::Item>> place = Locate(**log, *source, offset);
     if (!place.ok()) return place.status();
     if (!place->has_value()) return cut;
-    cut.offset = std::min(offset, Offset((*place)->header.base_offset));
-    cut.file_base = source->file.base;
+    cut.file_base = source->segment.file.base;
     cut.file_bytes = (*place)->position;
+    if (!(*place)->batch.has_value()) return cut_damage_from((*place)->offsets.begin);
+    cut.offset = std::min(offset, Offset((*place)->batch->header.base_offset));
     return cut;
   }
   return MakeError(Reason::kOverloaded, Outcome::kNotApplied, "what is to be cut moves all the time");
@@ -359,6 +416,7 @@ absl::StatusOr<std::string> LogReader::ReadNote(const PartitionKey& key, const s
 }
 
 absl::StatusOr<PartitionState> LogReader::ReadState(const PartitionKey& key) const {
+  damage_->CheckSegmentsExist(key);
   const std::optional<PartitionLog> log = catalog_->With([&](const Catalog& catalog) -> std::optional<PartitionLog> {
     const PartitionLog* found = catalog.Find(key);
     if (found == nullptr) return std::nullopt;

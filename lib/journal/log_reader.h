@@ -1,13 +1,14 @@
 // File: journal/log_reader.h
 //
-// Reads what is durable, wherever it lies: in the journal, or in a partition's files. Every batch is checked before it
-// is served for the first time; one that rotted is reported with file and offset, and never served.
+// Reads what is durable, wherever it lies: in the journal, or in a partition's files. Every batch is verified each time
+// it is read; a damaged one is marked in the catalog, and never served.
 //
 // Blocking. Read belongs to one thread; the others may be called from any.
 #ifndef QUORATE_JOURNAL_LOG_READER_H_
 #define QUORATE_JOURNAL_LOG_READER_H_
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -15,17 +16,19 @@
 #include "absl/status/statusor.h"
 #include "base/piece.h"
 #include "journal/catalog.h"
+#include "journal/damage_tracker.h"
 #include "journal/journal.h"
 #include "journal/journal_segments.h"
-#include "journal/offset_index.h"
 #include "journal/open_files.h"
+#include "journal/segment_scanner.h"
 
 namespace quorate::journal {
 
 class LogReader {
  public:
-  // `segments` and `catalog` outlive it.
-  LogReader(const JournalOptions& options, JournalSegments* segments, const SharedCatalog* catalog);
+  // `segments`, `catalog` and `damage` outlive it.
+  LogReader(const JournalOptions& options, JournalSegments* segments, const SharedCatalog* catalog,
+            DamageTracker* damage);
 
   // As Journal::Read.
   absl::StatusOr<std::vector<Piece>> Read(const PartitionKey& key, Offset from, size_t max_bytes);
@@ -40,32 +43,41 @@ class LogReader {
   absl::StatusOr<std::string> ReadToSettle(const Run& run, std::string* raw) const;
   absl::StatusOr<std::string> ReadNote(const PartitionKey& key, const std::string& topic, const Note& note) const;
 
+  // Closes the files that a change of the catalog has made obsolete, so that deleting them frees their space.
+  void CloseObsoleteFiles();
+  void CloseFilesOf(const PartitionKey& key);
+  void CloseAllFiles();
+
  private:
   // Where the batch lies that holds an offset.
   struct Source {
     enum class Kind { kNothing, kJournal, kFile };
     Kind kind = Kind::kNothing;
     std::vector<Run> runs;
-    LogFile file;
-    Offset file_end;                 // all that it has ends below this
-    std::vector<EpochStart> epochs;  // empty: they don't say which batch has which
-    std::string directory;           // of the partition
+    SegmentBounds segment;
+    Offset readable_end;    // where known damage begins
+    std::string directory;  // of the partition
     uint64_t generation = 0;
   };
   [[nodiscard]] absl::StatusOr<Source> FindSource(const PartitionKey& key, Offset from, size_t max_bytes) const;
   [[nodiscard]] bool StillThere(const PartitionKey& key, const Source& source) const;
 
-  // nullopt: it has moved meanwhile; look again.
-  absl::StatusOr<std::optional<std::vector<Piece>>> ReadRuns(const Source& source, Offset from, size_t max_bytes) const;
-  absl::StatusOr<std::optional<std::vector<Piece>>> ReadFile(const PartitionKey& key, const Source& source, Offset from,
-                                                             size_t max_bytes);
-  absl::StatusOr<Piece> ReadPart(OpenLog* log, const Source& source, Offset from, size_t max_bytes) const;
+  // kCorruption if `from` is known to be damaged.
+  [[nodiscard]] absl::Status CheckReadable(const PartitionKey& key, Offset from) const;
+
+  // nullopt: it has moved meanwhile, or damage was marked; look again.
+  using Pieces = absl::StatusOr<std::optional<std::vector<Piece>>>;
+  Pieces ReadRuns(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes) const;
+  Pieces ReadFile(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes);
+  Pieces ReadPart(const PartitionKey& key, const Source& source, OpenLog* log, Offset from, size_t max_bytes) const;
   // All bytes of a run, and where they lie. nullopt: it has settled, and its segment is used otherwise.
   absl::StatusOr<std::optional<std::string>> ReadRun(const Run& run, std::string* path, uint64_t* position) const;
   static size_t CountedBytes(const Run& run, absl::string_view bytes);
-  static absl::StatusOr<std::optional<BatchPlace>> Locate(const OpenLog& open, const Source& source, Offset offset);
-  // nullopt: the partition has other files by now.
-  absl::StatusOr<std::optional<OpenLog>> OpenFile(const PartitionKey& key, const Source& source) const;
+  // The batch or the damage that holds `offset`, or follows it. The batch's bytes aren't valid.
+  static absl::StatusOr<std::optional<SegmentScanner::Item>> Locate(const OpenLog& open, const Source& source,
+                                                                    Offset offset);
+  // Null: the partition has other files by now.
+  absl::StatusOr<std::shared_ptr<OpenLog>> OpenFile(const PartitionKey& key, const Source& source) const;
   // The first offset that lies behind the file and isn't below `from`.
   [[nodiscard]] Offset AfterFile(const PartitionKey& key, const LogFile& file, Offset from) const;
 
@@ -74,6 +86,7 @@ class LogReader {
   const FrameCodec codec_;
   JournalSegments* const segments_;
   const SharedCatalog* const catalog_;
+  DamageTracker* const damage_;
   OpenFiles open_;
 };
 

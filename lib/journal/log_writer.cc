@@ -5,9 +5,9 @@
 
 #include "absl/status/statusor.h"
 #include "base/crc32c.h"
+#include "base/file_errors.h"
 #include "base/invariant.h"
 #include "base/little_endian.h"
-#include "journal/errors.h"
 #include "journal/names.h"
 #include "journal/offset_index.h"
 #include "wire/big_endian.h"
@@ -16,6 +16,7 @@ namespace quorate::journal {
 namespace {
 
 constexpr uint64_t kWriteBytes = 1u << 20;
+constexpr size_t kWrittenFilesMax = 16;  // open at a roll
 
 }  // namespace
 
@@ -78,10 +79,11 @@ bool LogWriter::MustRoll(const wire::Batch& batch) const {
 
 absl::Status LogWriter::Add(const wire::Batch& batch) {
   const wire::BatchHeader& header = batch.header;
+  if (file_ == nullptr && !MustRoll(batch)) {
+    if (absl::Status status = ContinueFile(); !status.ok()) return status;
+  }
   if (MustRoll(batch)) {
     if (absl::Status status = BeginFile(Offset(header.base_offset)); !status.ok()) return status;
-  } else if (file_ == nullptr) {
-    if (absl::Status status = ContinueFile(); !status.ok()) return status;
   }
   LogFile& file = log_.back();
   QUORATE_INVARIANT(header.base_offset >= file.base.value(), "batch=", header.base_offset, " file=", file.base.value());
@@ -133,6 +135,12 @@ absl::Status LogWriter::BeginFile(Offset base) {
     if (absl::Status status = FlushLog(); !status.ok()) return status;
     if (absl::Status status = FlushIndexes(); !status.ok()) return status;
   }
+  // With a short segment.ms each batch may begin a file.
+  if (written_.size() >= kWrittenFilesMax) {
+    if (absl::Status status = SyncFiles(); !status.ok()) return status;
+    file_ = nullptr;
+    written_.clear();
+  }
   log_.push_back(LogFile{base});
   log_.back().unindexed = 0;
   // One that a crash or a truncation left under this name: whoever reads it goes on with it.
@@ -152,11 +160,14 @@ absl::Status LogWriter::BeginFile(Offset base) {
 
 absl::Status LogWriter::ContinueFile() {
   absl::StatusOr<std::unique_ptr<File>> file = options_.files->Open(PathOf(kLogSuffix), OpenMode::kReadWrite);
-  if (!file.ok()) return file.status();
+  if (!file.ok() && !IsMissingFile(file.status())) return file.status();
   const uint64_t bytes = log_.back().bytes;
-  const absl::StatusOr<uint64_t> size = (*file)->Size();
+  const absl::StatusOr<uint64_t> size = file.ok() ? (*file)->Size() : absl::StatusOr<uint64_t>(0);
   if (!size.ok()) return size.status();
-  if (*size < bytes) return CorruptionError(PathOf(kLogSuffix), *size, "the file is shorter than it was");
+  if (!file.ok() || *size < bytes) {
+    roll_ = lost_last_file_ = true;
+    return absl::OkStatus();
+  }
   if (*size > bytes) {
     if (absl::Status status = (*file)->Truncate(bytes); !status.ok()) return status;
   }

@@ -57,12 +57,14 @@ class LogWriter {
 
   [[nodiscard]] const std::vector<LogFile>& files() const { return log_; }
   [[nodiscard]] bool rolls() const { return roll_; }  // the next batch begins a new file
+  // The last file was gone or too short to be continued, so a new one was begun.
+  [[nodiscard]] bool lost_last_file() const { return lost_last_file_; }
   [[nodiscard]] size_t files_written() const { return written_.size(); }
 
  private:
   absl::Status Add(const wire::Batch& batch);
   [[nodiscard]] bool MustRoll(const wire::Batch& batch) const;
-  absl::Status ContinueFile();
+  absl::Status ContinueFile();  // or sets roll_
   absl::Status FlushLog();
   absl::Status FlushIndexes();
   absl::Status FlushIndex(absl::string_view suffix, size_t entry_bytes, std::string* entries);
@@ -74,6 +76,7 @@ class LogWriter {
   const Options options_;
   std::vector<LogFile> log_;
   bool roll_;
+  bool lost_last_file_ = false;
   std::vector<std::unique_ptr<File>> written_;
   File* file_ = nullptr;  // the last file, once it is open
 

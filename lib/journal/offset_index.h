@@ -11,16 +11,16 @@
 #include <optional>
 #include <string>
 
-#include "absl/status/statusor.h"
 #include "quorate/file_system.h"
 #include "quorate/types.h"
-#include "wire/record_batch.h"
 
 namespace quorate::journal {
 
 inline constexpr size_t kIndexEntryBytes = 8;          // i32 offset relative to the base, i32 position
 inline constexpr size_t kTimeIndexEntryBytes = 12;     // i64 timestamp, i32 relative offset
 inline constexpr uint64_t kIndexBytesMax = 10u << 20;  // segment.index.bytes
+// The index of any segment has room for entries this far apart.
+inline constexpr uint32_t kIndexIntervalMin = INT32_MAX / (kIndexBytesMax / kIndexEntryBytes) + 1;
 
 struct IndexEntry {
   int32_t relative_offset = 0;
@@ -40,38 +40,6 @@ struct TimeIndexEntry {
 };
 // The last entry at or below `timestamp`; nullopt if there is none.
 std::optional<TimeIndexEntry> LookUpTime(File* index, int64_t timestamp);
-
-// Reads the headers of the batches in a log file.
-class HeaderReader {
- public:
-  // `bytes`: what counts of the file. All offsets in it are below `end`.
-  HeaderReader(File* log, const std::string& path, uint64_t bytes, Offset end)
-      : log_(log), path_(path), bytes_(bytes), end_(end) {}
-  // `position` is below bytes(). kCorruption: what should be a batch is none.
-  absl::StatusOr<wire::BatchHeader> At(uint64_t position);
-  // Whether the batch with this header is whole.
-  [[nodiscard]] absl::StatusOr<bool> HasRightCrc(uint64_t position, const wire::BatchHeader& header) const;
-  [[nodiscard]] uint64_t bytes() const { return bytes_; }
-  [[nodiscard]] Offset end() const { return end_; }
-
- private:
-  File* const log_;
-  const std::string& path_;
-  const uint64_t bytes_;
-  const Offset end_;
-  std::string window_;
-  uint64_t window_position_ = 0;
-};
-
-struct BatchPlace {
-  uint64_t position = 0;
-  Offset begin;  // all batches before it end below this
-  wire::BatchHeader header;
-};
-// The first batch that ends at or behind `offset`. nullopt: all of them end before it. The search begins with the batch
-// at `from`; those before it end below `begin`. A batch that rotted is found like any other, by whoever looks for what
-// should be in it.
-absl::StatusOr<std::optional<BatchPlace>> FindBatch(HeaderReader headers, Offset offset, uint64_t from, Offset begin);
 
 }  // namespace quorate::journal
 

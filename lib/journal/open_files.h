@@ -1,9 +1,8 @@
 // File: journal/open_files.h
 //
-// The log files that readers have open, the latest ones, and which parts of them were checked in this life: a part that
-// is read again can go from the file to the socket without being looked at.
+// The segments that readers have open: the most recently used ones, within a budget of descriptors.
 //
-// One thread at a time. The files themselves live as long as a piece of them.
+// Thread-safe, but the contents of an OpenLog belong to one thread. A file lives as long as a piece of it.
 #ifndef QUORATE_JOURNAL_OPEN_FILES_H_
 #define QUORATE_JOURNAL_OPEN_FILES_H_
 
@@ -13,9 +12,11 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "journal/journal.h"
@@ -24,22 +25,13 @@
 
 namespace quorate::journal {
 
-// Whole batches that were read and found right.
-struct CheckedPart {
-  uint64_t position = 0;
-  uint64_t length = 0;
-  Offset next;  // the first offset behind it
-};
-
 struct OpenLog {
   std::string path;
   std::shared_ptr<File> file;
-  uint64_t generation = 0;      // of the partition, when this was opened
-  std::unique_ptr<File> index;  // null: there was none
-  // Where the last read ended: whoever reads on begins there.
-  Offset next;
-  uint64_t next_position = 0;
-  std::map<Offset, CheckedPart> checked;  // by the first offset
+  uint64_t generation = 0;               // of the partition, when this was opened
+  std::unique_ptr<File> index;           // null: there was none
+  std::map<Offset, uint64_t> resume_at;  // positions at which reads have ended, by the next offset
+  OffsetRange served = {};               // the latest offsets that were read without a break
 };
 
 // A file that belongs to `log` (`suffix`: kLogSuffix …), under whichever name it has at the moment.
@@ -52,14 +44,16 @@ class OpenFiles {
   explicit OpenFiles(size_t files_max) : logs_max_(std::max<size_t>(files_max / 2, 1)) {}
 
   // Null if it isn't open, or is another generation's.
-  OpenLog* Find(const PartitionKey& key, Offset base, uint64_t generation);
-  OpenLog* Add(const PartitionKey& key, Offset base, OpenLog log);
+  std::shared_ptr<OpenLog> Find(const PartitionKey& key, Offset base, uint64_t generation);
+  void Add(const PartitionKey& key, Offset base, std::shared_ptr<OpenLog> log);
+  void CloseIf(absl::FunctionRef<bool(const PartitionKey& key, uint64_t generation)> unwanted);
 
  private:
   using Name = std::pair<PartitionKey, Offset>;
-  using Entry = std::pair<Name, OpenLog>;
+  using Entry = std::pair<Name, std::shared_ptr<OpenLog>>;
 
   const size_t logs_max_;
+  std::mutex mutex_;        // guards all below
   std::list<Entry> order_;  // the latest first
   std::map<Name, std::list<Entry>::iterator> entries_;
 };

@@ -139,7 +139,8 @@ absl::Status PartitionDirectories::CutFile(const std::string& directory, const L
   if (!size.ok()) return size.status();
   if (*size <= file.bytes) return absl::OkStatus();
   if (absl::Status status = (*log)->Truncate(file.bytes); !status.ok()) return status;
-  // Their entries may lie behind the end now. Kafka makes them anew, and we can do without.
+  if (absl::Status status = (*log)->Sync(); !status.ok()) return status;
+  // Their entries may lie behind the end now. The scrubber makes them anew, and so does Kafka.
   for (absl::string_view suffix : {kIndexSuffix, kTimeIndexSuffix}) {
     const std::string index = JoinPath(directory, OffsetFileName(file.base, suffix));
     if (absl::Status status = UnlessMissing(files_->Remove(index)); !status.ok()) return status;

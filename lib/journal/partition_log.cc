@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/invariant.h"
+#include "journal/damaged_ranges.h"
 
 namespace quorate::journal {
 namespace {
@@ -36,6 +37,12 @@ void CheckInvariants(const PartitionLog& log) {
 }  // namespace
 
 void PartitionLog::Append(const BatchesSummary& batches, uint64_t position, Offset watermark) {
+  // The last batch in the journal may be damaged in its count of offsets; the next one says where it really ends.
+  if (batches.first < end && !damaged.empty() && !runs.empty() && runs.back().first < batches.first) {
+    runs.back().last = batches.first - 1;
+    RemoveRange({batches.first, end}, &damaged);
+    high_watermark = std::min(high_watermark, batches.first);
+  }
   QUORATE_INVARIANT(batches.first >= end || !damage.empty(), "first=", batches.first.value(), " end=", end.value());
   QUORATE_INVARIANT(batches.first <= batches.last, "first=", batches.first.value(), " last=", batches.last.value());
   QUORATE_INVARIANT(runs.empty() || position > runs.back().position, "position=", position,
@@ -77,8 +84,10 @@ void PartitionLog::RaiseStart(Offset offset) {
   const auto first_run = std::find_if(runs.begin(), runs.end(), [&](const Run& run) { return run.last >= start; });
   if (first_run != runs.begin()) {
     runs.erase(runs.begin(), first_run);
+    sweep = true;  // before a crash they may have reached a file that this catalog doesn't know
     ++generation;
   }
+  ClearDamage({Offset(0), start});
   // The last epoch at or below the start stays, and begins there now.
   while (epochs.size() > 1 && epochs[1].start <= start) epochs.erase(epochs.begin());
   if (!epochs.empty()) epochs.front().start = std::max(epochs.front().start, start);
@@ -97,11 +106,13 @@ void PartitionLog::Truncate(const Change& change) {
   cleaned_to = std::min(cleaned_to, new_end);
   const size_t files_before = files.size();
   std::erase_if(files, [&](const LogFile& file) { return file.base >= new_end; });
-  if (files.size() != files_before) roll = sweep = true;
+  if (files.size() != files_before) roll = true;
   if (!files.empty() && files.back().base == change.file_base && files.back().bytes > change.file_bytes) {
     files.back().bytes = change.file_bytes;
-    roll = sweep = cut_later = true;
+    roll = cut_later = true;
   }
+  sweep = true;  // also for runs: before a crash they may have reached a file that this catalog doesn't know
+  ClearDamage({new_end, end});
   std::erase_if(runs, [&](const Run& run) { return run.first >= new_end; });
   if (!runs.empty()) runs.back().last = std::min(runs.back().last, new_end - 1);
   std::erase_if(notes, [&](const Note& note) { return note.offset > new_end; });
@@ -112,13 +123,14 @@ void PartitionLog::Truncate(const Change& change) {
 
 void PartitionLog::Reset(Offset offset) {
   ++generation;
-  sweep = sweep || !files.empty() || !notes.empty();
+  sweep = sweep || !files.empty() || !runs.empty() || !notes.empty();
   roll = true;
   files.clear();
   runs.clear();
   epochs.clear();
   notes.clear();
   damage.clear();
+  damaged.clear();
   epochs_fell = false;
   pass = 0;
   start = high_watermark = end = cleaned_to = offset;
@@ -150,6 +162,21 @@ void PartitionLog::Adopt(const Change& change) {
   if (end > start) epochs = {EpochStart{change.epoch, start}};
   roll = sweep = true;
   CheckInvariants(*this);
+}
+
+bool PartitionLog::MarkDamaged(OffsetRange range, absl::string_view description) {
+  if (!AddRange({std::max(range.begin, start), std::min(range.end, end)}, &damaged)) return false;
+  damage = std::string(description);
+  return true;
+}
+
+bool PartitionLog::ClearDamage(OffsetRange range) {
+  if (!RemoveRange(range, &damaged)) return false;
+  if (damaged.empty()) damage.clear();
+  // Compaction has left out the segments up to the damage, so their keys may be there twice.
+  cleaned_to = std::min(cleaned_to, start);
+  pass = 0;
+  return true;
 }
 
 void PartitionLog::AddNote(const Note& note) {
@@ -224,6 +251,14 @@ uint64_t PartitionLog::OldestPosition() const {
     if (note.position != 0) oldest = std::min(oldest, note.position);
   }
   return oldest;
+}
+
+SegmentBounds PartitionLog::BoundsAt(Offset offset) const {
+  auto file = std::upper_bound(files.begin(), files.end(), offset,
+                               [](Offset value, const LogFile& one) { return value < one.base; });
+  if (file != files.begin()) --file;
+  return {*file, FileEnd(static_cast<size_t>(file - files.begin())), start,
+          epochs_fell ? std::vector<EpochStart>() : epochs};
 }
 
 Epoch PartitionLog::LastBatchEpoch() const {

@@ -12,10 +12,12 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "journal/change.h"
 #include "journal/journal.h"
 #include "journal/log_file.h"
+#include "journal/segment_scanner.h"
 #include "quorate/types.h"
 
 namespace quorate::journal {
@@ -84,6 +86,9 @@ struct PartitionLog {
   void Replace(const Change& change);
   void Adopt(const Change& change);
   void AddNote(const Note& note);
+  // Both return whether the damaged ranges have changed.
+  bool MarkDamaged(OffsetRange range, absl::string_view description);
+  bool ClearDamage(OffsetRange range);
 
   // ---- What follows from it ----
   // It never had a record, and no leader epoch of it matters.
@@ -96,6 +101,8 @@ struct PartitionLog {
   [[nodiscard]] uint64_t OldestPosition() const;     // that it needs of the journal; UINT64_MAX: none
   [[nodiscard]] Offset UndamagedEnd() const { return damaged.empty() ? end : damaged.front().begin; }
   [[nodiscard]] Epoch LastBatchEpoch() const;  // -1: there is no batch
+  // Of the last file that begins at or below `offset`, or else of the first. There must be one.
+  [[nodiscard]] SegmentBounds BoundsAt(Offset offset) const;
   // The newest note at or below the end; null: none.
   [[nodiscard]] const Note* NewestNote() const;
 

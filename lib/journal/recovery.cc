@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <deque>
 #include <memory>
+#include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
@@ -31,7 +34,17 @@ struct PendingFrame {
   std::optional<BatchesSummary> batches;
   std::string body;    // of other kinds
   std::string damage;  // a batch in it has the wrong checksum
+  std::vector<OffsetRange> damaged;
 };
+
+// The last offset of a batch whose CRC is wrong, so that its header may be. `rest` follows it in the frame.
+int64_t LastOffsetOfDamaged(const wire::Batch& batch, absl::string_view rest) {
+  if (rest.size() >= wire::kBatchHeaderBytes) return wire::ReadBatchHeader(rest.data()).base_offset - 1;
+  wire::BatchHeader repaired = batch.header;
+  repaired.last_offset_delta = std::max(repaired.records_count, 1) - 1;
+  const bool is_repaired = wire::CrcOf(repaired, batch.records()) == repaired.crc;
+  return is_repaired || batch.header.last_offset_delta < 0 ? repaired.last_offset() : batch.header.last_offset();
+}
 
 class Recovery {
  public:
@@ -47,6 +60,7 @@ class Recovery {
     if (status.ok()) status = CopyUncertain();
     if (!status.ok()) return status;
     SortSegments();
+    MarkMissingDirectories();
     return std::move(out_);
   }
 
@@ -64,11 +78,13 @@ class Recovery {
   absl::Status CopyUncertain();
   absl::Status WriteCopies(JournalSegment* target);
   void SortSegments();
+  void MarkMissingDirectories();
 
   const JournalOptions& options_;
   FileSystem* const files_;
   JournalSegments* const segments_;
   const FrameCodec codec_;
+  std::vector<std::string> names_;           // in the data directory, sorted
   std::vector<uint64_t> catalog_positions_;  // oldest first
   std::vector<OldSegment> old_;              // by position
   RecoveredJournal out_;
@@ -82,7 +98,8 @@ class Recovery {
 absl::Status Recovery::FindFiles() {
   const absl::StatusOr<std::vector<std::string>> names = files_->List(options_.path);
   if (!names.ok()) return names.status();
-  for (const std::string& name : *names) {
+  names_ = *names;
+  for (const std::string& name : names_) {
     if (name == kTemporarySegmentName || name == kTemporaryCatalogName) {
       if (absl::Status status = files_->Remove(JoinPath(options_.path, name)); !status.ok()) return status;
     } else if (const std::optional<uint64_t> catalog = ParseCatalogName(name)) {
@@ -243,13 +260,19 @@ void Recovery::Take(const FrameScanner::Frame& frame, const OldSegment& segment)
   pending.header = frame.header;
   if (frame.header.kind == FrameKind::kBatches) {
     absl::string_view rest = frame.body();
+    std::string repaired;  // the body, with the counts of offsets that its damaged batches really have
     while (std::optional<wire::Batch> batch = wire::TakeBatch(&rest)) {
-      if (wire::HasRightCrc(batch->bytes) || !pending.damage.empty()) continue;
+      if (wire::HasRightCrc(batch->bytes)) continue;
       const uint64_t offset = frame.header.position - segment.file.position +
                               static_cast<uint64_t>(batch->bytes.data() - frame.bytes.data());
       pending.damage = std::string(CorruptionError(segment.file.path, offset, "a batch's checksum is wrong").message());
+      wire::BatchHeader header = batch->header;
+      header.last_offset_delta = static_cast<int32_t>(LastOffsetOfDamaged(*batch, rest) - header.base_offset);
+      pending.damaged.push_back({Offset(header.base_offset), Offset(header.next_offset())});
+      if (repaired.empty()) repaired = std::string(frame.body());
+      wire::WriteBatchHeader(header, repaired.data() + (batch->bytes.data() - frame.body().data()));
     }
-    pending.batches = Summarize({frame.body()});
+    pending.batches = Summarize({repaired.empty() ? frame.body() : absl::string_view(repaired)});
   } else {
     pending.body = std::string(frame.body());
   }
@@ -277,7 +300,21 @@ void Recovery::Apply(const PendingFrame& pending) {
   options_.log_sink->Write(LogLevel::kError, "journal",
                            absl::StrCat("event=batch_damaged error=\"", pending.damage, "\""));
   PartitionLog* log = catalog.Find(pending.header.key);
-  if (log != nullptr) log->damage = pending.damage;
+  if (log == nullptr || pending.header.position < log->as_of) return;
+  for (const OffsetRange& range : pending.damaged) log->MarkDamaged(range, pending.damage);
+}
+
+// Single segments are looked for when their partition is opened: a start doesn't list every directory.
+void Recovery::MarkMissingDirectories() {
+  for (auto& [key, log] : out_.catalog.partitions) {
+    if (log.files.empty()) continue;
+    const std::string name = PartitionDirectoryName(log.topic, key.partition);
+    if (std::binary_search(names_.begin(), names_.end(), name)) continue;
+    const std::string description = absl::StrCat(JoinPath(options_.path, name), " is gone");
+    if (!log.MarkDamaged({log.files.front().base, log.FileEnd(log.files.size() - 1)}, description)) continue;
+    options_.log_sink->Write(LogLevel::kError, "journal",
+                             absl::StrCat("event=batch_damaged error=\"", description, "\""));
+  }
 }
 
 absl::Status Recovery::CopyUncertain() {
@@ -358,6 +395,7 @@ void Recovery::SortSegments() {
     }
   }
   if (out_.active.has_value()) segments_->AddUsed(*out_.active);
+  segments_->RemoveSurplus();
 }
 
 }  // namespace

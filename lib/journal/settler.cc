@@ -1,10 +1,13 @@
 #include "journal/settler.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
 #include "base/invariant.h"
+#include "journal/errors.h"
 #include "journal/free_space.h"
 #include "journal/kafka_checkpoints.h"
 #include "journal/names.h"
@@ -21,17 +24,26 @@ constexpr double kFasterThanInput = 1.5;
 constexpr uint64_t kCatalogsPerGrowth = 8;  // a new one is due when the journal has grown by so many times its size
 constexpr int kCatalogsKept = 2;
 
+// The error is about a name or a resource, and doesn't put the disk in doubt. The batches are safe in the journal.
+bool IsWorthRetrying(const absl::Status& error) {
+  const int number = ErrnoOf(error);
+  return ReasonOf(error) == Reason::kDiskFull || IsMissingFile(error) || number == EACCES || number == EPERM ||
+         number == EEXIST || number == EISDIR || number == ENOTEMPTY || number == EBUSY || number == EMLINK ||
+         number == ENOMEM;
+}
+
 }  // namespace
 
-Settler::Settler(const JournalOptions& options, JournalSegments* segments, SharedCatalog* catalog,
-                 const LogReader* reader, Executor* executor, Hooks hooks, std::vector<WrittenCatalog> catalogs)
+Settler::Settler(const JournalOptions& options, JournalSegments* segments, SharedCatalog* catalog, LogReader* reader,
+                 DamageTracker* damage, Executor* executor, Hooks hooks, std::vector<WrittenCatalog> catalogs)
     : options_(options),
       segments_(segments),
       catalog_(catalog),
+      reader_(reader),
       executor_(executor),
       hooks_(std::move(hooks)),
       catalogs_(std::move(catalogs)),
-      round_(options, catalog, reader, &limits_) {}
+      round_(options, catalog, reader, damage, &limits_) {}
 
 void Settler::Wake() {
   if (awake_.exchange(true) || stopping_) return;
@@ -41,6 +53,19 @@ void Settler::Wake() {
 void Settler::WantCatalogs() {
   catalogs_wanted_ = kCatalogsKept;
   Wake();
+}
+
+void Settler::SaveCatalogs() {
+  save_catalogs_ = true;
+  Wake();
+}
+
+void Settler::SetStalled(const absl::Status& cause) {
+  if (stalled_.exchange(!cause.ok()) == !cause.ok()) return;
+  options_.log_sink->Write(cause.ok() ? LogLevel::kInfo : LogLevel::kWarning, "journal",
+                           cause.ok() ? absl::StrCat("event=settling_resumed path=", options_.path)
+                                      : absl::StrCat("event=settling_stalled error=\"", cause.message(), "\""));
+  hooks_.freed();
 }
 
 void Settler::Stop() { stopping_ = true; }
@@ -56,6 +81,7 @@ void Settler::Step() {
   const InvariantScope invariants;
   const Instant begun = options_.clock->Now();
   step_bytes_ = 0;
+  if (save_catalogs_.exchange(false)) catalogs_wanted_ = kCatalogsKept;
   TakeTick();
   absl::Status status = Work();
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) status = std::move(broken);
@@ -63,8 +89,13 @@ void Settler::Step() {
     // A full disk is waited for: the batches stay in the journal, and there they are safe. Whatever failed, also if it
     // was a sync, is written anew.
     status = ExplainFull(options_.files, options_.path, kRoomToWork, std::move(status));
-    if (ReasonOf(status) == Reason::kDiskFull) {
+    if (IsWorthRetrying(status)) {
       round_.Drop();
+      if (IsOutOfDescriptors(status)) {
+        reader_->CloseAllFiles();
+        round_.UseFewerFiles();
+      }
+      SetStalled(status);
       if (hurry_until_.has_value() && options_.clock->Now() >= *hurry_until_) FinishAll(std::move(status));
       return Schedule(kTick);
     }
@@ -73,6 +104,7 @@ void Settler::Step() {
     return FinishAll(std::move(status));
   }
   if (!round_.empty()) return Schedule(Pause(begun));
+  SetStalled(absl::OkStatus());
   // Until the journal has moved on. Whoever waits for room appends nothing that would wake us.
   if (hurry_until_.has_value() || catalogs_wanted_ > 0 || MustFree()) return Schedule(kShortTick);
   const bool idle =
@@ -81,7 +113,7 @@ void Settler::Step() {
   awake_ = false;
   // What came between the look and this line would not have woken us.
   const bool missed = catalog_->With([](const Catalog& catalog) { return !catalog.unsettled.empty(); });
-  if (missed) Wake();
+  if (missed || save_catalogs_) Wake();
 }
 
 absl::Status Settler::Work() {
@@ -91,10 +123,16 @@ absl::Status Settler::Work() {
       const std::optional<PartitionKey> next = NextPartition();
       // A partition has one visit in a round: what the first one did must count before the next.
       if (!next.has_value() || round_.Has(*next) || round_.IsFull()) {
-        if (absl::Status status = FinishRound(); !status.ok()) return status;
+        if (absl::Status status = FinishRound(); !status.ok()) {
+          if (next.has_value()) round_.Requeue(*next);
+          return status;
+        }
       }
       if (!next.has_value()) break;
-      if (absl::Status status = round_.BeginVisit(*next); !status.ok()) return status;
+      if (absl::Status status = round_.BeginVisit(*next); !status.ok()) {
+        round_.Requeue(*next);
+        return status;
+      }
     }
     if (round_.visiting()) {
       if (absl::Status status = round_.ContinueVisit(&step_bytes_); !status.ok()) return status;
@@ -129,7 +167,7 @@ std::optional<PartitionKey> Settler::NextPartition() {
 absl::Status Settler::FinishRound() {
   if (round_.empty()) return absl::OkStatus();
   absl::Status status = round_.Finish(catalogs_written_);
-  if (status.ok()) catalogs_to_free_ = kCatalogsKept;
+  if (status.ok()) SetStalled(status);
   return status;
 }
 
@@ -161,7 +199,10 @@ absl::Duration Settler::Pause(Instant begun) const {
   return std::max(absl::ZeroDuration(), absl::Seconds(static_cast<double>(step_bytes_) / rate) - taken);
 }
 
-bool Settler::MustFree() const { return catalogs_to_free_ > 0 && segments_->used_bytes() > options_.journal_bytes / 2; }
+bool Settler::MustFree() const {
+  return segments_->used_bytes() > options_.journal_bytes / 2 &&
+         segments_->CanRelease(catalog_->With([](const Catalog& catalog) { return catalog.OldestNeeded(); }));
+}
 
 bool Settler::CatalogIsDue() {
   if (!round_.empty()) return false;
@@ -185,12 +226,11 @@ absl::Status Settler::WriteNewCatalog() {
                     " replay_from=", written->replay_from);
   catalogs_.push_back(*written);
   ++catalogs_written_;
-  catalogs_to_free_ = std::max(0, catalogs_to_free_ - 1);
   catalogs_wanted_ = std::max(0, catalogs_wanted_ - 1);
   const bool removes = std::ssize(catalogs_) > kCatalogsKept;
   while (std::ssize(catalogs_) > kCatalogsKept) {
     const std::string path = JoinPath(options_.path, CatalogName(catalogs_.front().replay_from));
-    if (absl::Status status = options_.files->Remove(path); !status.ok()) return status;
+    if (absl::Status status = UnlessMissing(options_.files->Remove(path)); !status.ok()) return status;
     catalogs_.erase(catalogs_.begin());
   }
   // The old one must be gone for good before a segment that it needs is used for something else.
@@ -202,6 +242,7 @@ absl::Status Settler::WriteNewCatalog() {
     needed = std::min(needed, catalog.needs_from);
   }
   segments_->Release(needed);
+  segments_->RemoveSurplus();
   hooks_.freed();
   return absl::OkStatus();
 }
@@ -213,6 +254,7 @@ void Settler::SettleAll(absl::Duration limit, Journal::Done done) {
       return;
     }
     all_done_ = std::move(done);
+    round_.CutTruncatedFiles();
     hurry_until_ = options_.clock->Now() + limit;
     catalogs_wanted_ = kCatalogsKept;
     awake_ = true;

@@ -20,6 +20,7 @@
 
 #include "journal/catalog.h"
 #include "journal/catalog_file.h"
+#include "journal/damage_tracker.h"
 #include "journal/journal.h"
 #include "journal/journal_segments.h"
 #include "journal/log_reader.h"
@@ -37,8 +38,8 @@ class Settler {
   };
 
   // All that is pointed to outlives it. `catalogs`: those on disk.
-  Settler(const JournalOptions& options, JournalSegments* segments, SharedCatalog* catalog, const LogReader* reader,
-          Executor* executor, Hooks hooks, std::vector<WrittenCatalog> catalogs);
+  Settler(const JournalOptions& options, JournalSegments* segments, SharedCatalog* catalog, LogReader* reader,
+          DamageTracker* damage, Executor* executor, Hooks hooks, std::vector<WrittenCatalog> catalogs);
 
   // There is something in the journal. Cheap; it sleeps while there is nothing.
   void Wake();
@@ -48,6 +49,10 @@ class Settler {
   // On the executor's thread: catalogs that this life has written; and two new ones, soon.
   [[nodiscard]] uint64_t catalogs_written() const { return catalogs_written_; }
   void WantCatalogs();
+  [[nodiscard]] bool IsSettling(const PartitionKey& key) const { return round_.Has(key); }  // likewise
+  void SaveCatalogs();  // WantCatalogs from any thread
+  // Its last step has failed for a reason that may pass, such as a full disk. It tries again by itself.
+  [[nodiscard]] bool stalled() const { return stalled_; }
   // As Journal::Settle.
   void SettleAll(absl::Duration limit, Journal::Done done);
 
@@ -60,6 +65,7 @@ class Settler {
   void Schedule(absl::Duration delay);
   void Step();
   absl::Status Work();
+  void SetStalled(const absl::Status& cause);  // OK: it goes on
   void TakeTick();
   [[nodiscard]] bool IsDue(const Catalog& catalog, uint64_t position) const;
   [[nodiscard]] absl::Duration Pause(Instant begun) const;
@@ -76,12 +82,15 @@ class Settler {
   const JournalOptions& options_;
   JournalSegments* const segments_;
   SharedCatalog* const catalog_;
+  LogReader* const reader_;
   Executor* const executor_;
   const Hooks hooks_;
 
   FileLimitsTable limits_;
   std::atomic<bool> awake_{false};  // a step is to come
   std::atomic<bool> stopping_{false};
+  std::atomic<bool> save_catalogs_{false};
+  std::atomic<bool> stalled_{false};
 
   // The executor's thread only.
   Executor::TimerId timer_ = Executor::kNoTimer;  // of the next step
@@ -89,7 +98,6 @@ class Settler {
   std::deque<Tick> ticks_;
   SettlerRound round_;
   uint64_t step_bytes_ = 0;
-  int catalogs_to_free_ = 0;  // until both on disk know what has settled, and its room in the journal is free
   bool dead_ = false;
   std::optional<Instant> hurry_until_;  // SettleAll: everything is due
   int catalogs_wanted_ = 0;             // still to be written, however little there is to say

@@ -64,11 +64,14 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   if (!log->settled_before || log->sweep) {
     if (absl::Status status = directories_.Sweep(key, *log, !log->cut_later); !status.ok()) return status;
   }
+  // New batches don't go behind damage, where a reader might not find them.
+  if (!log->files.empty() && !log->damaged.empty() && log->damaged.back().end > log->files.back().base)
+    log->roll = true;
   Visit visit;
   visit.key = key;
   visit.topic = log->topic;
   visit.generation = log->generation;
-  visit.renamed = *renamed;
+  visit.renamed = *renamed || log->sweep;
   LogWriter::Options options;
   options.files = options_.files;
   options.directory = directories_.PathOf(key, log->topic);
@@ -90,7 +93,7 @@ bool SettlerRound::IsCurrent(const Visit& visit) const {
 
 bool SettlerRound::IsFull() const {
   const size_t open = round_files_ + (visiting_ ? visits_.back().writer->files_written() : 0);
-  return round_bytes_ >= kRoundBytes || open >= std::max<size_t>(options_.open_files / 2, 1);
+  return round_bytes_ >= kRoundBytes || open >= files_max_;
 }
 
 absl::Status SettlerRound::ContinueVisit(uint64_t* step_bytes) {
@@ -127,10 +130,7 @@ absl::Status SettlerRound::SettleRun(Visit* visit, const Run& run) {
   ++visit->runs;
   visit->run_bytes += run.bytes;
   if (batches.ok()) return visit->writer->Append(*std::move(batches));
-  visit->damage = absl::StrCat(batches.status().message(), "; ", visit->topic, "-", visit->key.partition,
-                               " has lost the offsets from ", run.first.value(), " to ", run.last.value());
-  options_.log_sink->Write(LogLevel::kError, "journal",
-                           absl::StrCat("event=batches_lost error=\"", visit->damage, "\""));
+  visit->lost.emplace_back(OffsetRange{run.first, run.last + 1}, batches.status().message());
   return visit->writer->AppendDamaged(run.first, raw);
 }
 
@@ -176,20 +176,39 @@ absl::Status SettlerRound::Finish(uint64_t catalogs_written) {
   catalog_->With([&](Catalog& catalog) {
     for (Visit& visit : visits_) Apply(&catalog, &visit, catalogs_written);
   });
+  for (const Visit& visit : visits_) {
+    for (const auto& [range, description] : visit.lost) damage_->Mark(visit.key, visit.generation, range, description);
+    if (visit.writer->lost_last_file()) damage_->CheckSegmentsExist(visit.key);
+  }
   visits_.clear();
   round_bytes_ = round_files_ = 0;
+  files_max_ = std::min(files_max_ * 2, std::max<size_t>(options_.open_files / 2, 1));
   return absl::OkStatus();
 }
 
-void SettlerRound::Drop() {
+void SettlerRound::Requeue(const PartitionKey& key) {
   catalog_->With([&](Catalog& catalog) {
-    for (const Visit& visit : visits_) {
-      PartitionLog* log = catalog.Find(visit.key);
-      if (log == nullptr) continue;
-      log->settled_before = false;
-      catalog.Queue(visit.key, log, log->OldestPosition());
+    PartitionLog* log = catalog.Find(key);
+    if (log == nullptr) return;
+    log->settled_before = false;
+    // It may have been queued anew meanwhile, behind its oldest batch.
+    if (std::exchange(log->queued, false)) {
+      std::erase_if(catalog.unsettled, [&](const Catalog::Unsettled& one) { return one.key == key; });
+    }
+    catalog.Queue(key, log, log->OldestPosition());
+  });
+}
+
+void SettlerRound::CutTruncatedFiles() {
+  catalog_->With([](Catalog& catalog) {
+    for (auto& [key, log] : catalog.partitions) {
+      if (std::exchange(log.cut_later, false)) catalog.Queue(key, &log, log.OldestPosition());
     }
   });
+}
+
+void SettlerRound::Drop() {
+  for (const Visit& visit : visits_) Requeue(visit.key);
   visits_.clear();
   visiting_ = false;
   round_bytes_ = round_files_ = 0;
@@ -221,7 +240,6 @@ void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_writt
   }
   log->roll = visit->writer->rolls();
   log->settled_before = true;
-  if (!visit->damage.empty()) log->damage = visit->damage;
   catalog->unsettled_bytes -= visit->run_bytes;
   const uint64_t oldest = log->OldestPosition();
   if (oldest != UINT64_MAX) catalog->Queue(visit->key, log, oldest);

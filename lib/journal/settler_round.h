@@ -10,14 +10,17 @@
 #ifndef QUORATE_JOURNAL_SETTLER_ROUND_H_
 #define QUORATE_JOURNAL_SETTLER_ROUND_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "journal/catalog.h"
+#include "journal/damage_tracker.h"
 #include "journal/journal.h"
 #include "journal/log_reader.h"
 #include "journal/log_writer.h"
@@ -43,12 +46,15 @@ class SettlerRound {
   static constexpr uint64_t kStepBytes = 4u << 20;
 
   // All that is pointed to outlives it.
-  SettlerRound(const JournalOptions& options, SharedCatalog* catalog, const LogReader* reader, FileLimitsTable* limits)
+  SettlerRound(const JournalOptions& options, SharedCatalog* catalog, const LogReader* reader, DamageTracker* damage,
+               FileLimitsTable* limits)
       : options_(options),
         catalog_(catalog),
         reader_(reader),
+        damage_(damage),
         limits_(limits),
-        directories_(options.files, options.path) {}
+        directories_(options.files, options.path),
+        files_max_(std::max<size_t>(options.open_files / 2, 1)) {}
 
   // Of partitions that were removed.
   absl::Status RemoveDirectories();
@@ -59,6 +65,12 @@ class SettlerRound {
   absl::Status Finish(uint64_t catalogs_written);
   // Likewise, but nothing counts: its partitions are queued again.
   void Drop();
+  // For a partition that was taken off the queue, and whose visit has failed or hasn't begun.
+  void Requeue(const PartitionKey& key);
+  // The process is short of descriptors. Rounds grow again as they succeed.
+  void UseFewerFiles() { files_max_ = std::max<size_t>(files_max_ / 16, 1); }
+  // No reader is left: queues the partitions whose files still hold truncated batches.
+  void CutTruncatedFiles();
 
   [[nodiscard]] bool empty() const { return visits_.empty(); }
   [[nodiscard]] bool visiting() const { return visiting_; }
@@ -71,12 +83,12 @@ class SettlerRound {
     PartitionKey key;
     std::string topic;
     uint64_t generation = 0;
-    bool renamed = false;  // files that a compaction made
+    bool renamed = false;  // the directory has changed: by a sweep, or files that a compaction made
     std::unique_ptr<LogWriter> writer;
     size_t runs = 0;         // that it has taken
     uint64_t run_bytes = 0;  // in them
     std::vector<Note> notes;
-    std::string damage;
+    std::vector<std::pair<OffsetRange, std::string>> lost;  // runs that were damaged in the journal
   };
 
   // Neither cut nor removed since the visit began.
@@ -89,9 +101,11 @@ class SettlerRound {
   const JournalOptions& options_;
   SharedCatalog* const catalog_;
   const LogReader* const reader_;
+  DamageTracker* const damage_;
   FileLimitsTable* const limits_;
   const PartitionDirectories directories_;
 
+  size_t files_max_;  // open in a round
   std::vector<Visit> visits_;
   bool visiting_ = false;  // the last of them isn't done
   uint64_t round_bytes_ = 0;

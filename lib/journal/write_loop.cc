@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/file_errors.h"
 #include "base/invariant.h"
 #include "base/overloaded.h"
 #include "journal/errors.h"
@@ -57,8 +58,11 @@ void WriteLoop::Enqueue(CallBody body, uint64_t bytes) {
 }
 
 bool WriteLoop::HasRoomLocked() const {
-  return queue_.bytes < options_.queue_bytes && segments_->used_bytes() <= options_.journal_bytes / 4 * 3;
+  // Waiting for a stalled settler might never end, so callers go on and are refused.
+  return queue_.bytes < options_.queue_bytes && (!IsJournalFull() || settler_->stalled());
 }
+
+bool WriteLoop::IsJournalFull() const { return segments_->used_bytes() > options_.journal_bytes / 4 * 3; }
 
 void WriteLoop::NoteRisen(const PartitionKey& key) {
   queue_.risen.push_back(key);
@@ -112,6 +116,7 @@ void WriteLoop::Drain() {
   if (ReasonOf(status) == Reason::kDiskFull) return WaitForDisk(status, has_waited);
   if (!status.ok()) Die(std::move(status));
   Finish();
+  CloseObsoleteFiles();
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) Die(std::move(broken));
   for (Call& call : calls_) {
     Answer(&call);
@@ -139,6 +144,7 @@ absl::Status WriteLoop::StageAll() {
 // Others filled the disk, in spite of the reserve. The waiting calls are written as soon as there is room.
 void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
   waits_for_disk_ = true;
+  if (IsOutOfDescriptors(full)) reader_.CloseAllFiles();
   if (!again) {
     options_.log_sink->Write(LogLevel::kError, "journal",
                              absl::StrCat("event=disk_full path=", options_.path, " error=\"", full.message(), "\""));
@@ -277,14 +283,25 @@ void WriteLoop::Finish() {
       queue_.tail.Cut(partition, truncation->offset);
       partition->high_watermark = std::min(partition->high_watermark, partition->end);
     } else if (const auto* change = std::get_if<ChangeCall>(&call.body)) {
-      const Tail::Partition* partition = queue_.tail.Find(change->key);
+      Tail::Partition* partition = queue_.tail.Find(change->key);
       if (partition == nullptr) continue;
+      if (change->refusal.ok() && change->change.has_value() && change->change->type == Change::Type::kReplace) {
+        queue_.tail.Forget(partition, change->change->offset);  // it has the records that compaction has removed
+      }
       // After an adoption the catalog knows where the partition ends.
       const bool is_over = partition->removed ? partition->call == call.number : change->adopts;
       if (is_over) queue_.tail.Erase(change->key);
     }
   }
   if (writer_.unflushed_bytes() == 0) queue_.tail.SetDurable(written_call_);
+}
+
+void WriteLoop::CloseObsoleteFiles() {
+  const bool has_changes = std::any_of(calls_.begin(), calls_.end(), [](const Call& call) {
+    return std::holds_alternative<ChangeCall>(call.body) || std::holds_alternative<TruncateCall>(call.body) ||
+           std::holds_alternative<RetainCall>(call.body);
+  });
+  if (has_changes) read_executor_->Post([this] { reader_.CloseObsoleteFiles(); });
 }
 
 void WriteLoop::Answer(Call* call) {

@@ -41,6 +41,7 @@ class WriteLoop {
   void NoteRisen(const PartitionKey& key);
   [[nodiscard]] bool HasRoomLocked() const;
   void WhenRoom(Task ready);
+  [[nodiscard]] bool IsJournalFull() const;  // also without the lock
 
   // The threads have ended: answers the calls that are left.
   void Close(const absl::Status& closing);
@@ -57,6 +58,7 @@ class WriteLoop {
   absl::Status Commit();
   absl::Status FlushAll();
   void Finish();  // the tail learns what is durable
+  void CloseObsoleteFiles();
   void Answer(Call* call);
   void AnswerOpen(OpenCall* call);
   void Die(absl::Status status);

@@ -42,6 +42,7 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Directo
   const bool durable = options.broker.flush == DataFlush::kJournal;
   journal.flush = durable ? journal::FlushMode::kJournal : journal::FlushMode::kNone;
   journal.journal_bytes = options.broker.journal_bytes;
+  journal.scrub_bytes_per_second = options.broker.scrub_bytes_per_second;
   journal.tail_bytes = options.broker.tail_bytes;
   journal.reserve_bytes = options.broker.reserve_bytes;
   journal.files = environment.files;

@@ -59,6 +59,7 @@ class SendableFiles final : public FileSystem {
     return common_sync ? files_->SyncAll(path) : absl::UnimplementedError("switched off");
   }
 
+  [[nodiscard]] size_t open() const { return open_; }
   [[nodiscard]] size_t most_open() const { return most_open_; }
 
   bool common_sync = true;

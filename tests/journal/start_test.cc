@@ -110,7 +110,7 @@ TEST_CASE("The files that readers need stay open", "[journal]") {
     OpenLog log;
     log.file = files.Open(absl::StrCat("/", i), OpenMode::kOpenOrCreate).value();
     handles.push_back(log.file);
-    open.Add(Key(i), Offset(0), std::move(log));
+    open.Add(Key(i), Offset(0), std::make_shared<OpenLog>(std::move(log)));
     open.Find(Key(0), Offset(0), 0);  // the one that is used stays
   }
   CHECK(std::count_if(handles.begin(), handles.end(), [](const auto& handle) { return !handle.expired(); }) == 3);

@@ -1,0 +1,42 @@
+// File: journal/damage_tracker.h
+//
+// Records in the catalog which offsets are damaged, as readers, settler, compactor and scrubber find them. Each change
+// is logged and reported once.
+//
+// Thread-safe.
+#ifndef QUORATE_JOURNAL_DAMAGE_TRACKER_H_
+#define QUORATE_JOURNAL_DAMAGE_TRACKER_H_
+
+#include <cstdint>
+#include <functional>
+#include <utility>
+
+#include "absl/strings/string_view.h"
+#include "journal/catalog.h"
+#include "journal/journal.h"
+
+namespace quorate::journal {
+
+class DamageTracker {
+ public:
+  // `options` and `catalog` outlive it. `save_catalog` asks for new catalogs on disk.
+  DamageTracker(const JournalOptions& options, SharedCatalog* catalog, std::function<void()> save_catalog)
+      : options_(options), catalog_(catalog), save_catalog_(std::move(save_catalog)) {}
+
+  // Both do nothing unless the partition still has `generation`: the finding may be about bytes that have left the log.
+  void Mark(const PartitionKey& key, uint64_t generation, OffsetRange range, absl::string_view description);
+  void Clear(const PartitionKey& key, uint64_t generation, OffsetRange range);
+  // Marks the offsets of the segments that are gone. Blocks for the disk.
+  void CheckSegmentsExist(const PartitionKey& key);
+
+ private:
+  void Report(const PartitionKey& key) const;
+
+  const JournalOptions& options_;
+  SharedCatalog* const catalog_;
+  const std::function<void()> save_catalog_;
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_DAMAGE_TRACKER_H_

@@ -1,0 +1,318 @@
+// Damage has a range of offsets. The rest of the log stays readable and writable, and the range goes with its offsets.
+#include "journal/damaged_ranges.h"
+
+#include <cerrno>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/file_errors.h"
+#include "journal/fixtures.h"
+#include "journal/names.h"
+
+namespace quorate::journal {
+namespace {
+
+using Ranges = std::vector<OffsetRange>;
+
+Ranges OneRange(int64_t begin, int64_t end) { return {{Offset(begin), Offset(end)}}; }
+
+// Three settled segments of ten batches, each with one offset.
+struct SettledLog {
+  static constexpr int kBatches = 30;
+  static constexpr char kFolder[] = "/data/orders-0";
+
+  explicit SettledLog(uint64_t scrub_bytes_per_second = 0) : files(&machine.files) {
+    machine.options.files = &files;
+    machine.options.tail_bytes = 0;
+    machine.options.scrub_bytes_per_second = scrub_bytes_per_second;
+    machine.options.on_damage = [this](PartitionKey /*key*/) { ++reports; };
+    machine.options.on_out_of_service = [](const absl::Status& status) { FAIL_CHECK(status.message()); };
+    Restart();
+    REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+    for (int i = 0; i < kBatches; ++i) REQUIRE(machine.Append(Key(0), Batch(i), i + 1) == absl::OkStatus());
+    machine.Settle();
+  }
+  ~SettledLog() { machine.Stop(); }
+
+  static std::string Batch(int offset) { return MakeBatch(offset, 1, 1, 2000, 1'600'000'000'000 + offset); }
+  static std::string Batches(int begin, int end) {
+    std::string all;
+    for (int i = begin; i < end; ++i) all += Batch(i);
+    return all;
+  }
+  static std::string PathOf(int offset, absl::string_view suffix = kLogSuffix) {
+    return JoinPath(kFolder, OffsetFileName(Offset(offset / 10 * 10), suffix));
+  }
+  void Restart() {
+    machine.Stop();
+    REQUIRE(machine.Start() == absl::OkStatus());
+    machine.journal->SetFileLimits(Key(0), {.segment_bytes = 10 * Batch(0).size()});
+  }
+  void Flip(int offset, uint64_t byte, int bit = 0) {
+    machine.files.FlipBit(PathOf(offset), 8 * (offset % 10 * Batch(0).size() + byte) + bit);
+  }
+  void RemoveFolder() {
+    const std::vector<std::string> names = machine.files.List(kFolder).value();
+    for (const std::string& name : names) REQUIRE(machine.files.Remove(JoinPath(kFolder, name)).ok());
+    REQUIRE(machine.files.Remove(kFolder).ok());
+  }
+  [[nodiscard]] Ranges Damaged() const { return machine.journal->DamagedRanges(Key(0)); }
+  // Reads each offset, and returns those that are refused. All others must be as they were written.
+  Ranges Refused(int end = kBatches) {
+    Ranges refused;
+    for (int i = 0; i < end; ++i) {
+      const absl::StatusOr<std::vector<Piece>> pieces = machine.Read(Key(0), i, 1 << 20);
+      if (ReasonOf(pieces.status()) == Reason::kCorruption) {
+        AddRange({Offset(i), Offset(i + 1)}, &refused);
+        continue;
+      }
+      REQUIRE(pieces.status() == absl::OkStatus());
+      const std::string bytes = Join(*pieces);
+      REQUIRE(!bytes.empty());
+      REQUIRE(Batches(i, i + static_cast<int>(bytes.size() / Batch(0).size())) == bytes);
+    }
+    return refused;
+  }
+
+  Machine machine;
+  SendableFiles files;
+  int reports = 0;
+};
+
+TEST_CASE("Damaged ranges merge, split, and survive their text form", "[journal]") {
+  Ranges ranges;
+  CHECK(AddRange({Offset(7), Offset(9)}, &ranges));
+  CHECK(AddRange({Offset(2), Offset(3)}, &ranges));
+  CHECK_FALSE(AddRange({Offset(8), Offset(9)}, &ranges));
+  CHECK(EncodeDamage(ranges, "why") == "[2-3,7-9] why");
+  Ranges decoded;
+  CHECK(DecodeDamage("[2-3,7-9] why", &decoded) == "why");
+  CHECK(DecodeDamage("/data/x is damaged", &decoded) == "/data/x is damaged");
+  CHECK(decoded == ranges);
+  CHECK(AddRange({Offset(3), Offset(7)}, &ranges));
+  CHECK(ranges == OneRange(2, 9));
+  CHECK(RemoveRange({Offset(3), Offset(7)}, &ranges));
+  CHECK(ranges == decoded);
+}
+
+TEST_CASE("A flip in any field of a batch that was served before costs that batch alone", "[journal]") {
+  const int offset = GENERATE(10, 14, 19, 29);
+  const uint64_t byte = GENERATE(0, 7, 8, 10, 11, 15, 16, 26, 100);  // offset, length, epoch, magic, count, a record
+  INFO("offset " << offset << ", byte " << byte);
+  SettledLog log;
+  CHECK(log.Refused().empty());
+  log.Flip(offset, byte, offset % 2 == 0 ? 1 : 7);
+  CHECK(log.Refused() == OneRange(offset, offset + 1));
+  CHECK(log.Damaged() == OneRange(offset, offset + 1));
+  CHECK(log.reports == 1);
+  CHECK(log.machine.journal->Partitions()[0].undamaged_end == Offset(offset));
+}
+
+TEST_CASE("Batches behind a destroyed stretch are found, with or without the index", "[journal]") {
+  SettledLog log;
+  std::string bytes = log.machine.files.Contents(SettledLog::PathOf(10));
+  bytes.replace(3000, 4096, 4096, GENERATE('\0', '\2'));
+  log.machine.files.SetContents(SettledLog::PathOf(10), bytes);
+  if (GENERATE(false, true)) REQUIRE(log.machine.files.Remove(SettledLog::PathOf(10, kIndexSuffix)).ok());
+  CHECK(log.Refused() == OneRange(11, 14));
+}
+
+TEST_CASE("A batch inside a damaged batch's value is no batch of the log", "[journal]") {
+  SettledLog log;
+  std::string bytes = log.machine.files.Contents(SettledLog::PathOf(10));
+  const std::string inner = MakeBatch(15, 1, 1, 10) + MakeBatch(16, 1, 1, 10);
+  bytes.replace(4 * SettledLog::Batch(0).size() + 200, inner.size(), inner);
+  log.machine.files.SetContents(SettledLog::PathOf(10), bytes);
+  log.Flip(14, 8);
+  CHECK(log.Refused() == OneRange(14, 15));
+}
+
+TEST_CASE("A sector that can't be read damages its batches only", "[journal]") {
+  SettledLog log;
+  log.machine.files.SetHook([](const testing::FileCallInfo& call) {
+    const bool is_bad = call.call == testing::FileCall::kRead && call.path == SettledLog::PathOf(10);
+    return is_bad ? ErrnoError("pread", call.path, EIO) : absl::OkStatus();
+  });
+  CHECK(log.Refused() == OneRange(10, 20));
+}
+
+TEST_CASE("Appends go on when segments are removed or shortened", "[journal]") {
+  SettledLog log;
+  REQUIRE(log.machine.Truncate(Key(0), 25).value() == Offset(25));
+  REQUIRE(log.machine.Append(Key(0), SettledLog::Batch(25)) == absl::OkStatus());
+  log.machine.Settle();
+  const bool restarts = GENERATE(false, true);
+  Ranges expected;
+  SECTION("the last segment") {
+    REQUIRE(log.machine.files.Remove(JoinPath(SettledLog::kFolder, OffsetFileName(Offset(25), kLogSuffix))).ok());
+    expected = OneRange(25, 26);
+  }
+  SECTION("the end of the last segment") {
+    log.machine.files.SetContents(JoinPath(SettledLog::kFolder, OffsetFileName(Offset(25), kLogSuffix)), "x");
+    expected = OneRange(25, 26);
+  }
+  SECTION("the directory") {
+    log.RemoveFolder();
+    expected = OneRange(0, 26);
+  }
+  if (restarts) log.Restart();
+  for (int i = 26; i < 30; ++i) REQUIRE(log.machine.Append(Key(0), SettledLog::Batch(i)) == absl::OkStatus());
+  log.machine.Settle();
+  CHECK(log.machine.files.Exists(JoinPath(SettledLog::kFolder, OffsetFileName(Offset(26), kLogSuffix))).value());
+  CHECK(log.Refused() == expected);
+  CHECK(log.Damaged() == expected);
+}
+
+TEST_CASE("A start finds a removed directory, and opening a partition a removed segment", "[journal]") {
+  SettledLog log;
+  REQUIRE(log.machine.Call([&](auto done) { log.machine.journal->SetBrokerEpoch(7, std::move(done)); }).ok());
+  REQUIRE(log.machine.files.Remove(SettledLog::PathOf(10)).ok());
+  CHECK(log.machine.Open(Key(0)).value().damaged == OneRange(10, 20));
+  log.RemoveFolder();
+  log.Restart();
+  CHECK(log.Damaged() == OneRange(0, 30));
+  CHECK_FALSE(log.machine.journal->LastBrokerEpoch().has_value());
+}
+
+TEST_CASE("Known damage outlives a crash, and goes with its offsets", "[journal]") {
+  SettledLog log;
+  const bool is_removed = GENERATE(false, true);
+  log.Flip(14, 8);
+  if (is_removed) REQUIRE(log.machine.files.Remove(SettledLog::PathOf(10)).ok());
+  const Ranges damaged = is_removed ? OneRange(10, 20) : OneRange(14, 15);
+  CHECK(log.Refused() == damaged);
+  log.machine.RunFor(absl::Seconds(2));
+  log.machine.files.Crash();
+  log.machine.Stop();
+  log.machine.files.Restart(testing::Survival::kAll);
+  log.Restart();
+  CHECK(log.Damaged() == damaged);
+  Journal& journal = *log.machine.journal;
+  SECTION("truncation") {
+    const Offset end = log.machine.Truncate(Key(0), 14).value();
+    CHECK(end == damaged[0].begin);
+    for (auto i = static_cast<int>(end.value()); i < 30; ++i) {
+      REQUIRE(log.machine.Append(Key(0), SettledLog::Batch(i)) == absl::OkStatus());
+    }
+    log.machine.Settle();
+    CHECK(log.Refused().empty());
+  }
+  SECTION("a new start") {
+    REQUIRE(log.machine.Call([&](auto done) { journal.RaiseStart(Key(0), Offset(20), std::move(done)); }).ok());
+  }
+  SECTION("a reset") {
+    REQUIRE(log.machine.Call([&](auto done) { journal.Reset(Key(0), Offset(0), std::move(done)); }).ok());
+  }
+  log.Restart();
+  CHECK(log.Damaged().empty());
+  CHECK_FALSE(log.machine.journal->Partitions()[0].damaged);
+}
+
+TEST_CASE("Compaction finds a moved offset, and then cleans the segments behind it", "[journal]") {
+  SettledLog log;
+  log.Flip(9, 7, 6);
+  const auto compact = [&] {
+    std::optional<absl::Status> result;
+    log.machine.journal->Compact(Key(0), {.last_stable = Offset(30)}, [&](absl::Status status) { result = status; });
+    log.machine.RunFor(absl::Seconds(15));
+    return result.value();
+  };
+  const std::string before = log.machine.files.Contents(SettledLog::PathOf(0));
+  CHECK(ReasonOf(compact()) == Reason::kCorruption);
+  CHECK(log.Damaged() == OneRange(9, 10));
+  CHECK(compact() == absl::OkStatus());
+  CHECK(log.machine.files.Contents(SettledLog::PathOf(0)) == before);
+  CHECK(log.machine.ReadAll(Key(0), 11).value() == SettledLog::Batches(20, 30));  // records without a key go
+  CHECK(log.Damaged() == OneRange(9, 10));
+}
+
+TEST_CASE("The scrubber finds damage without a reader, and sees when it is gone", "[journal]") {
+  SettledLog log(1u << 20);
+  log.Flip(3, 7);
+  log.Flip(24, 100);
+  log.machine.RunFor(absl::Minutes(1));
+  CHECK(log.Damaged() == Ranges{{Offset(3), Offset(4)}, {Offset(24), Offset(25)}});
+  log.machine.RunFor(absl::Minutes(5));
+  CHECK(log.reports == 2);
+  log.Flip(3, 7);
+  log.Flip(24, 100);
+  log.machine.RunFor(absl::Minutes(1));
+  CHECK(log.Damaged().empty());
+  CHECK(log.Refused().empty());
+}
+
+TEST_CASE("The scrubber keeps to its rate, and writes nothing to an intact log", "[journal]") {
+  constexpr uint64_t kRate = 1000;
+  SettledLog log(kRate);
+  uint64_t read = 0;
+  uint64_t writes = 0;
+  log.machine.files.SetHook([&](const testing::FileCallInfo& call) {
+    if (call.call == testing::FileCall::kRead) read += call.length;
+    if (call.call == testing::FileCall::kWrite) ++writes;
+    return absl::OkStatus();
+  });
+  log.machine.RunFor(absl::Seconds(30));
+  CHECK(read <= 30 * kRate);
+  log.machine.RunFor(absl::Hours(1));
+  CHECK(read >= SettledLog::Batches(0, 30).size());
+  CHECK(writes == 0);
+  log.machine.files.SetHook(nullptr);
+}
+
+TEST_CASE("The scrubber rebuilds an index that is damaged or gone", "[journal]") {
+  SettledLog log(1u << 20);
+  const std::string path = SettledLog::PathOf(20, GENERATE(kIndexSuffix, kTimeIndexSuffix));
+  const std::string intact = log.machine.files.Contents(path);
+  REQUIRE(!intact.empty());
+  if (GENERATE(false, true)) {
+    log.machine.files.FlipBit(path, 8 * 7);
+  } else {
+    REQUIRE(log.machine.files.Remove(path).ok());
+  }
+  CHECK(log.Refused().empty());
+  log.machine.RunFor(absl::Minutes(1));
+  CHECK(log.machine.files.Contents(path) == intact);
+  CHECK(log.reports == 0);
+}
+
+// ---- Stale copies ----
+
+TEST_CASE("Deleted segments are closed", "[journal]") {
+  SettledLog log;
+  Journal& journal = *log.machine.journal;
+  const size_t before = log.files.open();
+  CHECK(log.Refused().empty());
+  CHECK(log.files.open() > before);
+  if (GENERATE(false, true)) {
+    REQUIRE(log.machine.Call([&](auto done) { journal.Remove(Key(0), std::move(done)); }).ok());
+  } else {
+    REQUIRE(log.machine.Ask<Offset>([&](auto done) { journal.Retain(Key(0), {.bytes = 0}, std::move(done)); }).ok());
+  }
+  CHECK(log.files.open() == before);
+}
+
+TEST_CASE("Truncated records are in no segment after a clean stop", "[journal]") {
+  SettledLog log;
+  REQUIRE(log.machine.Truncate(Key(0), 14).ok());
+  log.machine.RunFor(absl::Seconds(GENERATE(0, 30)));
+  log.machine.Settle();
+  CHECK(log.machine.files.Contents(SettledLog::PathOf(10)) == SettledLog::Batches(10, 14));
+  CHECK_FALSE(log.machine.files.Exists(SettledLog::PathOf(20)).value());
+}
+
+TEST_CASE("Records that compaction has removed aren't served from memory", "[journal]") {
+  SettledLog log;
+  log.machine.options.tail_bytes = 1u << 20;
+  log.Restart();
+  for (int i = 30; i < 50; ++i) REQUIRE(log.machine.Append(Key(0), SettledLog::Batch(i), i + 1) == absl::OkStatus());
+  log.machine.Settle();
+  REQUIRE(log.machine.journal->ReadTail(Key(0), Offset(30), 1).has_value());
+  log.machine.journal->Compact(Key(0), {.last_stable = Offset(50)}, [](const absl::Status&) {});
+  log.machine.RunFor(absl::Seconds(15));
+  CHECK_FALSE(log.machine.journal->ReadTail(Key(0), Offset(30), 1).has_value());
+  CHECK(log.machine.ReadAll(Key(0), 30).value() == SettledLog::Batches(40, 50));
+}
+
+}  // namespace
+}  // namespace quorate::journal

@@ -1,0 +1,105 @@
+// The journal keeps to its size, and waits for descriptors and inodes instead of failing.
+#include <algorithm>
+#include <cerrno>
+#include <string>
+#include <vector>
+
+#include "base/file_errors.h"
+#include "journal/fixtures.h"
+#include "journal/names.h"
+
+namespace quorate::journal {
+namespace {
+
+void AppendWhenRoom(Machine* machine, const std::string& batch) {
+  for (int i = 0; i < 100 && !machine->journal->HasRoom(); ++i) machine->RunFor(absl::Milliseconds(100));
+  REQUIRE(machine->journal->HasRoom());
+  REQUIRE(machine->Append(Key(0), batch) == absl::OkStatus());
+}
+
+TEST_CASE("A journal no larger than one segment takes any amount, in batches of any size", "[journal]") {
+  Machine machine;
+  machine.options.segment_bytes = machine.options.journal_bytes = 128u << 10;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  std::string all;
+  for (int i = 0; i < 60; ++i) {
+    const std::string batch = MakeBatch(i, 1, 1, i % 20 == 7 ? 200'000 : 5000);
+    all += batch;
+    AppendWhenRoom(&machine, batch);
+  }
+  CHECK(machine.ReadAll(Key(0), 0).value() == all);
+}
+
+TEST_CASE("Crashes don't make the journal grow beyond its limit", "[journal]") {
+  Machine machine;
+  machine.options.journal_bytes = 8 * machine.options.segment_bytes;
+  for (int i = 0; i < 40; ++i) {
+    REQUIRE(machine.Start() == absl::OkStatus());
+    REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+    AppendWhenRoom(&machine, MakeBatch(i, 1, 1, 100));
+    machine.files.Crash();
+    machine.Stop();
+    machine.files.Restart(testing::Survival::kAll);
+    const std::vector<std::string> names = machine.files.List(kPath).value();
+    REQUIRE(std::count_if(names.begin(), names.end(), [](const auto& name) { return ParseSegmentName(name); }) <= 9);
+  }
+}
+
+TEST_CASE("Whichever open fails for lack of descriptors, inodes or quota, all goes on", "[journal]") {
+  const int error = GENERATE(EMFILE, ENOSPC, EDQUOT);
+  for (int failing = 1, seen = 1; failing <= seen; ++failing) {
+    INFO("errno " << error << " from call " << failing);
+    Machine machine;
+    machine.options.scrub_bytes_per_second = 0;
+    machine.options.on_out_of_service = [](const absl::Status& status) { FAIL_CHECK(status.message()); };
+    REQUIRE(machine.Start() == absl::OkStatus());
+    seen = 0;
+    machine.files.SetHook([&](const testing::FileCallInfo& call) {
+      using testing::FileCall;
+      const bool opens = call.call == FileCall::kList || call.call == FileCall::kSyncDirectory;
+      const bool counts =
+          call.call == FileCall::kOpen || (error == EMFILE ? opens : call.call == FileCall::kCreateDirectories);
+      const bool fails = counts && ++seen >= failing && seen < failing + 2;
+      return fails ? ErrnoError("open", call.path, error) : absl::OkStatus();
+    });
+    int answers = 0;
+    const auto count = [&](const absl::Status& status) { answers += status.ok() ? 1 : 0; };
+    const std::string batch = MakeBatch(0, 1, 1, 40'000);
+    for (int p = 0; p < 2; ++p) {
+      machine.journal->Create(Key(p), "orders", count);
+      machine.journal->Append({{Key(p), {ToPiece(batch)}, Offset(0)}}, count);
+      machine.RunFor(absl::Seconds(1));
+    }
+    machine.RunFor(absl::Seconds(30));
+    machine.files.SetHook(nullptr);
+    CHECK(answers == 4);
+    CHECK(machine.files.Contents("/data/orders-0/00000000000000000000.log") == batch);
+    CHECK(machine.files.Contents("/data/orders-1/00000000000000000000.log") == batch);
+  }
+}
+
+TEST_CASE("Records are refused, not held, while a full journal can't settle", "[journal]") {
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  machine.files.SetHook([](const testing::FileCallInfo& call) {
+    return call.call == testing::FileCall::kCreateDirectories ? ErrnoError("mkdir", call.path, ENOSPC)
+                                                              : absl::OkStatus();
+  });
+  int end = 0;
+  for (; machine.journal->CheckAppend().ok(); ++end) {
+    REQUIRE(end < 100);
+    AppendWhenRoom(&machine, MakeBatch(end, 1, 1, 25'000));
+    machine.RunFor(absl::Seconds(1));
+  }
+  CHECK(ReasonOf(machine.journal->CheckAppend()) == Reason::kDiskFull);
+  CHECK(machine.journal->HasRoom());
+  machine.files.SetHook(nullptr);
+  machine.RunFor(absl::Seconds(3));
+  CHECK(machine.journal->CheckAppend() == absl::OkStatus());
+  AppendWhenRoom(&machine, MakeBatch(end, 1, 1, 25'000));
+}
+
+}  // namespace
+}  // namespace quorate::journal
