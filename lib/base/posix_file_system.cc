@@ -306,33 +306,32 @@ PosixFileSystemAdapter::~PosixFileSystemAdapter() {
   if (reserve_ >= 0) ::close(reserve_);
 }
 
-int PosixFileSystemAdapter::OpenDirectory(const std::string& path) {
+int PosixFileSystemAdapter::OpenDirectory(const std::string& path, std::unique_lock<std::mutex>* lock) {
   constexpr int kFlags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
   int descriptor = RetryOnEintr([&] { return ::open(path.c_str(), kFlags); });
   if (descriptor >= 0 || (errno != EMFILE && errno != ENFILE)) return descriptor;
-  std::lock_guard<std::mutex> lock(mutex_);
-  if (reserve_ < 0) return -1;
-  ::close(reserve_);
-  reserve_ = -1;
+  *lock = std::unique_lock<std::mutex>(mutex_);
+  if (reserve_ >= 0) ::close(std::exchange(reserve_, -1));
   return RetryOnEintr([&] { return ::open(path.c_str(), kFlags); });
 }
 
-void PosixFileSystemAdapter::RestoreReserve() {
-  std::lock_guard<std::mutex> lock(mutex_);
+void PosixFileSystemAdapter::RestoreReserve(std::unique_lock<std::mutex> lock) {
+  if (!lock.owns_lock()) lock = std::unique_lock<std::mutex>(mutex_);
   if (reserve_ < 0) reserve_ = ::open("/", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
 absl::Status PosixFileSystemAdapter::SyncDirectory(const std::string& path) {
-  const int descriptor = OpenDirectory(path);
+  std::unique_lock<std::mutex> lock;
+  const int descriptor = OpenDirectory(path, &lock);
   if (descriptor < 0) {
     const int error = errno;
-    RestoreReserve();
+    RestoreReserve(std::move(lock));
     return ErrnoError("open", path, error);
   }
   const int result = RetryOnEintr([&] { return ::fsync(descriptor); });
   const int error = errno;
   ::close(descriptor);
-  RestoreReserve();
+  RestoreReserve(std::move(lock));
   return result == 0 ? absl::OkStatus() : ErrnoError("fsync", path, error);
 }
 
@@ -343,14 +342,18 @@ absl::StatusOr<uint64_t> PosixFileSystemAdapter::FreeBytes(const std::string& pa
 }
 
 absl::Status PosixFileSystemAdapter::SyncAll(const std::string& directory) {
-  const int descriptor = OpenDirectory(directory);
-  const int open_error = errno;
-  RestoreReserve();
-  if (descriptor < 0) return ErrnoError("open", directory, open_error);
+  std::unique_lock<std::mutex> lock;
+  const int descriptor = OpenDirectory(directory, &lock);
+  if (descriptor < 0) {
+    const int open_error = errno;
+    RestoreReserve(std::move(lock));
+    return ErrnoError("open", directory, open_error);
+  }
   const bool reliable = SyncsAllReliably(descriptor) && HasSyncFileRange(descriptor);
   const int result = reliable ? RetryOnEintr([&] { return ::syncfs(descriptor); }) : 0;
   const int error = errno;
   ::close(descriptor);
+  RestoreReserve(std::move(lock));
   if (!reliable || (result != 0 && IsUnsupportedCall(error)))
     return absl::UnimplementedError(absl::StrCat("no syncfs for ", directory));
   return result == 0 ? absl::OkStatus() : ErrnoError("syncfs", directory, error);

@@ -45,9 +45,9 @@ class PosixFileSystemAdapter final : public FileSystem {
   absl::Status SyncAll(const std::string& directory) override;
 
  private:
-  // Opens a directory, at the price of the reserve if need be.
-  int OpenDirectory(const std::string& path);
-  void RestoreReserve();
+  // Opens a directory, at the price of the reserve if need be. Then `lock` is held, so that others wait their turn.
+  int OpenDirectory(const std::string& path, std::unique_lock<std::mutex>* lock);
+  void RestoreReserve(std::unique_lock<std::mutex> lock);
 
   std::mutex mutex_;
   int reserve_;  // guarded by mutex_; -1 while it is in use

@@ -170,6 +170,8 @@ TEST_CASE("a directory can be synced without a free descriptor, again and again 
   const absl::Status open = PosixFileSystem()->Open(scratch.At("a"), OpenMode::kCreate).status();
   std::vector<absl::Status> syncs;
   for (int i = 0; i < 3; ++i) syncs.push_back(PosixFileSystem()->SyncDirectory(scratch.path()));
+  PosixFileSystem()->SyncAll(scratch.path()).IgnoreError();  // gives the reserve back, too
+  if (const int next = ::open("/", O_RDONLY); next >= 0) taken.push_back(next);
   const absl::Status missing = PosixFileSystem()->SyncDirectory(scratch.At("nowhere"));
   syncs.push_back(PosixFileSystem()->SyncDirectory(scratch.path()));
   for (int descriptor : taken) ::close(descriptor);
