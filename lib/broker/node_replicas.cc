@@ -50,7 +50,9 @@ NodeReplicas::NodeReplicas(ReplicasOptions options, ReplicasDependencies depende
           std::make_shared<ProducerIdPool>(dependencies_.producer_ids, options.self, options.request_timeout)),
       intake_(std::make_shared<RecordIntake>(context_, table_)),
       sessions_(std::make_shared<ReadSessions>(context_, table_, dependencies_.random)),
-      upkeep_(std::make_shared<Upkeep>(context_, table_)) {
+      lease_(std::make_shared<MetadataLease>(context_, table_, dependencies_.metadata_barrier)),
+      strays_(std::make_shared<Strays>(context_, table_, lease_)),
+      upkeep_(std::make_shared<Upkeep>(context_, table_, lease_)) {
   if (dependencies_.channel != nullptr) {
     fetchers_ = Fetchers::Make(context_, dependencies_.channel);
     context_->on_fetch = CallWeakly(fetchers_, &Fetchers::OnChange);
@@ -150,6 +152,7 @@ void NodeReplicas::InitProducerId(const CallContext& /*context*/, int16_t /*vers
 
 void NodeReplicas::OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) {
   table_->OnMetadata(std::move(image), delta);
+  strays_->OnMetadata();
   if (groups_ != nullptr) groups_->OnMetadata(delta);
 }
 
@@ -157,6 +160,7 @@ void NodeReplicas::OnSettingsChanged() { table_->OnSettingsChanged(); }
 
 void NodeReplicas::SetBrokerEpoch(BrokerEpoch epoch) {
   table_->SetBrokerEpoch(epoch);
+  strays_->OnMetadata();
   if (groups_ != nullptr) groups_->SetBrokerEpoch(epoch);
   producer_ids_->SetBrokerEpoch(epoch);
   if (fetchers_ != nullptr) fetchers_->SetBrokerEpoch(epoch);
@@ -170,6 +174,7 @@ void NodeReplicas::OnControllerChanged() {
 
 void NodeReplicas::End() {
   upkeep_->Stop();
+  lease_->Stop();
   if (groups_ != nullptr) groups_->Stop();
   if (fetchers_ != nullptr) fetchers_->Stop();
   if (wakeups_ != nullptr) wakeups_->Stop();

@@ -13,11 +13,13 @@
 #include "broker/group_hosts.h"
 #include "broker/isr_proposals.h"
 #include "broker/lent_executor.h"
+#include "broker/metadata_lease.h"
 #include "broker/partition_table.h"
 #include "broker/producer_id_pool.h"
 #include "broker/read_sessions.h"
 #include "broker/record_intake.h"
 #include "broker/replicas.h"
+#include "broker/strays.h"
 #include "broker/upkeep.h"
 #include "broker/wakeups.h"
 
@@ -68,6 +70,8 @@ class NodeReplicas final : public Replicas {
   const std::shared_ptr<ProducerIdPool> producer_ids_;
   const std::shared_ptr<RecordIntake> intake_;
   const std::shared_ptr<ReadSessions> sessions_;
+  const std::shared_ptr<MetadataLease> lease_;
+  const std::shared_ptr<Strays> strays_;
   const std::shared_ptr<Upkeep> upkeep_;
   std::shared_ptr<GroupHosts> groups_;           // null: no groups are looked after
   std::shared_ptr<Fetchers> fetchers_;           // null without a channel to other brokers

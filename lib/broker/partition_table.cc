@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 
@@ -59,7 +58,9 @@ PartitionTable::PartitionTable(std::shared_ptr<HostContext> context, SettingsOf 
       settings_(std::move(settings)),
       dormant_isrs_(context_->options.self),
       news_(context_->options.self, [this](const TopicId& topic) { return IsUsed(topic); }) {
-  for (const journal::KnownPartition& known : context_->journal->Partitions()) stored_topics_.emplace(known.key.topic);
+  for (const journal::KnownPartition& known : context_->journal->Partitions()) {
+    if (stored_topics_.emplace(known.key.topic).second) stored_names_[known.topic].emplace(known.key.topic);
+  }
 }
 
 // ---- Finding ----
@@ -90,7 +91,9 @@ PartitionTable::Found PartitionTable::FindIn(const std::shared_ptr<Topic>& topic
   if (has_host) return {0, topic->hosts[static_cast<size_t>(partition)], topic->rules};
   const std::optional<PartitionInfo> info = image_->FindPartition(topic->id, partition);
   if (!info.has_value()) return {.error = wire::kUnknownTopicOrPartition};
-  if (!info->HasReplica(context_->options.self) || MustWaitToLead(*info)) return {.rules = topic->rules};
+  if (!info->HasReplica(context_->options.self) || MustWaitToLead(*info) || MustWaitForStrays(topic->id, topic->name)) {
+    return {.rules = topic->rules};
+  }
   return {0, MakeHost(*topic, partition, *info), topic->rules};
 }
 
@@ -121,6 +124,7 @@ std::shared_ptr<PartitionHost> PartitionTable::MakeHost(Topic& topic, int32_t pa
   topic.hosts[index] = host;
   const journal::FileLimits limits = LimitsOf(settings, id);
   if (limits != journal::FileLimits()) context_->journal->SetFileLimits(host->key(), limits);
+  if (topic.rules->internal) context_->journal->AllowReserve(host->key());
   return host;
 }
 
@@ -169,6 +173,43 @@ std::shared_ptr<const TopicRules> PartitionTable::RulesOf(const TopicId& topic) 
   return info.has_value() && !closed_ ? TopicOf(*info)->rules : nullptr;
 }
 
+std::optional<partition::Settings> PartitionTable::SettingsIn(const MetadataImage& image, const TopicId& topic) const {
+  const std::optional<TopicInfo> info = image.FindTopic(topic);
+  if (!info.has_value()) return std::nullopt;
+  return settings_ ? settings_(image, *info) : partition::Settings();
+}
+
+MetadataImagePtr PartitionTable::ImageIfUnfenced() const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  const BrokerInfo* self = image_->FindBroker(context_->options.self);
+  return !closed_ && self != nullptr && !self->fenced && self->epoch == epoch_ ? image_ : nullptr;
+}
+
+// ---- Strays ----
+
+bool PartitionTable::IsUnaccounted(const journal::PartitionKey& key) const {
+  const PartitionId id{TopicId(key.topic), key.partition};
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return stored_topics_.contains(id.topic) && !seen_deleted_.contains(id.topic) && HostOf(id) == nullptr &&
+         context_->journal->Has(key);
+}
+
+// Two topics of one name share their directories' names, so a new one waits until the stored one has left.
+bool PartitionTable::MustWaitForStrays(const TopicId& id, absl::string_view name) {
+  const auto stored = stored_names_.find(name);
+  const bool waits = stored != stored_names_.end() && !stored->second.contains(id);
+  waited_for_strays_ = waited_for_strays_ || waits;
+  return waits;
+}
+
+void PartitionTable::OnStraysSetAside() {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  stored_names_.clear();
+  if (!std::exchange(waited_for_strays_, false)) return;
+  UpdateAll();
+  Schedule();
+}
+
 // ---- Dormant partitions ----
 
 bool PartitionTable::IsUsed(const TopicId& topic) const {
@@ -197,7 +238,10 @@ void PartitionTable::NoteRegistration() {
   const BrokerInfo* self = image_->FindBroker(context_->options.self);
   if (registered_ || self == nullptr || self->epoch != epoch_) return;
   registered_ = true;
-  if (!waited_to_lead_) return;
+  if (waited_to_lead_) UpdateAll();
+}
+
+void PartitionTable::UpdateAll() {
   MetadataDelta all;
   all.everything = true;
   news_.Add(image_, image_, all);
@@ -234,6 +278,7 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
     }
     // Another topic may have the name already: from now on nobody finds the old one.
     for (const MetadataDelta::Topic& gone : delta.topics_deleted) {
+      if (stored_topics_.contains(gone.id)) seen_deleted_.insert(gone.id);
       const auto named = names_.find(gone.name);
       if (named != names_.end() && named->second->id == gone.id) names_.erase(named);
     }
@@ -275,7 +320,6 @@ void PartitionTable::Schedule() {
 
 void PartitionTable::Work() {
   const InvariantWatch watch(context_.get(), "partition table");
-  RemoveStrays();
   TakeNews();
   const bool has_more = UpdateSome();
   if (context_->on_dormant_isrs && HasDormantIsrs()) context_->on_dormant_isrs();
@@ -352,6 +396,7 @@ void PartitionTable::Update(const PartitionId& id) {
         const std::optional<TopicInfo> topic = image_->FindTopic(id.topic);
         if (!QUORATE_INVARIANT(topic.has_value(), "topic=", id.topic.ToString(), " partition=", id.partition)) return;
         host = FindIn(TopicOf(*topic), id.partition).host;
+        if (host == nullptr) return;  // it waits for strays
       }
       peers = PeersOf(*info);
     }
@@ -364,6 +409,8 @@ void PartitionTable::Update(const PartitionId& id) {
   Forget(id);
   info = image_->FindPartition(id.topic, id.partition);
   if (info.has_value() && info->HasReplica(context_->options.self)) return;  // again; another update is on its way
+  // A deletion is final, since ids aren't reused. A move that is replayed at the start may have been undone since.
+  if (info.has_value() && !registered_) return;
   const journal::PartitionKey key{id.topic.value(), id.partition};
   if (context_->journal->Has(key)) context_->journal->Remove(key, [](const absl::Status& /*status*/) {});
 }
@@ -403,30 +450,6 @@ void PartitionTable::UpdateSettings(const TopicId& id) {
     if (host == nullptr) continue;
     context_->journal->SetFileLimits(host->key(), LimitsOf(now, host->id()));
     host->SetMinInsyncReplicas(now.min_insync_replicas);
-  }
-}
-
-// What is on the disk of partitions that were deleted, or went elsewhere, while this node was away. The image has all
-// that there is once our own registration is in service in it: until then a partition that it doesn't name may be new.
-void PartitionTable::RemoveStrays() {
-  MetadataImagePtr image;
-  {
-    std::lock_guard<std::mutex> lock(mutex_);
-    const BrokerInfo* self = image_->FindBroker(context_->options.self);
-    const bool is_complete = self != nullptr && !self->fenced && self->epoch == epoch_;
-    if (!is_complete || closed_ || std::exchange(strays_are_gone_, true)) return;
-    image = image_;
-  }
-  for (const journal::KnownPartition& known : context_->journal->Partitions()) {
-    const TopicId topic(known.key.topic);
-    const std::optional<PartitionInfo> info = image->FindPartition(topic, known.key.partition);
-    if (info.has_value() && info->HasReplica(context_->options.self)) continue;
-    context_->log_sink->Write(LogLevel::kInfo, "broker",
-                              absl::StrCat("event=stray_partition_removed topic=", known.topic,
-                                           " partition=", known.key.partition, " end=", known.end.value()));
-    // It may be ours again by now.
-    std::lock_guard<std::mutex> lock(mutex_);
-    to_update_.push_back({topic, known.key.partition});
   }
 }
 

@@ -19,6 +19,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -85,6 +86,16 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   }
   [[nodiscard]] std::shared_ptr<const TopicRules> RulesOf(const TopicId& topic);
 
+  // The settings that `image` gives the topic; RulesOf may lag behind them. Nullopt: it has no such topic.
+  [[nodiscard]] std::optional<partition::Settings> SettingsIn(const MetadataImage& image, const TopicId& topic) const;
+  // The newest image, if it shows this broker unfenced under its present registration; else null.
+  [[nodiscard]] MetadataImagePtr ImageIfUnfenced() const;
+
+  // Whether the journal has the partition, and this table neither uses it nor has seen its topic deleted.
+  [[nodiscard]] bool IsUnaccounted(const journal::PartitionKey& key) const;
+  // Topics that have the name of a stray can be opened from now on.
+  void OnStraysSetAside();
+
   // As DormantIsrs::has_due, Take and Repeat.
   [[nodiscard]] bool HasDormantIsrs() const;
   std::vector<DormantIsrs::Entry> TakeDormantIsrs(size_t looks);
@@ -116,7 +127,9 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   [[nodiscard]] std::vector<partition::Peer> PeersOf(const PartitionInfo& info) const;
   [[nodiscard]] bool StaysDormant(const PartitionId& id, const PartitionInfo& info) const;
   bool MustWaitToLead(const PartitionInfo& info);
+  bool MustWaitForStrays(const TopicId& id, absl::string_view name);
   void NoteRegistration();
+  void UpdateAll();
   void Schedule();
 
   // ---- In the background ----
@@ -126,7 +139,6 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   bool UpdateSome();  // false: nothing is left
   void Update(const PartitionId& id);
   void UpdateSettings(const TopicId& id);
-  void RemoveStrays();
 
   const std::shared_ptr<HostContext> context_;
   const SettingsOf settings_;
@@ -149,7 +161,10 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   BrokerEpoch epoch_ = kNoBrokerEpoch;
   bool registered_ = false;      // image_ has had a registration of this life
   bool waited_to_lead_ = false;  // some partition, for that
-  bool strays_are_gone_ = false;
+  // Until strays are set aside: the names of stored_topics_, and those of them whose deletion was seen.
+  absl::flat_hash_map<std::string, absl::flat_hash_set<TopicId>> stored_names_;
+  absl::flat_hash_set<TopicId> seen_deleted_;
+  bool waited_for_strays_ = false;  // some partition did
 };
 
 }  // namespace quorate::broker

@@ -92,6 +92,7 @@ struct ReplicasOptions {
   absl::Duration compaction_check_interval = absl::Seconds(15);  // log.cleaner.backoff.ms
   size_t fetch_sessions_max = 1000;                              // max.incremental.fetch.session.cache.slots
   absl::Duration groups_commit_timeout = absl::Seconds(5);       // offsets.commit.timeout.ms
+  absl::Duration stray_delete_delay = absl::Hours(24 * 7);       // quorate.stray.delete.delay.ms; infinite: never
 };
 
 // What Replicas stands on. Pointers outlive it.
@@ -108,6 +109,9 @@ struct ReplicasDependencies {
   std::function<partition::Settings(const MetadataImage& image, const TopicInfo& topic)> settings;
   // An empty coordinator for the groups of one partition. Thread-safe; null: this node looks after no groups.
   std::function<std::unique_ptr<groups::Coordinator>()> make_coordinator;
+  // Calls `done` once, on any thread, with an offset that the metadata log had not committed beyond at the time of the
+  // call, or with the reason why the quorum can't confirm one. Null: the metadata of OnMetadata are always current.
+  std::function<void(ChannelDone<Offset> done)> metadata_barrier;
   // An invariant broke: this node can't be trusted with records, and has to stop. From any thread, perhaps more than
   // once; must not block. May be null.
   std::function<void(absl::Status)> on_broken;

@@ -193,7 +193,7 @@ void PartitionHost::ArmTimer() {
 
 void PartitionHost::Append(NewBatch batch, partition::Write write, Finish finish) {
   Do([this, batch = std::move(batch), write, finish = std::move(finish)](Replica& replica, Effects* out) mutable {
-    if (write.refused == 0 && !context_->journal->CheckAppend().ok()) write.refused = wire::kKafkaStorageError;
+    if (write.refused == 0 && !context_->journal->CheckAppendTo(key()).ok()) write.refused = wire::kKafkaStorageError;
     write.token = ++context_->last_token;
     const partition::Admission admission = replica.Append(context_->clock->Now(), batch.info, write, out);
     if (admission.error != 0 || write.acks == 0) {

@@ -1,6 +1,7 @@
 #include "broker/upkeep.h"
 
 #include <algorithm>
+#include <optional>
 
 namespace quorate::broker {
 namespace {
@@ -26,34 +27,38 @@ void Upkeep::After(absl::Duration interval, void (Upkeep::*run)()) {
 }
 
 void Upkeep::LookAtAll() {
-  LookAtSome(std::make_shared<std::vector<journal::KnownPartition>>(context_->journal->Partitions()));
+  lease_->WhenCurrent([self = shared_from_this()] {
+    self->LookAtSome(std::make_shared<std::vector<journal::KnownPartition>>(self->context_->journal->Partitions()));
+  });
 }
 
 void Upkeep::LookAtSome(std::shared_ptr<std::vector<journal::KnownPartition>> partitions) {
+  TopicId topic;
+  std::optional<partition::Settings> settings;  // of `topic`
   for (int i = 0; i < kPartitionsPerSlice; ++i) {
     if (stopped_) return;
     if (partitions->empty()) return After(context_->options.retention_check_interval, &Upkeep::LookAtAll);
-    LookAt(partitions->back());
+    const MetadataImagePtr image = lease_->CurrentImage();
+    if (image == nullptr) break;
+    const journal::KnownPartition& known = partitions->back();
+    if (std::exchange(topic, TopicId(known.key.topic)) != TopicId(known.key.topic)) {
+      settings = table_->SettingsIn(*image, topic);
+    }
+    if (settings.has_value()) LookAt(known, *settings);
     partitions->pop_back();
   }
-  context_->executor->Post([self = shared_from_this(), partitions = std::move(partitions)]() mutable {
+  lease_->WhenCurrent([self = shared_from_this(), partitions = std::move(partitions)]() mutable {
     self->LookAtSome(std::move(partitions));
   });
 }
 
-void Upkeep::LookAt(const journal::KnownPartition& known) {
-  const PartitionId id{TopicId(known.key.topic), known.key.partition};
-  const std::shared_ptr<const TopicRules> rules = table_->RulesOf(id.topic);
-  if (rules == nullptr) return;
-  const std::shared_ptr<PartitionHost> host = table_->HostIfAny(id);
-  if (host != nullptr) ForgetProducers(host.get(), rules->settings);
-  if (rules->settings.delete_old) Retain(known.key, rules->settings);
-  if (!rules->settings.compact || host != nullptr) return;
+void Upkeep::LookAt(const journal::KnownPartition& known, const partition::Settings& settings) {
+  const std::shared_ptr<PartitionHost> host = table_->HostIfAny({TopicId(known.key.topic), known.key.partition});
+  if (host != nullptr) ForgetProducers(host.get(), settings);
+  if (settings.delete_old) Retain(known.key, settings);
   // Nobody has opened it, but what came before the start may be due by now. Transactions that are open in it are found
   // in its files.
-  journal::CompactionLimits limits = LimitsOf(rules->settings);
-  limits.last_stable = known.high_watermark;
-  context_->journal->Compact(known.key, limits, [](const absl::Status& /*status*/) {});
+  if (settings.compact && host == nullptr) Compact(known.key, settings, known.high_watermark);
 }
 
 void Upkeep::ForgetProducers(PartitionHost* host, const partition::Settings& settings) {
@@ -97,20 +102,57 @@ void Upkeep::LookAtCompacted() {
   if (!all.empty()) interval = all.front().rules->settings.compaction_interval.value_or(interval);
   const Instant now = context_->clock->Now();
   if (now >= compacted_at_ + interval) {
-    CompactAll(all);
+    if (!all.empty()) return lease_->WhenCurrent([self = shared_from_this()] { self->CompactAll(); });
     compacted_at_ = now;
   }
   After(std::min(compacted_at_ + interval - now, kLookMax), &Upkeep::LookAtCompacted);
 }
 
-void Upkeep::CompactAll(const std::vector<PartitionTable::Compacted>& all) {
-  for (const PartitionTable::Compacted& one : all) {
-    one.host->Tell([journal = context_->journal, key = one.host->key(), limits = LimitsOf(one.rules->settings)](
-                       partition::Replica& replica, partition::Effects* /*out*/) mutable {
-      limits.last_stable = replica.last_stable();
-      if (replica.open()) journal->Compact(key, limits, [](const absl::Status& /*status*/) {});
+void Upkeep::CompactAll() {
+  const MetadataImagePtr image = table_->image();
+  TopicId topic;
+  std::optional<partition::Settings> settings;  // of `topic`
+  for (const PartitionTable::Compacted& one : table_->CompactedHosts()) {
+    if (std::exchange(topic, one.host->id().topic) != one.host->id().topic)
+      settings = table_->SettingsIn(*image, topic);
+    if (!settings.has_value() || !settings->compact) continue;
+    one.host->Tell([self = shared_from_this(), key = one.host->key(), settings = *settings](
+                       partition::Replica& replica, partition::Effects* /*out*/) {
+      if (replica.open()) self->Compact(key, settings, replica.last_stable());
     });
   }
+  compacted_at_ = context_->clock->Now();
+  const absl::Duration interval = context_->options.compaction_check_interval;
+  After(std::min(settings.has_value() ? settings->compaction_interval.value_or(interval) : interval, kLookMax),
+        &Upkeep::LookAtCompacted);
+}
+
+void Upkeep::Compact(const journal::PartitionKey& key, const partition::Settings& settings, Offset last_stable) {
+  journal::CompactionLimits limits = LimitsOf(settings);
+  limits.last_stable = last_stable;
+  limits.permitted = [weak = weak_from_this(), topic = TopicId(key.topic), settings] {
+    const std::shared_ptr<Upkeep> self = weak.lock();
+    return self != nullptr && self->MayCompact(topic, settings);
+  };
+  ++compactions_;
+  context_->journal->Compact(key, std::move(limits), [weak = weak_from_this()](const absl::Status& /*status*/) {
+    if (const std::shared_ptr<Upkeep> self = weak.lock()) --self->compactions_;
+  });
+  if (!keeps_lease_.exchange(true)) After(MetadataLease::kRenewInterval, &Upkeep::KeepLease);
+}
+
+bool Upkeep::MayCompact(const TopicId& topic, const partition::Settings& settings) const {
+  const MetadataImagePtr image = lease_->CurrentImage();
+  if (image == nullptr) return false;
+  const std::optional<partition::Settings> now = table_->SettingsIn(*image, topic);
+  return now.has_value() && now->compact && now->min_compaction_lag <= settings.min_compaction_lag &&
+         now->delete_retention <= settings.delete_retention && ProducerExpiration(*now) <= ProducerExpiration(settings);
+}
+
+void Upkeep::KeepLease() {
+  keeps_lease_ = false;
+  if (compactions_ == 0 || keeps_lease_.exchange(true)) return;
+  lease_->WhenCurrent([self = shared_from_this()] { self->After(MetadataLease::kRenewInterval, &Upkeep::KeepLease); });
 }
 
 }  // namespace quorate::broker

@@ -2,7 +2,8 @@
 //
 // What a node does for its partitions without being asked: it drops records that are older, or take more room, than the
 // topic's configuration allows (K-L33), keeps of compacted topics the newest record of each key (K-L40), and forgets
-// producers that have been silent for long (K-I6). Each round goes by the settings that are in force then.
+// producers that have been silent for long (K-I6). All of it needs the metadata lease, and uses the
+// settings of the image that the lease covers. A compaction is cancelled when the lease ends or its settings change.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_UPKEEP_H_
@@ -13,14 +14,16 @@
 #include <utility>
 #include <vector>
 
+#include "broker/metadata_lease.h"
 #include "broker/partition_table.h"
 
 namespace quorate::broker {
 
 class Upkeep : public std::enable_shared_from_this<Upkeep> {
  public:
-  Upkeep(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table)
-      : context_(std::move(context)), table_(std::move(table)) {}
+  Upkeep(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table,
+         std::shared_ptr<MetadataLease> lease)
+      : context_(std::move(context)), table_(std::move(table)), lease_(std::move(lease)) {}
 
   void Start();
   void Stop() { stopped_ = true; }
@@ -31,19 +34,26 @@ class Upkeep : public std::enable_shared_from_this<Upkeep> {
   // Each retention_check_interval: all partitions of the journal, also those that nobody has used since the start.
   void LookAtAll();
   void LookAtSome(std::shared_ptr<std::vector<journal::KnownPartition>> partitions);
-  void LookAt(const journal::KnownPartition& known);
+  void LookAt(const journal::KnownPartition& known, const partition::Settings& settings);
   void ForgetProducers(PartitionHost* host, const partition::Settings& settings);
   void Retain(const journal::PartitionKey& key, const partition::Settings& settings);
 
   // Each compaction_check_interval, or what has been set instead of it since: those that are in use.
   void LookAtCompacted();
-  void CompactAll(const std::vector<PartitionTable::Compacted>& all);
+  void CompactAll();
+  void Compact(const journal::PartitionKey& key, const partition::Settings& settings, Offset last_stable);
+  [[nodiscard]] bool MayCompact(const TopicId& topic, const partition::Settings& settings) const;
+  // Renews the lease for as long as compactions are queued or running.
+  void KeepLease();
   [[nodiscard]] journal::CompactionLimits LimitsOf(const partition::Settings& settings) const;
   [[nodiscard]] absl::Duration ProducerExpiration(const partition::Settings& settings) const;
 
   const std::shared_ptr<HostContext> context_;
   const std::shared_ptr<PartitionTable> table_;
+  const std::shared_ptr<MetadataLease> lease_;
   std::atomic<bool> stopped_{false};
+  std::atomic<int64_t> compactions_{0};  // that the journal hasn't answered
+  std::atomic<bool> keeps_lease_{false};
   Instant compacted_at_;  // of the task that compacts
 };
 

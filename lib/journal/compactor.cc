@@ -38,7 +38,7 @@ void Compactor::Step() {
   if (stopping_) return;
   if (pass_ == nullptr) Begin();
   if (pass_ == nullptr) return;
-  if (!IsCurrent()) return Finish(absl::OkStatus());
+  if (!IsCurrent() || (permitted_ && !permitted_())) return Finish(absl::OkStatus());
   const InvariantScope invariants;
   const Instant begun = options_.clock->Now();
   const absl::StatusOr<CompactionPass::Progress> progress = pass_->Step();
@@ -133,6 +133,7 @@ void Compactor::Begin() {
     if (log != nullptr) log->pass = catalog.applied;
     return catalog.applied;
   });
+  permitted_ = best->job.limits.permitted;
   best->job.files = options_.files;
   best->job.number = number_;
   best->job.file_limits = hooks_.file_limits(key_);

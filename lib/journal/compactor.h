@@ -77,6 +77,7 @@ class Compactor {
   bool scheduled_ = false;
   PartitionKey key_;                      // of the pass
   uint64_t number_ = 0;                   // of the pass
+  std::function<bool()> permitted_;       // of the pass
   std::unique_ptr<CompactionPass> pass_;  // null: none is under way
 };
 

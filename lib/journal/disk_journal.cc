@@ -13,6 +13,7 @@
 #include "journal/adoption.h"
 #include "journal/errors.h"
 #include "journal/log_copy.h"
+#include "journal/partition_directory.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
@@ -164,7 +165,10 @@ void DiskJournal::Remove(PartitionKey key, Done done) {
 }
 
 void DiskJournal::Append(std::vector<PartitionAppend> appends, Done done) {
-  const FreeSpace::State space = space_->Look();
+  const bool has_space = space_->Look() != FreeSpace::State::kNone ||
+                         std::all_of(appends.begin(), appends.end(), [this](const PartitionAppend& append) {
+                           return space_->HasReserveFor(append.key);
+                         });
   AppendCall call{std::move(appends), {}, std::move(done), absl::OkStatus()};
   uint64_t bytes = 0;
   for (const PartitionAppend& append : call.appends) {
@@ -177,8 +181,7 @@ void DiskJournal::Append(std::vector<PartitionAppend> appends, Done done) {
     call.summaries.push_back(*std::move(summary));
   }
   std::lock_guard<std::mutex> lock(queue_.mutex);
-  if (call.refusal.ok() && queue_.dead.ok() && space == FreeSpace::State::kNone)
-    call.refusal = FullError(options_.path);
+  if (call.refusal.ok() && queue_.dead.ok() && !has_space) call.refusal = FullError(options_.path);
   if (call.refusal.ok()) call.refusal = CheckAppends(call.appends, call.summaries);
   if (call.refusal.ok()) {
     AppendToTail(call.appends, call.summaries);
@@ -396,6 +399,15 @@ absl::Status DiskJournal::CheckAppend() const {
   return queue_.dead.ok() && space != FreeSpace::State::kEnough ? FullError(options_.path) : queue_.dead;
 }
 
+void DiskJournal::AllowReserve(PartitionKey key) { space_->AllowReserve(key); }
+
+absl::Status DiskJournal::CheckAppendTo(PartitionKey key) const {
+  absl::Status status = CheckAppend();
+  if (status.ok() || !space_->HasReserveFor(key, /*is_new=*/true)) return status;
+  const std::lock_guard<std::mutex> lock(queue_.mutex);
+  return queue_.dead;
+}
+
 void DiskJournal::Settle(absl::Duration limit, Done done) {
   if (options_.flush == FlushMode::kNone) {
     // All that was acknowledged is flushed with this, and nothing else comes: now the directory has everything.
@@ -406,6 +418,49 @@ void DiskJournal::Settle(absl::Duration limit, Done done) {
     loop_.Enqueue(std::move(call), 0);
   }
   settler_->SettleAll(limit, std::move(done));
+}
+
+// ---- Strays ----
+
+// The batches settle first, so that the directory has them all, and a start after a crash writes nothing into it.
+void DiskJournal::SetAside(std::vector<PartitionKey> keys, Done done) {
+  constexpr absl::Duration kSettleMax = absl::Seconds(5);
+  settler_->SettleAll(kSettleMax, [this, keys = std::move(keys), done = std::move(done)](absl::Status status) mutable {
+    {
+      const std::lock_guard<std::mutex> lock(queue_.mutex);
+      if (queue_.stopping)
+        status = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the journal is being closed");
+    }
+    if (!status.ok()) return std::move(done)(std::move(status));
+    for (const PartitionKey& key : keys) {
+      const absl::Status moved = MoveAside(key);
+      if (moved.ok()) Remove(key, [](const absl::Status& /*status*/) {});
+      status.Update(moved);
+    }
+    // Changes are answered in order, and this one removes nothing.
+    Remove(PartitionKey{}, [status, done = std::move(done)](const absl::Status& removed) mutable {
+      std::move(done)(removed.ok() ? status : removed);
+    });
+  });
+}
+
+absl::Status DiskJournal::MoveAside(const PartitionKey& key) {
+  bool settled = true;
+  const std::optional<std::string> topic = catalog_.With([&](const Catalog& catalog) -> std::optional<std::string> {
+    const PartitionLog* log = catalog.Find(key);
+    if (log == nullptr) return std::nullopt;
+    settled = log->OldestPosition() == UINT64_MAX && !log->queued && log->pass == 0;
+    return log->topic;
+  });
+  if (!topic.has_value()) return absl::OkStatus();
+  if (!settled) return MakeError(Reason::kOverloaded, Outcome::kNotApplied, "the partition has not settled yet");
+  return PartitionDirectories(options_.files, options_.path).MakeStray(key, *topic);
+}
+
+void DiskJournal::SweepStrays(StrayVisitor is_due, Done done) {
+  settle_executor_->Post([this, is_due = std::move(is_due), done = std::move(done)]() mutable {
+    std::move(done)(PartitionDirectories(options_.files, options_.path).SweepStrays(is_due));
+  });
 }
 
 // ---- A partition's files ----

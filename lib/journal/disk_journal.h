@@ -64,6 +64,10 @@ class DiskJournal final : public Journal {
   [[nodiscard]] bool HasRoom() const override;
   void WhenRoom(Task ready) override;
   [[nodiscard]] absl::Status CheckAppend() const override;
+  void AllowReserve(PartitionKey key) override;
+  [[nodiscard]] absl::Status CheckAppendTo(PartitionKey key) const override;
+  void SetAside(std::vector<PartitionKey> keys, Done done) override;
+  void SweepStrays(StrayVisitor is_due, Done done) override;
   void Settle(absl::Duration limit, Done done) override;
 
  private:
@@ -80,6 +84,8 @@ class DiskJournal final : public Journal {
   absl::StatusOr<std::vector<Piece>> ReadAnywhere(const PartitionKey& key, Offset from, size_t max_bytes);
 
   Compactor::Hooks CompactorHooks();
+  // On the settler's thread: renames the directory of a partition that has settled.
+  absl::Status MoveAside(const PartitionKey& key);
 
   const JournalOptions options_;
   const std::optional<int64_t> last_broker_epoch_;

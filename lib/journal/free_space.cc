@@ -1,5 +1,6 @@
 #include "journal/free_space.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/status/statusor.h"
@@ -13,6 +14,8 @@ namespace {
 constexpr absl::Duration kLookInterval = absl::Milliseconds(200);
 constexpr uint64_t kMetadataBytes = 1u << 20;  // what a file system takes for itself
 constexpr uint64_t kCopies = 2;                // a record is written to the journal, and where it settles
+// The part of the reserve that is left to the metadata log, the catalog and deletions alone.
+constexpr uint64_t kLastReserveBytesMax = 32u << 20;
 
 }  // namespace
 
@@ -64,6 +67,17 @@ bool FreeSpace::HasRoomFor(uint64_t bytes) {
   Refresh();
   std::lock_guard<std::mutex> lock(mutex_);
   return free_ >= Expected() + options_.reserve_bytes + bytes;
+}
+
+void FreeSpace::AllowReserve(const PartitionKey& key) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  may_use_reserve_.insert(key);
+}
+
+bool FreeSpace::HasReserveFor(const PartitionKey& key, bool is_new) {
+  const uint64_t last = std::min(options_.reserve_bytes / 4, kLastReserveBytesMax);
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return may_use_reserve_.contains(key) && free_ >= Expected() + (is_new ? last : last / 2);
 }
 
 absl::Status ExplainFull(FileSystem* files, const std::string& path, uint64_t bytes, absl::Status error) {

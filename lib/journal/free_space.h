@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <mutex>
+#include <set>
 #include <string>
 
 #include "absl/status/status.h"
@@ -35,6 +36,10 @@ class FreeSpace {
   void Take(uint64_t bytes);
   // Whether so much can be written beside the records, and the reserve stays free.
   bool HasRoomFor(uint64_t bytes);
+  void AllowReserve(const PartitionKey& key);
+  // Whether the partition may use the reserve, and enough of it is left. New batches need more than those that have
+  // their offsets already, so that an admitted batch is also written.
+  bool HasReserveFor(const PartitionKey& key, bool is_new = false);
 
  private:
   void Refresh();
@@ -49,6 +54,8 @@ class FreeSpace {
   uint64_t taken_ = 0;            // guarded by mutex_; since the last look
   uint64_t taken_before_ = 0;     // guarded by mutex_; between the last two, and perhaps not written then
   State state_ = State::kEnough;  // guarded by mutex_
+
+  std::set<PartitionKey> may_use_reserve_;  // guarded by mutex_
 };
 
 // `error` came from a call that wanted `bytes` on the file system of `path`. kDiskFull if blocks, inodes, quota or

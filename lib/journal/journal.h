@@ -135,6 +135,9 @@ struct CompactionLimits {
   absl::Duration max_lag = absl::InfiniteDuration();     // max.compaction.lag.ms
   absl::Duration delete_retention = absl::Hours(24);     // delete.retention.ms
   absl::Duration producer_expiration = absl::Hours(24);  // producer.id.expiration.ms
+  // Called before each step of the pass, on the journal's thread and without a lock held. False cancels the rest of
+  // the pass. Null: always true.
+  std::function<bool()> permitted = nullptr;
 };
 
 enum class FlushMode {
@@ -256,6 +259,19 @@ class Journal {
   virtual void WhenRoom(Task ready) = 0;
   // To be asked before offsets are given to new batches. OK, kDiskFull, or why the directory is out of service.
   [[nodiscard]] virtual absl::Status CheckAppend() const = 0;
+
+  // Appends to this partition go on while others are refused, until the reserve is nearly used up. Not stored.
+  virtual void AllowReserve(PartitionKey key) = 0;
+  // CheckAppend for one partition, which may be allowed to use the reserve.
+  [[nodiscard]] virtual absl::Status CheckAppendTo(PartitionKey key) const = 0;
+
+  // ---- Strays ----
+  // Like Remove, but the records stay on disk, in directories named TOPIC-PARTITION.ID-stray. The partitions must not
+  // be in use. After an error the caller tries again with those that the journal still has.
+  virtual void SetAside(std::vector<PartitionKey> keys, Done done) = 0;
+  // Calls `is_due` for each such directory, on the journal's thread, and deletes it if the result is true.
+  using StrayVisitor = std::function<bool(const PartitionKey& key, const std::string& path)>;
+  virtual void SweepStrays(StrayVisitor is_due, Done done) = 0;
 
   // ---- Stopping in order ----
   // Settles what it can within `limit`, so that the next start has little to read and Kafka can use the directory. To

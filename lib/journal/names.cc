@@ -13,6 +13,7 @@ namespace {
 
 constexpr absl::string_view kSegmentPrefix = "quorate-journal.";
 constexpr absl::string_view kCatalogPrefix = "quorate-catalog.";
+constexpr absl::string_view kStraySuffix = "-stray";
 constexpr size_t kDigits = 20;
 constexpr size_t kFileNameBytesMax = 255;
 
@@ -47,6 +48,30 @@ std::string PartitionDirectoryName(absl::string_view topic, int32_t partition) {
 std::string RemovedDirectoryName(absl::string_view topic, const PartitionKey& key) {
   const std::string suffix = absl::StrFormat("-%d.%016x%016x-delete", key.partition, key.topic.high(), key.topic.low());
   return absl::StrCat(topic.substr(0, kFileNameBytesMax - suffix.size()), suffix);
+}
+
+std::string StrayDirectoryName(absl::string_view topic, const PartitionKey& key, int copy) {
+  const std::string suffix = absl::StrFormat("%s-%d.%016x%016x%s", copy == 0 ? "" : absl::StrCat("~", copy),
+                                             key.partition, key.topic.high(), key.topic.low(), kStraySuffix);
+  return absl::StrCat(topic.substr(0, kFileNameBytesMax - suffix.size()), suffix);
+}
+
+std::optional<PartitionKey> ParseStrayDirectoryName(absl::string_view name) {
+  constexpr size_t kHalf = 16;  // hexadecimal digits of half an id
+  if (!absl::EndsWith(name, kStraySuffix)) return std::nullopt;
+  name.remove_suffix(kStraySuffix.size());
+  const size_t dot = name.rfind('.');
+  const size_t dash = name.rfind('-');
+  if (dot == name.npos || dash > dot || name.size() - dot - 1 != 2 * kHalf) return std::nullopt;
+  uint64_t high = 0;
+  uint64_t low = 0;
+  int32_t partition = 0;
+  if (!absl::SimpleAtoi(name.substr(dash + 1, dot - dash - 1), &partition) ||
+      !absl::SimpleHexAtoi(name.substr(dot + 1, kHalf), &high) ||
+      !absl::SimpleHexAtoi(name.substr(dot + 1 + kHalf), &low)) {
+    return std::nullopt;
+  }
+  return PartitionKey{Uuid(high, low), partition};
 }
 
 std::string OffsetFileName(Offset offset, absl::string_view suffix) {

@@ -7,6 +7,7 @@
 //   TOPIC-PARTITION/BASE.log, .index, .timeindex, partition.metadata       Kafka's
 //   TOPIC-PARTITION/OFFSET.note                              what `partition` wants back with the log
 //   TOPIC-PARTITION.ID-delete                                a removed partition's directory, as Kafka calls it
+//   TOPIC-PARTITION.ID-stray                                 a directory that was set aside, likewise
 //
 // Pure functions; any thread.
 #ifndef QUORATE_JOURNAL_NAMES_H_
@@ -40,6 +41,9 @@ std::optional<uint64_t> ParseCatalogName(absl::string_view name);
 
 std::string PartitionDirectoryName(absl::string_view topic, int32_t partition);
 std::string RemovedDirectoryName(absl::string_view topic, const PartitionKey& key);
+// `copy` tells apart the directories of a partition that is set aside more than once; the first has 0.
+std::string StrayDirectoryName(absl::string_view topic, const PartitionKey& key, int copy);
+std::optional<PartitionKey> ParseStrayDirectoryName(absl::string_view name);
 // "00000000000000000042.log"
 std::string OffsetFileName(Offset offset, absl::string_view suffix);
 // "00000000000000000042.log.7.cleaned": what a compaction wrote, until it has taken the old file's place.

@@ -157,6 +157,33 @@ absl::Status PartitionDirectories::RemoveWhole(const std::string& directory) con
   return UnlessMissing(files_->Remove(directory));
 }
 
+absl::Status PartitionDirectories::MakeStray(const PartitionKey& key, absl::string_view topic) const {
+  const std::string directory = PathOf(key, topic);
+  const absl::StatusOr<Uuid> owner = TopicOf(directory);
+  if (!owner.ok()) return owner.status();
+  if (*owner != key.topic && !owner->is_zero()) return absl::OkStatus();
+  for (int copy = 0;; ++copy) {
+    const std::string stray = JoinPath(path_, StrayDirectoryName(topic, key, copy));
+    const absl::StatusOr<bool> taken = files_->Exists(stray);
+    if (!taken.ok()) return taken.status();
+    if (*taken) continue;
+    if (absl::Status status = UnlessMissing(files_->Rename(directory, stray)); !status.ok()) return status;
+    return files_->SyncDirectory(path_);
+  }
+}
+
+absl::Status PartitionDirectories::SweepStrays(const Journal::StrayVisitor& is_due) const {
+  const absl::StatusOr<std::vector<std::string>> names = files_->List(path_);
+  if (!names.ok()) return names.status();
+  absl::Status result;
+  for (const std::string& name : *names) {
+    const std::optional<PartitionKey> key = ParseStrayDirectoryName(name);
+    const std::string path = JoinPath(path_, name);
+    if (key.has_value() && is_due(*key, path)) result.Update(RemoveWhole(path));
+  }
+  return result;
+}
+
 absl::Status PartitionDirectories::Remove(const Removal& removal) const {
   const std::string directory = PathOf(removal.key, removal.topic);
   const std::string doomed = JoinPath(path_, RemovedDirectoryName(removal.topic, removal.key));

@@ -35,6 +35,10 @@ class PartitionDirectories {
   // Files that a compaction made take the names of the old ones. False: none did.
   absl::StatusOr<bool> RenameCleaned(const PartitionKey& key, const PartitionLog& log) const;
   absl::Status Remove(const Removal& removal) const;
+  // Gives the partition's directory, if it has one, the name of a stray. Durable.
+  absl::Status MakeStray(const PartitionKey& key, absl::string_view topic) const;
+  // As Journal::SweepStrays.
+  absl::Status SweepStrays(const Journal::StrayVisitor& is_due) const;
 
  private:
   // Zero: there is none, or it can't be read.

@@ -151,6 +151,8 @@ void DataPlane::MakeReplicas() {
   replicas.retention_check_interval = options.broker.retention_check_interval;
   replicas.compaction_check_interval = options.broker.compaction_check_interval;
   replicas.groups_commit_timeout = options.broker.offsets_commit_timeout;
+  const int64_t stray_delay_ms = config::BrokerNumber(properties_, "quorate.stray.delete.delay.ms");
+  replicas.stray_delete_delay = stray_delay_ms < 0 ? absl::InfiniteDuration() : absl::Milliseconds(stray_delay_ms);
   broker::ReplicasDependencies dependencies;
   dependencies.clock = given_.clock;
   dependencies.random = given_.random;
@@ -165,6 +167,13 @@ void DataPlane::MakeReplicas() {
   };
   dependencies.make_coordinator = [groups = GroupOptionsOf(options.broker, properties_), random = given_.random] {
     return groups::Coordinator::Make(groups, random);
+  };
+  dependencies.metadata_barrier = [requests = given_.requests](broker::ChannelDone<Offset> done) {
+    requests->FreshImage(CallContext(), [done = std::move(done)](absl::StatusOr<requests::FreshImage> fresh) mutable {
+      if (!fresh.ok()) return std::move(done)(fresh.status());
+      if (fresh->stale) return std::move(done)(absl::UnavailableError("the quorum doesn't confirm the metadata"));
+      std::move(done)(fresh->image->provenance().end);
+    });
   };
   dependencies.on_broken = [this](absl::Status why) { Fail(std::move(why)); };
   replicas_ = broker::Replicas::Make(replicas, std::move(dependencies));

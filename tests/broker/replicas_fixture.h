@@ -92,6 +92,10 @@ class OneBroker final : public ProducerIdSource {
     needs.producer_ids = this;
     needs.settings = [this](const MetadataImage&, const TopicInfo& topic) { return settings[std::string(topic.name)]; };
     needs.make_coordinator = make_coordinator_;
+    needs.metadata_barrier = [this](ChannelDone<Offset> done) {
+      if (!has_quorum) return std::move(done)(absl::UnavailableError("no quorum"));
+      std::move(done)(Offset(offset_ + unapplied_metadata));
+    };
     replicas = Replicas::Make(options_, std::move(needs));
     MetadataDelta everything;
     everything.base = MetadataImage::Empty();
@@ -123,6 +127,8 @@ class OneBroker final : public ProducerIdSource {
     image_ = built.image;
     replicas->OnMetadata(image_, built.delta);
   }
+  // While the broker is stopped: it sees no delta, as when it catches up from a snapshot.
+  void ApplyUnseen(std::vector<metadata::Record> records) { image_ = Build(std::move(records)).image; }
   TopicId CreateTopic(const std::string& name, int partitions = 1, ReplicaList on = {NodeId(1)}) {
     const TopicId id(Uuid(7, ++last_topic_));
     std::vector<metadata::Record> records = {metadata::TopicRecord{id, name}};
@@ -233,6 +239,8 @@ class OneBroker final : public ProducerIdSource {
   }();
   int blocks_asked = 0;
   bool controller_answers = true;
+  bool has_quorum = true;
+  int64_t unapplied_metadata = 0;  // records that are committed, and not in the broker's image
 
  private:
   metadata::BuiltImage Build(std::vector<metadata::Record> records) {

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "broker/replicas_fixture.h"
 
 namespace quorate::broker {
@@ -13,7 +14,7 @@ constexpr char kTopicName[] = "orders";
 // A broker that reads from its files what it has written there.
 class Table {
  public:
-  Table() {
+  explicit Table(ReplicasOptions options = {}) : broker(options) {
     broker.Stop();
     broker.machine.options.tail_bytes = 0;
     broker.Start();
@@ -244,6 +245,105 @@ TEST_CASE("a producer that was silent for long is forgotten", "[upkeep]") {
   table.Change([](partition::Settings& now) { now.producer_id_expiration = absl::Minutes(10); });
   table.Wait(absl::Minutes(6));
   CHECK(send(5) == 0);
+}
+
+TEST_CASE("nothing is deleted while the metadata may be stale", "[upkeep]") {
+  Table table;
+  table.broker.CreateTopic(kTopicName);
+  table.Fill(60);
+  table.Wait(absl::Minutes(1));
+  const uint64_t before = table.Bytes();
+  const bool compacts = GENERATE(false, true);
+  SECTION("the broker is cut off") { table.broker.has_quorum = false; }
+  SECTION("its image lags") { table.broker.unapplied_metadata = 1; }
+  SECTION("it starts without a quorum") {
+    table.broker.Stop();
+    table.broker.has_quorum = false;
+    table.broker.Start();
+  }
+  SECTION("it is not registered") { table.broker.replicas->SetBrokerEpoch(kNoBrokerEpoch); }
+  table.Wait(absl::Seconds(2));
+  table.Change([&](partition::Settings& now) {
+    now.compact = compacts;
+    if (!compacts) now.retention = absl::Minutes(1);
+  });
+  table.Wait(absl::Minutes(20));
+  CHECK(table.Bytes() == before);
+  table.broker.has_quorum = true;
+  table.broker.unapplied_metadata = 0;
+  table.broker.replicas->SetBrokerEpoch(table.broker.epoch);
+  table.Wait(absl::Minutes(6));
+  CHECK(table.Bytes() < before / 3);
+}
+
+TEST_CASE("a compaction that is queued doesn't outlive its policy", "[upkeep]") {
+  Table table;
+  table.settings().compact = true;
+  table.settings().min_cleanable_dirty_ratio = 1.1;
+  table.broker.CreateTopic(kTopicName);
+  table.Fill(60);
+  table.Wait(absl::Minutes(1));
+  const uint64_t before = table.Bytes();
+  // The pass waits for new catalogs, so the policy changes between the request and its first step.
+  bool was_queued = false;
+  table.broker.machine.files.SetHook([&](const testing::FileCallInfo& call) {
+    if (absl::StrContains(call.path, "quorate-catalog")) {
+      was_queued = true;
+      table.settings().compact = false;
+    }
+    return absl::OkStatus();
+  });
+  table.Change([](partition::Settings& now) { now.min_cleanable_dirty_ratio = 0; });
+  table.Wait(absl::Minutes(2));
+  table.broker.machine.files.SetHook(nullptr);
+  REQUIRE(was_queued);
+  CHECK(table.Bytes() == before);
+}
+
+// The bytes of segments in the directories of strays.
+uint64_t StrayBytes(Table& table) {
+  uint64_t bytes = 0;
+  auto& files = table.broker.machine.files;
+  const std::vector<std::string> names = files.List(journal::kPath).value();
+  for (const std::string& name : names) {
+    if (!absl::EndsWith(name, "-stray")) continue;
+    const std::string directory = absl::StrCat(journal::kPath, "/", name);
+    const std::vector<std::string> inside = files.List(directory).value();
+    for (const std::string& file : inside) {
+      if (absl::EndsWith(file, ".log")) bytes += files.Contents(absl::StrCat(directory, "/", file)).size();
+    }
+  }
+  return bytes;
+}
+
+TEST_CASE("a stray is set aside whole, and deleted after the delay", "[upkeep]") {
+  ReplicasOptions options;
+  options.stray_delete_delay = absl::Hours(1);
+  Table table(options);
+  const TopicId old = table.broker.CreateTopic(kTopicName);
+  table.Fill(30);  // the last batches are only in the journal
+  const uint64_t before = table.Bytes();
+  table.broker.Crash();
+  table.broker.ApplyUnseen({metadata::RemoveTopicRecord{old}});
+  table.broker.has_quorum = false;
+  table.broker.Start();
+  table.broker.CreateTopic(kTopicName);
+  CHECK(table.Put("key", "early") == wire::kNotLeaderOrFollower);  // its directory's name is taken
+  table.Wait(absl::Hours(2));
+  CHECK(table.Bytes() == before);
+  table.broker.has_quorum = true;
+  table.Wait(absl::Seconds(10));
+  CHECK(table.Bytes() == 0);
+  REQUIRE(table.Put("key", "new") == 0);
+  table.Wait(absl::Minutes(50));
+  CHECK(StrayBytes(table) == before);
+  table.broker.Crash();
+  table.broker.Start();
+  table.Wait(absl::Minutes(50));
+  CHECK(StrayBytes(table) == before);
+  table.Wait(absl::Minutes(20));
+  CHECK(StrayBytes(table) == 0);
+  CHECK(Values(table.broker.ReadNow(kTopicName, 0).records) == std::vector<std::string>{"new"});
 }
 
 TEST_CASE("a topic that is made anew under its old name has nothing of the old one", "[upkeep]") {
