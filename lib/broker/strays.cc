@@ -92,9 +92,9 @@ bool Strays::IsDue(const journal::PartitionKey& key, const std::string& path) {
   const bool is_kept = delay == absl::InfiniteDuration();
   if (is_new) {
     Log(LogLevel::kWarning,
-        absl::StrCat("event=stray_directory path=", path,
-                     " deleted_in=", is_kept ? "never" : absl::FormatDuration(delay),
-                     " remedy=\"to get the records back, move it out of log.dirs and use quorate storage import\""));
+        absl::StrCat(
+            "event=stray_directory path=", path, " deleted_in=", is_kept ? "never" : absl::FormatDuration(delay),
+            " remedy=\"to get the records back, move it out of log.dirs and use quorate storage import-partition\""));
   }
   if (now - found->second < delay) {
     some_wait_ = some_wait_ || !is_kept;

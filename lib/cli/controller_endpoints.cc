@@ -11,6 +11,7 @@
 #include "cli/bad_input.h"
 #include "cli/storage_format.h"
 #include "quorate/limits.h"
+#include "quorate/metadata_directory.h"
 #include "quorate/status.h"
 #include "quorate/storage_adapters.h"
 
@@ -61,6 +62,9 @@ absl::StatusOr<Voter> ReadController(const Context& context, const std::string& 
   if (!options->is_controller) {
     return Bad(absl::StrCat(config, " describes no controller: process.roles must name controller"));
   }
+  const absl::StatusOr<std::string> found = FindMetadataDirectory(*options, context.files);
+  if (!found.ok()) return found.status();
+  options->metadata_log_dir = *found;
   absl::StatusOr<std::optional<DirectoryIdentity>> identity =
       ReadDirectoryIdentity(context.files, options->metadata_dir());
   if (!identity.ok()) return identity.status();

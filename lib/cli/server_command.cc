@@ -22,6 +22,7 @@
 #include "cli/spdlog_sink.h"
 #include "cli/storage_format.h"
 #include "quorate/cluster_name.h"
+#include "quorate/metadata_directory.h"
 #include "quorate/node.h"
 #include "quorate/status.h"
 
@@ -107,13 +108,15 @@ class Server {
 
   int Run(NodeOptions options) {
     const Instant began = context_.clock->Now();
+    // Node::Create reports a failure.
+    const std::string data = FindMetadataDirectory(options, context_.files).value_or(options.metadata_dir());
     Say(absl::StrCat("quorate ", QUORATE_VERSION, ": starting node ", options.id.value(), " (", Roles(options),
-                     ") from ", args_.config, ", data in ", options.metadata_dir()));
+                     ") from ", args_.config, ", data in ", data));
     is_broker_ = options.is_broker;
     others_ = OtherControllers(options);
     for (const Voter& voter : options.static_voters) static_voters_.push_back(ShownVoter(voter.key, voter.endpoints));
     std::sort(static_voters_.begin(), static_voters_.end());
-    cluster_ = ReadClusterName(context_.files, options.metadata_dir()).value_or("");
+    cluster_ = ReadClusterName(context_.files, data).value_or("");
     NodeDependencies dependencies;
     dependencies.log_sink = log_;
     dependencies.on_fault = [this](absl::Status) { signals_->Wake(); };

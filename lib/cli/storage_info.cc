@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/storage_format.h"
 #include "quorate/cluster_name.h"
+#include "quorate/metadata_directory.h"
 #include "quorate/storage_adapters.h"
 
 namespace quorate::cli {
@@ -111,7 +112,10 @@ int RunStorageInfo(const InfoArgs& args, const Context& context) {
   absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args.config, {});
   if (!options.ok()) return Fail(context, options.status());
   Findings findings;
+  const absl::StatusOr<std::string> found = FindMetadataDirectory(*options, context.files);
+  if (found.ok()) options->metadata_log_dir = *found;
   for (const std::string& path : DirectoriesOf(*options)) Look(context, *options, path, &findings);
+  if (!found.ok() && findings.problems.empty()) findings.problems.emplace_back(found.status().message());
   if (args.format == OutputFormat::kJson) {
     PrintJson(*context.out, findings);
   } else {

@@ -304,8 +304,8 @@ std::vector<OptionProblem> QuestionableOptions(const NodeOptions& options) {
   }
   if (options.log_dirs.size() > 1) {
     found.push_back({"log.dirs",
-                     absl::StrCat("names ", options.log_dirs.size(), " directories: only the metadata log is kept, in ",
-                                  options.metadata_dir(), "; the others stay empty"),
+                     absl::StrCat("names ", options.log_dirs.size(),
+                                  " directories: records are kept in one of them, and not spread over the others"),
                      {}});
   }
   if (!options.is_controller && options.controller_listener_names.size() > 1) {

@@ -6,7 +6,7 @@ quorate_room(node
   COLD_SOURCES broker_role.cc broker_watch.cc consumer_offsets.cc coordinator_call.cc forwarding_channel.cc
           group_options.cc networks.cc node.cc node_impl.cc node_ports.cc partition_import.cc records_directory.cc
           status_board.cc stored_metadata.cc test_cluster.cc topic_settings.cc unsynced_files.cc
-          log_reporter.cc
+          log_dirs.cc log_reporter.cc
           broker_probes.cc
   DEPENDS quorate::broker quorate::config quorate::controller quorate::groups quorate::grpc quorate::journal
           quorate::kafka quorate::metadata quorate::quorum quorate::requests quorate::storage)

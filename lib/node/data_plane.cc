@@ -95,11 +95,12 @@ void DataPlane::Fail(absl::Status why) {
 absl::Status DataPlane::OpenJournal() {
   const auto fail = [this](absl::Status why) { Fail(std::move(why)); };
   absl::StatusOr<RecordsDirectory> records =
-      OpenRecords(*given_.options, given_.metadata_directory,
+      OpenRecords(*given_.options, given_.cluster_id, given_.metadata_directory,
                   {given_.files, given_.executors, given_.clock, given_.log_sink, fail});
   if (!records.ok()) return records.status();
   path_ = std::move(records->path);
   directory_ = records->id;
+  locks_ = std::move(records->locks);
   journal_ = std::move(records->journal);
   // A new journal proves nothing: its disk may have been formatted with the id of one that held records.
   proven_epoch_ = BrokerEpoch(journal_->LastBrokerEpoch().value_or(kNoBrokerEpoch.value()));

@@ -67,7 +67,7 @@ class DataPlane {
   // Kafka's protocol on this port, if its network can carry it.
   absl::Status Serve(NodeListener* listener, const std::string& name, bool is_controller);
 
-  // Where records are: the first of log.dirs.
+  // Where records are: one of log.dirs.
   [[nodiscard]] DirectoryId directory() const { return directory_; }
   // The last registration of this broker, if its directory has everything that it acknowledged since (K-R6).
   [[nodiscard]] BrokerEpoch proven_epoch() const { return proven_epoch_; }
@@ -119,6 +119,7 @@ class DataPlane {
   DirectoryId directory_;
   BrokerEpoch proven_epoch_ = kNoBrokerEpoch;
   std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};  // of our registration
+  std::vector<std::unique_ptr<File>> locks_;            // of log.dirs
   std::unique_ptr<journal::Journal> journal_;
   std::unique_ptr<net::IoThreads> threads_;               // null: no port speaks Kafka's protocol
   std::shared_ptr<BrokerWatch> watch_;                    // null without sockets

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/node_handle.h"
+#include "quorate/metadata_directory.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "quorum/options.h"
@@ -71,6 +72,11 @@ absl::StatusOr<QuorumOptions> MakeQuorumOptions(const NodeOptions& options, cons
 absl::StatusOr<std::unique_ptr<Node>> Node::Create(NodeOptions options, NodeDependencies dependencies) {
   if (absl::Status bad = ValidateNodeOptions(options); !bad.ok()) return bad;
   FillDefaults(&dependencies);
+  if (dependencies.directory == nullptr) {
+    const absl::StatusOr<std::string> found = FindMetadataDirectory(options, dependencies.files);
+    if (!found.ok()) return found.status();
+    if (*found != options.metadata_dir()) options.metadata_log_dir = *found;
+  }
   if (absl::Status opened = OpenDirectory(options, &dependencies); !opened.ok()) return opened;
   absl::StatusOr<QuorumOptions> quorum = MakeQuorumOptions(options, dependencies.directory->identity());
   if (!quorum.ok()) return quorum.status();

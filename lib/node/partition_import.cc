@@ -14,6 +14,7 @@
 #include "node/records_directory.h"
 #include "node/stored_metadata.h"
 #include "partition/producers.h"
+#include "quorate/metadata_directory.h"
 #include "quorate/status.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/system.h"
@@ -60,7 +61,7 @@ class Import {
   absl::Status CopyAndAdopt();
   absl::Status CheckRoom() const;
 
-  const NodeOptions& options_;
+  NodeOptions options_;
   PartitionImport import_;
   std::string name_;  // topic-partition
   std::unique_ptr<DataDirectory> directory_;
@@ -72,6 +73,9 @@ class Import {
 // Its lock tells whether the node runs.
 absl::Status Import::OpenDirectory() {
   if (!options_.is_broker) return Bad("a node without the role broker holds no records: see process.roles");
+  const absl::StatusOr<std::string> found = FindMetadataDirectory(options_, import_.files);
+  if (!found.ok()) return found.status();
+  options_.metadata_log_dir = *found;
   FileStorageOptions storage;
   storage.path = options_.metadata_dir();
   storage.segment_bytes = options_.metadata_segment_bytes;
@@ -113,7 +117,7 @@ absl::Status Import::FindPartition() {
 
 absl::Status Import::OpenRecords() {
   absl::StatusOr<node::RecordsDirectory> records =
-      node::OpenRecords(options_, directory_->identity().directory_id,
+      node::OpenRecords(options_, directory_->identity().cluster_id, directory_->identity().directory_id,
                         {import_.files, ThreadExecutorFactory(), SystemClock(), import_.log_sink});
   if (!records.ok()) return records.status();
   records_ = *std::move(records);

@@ -1,37 +1,21 @@
 #include "node/records_directory.h"
 
-#include <optional>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
-#include "quorate/status.h"
-#include "quorate/storage_adapters.h"
+#include "node/log_dirs.h"
 #include "storage/journal_mark.h"
 
 namespace quorate::node {
-namespace {
 
-absl::StatusOr<DirectoryId> Identify(FileSystem* files, const std::string& path) {
-  const absl::StatusOr<std::optional<DirectoryIdentity>> identity = ReadDirectoryIdentity(files, path);
-  if (!identity.ok()) return identity.status();
-  if (identity->has_value()) return (*identity)->directory_id;
-  return MakeError(Reason::kNotFormatted, Outcome::kNotApplied,
-                   absl::StrCat("the directory for records, ", path,
-                                ", isn't formatted: quorate storage format does that for all of log.dirs"));
-}
-
-}  // namespace
-
-absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, DirectoryId metadata_directory,
-                                             const RecordsEnvironment& environment) {
+absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, ClusterId cluster,
+                                             DirectoryId metadata_directory, const RecordsEnvironment& environment) {
+  absl::StatusOr<LogDirs> dirs =
+      LockLogDirs(options, cluster, metadata_directory, environment.files, environment.clock);
+  if (!dirs.ok()) return dirs.status();
   RecordsDirectory records;
-  records.path = options.log_dirs.empty() ? options.metadata_dir() : options.log_dirs.front();
-  records.id = metadata_directory;
-  if (records.path != options.metadata_dir()) {
-    const absl::StatusOr<DirectoryId> id = Identify(environment.files, records.path);
-    if (!id.ok()) return id.status();
-    records.id = *id;
-  }
+  records.path = std::move(dirs->records_path);
+  records.id = dirs->records_id;
+  records.locks = std::move(dirs->locks);
   const absl::StatusOr<bool> had_journal = storage::HadJournal(environment.files, records.path);
   if (!had_journal.ok()) return had_journal.status();
   records.had_journal = *had_journal;

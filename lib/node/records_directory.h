@@ -1,6 +1,6 @@
 // File: node/records_directory.h
 //
-// Where a broker keeps records: the first of log.dirs, which may be the one of the metadata, and the journal in it.
+// Where a broker keeps records: one of log.dirs, which may be the one of the metadata, and the journal in it.
 //
 // Blocking; once per life, with the metadata directory's lock held.
 #ifndef QUORATE_NODE_RECORDS_DIRECTORY_H_
@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "journal/journal.h"
@@ -22,7 +23,8 @@ namespace quorate::node {
 struct RecordsDirectory {
   std::string path;
   DirectoryId id;
-  bool had_journal = false;  // before this call
+  bool had_journal = false;                  // before this call
+  std::vector<std::unique_ptr<File>> locks;  // of log.dirs; they must outlive the journal
   std::unique_ptr<journal::Journal> journal;
 };
 
@@ -36,8 +38,8 @@ struct RecordsEnvironment {
 };
 
 // `metadata_directory`: the id of options.metadata_dir().
-absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, DirectoryId metadata_directory,
-                                             const RecordsEnvironment& environment);
+absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, ClusterId cluster,
+                                             DirectoryId metadata_directory, const RecordsEnvironment& environment);
 
 }  // namespace quorate::node
 

@@ -23,6 +23,7 @@
 #include "quorate/system.h"
 #include "storage/checkpoint.h"
 #include "storage/directory_hold.h"
+#include "storage/directory_use.h"
 #include "storage/file_election_state_store.h"
 #include "storage/file_log_store.h"
 #include "storage/file_snapshot_store.h"
@@ -69,7 +70,8 @@ absl::Status CreateDirectoryDurably(FileSystem* files, const std::string& path) 
   return absl::OkStatus();
 }
 
-// Takes the lock and writes into it who holds it.
+}  // namespace
+
 absl::StatusOr<std::unique_ptr<File>> LockDirectory(FileSystem* files, const std::string& directory, Clock* clock) {
   const std::string path = JoinPath(directory, kLockName);
   absl::StatusOr<std::unique_ptr<File>> file = files->Open(path, OpenMode::kOpenOrCreate);
@@ -91,7 +93,6 @@ absl::StatusOr<std::unique_ptr<File>> LockDirectory(FileSystem* files, const std
   return file;
 }
 
-// Whether some segment was ever written to: then the directory is no half-finished format.
 absl::StatusOr<bool> HoldsLog(FileSystem* files, const std::string& directory) {
   absl::StatusOr<std::vector<std::string>> names = files->List(directory);
   if (!names.ok()) return names.status();
@@ -107,6 +108,8 @@ absl::StatusOr<bool> HoldsLog(FileSystem* files, const std::string& directory) {
   }
   return false;
 }
+
+namespace {
 
 absl::Status IdentityLost(const std::string& path) {
   return CorruptionError(JoinPath(path, kMetaPropertiesName),

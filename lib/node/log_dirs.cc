@@ -1,0 +1,168 @@
+#include "node/log_dirs.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "journal/names.h"
+#include "quorate/cluster_name.h"
+#include "quorate/metadata_directory.h"
+#include "quorate/status.h"
+#include "quorate/storage_adapters.h"
+#include "storage/directory_use.h"
+#include "storage/journal_mark.h"
+#include "storage/layout.h"
+
+namespace quorate {
+namespace node {
+namespace {
+
+template <typename... Parts>
+absl::Status RefuseDirectory(Reason reason, const Parts&... parts) {
+  return MakeError(reason, Outcome::kNotApplied, absl::StrCat(parts...));
+}
+
+// A path that is no directory has no names.
+absl::StatusOr<std::vector<std::string>> NamesIn(FileSystem* files, const std::string& path) {
+  const absl::StatusOr<bool> is_directory = files->IsDirectory(path);
+  if (!is_directory.ok()) return is_directory.status();
+  if (!*is_directory) return std::vector<std::string>();
+  return files->List(path);
+}
+
+// Kafka's meta.properties is like ours, so its other files tell. We write some of them too, but never without our own.
+absl::Status CheckNotKafkas(FileSystem* files, const std::string& path) {
+  const absl::StatusOr<std::vector<std::string>> names = NamesIn(files, path);
+  if (!names.ok()) return names.status();
+  const auto has = [&](absl::string_view name) { return std::count(names->begin(), names->end(), name) > 0; };
+  const bool is_ours = has(storage::kElectionStateName) || has(storage::kCheckpointName);
+  if (is_ours || !(has("__cluster_metadata-0") || has("recovery-point-offset-checkpoint"))) return absl::OkStatus();
+  return RefuseDirectory(Reason::kNotFormatted, path,
+                         " is a directory of Apache Kafka, which quorate doesn't run on: format an empty directory, "
+                         "and copy the partitions into it with quorate storage import-partition");
+}
+
+absl::StatusOr<DirectoryId> CheckLogDir(FileSystem* files, const std::string& path, ClusterId cluster, NodeId node) {
+  if (absl::Status status = CheckNotKafkas(files, path); !status.ok()) return status;
+  const absl::StatusOr<std::optional<DirectoryIdentity>> read = ReadDirectoryIdentity(files, path);
+  if (!read.ok()) return read.status();
+  if (!read->has_value()) {
+    return RefuseDirectory(Reason::kNotFormatted, path,
+                           ", one of log.dirs, is missing or isn't formatted: mount its disk if it has records; "
+                           "otherwise run quorate storage format --ignore-formatted, or take it out of log.dirs");
+  }
+  const DirectoryIdentity& identity = **read;
+  if (identity.cluster_id != cluster) {
+    return RefuseDirectory(Reason::kWrongCluster, path, ", one of log.dirs, belongs to cluster ",
+                           ReadClusterName(files, path).value_or(identity.cluster_id.ToString()),
+                           ", and the metadata log to another one: correct log.dirs or metadata.log.dir");
+  }
+  if (identity.node_id != node) {
+    return RefuseDirectory(Reason::kWrongReplica, path, ", one of log.dirs, belongs to node ", identity.node_id.value(),
+                           ", but node.id is ", node.value(), ": give each node its own directories");
+  }
+  return identity.directory_id;
+}
+
+// Either sign is enough: the journal's files may have been lost, or meta.properties written anew.
+absl::StatusOr<bool> HasRecords(FileSystem* files, const std::string& path) {
+  const absl::StatusOr<std::vector<std::string>> names = NamesIn(files, path);
+  if (!names.ok()) return names.status();
+  bool is_formatted = false;
+  for (const std::string& name : *names) {
+    if (journal::ParseCatalogName(name).has_value()) return true;
+    is_formatted = is_formatted || name == storage::kMetaPropertiesName;
+  }
+  if (!is_formatted) return false;
+  return storage::HadJournal(files, path);
+}
+
+// Those of `paths` whose metadata log has been used.
+absl::StatusOr<std::vector<std::string>> WithMetadataLog(FileSystem* files, const std::vector<std::string>& paths) {
+  std::vector<std::string> found;
+  for (const std::string& path : paths) {
+    const absl::StatusOr<bool> is_directory = files->IsDirectory(path);
+    if (!is_directory.ok()) return is_directory.status();
+    if (!*is_directory) continue;
+    const absl::StatusOr<bool> holds = storage::HoldsLog(files, path);
+    if (!holds.ok()) return holds.status();
+    if (*holds) found.push_back(path);
+  }
+  return found;
+}
+
+}  // namespace
+
+absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluster, DirectoryId metadata_directory,
+                                    FileSystem* files, Clock* clock) {
+  LogDirs result{options.metadata_dir(), metadata_directory, {}};
+  const absl::StatusOr<std::string> metadata_place = files->AbsolutePath(options.metadata_dir());
+  if (!metadata_place.ok()) return metadata_place.status();
+  std::set<std::string> places;
+  std::vector<std::string> with_records;
+  for (const std::string& path : options.log_dirs) {
+    const absl::StatusOr<std::string> place = files->AbsolutePath(path);
+    if (!place.ok()) return place.status();
+    if (!places.insert(*place).second) {
+      return RefuseDirectory(Reason::kInvalidArgument, "log.dirs names ", *place, " twice: name it once");
+    }
+    absl::StatusOr<DirectoryId> id = metadata_directory;
+    if (*place != *metadata_place) {
+      // The check comes first, so that a directory of others gets no lock file.
+      id = CheckLogDir(files, path, cluster, options.id);
+      if (!id.ok()) return id.status();
+      absl::StatusOr<std::unique_ptr<File>> lock = storage::LockDirectory(files, *place, clock);
+      if (!lock.ok()) return lock.status();
+      result.locks.push_back(*std::move(lock));
+    }
+    const absl::StatusOr<bool> has_records = HasRecords(files, path);
+    if (!has_records.ok()) return has_records.status();
+    if (*has_records) with_records.push_back(path);
+    if (*has_records || places.size() == 1) {
+      result.records_path = path;
+      result.records_id = *id;
+    }
+  }
+  if (with_records.size() > 1) {
+    return RefuseDirectory(Reason::kInvalidArgument, "several of log.dirs have records (",
+                           absl::StrJoin(with_records, ", "),
+                           "), and a node keeps them in one: leave only that one in log.dirs");
+  }
+  if (!with_records.empty() || places.empty() || places.contains(*metadata_place)) return result;
+  const absl::StatusOr<bool> left_behind = HasRecords(files, options.metadata_dir());
+  if (!left_behind.ok()) return left_behind.status();
+  if (!*left_behind) return result;
+  return RefuseDirectory(Reason::kInvalidArgument, "this node's records are in ", options.metadata_dir(),
+                         ", which log.dirs doesn't name: add it to log.dirs");
+}
+
+}  // namespace node
+
+absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, FileSystem* files) {
+  const std::string& named = options.metadata_dir();
+  if (absl::Status status = node::CheckNotKafkas(files, named); !status.ok()) return status;
+  absl::StatusOr<std::vector<std::string>> used = node::WithMetadataLog(files, {named});
+  if (used.ok() && !used->empty()) return named;
+  if (used.ok()) used = node::WithMetadataLog(files, options.log_dirs);
+  if (!used.ok()) return used.status();
+  if (used->empty()) return named;
+  const absl::StatusOr<std::optional<DirectoryIdentity>> identity = ReadDirectoryIdentity(files, named);
+  if (!identity.ok()) return identity.status();
+  if (!identity->has_value()) return named;  // opening it says that it isn't formatted
+  if (options.metadata_log_dir.empty()) {
+    if (used->size() == 1) return used->front();
+    return node::RefuseDirectory(Reason::kInvalidArgument, "several of log.dirs have a metadata log (",
+                                 absl::StrJoin(*used, ", "), "): name this node's in metadata.log.dir");
+  }
+  // A member of a larger quorum gets the log from the others.
+  const std::vector<Voter> voters = (*identity)->initial_voters.value_or(options.static_voters);
+  if (voters.size() != 1 || voters.front().key.id != options.id) return named;
+  return node::RefuseDirectory(Reason::kInvalidArgument, "metadata.log.dir (", named, ") is empty, and ", used->front(),
+                               " has a metadata log: set metadata.log.dir to it. To begin a new cluster instead, "
+                               "use empty directories");
+}
+
+}  // namespace quorate

@@ -1,0 +1,33 @@
+// File: node/log_dirs.h
+//
+// Checks and locks a broker's log.dirs, and finds the one that has its records.
+//
+// Blocking; once per incarnation, with the metadata directory's lock held.
+#ifndef QUORATE_NODE_LOG_DIRS_H_
+#define QUORATE_NODE_LOG_DIRS_H_
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "quorate/environment.h"
+#include "quorate/file_system.h"
+#include "quorate/node_options.h"
+#include "quorate/types.h"
+
+namespace quorate::node {
+
+struct LogDirs {
+  std::string records_path;  // the directory that has records; the first if none has
+  DirectoryId records_id;
+  std::vector<std::unique_ptr<File>> locks;  // of all but the metadata directory
+};
+
+// Each directory must be formatted for `cluster` and this node. An error names the directory and the remedy.
+absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluster, DirectoryId metadata_directory,
+                                    FileSystem* files, Clock* clock);
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_NODE_LOG_DIRS_H_

@@ -1,0 +1,106 @@
+// A node finds its records and its metadata log among its directories, and refuses directories that aren't its own.
+#include "node/log_dirs.h"
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "node/records_fixture.h"
+#include "quorate/metadata_directory.h"
+#include "quorate/status.h"
+#include "quorate/storage_adapters.h"
+#include "storage/journal_mark.h"
+
+namespace quorate::node {
+namespace {
+
+// One node that has run on /data, and has a record there.
+class UsedNode : public RecordsCluster {
+ public:
+  UsedNode() {
+    StartAll();
+    REQUIRE(Create(1, "orders", 1, 1).ok());
+    REQUIRE(Send(*MakeProducer(1), {.topic = "orders", .value = "kept"}).ok());
+    Crash(1);
+  }
+
+  NodeOptions& options() { return At(1).options; }
+  FileSystem* files() { return &At(1).files; }
+  DirectoryIdentity NewIdentity() {
+    DirectoryIdentity identity = At(1).identity;
+    identity.directory_id = DirectoryId(Uuid(9, 900 + ++directories_));
+    identity.initial_voters->front().key.directory = identity.directory_id;
+    return identity;
+  }
+  void Add(const std::string& path, const DirectoryIdentity& identity) {
+    REQUIRE(FormatDirectory(files(), path, identity).ok());
+  }
+  absl::StatusOr<LogDirs> Lock() {
+    return LockLogDirs(options(), At(1).identity.cluster_id, At(1).identity.directory_id, files(), &clock());
+  }
+
+ private:
+  uint64_t directories_ = 0;
+};
+
+TEST_CASE("records and the metadata log are found behind a new first directory") {
+  UsedNode node;
+  node.Add("/new", node.NewIdentity());
+  node.options().log_dirs = {"/new", "/data"};
+  CHECK(FindMetadataDirectory(node.options(), node.files()).value() == "/data");
+  node.options().metadata_log_dir = "/new";  // it would found a cluster without topics
+  CHECK(absl::StrContains(FindMetadataDirectory(node.options(), node.files()).status().message(), "is empty"));
+
+  node.options().metadata_log_dir = "/data";
+  node.StartAll();
+  CHECK(node.ReadAll(*node.MakeConsumer(1), {"orders", 0}) == std::vector<std::string>{"kept"});
+  CHECK(node.Send(*node.MakeProducer(1), {.topic = "orders", .value = "next"}).value().offset == Offset(1));
+  CHECK(ReasonOf(node.Lock().status()) == Reason::kInUse);
+  node.Crash(1);
+  CHECK(node.Lock().ok());
+}
+
+TEST_CASE("a broker doesn't start on log.dirs that may hide or mix records") {
+  UsedNode node;
+  node.options().metadata_log_dir = "/data";
+  node.options().log_dirs = {"/data", "/other"};
+  DirectoryIdentity identity = node.NewIdentity();
+  identity.initial_voters.reset();
+  std::string expected;
+  SECTION("another cluster's") {
+    identity.cluster_id = ClusterId(Uuid(77, 78));
+    node.Add("/other", identity);
+    expected = "belongs to cluster";
+  }
+  SECTION("another node's") {
+    identity.node_id = NodeId(2);
+    node.Add("/other", identity);
+    expected = "belongs to node 2";
+  }
+  SECTION("a missing one") { expected = "missing or isn't formatted"; }
+  SECTION("Kafka's") {
+    REQUIRE(node.files()->CreateDirectories("/other/__cluster_metadata-0").ok());
+    expected = "Apache Kafka";
+  }
+  SECTION("one twice") {
+    node.options().log_dirs = {"/data", "/data"};
+    expected = "twice";
+  }
+  SECTION("two with records") {
+    node.Add("/other", identity);
+    REQUIRE(storage::MarkJournal(node.files(), "/other").ok());
+    expected = "several of log.dirs have records";
+  }
+  SECTION("the records are left in the metadata directory") {
+    node.Add("/other", identity);
+    node.options().log_dirs = {"/other"};
+    expected = "add it to log.dirs";
+  }
+  const absl::Status started = node.Start(1);
+  INFO(started);
+  CHECK(absl::StrContains(started.message(), expected));
+}
+
+}  // namespace
+}  // namespace quorate::node
