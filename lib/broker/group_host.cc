@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
 #include "broker/group_refusal.h"
+#include "wire/batch_check.h"
 #include "wire/errors.h"
 
 namespace quorate::broker {
@@ -22,6 +23,9 @@ constexpr size_t kUncommittedBytesMax = 32 << 20;
 constexpr absl::Duration kLoadingWait = absl::Seconds(1);  // then clients hear that they had better ask again
 constexpr absl::Duration kDropPause = absl::Seconds(1);
 constexpr absl::Duration kTimerStep = absl::Milliseconds(1);
+constexpr absl::Duration kLimitLogInterval = absl::Seconds(30);
+// Of a batch, whatever max.message.bytes says. The least lets a group be deleted.
+constexpr size_t kGroupBatchBytesMin = 4096;
 
 }  // namespace
 
@@ -88,6 +92,7 @@ void GroupHost::Take(Question question) {
     if (state_ == State::kIdle) BeginLoading();
     return ArmTimer();
   }
+  RefreshRules();
   const bool is_full = asked_.size() >= kAskedMax || batches_.uncommitted_bytes() >= kUncommittedBytesMax;
   if (is_full || (OnlyWrites(question.request) && !HasMinIsr())) {
     return Refuse(std::move(question), wire::kCoordinatorNotAvailable);
@@ -97,6 +102,21 @@ void GroupHost::Take(Question question) {
   asked_.emplace(token, Asked{OutlineOf(question.request), question.caller.version, std::move(question.answer)});
   coordinator_->Ask(Now(), question.caller, token, std::move(question.request), &effects_);
   CarryOut();
+}
+
+void GroupHost::RefreshRules() {
+  if (std::shared_ptr<const TopicRules> rules = context_->table->RulesOf(id_.topic)) rules_ = std::move(rules);
+  const int64_t bytes = rules_->settings.max_message_bytes - static_cast<int64_t>(wire::kBatchHeaderBytes);
+  coordinator_->SetBatchBytesMax(
+      std::clamp(static_cast<size_t>(std::max<int64_t>(bytes, 0)), kGroupBatchBytesMin, kUncommittedBytesMax));
+}
+
+void GroupHost::LogLimit(absl::string_view key) {
+  const Instant now = context_->hosts->clock->Now();
+  if (now < log_limit_at_) return;
+  log_limit_at_ = now + kLimitLogInterval;
+  context_->hosts->log_sink->Write(LogLevel::kWarning, "groups",
+                                   absl::StrCat("event=limit_reached partition=", id_.partition, " key=", key));
 }
 
 bool GroupHost::HasMinIsr() const {
@@ -112,6 +132,7 @@ void GroupHost::CarryOut() {
   if (!broken.ok()) return Fail(wire::kCoordinatorNotAvailable, broken.message());
   groups::Effects effects = std::exchange(effects_, {});
   QUORATE_INVARIANT(effects.append.empty() || state_ == State::kActive, "records=", effects.append.size());
+  if (effects.limit_reached != nullptr) LogLimit(effects.limit_reached);
   if (!effects.append.empty()) Append(effects.append);
   const Instant deadline = context_->hosts->clock->Now() + context_->hosts->options.groups_commit_timeout;
   for (groups::Answer& answer : effects.answers) {
@@ -194,6 +215,7 @@ void GroupHost::OnLoaded(absl::StatusOr<LoadedGroups> loaded) {
   QUORATE_INVARIANT(state_ == State::kLoading && coordinator_ == nullptr, "leader_epoch=", leader_epoch_);
   coordinator_ = std::move(loaded->coordinator);
   state_ = State::kActive;
+  RefreshRules();
   coordinator_->Start(Now(), context_->table->image(), &effects_);
   CarryOut();
   for (Question& question : std::exchange(held_, {})) Take(std::move(question));
@@ -311,7 +333,10 @@ void GroupHost::OnTime() {
     // It is in the log, and may yet count.
     RefuseAsked(token, wire::kCoordinatorNotAvailable);
   }
-  if (coordinator_ != nullptr && coordinator_->next_deadline() <= now) coordinator_->OnTime(Now(), &effects_);
+  if (coordinator_ != nullptr && coordinator_->next_deadline() <= now) {
+    RefreshRules();
+    coordinator_->OnTime(Now(), &effects_);
+  }
   CarryOut();
 }
 

@@ -115,6 +115,9 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
 
   // ---- On the strand: requests ----
   void Take(Question question);
+  // The topic's settings may change while the coordinator runs.
+  void RefreshRules();
+  void LogLimit(absl::string_view key);
   void CarryOut();
   void Send(uint64_t token, groups::Response response);
   void RefuseAsked(uint64_t token, int16_t error);
@@ -140,6 +143,7 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
   int32_t leader_epoch_ = -1;
   uint64_t life_ = 0;
   Instant paused_until_;
+  Instant log_limit_at_;
   std::shared_ptr<PartitionHost> partition_;  // while loading or active
   std::shared_ptr<const TopicRules> rules_;   // likewise
   std::shared_ptr<std::atomic<bool>> cancel_loading_;

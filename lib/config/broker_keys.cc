@@ -96,6 +96,8 @@ constexpr Key kBrokerRows[] = {
     Long("leader.imbalance.check.interval.seconds", "60", Bounds{1, kIntMax}, "How often that is looked at."),
     Boolean("auto.create.topics.enable", "true",
             "Whether a topic is created when a client asks for one that isn't there."),
+    Int("quorate.auto.create.topics.max", "10000", AtLeast(1),
+        "No topic is created in that way once the cluster has so many topics."),
     ClusterWide(
         Long("log.retention.ms", kNone, AtLeast(-1), "retention.ms of topics without one; goes before the next two.")),
     Int("log.retention.minutes", kNone, kAny, "The same in minutes."),
@@ -154,6 +156,9 @@ constexpr Key kBrokerRows[] = {
     Int("group.consumer.assignment.interval.ms", "1000", AtLeast(0),
         "The least time between two assignments of such a group."),
     Int("group.consumer.max.size", "2147483647", AtLeast(1), "The members of such a group."),
+    Int("quorate.coordinator.groups.max", "10000", AtLeast(1), "The groups of one partition of __consumer_offsets."),
+    Int("quorate.coordinator.members.max", "100000", AtLeast(1), "The members of all those groups."),
+    Int("quorate.coordinator.offsets.max", "1000000", AtLeast(1), "Their committed offsets."),
 
     // ---- Transactions ----
     Idle(Int("transaction.max.timeout.ms", "900000", AtLeast(1),

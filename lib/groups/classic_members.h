@@ -88,6 +88,7 @@ class ClassicMembers {
   // Null: there is no such member.
   [[nodiscard]] ClassicMember* Find(const std::string& id);
   [[nodiscard]] bool IsReserved(const std::string& id) const { return pending_.contains(id); }
+  [[nodiscard]] size_t reserved() const { return pending_.size(); }
   [[nodiscard]] bool has_reserved() const { return !pending_.empty(); }
   [[nodiscard]] const StaticMembers& instances() const { return instances_; }
   [[nodiscard]] const std::string& leader() const { return leader_; }

@@ -30,6 +30,11 @@ void CommittedOffsets::Put(const std::string& topic, int32_t partition, OffsetVa
   if (offsets->second.insert_or_assign(partition, std::move(value)).second) ++size_;
 }
 
+bool CommittedOffsets::Has(absl::string_view topic, int32_t partition) const {
+  const auto found = topics_.find(topic);
+  return found != topics_.end() && found->second.contains(partition);
+}
+
 void CommittedOffsets::Erase(const std::string& topic, int32_t partition) {
   const auto found = topics_.find(topic);
   if (found == topics_.end()) return;
@@ -42,7 +47,7 @@ void CommittedOffsets::Erase(const std::string& topic, int32_t partition) {
 // ---------------------------------------------------------------------------------------------------------- commit
 
 wire::OffsetCommitResponse CommittedOffsets::Commit(Event* event, const Caller& caller, Group* group,
-                                                    const wire::OffsetCommitRequest& request) {
+                                                    const wire::OffsetCommitRequest& request, size_t new_offsets_max) {
   struct Change {
     OffsetKey key;
     OffsetValue value;
@@ -52,6 +57,7 @@ wire::OffsetCommitResponse CommittedOffsets::Commit(Event* event, const Caller& 
   const int64_t expires = ExpiresAt(event->now.wall_ms, request.retention_time_ms);
   std::vector<Change> changes;
   size_t bytes = 0;
+  size_t new_offsets = 0;
   wire::OffsetCommitResponse response;
   for (const auto& topic : request.topics) {
     const std::optional<TopicInfo> known =
@@ -70,6 +76,9 @@ wire::OffsetCommitResponse CommittedOffsets::Commit(Event* event, const Caller& 
         error = by_id && !known.has_value() ? wire::kUnknownTopicId : wire::kUnknownTopicOrPartition;
       } else if (error == 0 && metadata.size() > static_cast<size_t>(event->options.metadata_bytes_max)) {
         error = wire::kOffsetMetadataTooLarge;
+      } else if (error == 0 && !Has(known->name, partition.partition_index) && ++new_offsets > new_offsets_max) {
+        error = wire::kPolicyViolation;
+        event->out.limit_reached = "quorate.coordinator.offsets.max";
       }
       answer.partitions.push_back({.partition_index = partition.partition_index, .error_code = error});
       if (error != 0) continue;

@@ -35,7 +35,7 @@ class CommittedOffsets {
 
   // Each appends what it changes, or nothing when it refuses.
   wire::OffsetCommitResponse Commit(Event* event, const Caller& caller, Group* group,
-                                    const wire::OffsetCommitRequest& request);
+                                    const wire::OffsetCommitRequest& request, size_t new_offsets_max);
   [[nodiscard]] wire::OffsetFetchResponse Fetch(const Event& event, const Caller& caller, const Group& group,
                                                 const wire::OffsetFetchRequest& request) const;
   wire::OffsetDeleteResponse Delete(Event* event, const Group& group, const wire::OffsetDeleteRequest& request);
@@ -45,6 +45,7 @@ class CommittedOffsets {
   bool DropAll(Event* event, const Group& group);
 
  private:
+  [[nodiscard]] bool Has(absl::string_view topic, int32_t partition) const;
   template <typename Partition>
   [[nodiscard]] Partition FetchOne(const std::optional<TopicInfo>& topic, int32_t index) const;
   template <typename Topic>

@@ -48,6 +48,7 @@ class ConsumerGroup final : public Group {
 
   [[nodiscard]] wire::ListGroupsResponse::ListedGroup List() const override;
   [[nodiscard]] bool has_members() const override { return !members_.empty(); }
+  [[nodiscard]] size_t member_count() const override { return members_.size(); }
   [[nodiscard]] bool logged() const override { return epochs_.logged(); }
   [[nodiscard]] bool busy() const override { return !members_.empty(); }
   void Delete(Event* event) override { epochs_.Delete(event); }

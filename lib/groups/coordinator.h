@@ -48,6 +48,10 @@ struct Options {
   absl::Duration consumer_heartbeat_interval = absl::Seconds(5);   // group.consumer.heartbeat.interval.ms
   absl::Duration consumer_assignment_interval = absl::Seconds(1);  // group.consumer.assignment.interval.ms
   int32_t consumer_members_max = INT32_MAX;                        // group.consumer.max.size
+  // Of all groups of one coordinator. Whatever the log has is loaded, also beyond them.
+  size_t total_groups_max = 10'000;      // quorate.coordinator.groups.max
+  size_t total_members_max = 100'000;    // quorate.coordinator.members.max
+  size_t total_offsets_max = 1'000'000;  // quorate.coordinator.offsets.max
 };
 
 struct Now {
@@ -74,6 +78,8 @@ class Coordinator {
   [[nodiscard]] virtual Instant next_deadline() const = 0;
   // Topics came, went or grew: offsets of deleted ones go, and subscriptions are looked at again.
   virtual void OnMetadata(Now now, MetadataImagePtr image, Effects* out) = 0;
+  // Replaces Options::batch_bytes_max, for the events that follow.
+  virtual void SetBatchBytesMax(size_t /*bytes*/) {}
 };
 
 }  // namespace quorate::groups

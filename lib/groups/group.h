@@ -41,8 +41,9 @@ struct Event {
   size_t appended_bytes = 0;
 
   // A single record may take most of a batch. Code that appends more than one looks at `appended_bytes`.
-  [[nodiscard]] size_t RecordBytesMax() const { return options.batch_bytes_max / 10 * 9; }
-  [[nodiscard]] bool IsNearlyFull() const { return appended_bytes >= options.batch_bytes_max / 10; }
+  [[nodiscard]] size_t RecordBytesMax() const { return options.batch_bytes_max - SliceBytes(); }
+  [[nodiscard]] bool IsNearlyFull() const { return appended_bytes >= SliceBytes(); }
+  [[nodiscard]] size_t SliceBytes() const { return std::min<size_t>(options.batch_bytes_max / 10, 100'000); }
 
   void Append(std::string key, std::optional<std::string> value) {
     appended_bytes += RecordBytes(key.size(), value.has_value() ? value->size() : 0);
@@ -108,6 +109,8 @@ class Group {
   [[nodiscard]] virtual wire::ListGroupsResponse::ListedGroup List() const = 0;
   // With members a group is neither deleted nor turned into one of the other kind.
   [[nodiscard]] virtual bool has_members() const = 0;
+  // With the ids that were given out and haven't joined yet.
+  [[nodiscard]] virtual size_t member_count() const = 0;
 
   // ---- Its end ----
   // Whether the log has records of it, beside offsets.

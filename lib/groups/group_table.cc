@@ -97,6 +97,9 @@ GroupTable::Entries::iterator GroupTable::Settle(Now now, Entries::iterator at, 
   Instant wake = entry.deletions.empty() ? entry.group->due() : std::min(entry.wake, now.time);
   if (pause > absl::ZeroDuration()) wake = std::max(wake, now.time + pause);
   const bool needed = entry.IsNeeded();
+  const size_t members = needed ? entry.group->member_count() : 0;
+  total_members_ = total_members_ + members - std::exchange(entry.counted_members, members);
+  total_offsets_ = total_offsets_ + entry.offsets.size() - std::exchange(entry.counted_offsets, entry.offsets.size());
   if (needed && wake == entry.wake) return std::next(at);
   // The name in it goes with the entry.
   const size_t erased = wakes_.erase({entry.wake, at->first});
@@ -192,15 +195,47 @@ void GroupTable::Ask(Now now, const Caller& caller, uint64_t token, Request requ
     std::optional<Response> answer = AnswerForUnknown(id, caller.version, request);
     if (answer.has_value()) return event.Answer(token, *std::move(answer), true);
   }
+  std::optional<Response> refusal =
+      CheckLimits(&event, caller, request, known == entries_.end() ? nullptr : &known->second);
+  if (refusal.has_value()) return event.Answer(token, *std::move(refusal));
   const auto entry = Enter(id);
   Handle(&event, caller, token, request, &entry->second);
   Settle(now, entry);
 }
 
+std::optional<Response> GroupTable::CheckLimits(Event* event, const Caller& caller, const Request& request,
+                                                const Entry* known) const {
+  const auto* join = std::get_if<wire::JoinGroupRequest>(&request);
+  const auto* heartbeat = std::get_if<wire::ConsumerGroupHeartbeatRequest>(&request);
+  const bool joins =
+      (join != nullptr && join->member_id.empty()) || (heartbeat != nullptr && heartbeat->member_epoch == 0);
+  // A static member may be returning to its place.
+  const bool is_static = join != nullptr ? join->group_instance_id.has_value()
+                                         : heartbeat != nullptr && heartbeat->instance_id.has_value();
+  const bool may_return = is_static && known != nullptr && known->group->has_members();
+  const bool adds_group = known == nullptr && (joins || std::holds_alternative<wire::OffsetCommitRequest>(request));
+  int16_t error = wire::kPolicyViolation;
+  if (adds_group && entries_.size() >= options_.total_groups_max) {
+    event->out.limit_reached = "quorate.coordinator.groups.max";
+  } else if (joins && !may_return && total_members_ >= options_.total_members_max) {
+    event->out.limit_reached = "quorate.coordinator.members.max";
+    error = wire::kGroupMaxSizeReached;
+  } else {
+    return std::nullopt;
+  }
+  Response response = Refuse(request, caller.version, error);
+  if (auto* refused = std::get_if<wire::ConsumerGroupHeartbeatResponse>(&response)) {
+    refused->error_message = absl::StrCat("The group's coordinator has reached ", event->out.limit_reached, ".");
+  }
+  return response;
+}
+
 void GroupTable::Handle(Event* event, const Caller& caller, uint64_t token, const Request& request, Entry* entry) {
   CommittedOffsets& offsets = entry->offsets;
   std::visit(Overloaded{[&](const wire::OffsetCommitRequest& r) {
-                          event->Answer(token, offsets.Commit(event, caller, entry->group.get(), r), true);
+                          const size_t room =
+                              options_.total_offsets_max - std::min(total_offsets_, options_.total_offsets_max);
+                          event->Answer(token, offsets.Commit(event, caller, entry->group.get(), r, room), true);
                         },
                         [&](const wire::OffsetFetchRequest& r) {
                           event->Answer(token, offsets.Fetch(*event, caller, *entry->group, r), true);

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -37,6 +38,7 @@ class GroupTable final : public Coordinator {
   void OnTime(Now now, Effects* out) override;
   [[nodiscard]] Instant next_deadline() const override;
   void OnMetadata(Now now, MetadataImagePtr image, Effects* out) override;
+  void SetBatchBytesMax(size_t bytes) override { options_.batch_bytes_max = bytes; }
 
  private:
   struct Entry {
@@ -45,6 +47,8 @@ class GroupTable final : public Coordinator {
     CommittedOffsets offsets;
     Instant wake = Instant::Infinite();  // where it stands in wakes_
     std::vector<uint64_t> deletions;     // who waits for its end
+    size_t counted_members = 0;          // its share of the table's totals
+    size_t counted_offsets = 0;
     [[nodiscard]] bool IsNeeded() const;
   };
   using Entries = std::map<std::string, Entry, std::less<>>;
@@ -59,6 +63,9 @@ class GroupTable final : public Coordinator {
   absl::Status ReplayGroup(GroupKind kind, const std::string& id, absl::string_view key,
                            std::optional<absl::string_view> value);
 
+  // The refusal of a request that would add a group or a member beyond the limits. `known`: null for a new group.
+  std::optional<Response> CheckLimits(Event* event, const Caller& caller, const Request& request,
+                                      const Entry* known) const;
   void Handle(Event* event, const Caller& caller, uint64_t token, const Request& request, Entry* entry);
   void FitKind(Event* event, const Request& request, Entry* entry);
   void List(Event* event, uint64_t token, const wire::ListGroupsRequest& request);
@@ -66,13 +73,15 @@ class GroupTable final : public Coordinator {
   void Delete(Event* event, Entry* entry);
   void Sweep(Event* event);
 
-  const Options options_;
+  Options options_;
   Random& random_;
   MetadataImagePtr image_ = MetadataImage::Empty();
   bool started_ = false;
 
   TopicIds topics_;
   Entries entries_;
+  size_t total_members_ = 0;  // as of each entry's last Settle
+  size_t total_offsets_ = 0;
   std::set<std::pair<Instant, absl::string_view>> wakes_;  // names of entries_
 
   Instant next_sweep_ = Instant::Infinite();

@@ -206,6 +206,8 @@ kafka::ApiTable DataPlane::MakeTable() const {
   backend.replicas = replicas_.get();
   if (replicas_ != nullptr) backend.groups = replicas_->groups();
   backend.auto_create_topics = options.broker.auto_create_topics;
+  backend.auto_create_topics_max =
+      static_cast<size_t>(config::BrokerNumber(properties_, "quorate.auto.create.topics.max"));
   backend.properties = &properties_;
   if (journal_ != nullptr) {
     backend.log_dirs = [this] { return std::vector<kafka::LogDir>{DescribeDirectory()}; };

@@ -18,6 +18,12 @@ groups::Options GroupOptionsOf(const BrokerOptions& broker, const config::Values
   options.consumer_heartbeat_interval = time("group.consumer.heartbeat.interval.ms");
   options.consumer_assignment_interval = time("group.consumer.assignment.interval.ms");
   options.consumer_members_max = static_cast<int32_t>(config::BrokerNumber(properties, "group.consumer.max.size"));
+  const auto count = [&](absl::string_view name) {
+    return static_cast<size_t>(config::BrokerNumber(properties, name));
+  };
+  options.total_groups_max = count("quorate.coordinator.groups.max");
+  options.total_members_max = count("quorate.coordinator.members.max");
+  options.total_offsets_max = count("quorate.coordinator.offsets.max");
   return options;
 }
 

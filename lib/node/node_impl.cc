@@ -214,6 +214,12 @@ RecordAccess::Parts NodeImpl::PartsForRecords() {
   };
   if (!options_.broker.auto_create_topics) return parts;
   parts.create_topic = [this](std::string name, absl::AnyInvocable<void(absl::Status) &&> done) {
+    const int64_t max = config::BrokerNumber(options_.properties, "quorate.auto.create.topics.max");
+    if (static_cast<int64_t>(slot_.Load()->topic_count()) >= max) {
+      return std::move(done)(MakeError(
+          Reason::kRefused, Outcome::kNotApplied,
+          absl::StrCat("the topic ", name, " isn't created: the cluster has reached quorate.auto.create.topics.max")));
+    }
     NewTopic topic;
     topic.name = std::move(name);
     requests_->CallWithin(

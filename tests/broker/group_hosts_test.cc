@@ -145,6 +145,53 @@ struct Groups {
   int32_t epoch = 0;
 };
 
+TEST_CASE("a group commits while a full disk refuses records") {
+  Groups groups;
+  groups.one.Stop();
+  groups.machine.options.reserve_bytes = 64u << 20;
+  groups.one.Start();
+  groups.Create();
+  groups.one.CreateTopic("t");
+  REQUIRE(groups.one.SendNow("t", Sent().Build()).error_code == 0);
+  const auto commit_with = [&](uint64_t free_bytes) {
+    groups.machine.files.SetQuotaBytes(groups.machine.files.TotalBytes() + free_bytes);
+    groups.machine.RunFor(absl::Seconds(2));
+    const auto commit = groups.Commit(5);
+    groups.machine.Run();
+    return Groups::ErrorOf(commit);
+  };
+  CHECK(commit_with(48u << 20) == 0);
+  CHECK(groups.one.SendNow("t", Sent().Build()).error_code == wire::kKafkaStorageError);
+  CHECK(commit_with(24u << 20) == 0);
+  CHECK(commit_with(4u << 20) != 0);  // the rest is the metadata log's
+  CHECK(commit_with(48u << 20) == 0);
+}
+
+TEST_CASE("max.message.bytes of the offsets topic limits what a group stores") {
+  Xoshiro random(3);
+  groups::Options options;
+  options.metadata_bytes_max = 30'000;
+  OneBroker one({}, kQuorateVersionMax, [&] { return groups::Coordinator::Make(options, &random); });
+  one.CreateTopic(std::string(kGroupsTopic));
+  one.CreateTopic("t", 100);
+  const auto commit_two_megabytes = [&] {
+    wire::OffsetCommitRequest request;
+    request.group_id = "g";
+    request.topics.push_back({"t", Uuid(), {}});
+    for (int32_t i = 0; i < 100; ++i) request.topics[0].partitions.push_back({i, 1, -1, std::string(20'000, 'm')});
+    std::optional<groups::Response> response;
+    one.replicas->groups()->Ask(0, {7, "client", "/127.0.0.1"}, std::move(request),
+                                [&](groups::Response given) { response = std::move(given); });
+    one.machine.Run();
+    return std::get<wire::OffsetCommitResponse>(response.value()).topics.at(0).partitions.at(0).error_code;
+  };
+  CHECK(commit_two_megabytes() == wire::kInvalidCommitOffsetSize);
+  one.settings[std::string(kGroupsTopic)].max_message_bytes = 3 << 20;
+  one.replicas->OnSettingsChanged();
+  one.machine.Run();
+  CHECK(commit_two_megabytes() == 0);
+}
+
 TEST_CASE("what a group committed is on disk before the answer, and there after a power cut", "[groups]") {
   Groups broker;
   CHECK(broker.one.replicas->groups()->Led().empty());

@@ -30,6 +30,43 @@ std::string TypeOf(Desk* desk) {
   return groups.empty() ? "" : groups.at(0).group_type + " " + groups.at(0).group_state;
 }
 
+int16_t CommitAlone(Desk* desk, const std::string& group, int32_t partition) {
+  wire::OffsetCommitRequest request;
+  request.group_id = group;
+  request.topics.push_back({"t", Uuid(), {{partition, 5, -1, ""}}});
+  return desk->Ask<wire::OffsetCommitResponse>(std::move(request), 8).topics.at(0).partitions.at(0).error_code;
+}
+
+TEST_CASE("a coordinator refuses new groups and offsets beyond its limits, and serves those that it has", "[groups]") {
+  Options options;
+  options.total_groups_max = 2;
+  options.total_offsets_max = 3;
+  Desk desk(options);
+  REQUIRE(CommitAlone(&desk, "a", 0) == 0);
+  REQUIRE(CommitAlone(&desk, "b", 0) == 0);
+  CHECK(CommitAlone(&desk, "c", 0) == wire::kPolicyViolation);
+  const auto refused = desk.Ask<wire::ConsumerGroupHeartbeatResponse>(Heartbeat("m", 0));
+  CHECK(refused.error_code == wire::kPolicyViolation);
+  CHECK(refused.error_message.value_or("").find("quorate.coordinator.groups.max") != std::string::npos);
+  REQUIRE(CommitAlone(&desk, "a", 1) == 0);
+  desk.Restart();
+  CHECK(CommitAlone(&desk, "a", 2) == wire::kPolicyViolation);
+  CHECK(CommitAlone(&desk, "a", 1) == 0);
+  desk.Pass(absl::Hours(24 * 8));
+  for (int32_t partition = 0; partition < 3; ++partition) CHECK(CommitAlone(&desk, "c", partition) == 0);
+}
+
+TEST_CASE("a coordinator refuses members beyond its limit until others have left", "[groups]") {
+  Options options;
+  options.total_members_max = 1;
+  Desk desk(options);
+  const int32_t epoch = Beat(&desk, "a", 0);
+  CHECK(desk.Ask<wire::ConsumerGroupHeartbeatResponse>(Heartbeat("b", 0)).error_code == wire::kGroupMaxSizeReached);
+  Beat(&desk, "a", epoch);
+  Beat(&desk, "a", -1);
+  Beat(&desk, "b", 0);
+}
+
 TEST_CASE("a consumer group without offsets lives as long as its members", "[groups]") {
   Desk desk;
   int32_t epoch = Beat(&desk, "a", 0);

@@ -105,6 +105,13 @@ TEST_CASE("A topic that a client asks for is created when both sides want it (K-
   CHECK(response.topics[2].error_code == wire::kUnknownTopicOrPartition);
   CHECK(cluster.cluster.image()->topic_count() == 1);
 
+  ApiTable limited;
+  cluster.backend.auto_create_topics_max = cluster.backend.requests->Image()->topic_count();
+  ServeMetadata(cluster.backend, &limited);
+  const auto beyond = testing::Ask(limited, AskFor({"other"}, true), 12);
+  CHECK(beyond.Answer<MetadataResponse>().topics[0].error_code == wire::kPolicyViolation);
+  CHECK_FALSE(cluster.backend.requests->Image()->FindTopic("other").has_value());
+
   ApiTable without;
   cluster.backend.auto_create_topics = false;
   ServeMetadata(cluster.backend, &without);

@@ -58,6 +58,7 @@ struct Backend {
   const config::Values* properties = nullptr;   // NodeOptions::properties; null: nothing is set
   // Thread-safe and quick; null: DescribeLogDirs isn't offered.
   std::function<std::vector<LogDir>()> log_dirs = nullptr;
+  size_t auto_create_topics_max = SIZE_MAX;  // quorate.auto.create.topics.max
 };
 
 // The call's context, with the time that the client itself gives the request.

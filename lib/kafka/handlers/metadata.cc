@@ -136,6 +136,26 @@ std::vector<std::string> TopicsToCreate(const Backend& backend, const MetadataIm
   return names;
 }
 
+// Takes the topics beyond quorate.auto.create.topics.max out of `missing`.
+absl::flat_hash_set<std::string> TakeExcess(const Backend& backend, const MetadataImage& image,
+                                            std::vector<std::string>* missing) {
+  const size_t room = backend.auto_create_topics_max - std::min(image.topic_count(), backend.auto_create_topics_max);
+  absl::flat_hash_set<std::string> excess;
+  for (; missing->size() > room; missing->pop_back()) excess.insert(std::move(missing->back()));
+  return excess;
+}
+
+// UNKNOWN_TOPIC_OR_PARTITION would tell the client that the topic is on its way.
+MetadataResponse RefuseExcess(MetadataResponse response, const absl::flat_hash_set<std::string>& excess) {
+  if (excess.empty()) return response;
+  for (MetadataResponse::Topic& topic : response.topics) {
+    if (topic.error_code == wire::kUnknownTopicOrPartition && excess.contains(topic.name.value_or(""))) {
+      topic.error_code = wire::kPolicyViolation;
+    }
+  }
+  return response;
+}
+
 }  // namespace
 
 void ServeMetadata(const Backend& backend, ApiTable* table) {
@@ -144,14 +164,15 @@ void ServeMetadata(const Backend& backend, ApiTable* table) {
         const MetadataImagePtr image = backend.requests->Image();
         DropRepeated(&request);
         std::vector<std::string> missing = TopicsToCreate(backend, *image, request);
-        if (missing.empty()) return std::move(reply)(Answer(backend, *image, call, request));
+        absl::flat_hash_set<std::string> excess = TakeExcess(backend, *image, &missing);
+        if (missing.empty()) return std::move(reply)(RefuseExcess(Answer(backend, *image, call, request), excess));
         controller::CreateTopicsRequest creation;
         for (std::string& name : missing) creation.topics.push_back({.name = std::move(name)});
-        CreateTopicsAndThen(
-            backend, call, std::move(creation),
-            [backend, &call, request = std::move(request), reply = std::move(reply)](const MetadataImage& now) mutable {
-              std::move(reply)(Answer(backend, now, call, request));
-            });
+        CreateTopicsAndThen(backend, call, std::move(creation),
+                            [backend, &call, request = std::move(request), excess = std::move(excess),
+                             reply = std::move(reply)](const MetadataImage& now) mutable {
+                              std::move(reply)(RefuseExcess(Answer(backend, now, call, request), excess));
+                            });
       });
 }
 
