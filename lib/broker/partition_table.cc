@@ -401,6 +401,8 @@ void PartitionTable::Update(const PartitionId& id) {
       peers = PeersOf(*info);
     }
   }
+  // The high watermark must stand still for eligible replicas, so a raised min.insync.replicas arrives first.
+  if (is_ours && !info->elr.empty()) UpdateSettings(id.topic);
   if (is_ours) return host->Assign(*info, std::move(peers));
   if (host != nullptr) {
     host->Close(info.has_value() ? wire::kNotLeaderOrFollower : wire::kUnknownTopicOrPartition, false);
