@@ -405,7 +405,7 @@ absl::Status DiskJournal::CheckAppendTo(PartitionKey key) const {
   absl::Status status = CheckAppend();
   if (status.ok() || !space_->HasReserveFor(key, /*is_new=*/true)) return status;
   const std::lock_guard<std::mutex> lock(queue_.mutex);
-  return queue_.dead;
+  return settler_->stalled() && loop_.IsJournalFull() ? status : queue_.dead;
 }
 
 void DiskJournal::Settle(absl::Duration limit, Done done) {
@@ -425,7 +425,7 @@ void DiskJournal::Settle(absl::Duration limit, Done done) {
 // The batches settle first, so that the directory has them all, and a start after a crash writes nothing into it.
 void DiskJournal::SetAside(std::vector<PartitionKey> keys, Done done) {
   constexpr absl::Duration kSettleMax = absl::Seconds(5);
-  settler_->SettleAll(kSettleMax, [this, keys = std::move(keys), done = std::move(done)](absl::Status status) mutable {
+  Done settled = [this, keys = std::move(keys), done = std::move(done)](absl::Status status) mutable {
     {
       const std::lock_guard<std::mutex> lock(queue_.mutex);
       if (queue_.stopping)
@@ -441,7 +441,8 @@ void DiskJournal::SetAside(std::vector<PartitionKey> keys, Done done) {
     Remove(PartitionKey{}, [status, done = std::move(done)](const absl::Status& removed) mutable {
       std::move(done)(removed.ok() ? status : removed);
     });
-  });
+  };
+  settler_->SettleAll(kSettleMax, std::move(settled), /*is_last=*/false);
 }
 
 absl::Status DiskJournal::MoveAside(const PartitionKey& key) {

@@ -247,14 +247,14 @@ absl::Status Settler::WriteNewCatalog() {
   return absl::OkStatus();
 }
 
-void Settler::SettleAll(absl::Duration limit, Journal::Done done) {
-  executor_->Post([this, limit, done = std::move(done)]() mutable {
+void Settler::SettleAll(absl::Duration limit, Journal::Done done, bool is_last) {
+  executor_->Post([this, limit, is_last, done = std::move(done)]() mutable {
     if (all_done_ != nullptr || dead_ || stopping_) {
       std::move(done)(MakeError(Reason::kOverloaded, Outcome::kNotApplied, "the journal is settling or closed"));
       return;
     }
     all_done_ = std::move(done);
-    round_.CutTruncatedFiles();
+    if (is_last) round_.CutTruncatedFiles();
     hurry_until_ = options_.clock->Now() + limit;
     catalogs_wanted_ = kCatalogsKept;
     awake_ = true;

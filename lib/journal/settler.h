@@ -54,7 +54,8 @@ class Settler {
   // Its last step has failed for a reason that may pass, such as a full disk. It tries again by itself.
   [[nodiscard]] bool stalled() const { return stalled_; }
   // As Journal::Settle.
-  void SettleAll(absl::Duration limit, Journal::Done done);
+  // `is_last`: the journal stops next, so no reader needs the truncated end of a segment any more.
+  void SettleAll(absl::Duration limit, Journal::Done done, bool is_last = true);
 
  private:
   struct Tick {

@@ -324,7 +324,7 @@ TEST_CASE("what couldn't be appended is forgotten", "[groups]") {
   const auto commit = broker.Commit(1);
   broker.machine.Run();
   CHECK(Groups::ErrorOf(commit) == 0);
-  broker.machine.files.SetQuotaBytes(broker.machine.files.TotalBytes() + (400u << 10));
+  broker.machine.files.SetQuotaBytes(broker.machine.files.TotalBytes() + (200u << 10));  // less than groups may use
   broker.machine.RunFor(absl::Seconds(1));
   const auto waits = broker.AskGroups<wire::JoinGroupResponse>(wire::JoinGroupRequest());
   const auto refused = broker.Commit(2);

@@ -266,6 +266,7 @@ TEST_CASE("what was deleted while the broker was away goes when it is back", "[r
   broker.Apply({metadata::RemoveTopicRecord{gone}});
   broker.Crash();  // before it did anything about it
   broker.Start();
+  broker.machine.RunFor(absl::Seconds(1));  // its batches settle before it is set aside
   CHECK(broker.machine.journal->Partitions().size() == 1);
   CHECK(broker.ReadNow("kept", 0).high_watermark == 1);
 }
