@@ -92,7 +92,7 @@ struct ReplicasOptions {
   absl::Duration compaction_check_interval = absl::Seconds(15);  // log.cleaner.backoff.ms
   size_t fetch_sessions_max = 1000;                              // max.incremental.fetch.session.cache.slots
   absl::Duration groups_commit_timeout = absl::Seconds(5);       // offsets.commit.timeout.ms
-  absl::Duration stray_delete_delay = absl::Hours(24 * 7);       // quorate.stray.delete.delay.ms; infinite: never
+  absl::Duration stray_delete_delay = absl::InfiniteDuration();  // quorate.stray.delete.delay.ms; infinite: never
 };
 
 // What Replicas stands on. Pointers outlive it.

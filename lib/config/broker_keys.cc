@@ -74,7 +74,7 @@ constexpr Key kBrokerRows[] = {
          "With less than this free on the disk no more records are taken."),
     Long("quorate.data.scrub.bytes.per.second", "8388608", AtLeast(0),
          "How fast stored records are verified in the background; 0: never."),
-    Long("quorate.stray.delete.delay.ms", "604800000", AtLeast(-1),
+    Long("quorate.stray.delete.delay.ms", "-1", AtLeast(-1),
          "How long a running broker keeps a partition that the metadata don't know; -1: for ever."),
     Long("log.retention.check.interval.ms", "300000", AtLeast(1),
          "How often records are looked for that are old enough to be deleted."),
