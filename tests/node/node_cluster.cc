@@ -66,12 +66,12 @@ void NodeCluster::Configure(absl::FunctionRef<void(NodeOptions&)> change) {
   for (auto& member : members_) change(member->options);
 }
 
-void NodeCluster::ReplaceDisk(int id) {
+void NodeCluster::ReplaceDisk(int id, bool keeps_id) {
   Member& member = At(id);
   REQUIRE(member.node == nullptr);
   absl::StrAppend(&member.path, "-new");
   member.options.log_dirs = {member.path};
-  member.identity.directory_id = DirectoryId(Uuid(5, 1000 + ++last_directory_));
+  if (!keeps_id) member.identity.directory_id = DirectoryId(Uuid(5, 1000 + ++last_directory_));
   member.identity.initial_voters = std::nullopt;
   Format(member);
 }

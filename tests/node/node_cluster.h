@@ -43,8 +43,9 @@ class NodeCluster {
   // Before a start: nodes get what `wrap` makes of the network.
   using WrapNetwork = absl::FunctionRef<std::shared_ptr<NodeNetwork>(std::shared_ptr<NodeNetwork>)>;
   void Wrap(WrapNetwork wrap) { node_network_ = wrap(std::move(node_network_)); }
-  // Its disk is lost: the member gets an empty one, formatted anew under a new directory id. It must not run.
-  void ReplaceDisk(int id);
+  // Its disk is lost: the member gets an empty one, formatted anew under a new directory id or the old one. It must not
+  // run.
+  void ReplaceDisk(int id, bool keeps_id = false);
 
   absl::Status Start(int id);
   void StartAll();

@@ -20,7 +20,8 @@ using Stored = std::optional<absl::StatusOr<RecordPosition>>;
 
 class RecordsCluster : public NodeCluster {
  public:
-  explicit RecordsCluster(int voters = 1, uint64_t seed = 1) : NodeCluster(voters, 0, seed) {}
+  explicit RecordsCluster(int voters = 1, uint64_t seed = 1, int brokers_only = 0)
+      : NodeCluster(voters, brokers_only, seed) {}
 
   std::unique_ptr<Producer> MakeProducer(int at, ProducerOptions options = {}) {
     absl::StatusOr<std::unique_ptr<Producer>> producer = Producer::Create(At(at).node.get(), options);

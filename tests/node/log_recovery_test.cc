@@ -1,0 +1,59 @@
+// Whole nodes lose disks and their proof of intact data, and the records survive on the other replicas.
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "node/log_reporter.h"
+#include "node/records_fixture.h"
+
+namespace quorate::node {
+namespace {
+
+TEST_CASE("A log is described by the epoch of its last record and by its first damage") {
+  journal::PartitionState state;
+  state.start = Offset(0);
+  state.end = Offset(100);
+  state.epochs = {{Epoch(2), Offset(0)}, {Epoch(4), Offset(60)}, {Epoch(5), Offset(100)}};
+  CHECK(DescribeLog(state) == controller::ReplicaLog{4, 100, 100});
+  state.damaged = {{Offset(30), Offset(40)}};
+  CHECK(DescribeLog(state) == controller::ReplicaLog{4, 30, 100});
+}
+
+TEST_CASE("An empty disk doesn't lead while other replicas hold records, and every partition gets a leader") {
+  const DataFlush flush = GENERATE(DataFlush::kJournal, DataFlush::kNone);
+  const bool keeps_id = GENERATE(false, true);
+  CAPTURE(flush, keeps_id);
+  constexpr int32_t kPartitions = 6;  // all but the first stay dormant
+  RecordsCluster cluster(1, 1, 2);
+  cluster.Configure([&](NodeOptions& options) { options.broker.flush = flush; });
+  cluster.StartAll();
+  REQUIRE(cluster.Create(1, "orders", kPartitions, 3).ok());
+  const auto all_in_sync = [&] {
+    for (int32_t p = 0; p < kPartitions; ++p) {
+      const auto partition = cluster.Partition(1, "orders", p);
+      if (!partition || partition->leader == kNoNode || partition->isr.size() != 3) return false;
+    }
+    return true;
+  };
+  REQUIRE(cluster.Await(all_in_sync));
+  {
+    const std::unique_ptr<Producer> producer = cluster.MakeProducer(1);
+    REQUIRE(cluster.Send(*producer, {.topic = "orders", .partition = 0, .value = "kept"}).ok());
+  }
+  cluster.executor().RunFor(absl::Seconds(5));  // flush=none has flushed by then
+  // Broker 3 is the last member of every ISR.
+  for (const int id : {1, 2}) REQUIRE(cluster.ControlledShutdown(id, absl::Seconds(30)).ok());
+  for (const int id : {3, 2, 1}) cluster.Crash(id);
+  cluster.ReplaceDisk(3, keeps_id);
+  for (const int id : {1, 3}) REQUIRE(cluster.Start(id).ok());
+  cluster.executor().RunFor(absl::Seconds(30));
+  CHECK(cluster.Partition(1, "orders", 0)->leader == kNoNode);
+  REQUIRE(cluster.Start(2).ok());
+  REQUIRE(cluster.Await(all_in_sync, absl::Minutes(1)));
+  const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(1);
+  CHECK(cluster.ReadAll(*consumer, {"orders", 0}) == std::vector<std::string>{"kept"});
+}
+
+}  // namespace
+}  // namespace quorate::node
