@@ -198,7 +198,10 @@ void PartitionLog::DropUselessNotes() {
                               [](Offset offset, const LogFile& file) { return offset < file.base; });
     };
     const bool last_of_file = i + 1 == notes.size() || file_of(notes[i]) != file_of(notes[i + 1]);
-    if (!below_start && (newest || last_of_file)) {
+    // Truncations end above the high watermark: the note at or below it stays, and the one that will succeed it.
+    const bool at_watermark = (i == 0 || notes[i - 1].offset <= high_watermark) &&
+                              (i + 1 == notes.size() || notes[i + 1].offset > high_watermark);
+    if (!below_start && (newest || last_of_file || at_watermark)) {
       kept.push_back(notes[i]);
     } else if (notes[i].position == 0) {
       sweep = true;

@@ -131,6 +131,21 @@ TEST_CASE("A topic made anew has nothing of the old one, and the old one's files
         absl::StrCat("version: 0\ntopic_id: ", anew.topic.ToString()));
 }
 
+TEST_CASE("A truncation to the high watermark finds a note near it", "[journal]") {
+  Machine machine;
+  REQUIRE(machine.Start().ok());
+  REQUIRE(machine.Create(Key(0)).ok());
+  for (int64_t offset = 0; offset < 30; ++offset) {
+    REQUIRE(machine.Append(Key(0), MakeBatch(offset, 1, 1, 10), std::max<int64_t>(offset - 5, 0)).ok());
+    REQUIRE(
+        machine
+            .Call([&](auto done) { machine.journal->SaveNote(Key(0), Offset(offset + 1), "state", std::move(done)); })
+            .ok());
+  }
+  REQUIRE(machine.Truncate(Key(0), 24).ok());
+  CHECK(machine.Open(Key(0)).value().note_offset >= Offset(18));
+}
+
 TEST_CASE("The newest note at or below the end comes back with the log", "[journal]") {
   const bool settled = GENERATE(false, true);
   Machine machine;
