@@ -109,7 +109,8 @@ BatchFate CleanBatch(const wire::Batch& batch, absl::FunctionRef<bool(absl::stri
                                          [](const wire::RecordView& record) { return !record.value.has_value(); });
   std::optional<int64_t> horizon;
   if (has_tombstone && !batch.header.has_delete_horizon()) horizon = times.now_ms + times.delete_retention_ms;
-  if (dropped == 0 && !horizon.has_value()) return BatchFate::kAsItIs;
+  const bool is_portable = wire::IsPortable(static_cast<wire::Compression>(batch.header.codec()), batch.records());
+  if (dropped == 0 && !horizon.has_value() && is_portable) return BatchFate::kAsItIs;
   *out = Rebuild(batch.header, *records, horizon);
   return BatchFate::kChanged;
 }

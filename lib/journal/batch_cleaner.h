@@ -1,7 +1,8 @@
 // File: journal/batch_cleaner.h
 //
 // What compaction leaves of one batch (K-L41 to K-L45). Offsets never change: a batch keeps its base offset and its
-// last one, however many records it loses (K-L43). A batch that loses none stays byte for byte as it is.
+// last one, however many records it loses (K-L43). A batch that loses none stays byte for byte as it is,
+// unless Kafka's Java client can't read its compression.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_JOURNAL_BATCH_CLEANER_H_

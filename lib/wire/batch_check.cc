@@ -106,8 +106,10 @@ BatchError CheckRecords(const BatchHeader& header, absl::string_view records, co
 }
 
 BatchError FromUnpacking(const absl::Status& status) {
-  return Error(status.code() == absl::StatusCode::kResourceExhausted ? kMessageTooLarge : kInvalidRecord,
-               std::string(status.message()));
+  if (status.code() != absl::StatusCode::kResourceExhausted)
+    return Error(kInvalidRecord, std::string(status.message()));
+  return Error(kMessageTooLarge,
+               absl::StrCat(status.message(), " (max.decompressed.message.bytes, quorate.decompression.ratio.max)"));
 }
 
 }  // namespace
@@ -138,7 +140,8 @@ BatchError CheckBatch(const Batch& batch, const BatchRules& rules, int64_t now_m
   std::string unpacked;
   absl::string_view plain = batch.records();
   if (codec != Compression::kNone) {
-    const size_t max = UnpackedBytesMax(plain.size(), rules.max_decompressed_message_bytes);
+    const size_t max =
+        UnpackedBytesMax(plain.size(), rules.max_decompressed_message_bytes, rules.decompression_ratio_max);
     absl::StatusOr<std::string> result = Decompress(codec, plain, max);
     if (!result.ok()) return FromUnpacking(result.status());
     unpacked = *std::move(result);
@@ -155,9 +158,10 @@ BatchError CheckBatch(const Batch& batch, const BatchRules& rules, int64_t now_m
       static_cast<int16_t>((header.attributes & ~kLogAppendTimeBit) | (rules.log_append_time ? kLogAppendTimeBit : 0));
   header.max_timestamp = rules.log_append_time ? now_ms : findings.max_timestamp;
   const Compression wanted = rules.compression.value_or(codec);
-  if (wanted != codec) {
+  const bool recompress = wanted != codec || !IsPortable(codec, batch.records());
+  if (recompress) {
     header.attributes = static_cast<int16_t>((header.attributes & ~kCompressionBits) | static_cast<int16_t>(wanted));
-    accepted->repacked = std::make_shared<const std::string>(Compress(wanted, plain));
+    accepted->repacked = std::make_shared<const std::string>(Compress(wanted, plain, rules.levels));
     accepted->records = *accepted->repacked;
     header.batch_length = static_cast<int32_t>(kBatchHeaderBytes - kBatchLengthEnd + accepted->records.size());
     if (header.size() > static_cast<size_t>(rules.max_message_bytes)) {
@@ -165,8 +169,8 @@ BatchError CheckBatch(const Batch& batch, const BatchRules& rules, int64_t now_m
                                                   ", max.message.bytes is ", rules.max_message_bytes));
     }
   }
-  accepted->as_sent = wanted == codec && header.attributes == batch.header.attributes &&
-                      header.max_timestamp == batch.header.max_timestamp;
+  accepted->as_sent =
+      !recompress && header.attributes == batch.header.attributes && header.max_timestamp == batch.header.max_timestamp;
   if (!accepted->as_sent) header.crc = CrcOf(header, accepted->records);
   // The other side of the checks above: what is stored is as long as it says, and has an offset for each record.
   QUORATE_INVARIANT(header.size() == kBatchHeaderBytes + accepted->records.size(), "says=", header.size(),

@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
+#include "wire/compression.h"
 #include "wire/errors.h"
 #include "wire/record_batch.h"
 
@@ -36,6 +37,8 @@ struct BatchRules {
   int64_t timestamp_before_max_ms = std::numeric_limits<int64_t>::max();
   int64_t timestamp_after_max_ms = 3'600'000;
   bool needs_keys = false;  // the topic is compacted
+  CompressionLevels levels = {};
+  int32_t decompression_ratio_max = kDecompressionRatioDefault;
 };
 
 struct BatchError {

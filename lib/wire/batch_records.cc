@@ -13,10 +13,27 @@ absl::StatusOr<absl::string_view> UnpackRecords(const Batch& batch, std::string*
   const auto codec = static_cast<Compression>(batch.header.codec());
   const absl::string_view packed = batch.records();
   if (codec == Compression::kNone) return packed;
-  absl::StatusOr<std::string> records = Decompress(codec, packed, UnpackedBytesMax(packed.size(), INT64_MAX));
+  // A stored batch has passed the limits of its time, which may have been higher than today's.
+  absl::StatusOr<std::string> records = Decompress(codec, packed, INT32_MAX);
   if (!records.ok()) return records.status();
   *memory = *std::move(records);
   return absl::string_view(*memory);
+}
+
+std::optional<std::string> MakePortable(const Batch& batch) {
+  const auto codec = static_cast<Compression>(batch.header.codec());
+  // A damaged batch must not get a right CRC.
+  if (IsPortable(codec, batch.records()) || !HasRightCrc(batch.bytes)) return std::nullopt;
+  std::string memory;
+  const absl::StatusOr<absl::string_view> plain = UnpackRecords(batch, &memory);
+  if (!plain.ok()) return std::nullopt;
+  const std::string records = Compress(codec, *plain);
+  BatchHeader header = batch.header;
+  header.batch_length = static_cast<int32_t>(kBatchHeaderBytes - kBatchLengthEnd + records.size());
+  header.crc = CrcOf(header, records);
+  std::string bytes(kBatchHeaderBytes, '\0');
+  WriteBatchHeader(header, bytes.data());
+  return bytes + records;
 }
 
 std::optional<bool> CommitsTransaction(const Batch& control) {

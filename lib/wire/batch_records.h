@@ -23,6 +23,9 @@ namespace quorate::wire {
 // As a RecordReader takes them. They lie in the batch, or in `*memory` if they were packed; else that stays empty.
 absl::StatusOr<absl::string_view> UnpackRecords(const Batch& batch, std::string* memory);
 
+// The batch compressed anew, if Kafka's Java client can't read it (IsPortable). None: it can, or the batch is damaged.
+std::optional<std::string> MakePortable(const Batch& batch);
+
 // How a control batch ends its producer's transaction: true commits it, false aborts it (K-T1). None: it says something
 // else.
 std::optional<bool> CommitsTransaction(const Batch& control);

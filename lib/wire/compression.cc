@@ -1,6 +1,7 @@
 #include "wire/compression.h"
 
 #include <lz4frame.h>
+#include <lz4hc.h>
 #include <snappy.h>
 #include <zlib.h>
 #include <zstd.h>
@@ -11,6 +12,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/little_endian.h"
 #include "wire/big_endian.h"
 
 namespace quorate::wire {
@@ -72,9 +74,9 @@ absl::StatusOr<std::string> GzipUnpack(absl::string_view packed, size_t max) {
   }
 }
 
-std::string GzipPack(absl::string_view bytes) {
+std::string GzipPack(absl::string_view bytes, int level) {
   z_stream stream{};
-  deflateInit2(&stream, Z_DEFAULT_COMPRESSION, Z_DEFLATED, kGzipWindow, 8, Z_DEFAULT_STRATEGY);
+  deflateInit2(&stream, level, Z_DEFLATED, kGzipWindow, 8, Z_DEFAULT_STRATEGY);
   std::string packed(deflateBound(&stream, bytes.size()), '\0');
   stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(bytes.data()));
   stream.avail_in = static_cast<uInt>(bytes.size());
@@ -152,10 +154,42 @@ absl::StatusOr<std::string> Lz4Unpack(absl::string_view packed, size_t max) {
   }
 }
 
-std::string Lz4Pack(absl::string_view bytes) {
-  std::string packed(LZ4F_compressFrameBound(bytes.size(), nullptr), '\0');
-  packed.resize(LZ4F_compressFrame(packed.data(), packed.size(), bytes.data(), bytes.size(), nullptr));
+std::string Lz4Pack(absl::string_view bytes, int level) {
+  LZ4F_preferences_t preferences{};
+  preferences.frameInfo.blockMode = LZ4F_blockIndependent;
+  // As in Kafka, the default level means the fast compressor, and any other one the high-compression one.
+  preferences.compressionLevel = level == CompressionLevels().lz4 ? 0 : std::max(level, LZ4HC_CLEVEL_MIN);
+  std::string packed(LZ4F_compressFrameBound(bytes.size(), &preferences), '\0');
+  packed.resize(LZ4F_compressFrame(packed.data(), packed.size(), bytes.data(), bytes.size(), &preferences));
   return packed;
+}
+
+// The flags of an LZ4 frame, in its fifth byte.
+constexpr uint8_t kLz4Dictionary = 0x01;
+constexpr uint8_t kLz4ContentChecksum = 0x04;
+constexpr uint8_t kLz4ContentSize = 0x08;
+constexpr uint8_t kLz4BlockChecksums = 0x10;
+constexpr uint8_t kLz4IndependentBlocks = 0x20;
+
+// Java stops at the first block without bytes, and ignores all that follows it.
+bool IsPortableLz4(absl::string_view packed) {
+  if (!HasPortableLz4Prefix(packed)) return false;
+  const auto flags = static_cast<uint8_t>(packed[kLz4PrefixBytes - 1]);
+  const auto bytes_if = [flags](uint8_t flag, size_t bytes) { return (flags & flag) != 0 ? bytes : 0; };
+  size_t at = LZ4F_HEADER_SIZE_MIN + bytes_if(kLz4ContentSize, sizeof(uint64_t));
+  while (at + sizeof(uint32_t) <= packed.size()) {
+    const uint32_t length = ReadLittleEndian<uint32_t>(packed.data() + at) & INT32_MAX;
+    at += sizeof(uint32_t);
+    if (length == 0) return at + bytes_if(kLz4ContentChecksum, sizeof(uint32_t)) == packed.size();
+    at += length + bytes_if(kLz4BlockChecksums, sizeof(uint32_t));
+  }
+  return false;
+}
+
+// Java refuses its own framing with a version below 1.
+bool IsPortableSnappy(absl::string_view packed) {
+  if (packed.size() < kSnappyFrameHeader || packed.substr(0, kSnappyMagic.size()) != kSnappyMagic) return true;
+  return ReadBigEndian<int32_t>(packed.data() + kSnappyMagic.size()) >= 1;
 }
 
 absl::StatusOr<std::string> ZstdUnpack(absl::string_view packed, size_t max) {
@@ -174,18 +208,18 @@ absl::StatusOr<std::string> ZstdUnpack(absl::string_view packed, size_t max) {
   }
 }
 
-std::string ZstdPack(absl::string_view bytes) {
+std::string ZstdPack(absl::string_view bytes, int level) {
   std::string packed(ZSTD_compressBound(bytes.size()), '\0');
-  packed.resize(ZSTD_compress(packed.data(), packed.size(), bytes.data(), bytes.size(), ZSTD_CLEVEL_DEFAULT));
+  packed.resize(ZSTD_compress(packed.data(), packed.size(), bytes.data(), bytes.size(), level));
   return packed;
 }
 
 }  // namespace
 
-size_t UnpackedBytesMax(size_t packed, int64_t configured_max) {
+size_t UnpackedBytesMax(size_t packed, int64_t configured_max, int32_t ratio_max) {
   constexpr size_t kAlways = size_t{16} << 20;
-  constexpr size_t kRatio = 200;
-  return std::min(static_cast<size_t>(std::max<int64_t>(configured_max, 0)), std::max(kAlways, packed * kRatio));
+  return std::min(static_cast<size_t>(std::max<int64_t>(configured_max, 0)),
+                  std::max(kAlways, packed * static_cast<size_t>(ratio_max)));
 }
 
 absl::StatusOr<std::string> Decompress(Compression compression, absl::string_view packed, size_t max) {
@@ -204,18 +238,29 @@ absl::StatusOr<std::string> Decompress(Compression compression, absl::string_vie
   return absl::InvalidArgumentError("an unknown codec");
 }
 
-std::string Compress(Compression compression, absl::string_view bytes) {
+bool HasPortableLz4Prefix(absl::string_view packed) {
+  constexpr absl::string_view kMagic = "\x04\x22\x4d\x18";
+  if (packed.size() < kLz4PrefixBytes || packed.substr(0, kMagic.size()) != kMagic) return false;
+  return (packed[kMagic.size()] & (kLz4IndependentBlocks | kLz4Dictionary)) == kLz4IndependentBlocks;
+}
+
+bool IsPortable(Compression compression, absl::string_view packed) {
+  if (compression == Compression::kLz4) return IsPortableLz4(packed);
+  return compression != Compression::kSnappy || IsPortableSnappy(packed);
+}
+
+std::string Compress(Compression compression, absl::string_view bytes, const CompressionLevels& levels) {
   switch (compression) {
     case Compression::kNone:
       return std::string(bytes);
     case Compression::kGzip:
-      return GzipPack(bytes);
+      return GzipPack(bytes, levels.gzip);
     case Compression::kSnappy:
       return SnappyPack(bytes);
     case Compression::kLz4:
-      return Lz4Pack(bytes);
+      return Lz4Pack(bytes, levels.lz4);
     case Compression::kZstd:
-      return ZstdPack(bytes);
+      return ZstdPack(bytes, levels.zstd);
   }
   return std::string(bytes);
 }

@@ -18,15 +18,32 @@
 
 namespace quorate::wire {
 
-// What `packed` bytes may unpack to: max.decompressed.message.bytes, whose default is no limit at all, or less. Text
-// packs to a tenth, and logs that repeat themselves to a hundredth; beyond that somebody is after the memory.
-size_t UnpackedBytesMax(size_t packed, int64_t configured_max);
+inline constexpr int32_t kDecompressionRatioDefault = 200;
+
+// What `packed` bytes may unpack to: `ratio_max` times as many, or 16 MiB if that is more, and never more than
+// `configured_max`. Text packs to a tenth, and logs that repeat themselves to a hundredth.
+size_t UnpackedBytesMax(size_t packed, int64_t configured_max, int32_t ratio_max = kDecompressionRatioDefault);
 
 // kResourceExhausted when more than `max` bytes come out; kInvalidArgument when the data are no such block, or when
 // something is left behind them. kNone gives the bytes themselves.
 absl::StatusOr<std::string> Decompress(Compression compression, absl::string_view packed, size_t max);
 
-std::string Compress(Compression compression, absl::string_view bytes);
+// compression.*.level, with Kafka's defaults.
+struct CompressionLevels {
+  int32_t gzip = -1;
+  int32_t lz4 = 9;
+  int32_t zstd = 3;
+};
+
+// Every Kafka client can read the result.
+std::string Compress(Compression compression, absl::string_view bytes, const CompressionLevels& levels = {});
+
+// Whether Kafka's Java client can read `packed`, which Decompress can. Of LZ4 it reads only a single frame of
+// independent blocks.
+bool IsPortable(Compression compression, absl::string_view packed);
+// The part of that check which needs only the first kLz4PrefixBytes of an LZ4 frame.
+inline constexpr size_t kLz4PrefixBytes = 5;
+bool HasPortableLz4Prefix(absl::string_view packed);
 
 }  // namespace quorate::wire
 

@@ -4,6 +4,7 @@
 #include "clients/clients.h"
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -77,6 +78,29 @@ TEST_CASE("Kafka's Java client writes records and reads them back in order", "[c
   INFO(output.text);
   CHECK(output.exit_code == 0);
   CHECK(output.text.find("ok: 500 records") != std::string::npos);
+}
+
+TEST_CASE("Kafka's Java client reads large batches that the broker compressed with each codec", "[clients]") {
+  if (!Have("Kafka's Java client", {"/bin/sh", "-c", "java -version && ls " JAVA_LIBRARIES "/kafka-clients-*.jar"}))
+    return;
+  Cluster& cluster = ThreeNodes();
+  REQUIRE(cluster.WaitUntilInService({1, 2, 3}));
+  std::vector<std::string> arguments = {CLIENTS_DIR "/java/LargeBatches.java", ServersOf(cluster)};
+  const std::pair<const char*, const char*> levels[] = {{"gzip", "1"},       {"gzip", "9"}, {"snappy", ""},
+                                                        {"lz4", "1"},        {"lz4", "9"},  {"lz4", "17"},
+                                                        {"zstd", "-131072"}, {"zstd", "22"}};
+  for (const auto& [codec, level] : levels) {
+    NewTopic topic{.name = absl::StrCat("large-", codec, level), .partitions = 1, .replication_factor = 3};
+    topic.configs["compression.type"] = codec;
+    if (*level != '\0') topic.configs[absl::StrCat("compression.", codec, ".level")] = level;
+    REQUIRE(cluster.Create(topic, {1, 2, 3}).ok());
+    REQUIRE(cluster.WaitUntilKnown(topic.name, {1, 2, 3}));
+    arguments.push_back(topic.name);
+  }
+  const CommandOutput output = RunCommand(Java(arguments), kClientPatience);
+  INFO(output.text);
+  CHECK(output.exit_code == 0);
+  CHECK(output.text.find("ok: 8 topics") != std::string::npos);
 }
 
 TEST_CASE("The first record of a partition doesn't wait for the fetches that its followers have parked", "[clients]") {
