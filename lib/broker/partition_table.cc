@@ -46,6 +46,8 @@ std::shared_ptr<const TopicRules> TopicRules::Make(const partition::Settings& se
   rules->batch.max_decompressed_message_bytes = settings.max_decompressed_message_bytes;
   if (settings.compression.has_value())
     rules->batch.compression = static_cast<wire::Compression>(*settings.compression);
+  rules->batch.levels = {settings.gzip_level, settings.lz4_level, settings.zstd_level};
+  rules->batch.decompression_ratio_max = settings.decompression_ratio_max;
   rules->batch.log_append_time = settings.log_append_time;
   rules->batch.timestamp_before_max_ms = ToMs(settings.timestamp_before_max);
   rules->batch.timestamp_after_max_ms = ToMs(settings.timestamp_after_max);

@@ -118,7 +118,11 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
   std::optional<std::vector<Piece>> pieces =
       owner->context().journal->ReadTail(place_->host->key(), from, budget.bytes);
   if (!pieces.has_value()) return ReadFromDisk(owner, budget, plan.limit);
-  if (plan.limit < replica.end()) CutAt(plan.limit, &*pieces);
+  if (terms.follower == kNoNode) {
+    CutForConsumer(plan.limit, &*pieces);
+  } else if (plan.limit < replica.end()) {
+    CutAt(plan.limit, &*pieces);
+  }
   TakePieces(budget, *std::move(pieces));
   if (bytes == 0 && !has_more) WaitHere(owner, plan);
   owner->OnEntryRead();
@@ -138,12 +142,13 @@ void ReadEntry::TakePieces(Budget budget, std::vector<Piece> pieces) {
 void ReadEntry::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit) {
   owner->context().journal->Read(
       place_->host->key(), Offset(asked.fetch_offset), budget.bytes,
-      [self = shared_from_this(), owner, budget, limit](absl::StatusOr<std::vector<Piece>> pieces) {
+      [self = shared_from_this(), owner, budget, limit,
+       is_follower = owner->terms().follower != kNoNode](absl::StatusOr<std::vector<Piece>> pieces) {
         if (!pieces.ok()) {
           self->result = Failure(self->asked.partition, ErrorOf(pieces.status()));
           return owner->OnEntryRead();
         }
-        CutAt(limit, &*pieces);
+        is_follower ? CutAt(limit, &*pieces) : CutForConsumer(limit, &*pieces);
         if (!pieces->empty()) {
           self->TakePieces(budget, *std::move(pieces));
           return owner->OnEntryRead();

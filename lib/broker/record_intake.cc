@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/container/inlined_vector.h"
+#include "absl/hash/hash.h"
 #include "broker/leader_hints.h"
 #include "broker/replicas_log.h"
 #include "metadata/version_gate.h"
@@ -120,6 +121,11 @@ void RecordIntake::Part::Finish(int16_t error, Offset base) {
     slot->record_errors.clear();
     slot->error_message.reset();
   }
+  if (error == wire::kPolicyViolation) {
+    slot->error_message =
+        "the partition has as many idempotent producers as quorate.partition.producers.max allows; reuse producers, "
+        "or lower producer.id.expiration.ms";
+  }
   slot->error_code = error;
   slot->base_offset = base.value();
   slot->log_start_offset = TellsLogStart(error) ? found.host->log_start().value() : -1;
@@ -131,7 +137,9 @@ void RecordIntake::Produce(const CallContext& context, int16_t version, ProduceR
                            std::shared_ptr<const void> frame, Answer<ProduceResponse> answer) {
   const Instant now = context_->clock->Now();
   const Instant deadline = std::min(context.deadline, now + absl::Milliseconds(std::max(request.timeout_ms, 0)));
-  Call call{context.listener, deadline, version, std::move(request), std::move(frame), std::move(answer)};
+  const Instant flush_deadline = std::min(context.deadline, now + context_->options.request_timeout);
+  Call call{context.listener,   deadline,         flush_deadline,   version,
+            std::move(request), std::move(frame), std::move(answer)};
   if (!holds_.load(std::memory_order_acquire) && context_->journal->HasRoom()) return Take(std::move(call));
   {
     std::lock_guard<std::mutex> lock(mutex_);
@@ -193,7 +201,7 @@ void RecordIntake::Take(Call call) {
       part->slot->index = index;
       part->found = call.version >= kProduceVersionWithTopicIds ? table_->Find(TopicId(topic.topic_id), index)
                                                                 : table_->Find(topic.name, index);
-      TakeBatch(call, pending, part, topic.partition_data[p].records);
+      TakeBatch(call, pending, part, topic, topic.partition_data[p].records);
     }
     out.name = std::move(topic.name);
     out.topic_id = topic.topic_id;
@@ -203,20 +211,31 @@ void RecordIntake::Take(Call call) {
 }
 
 void RecordIntake::TakeBatch(const Call& call, const std::shared_ptr<Pending>& pending, Part* part,
-                             std::optional<absl::string_view> records) {
+                             const ProduceRequest::TopicProduceData& topic, std::optional<absl::string_view> records) {
   Slot* slot = part->slot;
-  if (part->found.error != 0) return Refuse({part->found.error, "", {}}, slot);
+  const auto place = [&] { return absl::HashOf(topic.name, topic.topic_id, slot->index); };
+  const auto refuse_for_now = [&](int16_t error) {
+    wire::Batch batch;
+    if (wire::TakeProducedBatch(records, call.version, &batch).ok()) {
+      refused_.Add(context_->clock->Now(), place(), batch.header);
+    }
+    Refuse({error, "", {}}, slot);
+  };
+  if (part->found.error != 0) return refuse_for_now(part->found.error);
   if (!table_->takes_records()) return Refuse(TooEarly(*table_->image()), slot);
   const TopicRules& rules = *part->found.rules;
   wire::Batch sent;
   if (wire::BatchError error = CheckRequest(call.request, call.version, rules, records, &sent); !error.ok()) {
     return Refuse(std::move(error), slot);
   }
-  if (part->found.host == nullptr) return Refuse({wire::kNotLeaderOrFollower, "", {}}, slot);
+  if (part->found.host == nullptr) return refuse_for_now(wire::kNotLeaderOrFollower);
   wire::AcceptedBatch accepted;
   partition::Write write;
   write.acks = call.request.acks;
   write.deadline = call.deadline;
+  write.flush_deadline = call.flush_deadline;
+  write.follows_refusal = refused_.active() && refused_.HasPredecessor(context_->clock->Now(), place(), sent.header);
+  write.producers_max = static_cast<size_t>(rules.settings.producers_max);
   write.wall_ms = context_->WallMs();
   wire::BatchError error = wire::CheckBatch(sent, rules.batch, write.wall_ms, &accepted);
   if (error.ok() && static_cast<int64_t>(accepted.header.size()) > rules.settings.segment_bytes) {

@@ -19,6 +19,7 @@
 #include <utility>
 
 #include "broker/partition_table.h"
+#include "broker/refused_batches.h"
 #include "broker/replicas.h"
 #include "wire/messages/produce.h"
 
@@ -39,6 +40,7 @@ class RecordIntake : public std::enable_shared_from_this<RecordIntake> {
   struct Call {
     std::string listener;
     Instant deadline;
+    Instant flush_deadline;  // as partition::Write
     int16_t version = 0;
     wire::ProduceRequest request;
     std::shared_ptr<const void> frame;
@@ -50,10 +52,11 @@ class RecordIntake : public std::enable_shared_from_this<RecordIntake> {
   void Take(Call call);
   void TakeHeld();
   void TakeBatch(const Call& call, const std::shared_ptr<Pending>& pending, Part* part,
-                 std::optional<absl::string_view> records);
+                 const wire::ProduceRequest::TopicProduceData& topic, std::optional<absl::string_view> records);
 
   const std::shared_ptr<HostContext> context_;
   const std::shared_ptr<PartitionTable> table_;
+  RefusedBatches refused_;
 
   std::atomic<bool> holds_{false};  // there is something in held_, or on its way from there; written with the lock held
   std::mutex mutex_;                // guards what follows

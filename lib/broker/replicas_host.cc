@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
 #include "broker/replicas_log.h"
-#include "journal/catalog.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 
@@ -14,7 +13,6 @@ namespace quorate::broker {
 namespace {
 
 constexpr size_t kWaitingToOpenMax = 10'000;
-constexpr size_t kNoteEveryBytes = 1 << 20;
 
 }  // namespace
 
@@ -146,6 +144,7 @@ void PartitionHost::CarryOutChange(const partition::LogChange& change) {
                           }));
       return;
     case Kind::kRaiseStart:
+      if (to_store_.empty()) snapshots_.Flush(replica_);
       journal->RaiseStart(key(), offset, written([clock, offset](Replica& r, Effects* out) {
                             r.OnStartDurable(clock->Now(), offset, out);
                           }));
@@ -234,18 +233,7 @@ void PartitionHost::StoreNow() {
       replica.OnDurable(clock->Now(), end, out);
     });
   });
-  MaybeSaveNote(size);
-}
-
-// So that a start needn't read more than about a MiB of each log. A large table is written more rarely.
-void PartitionHost::MaybeSaveNote(size_t appended) {
-  bytes_since_note_ += appended;
-  if (bytes_since_note_ < std::max(kNoteEveryBytes, 8 * note_bytes_) || replica_.producers().size() == 0) return;
-  bytes_since_note_ = 0;
-  std::string note = replica_.producers().Encode();
-  note_bytes_ = note.size();
-  if (note.size() > journal::kNoteBytesMax) return;
-  context_->journal->SaveNote(key(), replica_.end(), std::move(note), [](const absl::Status& /*status*/) {});
+  snapshots_.OnAppended(replica_, size);
 }
 
 // ---- Waiting ----
@@ -278,6 +266,7 @@ void PartitionHost::Close(int16_t error, bool remove) {
   Enter([this, error, remove] {
     if (!closed_) {
       closed_ = true;
+      if (!remove) snapshots_.Flush(replica_);
       replica_.Close(error, &effects_);
       CarryOut();
       for (Action& action : std::exchange(waiting_to_open_, {})) Run(std::move(action));
@@ -299,43 +288,13 @@ void PartitionHost::OpenLog() {
   ReadLog();
 }
 
-// The journal's state of the log, and from the batches behind its note what else is known of producers.
 void PartitionHost::ReadLog() {
-  context_->journal->Open(
-      key(), [self = shared_from_this(), life = life_](absl::StatusOr<journal::PartitionState> state) {
-        const auto report = [self, life](absl::StatusOr<partition::StoredLog> log) {
-          self->Enter([&host = *self, life, log = std::move(log)]() mutable {
-            if (life == host.life_) host.OnLogRead(std::move(log));
-          });
-        };
-        if (!state.ok()) return report(state.status());
-        auto log = std::make_shared<partition::StoredLog>();
-        log->start = state->start;
-        log->high_watermark = state->high_watermark;
-        log->end = state->end;
-        std::vector<partition::EpochStart> epochs;
-        for (const journal::EpochStart& entry : state->epochs) epochs.push_back({entry.epoch.value(), entry.start});
-        log->epochs = partition::EpochList(std::move(epochs));
-        Offset from = state->start;
-        if (state->note_offset != kNoOffset) {
-          absl::StatusOr<partition::Producers> producers = partition::Producers::Decode(state->note);
-          if (producers.ok()) {
-            log->producers = *std::move(producers);
-            from = std::max(from, state->note_offset);
-          }
-        }
-        const int64_t now_ms = self->context_->WallMs();
-        WalkLog(
-            self->context_->journal, self->key(), from, log->end,
-            [log, from, now_ms](const wire::BatchHeader& header, const PieceWalk& walk) {
-              if (Offset(header.base_offset) >= from) log->producers.Observe(ToInfo(header, walk), now_ms);
-              return true;
-            },
-            [log, report](const absl::Status& status) {
-              if (!status.ok()) return report(status);
-              report(std::move(*log));
-            });
-      });
+  ReadStoredLog(context_->journal, key(), context_->WallMs(),
+                [self = shared_from_this(), life = life_](absl::StatusOr<partition::StoredLog> log) {
+                  self->Enter([&host = *self, life, log = std::move(log)]() mutable {
+                    if (life == host.life_) host.OnLogRead(std::move(log));
+                  });
+                });
 }
 
 void PartitionHost::OnLogRead(absl::StatusOr<partition::StoredLog> log) {
@@ -344,7 +303,9 @@ void PartitionHost::OnLogRead(absl::StatusOr<partition::StoredLog> log) {
   QUORATE_INVARIANT(state_ == State::kOpening, "end=", log->end.value());
   state_ = State::kOpen;
   told_watermark_ = log->high_watermark;
+  const uint64_t replayed_bytes = log->replayed_bytes;
   replica_.OnOpened(context_->clock->Now(), *std::move(log), &effects_);
+  snapshots_.OnOpened(replica_, replayed_bytes);
   CarryOut();
   for (Action& action : std::exchange(waiting_to_open_, {})) Run(std::move(action));
 }

@@ -25,6 +25,7 @@
 #include "absl/functional/any_invocable.h"
 #include "base/invariant.h"
 #include "base/strand.h"
+#include "broker/producer_snapshots.h"
 #include "broker/replicas.h"
 #include "journal/journal.h"
 #include "partition/replica.h"
@@ -168,7 +169,6 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   void OnLogRead(absl::StatusOr<partition::StoredLog> log);
   void OnWritten(absl::Status status, uint64_t life, Action then);
   void Fail(const absl::Status& why);
-  void MaybeSaveNote(size_t appended);
 
   const std::shared_ptr<HostContext> context_;
   const PartitionId id_;
@@ -192,8 +192,7 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   Instant timer_at_ = Instant::Infinite();
   Offset told_watermark_;  // to the journal
   std::atomic<int64_t> log_start_{0};
-  size_t bytes_since_note_ = 0;
-  size_t note_bytes_ = 0;
+  ProducerSnapshots snapshots_{context_->journal, key()};
 };
 
 }  // namespace quorate::broker

@@ -7,6 +7,7 @@
 #include "base/invariant.h"
 #include "quorate/status.h"
 #include "wire/batch_records.h"
+#include "wire/compression.h"
 
 namespace quorate::broker {
 namespace {
@@ -19,6 +20,19 @@ absl::Status ReadPiece(const Piece& piece, uint64_t at, size_t length, std::stri
     return absl::OkStatus();
   }
   return piece.file->ReadAt(piece.position + at, length, out);
+}
+
+// Replaces the pieces by one in memory, in which every batch is portable. Leaves them if they can't be read.
+void RecompressPieces(std::vector<Piece>* pieces) {
+  auto all = std::make_shared<std::string>();
+  PieceWalk walk(*pieces);
+  wire::BatchHeader header;
+  std::string bytes;
+  while (walk.Next(&header)) {
+    if (!walk.ReadBatch(&bytes).ok() || bytes.size() != header.size()) return;
+    all->append(wire::MakePortable({header, bytes}).value_or(bytes));
+  }
+  if (!all->empty()) *pieces = {Piece{all, *all}};
 }
 
 // What WalkLog keeps between its steps.
@@ -61,15 +75,13 @@ bool PieceWalk::Next(wire::BatchHeader* header) {
   if (piece_ == pieces_.size()) return false;
   const Piece& piece = pieces_[piece_];
   if (piece.size() - next_ < wire::kBatchHeaderBytes) return false;
+  const size_t wanted = std::min<uint64_t>(wire::kBatchHeaderBytes + wire::kLz4PrefixBytes, piece.size() - next_);
   std::string bytes;
-  if (piece.file == nullptr) {
-    *header = wire::ReadBatchHeader(piece.memory.data() + next_);
-  } else {
-    if (!ReadPiece(piece, next_, wire::kBatchHeaderBytes, &bytes).ok() || bytes.size() < wire::kBatchHeaderBytes) {
-      return false;
-    }
-    *header = wire::ReadBatchHeader(bytes.data());
-  }
+  if (piece.file != nullptr && (!ReadPiece(piece, next_, wanted, &bytes).ok() || bytes.size() < wanted)) return false;
+  const absl::string_view head = piece.file == nullptr ? piece.memory.substr(next_, wanted) : absl::string_view(bytes);
+  *header = wire::ReadBatchHeader(head.data());
+  is_linked_lz4_ = header->codec() == static_cast<int8_t>(wire::Compression::kLz4) &&
+                   !wire::HasPortableLz4Prefix(head.substr(wire::kBatchHeaderBytes));
   if (header->batch_length < 0 || header->size() < wire::kBatchHeaderBytes || header->size() > piece.size() - next_) {
     return false;
   }
@@ -108,6 +120,7 @@ partition::BatchInfo ToInfo(const wire::BatchHeader& header) {
   info.producer_epoch = header.producer_epoch;
   info.first_sequence = header.base_sequence;
   info.transactional = header.is_transactional();
+  info.max_timestamp = header.max_timestamp;
   return info;
 }
 
@@ -126,6 +139,20 @@ void CutAt(Offset limit, std::vector<Piece>* pieces) {
   while (walk.Next(&header)) {
     if (Offset(header.base_offset) >= limit) return PieceWalk::CutBefore(walk, pieces);
   }
+}
+
+void CutForConsumer(Offset limit, std::vector<Piece>* pieces) {
+  PieceWalk walk(*pieces);
+  wire::BatchHeader header;
+  bool recompress = false;
+  while (walk.Next(&header)) {
+    if (Offset(header.base_offset) >= limit) {
+      PieceWalk::CutBefore(walk, pieces);
+      break;
+    }
+    recompress = recompress || walk.is_linked_lz4();
+  }
+  if (recompress) RecompressPieces(pieces);
 }
 
 void WalkLog(journal::Journal* journal, journal::PartitionKey key, Offset from, Offset to, Visitor visit,

@@ -28,6 +28,8 @@ class PieceWalk {
   bool Next(wire::BatchHeader* header);
   // All of the batch that Next gave last.
   absl::Status ReadBatch(std::string* bytes) const;
+  // Whether the batch that Next gave last is an LZ4 frame that Kafka's Java client refuses.
+  [[nodiscard]] bool is_linked_lz4() const { return is_linked_lz4_; }
   // Cuts the pieces before the batch that Next gave last.
   static void CutBefore(const PieceWalk& at, std::vector<Piece>* pieces);
 
@@ -38,6 +40,7 @@ class PieceWalk {
   size_t in_piece_ = 0;  // of the last batch
   uint64_t position_ = 0;
   uint64_t size_ = 0;
+  bool is_linked_lz4_ = false;
 };
 
 partition::BatchInfo ToInfo(const wire::BatchHeader& header);
@@ -46,6 +49,9 @@ partition::BatchInfo ToInfo(const wire::BatchHeader& header, const PieceWalk& wa
 
 // Whole batches that begin below `limit`.
 void CutAt(Offset limit, std::vector<Piece>* pieces);
+// The same for a consumer. Logs of release 0.2.0 may hold LZ4 frames that Kafka's Java client refuses; those are
+// compressed anew, so the result may be a little larger or smaller.
+void CutForConsumer(Offset limit, std::vector<Piece>* pieces);
 
 // Calls `visit` for each batch that ends above `from` and begins below `to`, until it returns false. Then `done`.
 using Visitor = absl::AnyInvocable<bool(const wire::BatchHeader& header, const PieceWalk& walk)>;

@@ -63,8 +63,10 @@ void Upkeep::LookAt(const journal::KnownPartition& known, const partition::Setti
 
 void Upkeep::ForgetProducers(PartitionHost* host, const partition::Settings& settings) {
   host->Tell(
-      [now_ms = context_->WallMs(), after_ms = absl::ToInt64Milliseconds(ProducerExpiration(settings))](
-          partition::Replica& replica, partition::Effects* /*out*/) { replica.producers().Expire(now_ms, after_ms); });
+      [now_ms = context_->WallMs(), after_ms = absl::ToInt64Milliseconds(ProducerExpiration(settings)),
+       max = static_cast<size_t>(settings.producers_max)](partition::Replica& replica, partition::Effects* /*out*/) {
+        replica.producers().Expire(now_ms, after_ms, max);
+      });
 }
 
 void Upkeep::Retain(const journal::PartitionKey& key, const partition::Settings& settings) {

@@ -132,6 +132,10 @@ constexpr Key kBrokerRows[] = {
     Int("replica.fetch.backoff.ms", "1000", AtLeast(0), "A follower's pause after a failed fetch."),
     ClusterWide(Int("producer.id.expiration.ms", "86400000", AtLeast(1),
                     "How long a partition remembers an idempotent producer that is silent.")),
+    ClusterWide(Int("quorate.partition.producers.max", "50000", Bounds{1, 50'000},
+                    "The idempotent producers that a partition remembers; further ones are refused.")),
+    ClusterWide(Int("quorate.decompression.ratio.max", "200", AtLeast(1),
+                    "A batch may decompress to so many times its size, or to 16 MiB if that is more.")),
 
     // ---- Groups ----
     Int("offsets.topic.num.partitions", "50", Bounds{1, limits::kPartitionsPerTopicMax},

@@ -185,7 +185,7 @@ absl::Status Import::CopyAndAdopt() {
   // Idempotent producers that were at work a moment ago may go on here.
   producers.Expire(absl::ToUnixMillis(SystemClock()->WallNow()),
                    absl::ToInt64Milliseconds(options_.broker.producer_id_expiration));
-  const std::string note = producers.Encode();
+  const std::string note = producers.Encode(journal::kNoteBytesMax);
   if (note.size() <= journal::kNoteBytesMax) {  // without a longer one the first use reads the log instead
     status = Wait([&](auto done) { journal->SaveNote(key_, copy->end, note, std::move(done)); });
     if (!status.ok()) return status;

@@ -28,6 +28,18 @@ std::optional<absl::Duration> TimeSetSince(absl::string_view key, std::initializ
   return std::nullopt;
 }
 
+// A broker's key that has a default, from the first layer that sets it.
+int32_t BrokerInt(absl::string_view name, std::initializer_list<const config::Values*> layers) {
+  const config::Key& key = *config::FindKey(config::Resource::kBroker, name);
+  for (const config::Values* values : layers) {
+    const auto set = values->find(name);
+    if (set == values->end()) continue;
+    const absl::StatusOr<int64_t> number = config::ParseNumber(key, set->second);
+    if (number.ok()) return static_cast<int32_t>(*number);
+  }
+  return static_cast<int32_t>(config::ParseNumber(key, key.value.value_or("")).value_or(0));
+}
+
 }  // namespace
 
 partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo& topic, NodeId broker,
@@ -45,6 +57,9 @@ partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo&
   settings.max_decompressed_message_bytes = now.max_decompressed_message_bytes;
   if (now.compression != config::CompressionType::kProducer)
     settings.compression = static_cast<int8_t>(now.compression);
+  settings.gzip_level = now.compression_gzip_level;
+  settings.lz4_level = now.compression_lz4_level;
+  settings.zstd_level = now.compression_zstd_level;
   settings.log_append_time = now.log_append_time;
   settings.timestamp_before_max = Millis(now.message_timestamp_before_max_ms);
   settings.timestamp_after_max = Millis(now.message_timestamp_after_max_ms);
@@ -65,6 +80,11 @@ partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo&
   };
   settings.producer_id_expiration = time_set_since("producer.id.expiration.ms");
   settings.compaction_interval = time_set_since("log.cleaner.backoff.ms");
+  const auto broker_int = [&](absl::string_view key) {
+    return BrokerInt(key, {&image.BrokerConfigs(broker), &image.ClusterConfigs(), &file});
+  };
+  settings.producers_max = broker_int("quorate.partition.producers.max");
+  settings.decompression_ratio_max = broker_int("quorate.decompression.ratio.max");
   return settings;
 }
 

@@ -20,6 +20,12 @@ constexpr int32_t SequenceAfter(int32_t sequence, int32_t steps) {
   return static_cast<int32_t>((int64_t{sequence} + steps) & INT32_MAX);
 }
 
+// Whether `sequence` comes after `other`, by less than half of all sequence numbers.
+constexpr bool IsSequenceAhead(int32_t sequence, int32_t other) {
+  const int64_t distance = (int64_t{sequence} - other) & INT32_MAX;
+  return distance > 0 && distance <= INT32_MAX / 2;
+}
+
 struct BatchInfo {
   Offset base;  // of its first record; a leader decides it
   int32_t last_delta = 0;
@@ -30,6 +36,7 @@ struct BatchInfo {
   bool transactional = false;
   Marker marker = Marker::kNone;
   int32_t coordinator_epoch = -1;  // of a marker
+  int64_t max_timestamp = -1;
 
   [[nodiscard]] Offset last() const { return base + last_delta; }
   [[nodiscard]] Offset end() const { return base + last_delta + 1; }

@@ -72,6 +72,7 @@ struct StoredLog {
   Offset end;
   EpochList epochs;
   Producers producers;
+  uint64_t replayed_bytes = 0;  // of the batches behind the producer snapshot
 };
 
 struct Write {
@@ -80,6 +81,10 @@ struct Write {
   Instant deadline = Instant::Infinite();
   int16_t refused = 0;  // what the batch's contents are refused with; matters only if this replica leads (K-P8)
   int64_t wall_ms = 0;  // by which producers expire
+  // Replaces an earlier `deadline` if the write waits for no follower: a client's timeout bounds only replication.
+  Instant flush_deadline = {};
+  bool follows_refusal = false;  // this broker may just have refused an earlier batch of the producer (K-I5)
+  size_t producers_max = Producers::kProducersMax;
 };
 
 struct Admission {

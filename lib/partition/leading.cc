@@ -115,12 +115,13 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
   if (write.refused == wire::kKafkaStorageError) return {.error = refusal_.Note(now, write.refused)};
   if (write.refused != 0) return {.error = write.refused};
   QUORATE_INVARIANT(batch.last_delta >= 0, "last_delta=", batch.last_delta, " producer=", batch.producer_id);
-  const Producers::Verdict verdict = log_.producers().Check(batch, log_.end() > Offset(0));
+  const Producers::Verdict verdict = log_.producers().Check(batch, write.producers_max);
   // The batch before this one was refused a moment ago, and will come again. Told that its sequence is wrong, a client
   // might take that for lost records, and give up; and if a new producer's second batch were taken here, the first
   // would be lost, because it came too late (K-I5).
   const bool is_early = verdict.error == wire::kOutOfOrderSequenceNumber || verdict.begins_late;
   if (is_early && now < refusal_.successors_until) return {.error = refusal_.error};
+  if (is_early && write.follows_refusal) return {.error = wire::kNotLeaderOrFollower};
   if (verdict.error != 0) return {.error = verdict.error};
 
   Admission admission;
@@ -145,7 +146,9 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
   }
   if (write.acks != 0) {
     WaitingWrites& waiting = write.acks == -1 ? committed_writes_ : durable_writes_;
-    waiting.Add(write.token, end, admission.base, write.deadline);
+    const bool is_local = write.acks == 1 || assignment_.isr.size() == 1;
+    const Instant deadline = is_local ? std::max(write.deadline, write.flush_deadline) : write.deadline;
+    waiting.Add(write.token, end, admission.base, deadline);
     if (!admission.append) {
       committed_writes_.Reach(log_.high_watermark(), &out->finished);
       durable_writes_.Reach(log_.durable(), &out->finished);

@@ -2,37 +2,25 @@
 
 #include <algorithm>
 
-#include "base/crc32c.h"
 #include "base/invariant.h"
-#include "base/little_endian.h"
-#include "quorate/status.h"
 #include "wire/errors.h"
 
 namespace quorate::partition {
-namespace {
 
-constexpr uint32_t kMagic = 0x314e5051;  // "QPN1"
-
-absl::Status Damaged(absl::string_view what) {
-  return MakeError(Reason::kCorruption, Outcome::kNotApplied, absl::StrCat("a note about producers ", what));
-}
-
-}  // namespace
-
-Producers::Verdict Producers::Check(const BatchInfo& batch, bool log_was_ever_used) const {
+Producers::Verdict Producers::Check(const BatchInfo& batch, size_t producers_max) const {
   if (batch.producer_id < 0) return {};
   const auto found = producers_.find(batch.producer_id);
   if (found == producers_.end()) {
-    // Sequences that a new partition never saw are retries whose first batch failed: taking a later one would lose the
-    // first for good (K-I5).
-    if (!log_was_ever_used && batch.first_sequence != 0) return {.error = wire::kOutOfOrderSequenceNumber};
+    if (producers_.size() >= producers_max) return {.error = wire::kPolicyViolation};
+    // Any sequence is accepted: the producer has expired here, or its topic was created anew (K-I5).
     return {.begins_late = batch.first_sequence != 0};
   }
   const Producer& known = found->second;
   if (batch.producer_epoch < known.epoch) return {.error = wire::kInvalidProducerEpoch};
+  const bool may_skip = known.gaps != gaps_;
   if (batch.producer_epoch > known.epoch) {
-    if (batch.first_sequence != 0) return {.error = wire::kOutOfOrderSequenceNumber};
-    return {};
+    if (batch.first_sequence != 0 && !may_skip) return {.error = wire::kOutOfOrderSequenceNumber};
+    return {.begins_late = batch.first_sequence != 0};
   }
   for (size_t i = 0; i < known.batches; ++i) {
     const Sent& sent = known.sent[i];
@@ -40,21 +28,26 @@ Producers::Verdict Producers::Check(const BatchInfo& batch, bool log_was_ever_us
       return {.duplicate_of = sent.base, .duplicate_end = sent.base + sent.last_delta + 1};
     }
   }
+  bool begins_late = batch.first_sequence != 0;
   if (known.batches > 0) {
     const Sent& last = known.sent[known.batches - 1];
-    if (batch.first_sequence != SequenceAfter(last.first_sequence, last.last_delta + 1)) {
+    const int32_t expected = SequenceAfter(last.first_sequence, last.last_delta + 1);
+    begins_late = batch.first_sequence != expected;
+    if (begins_late && !(may_skip && IsSequenceAhead(batch.first_sequence, expected))) {
       return {.error = wire::kOutOfOrderSequenceNumber};
     }
   }
   if (known.transaction != kNoOffset && !batch.transactional) return {.error = wire::kInvalidTxnState};
-  return {.begins_late = known.batches == 0 && batch.first_sequence != 0};
+  return {.begins_late = begins_late};
 }
 
 void Producers::Observe(const BatchInfo& batch, int64_t now_ms) {
   if (batch.producer_id < 0) return;
-  if (producers_.size() >= kProducersMax && !producers_.contains(batch.producer_id)) ForgetSilent();
+  if (producers_.size() >= kProducersMax + kProducersMax / 8) ForgetOldest();
   Producer& producer = producers_[batch.producer_id];
   producer.last_seen_ms = now_ms;
+  producer.timestamp_ms = batch.max_timestamp < 0 ? now_ms : std::min(batch.max_timestamp, now_ms);
+  producer.gaps = gaps_;
   if (batch.producer_epoch != producer.epoch) {
     producer.epoch = batch.producer_epoch;
     producer.batches = 0;
@@ -84,26 +77,26 @@ void Producers::ObserveMarker(const BatchInfo& batch, Producer& producer) {
   producer.transaction = kNoOffset;
 }
 
-void Producers::Expire(int64_t now_ms, int64_t after_ms) {
+void Producers::Expire(int64_t now_ms, int64_t after_ms, size_t producers_max) {
+  const bool is_crowded = producers_.size() * 2 >= producers_max;
   absl::erase_if(producers_, [&](const auto& entry) {
-    return entry.second.transaction == kNoOffset && now_ms - entry.second.last_seen_ms >= after_ms;
+    const Producer& producer = entry.second;
+    const int64_t since_ms = is_crowded ? producer.timestamp_ms : producer.last_seen_ms;
+    return producer.transaction == kNoOffset && now_ms - since_ms >= after_ms;
   });
 }
 
-// An eighth at a time, so that its cost is spread over many new producers.
-void Producers::ForgetSilent() {
-  std::vector<int64_t> times;
-  times.reserve(producers_.size());
-  for (const auto& [id, producer] : producers_) times.push_back(producer.last_seen_ms);
-  const auto nth = times.begin() + static_cast<std::ptrdiff_t>(times.size() / 8);
-  std::nth_element(times.begin(), nth, times.end());
-  const int64_t limit = *nth;
-  size_t to_forget = times.size() / 8 + 1;
-  absl::erase_if(producers_, [&](const auto& entry) {
-    if (to_forget == 0 || entry.second.transaction != kNoOffset || entry.second.last_seen_ms > limit) return false;
-    --to_forget;
-    return true;
-  });
+// Only a replica that copies or replays a log gets here. No leader knew more than the newest kProducersMax.
+void Producers::ForgetOldest() {
+  std::vector<std::pair<Offset, int64_t>> by_age;
+  by_age.reserve(producers_.size());
+  for (const auto& [id, producer] : producers_) {
+    if (producer.transaction != kNoOffset) continue;
+    by_age.emplace_back(producer.batches == 0 ? kNoOffset : producer.sent[producer.batches - 1].base, id);
+  }
+  const size_t excess = std::min(by_age.size(), producers_.size() - kProducersMax);
+  std::nth_element(by_age.begin(), by_age.begin() + static_cast<std::ptrdiff_t>(excess), by_age.end());
+  for (size_t i = 0; i < excess; ++i) producers_.erase(by_age[i].second);
 }
 
 Offset Producers::LastStable(Offset high_watermark) const {
@@ -134,81 +127,6 @@ void Producers::RaiseStart(Offset start) {
   const auto kept = std::lower_bound(aborted_.begin(), aborted_.end(), start,
                                      [](const Aborted& entry, Offset offset) { return entry.last < offset; });
   aborted_.erase(aborted_.begin(), kept);
-}
-
-// ---- As bytes (docs/formats/producer-note.md) ----
-
-std::string Producers::Encode() const {
-  std::string out;
-  AppendLittleEndian(kMagic, &out);
-  AppendLittleEndian(static_cast<uint32_t>(producers_.size()), &out);
-  for (const auto& [id, producer] : producers_) {
-    AppendLittleEndian(id, &out);
-    AppendLittleEndian(producer.epoch, &out);
-    AppendLittleEndian(producer.batches, &out);
-    AppendLittleEndian(producer.coordinator_epoch, &out);
-    AppendLittleEndian(producer.last_seen_ms, &out);
-    AppendLittleEndian(producer.transaction.value(), &out);
-    for (size_t i = 0; i < producer.batches; ++i) {
-      AppendLittleEndian(producer.sent[i].first_sequence, &out);
-      AppendLittleEndian(producer.sent[i].last_delta, &out);
-      AppendLittleEndian(producer.sent[i].base.value(), &out);
-    }
-  }
-  AppendLittleEndian(static_cast<uint32_t>(ended_.size()), &out);
-  for (const Ended& transaction : ended_) {
-    AppendLittleEndian(transaction.first.value(), &out);
-    AppendLittleEndian(transaction.marker.value(), &out);
-  }
-  AppendLittleEndian(static_cast<uint32_t>(aborted_.size()), &out);
-  for (const Aborted& transaction : aborted_) {
-    AppendLittleEndian(transaction.producer_id, &out);
-    AppendLittleEndian(transaction.first.value(), &out);
-    AppendLittleEndian(transaction.last.value(), &out);
-  }
-  AppendLittleEndian(Crc32c(out), &out);
-  return out;
-}
-
-absl::StatusOr<Producers> Producers::Decode(absl::string_view note) {
-  Producers table;
-  if (note.size() < 2 * sizeof(uint32_t)) return Damaged("is too short");
-  const absl::string_view body = note.substr(0, note.size() - sizeof(uint32_t));
-  if (Crc32c(body) != ReadLittleEndian<uint32_t>(note.data() + body.size())) return Damaged("has a wrong checksum");
-  ByteReader in(body);
-  if (in.Take<uint32_t>() != kMagic) return Damaged("has another format than this build reads");
-  const auto producers = in.Take<uint32_t>();
-  for (uint32_t i = 0; i < producers && in.ok(); ++i) {
-    const auto id = in.Take<int64_t>();
-    Producer producer;
-    producer.epoch = in.Take<int16_t>();
-    producer.batches = in.Take<uint8_t>();
-    producer.coordinator_epoch = in.Take<int32_t>();
-    producer.last_seen_ms = in.Take<int64_t>();
-    producer.transaction = Offset(in.Take<int64_t>());
-    if (producer.batches > kBatchesKept) return Damaged("has more batches of a producer than are kept");
-    for (size_t batch = 0; batch < producer.batches; ++batch) {
-      Sent& sent = producer.sent[batch];
-      sent.first_sequence = in.Take<int32_t>();
-      sent.last_delta = in.Take<int32_t>();
-      sent.base = Offset(in.Take<int64_t>());
-    }
-    if (producer.transaction != kNoOffset) table.open_.emplace(producer.transaction, id);
-    table.producers_.emplace(id, producer);
-  }
-  const auto ended = in.Take<uint32_t>();
-  for (uint32_t i = 0; i < ended && in.ok(); ++i) {
-    const Offset first(in.Take<int64_t>());
-    table.ended_.push_back({first, Offset(in.Take<int64_t>())});
-  }
-  const auto aborted = in.Take<uint32_t>();
-  for (uint32_t i = 0; i < aborted && in.ok(); ++i) {
-    const auto id = in.Take<int64_t>();
-    const Offset first(in.Take<int64_t>());
-    table.aborted_.push_back({id, first, Offset(in.Take<int64_t>())});
-  }
-  if (!in.AtEnd()) return Damaged("ends early or late");
-  return table;
 }
 
 }  // namespace quorate::partition

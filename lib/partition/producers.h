@@ -5,8 +5,8 @@
 //
 // Each producer has its epoch and the last five of its batches: as many as a client has in flight. All five survive a
 // restart and a change of the leader, because each replica learns them from the log (Observe) and keeps them in a note
-// beside it (Encode). The table is bounded: beyond kProducersMax the ones that were silent for longest are forgotten,
-// and their next batch begins a new row of sequence numbers.
+// beside it (Encode). The table is bounded: a leader refuses new producers at its limit, and forgets none before
+// it expires.
 //
 // A value; one thread at a time.
 #ifndef QUORATE_PARTITION_PRODUCERS_H_
@@ -29,24 +29,30 @@ namespace quorate::partition {
 
 class Producers {
  public:
-  static constexpr size_t kProducersMax = 8'000;
+  // The highest limit that a leader can have: so many producers fit into a snapshot.
+  static constexpr size_t kProducersMax = 50'000;
   static constexpr size_t kBatchesKept = 5;
 
   struct Verdict {
-    int16_t error = 0;                                  // Kafka's number: 45, 47 or 48
+    int16_t error = 0;                                  // Kafka's number: 44 (too many producers), 45, 47 or 48
     std::optional<Offset> duplicate_of = std::nullopt;  // the base offset that the same batch got before
     Offset duplicate_end = kNoOffset;
     // Taken, though others of this producer must have come before it, which this partition doesn't know.
     bool begins_late = false;
   };
-  // Whether a leader may append `batch`. `log_was_ever_used`: some record was once in this partition.
-  [[nodiscard]] Verdict Check(const BatchInfo& batch, bool log_was_ever_used) const;
+  // Whether a leader that keeps at most `producers_max` producers may append `batch`.
+  [[nodiscard]] Verdict Check(const BatchInfo& batch, size_t producers_max) const;
 
   // `batch` is in the log. Followers take what their leader took. `now_ms` is the time by which producers expire.
   void Observe(const BatchInfo& batch, int64_t now_ms);
 
-  // Forgets who was silent for `after_ms` and has no open transaction.
-  void Expire(int64_t now_ms, int64_t after_ms);
+  // Batches are missing before the next one: they were deleted, compacted or damaged. Any known producer may have
+  // written some of them, so its next batch may skip sequence numbers.
+  void OnGap() { ++gaps_; }
+
+  // Forgets producers that were silent for `after_ms` and have no open transaction. A replica that copies an old log
+  // sees all its producers at once, so a table that is half full also goes by the batches' timestamps, as Kafka does.
+  void Expire(int64_t now_ms, int64_t after_ms, size_t producers_max = kProducersMax);
 
   // ---- Transactions ----
   struct Aborted {
@@ -65,7 +71,9 @@ class Producers {
   [[nodiscard]] size_t size() const { return producers_.size(); }
 
   // As the note beside the log (docs/formats/producer-note.md), and back; an error when it isn't one.
-  [[nodiscard]] std::string Encode() const;
+  // Uses the first form that fits into `bytes_max`: fixed fields, varints, varints with each producer's last batch
+  // only.
+  [[nodiscard]] std::string Encode(size_t bytes_max) const;
   static absl::StatusOr<Producers> Decode(absl::string_view note);
 
  private:
@@ -79,6 +87,8 @@ class Producers {
     uint8_t batches = 0;  // how many of `sent` count; the newest is the last of them
     int32_t coordinator_epoch = -1;
     int64_t last_seen_ms = 0;
+    int64_t timestamp_ms = 0;        // of its last batch, at most last_seen_ms
+    uint64_t gaps = 0;               // gaps_ at its last batch
     Offset transaction = kNoOffset;  // the first offset of the open one
     std::array<Sent, kBatchesKept> sent;
   };
@@ -88,12 +98,14 @@ class Producers {
   };
 
   void ObserveMarker(const BatchInfo& batch, Producer& producer);
-  void ForgetSilent();
+  void ForgetOldest();
+  [[nodiscard]] std::string EncodeAs(bool varints, size_t batches_max) const;
 
   absl::flat_hash_map<int64_t, Producer> producers_;
   std::set<std::pair<Offset, int64_t>> open_;  // transactions by their first offset
   std::vector<Ended> ended_;                   // by marker
   std::vector<Aborted> aborted_;               // by marker
+  uint64_t gaps_ = 0;                          // calls of OnGap
 };
 
 }  // namespace quorate::partition

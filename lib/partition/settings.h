@@ -20,6 +20,9 @@ struct Settings {
   int32_t max_message_bytes = 1'048'588;                // max.message.bytes: a whole batch, as it was sent
   int64_t max_decompressed_message_bytes = 2147483639;  // max.decompressed.message.bytes
   std::optional<int8_t> compression;                    // compression.type by its number in a batch; none: producer
+  int32_t gzip_level = -1;                              // compression.gzip.level
+  int32_t lz4_level = 9;                                // compression.lz4.level
+  int32_t zstd_level = 3;                               // compression.zstd.level
   bool log_append_time = false;                         // message.timestamp.type
   absl::Duration timestamp_before_max = absl::InfiniteDuration();  // message.timestamp.before.max.ms
   absl::Duration timestamp_after_max = absl::Hours(1);             // message.timestamp.after.max.ms
@@ -36,6 +39,9 @@ struct Settings {
   absl::Duration min_compaction_lag;                             // min.compaction.lag.ms
   absl::Duration max_compaction_lag = absl::InfiniteDuration();  // max.compaction.lag.ms
   double min_cleanable_dirty_ratio = 0.5;                        // min.cleanable.dirty.ratio
+
+  int32_t producers_max = 50'000;         // quorate.partition.producers.max
+  int32_t decompression_ratio_max = 200;  // quorate.decompression.ratio.max
 
   // Which all topics of a broker share; none: as the broker began.
   std::optional<absl::Duration> producer_id_expiration;  // producer.id.expiration.ms

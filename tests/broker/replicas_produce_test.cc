@@ -68,7 +68,6 @@ TEST_CASE("a batch that can't be stored is refused with Kafka's error", "[replic
       {"small", Sent{.values = {std::string(200, 'x')}}.Build(), wire::kMessageTooLarge},
       {"compacted", good, wire::kInvalidRecord},
       {"orders", Sent{.timestamp = 1'577'836'800'000 + 7'200'000}.Build(), wire::kInvalidTimestamp},
-      {"orders", Sent{.producer = 5, .sequence = 3}.Build(), wire::kOutOfOrderSequenceNumber},
       {"orders", Sent{.producer = 5, .transactional = true}.Build(), wire::kTransactionalIdAuthorizationFailed},
   };
   for (const Case& one : cases) {

@@ -1,0 +1,116 @@
+#include "broker/producer_snapshots.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/replicas_log.h"
+#include "journal/catalog.h"
+#include "quorate/status.h"
+
+namespace quorate::broker {
+namespace {
+
+constexpr uint64_t kSnapshotIntervalBytes = 1 << 20;
+// A large snapshot is saved less often, so that snapshots add at most an eighth to the bytes written.
+constexpr uint64_t kLogBytesPerSnapshotByte = 8;
+
+// Applies the batches behind a snapshot to its producer state.
+class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
+ public:
+  ProducerReplay(journal::Journal* journal, journal::PartitionKey key, int64_t now_ms, StoredLogDone done)
+      : journal_(journal), key_(key), now_ms_(now_ms), done_(std::move(done)) {}
+
+  void Start(absl::StatusOr<journal::PartitionState> state) {
+    if (!state.ok()) return std::move(done_)(state.status());
+    log_.start = state->start;
+    log_.high_watermark = state->high_watermark;
+    log_.end = state->end;
+    std::vector<partition::EpochStart> epochs;
+    for (const journal::EpochStart& entry : state->epochs) epochs.push_back({entry.epoch.value(), entry.start});
+    log_.epochs = partition::EpochList(std::move(epochs));
+    next_ = state->start;
+    if (state->note_offset != kNoOffset) {
+      absl::StatusOr<partition::Producers> producers = partition::Producers::Decode(state->note);
+      if (producers.ok()) {
+        log_.producers = *std::move(producers);
+        next_ = state->note_offset;
+      }
+    }
+    Walk(std::max(next_, log_.start));
+  }
+
+ private:
+  void Walk(Offset from) {
+    WalkLog(
+        journal_, key_, from, log_.end,
+        [this](const wire::BatchHeader& header, const PieceWalk& walk) {
+          Apply(header, walk);
+          return true;
+        },
+        [self = shared_from_this(), from](const absl::Status& status) { self->OnWalked(from, status); });
+  }
+
+  void Apply(const wire::BatchHeader& header, const PieceWalk& walk) {
+    if (Offset(header.base_offset) < next_) return;
+    if (Offset(header.base_offset) > next_) log_.producers.OnGap();
+    log_.producers.Observe(ToInfo(header, walk), now_ms_);
+    log_.replayed_bytes += header.size();
+    next_ = Offset(header.next_offset());
+  }
+
+  void OnWalked(Offset from, const absl::Status& status) {
+    if (ReasonOf(status) == Reason::kCorruption) {
+      // The replica deals with the damage once it is open.
+      for (const journal::OffsetRange& range : journal_->DamagedRanges(key_)) {
+        if (range.end > std::max(from, next_)) return Walk(range.end);
+      }
+    }
+    if (!status.ok()) return std::move(done_)(status);
+    if (next_ < log_.end) log_.producers.OnGap();
+    log_.producers.RaiseStart(log_.start);
+    std::move(done_)(std::move(log_));
+  }
+
+  journal::Journal* const journal_;
+  const journal::PartitionKey key_;
+  const int64_t now_ms_;
+  StoredLogDone done_;
+  partition::StoredLog log_;
+  Offset next_;  // the producer state covers all batches below it
+};
+
+}  // namespace
+
+void ProducerSnapshots::OnOpened(const partition::Replica& replica, uint64_t replayed_bytes) {
+  unsaved_bytes_ = 0;
+  OnAppended(replica, replayed_bytes);
+}
+
+void ProducerSnapshots::OnAppended(const partition::Replica& replica, uint64_t bytes) {
+  unsaved_bytes_ += bytes;
+  if (unsaved_bytes_ >= std::max(kSnapshotIntervalBytes, kLogBytesPerSnapshotByte * snapshot_bytes_)) Save(replica);
+}
+
+void ProducerSnapshots::Flush(const partition::Replica& replica) {
+  if (unsaved_bytes_ > 0 && replica.producers().size() > 0) Save(replica);
+}
+
+void ProducerSnapshots::Save(const partition::Replica& replica) {
+  if (!replica.open()) return;
+  std::string snapshot = replica.producers().Encode(journal::kNoteBytesMax);
+  unsaved_bytes_ = 0;
+  snapshot_bytes_ = snapshot.size();
+  // A snapshot that is too large, or lost, only makes the next open read from an older one.
+  if (snapshot.size() > journal::kNoteBytesMax) return;
+  journal_->SaveNote(key_, replica.end(), std::move(snapshot), [](const absl::Status& /*status*/) {});
+}
+
+void ReadStoredLog(journal::Journal* journal, journal::PartitionKey key, int64_t now_ms, StoredLogDone done) {
+  journal->Open(key, [replay = std::make_shared<ProducerReplay>(journal, key, now_ms, std::move(done))](
+                         absl::StatusOr<journal::PartitionState> state) { replay->Start(std::move(state)); });
+}
+
+}  // namespace quorate::broker

@@ -1,0 +1,46 @@
+// File: broker/producer_snapshots.h
+//
+// Saves a partition's producer state beside its log (docs/formats/producer-note.md), and restores it when the log is
+// opened. A snapshot is saved even when it is empty, because it bounds how much of the log an open has to read.
+//
+// ProducerSnapshots belongs to its partition's strand. ReadStoredLog is thread-safe.
+#ifndef QUORATE_BROKER_PRODUCER_SNAPSHOTS_H_
+#define QUORATE_BROKER_PRODUCER_SNAPSHOTS_H_
+
+#include <cstddef>
+#include <cstdint>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "journal/journal.h"
+#include "partition/replica.h"
+
+namespace quorate::broker {
+
+// Each method requires that the journal has been given all of the replica's batches.
+class ProducerSnapshots {
+ public:
+  ProducerSnapshots(journal::Journal* journal, journal::PartitionKey key) : journal_(journal), key_(key) {}
+
+  void OnOpened(const partition::Replica& replica, uint64_t replayed_bytes);
+  void OnAppended(const partition::Replica& replica, uint64_t bytes);
+  // Saves the state unless the newest snapshot has it. For moments after which the log may lose the batches that the
+  // state comes from: the log start rises, or the replica closes and retention goes on without it.
+  void Flush(const partition::Replica& replica);
+
+ private:
+  void Save(const partition::Replica& replica);
+
+  journal::Journal* const journal_;
+  const journal::PartitionKey key_;
+  uint64_t unsaved_bytes_ = 0;  // of the batches behind the newest snapshot
+  size_t snapshot_bytes_ = 0;   // of the newest snapshot
+};
+
+// Reads the journal's state of a log, its newest snapshot, and the batches behind that. `done` runs once.
+using StoredLogDone = absl::AnyInvocable<void(absl::StatusOr<partition::StoredLog>) &&>;
+void ReadStoredLog(journal::Journal* journal, journal::PartitionKey key, int64_t now_ms, StoredLogDone done);
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_PRODUCER_SNAPSHOTS_H_

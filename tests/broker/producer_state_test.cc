@@ -1,0 +1,183 @@
+// Producer state outlives restarts and the records that it comes from, and costs little to restore.
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "absl/strings/match.h"
+#include "broker/replicas_fixture.h"
+#include "journal/catalog.h"
+#include "partition/producers.h"
+
+namespace quorate::broker {
+namespace {
+
+std::string BatchOfProducer(int64_t producer, int32_t sequence, size_t bytes = 1) {
+  return Sent{.values = {std::string(bytes, 'x')}, .producer = producer, .sequence = sequence}.Build();
+}
+
+// The fixture's own journal holds only 1 MiB.
+void EnlargeJournal(OneBroker& broker) {
+  broker.Stop();
+  broker.machine.options.journal_bytes = 64u << 20;
+  broker.Start();
+}
+
+// The bytes that the first request for the partition reads from the disk.
+uint64_t BytesReadToOpen(OneBroker& broker, int64_t end) {
+  const auto bytes = std::make_shared<uint64_t>(0);
+  broker.machine.files.SetHook([bytes](const testing::FileCallInfo& info) {
+    if (info.call == testing::FileCall::kRead) *bytes += info.length;
+    return absl::OkStatus();
+  });
+  CHECK(broker.OffsetNow("orders", -1).offset == end);
+  broker.machine.files.SetHook(nullptr);
+  return *bytes;
+}
+
+TEST_CASE("opening a partition reads only the end of its log", "[producer_state]") {
+  for (const int64_t producer : {-1, 7}) {
+    CAPTURE(producer);
+    OneBroker broker;
+    EnlargeJournal(broker);
+    broker.CreateTopic("orders");
+    for (int i = 0; i < 32; ++i) {
+      REQUIRE(broker.SendNow("orders", BatchOfProducer(producer, i, 200'000)).error_code == 0);
+    }
+    broker.Crash();
+    broker.Start();
+    CHECK(BytesReadToOpen(broker, 32) < 2'000'000);
+  }
+}
+
+TEST_CASE("a log without a producer snapshot is read whole only once", "[producer_state]") {
+  OneBroker broker;
+  EnlargeJournal(broker);
+  const journal::PartitionKey key{broker.CreateTopic("orders").value(), 0};
+  REQUIRE(broker.machine.Create(key).ok());
+  for (int i = 0; i < 32; ++i) REQUIRE(broker.machine.Append(key, journal::MakeBatch(i, 0, 1, 200'000)).ok());
+  CHECK(BytesReadToOpen(broker, 32) > 6'000'000);
+  broker.Crash();
+  broker.Start();
+  CHECK(BytesReadToOpen(broker, 32) < 2'000'000);
+}
+
+TEST_CASE("a producer is known exactly after its records are deleted and the broker crashes", "[producer_state]") {
+  OneBroker broker;
+  EnlargeJournal(broker);
+  broker.CreateTopic("orders");
+  for (int i = 0; i < 15; ++i) REQUIRE(broker.SendNow("orders", BatchOfProducer(7, i, 100'000)).error_code == 0);
+  const auto deleted = broker.Delete("orders", 15);
+  broker.machine.Run();
+  REQUIRE(deleted->has_value());
+  broker.Crash();
+  broker.Start();
+  CHECK(broker.SendNow("orders", BatchOfProducer(7, 14)).base_offset == 14);
+  CHECK(broker.SendNow("orders", BatchOfProducer(7, 16)).error_code == wire::kOutOfOrderSequenceNumber);
+  CHECK(broker.SendNow("orders", BatchOfProducer(7, 15)).base_offset == 15);
+}
+
+TEST_CASE("a producer goes on when retention took the batches behind the snapshot", "[producer_state]") {
+  OneBroker broker;
+  EnlargeJournal(broker);
+  const journal::PartitionKey key{broker.CreateTopic("orders").value(), 0};
+  for (int i = 0; i < 15; ++i) REQUIRE(broker.SendNow("orders", BatchOfProducer(7, i, 100'000)).error_code == 0);
+  broker.Crash();
+  broker.Start();
+  REQUIRE(broker.machine.Call([&](auto done) { broker.machine.journal->RaiseStart(key, Offset(15), std::move(done)); })
+              .ok());
+  CHECK(broker.SendNow("orders", BatchOfProducer(7, 0)).error_code == wire::kOutOfOrderSequenceNumber);
+  CHECK(broker.SendNow("orders", BatchOfProducer(7, 15)).base_offset == 15);
+  CHECK(broker.SendNow("orders", BatchOfProducer(7, 17)).error_code == wire::kOutOfOrderSequenceNumber);
+}
+
+TEST_CASE("a producer goes on in a topic that was created anew, and loses no batch", "[producer_state]") {
+  OneBroker broker;
+  const TopicId old = broker.CreateTopic("orders");
+  REQUIRE(broker.SendNow("orders", BatchOfProducer(7, 0)).error_code == 0);
+  broker.Apply({metadata::RemoveTopicRecord{old}});
+  broker.machine.Run();
+  CHECK(broker.SendNow("orders", BatchOfProducer(7, 1)).error_code == wire::kUnknownTopicOrPartition);
+  broker.CreateTopic("orders");
+  CHECK(broker.SendNow("orders", BatchOfProducer(8, 40)).base_offset == 0);
+  CHECK(broker.SendNow("orders", BatchOfProducer(7, 2)).error_code == wire::kNotLeaderOrFollower);
+  CHECK(broker.SendNow("orders", BatchOfProducer(7, 1)).base_offset == 1);
+  CHECK(broker.SendNow("orders", BatchOfProducer(7, 2)).base_offset == 2);
+}
+
+TEST_CASE("a partition at its limit refuses new producers and forgets none", "[producer_state]") {
+  OneBroker broker;
+  broker.settings["orders"].producers_max = 3;
+  broker.CreateTopic("orders");
+  for (int id = 0; id < 3; ++id) REQUIRE(broker.SendNow("orders", BatchOfProducer(id, 0)).error_code == 0);
+  const OneBroker::ProducePart refused = broker.SendNow("orders", BatchOfProducer(3, 0));
+  CHECK(refused.error_code == wire::kPolicyViolation);
+  CHECK(absl::StrContains(refused.error_message.value_or(""), "quorate.partition.producers.max"));
+  CHECK(broker.SendNow("orders", BatchOfProducer(0, 0)).base_offset == 0);
+  CHECK(broker.SendNow("orders", BatchOfProducer(-1, 0)).base_offset == 3);
+  broker.machine.RunFor(absl::Hours(25));
+  CHECK(broker.SendNow("orders", BatchOfProducer(3, 0)).base_offset == 4);
+}
+
+TEST_CASE("a full table of producers fits into a snapshot", "[producer_state]") {
+  using partition::Producers;
+  constexpr auto kCount = static_cast<int64_t>(Producers::kProducersMax);
+  const auto batch = [](int64_t id, int32_t round) {
+    return partition::BatchInfo{.base = Offset(5'000'000'000 + (round * kCount + id * 7919 % kCount) * 1000),
+                                .last_delta = 999,
+                                .producer_id = 1'000'000 + id * 100,
+                                .producer_epoch = 0,
+                                .first_sequence = 10'000'000 + round * 1000};
+  };
+  Producers table;
+  for (int32_t round = 0; round < 2; ++round) {
+    for (int64_t id = 0; id < kCount; ++id)
+      table.Observe(batch(id, round), 1'700'000'000'000 + id * 7919 % kCount * 1700);
+  }
+  const std::string snapshot = table.Encode(journal::kNoteBytesMax);
+  CHECK(snapshot.size() <= journal::kNoteBytesMax);
+  const absl::StatusOr<Producers> restored = Producers::Decode(snapshot);
+  REQUIRE(restored.ok());
+  int64_t known = 0;
+  for (int64_t id = 0; id < kCount; ++id) {
+    if (restored->Check(batch(id, 1), Producers::kProducersMax).duplicate_of == batch(id, 1).base) ++known;
+  }
+  CHECK(known == kCount);
+  CHECK(restored->Check(batch(0, 0), Producers::kProducersMax).error == wire::kOutOfOrderSequenceNumber);
+}
+
+TEST_CASE("a snapshot keeps which producers may skip sequence numbers", "[producer_state]") {
+  const auto batch = [](int64_t id, int32_t sequence) {
+    return partition::BatchInfo{.base = Offset(id), .producer_id = id, .producer_epoch = 0, .first_sequence = sequence};
+  };
+  partition::Producers table;
+  table.Observe(batch(1, 0), 0);
+  table.OnGap();
+  table.Observe(batch(5, 0), 0);
+  for (const size_t bytes_max : {size_t{1000}, size_t{0}}) {
+    const absl::StatusOr<partition::Producers> restored = partition::Producers::Decode(table.Encode(bytes_max));
+    REQUIRE(restored.ok());
+    CHECK(restored->Check(batch(1, 0), 10).duplicate_of == Offset(1));
+    CHECK(restored->Check(batch(1, 9), 10).error == 0);
+    CHECK(restored->Check(batch(5, 9), 10).error == wire::kOutOfOrderSequenceNumber);
+  }
+}
+
+TEST_CASE("a Produce request's timeout doesn't bound the leader's own flush", "[producer_state]") {
+  OneBroker broker;
+  broker.CreateTopic("orders");
+  for (const int16_t acks : {int16_t{1}, int16_t{-1}}) {
+    std::string batch = Sent{}.Build();
+    wire::ProduceRequest request;
+    request.acks = acks;
+    request.timeout_ms = 0;
+    request.topic_data.push_back({"orders", Uuid(), {{0, absl::string_view(batch)}}});
+    const auto response = broker.Produce(std::move(request));
+    broker.machine.Run();
+    CHECK(response->value().responses.at(0).partition_responses.at(0).error_code == 0);
+    broker.Crash();  // the journal lets go of `batch`
+    broker.Start();
+  }
+}
+
+}  // namespace
+}  // namespace quorate::broker
