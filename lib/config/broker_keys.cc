@@ -16,7 +16,7 @@ constexpr Key kBrokerRows[] = {
     // ---- Who and where ----
     List("process.roles", kNone, "broker, controller", "What this process is: broker, controller, or both."),
     Int("node.id", kNone, AtLeast(0), "This node's number, unique in the cluster."),
-    Int("broker.id", kNone, AtLeast(0), "The older name of node.id."),
+    Int("broker.id", kNone, AtLeast(-1), "The older name of node.id; -1: not set."),
     Text("broker.rack", kNone, kAnything, "Where this broker stands; replicas of a partition are spread over racks."),
     List("listeners", "PLAINTEXT://:9092", kAnything, "What is bound: NAME://host:port."),
     List("advertised.listeners", kNone, kAnything,

@@ -99,6 +99,8 @@ absl::StatusOr<std::vector<std::string>> ParseList(const Key& key, absl::string_
 
 // Whether a topic may have these values for itself: known keys, right values, and no contradiction between them.
 absl::Status CheckTopicConfigs(const Values& values);
+// The broker's key that gives all topics a retention of 0, which Kafka refuses; empty: none does.
+absl::string_view KeyOfZeroRetention(const Values& values);
 // Whether they may be set while brokers run, for one of them or (`for_all`) for all. Here Kafka says 42.
 absl::Status CheckBrokerConfigs(const Values& values, bool for_all);
 

@@ -285,6 +285,9 @@ class Checker {
         Problem(name, {}, "must be ", RightValues(*key));
       }
     }
+    if (const absl::string_view key = KeyOfZeroRetention(options_.properties); !key.empty()) {
+      Problem(std::string(key), {}, "would delete all records at once: it must be -1 (no limit) or at least 1");
+    }
   }
 
   const NodeOptions& options_;
@@ -301,6 +304,11 @@ std::vector<OptionProblem> QuestionableOptions(const NodeOptions& options) {
     found.push_back({"broker.session.timeout.ms",
                      "is less than twice broker.heartbeat.interval.ms: one lost heartbeat fences a broker",
                      {}});
+  }
+  if (const int64_t min = FindKey(Resource::kTopic, "segment.bytes")->min;
+      options.broker.offsets_topic_segment_bytes < min) {
+    found.push_back(
+        {"offsets.topic.segment.bytes", absl::StrCat("is raised to the smallest segment.bytes, ", min), {}});
   }
   if (options.log_dirs.size() > 1) {
     found.push_back({"log.dirs",

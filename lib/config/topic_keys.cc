@@ -97,7 +97,7 @@ constexpr TopicRow kTopicRows[] = {
                   "With tiered storage: what was copied is deleted when it is switched off."),
           kNoTiers),
      ""},
-    {Idle(Boolean("remote.storage.enable", "false", "Tiered storage; quorate has none."), kNoTiers), ""},
+    {Idle(Boolean("remote.storage.enable", "false", "Tiered storage; true is refused."), kNoTiers), ""},
     {Long("retention.bytes", "-1", kAny, "A partition that is larger loses its oldest records; -1: no limit."),
      "log.retention.bytes"},
     {Long("retention.ms", "604800000", AtLeast(-1), "Records that are older are deleted; -1: none."),

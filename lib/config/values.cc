@@ -53,8 +53,9 @@ std::string ShownDouble(double value) {
 
 template <typename T>
 absl::Status CheckBounds(const Key& key, T value, absl::string_view shown) {
-  const bool too_small = value < static_cast<T>(key.min);
-  const bool too_large = value > static_cast<T>(key.max);
+  // The ends of int64_t stand for no bound, and a double can lie beyond them.
+  const bool too_small = key.min != INT64_MIN && value < static_cast<T>(key.min);
+  const bool too_large = key.max != INT64_MAX && value > static_cast<T>(key.max);
   if (!too_small && !too_large) return absl::OkStatus();
   if (key.or_value.has_value()) {
     if (value == static_cast<T>(*key.or_value)) return absl::OkStatus();
@@ -167,6 +168,7 @@ std::string RightValues(const Key& key) {
       return key.or_value.has_value() ? absl::StrCat(bounds, ", or ", *key.or_value) : bounds;
     }
     case KeyType::kDouble:
+      if (key.min == INT64_MIN && key.max == INT64_MAX) return "a number";
       return absl::StrCat("a number from ", key.min, " to ", key.max);
     default:
       if (key.replicas) return "* or partition:broker,…";
@@ -183,6 +185,9 @@ absl::Status CheckTopicConfigs(const Values& values) {
                             absl::StrCat("Unknown topic config name: ", name.substr(0, kShownBytesMax)));
     }
     if (absl::Status bad = CheckValue(*key, value); !bad.ok()) return bad;
+    if (name == "remote.storage.enable" && ParseNumber(*key, value).value_or(0) != 0) {
+      return Refuse(*key, value, "quorate has no tiered storage");
+    }
   }
   const auto min_lag = values.find("min.compaction.lag.ms");
   const auto max_lag = values.find("max.compaction.lag.ms");
@@ -192,6 +197,16 @@ absl::Status CheckTopicConfigs(const Values& values) {
   if (min <= max) return absl::OkStatus();
   return MakeKafkaError(wire::kInvalidConfig, absl::StrCat("conflict topic config setting min.compaction.lag.ms (", min,
                                                            ") > max.compaction.lag.ms (", max, ")"));
+}
+
+absl::string_view KeyOfZeroRetention(const Values& values) {
+  for (const BrokerKey& key : BrokerKeysOf("retention.ms")) {
+    const auto set = values.find(key.name);
+    if (set == values.end()) continue;
+    const bool is_zero = ParseNumber(*FindKey(Resource::kBroker, key.name), set->second).value_or(-1) == 0;
+    return is_zero ? key.name : absl::string_view();
+  }
+  return {};
 }
 
 absl::Status CheckBrokerConfigs(const Values& values, bool for_all) {
@@ -220,6 +235,9 @@ absl::Status CheckBrokerConfigs(const Values& values, bool for_all) {
     if (absl::Status bad = CheckValue(*FindKey(Resource::kBroker, name), value); !bad.ok()) {
       return InvalidRequest(bad.message());
     }
+  }
+  if (const absl::string_view key = KeyOfZeroRetention(values); !key.empty()) {
+    return InvalidRequest(absl::StrCat(key, " must be unlimited (-1) or, greater than or equal to 1"));
   }
   return absl::OkStatus();
 }

@@ -141,10 +141,11 @@ void DataPlane::MakeReplicas() {
   replicas.self = options.id;
   replicas.replica_lag_time_max = options.broker.replica_lag_time_max;
   replicas.silence = SilenceBoundsOf(options);
-  replicas.fetch_wait_max = options.broker.replica_fetch_wait_max;
+  // A leader answers a fetch for no bytes, or with no wait, at once: an idle follower would spin.
+  replicas.fetch_wait_max = std::max(options.broker.replica_fetch_wait_max, absl::Milliseconds(10));
   replicas.fetch_backoff = options.broker.replica_fetch_backoff;
-  replicas.fetch_min_bytes = options.broker.replica_fetch_bytes_min;
-  replicas.fetch_response_max_bytes = options.broker.replica_fetch_response_bytes_max;
+  replicas.fetch_min_bytes = std::max<int32_t>(options.broker.replica_fetch_bytes_min, 1);
+  replicas.fetch_response_max_bytes = std::max<int32_t>(options.broker.replica_fetch_response_bytes_max, 1);
   replicas.fetch_partition_max_bytes = options.broker.replica_fetch_bytes_max;
   replicas.client_fetch_max_bytes = options.broker.fetch_bytes_max;
   replicas.producer_id_expiration = options.broker.producer_id_expiration;

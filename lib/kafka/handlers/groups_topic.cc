@@ -25,9 +25,11 @@ controller::CreateTopicsRequest GroupsTopic(const config::Values& properties, co
   if (!properties.contains(kReplicasKey)) {
     topic.replication_factor = std::min(topic.replication_factor, static_cast<int32_t>(image.broker_count()));
   }
-  topic.configs = {{"cleanup.policy", "compact"},
-                   {"compression.type", "producer"},
-                   {"segment.bytes", absl::StrCat(number("offsets.topic.segment.bytes"))}};
+  // The broker's key allows sizes that the topic's key refuses, and the topic could then never be created.
+  const int64_t segment_bytes =
+      std::max(number("offsets.topic.segment.bytes"), config::FindKey(config::Resource::kTopic, "segment.bytes")->min);
+  topic.configs = {
+      {"cleanup.policy", "compact"}, {"compression.type", "producer"}, {"segment.bytes", absl::StrCat(segment_bytes)}};
   controller::CreateTopicsRequest request;
   request.topics.push_back(std::move(topic));
   return request;

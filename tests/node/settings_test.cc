@@ -1,0 +1,163 @@
+// A setting works or is refused: a cluster runs a workload with every effective key at each of its bounds.
+#include <algorithm>
+#include <cstdint>
+#include <fstream>
+#include <iterator>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "config/keys.h"
+#include "node/records_fixture.h"
+#include "quorate/node_options.h"
+#include "quorate/status.h"
+#include "support/catch.h"
+
+namespace quorate::node {
+namespace {
+
+using SettingList = std::vector<std::pair<std::string, std::string>>;
+
+// Gives each node the options that its file would give: `text`, with the node's identity and `settings` on top.
+absl::Status ConfigureFromText(RecordsCluster& cluster, int nodes, const std::string& text,
+                               const SettingList& settings) {
+  for (int id = 1; id <= nodes; ++id) {
+    SettingList all = {{"process.roles", "broker,controller"},
+                       {"node.id", absl::StrCat(id)},
+                       {"listeners", absl::StrCat("PLAINTEXT://node-", id, ":9092,CONTROLLER://node-", id, ":9093")},
+                       {"listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT"},
+                       {"controller.listener.names", "CONTROLLER"},
+                       {"controller.quorum.bootstrap.servers", "node-1:9093,node-2:9093,node-3:9093"},
+                       {"log.dirs", cluster.At(id).path}};
+    all.insert(all.end(), settings.begin(), settings.end());
+    absl::StatusOr<NodeOptions> options = ParseServerProperties(text, "server.properties", all, nullptr);
+    if (!options.ok()) return options.status();
+    cluster.At(id).options = *std::move(options);
+  }
+  return absl::OkStatus();
+}
+
+// Produces to three replicas, reads a follower's copy and commits a group's offset. The result names the failed step.
+std::string RunSettingsWorkload(RecordsCluster& cluster) {
+  for (int id = 1; id <= 3; ++id) {
+    if (const absl::Status started = cluster.Start(id); !started.ok())
+      return absl::StrCat("start: ", started.message());
+  }
+  if (!cluster.Await([&] { return cluster.AllBrokersRunning(); })) return "start: no broker runs";
+  const absl::StatusOr<Results> created = cluster.Create(1, "orders", 1, 3);
+  if (!created.ok() || !created->at(0).status.ok()) return "create";
+  const std::unique_ptr<Producer> producer =
+      cluster.MakeProducer(1, {.compression = RecordCompression::kLz4, .delivery_timeout = absl::Seconds(20)});
+  const std::string value(2000, 'v');
+  for (int i = 0; i < 3; ++i) {
+    const absl::StatusOr<RecordPosition> sent =
+        cluster.Send(*producer, {.topic = "orders", .key = "k", .value = value});
+    if (!sent.ok()) return absl::StrCat("produce: error ", KafkaErrorOf(sent.status()), " ", sent.status().message());
+  }
+  const int follower = Other(cluster.Partition(1, "orders", 0).value().leader.value());
+  const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(follower, {.group_id = "readers"});
+  const TopicPartition partition{"orders", 0};
+  const absl::StatusOr<FetchedRecords> read = cluster.Read(*consumer, partition, ReadFrom::At(Offset(0)));
+  if (!read.ok() || read->records.empty() || read->records[0].value != value) return "fetch";
+  const auto committed = std::make_shared<std::optional<absl::Status>>();
+  consumer->Commit({{partition, Offset(1)}}, [committed](absl::Status status) { *committed = std::move(status); });
+  if (!cluster.Await([&] { return committed->has_value(); }, absl::Seconds(15))) return "commit: no response";
+  return (*committed)->ok() ? "" : absl::StrCat("commit: ", (*committed)->message());
+}
+
+// The ends of a key's range, or all its values if it has few.
+std::vector<std::string> BoundsOfKey(const config::Key& key) {
+  const auto within = [&](int64_t min, int64_t max) {
+    return std::vector<std::string>{absl::StrCat(std::max(key.min, min)), absl::StrCat(std::min(key.max, max))};
+  };
+  switch (key.type) {
+    case config::KeyType::kBoolean:
+      return {"false", "true"};
+    case config::KeyType::kShort:
+      return within(INT16_MIN, INT16_MAX);
+    case config::KeyType::kInt:
+      return within(INT32_MIN, INT32_MAX);
+    case config::KeyType::kLong:
+    case config::KeyType::kDouble:
+      return within(INT64_MIN, INT64_MAX);
+    default:
+      return absl::StrSplit(key.allowed, ", ", absl::SkipEmpty());
+  }
+}
+
+// Settings whose meaning is to stop the workload, and how it must stop.
+const std::map<std::string, std::string>& ForbiddingSettings() {
+  static const auto* const kSettings = new std::map<std::string, std::string>{
+      {"broker.session.timeout.ms=1", "produce"},
+      {"initial.broker.registration.timeout.ms=1", "start"},
+      {"log.message.timestamp.before.max.ms=0", "produce: error 32"},
+      {"offsets.topic.replication.factor=32767", "commit"},
+      {"quorate.version.max=0", "produce"},
+      {"max.decompressed.message.bytes=1", "produce: error 10"},
+      {"message.max.bytes=0", "produce: error 10"},
+  };
+  return *kSettings;
+}
+
+TEST_CASE("a cluster works with every key at Kafka's default", "[settings]") {
+  std::ifstream in(QUORATE_KAFKA_DEFAULTS);
+  const std::string defaults(std::istreambuf_iterator<char>(in), {});
+  REQUIRE(absl::StrContains(defaults, "=1.7976931348623157E308"));
+  RecordsCluster cluster(3);
+  const absl::Status configured = ConfigureFromText(cluster, 3, defaults, {});
+  INFO(configured);
+  REQUIRE(configured.ok());
+  CHECK(RunSettingsWorkload(cluster).empty());
+}
+
+TEST_CASE("a cluster works at both bounds of every effective key", "[settings]") {
+  for (const config::Key& key : config::Keys(config::Resource::kBroker)) {
+    const bool is_identity = key.name == "node.id" || key.name == "broker.id" || key.name == "process.roles";
+    if (!key.idle.empty() || is_identity) continue;
+    for (const std::string& value : BoundsOfKey(key)) {
+      if (key.value == value) continue;
+      const std::string setting = absl::StrCat(key.name, "=", value);
+      // These two would take minutes: thousands of heartbeats in each virtual second, and 100,000 group logs.
+      if (setting == "controller.quorum.fetch.timeout.ms=1" || setting == "offsets.topic.num.partitions=100000")
+        continue;
+      // A follower without a session polls without a pause, so virtual time would stand still.
+      if (setting == "max.incremental.fetch.session.cache.slots=0") continue;
+      DYNAMIC_SECTION(setting) {
+        RecordsCluster cluster(3);
+        const absl::Status configured =
+            ConfigureFromText(cluster, 3, "offsets.topic.num.partitions=1\n", {{std::string(key.name), value}});
+        if (!configured.ok()) {
+          // A rule between two keys may refuse a bound, if it names the key.
+          CHECK(absl::StrContains(configured.message(), key.name));
+          continue;
+        }
+        const std::string failure = RunSettingsWorkload(cluster);
+        INFO(failure);
+        const auto forbidding = ForbiddingSettings().find(setting);
+        CHECK((forbidding == ForbiddingSettings().end() ? failure.empty()
+                                                        : absl::StartsWith(failure, forbidding->second)));
+      }
+    }
+  }
+}
+
+TEST_CASE("settings that would destroy records or promise tiered storage are refused", "[settings]") {
+  for (const char* key : {"log.retention.ms", "log.retention.minutes", "log.retention.hours"}) {
+    RecordsCluster cluster;
+    CHECK(absl::StrContains(ConfigureFromText(cluster, 1, "", {{key, "0"}}).message(), key));
+  }
+  RecordsCluster cluster;
+  CHECK(ConfigureFromText(cluster, 1, "log.retention.hours=0\n", {{"log.retention.ms", "5"}}).ok());
+  CHECK_FALSE(config::CheckBrokerConfigs({{"log.retention.ms", "0"}}, true).ok());
+  CHECK(config::CheckTopicConfigs({{"retention.ms", "0"}, {"remote.storage.enable", "false"}}).ok());
+  CHECK(KafkaErrorOf(config::CheckTopicConfigs({{"remote.storage.enable", "true"}})) == 40);
+}
+
+}  // namespace
+}  // namespace quorate::node
