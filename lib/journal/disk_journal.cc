@@ -208,7 +208,8 @@ absl::Status DiskJournal::CheckAppends(const std::vector<PartitionAppend>& appen
                        absl::StrCat("one append to a partition has at most ", kFrameBodyBytesMax, " bytes"));
     }
     const bool twice = std::exchange(partition->call, queue_.last_call + 1) == queue_.last_call + 1;
-    if (twice || partition->changing > 0 || summaries[i].first < partition->end) {
+    const bool lacks_predecessor = appends[i].previous_end != kNoOffset && appends[i].previous_end != partition->end;
+    if (twice || lacks_predecessor || partition->changing > 0 || summaries[i].first < partition->end) {
       return InvalidError(absl::StrCat("a batch at offset ", summaries[i].first.value(), " doesn't continue ",
                                        key.topic.ToString(), "-", key.partition, ", which ",
                                        partition->changing > 0 ? "is being truncated" : "ends at ",

@@ -66,6 +66,8 @@ struct PartitionAppend {
   // and leader epochs. The first offset is the end of the partition, or above it (compacted logs have gaps).
   std::vector<Piece> batches;
   Offset high_watermark;  // as the caller knows it; what is stored is a lower bound
+  // If set, the append is refused unless the partition ends here: a refused predecessor must not leave a gap.
+  Offset previous_end = kNoOffset;
 };
 
 // The offsets from `begin` up to, but not including, `end`.
