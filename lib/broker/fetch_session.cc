@@ -10,7 +10,8 @@ namespace {
 
 // Whether both ask for the same records. Where the follower's log begins is news for the leader, and no more.
 bool SameRecords(const FetchSession::Position& a, const FetchSession::Position& b) {
-  return a.leader_epoch == b.leader_epoch && a.last_epoch == b.last_epoch && a.from == b.from;
+  return a.leader_epoch == b.leader_epoch && a.last_epoch == b.last_epoch && a.from == b.from &&
+         (a.start == kNoOffset) == (b.start == kNoOffset);
 }
 
 // The entry of a topic at the end of a list that is made in the order of topics.
@@ -43,6 +44,10 @@ void FetchSession::Remove(const PartitionId& id) {
   if (found->second.told) forgotten_.insert(id);
   partitions_.erase(found);
   news_.erase(id);
+}
+
+void FetchSession::NameAllAgain() {
+  for (const auto& [id, partition] : partitions_) news_.insert(news_.end(), id);
 }
 
 void FetchSession::Name(const PartitionId& id, Partition& partition, int32_t max_bytes,

@@ -54,6 +54,8 @@ class FetchSession {
   // `high_watermark`: as the follower knows it.
   void Set(const PartitionId& id, const Position& position, Offset high_watermark);
   void Remove(const PartitionId& id);
+  // The next request names every partition. A leader counts a position only when it is named.
+  void NameAllAgain();
 
   [[nodiscard]] bool empty() const { return partitions_.empty(); }
   // Partitions that the leader doesn't know of yet, or not from where.

@@ -48,8 +48,12 @@ void Fetchers::SetBrokerEpoch(BrokerEpoch epoch) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (epoch == kNoBrokerEpoch) return;
-    epoch_ = epoch;
-    for (const auto& [id, leader] : leaders_) leaders.push_back(id);
+    const bool is_new = std::exchange(epoch_, epoch) != epoch;
+    for (const auto& [id, leader] : leaders_) {
+      // A position that was reported under the former registration doesn't admit a follower to the ISR.
+      if (is_new) leader->session.NameAllAgain();
+      leaders.push_back(id);
+    }
   }
   for (const NodeId id : leaders) SendDue(id);
 }
@@ -298,7 +302,10 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
       const auto follower = followers_.find(partition);
       if (!asked.has_value() || follower == followers_.end() || follower->second.leader != id) continue;
       Follower& to = follower->second;
-      to.errors = data.error_code == 0 ? 0 : to.errors + 1;
+      // Records that the replica can't take, and a divergence that it refuses, come again and again like an error.
+      const bool is_quiet = data.error_code == 0 && !HasBytes(data.records) && data.diverging_epoch.end_offset < 0;
+      if (std::exchange(to.answered_from, asked->from) != asked->from) to.errors = 0;
+      to.errors = is_quiet ? 0 : to.errors + 1;
       if (HasBytes(data.records)) SetWriting(to, true);  // until the host says what became of it
       deliveries.push_back({to.host, *asked, &data, context_->BackoffAfter(std::max(to.errors - 1, 0))});
     }

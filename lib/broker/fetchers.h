@@ -57,7 +57,8 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
     NodeId leader = kNoNode;
     bool writing = false;  // what the leader sent is on its way to the disk
     int32_t leader_epoch = -1;
-    int errors = 0;  // in a row
+    Offset answered_from = kNoOffset;  // the fetch offset of the last response
+    int errors = 0;                    // responses in a row that left the replica at that offset
     Instant paused_until;
   };
   struct Leader {
