@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/damage_relay.h"
 #include "broker/pending_answer.h"
 #include "broker/replicas_offsets.h"
 #include "wire/errors.h"
@@ -63,6 +64,13 @@ NodeReplicas::NodeReplicas(ReplicasOptions options, ReplicasDependencies depende
     isr_proposals_ = IsrProposals::Make(context_, dependencies_.controller, table_);
     context_->on_isr = CallWeakly(isr_proposals_, &IsrProposals::OnChange);
     context_->on_dormant_isrs = CallWeakly(isr_proposals_, &IsrProposals::OnDormantIsrs);
+  }
+  if (dependencies_.damage != nullptr) {
+    dependencies_.damage->Connect([weak = std::weak_ptr<PartitionTable>(table_)](journal::PartitionKey key) {
+      const std::shared_ptr<PartitionTable> table = weak.lock();
+      if (table == nullptr) return;
+      if (const auto host = table->HostIfAny({TopicId(key.topic), key.partition})) host->OnDamage();
+    });
   }
   if (dependencies_.make_coordinator != nullptr) {
     groups_ = std::make_shared<GroupHosts>(GroupContext{context_, table_, dependencies_.make_coordinator});
@@ -151,6 +159,7 @@ void NodeReplicas::InitProducerId(const CallContext& /*context*/, int16_t /*vers
 }
 
 void NodeReplicas::OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) {
+  context_->knows_lossy_elections = image->quorate_version() >= kQuorateVersionElr;
   table_->OnMetadata(std::move(image), delta);
   strays_->OnMetadata();
   if (groups_ != nullptr) groups_->OnMetadata(delta);

@@ -116,7 +116,7 @@ std::shared_ptr<PartitionHost> PartitionTable::MakeHost(Topic& topic, int32_t pa
                     " partition=", partition);
   const partition::Settings& settings = topic.rules->settings;
   const PartitionId id{topic.id, partition};
-  auto host = std::make_shared<PartitionHost>(context_, id, topic.name, settings.min_insync_replicas);
+  auto host = std::make_shared<PartitionHost>(context_, id, topic.name, settings.min_insync_replicas, settings.compact);
   host->Prepare(info, PeersOf(info), dormant_isrs_.HandOver(id));
   const auto index = static_cast<size_t>(partition);
   if (topic.hosts.size() <= index) topic.hosts.resize(index + 1);
@@ -454,6 +454,7 @@ void PartitionTable::UpdateSettings(const TopicId& id) {
     if (host == nullptr) continue;
     context_->journal->SetFileLimits(host->key(), LimitsOf(now, host->id()));
     host->SetMinInsyncReplicas(now.min_insync_replicas);
+    host->SetCompacted(now.compact);
   }
 }
 

@@ -69,12 +69,13 @@ void ReadEntry::StopWaiting() {
 
 void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica, partition::Effects* out) {
   const ReadTerms& terms = owner->terms();
-  const Offset from(asked.fetch_offset);
+  Offset from(asked.fetch_offset);
   partition::ReadPlan plan;
   if (terms.follower != kNoNode) {
-    const partition::FollowerFetch fetch{
+    partition::FollowerFetch fetch{
         terms.follower,          terms.follower_epoch, from, Offset(asked.log_start_offset), asked.current_leader_epoch,
         asked.last_fetched_epoch};
+    if (asked.high_watermark != INT64_MAX) fetch.high_watermark = Offset(asked.high_watermark);
     if (named) replica.OnFollowerFetch(owner->context().clock->Now(), fetch, out);
     plan = replica.PlanFollowerRead(fetch);
     // A refused position wasn't counted. If the next request takes the place of this one, the follower never hears of
@@ -99,6 +100,7 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
     data.diverging_epoch = {plan.diverging->epoch, plan.diverging->end.value()};
     return owner->OnEntryRead();
   }
+  read_from_ = from = std::max(from, plan.skip_to);
   if (terms.stable_only) {
     data.aborted_transactions.emplace();
     for (const partition::Producers::Aborted& aborted : replica.producers().AbortedIn(from, plan.limit)) {
@@ -141,10 +143,11 @@ void ReadEntry::TakePieces(Budget budget, std::vector<Piece> pieces) {
 
 void ReadEntry::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit) {
   owner->context().journal->Read(
-      place_->host->key(), Offset(asked.fetch_offset), budget.bytes,
+      place_->host->key(), read_from_, budget.bytes,
       [self = shared_from_this(), owner, budget, limit,
        is_follower = owner->terms().follower != kNoNode](absl::StatusOr<std::vector<Piece>> pieces) {
         if (!pieces.ok()) {
+          if (self->ReportReadError(*owner, pieces.status())) return self->Read(owner, budget);
           self->result = Failure(self->asked.partition, ErrorOf(pieces.status()));
           return owner->OnEntryRead();
         }
@@ -157,6 +160,17 @@ void ReadEntry::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit)
         self->nothing_below = limit;
         self->Read(owner, budget);
       });
+}
+
+bool ReadEntry::ReportReadError(const Owner& owner, const absl::Status& error) {
+  PartitionHost& host = *place_->host;
+  for (const journal::OffsetRange& range : owner.context().journal->DamagedRanges(host.key())) {
+    if (read_from_ < range.begin || read_from_ >= range.end) continue;
+    host.OnDamage();
+    return true;
+  }
+  if (ErrorOf(error) != wire::kOffsetOutOfRange) host.OnReadFailed(error);
+  return false;
 }
 
 void ReadEntry::WaitHere(const OwnerPtr& owner, const partition::ReadPlan& plan) {

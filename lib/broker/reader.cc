@@ -103,6 +103,7 @@ void Reader::TakeNames(wire::FetchRequest* request) {
       }
       // What we told last may have come too late to be taken.
       if (partition.high_watermark != INT64_MAX) entry->told_watermark = partition.high_watermark;
+      if (terms_.follower != kNoNode) entry->told_start = partition.log_start_offset;
       entry->asked = partition;
       entry->named = true;
       entry->nothing_below = kNoOffset;
@@ -246,7 +247,9 @@ Reader::EntryPtr Reader::TakeFromQueue() {
 void Reader::OnRead(const EntryPtr& entry) {
   bytes_ += entry->bytes;
   // A follower's consumers wait for the watermark (KIP-392).
-  const bool has_news = terms_.follower != kNoNode && entry->HasNewOffsets();
+  // Offsets below its own are no news: without a session, it would ask again at once.
+  const bool has_news = terms_.follower != kNoNode && (entry->result.high_watermark > entry->told_watermark ||
+                                                       entry->result.log_start_offset > entry->told_start);
   if (has_news || entry->result.error_code != 0 || entry->result.diverging_epoch.end_offset >= 0) urgent_ = true;
   if (entry->result.error_code != 0) entry->LeaveHost();
 }

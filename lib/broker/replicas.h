@@ -60,6 +60,7 @@ struct InitProducerIdResponse;
 
 namespace quorate::broker {
 
+class DamageRelay;
 class GroupCoordinators;
 class ReplicaChannel;
 
@@ -105,6 +106,7 @@ struct ReplicasDependencies {
   ProducerIdSource* producer_ids = nullptr;
   ReplicaChannel* channel = nullptr;  // null: partitions with several replicas take no records
   std::shared_ptr<LogSink> log_sink;
+  std::shared_ptr<DamageRelay> damage;  // null: replicas learn of damage only when they are opened or read
   // The effective settings of a topic. Thread-safe; called when a topic is first used, and after OnSettingsChanged.
   std::function<partition::Settings(const MetadataImage& image, const TopicInfo& topic)> settings;
   // An empty coordinator for the groups of one partition. Thread-safe; null: this node looks after no groups.

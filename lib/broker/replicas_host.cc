@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
+#include "broker/replica_incidents.h"
 #include "broker/replicas_log.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
@@ -12,12 +13,17 @@
 namespace quorate::broker {
 namespace {
 
+constexpr absl::Duration kReopenBackoffMin = absl::Milliseconds(10);
+constexpr int kReopenDoublingsMax = 8;
+constexpr int kOpenRetriesMax = 5;
+constexpr absl::Duration kReportInterval = absl::Minutes(1);
 constexpr size_t kWaitingToOpenMax = 10'000;
 
 }  // namespace
 
 absl::Duration HostContext::BackoffAfter(int tries) const {
-  return std::min(absl::Milliseconds(2) * (1 << std::min(tries, 16)), options.fetch_backoff);
+  constexpr absl::Duration kMin = absl::Milliseconds(2);
+  return std::min(kMin * (1 << std::min(tries, 16)), std::max(options.fetch_backoff, kMin));
 }
 
 void HostContext::OnBroken(absl::string_view where, absl::Status broken) {
@@ -27,7 +33,7 @@ void HostContext::OnBroken(absl::string_view where, absl::Status broken) {
 }
 
 PartitionHost::PartitionHost(std::shared_ptr<HostContext> context, PartitionId id, std::string topic,
-                             int32_t min_insync_replicas)
+                             int32_t min_insync_replicas, bool compacted)
     : context_(std::move(context)),
       id_(id),
       topic_(std::move(topic)),
@@ -39,19 +45,20 @@ PartitionHost::PartitionHost(std::shared_ptr<HostContext> context, PartitionId i
           nullptr, [this] { return shared_from_this(); }),
       replica_options_{context_->options.self, context_->options.replica_lag_time_max, min_insync_replicas,
                        context_->options.silence},
-      replica_(replica_options_) {}
+      replica_(replica_options_) {
+  replica_.SetCompacted(compacted);
+}
 
 void PartitionHost::Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers,
                             std::optional<partition::IsrProposal> proposed) {
   if (proposed.has_value()) replica_.InheritProposal(*std::move(proposed));
-  assigned_ = partition;
-  peers_ = std::move(peers);
-  replica_.OnAssignment(context_->clock->Now(), partition, peers_, &effects_);
+  replica_.SetKnowsLossyElections(context_->knows_lossy_elections);
+  replica_.OnAssignment(context_->clock->Now(), partition, std::move(peers), &effects_);
   effects_.clear();  // its role begins when the log is open
 }
 
 bool PartitionHost::MustWait() const {
-  return state_ != State::kOpen && !closed_ && waiting_to_open_.size() < kWaitingToOpenMax;
+  return state_ != State::kOpen && state_ != State::kFailed && !closed_ && waiting_to_open_.size() < kWaitingToOpenMax;
 }
 
 void PartitionHost::Postpone(Action action) {
@@ -62,11 +69,10 @@ void PartitionHost::Postpone(Action action) {
 void PartitionHost::Assign(const PartitionInfo& partition, std::vector<partition::Peer> peers) {
   Enter([this, partition, peers = std::move(peers)]() mutable {
     if (closed_) return;
-    assigned_ = partition;
-    peers_ = std::move(peers);
+    replica_.SetKnowsLossyElections(context_->knows_lossy_elections);
     // Nobody waits for a sole replica before it is used.
     if (partition.replicas.size() > 1) OpenLog();
-    replica_.OnAssignment(context_->clock->Now(), partition, peers_, &effects_);
+    replica_.OnAssignment(context_->clock->Now(), partition, std::move(peers), &effects_);
     CarryOut();
   });
 }
@@ -76,6 +82,10 @@ void PartitionHost::SetMinInsyncReplicas(int32_t min) {
     replica_options_.min_insync_replicas = min;
     replica.SetMinInsyncReplicas(context_->clock->Now(), min, out);
   });
+}
+
+void PartitionHost::SetCompacted(bool compacted) {
+  Tell([compacted](Replica& replica, Effects* /*out*/) { replica.SetCompacted(compacted); });
 }
 
 // ---- Effects ----
@@ -95,6 +105,11 @@ void PartitionHost::CarryOut() {
   for (const uint64_t token : effects_.wake) {
     auto node = wakes_.extract(token);
     if (!node.empty()) std::move(node.mapped())();
+  }
+  for (const partition::Incident& incident : effects_.incidents) {
+    const bool is_repair = incident.kind == partition::Incident::Kind::kRepairStarted;
+    context_->log_sink->Write(is_repair ? LogLevel::kWarning : LogLevel::kError, "broker",
+                              DescribeIncident(topic_, id_.partition, incident));
   }
   if (state_ == State::kOpen && !closed_ && replica_.high_watermark() > told_watermark_) {
     told_watermark_ = replica_.high_watermark();
@@ -150,6 +165,7 @@ void PartitionHost::CarryOutChange(const partition::LogChange& change) {
                           }));
       return;
     case Kind::kReset:
+      stored_end_ = told_watermark_ = offset;
       journal->Reset(key(), offset,
                      written([clock, offset](Replica& r, Effects* out) { r.OnDurable(clock->Now(), offset, out); }));
       return;
@@ -194,6 +210,7 @@ void PartitionHost::Append(NewBatch batch, partition::Write write, Finish finish
   Do([this, batch = std::move(batch), write, finish = std::move(finish)](Replica& replica, Effects* out) mutable {
     if (write.refused == 0 && !context_->journal->CheckAppendTo(key()).ok()) write.refused = wire::kKafkaStorageError;
     write.token = ++context_->last_token;
+    if (write.refused == wire::kKafkaStorageError) replica.HandOver(context_->clock->Now(), out);
     const partition::Admission admission = replica.Append(context_->clock->Now(), batch.info, write, out);
     if (admission.error != 0 || write.acks == 0) {
       std::move(finish)(admission.error, admission.base);
@@ -227,10 +244,11 @@ void PartitionHost::StoreNow() {
   const size_t size = SizeOf(batches);
   QUORATE_INVARIANT(size > 0 && replica_.open(), "size=", size, " open=", replica_.open());
   std::vector<journal::PartitionAppend> appends(1);
-  appends[0] = {key(), std::move(batches), replica_.high_watermark()};
+  appends[0] = {key(), std::move(batches), replica_.high_watermark(), std::exchange(stored_end_, end)};
   context_->journal->Append(std::move(appends), [self = shared_from_this(), life = life_, end](absl::Status status) {
-    self->OnWritten(std::move(status), life, [clock = self->context_->clock, end](Replica& replica, Effects* out) {
-      replica.OnDurable(clock->Now(), end, out);
+    self->OnWritten(std::move(status), life, [&host = *self, end](Replica& replica, Effects* out) {
+      host.failures_ = 0;
+      replica.OnDurable(host.context_->clock->Now(), end, out);
     });
   });
   snapshots_.OnAppended(replica_, size);
@@ -282,8 +300,8 @@ void PartitionHost::OpenLog() {
   QUORATE_INVARIANT(!replica_.open() && !closed_, "end=", replica_.end().value());
   state_ = State::kOpening;
   // It may be there already; that costs nothing but this call.
-  context_->journal->Create(key(), topic_, [self = shared_from_this()](const absl::Status& status) {
-    if (!status.ok()) self->Enter([&host = *self, status] { host.Fail(status); });
+  context_->journal->Create(key(), topic_, [self = shared_from_this(), life = life_](absl::Status status) {
+    if (!status.ok()) self->OnWritten(std::move(status), life, nullptr);
   });
   ReadLog();
 }
@@ -299,7 +317,12 @@ void PartitionHost::ReadLog() {
 
 void PartitionHost::OnLogRead(absl::StatusOr<partition::StoredLog> log) {
   if (closed_) return;
+  // Retention may have deleted the segment that was being read.
+  if (absl::IsInvalidArgument(log.status()) && ++open_retries_ <= kOpenRetriesMax) return ReadLog();
+  open_retries_ = 0;
   if (!log.ok()) return Fail(log.status());
+  log->damaged = DamagedRanges();
+  stored_end_ = log->end;
   QUORATE_INVARIANT(state_ == State::kOpening, "end=", log->end.value());
   state_ = State::kOpen;
   told_watermark_ = log->high_watermark;
@@ -307,30 +330,72 @@ void PartitionHost::OnLogRead(absl::StatusOr<partition::StoredLog> log) {
   replica_.OnOpened(context_->clock->Now(), *std::move(log), &effects_);
   snapshots_.OnOpened(replica_, replayed_bytes);
   CarryOut();
+  ReportDamage();
   for (Action& action : std::exchange(waiting_to_open_, {})) Run(std::move(action));
 }
 
-// What was told of the log may not be there: whoever waits hears so, and the log is read anew. If the directory is out
-// of service, that fails, too, and the replica stays closed until the next start.
+// ---- Failures ----
+
+// The state machine may count batches that the journal refused, so it starts again from the stored log.
 void PartitionHost::Fail(const absl::Status& why) {
   if (closed_) return;
+  ReportFailure(why);
+  ++life_;
+  state_ = State::kFailed;
+  const Instant now = context_->clock->Now();
+  replica_.OnFailed(now, &effects_);
+  CarryOut();
+  for (Action& action : std::exchange(waiting_to_open_, {})) Run(std::move(action));
+  const absl::Duration backoff = kReopenBackoffMin * (1 << failures_);
+  failures_ = std::min(failures_ + 1, kReopenDoublingsMax);
+  context_->executor->PostAt(now + backoff, [weak = weak_from_this()] {
+    const std::shared_ptr<PartitionHost> self = weak.lock();
+    if (self == nullptr) return;
+    self->Enter([&host = *self] {
+      if (host.closed_) return;
+      host.state_ = State::kUnopened;
+      host.OpenLog();
+    });
+  });
+}
+
+void PartitionHost::OnReadFailed(absl::Status why) {
+  Tell([this, why = std::move(why)](Replica& replica, Effects* out) {
+    if (closed_) return;
+    ReportFailure(why);
+    replica.HandOver(context_->clock->Now(), out);
+  });
+}
+
+void PartitionHost::OnDamage() {
+  Tell([this](Replica& replica, Effects* out) {
+    replica.OnDamage(context_->clock->Now(), DamagedRanges(), out);
+    ReportDamage();
+  });
+}
+
+std::vector<partition::OffsetRange> PartitionHost::DamagedRanges() const {
+  std::vector<partition::OffsetRange> ranges;
+  for (const journal::OffsetRange& range : context_->journal->DamagedRanges(key())) {
+    ranges.push_back({range.begin, range.end});
+  }
+  return ranges;
+}
+
+void PartitionHost::ReportFailure(const absl::Status& why) {
+  const Instant now = context_->clock->Now();
+  if (now < report_failure_at_) return;
+  report_failure_at_ = now + kReportInterval;
   context_->log_sink->Write(LogLevel::kError, "broker",
                             absl::StrCat("event=replica_failed topic=", topic_, " partition=", id_.partition,
                                          " cause=\"", ShownStatus(why), "\""));
-  ++life_;
-  replica_.Close(wire::kKafkaStorageError, &effects_);
-  CarryOut();
-  const absl::Status journal = context_->journal->CheckAppend();
-  const bool is_full = ReasonOf(journal) == Reason::kDiskFull;  // that passes
-  if (state_ == State::kOpening || (!journal.ok() && !is_full)) {
-    closed_ = true;
-    for (Action& action : std::exchange(waiting_to_open_, {})) Run(std::move(action));
-    return;
-  }
-  replica_.Forget(replica_options_);
-  replica_.OnAssignment(context_->clock->Now(), assigned_, peers_, &effects_);
-  state_ = State::kOpening;
-  ReadLog();
+}
+
+void PartitionHost::ReportDamage() {
+  const Instant now = context_->clock->Now();
+  if (!replica_.open() || replica_.damaged().empty() || now < report_damage_at_) return;
+  report_damage_at_ = now + kReportInterval;
+  context_->log_sink->Write(LogLevel::kError, "broker", DescribeDamage(topic_, id_.partition, replica_));
 }
 
 }  // namespace quorate::broker

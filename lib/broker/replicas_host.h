@@ -6,6 +6,9 @@
 //
 // The log is opened when it is first needed. What comes meanwhile waits, in order.
 //
+// When the log fails, requests get KAFKA_STORAGE_ERROR, a leader hands over, and the log is opened again after a
+// backoff.
+//
 // When an invariant of the state machine breaks (base/invariant.h), nothing leaves that the event brought about:
 // whoever waits hears of an error, the replica is closed for good, and the node hands over what it leads and stops.
 //
@@ -51,6 +54,7 @@ struct HostContext {
   // An invariant of the data path broke: the node has to stop. From any thread, perhaps more than once.
   std::function<void(absl::Status)> on_broken;
   std::atomic<uint64_t> last_token{0};
+  std::atomic<bool> knows_lossy_elections{false};  // by the level of quorate.version
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
   // How long to wait before another broker is asked again, after so many tries in vain (K-R36).
@@ -94,7 +98,8 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   using Action = absl::AnyInvocable<void(Replica&, Effects*) &&>;
   using Finish = absl::AnyInvocable<void(int16_t error, Offset offset) &&>;
 
-  PartitionHost(std::shared_ptr<HostContext> context, PartitionId id, std::string topic, int32_t min_insync_replicas);
+  PartitionHost(std::shared_ptr<HostContext> context, PartitionId id, std::string topic, int32_t min_insync_replicas,
+                bool compacted = false);
 
   [[nodiscard]] const PartitionId& id() const { return id_; }
   [[nodiscard]] const std::string& topic() const { return topic_; }
@@ -120,6 +125,11 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   // The metadata have this replica. Opens the log at once if others follow it, or it them.
   void Assign(const PartitionInfo& partition, std::vector<partition::Peer> peers);
   void SetMinInsyncReplicas(int32_t min);
+  void SetCompacted(bool compacted);
+  // The journal's list of this log's damaged ranges has changed.
+  void OnDamage();
+  // The disk refused a read. The replica stays open, because the rest of its log may be readable.
+  void OnReadFailed(absl::Status why);
 
   // Writes a batch as this partition's leader. `finish` runs once: with the error and the base offset, once the write
   // is acknowledged as `write` asks; its token is the host's to choose.
@@ -143,7 +153,7 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   void Close(int16_t error, bool remove);
 
  private:
-  enum class State : uint8_t { kUnopened, kOpening, kOpen };
+  enum class State : uint8_t { kUnopened, kOpening, kOpen, kFailed };
 
   // Runs `task` on the strand. The caller holds the host, and so does whoever runs its tasks: they needn't.
   template <typename F>
@@ -169,6 +179,9 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   void OnLogRead(absl::StatusOr<partition::StoredLog> log);
   void OnWritten(absl::Status status, uint64_t life, Action then);
   void Fail(const absl::Status& why);
+  void ReportFailure(const absl::Status& why);
+  void ReportDamage();
+  [[nodiscard]] std::vector<partition::OffsetRange> DamagedRanges() const;
 
   const std::shared_ptr<HostContext> context_;
   const PartitionId id_;
@@ -181,8 +194,11 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   Effects effects_;
   std::vector<Piece> to_store_;
   Offset to_store_end_;
-  PartitionInfo assigned_;
-  std::vector<partition::Peer> peers_;
+  Offset stored_end_;  // of the batches that the journal was given
+  int failures_ = 0;   // since the last append that succeeded
+  int open_retries_ = 0;
+  Instant report_failure_at_;  // not before
+  Instant report_damage_at_;   // likewise
   State state_ = State::kUnopened;
   bool closed_ = false;
   uint64_t life_ = 0;  // of the log: answers of the journal to an earlier one say nothing

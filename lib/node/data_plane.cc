@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/damage_relay.h"
 #include "config/fields.h"
 #include "config/listener_security.h"
 #include "journal/journal.h"
@@ -94,9 +95,11 @@ void DataPlane::Fail(absl::Status why) {
 
 absl::Status DataPlane::OpenJournal() {
   const auto fail = [this](absl::Status why) { Fail(std::move(why)); };
+  damage_ = std::make_shared<broker::DamageRelay>();
+  const auto on_damage = [damage = damage_](journal::PartitionKey key) { damage->Report(key); };
   absl::StatusOr<RecordsDirectory> records =
       OpenRecords(*given_.options, given_.cluster_id, given_.metadata_directory,
-                  {given_.files, given_.executors, given_.clock, given_.log_sink, fail});
+                  {given_.files, given_.executors, given_.clock, given_.log_sink, fail, on_damage});
   if (!records.ok()) return records.status();
   path_ = std::move(records->path);
   directory_ = records->id;
@@ -160,6 +163,7 @@ void DataPlane::MakeReplicas() {
   dependencies.random = given_.random;
   dependencies.executors = given_.executors;
   dependencies.journal = journal_.get();
+  dependencies.damage = damage_;
   dependencies.controller = given_.controller;
   dependencies.producer_ids = producer_ids_.get();
   dependencies.channel = MakeChannel();

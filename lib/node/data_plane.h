@@ -120,6 +120,7 @@ class DataPlane {
   BrokerEpoch proven_epoch_ = kNoBrokerEpoch;
   std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};  // of our registration
   std::vector<std::unique_ptr<File>> locks_;            // of log.dirs
+  std::shared_ptr<broker::DamageRelay> damage_;
   std::unique_ptr<journal::Journal> journal_;
   std::unique_ptr<net::IoThreads> threads_;               // null: no port speaks Kafka's protocol
   std::shared_ptr<BrokerWatch> watch_;                    // null without sockets

@@ -34,6 +34,7 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
   journal.clock = environment.clock;
   journal.log_sink = environment.log_sink;
   journal.on_out_of_service = environment.on_out_of_service;
+  journal.on_damage = environment.on_damage;
   absl::StatusOr<std::unique_ptr<journal::Journal>> opened = journal::Journal::Open(std::move(journal));
   if (!opened.ok()) return opened.status();
   records.journal = *std::move(opened);

@@ -26,6 +26,28 @@ struct ReplicaOptions {
   absl::Duration lag_time_max = absl::Seconds(30);
   int32_t min_insync_replicas = 1;
   SilenceBounds silence = {};
+  bool compacted = false;              // gaps between batches are normal
+  bool knows_lossy_elections = false;  // the metadata keeps PartitionInfo::lossy_leader_epoch
+};
+
+struct OffsetRange {
+  Offset begin;
+  Offset end;  // exclusive
+  friend bool operator==(const OffsetRange&, const OffsetRange&) = default;
+};
+
+// A decision that the operator has to hear of. Each is reported at most once per role.
+struct Incident {
+  enum class Kind : uint8_t {
+    kTruncationRefused,  // leader `peer` lacks committed records from `offset` on, and this follower keeps them
+    kFollowerAhead,      // follower `peer` has committed records from `offset` on that this leader lacks
+    kRepairStarted,      // this damaged follower copies the log of `peer` again from `offset` on
+    kRepairImpossible,   // leader `peer` lacks records at `offset` that this damaged follower has
+  };
+  Kind kind = Kind::kTruncationRefused;
+  NodeId peer = kNoNode;
+  Offset offset = kNoOffset;
+  friend bool operator==(const Incident&, const Incident&) = default;
 };
 
 // The partition as the metadata has it.
@@ -53,13 +75,15 @@ struct Effects {
   std::vector<LogChange> log;
   std::vector<Finished> finished;  // writes and deletions of records
   std::vector<uint64_t> wake;      // readers that should look again
-  bool fetch = false;              // NextFetch may have changed
-  bool isr = false;                // ProposeIsr may have something
+  std::vector<Incident> incidents;
+  bool fetch = false;  // NextFetch may have changed
+  bool isr = false;    // ProposeIsr may have something
 
   void clear() {
     log.clear();
     finished.clear();
     wake.clear();
+    incidents.clear();
     fetch = false;
     isr = false;
   }
@@ -72,7 +96,8 @@ struct StoredLog {
   Offset end;
   EpochList epochs;
   Producers producers;
-  uint64_t replayed_bytes = 0;  // of the batches behind the producer snapshot
+  uint64_t replayed_bytes = 0;            // of the batches behind the producer snapshot
+  std::vector<OffsetRange> damaged = {};  // offsets whose records are lost, in order
 };
 
 struct Write {
@@ -111,6 +136,7 @@ struct ReadPlan {
   Offset high_watermark = kNoOffset;
   Offset last_stable = kNoOffset;
   Offset start = kNoOffset;
+  Offset skip_to = kNoOffset;  // if set, the reader stands in a damaged range, and reads from here instead
 };
 
 struct ClientRead {
@@ -125,9 +151,10 @@ struct FollowerFetch {
   NodeId replica = kNoNode;
   BrokerEpoch epoch = kNoBrokerEpoch;
   Offset from;
-  Offset start = kNoOffset;
+  Offset start = kNoOffset;  // kNoOffset: the follower only checks the leader's log, and must not join the ISR
   int32_t leader_epoch = -1;
   int32_t last_epoch = -1;
+  Offset high_watermark = kNoOffset;  // the follower's, if it says
 };
 
 struct FetchPosition {
@@ -137,6 +164,7 @@ struct FetchPosition {
   Offset from;
   Offset start;
   bool ask_offsets = false;  // first ask the leader where its log begins and ends (K-R32)
+  bool in_isr = true;        // a change makes the follower name the partition again, so that it rejoins without traffic
   friend bool operator==(const FetchPosition&, const FetchPosition&) = default;
 };
 

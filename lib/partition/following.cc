@@ -1,6 +1,7 @@
 #include "partition/following.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/time/time.h"
 #include "wire/errors.h"
@@ -12,19 +13,35 @@ constexpr absl::Duration kPause = absl::Seconds(1);  // of one partition, after 
 
 }  // namespace
 
+bool MayHaveLostRecords(const ReplicaOptions& options, const PartitionInfo& assignment, int32_t last_epoch) {
+  return !options.knows_lossy_elections || last_epoch < assignment.lossy_leader_epoch;
+}
+
 std::optional<FetchPosition> Following::NextFetch(Instant now) const {
   // The fetch offset acknowledges the records below it, so they have to be durable.
   const bool all_durable = log_.durable() == log_.end();
   if (!log_.open() || !all_durable || stands_still_ || now < paused_until_) return std::nullopt;
-  return FetchPosition{leader_,    leader_epoch_,        log_.epochs().last_epoch(),
-                       log_.end(), log_.durable_start(), ask_offsets_};
+  FetchPosition position{.leader = assignment_.leader,
+                         .leader_epoch = assignment_.leader_epoch,
+                         .last_epoch = log_.epochs().last_epoch(),
+                         .from = log_.end(),
+                         .start = log_.durable_start(),
+                         .ask_offsets = ask_offsets_,
+                         .in_isr = Contains(assignment_.isr, options_.self)};
+  // The leader doesn't admit a follower without a start to the ISR, so this log may still shrink.
+  if (IsVerifying() || MayHideRecords()) position.start = kNoOffset;
+  if (IsVerifying() && history_matches_) {
+    position.from = VerifyFrom();
+    position.last_epoch = -1;
+  }
+  return position;
 }
 
 // Whether an answer to `asked` still fits: a new leader, say, may have come since.
 bool Following::IsCurrent(Instant now, const FetchPosition& asked) const {
   const std::optional<FetchPosition> next = NextFetch(now);
   return next.has_value() && next->leader_epoch == asked.leader_epoch && next->from == asked.from &&
-         next->last_epoch == asked.last_epoch;
+         next->last_epoch == asked.last_epoch && (next->start == kNoOffset) == (asked.start == kNoOffset);
 }
 
 size_t Following::OnFetched(Instant now, const FetchPosition& asked, const Fetched& answer, int64_t wall_ms,
@@ -39,7 +56,7 @@ size_t Following::OnFetched(Instant now, const FetchPosition& asked, const Fetch
     stands_still_ = true;  // the leader is ahead; our metadata will follow
     return 0;
   }
-  if (answer.error != 0) {
+  if (answer.error != 0 && !(asked.start == kNoOffset && answer.error == wire::kCorruptMessage)) {
     Pause(now + kPause);
     return 0;
   }
@@ -49,19 +66,36 @@ size_t Following::OnFetched(Instant now, const FetchPosition& asked, const Fetch
     // (KIP-279).
     Offset common = std::min(ours.epoch < 0 ? answer.diverging->end : ours.end, log_.end());
     if (ours.epoch == answer.diverging->epoch) common = std::min(common, answer.diverging->end);
-    log_.Truncate(std::max(common, log_.start()), out);
+    Discard(now, common, answer.start, out);
     return 0;
   }
-  // All below the leader's start is committed.
-  if (answer.start > log_.high_watermark() && answer.start <= log_.end()) log_.SetWatermark(answer.start, out);
-  log_.RaiseStart(answer.start, out);
+  const bool hides_records = MayHideRecords() && answer.start >= Offset(0) && answer.start < log_.start();
+  const bool matched_before = std::exchange(history_matches_, true);
+  if (hides_records) {
+    log_.Reset(answer.start, out);
+    return 0;
+  }
+  if (!IsVerifying()) return AppendBatches(now, answer, wall_ms, out);
+  if (matched_before) Verify(now, answer, out);
+  return 0;
+}
+
+// A log without epochs can't diverge, so nothing else tells that its start lies above records of an unclean leader.
+bool Following::MayHideRecords() const {
+  const bool is_blank = log_.epochs().last_epoch() < 0 && log_.start() == log_.end();
+  return !history_matches_ && is_blank && log_.start() > Offset(0) && !Contains(assignment_.isr, options_.self) &&
+         MayHaveLostRecords(options_, assignment_, -1);
+}
+
+size_t Following::AppendBatches(Instant now, const Fetched& answer, int64_t wall_ms, Effects* out) {
+  AdoptStart(answer.start, out);
   size_t taken = 0;
   for (const BatchInfo& batch : answer.batches) {
-    if (batch.leader_epoch > asked.leader_epoch) break;  // written after this leader epoch: not by this leader (K-R34)
+    if (batch.leader_epoch > assignment_.leader_epoch) break;  // not written by this leader (K-R34)
     if (batch.base < log_.end()) {
       // The leader's log begins inside a batch, and so does ours, which is empty: then the whole batch comes.
       if (taken > 0 || log_.start() != log_.end() || batch.end() <= log_.end()) {
-        stands_still_ = true;
+        Pause(now + kPause);
         break;
       }
       log_.Reset(batch.base, out);
@@ -75,18 +109,79 @@ size_t Following::OnFetched(Instant now, const FetchPosition& asked, const Fetch
   return taken;
 }
 
+void Following::AdoptStart(Offset leader_start, Effects* out) {
+  // All below the leader's start is committed.
+  if (leader_start > log_.high_watermark() && leader_start <= log_.end()) log_.SetWatermark(leader_start, out);
+  log_.RaiseStart(leader_start, out);
+}
+
+void Following::Discard(Instant now, Offset offset, Offset leader_start, Effects* out) {
+  const bool loses_committed = log_.SkipDamage(std::max(offset, log_.start())) < log_.high_watermark();
+  if (loses_committed && !MayHaveLostRecords(options_, assignment_, log_.epochs().last_epoch())) {
+    if (!std::exchange(refusal_reported_, true)) {
+      out->incidents.push_back({Incident::Kind::kTruncationRefused, assignment_.leader, offset});
+    }
+    return Pause(now + kPause);
+  }
+  history_matches_ = false;
+  verified_ = {};
+  if (offset >= log_.start()) return log_.Truncate(offset, out);
+  // The logs part below this one's start, at an offset that the remaining epochs can't tell.
+  log_.Reset(std::max(leader_start, Offset(0)), out);
+}
+
 void Following::OnLeaderOffsets(Instant now, const FetchPosition& asked, Offset leader_start, Offset leader_end,
                                 Effects* out) {
   if (!IsCurrent(now, asked)) return;
   ask_offsets_ = false;
   out->fetch = true;
   if (leader_end < log_.end()) {
-    log_.Truncate(std::max(leader_end, log_.start()), out);
+    Discard(now, leader_end, leader_start, out);
   } else if (log_.end() < leader_start) {
     log_.Reset(leader_start, out);
+    history_matches_ = true;
   } else {
-    Pause(now + kPause);  // it was in range after all, or will be
+    if (history_matches_) AdoptStart(leader_start, out);  // the leader may have deleted the range that is verified
+    Pause(now + kPause);                                  // it was in range after all, or will be
   }
+}
+
+// ---- Repair of a damaged log ----
+
+bool Following::IsVerifying() const { return !log_.damaged().empty() && !repair_impossible_; }
+
+Offset Following::VerifyFrom() const {
+  const Offset first_damaged = log_.damaged().front().begin;
+  return verified_.begin <= first_damaged ? std::clamp(verified_.end, first_damaged, log_.end()) : first_damaged;
+}
+
+void Following::Verify(Instant now, const Fetched& answer, Effects* out) {
+  // The controller relies on the members of the ISR and the ELR to hold every committed record. This fetch from behind
+  // takes the follower out of the ISR, and its broker's report of the damage out of the ELR.
+  if (Contains(assignment_.isr, options_.self) || Contains(assignment_.elr, options_.self)) return Pause(now + kPause);
+  const Offset first_damaged = log_.damaged().front().begin;
+  Offset reached = VerifyFrom();
+  bool leader_lacks = false;
+  if (answer.error != 0) {
+    // A range that both have lost stays lost, whatever this follower does.
+    leader_lacks = log_.SkipDamage(reached) == reached;
+    reached = log_.SkipDamage(reached);
+  }
+  for (const BatchInfo& batch : answer.batches) {
+    leader_lacks = !options_.compacted && log_.SkipDamage(reached) < std::min(batch.base, log_.end());
+    if (leader_lacks) break;
+    reached = std::max(reached, batch.end());
+  }
+  if (leader_lacks) {
+    repair_impossible_ = true;
+    out->incidents.push_back({Incident::Kind::kRepairImpossible, assignment_.leader, reached});
+    return;
+  }
+  verified_ = {first_damaged, reached};
+  if (log_.SkipDamage(reached) < log_.end()) return;
+  verified_ = {};
+  out->incidents.push_back({Incident::Kind::kRepairStarted, assignment_.leader, first_damaged});
+  first_damaged > log_.start() ? log_.Truncate(first_damaged, out) : log_.Reset(log_.start(), out);
 }
 
 }  // namespace quorate::partition

@@ -3,6 +3,13 @@
 // A replica while it follows the leader of one leader epoch: it says where to fetch from, appends the batches that
 // come, and cuts off records that the leader never had. Only a follower cuts its log: a leader's is the truth.
 //
+// A follower never gives up what may be the last copy of a committed record:
+//   - It refuses to truncate below its own high watermark, unless a lossy election came after its last epoch.
+//   - With a damaged log it first leaves ISR and ELR, and reads the leader's log from the first damaged offset to its
+//   own
+//     end without storing it. Only if the leader has all of that does it truncate and copy the range again. Otherwise
+//     it keeps its log, and follows as usual for the rest of the leader epoch.
+//
 // replica.h documents the events. One thread at a time.
 #ifndef QUORATE_PARTITION_FOLLOWING_H_
 #define QUORATE_PARTITION_FOLLOWING_H_
@@ -15,11 +22,15 @@
 
 namespace quorate::partition {
 
+// Whether an election may have lost committed records of a replica whose log ends in `last_epoch`.
+[[nodiscard]] bool MayHaveLostRecords(const ReplicaOptions& options, const PartitionInfo& assignment,
+                                      int32_t last_epoch);
+
 class Following {
  public:
-  // The log outlives the role.
-  Following(NodeId leader, int32_t leader_epoch, LogState* log)
-      : leader_(leader), leader_epoch_(leader_epoch), log_(*log) {}
+  // The arguments are the replica's, and outlive the role.
+  Following(const ReplicaOptions& options, const PartitionInfo& assignment, LogState* log)
+      : options_(options), assignment_(assignment), log_(*log) {}
 
   [[nodiscard]] std::optional<FetchPosition> NextFetch(Instant now) const;
   size_t OnFetched(Instant now, const FetchPosition& asked, const Fetched& answer, int64_t wall_ms, Effects* out);
@@ -30,10 +41,24 @@ class Following {
 
  private:
   [[nodiscard]] bool IsCurrent(Instant now, const FetchPosition& asked) const;
+  [[nodiscard]] bool MayHideRecords() const;
+  size_t AppendBatches(Instant now, const Fetched& answer, int64_t wall_ms, Effects* out);
+  void AdoptStart(Offset leader_start, Effects* out);
+  // Drops the records from `offset` on, which the leader lacks, or refuses to.
+  void Discard(Instant now, Offset offset, Offset leader_start, Effects* out);
 
-  const NodeId leader_;
-  const int32_t leader_epoch_;
+  // ---- Repair of a damaged log ----
+  [[nodiscard]] bool IsVerifying() const;
+  [[nodiscard]] Offset VerifyFrom() const;
+  void Verify(Instant now, const Fetched& answer, Effects* out);
+
+  const ReplicaOptions& options_;
+  const PartitionInfo& assignment_;
   LogState& log_;
+  bool history_matches_ = false;  // the leader has accepted this log's end and last epoch
+  bool refusal_reported_ = false;
+  bool repair_impossible_ = false;  // a leader's log regains nothing within its epoch
+  OffsetRange verified_;            // the leader has what this log holds in the range
   bool ask_offsets_ = false;
   bool stands_still_ = false;  // until the next leader epoch (K-R36)
   Instant paused_until_;

@@ -21,6 +21,7 @@ void LogState::Open(StoredLog log, Effects* out) {
   // The stored watermark is a lower bound; after a truncation we may know better.
   high_watermark_ = std::min(std::max({high_watermark_, log.high_watermark, start_}), end_);
   producers_.OnHighWatermark(high_watermark_);
+  SetDamage(std::move(log.damaged));
   open_ = true;
   readers_.WakeAll(&out->wake);
 }
@@ -47,6 +48,7 @@ void LogState::RaiseStart(Offset offset, Effects* out) {
   if (!open_ || offset <= start_ || offset > high_watermark_) return;
   start_ = offset;
   producers_.RaiseStart(offset);
+  SetDamage(std::move(damaged_));
   out->log.push_back({.kind = LogChange::Kind::kRaiseStart, .offset = offset});
 }
 
@@ -75,8 +77,22 @@ void LogState::Reset(Offset offset, Effects* out) {
   durable_ = kNoOffset;  // after a crash the old log might still be there
   epochs_ = EpochList();
   producers_ = Producers();
+  damaged_.clear();
   out->log.push_back({.kind = LogChange::Kind::kReset, .offset = offset});
   readers_.WakeAll(&out->wake);
+}
+
+void LogState::SetDamage(std::vector<OffsetRange> damaged) {
+  for (OffsetRange& range : damaged) range = {std::max(range.begin, start_), std::min(range.end, end_)};
+  std::erase_if(damaged, [](const OffsetRange& range) { return range.begin >= range.end; });
+  damaged_ = std::move(damaged);
+}
+
+Offset LogState::SkipDamage(Offset offset) const {
+  for (const OffsetRange& range : damaged_) {
+    if (range.begin <= offset) offset = std::max(offset, range.end);
+  }
+  return offset;
 }
 
 std::optional<ReadPlan> LogState::CheckHistory(Offset from, int32_t last_epoch) const {

@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "partition/events.h"
 
@@ -33,6 +34,12 @@ class LogState {
   void OnStartDurable(Offset start);
   void Truncate(Offset offset, Effects* out);
   void Reset(Offset offset, Effects* out);
+
+  // Replaces the known damage. Only the part between start and end counts.
+  void SetDamage(std::vector<OffsetRange> damaged);
+  [[nodiscard]] const std::vector<OffsetRange>& damaged() const { return damaged_; }
+  // The first offset from `offset` on that lies in no damaged range.
+  [[nodiscard]] Offset SkipDamage(Offset offset) const;
 
   // The answer to a reader whose history isn't ours up to `from`; `last_epoch` is that of the record before (K-R11).
   [[nodiscard]] std::optional<ReadPlan> CheckHistory(Offset from, int32_t last_epoch) const;
@@ -60,6 +67,7 @@ class LogState {
   EpochList epochs_;
   Producers producers_;
   WaitingReaders readers_;
+  std::vector<OffsetRange> damaged_;
 };
 
 }  // namespace quorate::partition

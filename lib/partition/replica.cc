@@ -1,16 +1,28 @@
 #include "partition/replica.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/invariant.h"
 #include "wire/errors.h"
 
 namespace quorate::partition {
+namespace {
+
+constexpr absl::Duration kHandOverBackoffMin = absl::Seconds(5);
+constexpr int kHandOverDoublingsMax = 6;
+constexpr absl::Duration kHandOversForgottenAfter = absl::Minutes(10);
+
+}  // namespace
 
 void Replica::Forget(ReplicaOptions options) {
   role_.emplace<std::monostate>();
   options_ = options;
   log_ = LogState();
+  failed_ = false;
+  resumable_epoch_.reset();
+  hand_over_at_ = Instant();
+  hand_overs_ = 0;
   closed_with_ = 0;
   refusal_ = LastRefusal();
   inherited_.reset();
@@ -22,8 +34,12 @@ void Replica::Forget(ReplicaOptions options) {
 
 void Replica::OnOpened(Instant now, StoredLog log, Effects* out) {
   if (closed_with_ != 0) return;
+  failed_ = false;
   log_.Open(std::move(log), out);
-  BeginRole(now, out);
+  // A truncation closes the log for a moment, and the follower goes on with what it knows.
+  if (following() == nullptr) BeginRole(now, out);
+  out->fetch = out->fetch || following() != nullptr;
+  HandOverIfDamaged(now, out);
   CheckInvariants();
 }
 
@@ -34,11 +50,15 @@ void Replica::OnAssignment(Instant now, const PartitionInfo& partition, std::vec
   if (new_epoch) {
     EndRole(wire::kNotLeaderOrFollower, out);
     if (open()) BeginRole(now, out);
+    if (failed_) Resign(now, out);
+  } else if (following() != nullptr) {
+    out->fetch = true;  // its place in the ISR may have changed
   } else if (leading() != nullptr) {
     leading()->OnPlacement(now, out);
   } else if (resigns_from_ == partition.leader_epoch) {
     out->isr = true;
   }
+  HandOverIfDamaged(now, out);
   CheckInvariants();
 }
 
@@ -51,10 +71,11 @@ void Replica::BeginRole(Instant now, Effects* out) {
   QUORATE_INVARIANT(open() && leading() == nullptr, "open=", open(), " leader_epoch=", assignment().leader_epoch);
   const NodeId leader = assignment().leader;
   if (leader == options_.self) {
-    if (!Leading::MayBegin(log_, assignment())) return;
+    const bool resumes = std::exchange(resumable_epoch_, std::nullopt) == assignment().leader_epoch;
+    if (!resumes && !Leading::MayBegin(log_, assignment())) return;
     role_.emplace<Leading>(options_, placement_, &log_, &refusal_).Begin(now, std::exchange(inherited_, {}), out);
   } else if (leader != kNoNode) {
-    role_.emplace<Following>(leader, assignment().leader_epoch, &log_);
+    role_.emplace<Following>(options_, assignment(), &log_);
     out->fetch = true;
   }
 }
@@ -75,12 +96,61 @@ void Replica::Close(int16_t error, Effects* out) {
   CheckInvariants();
 }
 
+// ---- Failures ----
+
+void Replica::OnFailed(Instant now, Effects* out) {
+  if (closed_with_ != 0) return;
+  if (leading() != nullptr) {
+    resumable_epoch_ = assignment().leader_epoch;
+    inherited_ = leading()->ProposeIsr(now, false, out);  // one in flight may still be committed
+    refusal_.Note(now, wire::kKafkaStorageError);
+  }
+  failed_ = true;
+  log_.Close();
+  EndRole(wire::kKafkaStorageError, out);
+  HandOver(now, out);
+  CheckInvariants();
+}
+
+void Replica::OnDamage(Instant now, std::vector<OffsetRange> damaged, Effects* out) {
+  if (!open()) return;
+  log_.SetDamage(std::move(damaged));
+  if (following() != nullptr) out->fetch = true;
+  HandOverIfDamaged(now, out);
+}
+
+Instant Replica::NextHandOver() const {
+  const bool is_possible =
+      assignment().leader == options_.self && assignment().isr.size() > 1 && resigns_from_ != assignment().leader_epoch;
+  return is_possible ? hand_over_at_ : Instant::Infinite();
+}
+
+void Replica::HandOver(Instant now, Effects* out) {
+  if (now < NextHandOver()) return;
+  if (now - hand_over_at_ > kHandOversForgottenAfter) hand_overs_ = 0;
+  hand_over_at_ = now + kHandOverBackoffMin * (1 << hand_overs_);
+  hand_overs_ = std::min(hand_overs_ + 1, kHandOverDoublingsMax);
+  Resign(now, out);
+}
+
+void Replica::HandOverIfDamaged(Instant now, Effects* out) {
+  if (IsDamagedLeader()) HandOver(now, out);
+}
+
+int16_t Replica::CheckAvailable() const {
+  return closed_with_ == 0 && failed_ ? int16_t{wire::kKafkaStorageError} : closed_with_;
+}
+
+// ---- Time ----
+
 void Replica::OnTime(Instant now, Effects* out) {
   if (leading() != nullptr) leading()->OnTime(now, out);
+  HandOverIfDamaged(now, out);
 }
 
 Instant Replica::next_deadline() const {
-  return leading() != nullptr ? leading()->next_deadline() : Instant::Infinite();
+  if (leading() == nullptr) return Instant::Infinite();
+  return std::min(leading()->next_deadline(), IsDamagedLeader() ? NextHandOver() : Instant::Infinite());
 }
 
 void Replica::CheckInvariants() const {
@@ -93,6 +163,7 @@ void Replica::CheckInvariants() const {
 
 Admission Replica::Append(Instant now, const BatchInfo& batch, const Write& write, Effects* out) {
   if (closed_with_ != 0) return {.error = closed_with_};
+  if (failed_) return {.error = refusal_.Note(now, wire::kKafkaStorageError)};
   if (leading() == nullptr) return {.error = refusal_.Note(now, wire::kNotLeaderOrFollower)};
   const Admission admission = leading()->Append(now, batch, write, out);
   CheckInvariants();
@@ -117,7 +188,13 @@ void Replica::DeleteRecords(Instant now, Offset offset, uint64_t token, Instant 
 }
 
 void Replica::OnStartDurable(Instant /*now*/, Offset start, Effects* out) {
+  const Offset before = log_.durable_start();
   log_.OnStartDurable(start);
+  // A quiet partition has no other traffic that would carry the new start to the followers, and theirs back.
+  if (log_.durable_start() != before && assignment().replicas.size() > 1) {
+    log_.readers().WakeAll(&out->wake);
+    out->fetch = true;
+  }
   if (leading() != nullptr) leading()->FinishDeletions(out);
   CheckInvariants();
 }
@@ -165,13 +242,13 @@ int16_t Replica::CheckEpoch(int32_t leader_epoch) const {
 }
 
 int16_t Replica::CheckLeader(int32_t leader_epoch) const {
-  if (closed_with_ != 0) return closed_with_;
+  if (const int16_t error = CheckAvailable(); error != 0) return error;
   if (const int16_t error = CheckEpoch(leader_epoch); error != 0) return error;
   return role() == Role::kLeader ? 0 : wire::kNotLeaderOrFollower;
 }
 
 ReadPlan Replica::PlanRead(const ClientRead& read) const {
-  if (closed_with_ != 0) return {.error = closed_with_};
+  if (const int16_t error = CheckAvailable(); error != 0) return {.error = error};
   if (const int16_t error = CheckEpoch(read.leader_epoch); error != 0) return {.error = error};
   const bool may_serve = role() == Role::kLeader || (role() == Role::kFollower && read.from_follower);
   if (!may_serve) return {.error = wire::kNotLeaderOrFollower};
@@ -186,6 +263,12 @@ ReadPlan Replica::PlanRead(const ClientRead& read) const {
   if (role() == Role::kFollower && read.from > log_.end()) return {.error = wire::kNotLeaderOrFollower};
   if (const std::optional<ReadPlan> other = log_.CheckHistory(read.from, read.last_epoch)) return *other;
   plan.limit = std::max(read.from, read.stable_only ? plan.last_stable : plan.high_watermark);
+  if (const Offset intact = log_.SkipDamage(read.from); intact != read.from) {
+    if (role() == Role::kFollower) return {.error = wire::kNotLeaderOrFollower};
+    // Another replica may still have the records, and a consumer never comes back for those that it skipped.
+    if (assignment().replicas.size() > 1) return {.error = wire::kKafkaStorageError};
+    plan.skip_to = intact;
+  }
   return plan;
 }
 
@@ -193,11 +276,33 @@ bool Replica::KnowsLatest() const { return leading() == nullptr || leading()->Kn
 
 ReadPlan Replica::PlanFollowerRead(const FollowerFetch& fetch) const {
   if (const int16_t error = CheckLeader(fetch.leader_epoch); error != 0) return {.error = error};
-  return leading()->PlanFollowerRead(fetch);
+  ReadPlan plan = leading()->PlanFollowerRead(fetch);
+  const Offset intact = log_.SkipDamage(fetch.from);
+  if (plan.error != 0 || plan.diverging.has_value() || intact == fetch.from) return plan;
+  // A follower that verifies this log must not take the hole for a gap of compaction.
+  if (fetch.start == kNoOffset) return {.error = wire::kCorruptMessage};
+  // The successor may have the records. Without one, the follower copies what is left.
+  const bool has_successor = std::any_of(assignment().isr.begin(), assignment().isr.end(),
+                                         [&](NodeId id) { return id != options_.self && id != fetch.replica; });
+  if (has_successor) return {.error = wire::kKafkaStorageError};
+  plan.skip_to = intact;
+  return plan;
+}
+
+// Whether the follower has committed records that this leader lacks, although no election accepted their loss.
+bool Replica::LacksRecordsOf(const FollowerFetch& fetch, const ReadPlan& plan) const {
+  if (!plan.diverging.has_value() || fetch.leader_epoch != assignment().leader_epoch) return false;
+  return plan.diverging->end < std::min(fetch.high_watermark, fetch.from) &&
+         !MayHaveLostRecords(options_, assignment(), fetch.last_epoch);
 }
 
 void Replica::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* out) {
-  if (CheckLeader(fetch.leader_epoch) == 0) leading()->OnFollowerFetch(now, fetch, out);
+  if (CheckLeader(fetch.leader_epoch) != 0) return;
+  const ReadPlan plan = leading()->PlanFollowerRead(fetch);
+  if (!LacksRecordsOf(fetch, plan)) return leading()->OnFollowerFetch(now, fetch, out);
+  out->incidents.push_back({Incident::Kind::kFollowerAhead, fetch.replica, plan.diverging->end});
+  EndRole(wire::kNotLeaderOrFollower, out);
+  Resign(now, out);
 }
 
 // ---- Following ----

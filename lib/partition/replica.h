@@ -42,6 +42,16 @@ class Replica {
   // `peers`: the brokers of the other replicas, as far as they are registered. Older news are ignored (K-R1).
   void OnAssignment(Instant now, const PartitionInfo& partition, std::vector<Peer> peers, Effects* out);
   void SetMinInsyncReplicas(Instant now, int32_t min, Effects* out);
+  void SetCompacted(bool compacted) { options_.compacted = compacted; }
+  void SetKnowsLossyElections(bool knows) { options_.knows_lossy_elections = knows; }
+  // The log failed. Waits and later requests end with KAFKA_STORAGE_ERROR until OnOpened, and a leader resigns. If no
+  // other replica takes over, it resumes its leader epoch then: the store must still have every batch that it accepted.
+  void OnFailed(Instant now, Effects* out);
+  // All damage that the store knows of. A leader resigns, and a follower copies the log again (following.h).
+  void OnDamage(Instant now, std::vector<OffsetRange> damaged, Effects* out);
+  // Resigns if another member of the ISR exists, unless it did so a moment ago: replicas with the same fault, such as
+  // a full disk, would pass the leadership around without end.
+  void HandOver(Instant now, Effects* out);
   // The topic is gone, or this replica: whatever waits ends with `error`. So does what comes later.
   void Close(int16_t error, Effects* out);
   // Drops all that it knows, without effects: it is as if it had just been made with these options.
@@ -114,6 +124,7 @@ class Replica {
   [[nodiscard]] Offset end() const { return log_.end(); }
   [[nodiscard]] Offset durable() const { return log_.durable(); }
   [[nodiscard]] const EpochList& epochs() const { return log_.epochs(); }
+  [[nodiscard]] const std::vector<OffsetRange>& damaged() const { return log_.damaged(); }
   [[nodiscard]] const Producers& producers() const { return log_.producers(); }
   [[nodiscard]] Producers& producers() { return log_.producers(); }
 
@@ -126,6 +137,12 @@ class Replica {
 
   void BeginRole(Instant now, Effects* out);
   void EndRole(int16_t error, Effects* out);
+  // Why no request is served; 0 if they are.
+  [[nodiscard]] int16_t CheckAvailable() const;
+  [[nodiscard]] Instant NextHandOver() const;
+  [[nodiscard]] bool IsDamagedLeader() const { return leading() != nullptr && !log_.damaged().empty(); }
+  void HandOverIfDamaged(Instant now, Effects* out);
+  [[nodiscard]] bool LacksRecordsOf(const FollowerFetch& fetch, const ReadPlan& plan) const;
   [[nodiscard]] int16_t CheckEpoch(int32_t leader_epoch) const;
   // At the end of each event that changes the log or the role.
   void CheckInvariants() const;
@@ -133,6 +150,10 @@ class Replica {
   ReplicaOptions options_;
   Placement placement_;
   LogState log_;
+  bool failed_ = false;                     // until the log is open again
+  std::optional<int32_t> resumable_epoch_;  // the leader epoch that a failure of the log interrupted
+  Instant hand_over_at_;                    // not before
+  int hand_overs_ = 0;                      // recent ones; each doubles the backoff
   int16_t closed_with_ = 0;
   LastRefusal refusal_;
   std::optional<int32_t> resigns_from_;                    // a leader epoch

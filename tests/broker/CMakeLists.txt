@@ -4,5 +4,5 @@ quorate_test(broker
           group_loader_test.cc invariants_test.cc isr_keeper_test.cc isr_proposals_test.cc lifecycle_test.cc
           partition_news_test.cc replicas_cluster.cc replicas_crash_test.cc replicas_fetch_test.cc replicas_host_test.cc
           replicas_offsets_test.cc replicas_produce_test.cc replicas_threads_test.cc replication_test.cc upkeep_test.cc
-          codecs_test.cc producer_state_test.cc
+          codecs_test.cc producer_state_test.cc replica_failures_test.cc
   DEPENDS quorate::broker quorate::controller quorate::testing)

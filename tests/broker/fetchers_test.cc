@@ -39,7 +39,7 @@ class ScriptedLeaders final : public ReplicaChannel {
 };
 
 struct FetchersFixture : Hosts {
-  FetchersFixture() {
+  explicit FetchersFixture(uint64_t reserve_bytes = 0) : Hosts(reserve_bytes) {
     fetchers = Fetchers::Make(context, &leaders);
     context->on_fetch = [this](const std::shared_ptr<PartitionHost>& host, const partition::Replica& replica) {
       fetchers->OnChange(host, replica);
@@ -267,6 +267,34 @@ TEST_CASE("K-R32: a follower that is out of range asks where the leader's log li
   answer(-2, 50);
   CHECK(Named(f.Next()) == "0@50");
   CHECK(f.Ask(0, [](const partition::Replica& replica) { return replica.start(); }) == Offset(50));
+}
+
+TEST_CASE("A follower that can't take what the leader sends backs off") {
+  FetchersFixture f(1 << 20);
+  f.Assign(0, 2, 4);
+  int32_t leader_epoch = 4;
+  SECTION("its disk is full") { f.machine.files.SetQuotaBytes(f.machine.files.TotalBytes() + (256 << 10)); }
+  SECTION("the batch is of a later epoch") { leader_epoch = 5; }
+  f.machine.RunFor(absl::Seconds(1));
+  int requests = 0;
+  for (const Instant end = f.machine.clock.Now() + absl::Seconds(5); f.machine.clock.Now() < end; ++requests) {
+    REQUIRE(requests < 100);
+    f.Answer(f.Next(absl::Seconds(5)), {FetchersFixture::Data(0, 0, journal::MakeBatch(0, leader_epoch, 1, 10))});
+  }
+  f.machine.files.SetQuotaBytes(uint64_t{1} << 30);
+  f.machine.RunFor(absl::Seconds(3));
+  f.Answer(f.Next(), {FetchersFixture::Data(0, 0, journal::MakeBatch(0, 4, 1, 10))});
+  CHECK(f.End(0) == 1);
+}
+
+TEST_CASE("A follower names a quiet partition again when the leader needs its word to take it back") {
+  FetchersFixture f;
+  f.Assign(0, 2, 4);
+  f.Answer(f.Next(), {});
+  SECTION("it has registered anew") { f.fetchers->SetBrokerEpoch(BrokerEpoch(11)); }
+  SECTION("it was dropped from the ISR") { f.Assign(0, 2, 4, {2, 3}); }
+  f.Answer(f.Next(), {});
+  CHECK(Named(f.Next(absl::Milliseconds(1))) == "0@0");
 }
 
 TEST_CASE("A partition that is closed is fetched no more") {

@@ -17,7 +17,8 @@ inline const TopicId kTopic(Uuid(1, 1000));  // journal::Key's
 
 // Broker 1 holds partitions of one topic.
 struct Hosts {
-  Hosts() {
+  explicit Hosts(uint64_t reserve_bytes = 0) {
+    machine.options.reserve_bytes = reserve_bytes;
     REQUIRE(machine.Start().ok());
     context->options.self = NodeId(1);
     context->options.request_timeout = absl::Seconds(1);

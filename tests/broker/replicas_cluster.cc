@@ -6,6 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "broker/damage_relay.h"
 #include "broker/slow_executors.h"
 #include "support/catch.h"
 
@@ -74,6 +75,8 @@ void ReplicasCluster::Start(int id) {
   journal.files = &self.files;
   journal.executors = self.disk_threads.get();
   journal.clock = &stage_.clock;
+  const auto damage = std::make_shared<DamageRelay>();
+  journal.on_damage = [damage](journal::PartitionKey key) { damage->Report(key); };
   absl::StatusOr<std::unique_ptr<journal::Journal>> opened = journal::Journal::Open(std::move(journal));
   INFO(opened.status());
   REQUIRE(opened.ok());
@@ -93,6 +96,7 @@ void ReplicasCluster::Start(int id) {
   needs.controller = &links_.at(id);
   needs.producer_ids = &links_.at(id);
   needs.channel = &links_.at(id);
+  needs.damage = damage;
   needs.log_sink = NullLogSink();
   needs.settings = [min = stage_.options.min_insync_replicas](const MetadataImage&, const TopicInfo&) {
     partition::Settings settings;

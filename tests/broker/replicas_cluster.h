@@ -34,6 +34,7 @@ class ReplicasCluster {
   bool RunUntil(const std::function<bool()>& done, absl::Duration time);
 
   ClusterController& controller() { return controller_; }
+  ClusterNode& node(int broker) { return stage_.node(broker); }
   ClusterClients& clients() { return clients_; }
   ClusterReferee& referee() { return referee_; }
 

@@ -162,6 +162,23 @@ TEST_CASE("a disk that fails is told to whoever waits for it", "[replicas_host]"
   CHECK(after->value().error == wire::kKafkaStorageError);
 }
 
+TEST_CASE("an append that the journal refuses leaves no gap, and the leader goes on", "[replicas_host]") {
+  Machine machine;
+  HostedLife life(&machine, 0, {1, 2});
+  life.Send(MakeBatch(1), 1);
+  machine.Run();
+  NewBatch torn = MakeBatch(1);
+  --torn.size;
+  const auto refused = life.Send(std::move(torn), 1);
+  const auto successor = life.Send(MakeBatch(1), 1);
+  machine.RunFor(absl::Milliseconds(100));
+  CHECK(refused->value().error == wire::kKafkaStorageError);
+  CHECK(successor->value().error == wire::kKafkaStorageError);
+  const auto later = life.Send(MakeBatch(1), 1);
+  machine.Run();
+  CHECK(later->value() == Acknowledged{0, 1});
+}
+
 TEST_CASE("a replica that breaks an invariant answers whoever waits, and its node is stopped", "[replicas_host]") {
   Machine machine;
   HostedLife life(&machine, 0, {1, 2});

@@ -1,0 +1,135 @@
+// Replicas over real journals, when a disk is full or damaged, and when a partition has no traffic.
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/replicas_cluster.h"
+#include "broker/replicas_fixture.h"
+#include "support/catch.h"
+
+namespace quorate::broker {
+namespace {
+
+// One partition on three brokers, with some hundred records that are in segments by now.
+struct QuietCluster {
+  QuietCluster() {
+    for (int i = 0; i < 100; ++i) {
+      cluster.clients().Produce(0);
+      cluster.RunFor(absl::Milliseconds(20));
+    }
+    REQUIRE(cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(10)));
+    cluster.RunFor(absl::Seconds(30));
+    topic = Log(1).topic;
+    end = Log(1).end;
+  }
+
+  journal::KnownPartition Log(int broker) { return cluster.node(broker).journal->Partitions().at(0); }
+  int Leader() { return cluster.controller().Partition(0).leader.value(); }
+  bool AllInSync() { return cluster.controller().Partition(0).isr.size() == 3; }
+  bool IsWhole(int broker) { return !Log(broker).damaged && Log(broker).end == end; }
+
+  int16_t Delete(int64_t offset) {
+    wire::DeleteRecordsRequest request;
+    request.timeout_ms = 1000;
+    request.topics.push_back({topic, {{0, offset}}});
+    std::optional<int16_t> error;
+    cluster.node(Leader()).replicas->DeleteRecords({}, 2, request, [&](const wire::DeleteRecordsResponse& response) {
+      error = response.topics.at(0).partitions.at(0).error_code;
+    });
+    REQUIRE(cluster.RunUntil([&] { return error.has_value(); }, absl::Seconds(2)));
+    return *error;
+  }
+
+  // Flips a bit so many percent into the segment, and lets a read find it.
+  void Damage(int broker, size_t percent) {
+    ClusterNode& node = cluster.node(broker);
+    const std::string path = "/data/" + topic + "-0/00000000000000000000.log";
+    node.files.FlipBit(path, node.files.Contents(path).size() * percent / 100 * 8);
+    for (int64_t offset = 0; offset < end.value(); ++offset) {
+      node.journal->Read(Log(broker).key, Offset(offset), 1, [](const auto& /*pieces*/) {});
+    }
+  }
+
+  ReplicasCluster cluster{{.partitions = 1, .producers = 1}};
+  std::string topic;
+  Offset end;
+};
+
+TEST_CASE("a deletion on a quiet partition reaches every follower, also one that was away") {
+  QuietCluster q;
+  CHECK(q.Delete(10) == 0);
+  for (int broker = 1; broker <= 3; ++broker) CHECK(q.Log(broker).start == Offset(10));
+
+  const int away = q.Leader() % 3 + 1;
+  q.cluster.Crash(away, testing::Survival::kAll);
+  q.cluster.RunFor(absl::Seconds(2));
+  CHECK(q.Delete(20) == 0);
+  q.cluster.Start(away);
+  CHECK(q.cluster.RunUntil([&] { return q.AllInSync(); }, absl::Seconds(5)));
+  CHECK(q.Log(away).start == Offset(20));
+
+  const int64_t fetches = q.cluster.totals().fetches;
+  q.cluster.RunFor(absl::Seconds(10));
+  CHECK(q.cluster.totals().fetches - fetches <= 2 * 101);  // each waits 100 ms
+}
+
+TEST_CASE("a damaged replica of a quiet partition copies the log again") {
+  QuietCluster q;
+  const int leader = q.Leader();
+  const int damaged = GENERATE(true, false) ? leader : leader % 3 + 1;
+  q.Damage(damaged, 50);
+  REQUIRE(q.cluster.RunUntil([&] { return q.Log(damaged).damaged; }, absl::Seconds(1)));
+  CHECK(q.cluster.RunUntil([&] { return q.Leader() != damaged; }, absl::Seconds(1)));
+  CHECK(q.cluster.RunUntil([&] { return q.IsWhole(damaged) && q.AllInSync(); }, absl::Seconds(20)));
+}
+
+TEST_CASE("replicas that are all damaged in different places mend each other") {
+  QuietCluster q;
+  const uint64_t bytes = q.Log(1).bytes;
+  const size_t first = GENERATE(size_t{0}, size_t{1}, size_t{2});
+  for (int broker = 1; broker <= 3; ++broker) q.Damage(broker, 20 + 30 * ((first + static_cast<size_t>(broker)) % 3));
+  q.cluster.RunFor(absl::Milliseconds(100));
+  const auto is_mended = [&] { return q.IsWhole(1) && q.IsWhole(2) && q.IsWhole(3) && q.AllInSync(); };
+  REQUIRE(q.cluster.RunUntil(is_mended, absl::Minutes(2)));
+  for (int broker = 1; broker <= 3; ++broker) CHECK(q.Log(broker).bytes == bytes);
+}
+
+TEST_CASE("a sole replica serves around a damaged batch, and takes new records") {
+  OneBroker broker;
+  broker.CreateTopic("orders");
+  for (const char* value : {"first", "second", "third"}) broker.SendNow("orders", Sent{.values = {value}}.Build());
+  broker.machine.Settle();
+  broker.Stop();
+  const std::string path = "/data/orders-0/00000000000000000000.log";
+  broker.machine.files.FlipBit(path, broker.machine.files.Contents(path).find("second") * 8);
+  broker.machine.options.create = false;
+  broker.Start();
+  CHECK(Values(broker.ReadNow("orders", 0).records) == std::vector<std::string>{"first"});
+  CHECK(Values(broker.ReadNow("orders", 1).records) == std::vector<std::string>{"third"});
+  CHECK(broker.SendNow("orders", Sent().Build()).base_offset == 3);
+}
+
+TEST_CASE("a replica whose log can't be opened tries again with backoff") {
+  OneBroker broker;
+  broker.CreateTopic("orders");
+  broker.SendNow("orders", Sent{.producer = 7}.Build());
+  broker.machine.Settle();
+  broker.Crash(testing::Survival::kAll);
+  broker.Start();
+  int refused = 0;
+  broker.machine.files.SetHook([&](const testing::FileCallInfo& call) {
+    if (call.call != testing::FileCall::kOpen || !call.path.ends_with(".log")) return absl::OkStatus();
+    ++refused;
+    return absl::ResourceExhaustedError("too many open files");
+  });
+  CHECK(broker.ReadNow("orders", 0).error_code == wire::kKafkaStorageError);
+  broker.machine.RunFor(absl::Seconds(10));
+  CHECK(refused < 40);
+  broker.machine.files.SetHook(nullptr);
+  broker.machine.RunFor(absl::Seconds(3));
+  CHECK(Values(broker.ReadNow("orders", 0).records) == std::vector<std::string>{"v"});
+}
+
+}  // namespace
+}  // namespace quorate::broker

@@ -1,0 +1,253 @@
+// One replica alone, when its log fails, is damaged, or disagrees with another one about committed records.
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "partition/replica.h"
+#include "support/catch.h"
+#include "wire/errors.h"
+
+namespace quorate::partition {
+namespace {
+
+using ChangeKind = LogChange::Kind;
+
+// Replica 1 of brokers 1, 2 and 3. Its log has the offsets up to 100, all committed and of epoch 1.
+struct Troubled {
+  Troubled() : replica({.self = NodeId(1)}) {
+    replica.SetKnowsLossyElections(true);
+    info.replicas = {NodeId(1), NodeId(2), NodeId(3)};
+  }
+
+  void Open(std::vector<OffsetRange> damaged = {}, int64_t start = 0, std::vector<EpochStart> later_epochs = {}) {
+    StoredLog log;
+    log.start = Offset(start);
+    log.end = log.high_watermark = Offset(100);
+    later_epochs.insert(later_epochs.begin(), {1, Offset(start)});
+    log.epochs = EpochList(std::move(later_epochs));
+    log.damaged = std::move(damaged);
+    replica.OnOpened(now, std::move(log), &effects);
+  }
+  void Assign(int leader, int32_t leader_epoch, const std::vector<int>& isr) {
+    info.leader = NodeId(leader);
+    info.leader_epoch = leader_epoch;
+    ++info.partition_epoch;
+    info.isr.clear();
+    for (const int member : isr) info.isr.push_back(NodeId(member));
+    replica.OnAssignment(now, info, {{NodeId(2), BrokerEpoch(2), true}, {NodeId(3), BrokerEpoch(3), true}}, &effects);
+  }
+  FetchPosition Position() {
+    now = now + absl::Seconds(1);  // past any backoff
+    return replica.NextFetch(now).value();
+  }
+  void Answer(const Fetched& answer) {
+    effects.clear();
+    const FetchPosition asked = Position();
+    replica.OnFetched(now, asked, answer, 0, &effects);
+  }
+  // One batch for each range.
+  void Send(const std::vector<std::pair<int, int>>& ranges) {
+    std::vector<BatchInfo> batches;
+    for (const auto& [begin, end] : ranges) {
+      batches.push_back({.base = Offset(begin), .last_delta = end - begin - 1, .leader_epoch = 1});
+    }
+    Answer({.high_watermark = Offset(100), .start = Offset(0), .batches = batches});
+  }
+  void Diverge(int64_t at) { Answer({.diverging = EpochEnd{1, Offset(at)}, .start = Offset(0)}); }
+  bool Resigns() {
+    const std::optional<IsrProposal> proposal = replica.ProposeIsr(now, &effects);
+    return proposal.has_value() && proposal->isr.front().id != NodeId(1);
+  }
+  bool Changed(ChangeKind kind, int64_t offset) const {
+    return effects.log == std::vector<LogChange>{{.kind = kind, .offset = Offset(offset)}};
+  }
+  bool Reported(Incident::Kind kind) const {
+    return effects.incidents.size() == 1 && effects.incidents.front().kind == kind;
+  }
+
+  Instant now;
+  PartitionInfo info;
+  Replica replica;
+  Effects effects;
+};
+
+std::vector<OffsetRange> TwentyToThirty() { return {{Offset(20), Offset(30)}}; }
+
+TEST_CASE("a follower keeps committed records that its leader lacks", "[failures]") {
+  Troubled t;
+  t.Open();
+  t.info.lossy_leader_epoch = 1;  // not after its last epoch
+  t.Assign(2, 5, {2});
+  t.Diverge(40);
+  CHECK(t.effects.log.empty());
+  CHECK(t.Reported(Incident::Kind::kTruncationRefused));
+  CHECK_FALSE(t.replica.NextFetch(t.now).has_value());
+
+  t.Answer({.error = wire::kOffsetOutOfRange});
+  const FetchPosition asked = t.Position();
+  t.replica.OnLeaderOffsets(t.now, asked, Offset(0), Offset(0), &t.effects);
+  CHECK(t.effects.log.empty());
+  CHECK(t.effects.incidents.empty());
+  CHECK(t.replica.high_watermark() == Offset(100));
+}
+
+TEST_CASE("a follower gives up committed records after a lossy election", "[failures]") {
+  Troubled t;
+  t.Open({}, 50);
+  SECTION("that the metadata keeps") { t.info.lossy_leader_epoch = 4; }
+  SECTION("that the metadata may not have kept") { t.replica.SetKnowsLossyElections(false); }
+  t.Assign(2, 5, {2});
+  t.Diverge(60);
+  CHECK(t.Changed(ChangeKind::kTruncate, 60));
+}
+
+TEST_CASE("a follower whose log starts above an unclean leader's end resets", "[failures]") {
+  Troubled t;
+  t.info.lossy_leader_epoch = 5;
+  t.Assign(2, 5, {2});
+  SECTION("by its epochs") {
+    t.Open({}, 90);
+    t.Diverge(10);
+  }
+  SECTION("by the leader's offsets") {
+    t.Open({}, 90);
+    t.Answer({.error = wire::kOffsetOutOfRange});
+    const FetchPosition asked = t.Position();
+    t.replica.OnLeaderOffsets(t.now, asked, Offset(0), Offset(10), &t.effects);
+  }
+  SECTION("without epochs, when the leader has grown past it") {
+    StoredLog blank;
+    blank.start = blank.high_watermark = blank.end = Offset(90);
+    t.replica.OnOpened(t.now, std::move(blank), &t.effects);
+    CHECK(t.Position().start == kNoOffset);
+    t.Send({{90, 100}});
+  }
+  CHECK(t.Changed(ChangeKind::kReset, 0));
+}
+
+TEST_CASE("a leader that lacks a follower's committed records stops leading", "[failures]") {
+  Troubled t;
+  t.Open();
+  FollowerFetch fetch{.replica = NodeId(2), .from = Offset(120), .leader_epoch = 5, .last_epoch = 1};
+  fetch.high_watermark = Offset(110);
+  bool stops = false;
+  SECTION("the records were committed") { stops = true; }
+  SECTION("they weren't") { fetch.high_watermark = Offset(100); }
+  SECTION("an election accepted their loss") { t.info.lossy_leader_epoch = 5; }
+  t.Assign(1, 5, {1, 2});
+  t.replica.OnFollowerFetch(t.now, fetch, &t.effects);
+  CHECK(t.Reported(Incident::Kind::kFollowerAhead) == stops);
+  CHECK((t.replica.CheckLeader(5) != 0) == stops);
+  CHECK(t.Resigns() == stops);
+}
+
+TEST_CASE("a leader whose log fails resigns, and resumes if it has no successor", "[failures]") {
+  Troubled t;
+  t.Open();
+  const bool has_successor = GENERATE(false, true);
+  t.Assign(1, 5, has_successor ? std::vector<int>{1, 2} : std::vector<int>{1});
+  t.replica.OnFailed(t.now, &t.effects);
+  CHECK(t.replica.Append(t.now, {}, {.token = 1}, &t.effects).error == wire::kKafkaStorageError);
+  CHECK(t.replica.PlanRead({.from = Offset(0)}).error == wire::kKafkaStorageError);
+  CHECK(t.Resigns() == has_successor);
+  t.Open({}, 0, {{5, Offset(100)}});
+  CHECK(t.replica.Append(t.now, {}, {.token = 2}, &t.effects).base == Offset(100));
+}
+
+TEST_CASE("a damaged leader hands over, but not again at once", "[failures]") {
+  Troubled t;
+  t.Open();
+  t.Assign(1, 5, {1, 2});
+  t.replica.OnDamage(t.now, TwentyToThirty(), &t.effects);
+  CHECK(t.Resigns());
+  t.Assign(1, 7, {1, 2});
+  CHECK_FALSE(t.Resigns());
+  t.now = t.replica.next_deadline();
+  REQUIRE(t.now < Instant() + absl::Seconds(10));
+  t.replica.OnTime(t.now, &t.effects);
+  CHECK(t.Resigns());
+}
+
+TEST_CASE("readers pass a hole only if no other replica can serve it", "[failures]") {
+  Troubled t;
+  t.Open(TwentyToThirty());
+  const ClientRead consumer{.from = Offset(25)};
+  FollowerFetch follower{.replica = NodeId(2), .from = Offset(20), .start = Offset(0)};
+  SECTION("a sole replica") {
+    t.info.replicas = {NodeId(1)};
+    t.Assign(1, 5, {1});
+    CHECK(t.replica.PlanRead(consumer).skip_to == Offset(30));
+    CHECK(t.replica.PlanRead({.from = Offset(19)}).skip_to == kNoOffset);
+  }
+  SECTION("the only replica in sync") {
+    t.Assign(1, 5, {1});
+    CHECK(t.replica.PlanRead(consumer).error == wire::kKafkaStorageError);
+    CHECK(t.replica.PlanRead({.from = Offset(30)}).error == 0);
+    CHECK(t.replica.PlanFollowerRead(follower).skip_to == Offset(30));
+    follower.start = kNoOffset;
+    CHECK(t.replica.PlanFollowerRead(follower).error == wire::kCorruptMessage);
+  }
+  SECTION("a leader with a successor") {
+    t.Assign(1, 5, {1, 3});
+    CHECK(t.replica.PlanFollowerRead(follower).error == wire::kKafkaStorageError);
+  }
+  SECTION("a follower") {
+    t.Assign(2, 5, {1, 2});
+    CHECK(t.replica.PlanRead(consumer).error == wire::kNotLeaderOrFollower);
+  }
+}
+
+TEST_CASE("a damaged follower truncates once it is out of the ISR and the leader has shown the range", "[failures]") {
+  Troubled t;
+  t.Open(TwentyToThirty());
+  t.Assign(2, 5, {1, 2, 3});
+  CHECK(t.Position().from == Offset(100));
+  CHECK(t.Position().start == kNoOffset);
+  t.Send({});
+  t.Send({{20, 100}});
+  CHECK(t.effects.log.empty());
+  CHECK(t.Position().from == Offset(20));
+
+  t.info.elr = {NodeId(1)};
+  t.Assign(2, 5, {2});
+  t.Send({{20, 100}});
+  CHECK(t.effects.log.empty());
+
+  t.info.elr.clear();
+  t.Assign(2, 5, {2, 3});
+  SECTION("whole") { t.Send({{20, 60}}); }
+  SECTION("but for a hole that both have") {
+    t.Answer({.error = wire::kCorruptMessage});
+    t.Send({{30, 60}});
+  }
+  SECTION("but for gaps of compaction") {
+    t.replica.SetCompacted(true);
+    t.Send({{20, 40}, {50, 60}});
+  }
+  CHECK(t.effects.log.empty());
+  CHECK(t.Position().from == Offset(60));
+  t.Send({{60, 100}});
+  CHECK(t.Changed(ChangeKind::kTruncate, 20));
+  CHECK(t.Reported(Incident::Kind::kRepairStarted));
+}
+
+TEST_CASE("a damaged follower keeps its log if the leader is damaged elsewhere", "[failures]") {
+  Troubled t;
+  t.Open(TwentyToThirty());
+  t.Assign(2, 5, {2});
+  t.Send({});
+  t.Send({{20, 60}});
+  SECTION("and knows it") { t.Answer({.error = wire::kCorruptMessage}); }
+  SECTION("and has copied a hole") { t.Send({{70, 100}}); }
+  CHECK(t.effects.log.empty());
+  CHECK(t.Reported(Incident::Kind::kRepairImpossible));
+  CHECK(t.Position().from == Offset(100));
+  CHECK(t.Position().start == Offset(0));
+
+  t.Assign(3, 6, {3});
+  t.Send({});
+  CHECK(t.Position().from == Offset(20));
+}
+
+}  // namespace
+}  // namespace quorate::partition
