@@ -1,0 +1,87 @@
+// File: base/response_budget.h
+//
+// Bounds the memory and the open files that responses hold, from the moment their records are read until the socket has
+// taken the last byte. Pressure rises in three steps:
+//
+// 1. A response is granted a part of the free budget, so responses shrink as the budget fills.
+// 2. Above half of the limit, fetches don't wait with records in hand, and stalled connections are closed.
+// 3. Above the limit, the connections that have made no progress for the longest time are closed at once.
+//
+// A request never waits for the budget, so clients that stop reading can't starve the others.
+//
+// Thread-safe.
+#ifndef QUORATE_BASE_RESPONSE_BUDGET_H_
+#define QUORATE_BASE_RESPONSE_BUDGET_H_
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <utility>
+
+#include "quorate/environment.h"
+
+namespace quorate {
+
+class ResponseBudget : public std::enable_shared_from_this<ResponseBudget> {
+ public:
+  // A connection with unsent output. Both methods are called from any thread.
+  class Holder {
+   public:
+    virtual ~Holder() = default;
+    // Called with the budget's lock held, so it takes no lock.
+    [[nodiscard]] virtual Instant last_progress() const = 0;
+    // Releases all of the holder's bytes before it returns, and closes the connection.
+    virtual void Evict() = 0;
+  };
+
+  // Bytes that count against a budget until they are set to zero or this object is destroyed. One thread at a time.
+  class Charge {
+   public:
+    // Null: nothing is counted.
+    explicit Charge(std::shared_ptr<ResponseBudget> budget = nullptr) : budget_(std::move(budget)) {}
+    ~Charge() { Set(0); }
+    Charge(const Charge&) = delete;
+    Charge& operator=(const Charge&) = delete;
+
+    void Set(uint64_t bytes);
+    void MoveTo(std::shared_ptr<ResponseBudget> budget);
+    [[nodiscard]] const std::shared_ptr<ResponseBudget>& budget() const { return budget_; }
+
+   private:
+    std::shared_ptr<ResponseBudget> budget_;
+    uint64_t bytes_ = 0;
+  };
+
+  ResponseBudget(uint64_t bytes_max, int files_max) : bytes_max_(bytes_max), files_max_(files_max) {}
+
+  // The size to which a response may grow that is charged `held` bytes so far; never zero.
+  [[nodiscard]] uint64_t Grant(uint64_t held) const;
+  [[nodiscard]] bool IsUnderPressure() const { return used() > bytes_max_ / 2; }
+  [[nodiscard]] uint64_t used() const { return used_.load(std::memory_order_relaxed); }
+
+  // Returns an owner that keeps `file` alive and counts as one open file, or null if too many are counted.
+  [[nodiscard]] std::shared_ptr<const void> PinFile(std::shared_ptr<const void> file);
+
+  void AddHolder(const std::shared_ptr<Holder>& holder);
+  void RemoveHolder(const Holder* holder);
+  // Evicts holders other than `spared` until the limit is kept. The caller must not hold a holder's lock.
+  void Enforce(const Holder* spared);
+
+ private:
+  class PinnedFile;
+
+  std::shared_ptr<Holder> TakeSlowestHolder(const Holder* spared);
+
+  const uint64_t bytes_max_;
+  const int files_max_;
+  std::atomic<uint64_t> used_{0};
+  std::atomic<int> files_{0};
+  std::mutex mutex_;  // guards holders_
+  std::map<const Holder*, std::shared_ptr<Holder>> holders_;
+};
+
+}  // namespace quorate
+
+#endif  // QUORATE_BASE_RESPONSE_BUDGET_H_
