@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/response_budget.h"
+#include "broker/replica_selector.h"
 #include "broker/replicas_log.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
@@ -28,6 +30,29 @@ int16_t ErrorOf(const absl::Status& status) {
   // Retention took the beginning away since the replica was asked.
   if (status.code() == absl::StatusCode::kInvalidArgument) return wire::kOffsetOutOfRange;
   return wire::kKafkaStorageError;
+}
+
+Offset EndOfPieces(const std::vector<Piece>& pieces) {
+  Offset end = kNoOffset;
+  PieceWalk walk(pieces);
+  for (wire::BatchHeader header; walk.Next(&header);) end = Offset(header.next_offset());
+  return end;
+}
+
+// A range of a file keeps the file open until it is sent. Ranges that the budget has no descriptor for are read now.
+absl::Status PinOrReadFiles(ResponseBudget* budget, std::vector<Piece>* pieces) {
+  for (Piece& piece : *pieces) {
+    if (budget == nullptr || piece.file == nullptr) continue;
+    if (std::shared_ptr<const void> pinned = budget->PinFile(piece.owner)) {
+      piece.owner = std::move(pinned);
+      continue;
+    }
+    const auto copy = std::make_shared<std::string>();
+    if (absl::Status read = piece.file->ReadAt(piece.position, piece.length, copy.get()); !read.ok()) return read;
+    if (copy->size() != piece.length) return absl::DataLossError("a segment ends before the range that was to be sent");
+    piece = Piece{copy, *copy};
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -100,6 +125,10 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
     data.diverging_epoch = {plan.diverging->epoch, plan.diverging->end.value()};
     return owner->OnEntryRead();
   }
+  if (terms.image != nullptr) {
+    data.preferred_read_replica = SelectReadReplica(*terms.image, replica, terms.client_rack, from).value();
+    if (data.preferred_read_replica >= 0) return owner->OnEntryRead();
+  }
   read_from_ = from = std::max(from, plan.skip_to);
   if (terms.stable_only) {
     data.aborted_transactions.emplace();
@@ -111,10 +140,12 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
     WaitHere(owner, plan);
     return owner->OnEntryRead();
   }
+  // The wait begins before the read, so that records which arrive during a disk read aren't missed.
+  if (terms.accumulates) WaitHere(owner, plan);
   const auto wanted = static_cast<uint64_t>(std::max(asked.partition_max_bytes, 0));
   budget.bytes = std::min(budget.bytes, wanted);
   if (budget.bytes == 0 && !budget.first) {
-    has_more = true;
+    has_more = is_full = true;
     return owner->OnEntryRead();
   }
   std::optional<std::vector<Piece>> pieces =
@@ -125,19 +156,24 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
   } else if (plan.limit < replica.end()) {
     CutAt(plan.limit, &*pieces);
   }
-  TakePieces(budget, *std::move(pieces));
+  TakePieces(terms, budget, plan.limit, *std::move(pieces));
   if (bytes == 0 && !has_more) WaitHere(owner, plan);
   owner->OnEntryRead();
 }
 
-void ReadEntry::TakePieces(Budget budget, std::vector<Piece> pieces) {
+void ReadEntry::TakePieces(const ReadTerms& terms, Budget budget, Offset limit, std::vector<Piece> pieces) {
   const uint64_t size = SizeOf(pieces);
   QUORATE_INVARIANT(bytes == 0, "partition=", asked.partition, " bytes=", bytes);
   if (size > budget.bytes && !budget.first) {
-    has_more = true;  // the first batch alone is too large
+    has_more = is_full = true;  // the first batch alone is too large
+    available = budget.bytes;
     return;
   }
   bytes = size;
+  // Kafka fills the budget with a part of the next batch, and counts that part. Whole batches alone might never reach a
+  // min_bytes that is near the limit.
+  is_full = terms.accumulates && size > 0 && EndOfPieces(pieces) < limit;
+  available = is_full ? std::max(size, budget.bytes) : size;
   result.records = std::move(pieces);
 }
 
@@ -146,6 +182,10 @@ void ReadEntry::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit)
       place_->host->key(), read_from_, budget.bytes,
       [self = shared_from_this(), owner, budget, limit,
        is_follower = owner->terms().follower != kNoNode](absl::StatusOr<std::vector<Piece>> pieces) {
+        if (pieces.ok()) {
+          const absl::Status pinned = PinOrReadFiles(owner->context().options.response_budget.get(), &*pieces);
+          if (!pinned.ok()) pieces = pinned;
+        }
         if (!pieces.ok()) {
           if (self->ReportReadError(*owner, pieces.status())) return self->Read(owner, budget);
           self->result = Failure(self->asked.partition, ErrorOf(pieces.status()));
@@ -153,7 +193,7 @@ void ReadEntry::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit)
         }
         is_follower ? CutAt(limit, &*pieces) : CutForConsumer(limit, &*pieces);
         if (!pieces->empty()) {
-          self->TakePieces(budget, *std::move(pieces));
+          self->TakePieces(owner->terms(), budget, limit, *std::move(pieces));
           return owner->OnEntryRead();
         }
         // A gap up to the end: it has to wait after all, unless there is more by now.

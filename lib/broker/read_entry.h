@@ -23,6 +23,9 @@ struct ReadTerms {
   bool stable_only = false;
   bool may_follow = false;  // K-F20
   bool waits = false;
+  bool accumulates = false;  // the request may go on waiting after it has found records
+  std::string client_rack;
+  MetadataImagePtr image;  // set if the consumer may be sent to a replica in its rack
 };
 
 class ReadEntry : public std::enable_shared_from_this<ReadEntry> {
@@ -44,7 +47,7 @@ class ReadEntry : public std::enable_shared_from_this<ReadEntry> {
 
   // False: this node has no host for it, and the result says why.
   bool FindHost(PartitionTable& table);
-  // After FindHost: fills the result. With nothing to read it waits at the host from then on, if the terms say so.
+  // After FindHost: fills the result. If the terms say so, it waits at the host for further records.
   void Read(OwnerPtr owner, Budget budget);
   void StopWaiting();
   // The host may be closed: next time another one is looked for.
@@ -63,8 +66,10 @@ class ReadEntry : public std::enable_shared_from_this<ReadEntry> {
 
   // What the host gave for the question.
   wire::FetchResponse::PartitionData result;
-  uint64_t bytes = 0;                // of the result's records
-  bool has_more = false;             // there was something to read, and no room for it
+  uint64_t bytes = 0;      // of the result's records
+  uint64_t available = 0;  // counts against min_bytes: `bytes`, or the whole budget if records were left behind
+  bool is_full = false;    // records were left behind, so waiting adds nothing; known only if the terms accumulate
+  bool has_more = false;   // there was something to read, and no room for it
   Offset nothing_below = kNoOffset;  // from the offset asked for up to here there is no batch
 
   [[nodiscard]] bool HasNewOffsets() const {
@@ -72,7 +77,8 @@ class ReadEntry : public std::enable_shared_from_this<ReadEntry> {
   }
   // What an incremental answer says, and an unchanged partition doesn't.
   [[nodiscard]] bool HasNews() const {
-    return bytes > 0 || result.error_code != 0 || result.diverging_epoch.end_offset >= 0 || HasNewOffsets();
+    return bytes > 0 || result.error_code != 0 || result.diverging_epoch.end_offset >= 0 ||
+           result.preferred_read_replica >= 0 || HasNewOffsets();
   }
 
  private:
@@ -86,7 +92,7 @@ class ReadEntry : public std::enable_shared_from_this<ReadEntry> {
   // ---- On the host's strand ----
   void ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica, partition::Effects* out);
   void WaitHere(const OwnerPtr& owner, const partition::ReadPlan& plan);
-  void TakePieces(Budget budget, std::vector<Piece> pieces);
+  void TakePieces(const ReadTerms& terms, Budget budget, Offset limit, std::vector<Piece> pieces);
   void ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit);
 
   // True: the read met a damaged range, which the replica now knows, so it can be planned again.

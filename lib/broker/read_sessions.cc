@@ -12,6 +12,8 @@ constexpr int16_t kFetchVersionWithSessions = 7;
 constexpr absl::Duration kIdleMin = absl::Minutes(2);  // before a session makes room for another
 constexpr absl::Duration kWaitMax = absl::Minutes(5);  // who asked may be gone
 constexpr size_t kSessionPartitionsMax = 100'000;      // in one session
+// A frame holds 2 GiB, and the first batch and the partitions' headers come on top of the limit.
+constexpr int32_t kFetchBytesMax = 1 << 30;
 constexpr int32_t kLastEpoch = INT32_MAX;
 
 bool IsFollower(int16_t version, const wire::FetchRequest& request) {
@@ -35,6 +37,7 @@ void ReadSessions::Fetch(const CallContext& context, int16_t version, wire::Fetc
   const absl::Duration wait = std::min(absl::Milliseconds(std::max(request.max_wait_ms, 0)), kWaitMax);
   question.deadline = std::min(context.deadline, now + wait);
   const bool is_follower = IsFollower(version, request);
+  request.max_bytes = std::min(request.max_bytes, kFetchBytesMax);
   if (!is_follower) request.max_bytes = std::min(request.max_bytes, context_->options.client_fetch_max_bytes);
   const int32_t epoch = version < kFetchVersionWithSessions ? -1 : request.session_epoch;
   std::shared_ptr<Reader> reader;

@@ -29,7 +29,8 @@ Reader::Reader(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTa
       on_end_(std::move(on_end)),
       strand_(
           context_->executor, [this] { context_->StopIfBroken("reader"); }, nullptr,
-          [this] { return shared_from_this(); }) {}
+          [this] { return shared_from_this(); }),
+      charge_(context_->options.response_budget) {}
 
 // ---- Questions ----
 
@@ -78,6 +79,10 @@ void Reader::Begin(Question question) {
   terms_.may_follow = version >= kFetchVersionFromFollowers;
   const bool has_time = question_->deadline > context_->clock->Now();
   terms_.waits = question_->session_id != 0 || has_time;
+  terms_.accumulates = has_time && request.min_bytes > 1;
+  const bool selects = context_->options.rack_aware_reads && terms_.follower == kNoNode && !request.rack_id.empty();
+  terms_.image = selects ? table_->image() : nullptr;
+  terms_.client_rack = std::move(request.rack_id);
   // It may see other things than it waits for. And who has no time gets all that there is, though news may still be on
   // their way here: a record that was acknowledged a moment ago is read.
   if (is_other || !has_time) {
@@ -125,16 +130,18 @@ void Reader::Turn() {
   while (question_.has_value() && busy_ == nullptr) {
     const EntryPtr entry = TakeFromQueue();
     if (entry == nullptr) return Decide();
+    // A partition that keeps growing would otherwise be read again for ever.
+    if (entry->bytes > 0 && IsComplete()) {
+      Queue(entry);
+      return GiveAnswer();
+    }
     if (!entry->in_answer) read_.push_back(entry);
     entry->in_answer = true;
     // Below zero it would be a budget that lets nothing be read any more.
     QUORATE_INVARIANT(bytes_ >= entry->bytes, "entry=", entry->bytes, " of=", bytes_);
-    bytes_ -= entry->bytes;
-    entry->result = {};
-    entry->bytes = 0;
+    DropResult(entry.get());
     if (entry->FindHost(*table_)) {
-      busy_ = entry;  // what one gives, the next may not
-      entry->Read(shared_from_this(), Left());
+      Read(entry);
     } else if (entry->result.error_code == wire::kNotLeaderOrFollower) {
       urgent_ = true;
     } else {
@@ -144,11 +151,17 @@ void Reader::Turn() {
 }
 
 void Reader::Decide() {
+  if (IsComplete()) return GiveAnswer();
+  ArmTimer();
+}
+
+bool Reader::IsComplete() const {
   const wire::FetchRequest& request = question_->request;
   const auto enough = static_cast<uint64_t>(std::max(std::min(request.min_bytes, request.max_bytes), 0));
-  const bool nobody_waits = unknown_ >= entries_.size();
-  if (urgent_ || bytes_ >= enough || nobody_waits || context_->clock->Now() >= question_->deadline) return GiveAnswer();
-  ArmTimer();
+  if (urgent_ || unknown_ + full_ >= entries_.size() || available_ >= enough) return true;
+  // Records in a parked request can't be evicted, so they go to the connection when memory is short.
+  if (bytes_ > 0 && response_budget() != nullptr && response_budget()->IsUnderPressure()) return true;
+  return context_->clock->Now() >= question_->deadline;
 }
 
 void Reader::ArmTimer() {
@@ -181,15 +194,21 @@ void Reader::GiveAnswer() {
 // it, and then it asks for the same place without naming it.
 Reader::Question Reader::EndQuestion() {
   if (timer_ != Executor::kNoTimer) context_->executor->Cancel(std::exchange(timer_, Executor::kNoTimer));
+  // Partitions whose records didn't fit go first next time (K-F1).
   for (const EntryPtr& entry : read_) {
-    const bool has_news = entry->has_more || entry->HasNews();
+    if (entry != busy_ && entry->has_more && question_->session_id != 0) Queue(entry);
+  }
+  for (const EntryPtr& entry : read_) {
+    // Close ends a request while a read is in flight, whose result still belongs to the partition's strand.
+    if (entry == busy_) continue;
+    const bool has_news = entry->HasNews();
     entry->in_answer = false;
-    entry->bytes = 0;
-    entry->result = {};
+    DropResult(entry.get());
     if (has_news && question_->session_id != 0) Queue(entry);
   }
   read_.clear();
-  bytes_ = 0;
+  charge_.Set(0);
+  if (busy_ == nullptr) terms_.image = nullptr;
   unknown_ = 0;
   urgent_ = false;
   self_.reset();
@@ -244,8 +263,39 @@ Reader::EntryPtr Reader::TakeFromQueue() {
   return nullptr;
 }
 
+ResponseBudget* Reader::response_budget() const {
+  return terms_.follower == kNoNode ? charge_.budget().get() : nullptr;
+}
+
+void Reader::Read(const EntryPtr& entry) {
+  Budget budget = Left();
+  throttled_ = false;
+  if (const ResponseBudget* shared = response_budget()) {
+    const uint64_t wanted =
+        std::min(budget.bytes, static_cast<uint64_t>(std::max(entry->asked.partition_max_bytes, 0)));
+    // The grant is for the whole response, however many partitions it has.
+    const uint64_t grant = shared->Grant(bytes_);
+    budget.bytes = std::min(wanted, grant - std::min(grant, bytes_));
+    throttled_ = budget.bytes < wanted;
+    charge_.Set(bytes_ + budget.bytes);
+  }
+  busy_ = entry;  // what one gives, the next may not
+  entry->Read(shared_from_this(), budget);
+}
+
+void Reader::DropResult(ReadEntry* entry) {
+  bytes_ -= std::exchange(entry->bytes, 0);
+  available_ -= std::exchange(entry->available, 0);
+  if (std::exchange(entry->is_full, false)) --full_;
+  entry->result = {};
+}
+
 void Reader::OnRead(const EntryPtr& entry) {
   bytes_ += entry->bytes;
+  available_ += entry->available;
+  if (entry->is_full) ++full_;
+  if (response_budget() != nullptr) charge_.Set(bytes_);
+  if ((entry->is_full && throttled_) || entry->result.preferred_read_replica >= 0) urgent_ = true;
   // A follower's consumers wait for the watermark (KIP-392).
   // Offsets below its own are no news: without a session, it would ask again at once.
   const bool has_news = terms_.follower != kNoNode && (entry->result.high_watermark > entry->told_watermark ||

@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "base/response_budget.h"
 #include "base/strand.h"
 #include "broker/partition_table.h"
 #include "broker/read_entry.h"
@@ -73,6 +74,7 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
   void TakeNames(wire::FetchRequest* request);
   void Turn();
   void Decide();
+  [[nodiscard]] bool IsComplete() const;
   void ArmTimer();
   void GiveAnswer();
   Question EndQuestion();
@@ -83,7 +85,11 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
   // Null: there is none, or no room for what it has.
   EntryPtr TakeFromQueue();
   [[nodiscard]] Budget Left() const;
+  void Read(const EntryPtr& entry);
   void OnRead(const EntryPtr& entry);
+  void DropResult(ReadEntry* entry);
+  // Null for followers, which are few, and whose progress producers wait for.
+  [[nodiscard]] ResponseBudget* response_budget() const;
 
   // ---- For the entries ----
   [[nodiscard]] const HostContext& context() const override { return *context_; }
@@ -105,6 +111,10 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
   std::vector<Question> next_;        // wait only for a partition that is just being read
   std::vector<EntryPtr> read_;        // for the question, in order
   uint64_t bytes_ = 0;                // of these
+  uint64_t available_ = 0;            // the sum of their ReadEntry::available
+  size_t full_ = 0;                   // of these, partitions that can add nothing more
+  bool throttled_ = false;            // the response budget granted the current read less than the request allows
+  ResponseBudget::Charge charge_;     // for `bytes_` and the current read
   size_t unknown_ = 0;                // of these, partitions that there aren't
   bool urgent_ = false;               // there is something to tell at once
   EntryPtr busy_;                     // a host has it; null: none

@@ -35,6 +35,10 @@
 #include "quorate/log_sink.h"
 #include "quorate/metadata.h"
 
+namespace quorate {
+class ResponseBudget;
+}  // namespace quorate
+
 namespace quorate::groups {
 class Coordinator;
 }  // namespace quorate::groups
@@ -79,6 +83,8 @@ class ProducerIdSource {
 
 struct ReplicasOptions {
   NodeId self = kNoNode;
+  bool rack_aware_reads = false;                                 // replica.selector.class
+  std::shared_ptr<ResponseBudget> response_budget = {};          // of consumers' fetches; null: none
   absl::Duration request_timeout = absl::Seconds(30);            // of requests to the controller and to other brokers
   absl::Duration replica_lag_time_max = absl::Seconds(30);       // replica.lag.time.max.ms
   partition::SilenceBounds silence = {};                         // quorate.broker.silence.{min,max}.ms

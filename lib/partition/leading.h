@@ -66,6 +66,7 @@ class Leading {
   void OnIsrAnswer(Instant now, const IsrProposal& proposal, int16_t error, Effects* out);
   [[nodiscard]] ReplicaList FollowersToWake() const;
 
+  [[nodiscard]] const Follower* FindFollower(NodeId id) const { return followers_.Find(id); }
   [[nodiscard]] bool KnowsLatest() const { return log_.high_watermark() >= epoch_start_; }
   void CheckInvariants() const;
 

@@ -93,6 +93,11 @@ class Replica {
   // The fetch offset says up to where that replica is durable. Once for each fetch, before the answer to it is made.
   void OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* out);
 
+  // The leader's view of a follower; null if this replica doesn't lead.
+  [[nodiscard]] const Follower* FindFollower(NodeId id) const {
+    return leading() == nullptr ? nullptr : leading()->FindFollower(id);
+  }
+
   void WaitForData(uint64_t token, ReadLimit limit, Offset after) { log_.readers().Add(token, limit, after); }
   void StopWaiting(uint64_t token) { log_.readers().Remove(token); }
 

@@ -2,6 +2,7 @@
 #include <string>
 #include <vector>
 
+#include "base/response_budget.h"
 #include "broker/replicas_fixture.h"
 
 namespace quorate::broker {
@@ -43,6 +44,124 @@ TEST_CASE("a fetch waits for as many bytes as it asks for", "[replicas]") {
   const auto& partitions = waiting->value().responses.at(0).partitions;
   CHECK(Values(partitions.at(0).records) == Strings{hundred});
   CHECK(Values(partitions.at(1).records) == Strings{hundred});
+}
+
+TEST_CASE("a fetch that has too little completes when more arrives in the same partition", "[replicas]") {
+  OneBroker broker;
+  SECTION("from memory") {}
+  SECTION("from the disk") {
+    broker.Stop();
+    broker.machine.options.create = false;
+    broker.machine.options.tail_bytes = 0;
+    broker.Start();
+  }
+  broker.CreateTopic("orders");
+  const std::string hundred(100, 'x');
+  wire::FetchRequest request = OneBroker::From("orders", 0);
+  request.min_bytes = 450;
+  request.session_epoch = 0;
+  // The first request is a full one, the second is incremental.
+  for (int round = 0; round < 2; ++round) {
+    broker.SendNow("orders", Sent{.values = {hundred}}.Build());
+    const auto waiting = broker.Fetch(request);
+    broker.machine.Run();
+    broker.SendNow("orders", Sent{.values = {hundred}}.Build());
+    CHECK_FALSE(waiting->has_value());
+    broker.SendNow("orders", Sent{.values = {hundred}}.Build());
+    REQUIRE(waiting->has_value());
+    CHECK(Values(waiting->value().responses.at(0).partitions.at(0).records) == Strings(3, hundred));
+    request.session_id = waiting->value().session_id;
+    request.session_epoch = 1;
+    request.topics.at(0).partitions.at(0).fetch_offset = 3;
+  }
+}
+
+TEST_CASE("records that don't fit into a response count against min bytes", "[replicas]") {
+  OneBroker broker;
+  broker.CreateTopic("orders", 2);
+  for (int i = 0; i < 5; ++i) broker.SendNow("orders", Sent{.values = {std::string(300, 'x')}}.Build());
+  wire::FetchRequest request = OneBroker::From("orders", 0);
+  request.topics.at(0).partitions.push_back(OneBroker::From("orders", 0, 1).topics.at(0).partitions.at(0));
+  request.min_bytes = 1000;
+  int32_t& partition_max_bytes = request.topics.at(0).partitions.at(0).partition_max_bytes;
+  SECTION("at the partition's limit") { partition_max_bytes = 1000; }
+  SECTION("at the response's limit") { request.max_bytes = 900; }
+  SECTION("when no partition can add anything") {
+    partition_max_bytes = 800;
+    request.topics.at(0).partitions.pop_back();
+  }
+  CHECK(Values(broker.FetchNow(request).responses.at(0).partitions.at(0).records).size() == 2);
+}
+
+TEST_CASE("a full response budget shrinks responses, and serves each partition in turn", "[replicas]") {
+  ReplicasOptions options;
+  options.response_budget = std::make_shared<ResponseBudget>(4U << 20, 0);
+  OneBroker broker(options);
+  broker.CreateTopic("orders", 2);
+  for (int i = 0; i < 8; ++i) broker.SendNow("orders", Sent{.values = {std::string(50'000, 'x')}}.Build(), -1, i % 2);
+  wire::FetchRequest request = OneBroker::From("orders", 0);
+  request.topics.at(0).partitions.push_back(OneBroker::From("orders", 0, 1).topics.at(0).partitions.at(0));
+  request.min_bytes = 1 << 20;
+  const auto parked = broker.Fetch(request);
+  broker.machine.Run();
+  CHECK(options.response_budget->used() > 400'000);
+  broker.machine.RunFor(absl::Seconds(1));
+  CHECK(Values(parked->value().responses.at(0).partitions.at(1).records).size() == 4);
+  CHECK(options.response_budget->used() == 0);
+
+  ResponseBudget::Charge stalled(options.response_budget);
+  stalled.Set(4U << 20);
+  request.session_epoch = 0;
+  for (int32_t turn = 0; turn < 2; ++turn) {
+    const wire::FetchResponse response = broker.FetchNow(request);
+    for (const OneBroker::FetchPart& part : response.responses.at(0).partitions) {
+      CHECK(Values(part.records).size() == (part.partition_index == turn ? 1U : 0U));
+    }
+    request.session_id = response.session_id;
+    request.session_epoch = 1;
+  }
+}
+
+TEST_CASE("the response budget counts pinned files until their last owner is gone", "[replicas]") {
+  const auto budget = std::make_shared<ResponseBudget>(1U << 20, 1);
+  const auto file = std::make_shared<int>();
+  std::shared_ptr<const void> pinned = budget->PinFile(file);
+  CHECK(file.use_count() == 2);
+  CHECK(budget->PinFile(file) == nullptr);
+  pinned.reset();
+  CHECK(budget->PinFile(file) != nullptr);
+}
+
+TEST_CASE("a leader sends a consumer to the in-sync follower in its rack", "[replicas]") {
+  ReplicasOptions options;
+  SECTION("with the selector") { options.rack_aware_reads = true; }
+  SECTION("and not without") {}
+  OneBroker broker(options);
+  BrokerInfo third;
+  third.id = NodeId(3);
+  third.epoch = BrokerEpoch(3);
+  third.endpoints = {{{"PLAINTEXT", "three.example", 9092}, SecurityProtocol::kPlaintext}};
+  third.fenced = false;
+  third.rack = "east";
+  broker.Apply({metadata::RegisterBrokerRecord{third}});
+  broker.CreateTopic("orders", 1, {NodeId(1), NodeId(3)});
+  const auto preferred = [&](const std::string& rack) {
+    wire::FetchRequest request = OneBroker::From("orders", 0);
+    request.rack_id = rack;
+    const auto response = broker.Fetch(request);
+    broker.machine.Run();
+    // A redirection doesn't wait for records.
+    return response->has_value() ? response->value().responses.at(0).partitions.at(0).preferred_read_replica : -1;
+  };
+  CHECK(preferred("east") == -1);  // the follower's log is unknown
+  wire::FetchRequest follow = OneBroker::From("orders", 0);
+  follow.replica_id = 3;
+  follow.topics.at(0).partitions.at(0).log_start_offset = 0;
+  broker.Fetch(follow);
+  broker.machine.Run();
+  CHECK(preferred("east") == (options.rack_aware_reads ? 3 : -1));
+  CHECK(preferred("west") == -1);
+  CHECK(preferred("") == -1);
 }
 
 TEST_CASE("answers hold whole batches, one at least, and no more than fits", "[replicas]") {
