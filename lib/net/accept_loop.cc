@@ -14,6 +14,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "net/descriptor_budget.h"
 #include "net/monotonic.h"
 #include "net/refusals.h"
 #include "net/sockets.h"
@@ -27,6 +28,8 @@ constexpr absl::Duration kAcceptBackoffMin = absl::Milliseconds(10);
 constexpr absl::Duration kAcceptBackoffMax = absl::Seconds(1);
 constexpr absl::Duration kTickInterval = absl::Seconds(1);
 constexpr absl::Duration kDrainTimeout = absl::Seconds(1);
+// Peers and tools speak at once; a connection over the clients' limit has this long.
+constexpr absl::Duration kOverflowTimeout = absl::Seconds(2);
 constexpr size_t kDrainBytesMax = 64u << 10;
 // Of what a client of an unknown protocol said, in the log.
 constexpr size_t kShownBytesMax = 12;
@@ -36,7 +39,7 @@ bool IsScarcity(int error) { return error == EMFILE || error == ENFILE || error 
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<AcceptLoop>> AcceptLoop::Create(AcceptLoopOptions options) {
-  absl::StatusOr<int> listen_fd = Listen(options.bind);
+  absl::StatusOr<int> listen_fd = Bind(options.bind);
   if (!listen_fd.ok()) return listen_fd.status();
   absl::StatusOr<uint16_t> port = LocalPort(*listen_fd);
   const int wake_fd = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -56,7 +59,9 @@ AcceptLoop::AcceptLoop(AcceptLoopOptions options, int listen_fd, int wake_fd, ui
       wake_fd_(wake_fd),
       port_(port),
       accept_backoff_(kAcceptBackoffMin),
-      registry_(options_.connections_max, options_.connections_per_address_max) {
+      registry_(options_.connections_max, options_.connections_per_address_max),
+      overflow_max_(DescriptorBudget::OfProcess().unidentified_connections()) {
+  gate_->loop = this;
   if (options_.log_sink == nullptr) options_.log_sink = NullLogSink();
   if (options_.accept == nullptr) {
     options_.accept = [](int fd, sockaddr* address, unsigned int* length) {
@@ -76,18 +81,36 @@ absl::Status AcceptLoop::Start() {
   absl::StatusOr<std::thread> thread = StartThread("quorate-accept", [this] { Run(); });
   if (!thread.ok()) return thread.status();
   thread_ = *std::move(thread);
+  if (options_.kafka == nullptr) return BeginListening();
+  return options_.kafka->ListenWhenReady([gate = gate_] {
+    const std::lock_guard<std::mutex> lock(gate->mutex);
+    return gate->loop == nullptr ? absl::OkStatus() : gate->loop->BeginListening();
+  });
+}
+
+absl::Status AcceptLoop::BeginListening() {
+  if (absl::Status status = Listen(listen_fd_, options_.bind); !status.ok()) return status;
+  listening_ = true;
+  Wake();
   return absl::OkStatus();
+}
+
+void AcceptLoop::Wake() {
+  // Can only fail when the counter is full, and then the loop is awake anyway.
+  ::eventfd_write(wake_fd_, 1);
 }
 
 void AcceptLoop::Stop() {
   if (stopping_.exchange(true)) return;
+  {
+    const std::lock_guard<std::mutex> lock(gate_->mutex);
+    gate_->loop = nullptr;
+  }
   if (thread_.joinable()) {
-    const uint64_t one = 1;
-    // Can only fail when the counter is full, and then the loop is awake anyway.
-    [[maybe_unused]] const ssize_t written = ::write(wake_fd_, &one, sizeof(one));
+    Wake();
     thread_.join();
   }
-  for (const Pending& pending : pending_) ::close(pending.fd);
+  for (Pending& pending : pending_) Close(&pending);
   pending_.clear();
   ::close(listen_fd_);
 }
@@ -107,7 +130,7 @@ void AcceptLoop::PollOnce() {
   set.reserve(pending_.size() + 2);
   set.push_back({wake_fd_, POLLIN, 0});
   // While descriptors are scarce the listening socket is left alone, or poll would return at once for ever.
-  set.push_back({now >= accept_again_ ? listen_fd_ : -1, POLLIN, 0});
+  set.push_back({listening_ && now >= accept_again_ ? listen_fd_ : -1, POLLIN, 0});
   for (const Pending& pending : pending_) set.push_back({pending.fd, POLLIN, 0});
 
   const int timeout_ms =
@@ -117,6 +140,8 @@ void AcceptLoop::PollOnce() {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
     return;
   }
+  eventfd_t wakes = 0;
+  if (set[0].revents != 0) ::eventfd_read(wake_fd_, &wakes);
   if (stopping_.load()) return;
 
   now = MonotonicNow();
@@ -128,7 +153,7 @@ void AcceptLoop::PollOnce() {
     }
     if (keep && now >= it->deadline) {
       if (!it->draining) ++handshake_timeouts_;
-      Close(it->fd);
+      Close(&*it);
       keep = false;
     }
     it = keep ? std::next(it) : pending_.erase(it);
@@ -162,24 +187,70 @@ void AcceptLoop::AcceptSome() {
 
 void AcceptLoop::OnAccepted(int fd, const sockaddr* address) {
   ++accepted_;
-  const std::string host = AddressOf(address);
-  if (!registry_.HasRoom(host)) {
-    ++refused_cap_;
-    ::close(fd);
-    Log("too_many_connections", absl::StrCat("event=connection_refused port=", port_, " address=", host,
-                                             " reason=too_many_connections total=", registry_.size(),
-                                             " from_address=", registry_.CountOf(host)));
-    return;
-  }
-  PrepareConnection(fd);
-  registry_.Add(fd, host);
-  live_ = registry_.size();
   Pending pending;
   pending.fd = fd;
-  pending.peer = absl::StrCat(host, ":", PortOf(address));
-  pending.deadline = MonotonicNow() + options_.handshake_timeout;
+  pending.host = AddressOf(address);
+  pending.peer = absl::StrCat(pending.host, ":", PortOf(address));
+  if (!TakeSlot(&pending)) return;
+  PrepareConnection(fd);
   // The first bytes are usually there already; then no further poll is needed.
   if (Advance(&pending)) pending_.push_back(std::move(pending));
+  if (overflow_ > overflow_max_) DropOldestOverflow();
+}
+
+bool AcceptLoop::TakeSlot(Pending* pending) {
+  absl::Duration timeout = options_.handshake_timeout;
+  if (options_.kafka == nullptr) {
+    if (!Register(*pending)) return false;
+  } else if (const std::optional<absl::Duration> idle_max = options_.kafka->AdmitSilent(pending->host)) {
+    pending->slot = Slot::kClient;
+    timeout = *idle_max;
+  } else {
+    pending->slot = Slot::kOverflow;
+    ++overflow_;
+    timeout = std::min(timeout, kOverflowTimeout);
+  }
+  pending->deadline = MonotonicNow() + timeout;
+  return true;
+}
+
+bool AcceptLoop::Register(const Pending& pending) {
+  if (!registry_.HasRoom(pending.host)) {
+    ++refused_cap_;
+    ::close(pending.fd);
+    Log("too_many_connections", absl::StrCat("event=connection_refused port=", port_, " address=", pending.host,
+                                             " reason=too_many_connections total=", registry_.size(),
+                                             " from_address=", registry_.CountOf(pending.host)));
+    return false;
+  }
+  registry_.Add(pending.fd, pending.host);
+  live_ = registry_.size();
+  return true;
+}
+
+void AcceptLoop::ReleaseSlot(Pending* pending) {
+  switch (pending->slot) {
+    case Slot::kRegistry:
+      return registry_.Remove(pending->fd);
+    case Slot::kClient:
+      return options_.kafka->ReleaseSilent(pending->host);
+    case Slot::kOverflow:
+      --overflow_;
+  }
+}
+
+// The oldest one goes, so that silent connections can't keep a peer from being heard.
+void AcceptLoop::DropOldestOverflow() {
+  const auto oldest = std::find_if(pending_.begin(), pending_.end(),
+                                   [](const Pending& pending) { return pending.slot == Slot::kOverflow; });
+  // Its first bytes may have arrived since the last poll.
+  if (oldest->draining || Advance(&*oldest)) {
+    ++refused_cap_;
+    Log("too_many_connections", absl::StrCat("event=connection_refused port=", port_, " address=", oldest->host,
+                                             " reason=too_many_connections"));
+    Close(&*oldest);
+  }
+  pending_.erase(oldest);
 }
 
 // Descriptors are short. The reserve lets us take the caller out of the queue and hang up on it, so that it
@@ -207,9 +278,10 @@ bool AcceptLoop::Advance(Pending* pending) {
     if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) return true;
     if (n <= 0) {
       ++handshake_timeouts_;
-      Close(pending->fd);
+      Close(pending);
       return false;
     }
+    pending->deadline = std::min(pending->deadline, MonotonicNow() + options_.handshake_timeout);
     pending->bytes.append(buffer, static_cast<size_t>(n));
     switch (Sniff(pending->bytes)) {
       case WireProtocol::kUndecided:
@@ -230,6 +302,10 @@ bool AcceptLoop::Advance(Pending* pending) {
 }
 
 bool AcceptLoop::HandOver(Pending* pending) {
+  if (pending->slot != Slot::kRegistry) {
+    ReleaseSlot(pending);
+    if (!Register(*pending)) return false;
+  }
   ++handed_over_;
   options_.on_http2({pending->fd, std::move(pending->bytes), std::move(pending->peer)});
   return false;
@@ -238,7 +314,7 @@ bool AcceptLoop::HandOver(Pending* pending) {
 bool AcceptLoop::HandOverKafka(Pending* pending) {
   if (options_.kafka == nullptr) return Refuse(pending, "kafka_is_not_served_here", "");
   ++handed_over_;
-  registry_.Remove(pending->fd);
+  ReleaseSlot(pending);
   options_.kafka->OnConnection({pending->fd, std::move(pending->bytes), std::move(pending->peer)});
   return false;
 }
@@ -249,7 +325,7 @@ bool AcceptLoop::Refuse(Pending* pending, absl::string_view why, absl::string_vi
                         " first_bytes=\"", absl::CHexEscape(pending->bytes.substr(0, kShownBytesMax)), "\""));
   // A fresh socket has room for this; if not, the caller gets no answer.
   if (answer.empty() || ::send(pending->fd, answer.data(), answer.size(), MSG_NOSIGNAL) < 0) {
-    Close(pending->fd);
+    Close(pending);
     return false;
   }
   // Closing with unread input sends a reset, which may overtake the answer. So half-close and read the rest.
@@ -268,13 +344,13 @@ bool AcceptLoop::Drain(Pending* pending) {
     if (n <= 0) break;
     pending->drained += static_cast<size_t>(n);
   }
-  Close(pending->fd);
+  Close(pending);
   return false;
 }
 
-void AcceptLoop::Close(int fd) {
-  registry_.Remove(fd);
-  ::close(fd);
+void AcceptLoop::Close(Pending* pending) {
+  ReleaseSlot(pending);
+  ::close(pending->fd);
 }
 
 void AcceptLoop::Tick(Instant now) {

@@ -10,7 +10,9 @@
 // where another protocol can share the port.
 //
 // One thread polls the listening socket, a wake-up eventfd and the few connections whose first bytes haven't come
-// yet; a connection that says nothing costs a descriptor until the handshake timeout, never a thread (F-X03).
+// yet; a connection that says nothing costs a descriptor, never a thread (F-X03). On a port that serves Kafka it counts
+// as a Kafka client, and may stay as long as an idle one. Over the clients' limit it gets a short time to show that it
+// is a peer or a tool.
 // After the hand-over the loop has nothing to do with a connection any more but to count it
 // (lib/net/connection_registry.h).
 //
@@ -25,6 +27,8 @@
 #include <functional>
 #include <list>
 #include <memory>
+#include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -54,6 +58,15 @@ class ConnectionHandler {
   virtual ~ConnectionHandler() = default;
   // Must not block: the accept loop's thread brings it.
   virtual void OnConnection(AcceptedConnection connection) = 0;
+
+  // Counts a connection of unknown protocol as one of the handler's clients until ReleaseSilent. Returns how long it
+  // may stay silent, or nullopt if the clients' limit is reached.
+  virtual std::optional<absl::Duration> AdmitSilent(const std::string& /*address*/) { return std::nullopt; }
+  virtual void ReleaseSilent(const std::string& /*address*/) {}
+
+  // The port refuses connections until the handler calls `listen`, which it may do later, from any thread. Returns the
+  // result of `listen` if that ran inside the call.
+  virtual absl::Status ListenWhenReady(std::function<absl::Status()> listen) { return listen(); }
 };
 
 struct AcceptLoopOptions {
@@ -84,7 +97,7 @@ class AcceptLoop {
     int64_t live = 0;                 // connections now, as of the last look
   };
 
-  // Binds and listens, but accepts nothing before Start: a port in use is found out early (kInUse).
+  // Binds, and refuses connections until Start: a port in use is found out early (kInUse).
   static absl::StatusOr<std::unique_ptr<AcceptLoop>> Create(AcceptLoopOptions options);
   ~AcceptLoop();
   AcceptLoop(const AcceptLoop&) = delete;
@@ -100,8 +113,17 @@ class AcceptLoop {
   [[nodiscard]] Counters counters() const;
 
  private:
+  // The limit against which a connection of unknown protocol counts.
+  enum class Slot : uint8_t { kRegistry, kClient, kOverflow };
+  // Lets the handler's `listen` outlive the loop.
+  struct ListenGate {
+    std::mutex mutex;
+    AcceptLoop* loop = nullptr;  // null once it is stopped
+  };
   struct Pending {
     int fd = -1;
+    Slot slot = Slot::kRegistry;
+    std::string host;
     std::string peer;
     std::string bytes;
     Instant deadline;
@@ -112,12 +134,19 @@ class AcceptLoop {
 
   AcceptLoop(AcceptLoopOptions options, int listen_fd, int wake_fd, uint16_t port);
 
+  absl::Status BeginListening();
+  void Wake();
   void Run();
   void PollOnce();
   absl::Duration PollTimeout(Instant now) const;
   void AcceptSome();
   void OnAccepted(int fd, const sockaddr* address);
   void OnAcceptFailure(int error);
+  // False: the connection is over a limit, and was closed.
+  bool TakeSlot(Pending* pending);
+  bool Register(const Pending& pending);
+  void ReleaseSlot(Pending* pending);
+  void DropOldestOverflow();
   // Each returns false when the connection is done with: closed or handed over.
   bool Advance(Pending* pending);
   bool Drain(Pending* pending);
@@ -125,7 +154,7 @@ class AcceptLoop {
   bool HandOverKafka(Pending* pending);
   // `answer`: what the caller understands. Empty: nothing.
   bool Refuse(Pending* pending, absl::string_view why, absl::string_view answer);
-  void Close(int fd);
+  void Close(Pending* pending);
   void Tick(Instant now);
   void TakeReserve();
   void Log(absl::string_view kind, absl::string_view line);
@@ -141,6 +170,10 @@ class AcceptLoop {
   LogThrottle throttle_{absl::Seconds(10)};
   PendingList pending_;
   ConnectionRegistry registry_;
+  const int overflow_max_;
+  int overflow_ = 0;
+  const std::shared_ptr<ListenGate> gate_ = std::make_shared<ListenGate>();
+  std::atomic<bool> listening_{false};
   std::atomic<bool> stopping_{false};
   std::thread thread_;
 

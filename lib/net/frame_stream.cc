@@ -30,7 +30,7 @@ constexpr uint64_t kFrameBytesPerPeriod = 64u << 10;
 constexpr absl::Duration kHangUpMax = absl::Seconds(1);
 constexpr absl::Duration kHangUpPoll = absl::Milliseconds(5);
 
-class StreamImpl final : public FrameStream {
+class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
  public:
   StreamImpl(IoThread* thread, int socket, FrameStreamOptions options)
       : thread_(thread), io_(thread->impl()), options_(options), reader_(options.frame_bytes_max) {
@@ -57,6 +57,12 @@ class StreamImpl final : public FrameStream {
     const std::lock_guard<std::mutex> lock(mutex_);
     return output_.bytes();
   }
+  void SetResponseBudget(std::shared_ptr<ResponseBudget> budget) override {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    charge_.MoveTo(std::move(budget));
+  }
+  Instant last_progress() const override { return Instant::FromNanos(last_write_); }
+  void Evict() override;
 
  private:
   // Why nothing is read now.
@@ -87,6 +93,9 @@ class StreamImpl final : public FrameStream {
   void WaitReadable();
   void WaitWritable();
   void OnWritable();
+  void WatchOutput();
+  void CheckOutput();
+  void StopWatchingOutput();
   void WatchFrame();
   void CheckFrame(uint64_t frame, uint64_t bytes_before);
   void CheckIdle();
@@ -112,15 +121,18 @@ class StreamImpl final : public FrameStream {
   uint64_t bytes_ = 0;
   Executor::TimerId idle_timer_ = Executor::kNoTimer;
   Executor::TimerId frame_timer_ = Executor::kNoTimer;
+  Executor::TimerId output_timer_ = Executor::kNoTimer;  // set while this is a holder of the response budget
   absl::Status not_watched_;
   std::optional<absl::Status> ended_early_;  // before there was a receiver to tell
 
   std::atomic<int64_t> last_activity_{0};
+  std::atomic<int64_t> last_write_{0};
 
   mutable std::mutex mutex_;  // guards what follows; the socket is closed under it
   // Gone once the connection is closed: an answer that comes late may find that the I/O thread is gone, too.
   std::optional<asio::posix::stream_descriptor> socket_;
   OutputQueue output_;
+  ResponseBudget::Charge charge_;  // its budget is set and read on the I/O thread
   bool waits_writable_ = false;
   bool closing_ = false;  // nothing more is handed to the receiver, or taken from others
   bool closed_ = false;
@@ -134,7 +146,8 @@ void StreamImpl::Send(std::vector<Piece> pieces) {
   if (closed_ || closing_) return;
   const bool idle = output_.bytes() == 0;
   output_.Add(std::move(pieces));
-  if (idle) WriteLocked();
+  if (idle) return WriteLocked();
+  charge_.Set(output_.memory_bytes());
 }
 
 void StreamImpl::WriteLocked() {
@@ -142,10 +155,12 @@ void StreamImpl::WriteLocked() {
   const absl::StatusOr<bool> all = output_.WriteTo(socket_->native_handle());
   if (!all.ok()) {
     output_.Clear();
+    charge_.Set(0);
     closing_ = true;
     return PostLocked([self = Self(), why = all.status()] { self->Finish(why); });
   }
-  if (output_.bytes() < before) last_activity_ = MonotonicNow().nanos();
+  charge_.Set(output_.memory_bytes());
+  if (output_.bytes() < before) last_write_ = last_activity_ = MonotonicNow().nanos();
   if (*all) {
     if (close_when_sent_.has_value()) HangUpLocked();
   } else if (!std::exchange(waits_writable_, true)) {
@@ -154,6 +169,9 @@ void StreamImpl::WriteLocked() {
 }
 
 void StreamImpl::WaitWritable() {
+  // A close may have been queued before this task.
+  if (!socket_.has_value()) return;
+  WatchOutput();
   socket_->async_wait(asio::posix::stream_descriptor::wait_write, [self = Self()](std::error_code error) {
     if (!error) self->OnWritable();
   });
@@ -167,7 +185,46 @@ void StreamImpl::OnWritable() {
     WriteLocked();
     if (output_.bytes() > 0) return;
   }
+  StopWatchingOutput();
   Continue(Stop::kOutput);
+}
+
+// ---- The response budget -------------------------------------------------------------------------------------
+
+void StreamImpl::WatchOutput() {
+  if (charge_.budget() == nullptr) return;
+  if (output_timer_ == Executor::kNoTimer) {
+    charge_.budget()->AddHolder(Self());
+    output_timer_ = thread_->PostAt(MonotonicNow() + options_.stall_timeout, [self = Self()] { self->CheckOutput(); });
+  }
+  charge_.budget()->Enforce(this);
+}
+
+void StreamImpl::CheckOutput() {
+  if (output_timer_ == Executor::kNoTimer) return;
+  const Instant now = MonotonicNow();
+  output_timer_ = thread_->PostAt(now + options_.stall_timeout / 2, [self = Self()] { self->CheckOutput(); });
+  if (now - last_progress() >= options_.stall_timeout && charge_.budget()->IsUnderPressure()) return Evict();
+  const std::lock_guard<std::mutex> lock(mutex_);
+  output_.Detach();
+}
+
+void StreamImpl::StopWatchingOutput() {
+  if (output_timer_ == Executor::kNoTimer) return;
+  thread_->Cancel(std::exchange(output_timer_, Executor::kNoTimer));
+  charge_.budget()->RemoveHolder(this);
+}
+
+void StreamImpl::Evict() {
+  OutputQueue unsent;  // destroyed without the lock
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (output_.bytes() == 0) return;
+  std::swap(unsent, output_);
+  charge_.Set(0);
+  closing_ = true;
+  PostLocked([self = Self()] {
+    self->Finish(absl::ResourceExhaustedError("the client doesn't read its responses, and their memory is needed"));
+  });
 }
 
 // ---- Closing -------------------------------------------------------------------------------------------------
@@ -214,6 +271,7 @@ void StreamImpl::Finish(absl::Status why) {
     if (closed_) return;
     closed_ = true;
     std::swap(unsent, output_);
+    charge_.Set(0);
     std::error_code ignored;
     socket_->close(ignored);
     socket_.reset();
@@ -222,6 +280,7 @@ void StreamImpl::Finish(absl::Status why) {
   stopped_ = Stop::kForGood;
   thread_->Cancel(idle_timer_);
   thread_->Cancel(frame_timer_);
+  StopWatchingOutput();
   if (options_.budget != nullptr) options_.budget->Leave(this);
   partial_ = BudgetShare();
   if (receiver_ != nullptr) {
@@ -332,7 +391,7 @@ void StreamImpl::StopReading(Stop why) {
 bool StreamImpl::OutputIsInTheWay() {
   if (!options_.waits_for_output) return false;
   const std::lock_guard<std::mutex> lock(mutex_);
-  if (output_.bytes() == 0) return false;
+  if (output_.bytes() == 0 && !closing_) return false;
   StopReading(Stop::kOutput);
   return true;
 }

@@ -19,6 +19,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "base/piece.h"
+#include "base/response_budget.h"
 #include "net/byte_budget.h"
 #include "net/frame_reader.h"
 #include "net/io_threads.h"
@@ -34,6 +35,8 @@ struct FrameStreamOptions {
   // for it in the same way.
   bool waits_for_output = false;
   ByteBudget* budget = nullptr;  // outlives the stream; null: none
+  // Output that the socket doesn't take for this long is stalled: see SetResponseBudget.
+  absl::Duration stall_timeout = absl::Seconds(2);
 };
 
 class FrameReceiver {
@@ -61,6 +64,10 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   virtual void Close(absl::Status why) = 0;
   // After what was sent is written.
   virtual void CloseWhenSent(absl::Status why) = 0;
+
+  // Unsent output counts against `budget` from now on. The stream closes with ResourceExhausted when the budget evicts
+  // it, or when it is stalled while the budget is under pressure. On the I/O thread, before the first Send.
+  virtual void SetResponseBudget(std::shared_ptr<ResponseBudget> budget) = 0;
 
   // What was sent and isn't written yet.
   [[nodiscard]] virtual uint64_t unsent_bytes() const = 0;

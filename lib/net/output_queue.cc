@@ -1,5 +1,6 @@
 #include "net/output_queue.h"
 
+#include <pthread.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
@@ -7,8 +8,10 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <csignal>
 #include <cstring>
 #include <memory>
+#include <new>
 #include <string>
 #include <utility>
 
@@ -26,17 +29,59 @@ bool WouldBlock(int error) { return error == EAGAIN || error == EWOULDBLOCK; }
 
 absl::Status Broken(int error) { return absl::UnavailableError(absl::StrCat("write: ", std::strerror(error))); }
 
+// sendfile has no MSG_NOSIGNAL, and the calling thread may be the application's. SIGPIPE is blocked for the call, and
+// the signal that the call raised is consumed. A signal that was pending before belongs to the application and stays.
+ssize_t SendFileWithoutSignal(int socket, int file, off_t position, size_t length) {
+  sigset_t pipe;
+  sigset_t before;
+  sigset_t pending;
+  sigemptyset(&pipe);
+  sigaddset(&pipe, SIGPIPE);
+  ::pthread_sigmask(SIG_BLOCK, &pipe, &before);
+  const bool was_blocked = sigismember(&before, SIGPIPE) == 1;
+  const bool was_pending = was_blocked && ::sigpending(&pending) == 0 && sigismember(&pending, SIGPIPE) == 1;
+  const ssize_t sent = ::sendfile(socket, file, &position, length);
+  const int error = errno;
+  // A call that sent a part before the connection broke raises the signal and reports no error.
+  const bool may_have_raised = sent < 0 ? error == EPIPE : static_cast<size_t>(sent) < length;
+  if (may_have_raised && !was_pending) {
+    const timespec no_wait{};
+    while (::sigtimedwait(&pipe, nullptr, &no_wait) < 0 && errno == EINTR) {
+    }
+  }
+  if (!was_blocked) ::pthread_sigmask(SIG_UNBLOCK, &pipe, nullptr);
+  errno = error;
+  return sent;
+}
+
 }  // namespace
 
 void OutputQueue::Add(std::vector<Piece> pieces) {
   for (Piece& piece : pieces) {
     if (piece.size() == 0) continue;
     bytes_ += piece.size();
+    if (piece.file == nullptr) memory_bytes_ += piece.size();
+    detached_ = false;
     pieces_.push_back(std::move(piece));
   }
 }
 
+void OutputQueue::Detach() {
+  if (std::exchange(detached_, true)) return;
+  try {
+    for (Piece& piece : pieces_) {
+      if (piece.file != nullptr) continue;
+      const auto copy = std::make_shared<const std::string>(piece.memory);
+      piece.memory = *copy;
+      piece.owner = copy;
+    }
+  } catch (const std::bad_alloc&) {
+    detached_ = false;
+  }
+}
+
 void OutputQueue::Clear() {
+  memory_bytes_ = 0;
   pieces_.clear();
   bytes_ = 0;
 }
@@ -86,12 +131,12 @@ absl::StatusOr<uint64_t> OutputQueue::SendFile(int socket) {
     Piece memory;
     memory.memory = *bytes;
     memory.owner = bytes;
+    memory_bytes_ += bytes->size();
     pieces_.push_front(std::move(memory));
     return WriteMemory(socket);
   }
   while (true) {
-    auto position = static_cast<off_t>(piece.position);
-    const ssize_t n = ::sendfile(socket, file, &position, piece.length);
+    const ssize_t n = SendFileWithoutSignal(socket, file, static_cast<off_t>(piece.position), piece.length);
     if (n > 0) return static_cast<uint64_t>(n);
     if (n == 0) return absl::DataLossError("a file ended before what was to be sent of it");
     if (WouldBlock(errno)) return 0;
@@ -105,6 +150,7 @@ void OutputQueue::Drop(uint64_t written) {
   while (written > 0) {
     if (!QUORATE_INVARIANT(!pieces_.empty(), "written=", written)) return;
     Piece& piece = pieces_.front();
+    if (piece.file == nullptr) memory_bytes_ -= std::min(written, piece.size());
     if (written >= piece.size()) {
       written -= piece.size();
       pieces_.pop_front();

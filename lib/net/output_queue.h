@@ -25,6 +25,11 @@ class OutputQueue {
   absl::StatusOr<bool> WriteTo(int socket);
 
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
+  // The part of bytes() that lies in memory.
+  [[nodiscard]] uint64_t memory_bytes() const { return memory_bytes_; }
+  // Copies the pieces that lie in memory. A piece keeps the whole buffer alive of which it is a slice; afterwards the
+  // queue holds no more than memory_bytes().
+  void Detach();
   void Clear();
 
  private:
@@ -35,6 +40,8 @@ class OutputQueue {
 
   std::deque<Piece> pieces_;
   uint64_t bytes_ = 0;
+  uint64_t memory_bytes_ = 0;
+  bool detached_ = true;
 };
 
 }  // namespace quorate::net

@@ -4,7 +4,6 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,6 +12,7 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "net/descriptor_budget.h"
 #include "quorate/status.h"
 
 namespace quorate::net {
@@ -78,7 +78,7 @@ const in_addr* MappedIpv4(const sockaddr_in6* address) {
 
 }  // namespace
 
-absl::StatusOr<int> Listen(const Endpoint& bind) {
+absl::StatusOr<int> Bind(const Endpoint& bind) {
   absl::StatusOr<Resolved> resolved = ResolveForBind(bind);
   if (!resolved.ok()) return resolved.status();
   int fd = ::socket(resolved->family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -86,22 +86,32 @@ absl::StatusOr<int> Listen(const Endpoint& bind) {
     // A kernel without IPv6.
     Endpoint ipv4 = bind;
     ipv4.host = "0.0.0.0";
-    return Listen(ipv4);
+    return Bind(ipv4);
   }
   if (fd < 0) return SocketError("make a socket for", bind, errno);
   const int on = 1;
   const int off = 0;
-  ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
   if (resolved->family == AF_INET6) {
     ::setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, bind.host.empty() ? &off : &on, sizeof(on));
   }
-  if (::bind(fd, reinterpret_cast<const sockaddr*>(&resolved->address), resolved->length) != 0 ||
-      ::listen(fd, kBacklog) != 0) {
+  // Sockets with SO_REUSEADDR share a port until one of them listens. The option is therefore used for binding only if
+  // connections of an earlier process are in the way.
+  const auto* const address = reinterpret_cast<const sockaddr*>(&resolved->address);
+  if (::bind(fd, address, resolved->length) == 0) return fd;
+  ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+  if (::bind(fd, address, resolved->length) != 0) {
     const int error = errno;
     ::close(fd);
     return SocketError("listen on", bind, error);
   }
+  ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &off, sizeof(off));
   return fd;
+}
+
+absl::Status Listen(int fd, const Endpoint& bind) {
+  const int on = 1;
+  ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+  return ::listen(fd, kBacklog) == 0 ? absl::OkStatus() : SocketError("listen on", bind, errno);
 }
 
 absl::StatusOr<uint16_t> LocalPort(int fd) {
@@ -124,9 +134,7 @@ void PrepareConnection(int fd) {
 }
 
 int CapByDescriptors(int connections) {
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) return connections;
-  return std::max(1, std::min(connections, static_cast<int>(std::min<rlim_t>(limit.rlim_cur, 1u << 30) / 2)));
+  return std::max(1, std::min(connections, DescriptorBudget::OfProcess().clients()));
 }
 
 std::string AddressOf(const struct sockaddr* address) {

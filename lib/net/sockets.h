@@ -17,9 +17,11 @@
 
 namespace quorate::net {
 
-// A listening, non-blocking socket. SO_REUSEADDR, so that a restarted node gets its port back at once; never
-// SO_REUSEPORT, with which two processes would share a port unnoticed. kInUse when the port is taken.
-absl::StatusOr<int> Listen(const Endpoint& bind);
+// A non-blocking socket that holds the port and refuses connections until Listen. kInUse when the port is taken. Never
+// SO_REUSEPORT, with which two processes would share a port unnoticed.
+absl::StatusOr<int> Bind(const Endpoint& bind);
+// Sets SO_REUSEADDR, so that a restarted node gets its port back at once. `bind` is for the error message.
+absl::Status Listen(int fd, const Endpoint& bind);
 absl::StatusOr<uint16_t> LocalPort(int fd);
 
 // For a connection whose other side answers to small requests, or vanishes without a word: nothing waits for more to

@@ -36,7 +36,8 @@ Dialled Connect(IoThread* thread, const Endpoint& to, bool cancel = false) {
 
 TEST_CASE("A name and an address are connected to", "[net]") {
   const auto threads = *IoThreads::Start(1);
-  const int listener = *Listen({"", "127.0.0.1", 0});
+  const int listener = *Bind({"", "127.0.0.1", 0});
+  REQUIRE(Listen(listener, {}).ok());
   const uint16_t port = *LocalPort(listener);
   // The name has two addresses on most machines, and nobody listens at one of them.
   for (const std::string host : {"127.0.0.1", "localhost"}) {
@@ -51,7 +52,8 @@ TEST_CASE("A name and an address are connected to", "[net]") {
 
 TEST_CASE("Who isn't there any more refuses", "[net]") {
   const auto threads = *IoThreads::Start(1);
-  const int listener = *Listen({"", "127.0.0.1", 0});
+  const int listener = *Bind({"", "127.0.0.1", 0});
+  REQUIRE(Listen(listener, {}).ok());
   const Endpoint address{"", "127.0.0.1", *LocalPort(listener)};
   ::close(listener);
   const Dialled gone = Connect(threads->Next(), address);

@@ -1,9 +1,11 @@
 #include "net/output_queue.h"
 
 #include <fcntl.h>
+#include <pthread.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <csignal>
 #include <memory>
 #include <string>
 
@@ -106,6 +108,54 @@ TEST_CASE("A closed socket is an error, and no signal", "[net]") {
   OutputQueue queue;
   queue.Add({InMemory("x")});
   CHECK(absl::IsUnavailable(queue.WriteTo(pair.fds[0]).status()));
+}
+
+TEST_CASE("Sending a file to a closed socket leaves the thread's signals as they were", "[net]") {
+  const cli::TempDir directory;
+  const std::unique_ptr<File> file = *PosixFileSystem()->Open(directory / "records", OpenMode::kOpenOrCreate);
+  const absl::string_view bytes = "records";
+  REQUIRE(file->WriteAt(0, {&bytes, 1}).ok());
+  bool blocked = true;
+  bool pending = false;
+  SECTION("SIGPIPE ends the process") { blocked = false; }
+  SECTION("SIGPIPE is blocked") {}
+  SECTION("a SIGPIPE of the application is pending") { pending = true; }
+  sigset_t pipe;
+  sigset_t original;
+  sigemptyset(&pipe);
+  sigaddset(&pipe, SIGPIPE);
+  const auto disposition = std::signal(SIGPIPE, SIG_DFL);
+  ::pthread_sigmask(blocked ? SIG_BLOCK : SIG_UNBLOCK, &pipe, &original);
+  if (pending) ::pthread_kill(::pthread_self(), SIGPIPE);
+
+  Pair pair;
+  ::close(std::exchange(pair.fds[1], -1));
+  OutputQueue queue;
+  queue.Add({InFile(file.get(), 0, bytes.size())});
+  CHECK(absl::IsUnavailable(queue.WriteTo(pair.fds[0]).status()));
+
+  sigset_t mask;
+  ::pthread_sigmask(SIG_BLOCK, nullptr, &mask);
+  CHECK((sigismember(&mask, SIGPIPE) == 1) == blocked);
+  const timespec no_wait{};
+  CHECK((::sigtimedwait(&pipe, nullptr, &no_wait) == SIGPIPE) == pending);
+  ::pthread_sigmask(SIG_SETMASK, &original, nullptr);
+  CHECK(std::signal(SIGPIPE, disposition) == SIG_DFL);
+}
+
+TEST_CASE("A detached queue releases the buffers of which it held slices", "[net]") {
+  auto buffer = std::make_shared<std::string>("a large frame");
+  const std::weak_ptr<std::string> watched = buffer;
+  OutputQueue queue;
+  queue.Add({Piece{buffer, absl::string_view(*buffer).substr(2, 5)}});
+  buffer.reset();
+  CHECK_FALSE(watched.expired());
+  queue.Detach();
+  CHECK(watched.expired());
+  CHECK(queue.memory_bytes() == 5);
+  Pair pair;
+  CHECK(Transfer(&queue, &pair) == "large");
+  CHECK(queue.memory_bytes() == 0);
 }
 
 }  // namespace

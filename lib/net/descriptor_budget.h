@@ -1,0 +1,44 @@
+// File: net/descriptor_budget.h
+//
+// Shares out the file descriptors of the process. The parts of a node with two listeners add up to less than the limit;
+// the rest is for the metadata log, snapshots, outgoing connections and the application.
+//
+// Values; any thread.
+#ifndef QUORATE_NET_DESCRIPTOR_BUDGET_H_
+#define QUORATE_NET_DESCRIPTOR_BUDGET_H_
+
+#include <algorithm>
+
+namespace quorate::net {
+
+class DescriptorBudget {
+ public:
+  // Reads the soft RLIMIT_NOFILE.
+  static DescriptorBudget OfProcess();
+  explicit DescriptorBudget(int limit) : limit_(limit) {}
+
+  // Connections of Kafka clients, and connections that have sent nothing yet, on all listeners together.
+  [[nodiscard]] int clients() const { return Part(2); }
+  // Segments and indexes that the journal keeps open.
+  [[nodiscard]] int journal_files() const { return Part(8); }
+  // Segments that unsent responses keep open.
+  [[nodiscard]] int response_files() const { return Part(32); }
+  // Kafka connections of other brokers, and on controller listeners.
+  [[nodiscard]] int cluster_connections() const { return Part(16); }
+  // gRPC connections of quorum members, brokers and tools, for each listener of a node.
+  [[nodiscard]] int rpc_connections() const { return Part(16); }
+  // Connections over the clients' limit that may still prove to be no clients: for each listener until the protocol is
+  // known, and once more until the first request is read.
+  [[nodiscard]] int unidentified_connections() const { return Part(64); }
+
+ private:
+  static constexpr int kPartMin = 4;
+
+  [[nodiscard]] int Part(int divisor) const { return std::max(limit_ / divisor, kPartMin); }
+
+  int limit_;
+};
+
+}  // namespace quorate::net
+
+#endif  // QUORATE_NET_DESCRIPTOR_BUDGET_H_
