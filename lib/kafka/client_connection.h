@@ -39,7 +39,8 @@ struct ClientConnectionOptions {
   absl::Duration connect_timeout = absl::Seconds(2);
   absl::Duration backoff_min = absl::Milliseconds(10);
   absl::Duration backoff_max = absl::Milliseconds(500);
-  size_t answer_bytes_max = 100u << 20;
+  // The request bounds its response, and memory is taken only as the bytes arrive.
+  size_t answer_bytes_max = INT32_MAX;
 };
 
 struct ClientCall {

@@ -62,9 +62,8 @@ class Connection::Request final : public Exchange {
 
 // ---- Life ----------------------------------------------------------------------------------------------------
 
-void Connection::Start(std::shared_ptr<net::FrameStream> stream, std::string first_bytes,
-                       std::function<void()> on_closed) {
-  on_closed_ = std::move(on_closed);
+void Connection::Start(std::shared_ptr<net::FrameStream> stream, std::string first_bytes, Events events) {
+  events_ = std::move(events);
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     stream_ = stream;
@@ -99,7 +98,7 @@ void Connection::OnClosed(absl::Status why) {
     ++state_->refused_requests;
     Log(nullptr, why.message());
   }
-  std::exchange(on_closed_, nullptr)();
+  std::exchange(events_, {}).on_closed();
 }
 
 void Connection::Log(const wire::RequestHeader* header, absl::string_view why) {
@@ -128,6 +127,11 @@ bool Connection::OnFrame(net::Frame frame, net::BudgetShare share) {
     if (call.header.client_id.has_value()) call.context.client_id = *std::exchange(call.header.client_id, std::nullopt);
     call.listener = where_.kind;
     request->row = state_->table.Find(call.header.api->key, where_.kind);
+  }
+  if (events_.on_identified != nullptr &&
+      !std::exchange(events_.on_identified, nullptr)(request->call.context.client_id)) {
+    CloseNow();
+    return false;
   }
   {
     const std::lock_guard<std::mutex> lock(mutex_);

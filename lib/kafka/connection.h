@@ -50,8 +50,14 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   Connection(std::shared_ptr<ServerState> state, Where where, net::IoThread* thread)
       : state_(std::move(state)), where_(std::move(where)), thread_(thread) {}
 
-  // `on_closed` runs once, on the I/O thread, when nothing more happens here.
-  void Start(std::shared_ptr<net::FrameStream> stream, std::string first_bytes, std::function<void()> on_closed);
+  // Both run at most once, on the I/O thread.
+  struct Events {
+    // The first request has arrived. False: the connection is over a limit, and is closed without a response.
+    std::function<bool(const std::string& client_id)> on_identified;
+    // Nothing more happens here.
+    std::function<void()> on_closed;
+  };
+  void Start(std::shared_ptr<net::FrameStream> stream, std::string first_bytes, Events events);
   // Takes no more requests, and closes once those under way are answered.
   void Finish();
   void CloseNow();
@@ -77,7 +83,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   const std::shared_ptr<ServerState> state_;
   const Where where_;
   net::IoThread* const thread_;
-  std::function<void()> on_closed_;
+  Events events_;
 
   std::mutex mutex_;  // guards what follows
   std::shared_ptr<net::FrameStream> stream_;

@@ -105,7 +105,9 @@ std::shared_ptr<ClientConnection> ClientImpl::ConnectionTo(Key key) {
   std::shared_ptr<ClientConnection>& connection = connections_[key];
   if (connection != nullptr) return connection;
   ClientConnectionOptions options;
-  options.client_id = absl::StrCat(kBrokerClientId, options_.self.value());
+  // Consumers in this process are ordinary clients: their many connections must not use up the followers' reserve.
+  options.client_id =
+      absl::StrCat(key.second >= Lane::kFirstRead ? "consumer-in-" : "", kBrokerClientId, options_.self.value());
   options.connect_timeout = options_.connect_timeout;
   options.locate = [this, broker = key.first] { return Locate(broker); };
   if (key.second == Lane::kFetch && options_.on_broker_gone != nullptr)

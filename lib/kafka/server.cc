@@ -4,13 +4,20 @@
 
 #include <algorithm>
 #include <condition_variable>
+#include <functional>
+#include <list>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "kafka/connection.h"
+#include "kafka/connection_quota.h"
+#include "net/descriptor_budget.h"
 #include "net/monotonic.h"
 #include "net/sockets.h"
 #include "quorate/system.h"
@@ -18,37 +25,62 @@
 namespace quorate::kafka {
 namespace {
 
+ConnectionQuota ClientQuotaOf(const ServerOptions& options) {
+  const int total = net::CapByDescriptors(options.connections_max);
+  return {total,
+          options.connections_per_address_max > 0 ? options.connections_per_address_max : std::max(1, total / 2)};
+}
+
 class ServerImpl final : public Server, public std::enable_shared_from_this<ServerImpl> {
  public:
   ServerImpl(net::IoThreads* threads, ApiTable table, ServerOptions options)
       : threads_(threads),
         state_(std::make_shared<ServerState>(std::move(table), std::move(options))),
-        connections_max_(net::CapByDescriptors(state_->options.connections_max)),
-        per_address_max_(state_->options.connections_per_address_max > 0 ? state_->options.connections_per_address_max
-                                                                         : std::max(1, connections_max_ / 2)),
+        clients_(ClientQuotaOf(state_->options)),
+        listening_(!state_->options.waits_for_open),
         open_(!state_->options.waits_for_open) {}
   ~ServerImpl() override { Stop(absl::ZeroDuration()); }
 
   std::shared_ptr<net::ConnectionHandler> Listener(std::string name, Listeners kind) override;
+  absl::Status Listen() override;
   void Open() override;
   void Stop(absl::Duration grace) override;
   Counters counters() const override;
 
   void Take(net::AcceptedConnection accepted, const std::string& listener, Listeners kind);
+  std::optional<absl::Duration> AdmitSilent(const std::string& address);
+  void ReleaseSilent(const std::string& address);
+  absl::Status ListenWhenReady(std::function<absl::Status()> listen);
 
  private:
-  bool HasRoomLocked(const std::string& address) const;
-  void Forget(Connection* connection, const std::string& address);
-  void LogRefusal(const std::string& peer, const std::string& address);
+  // The limit against which a connection counts. One that finds the clients' limit reached is kUnidentified until its
+  // first request shows whether it belongs to the cluster. kNone: it was refused, and is closing.
+  enum class Slot : uint8_t { kNone, kClient, kCluster, kUnidentified };
+  struct Entry {
+    std::shared_ptr<Connection> connection;
+    std::string peer;
+    std::string address;
+    Slot slot = Slot::kNone;
+  };
+
+  [[nodiscard]] bool IsBroker(absl::string_view client_id) const;
+  // Returns the slot that the connection has from now on.
+  Slot Identify(Connection* connection, bool of_cluster);
+  void ReleaseSlotLocked(Entry* entry);
+  void Forget(Connection* connection);
+  void CountRefusalLocked(const Entry& entry);
 
   net::IoThreads* const threads_;
   const std::shared_ptr<ServerState> state_;
-  const int connections_max_;
-  const int per_address_max_;
+  const net::DescriptorBudget descriptors_ = net::DescriptorBudget::OfProcess();
 
   mutable std::mutex mutex_;  // guards what follows
-  std::map<Connection*, std::shared_ptr<Connection>> connections_;
-  std::map<std::string, int> per_address_;
+  std::map<Connection*, Entry> connections_;
+  ConnectionQuota clients_;
+  int cluster_connections_ = 0;
+  std::list<Connection*> unidentified_;                   // oldest first
+  std::vector<std::function<absl::Status()>> to_listen_;  // ports that wait for Listen
+  bool listening_;
   struct Waiting {
     net::AcceptedConnection accepted;
     std::string listener;
@@ -75,6 +107,17 @@ class Port final : public net::ConnectionHandler {
       ::close(connection.fd);
     }
   }
+  std::optional<absl::Duration> AdmitSilent(const std::string& address) override {
+    const std::shared_ptr<ServerImpl> server = server_.lock();
+    return server == nullptr ? std::nullopt : server->AdmitSilent(address);
+  }
+  void ReleaseSilent(const std::string& address) override {
+    if (const std::shared_ptr<ServerImpl> server = server_.lock()) server->ReleaseSilent(address);
+  }
+  absl::Status ListenWhenReady(std::function<absl::Status()> listen) override {
+    const std::shared_ptr<ServerImpl> server = server_.lock();
+    return server == nullptr || kind_ != kBrokerListeners ? listen() : server->ListenWhenReady(std::move(listen));
+  }
 
  private:
   const std::weak_ptr<ServerImpl> server_;
@@ -86,10 +129,35 @@ std::shared_ptr<net::ConnectionHandler> ServerImpl::Listener(std::string name, L
   return std::make_shared<Port>(weak_from_this(), std::move(name), kind);
 }
 
-bool ServerImpl::HasRoomLocked(const std::string& address) const {
-  const auto from_there = per_address_.find(address);
-  return static_cast<int>(connections_.size()) < connections_max_ &&
-         (from_there == per_address_.end() || from_there->second < per_address_max_);
+std::optional<absl::Duration> ServerImpl::AdmitSilent(const std::string& address) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (!clients_.Acquire(address)) return std::nullopt;
+  return state_->options.idle_max;
+}
+
+void ServerImpl::ReleaseSilent(const std::string& address) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  clients_.Release(address);
+}
+
+absl::Status ServerImpl::ListenWhenReady(std::function<absl::Status()> listen) {
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (!listening_) {
+      to_listen_.push_back(std::move(listen));
+      return absl::OkStatus();
+    }
+  }
+  return listen();
+}
+
+absl::Status ServerImpl::Listen() {
+  // The lock is kept, so that no caller returns before the ports listen.
+  const std::lock_guard<std::mutex> lock(mutex_);
+  listening_ = true;
+  absl::Status status;
+  for (const auto& listen : std::exchange(to_listen_, {})) status.Update(listen());
+  return status;
 }
 
 void ServerImpl::Open() {
@@ -106,7 +174,7 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     const bool waits = !open_ && !stopping_ && kind == kBrokerListeners;
-    if (waits && static_cast<int>(waiting_.size()) < connections_max_) {
+    if (waits && static_cast<int>(waiting_.size()) < clients_.total_max()) {
       waiting_.push_back({std::move(accepted), listener, kind});
       return;
     }
@@ -116,41 +184,106 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
   const auto connection =
       std::make_shared<Connection>(state_, Connection::Where{listener, kind, accepted.peer}, thread);
   const std::lock_guard<std::mutex> lock(mutex_);
-  if (stopping_ || !HasRoomLocked(address)) {
+  if (stopping_) {
     ::close(accepted.fd);
-    if (stopping_) return;
-    ++refused_;
-    return LogRefusal(accepted.peer, address);
+    return;
   }
-  ++taken_;
-  ++per_address_[address];
-  connections_[connection.get()] = connection;
+  Entry& entry = connections_[connection.get()] = {connection, accepted.peer, address, Slot::kClient};
+  if (clients_.Acquire(address)) {
+    ++taken_;
+  } else {
+    entry.slot = Slot::kUnidentified;
+    unidentified_.push_back(connection.get());
+  }
+  // The oldest one goes, so that clients that never finish a request can't keep a follower from being heard.
+  if (static_cast<int>(unidentified_.size()) > descriptors_.unidentified_connections()) {
+    Entry& oldest = connections_.at(unidentified_.front());
+    ReleaseSlotLocked(&oldest);
+    CountRefusalLocked(oldest);
+    oldest.connection->CloseNow();
+  }
   net::FrameStreamOptions options;
   options.frame_bytes_max = state_->options.request_bytes_max;
   options.idle_max = state_->options.idle_max;
   options.frame_period = state_->options.frame_period;
   options.waits_for_output = true;
   options.budget = &state_->budget;
+  options.stall_timeout = state_->options.stall_timeout;
+  std::shared_ptr<net::FrameStream> stream = net::FrameStream::Make(thread, accepted.fd, options);
   // The server stays until all its connections are closed.
-  connection->Start(net::FrameStream::Make(thread, accepted.fd, options), std::move(accepted.first_bytes),
-                    [this, connection = connection.get(), address] { Forget(connection, address); });
+  Connection::Events events;
+  events.on_identified = [this, raw = connection.get(), stream = stream.get(), kind](const std::string& client_id) {
+    const bool is_broker = IsBroker(client_id);
+    const Slot slot = Identify(raw, is_broker || kind == kControllerListeners);
+    // A follower is never evicted for the sake of consumers. Its fetch size bounds what its connection holds.
+    if (!is_broker || slot != Slot::kCluster) stream->SetResponseBudget(state_->options.response_budget);
+    return slot != Slot::kNone;
+  };
+  events.on_closed = [this, raw = connection.get()] { Forget(raw); };
+  connection->Start(std::move(stream), std::move(accepted.first_bytes), std::move(events));
 }
 
-void ServerImpl::LogRefusal(const std::string& peer, const std::string& address) {
+bool ServerImpl::IsBroker(absl::string_view client_id) const {
+  int32_t id = 0;
+  if (!absl::ConsumePrefix(&client_id, kBrokerClientId) || !absl::SimpleAtoi(client_id, &id)) return false;
+  const MetadataImagePtr image = state_->options.facts.image == nullptr ? nullptr : state_->options.facts.image();
+  return image != nullptr && image->FindBroker(NodeId(id)) != nullptr;
+}
+
+ServerImpl::Slot ServerImpl::Identify(Connection* connection, bool of_cluster) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  Entry& entry = connections_.at(connection);
+  const Slot before = entry.slot;
+  if (before == Slot::kNone) return before;
+  if (of_cluster && cluster_connections_ < descriptors_.cluster_connections()) {
+    ReleaseSlotLocked(&entry);
+    ++cluster_connections_;
+    entry.slot = Slot::kCluster;
+  } else if (before == Slot::kUnidentified) {
+    ReleaseSlotLocked(&entry);
+    if (clients_.Acquire(entry.address)) entry.slot = Slot::kClient;
+  }
+  if (entry.slot == Slot::kNone) {
+    CountRefusalLocked(entry);
+  } else if (before == Slot::kUnidentified) {
+    ++taken_;
+  }
+  return entry.slot;
+}
+
+void ServerImpl::ReleaseSlotLocked(Entry* entry) {
+  switch (std::exchange(entry->slot, Slot::kNone)) {
+    case Slot::kClient:
+      return clients_.Release(entry->address);
+    case Slot::kCluster:
+      --cluster_connections_;
+      return;
+    case Slot::kUnidentified:
+      unidentified_.remove(entry->connection.get());
+      return;
+    case Slot::kNone:
+      return;
+  }
+}
+
+void ServerImpl::CountRefusalLocked(const Entry& entry) {
+  ++refused_;
   LogSink& sink = *state_->options.log_sink;
-  if (!sink.Enabled(LogLevel::kWarning) || !state_->throttle.Allow("full " + address, net::MonotonicNow())) return;
+  if (!sink.Enabled(LogLevel::kWarning) || !state_->throttle.Allow("full " + entry.address, net::MonotonicNow()))
+    return;
   sink.Write(LogLevel::kWarning, "kafka",
-             absl::StrCat("event=connection_refused peer=", peer, " reason=too_many_connections total=",
-                          connections_.size(), " limit=", connections_max_, " per_address_limit=", per_address_max_));
+             absl::StrCat("event=connection_refused peer=", entry.peer,
+                          " reason=too_many_connections total=", clients_.total(), " limit=", clients_.total_max(),
+                          " per_address_limit=", clients_.per_address_max()));
 }
 
-void ServerImpl::Forget(Connection* connection, const std::string& address) {
+void ServerImpl::Forget(Connection* connection) {
   std::shared_ptr<Connection> last;  // destroyed without the lock
   const std::lock_guard<std::mutex> lock(mutex_);
   const auto found = connections_.find(connection);
-  last = std::move(found->second);
+  ReleaseSlotLocked(&found->second);
+  last = std::move(found->second.connection);
   connections_.erase(found);
-  if (--per_address_[address] == 0) per_address_.erase(address);
   closed_.notify_all();
 }
 
@@ -158,11 +291,11 @@ void ServerImpl::Stop(absl::Duration grace) {
   std::unique_lock<std::mutex> lock(mutex_);
   stopping_ = true;
   for (const Waiting& waiting : std::exchange(waiting_, {})) ::close(waiting.accepted.fd);
-  for (const auto& [raw, connection] : connections_) connection->Finish();
+  for (const auto& [connection, entry] : connections_) connection->Finish();
   const auto all_closed = [this] { return connections_.empty(); };
   const Instant end = net::MonotonicNow() + std::clamp(grace, absl::ZeroDuration(), absl::Hours(1));
   if (closed_.wait_until(lock, net::ToTimePoint(end), all_closed)) return;
-  for (const auto& [raw, connection] : connections_) connection->CloseNow();
+  for (const auto& [connection, entry] : connections_) connection->CloseNow();
   closed_.wait(lock, all_closed);
 }
 

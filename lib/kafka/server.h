@@ -23,7 +23,9 @@
 #include <memory>
 #include <string>
 
+#include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "base/response_budget.h"
 #include "kafka/api_versions.h"
 #include "kafka/handlers.h"
 #include "net/accept_loop.h"
@@ -40,14 +42,18 @@ struct ServerOptions {
   absl::Duration idle_max = absl::Minutes(10);   // connections.max.idle.ms
   // In each of these periods a request that has begun has to be complete, or to grow by 64 KiB.
   absl::Duration frame_period = absl::Seconds(30);
-  // max.connections; never more than half of the descriptors that this process may have.
+  // The clients' unsent responses count against it; null: they are unbounded.
+  std::shared_ptr<ResponseBudget> response_budget;
+  absl::Duration stall_timeout = absl::Seconds(2);  // as in FrameStreamOptions
+  // max.connections; never more than half of the descriptors that this process may have. Other brokers, and connections
+  // to controller listeners, have a reserve beside it.
   int connections_max = std::numeric_limits<int>::max();
   // max.connections.per.ip; 0: half of connections_max, so that one address can't shut out all others.
   int connections_per_address_max = 0;
   // The deadline that handlers are told. Requests with a timeout of their own keep to that.
   absl::Duration call_timeout = absl::Seconds(60);
-  // Brokers' ports take connections, and serve them from Open on: a client that asks a broker which has just begun, and
-  // knows nothing yet, would hear that its topics don't exist.
+  // Brokers' ports refuse connections until Listen, and serve them from Open on: a client that asks a broker which has
+  // just begun, and knows nothing yet, would hear that its topics don't exist.
   bool waits_for_open = false;
   Clock* clock = nullptr;             // null: SystemClock()
   std::shared_ptr<LogSink> log_sink;  // null: NullLogSink()
@@ -61,7 +67,8 @@ class Server {
   // Takes the connections of one port. `name`: of the listener, as in `listeners`.
   virtual std::shared_ptr<net::ConnectionHandler> Listener(std::string name, Listeners kind) = 0;
 
-  // Idempotent.
+  // Both are idempotent. Listen fails if another process has taken a port since it was bound.
+  virtual absl::Status Listen() = 0;
   virtual void Open() = 0;
 
   // Takes no more requests, lets the answers that are under way go out for up to `grace`, and closes all connections.

@@ -7,12 +7,14 @@
 #include <string>
 #include <utility>
 
+#include "base/response_budget.h"
 #include "broker/damage_relay.h"
 #include "config/fields.h"
 #include "config/listener_security.h"
 #include "journal/journal.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/cluster_text.h"
+#include "net/descriptor_budget.h"
 #include "node/broker_probes.h"
 #include "node/group_options.h"
 #include "node/records_directory.h"
@@ -73,7 +75,11 @@ config::Values PropertiesOf(const DataPlaneDependencies& given) {
 }  // namespace
 
 DataPlane::DataPlane(DataPlaneDependencies dependencies)
-    : given_(std::move(dependencies)), properties_(PropertiesOf(given_)) {}
+    : given_(std::move(dependencies)),
+      properties_(PropertiesOf(given_)),
+      response_budget_(std::make_shared<ResponseBudget>(
+          static_cast<uint64_t>(config::BrokerNumber(properties_, "quorate.queued.max.response.bytes")),
+          net::DescriptorBudget::OfProcess().response_files())) {}
 
 DataPlane::~DataPlane() { Stop(absl::ZeroDuration()); }
 
@@ -142,6 +148,10 @@ void DataPlane::MakeReplicas() {
   producer_ids_ = std::make_unique<ProducerIds>(given_.requests, given_.clock);
   broker::ReplicasOptions replicas;
   replicas.self = options.id;
+  // The table of keys allows only one class.
+  const auto selector = properties_.find("replica.selector.class");
+  replicas.rack_aware_reads = selector != properties_.end() && !selector->second.empty();
+  replicas.response_budget = response_budget_;
   replicas.replica_lag_time_max = options.broker.replica_lag_time_max;
   replicas.silence = SilenceBoundsOf(options);
   // A leader answers a fetch for no bytes, or with no wait, at once: an idle follower would spin.
@@ -235,6 +245,7 @@ void DataPlane::MakeServer() {
   server.connections_per_address_max = options.connections_per_address_max;
   server.clock = given_.clock;
   server.log_sink = given_.log_sink;
+  server.response_budget = response_budget_;
   server.waits_for_open = true;
   server_ = kafka::Server::Make(threads_.get(), MakeTable(), std::move(server));
 }
@@ -274,6 +285,7 @@ broker::ConsumerChannel* DataPlane::consumers() {
 void DataPlane::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) {
   if (replicas_ == nullptr) return;
   replicas_->OnMetadata(image, delta);
+  ListenIfCaughtUp(*image);
   if (watch_ != nullptr) watch_->OnMetadata(image, delta);
   if (delta.everything || delta.features_changed || !delta.topic_configs.empty() || !delta.broker_configs.empty())
     replicas_->OnSettingsChanged();
@@ -281,6 +293,7 @@ void DataPlane::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& d
 
 void DataPlane::OnRegistered(BrokerEpoch epoch) {
   if (journal_ == nullptr || epoch_.exchange(epoch.value()) == epoch.value()) return;
+  ListenIfCaughtUp(*given_.requests->Image());
   if (watch_ != nullptr) watch_->SetBrokerEpoch(epoch);
   journal_->SetBrokerEpoch(epoch.value(), [](const absl::Status&) {});
 }
@@ -289,7 +302,22 @@ void DataPlane::SetLeadingEpoch(BrokerEpoch epoch) {
   if (replicas_ != nullptr) replicas_->SetBrokerEpoch(epoch);
 }
 
+// The controller unfences a broker once it has replayed its own registration. The ports must listen before that,
+// because other brokers take a refused connection to an unfenced broker for its death.
+void DataPlane::ListenIfCaughtUp(const MetadataImage& image) {
+  if (listening_) return;
+  const BrokerInfo* self = image.FindBroker(given_.options->id);
+  if (self != nullptr && self->epoch.value() == epoch_) Listen();
+}
+
+void DataPlane::Listen() {
+  if (server_ == nullptr) return;
+  if (absl::Status status = server_->Listen(); !status.ok()) Fail(std::move(status));
+  listening_ = true;
+}
+
 void DataPlane::OnInService() {
+  Listen();
   if (server_ != nullptr) server_->Open();
 }
 

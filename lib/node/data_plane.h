@@ -111,11 +111,15 @@ class DataPlane {
   void MakeReplicas();
   [[nodiscard]] kafka::ApiTable MakeTable() const;
   void MakeServer();
+  void ListenIfCaughtUp(const MetadataImage& image);
+  void Listen();
   [[nodiscard]] kafka::LogDir DescribeDirectory() const;
 
   const DataPlaneDependencies given_;
-  const config::Values properties_;  // what the node's file says, or would, had its options come from one
-  std::string path_;                 // of the directory for records
+  const config::Values properties_;
+  const std::shared_ptr<ResponseBudget>
+      response_budget_;  // what the node's file says, or would, had its options come from one
+  std::string path_;     // of the directory for records
   DirectoryId directory_;
   BrokerEpoch proven_epoch_ = kNoBrokerEpoch;
   std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};  // of our registration
@@ -129,6 +133,7 @@ class DataPlane {
   std::unique_ptr<ProducerIds> producer_ids_;
   std::unique_ptr<broker::Replicas> replicas_;
   std::shared_ptr<kafka::Server> server_;
+  std::atomic<bool> listening_{false};                // on the brokers' ports
   std::shared_ptr<const kafka::ApiTable> rpc_table_;  // instead, for ports that carry no streams
   std::atomic<bool> failed_{false};
   std::mutex stop_;  // guards the one below

@@ -1,8 +1,10 @@
 // The two networks that nodes come with: gRPC over TCP, and the in-process one.
 #include <unistd.h>
 
+#include <algorithm>
 #include <utility>
 
+#include "net/descriptor_budget.h"
 #include "quorate/node.h"
 #include "quorate/status.h"
 
@@ -35,10 +37,12 @@ class GrpcNodeNetwork final : public NodeNetwork {
   absl::StatusOr<std::unique_ptr<NodeListener>> Listen(const Endpoint& bind, const NodeOptions& options) override {
     GrpcListenerOptions listener;
     listener.bind = bind;
-    // Options may lower a limit, never raise it.
-    if (options.connections_max > 0)
+    listener.connections_max = std::min(listener.connections_max, net::DescriptorBudget::OfProcess().rpc_connections());
+    // Options may lower a limit, never raise it. A limit that is meant for clients must not cut off the quorum.
+    const bool is_for_clients = !options.IsControllerListener(bind.listener);
+    if (is_for_clients && options.connections_max > 0)
       listener.connections_max = std::min(options.connections_max, listener.connections_max);
-    if (options.connections_per_address_max > 0) {
+    if (is_for_clients && options.connections_per_address_max > 0) {
       listener.connections_per_address_max =
           std::min(options.connections_per_address_max, listener.connections_per_address_max);
     }

@@ -1,7 +1,9 @@
 #include "node/records_directory.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "net/descriptor_budget.h"
 #include "node/log_dirs.h"
 #include "storage/journal_mark.h"
 
@@ -29,6 +31,8 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
   journal.scrub_bytes_per_second = options.broker.scrub_bytes_per_second;
   journal.tail_bytes = options.broker.tail_bytes;
   journal.reserve_bytes = options.broker.reserve_bytes;
+  journal.open_files =
+      std::min(journal.open_files, static_cast<size_t>(net::DescriptorBudget::OfProcess().journal_files()));
   journal.files = environment.files;
   journal.executors = environment.executors;
   journal.clock = environment.clock;

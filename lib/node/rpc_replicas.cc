@@ -1,9 +1,11 @@
 #include "node/rpc_replicas.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "node/rpc_kafka.h"
+#include "quorate/limits.h"
 #include "quorate/status.h"
 #include "wire/codec.h"
 #include "wire/frame.h"
@@ -22,6 +24,8 @@ constexpr int16_t kFetchVersion = 17;
 constexpr int16_t kListOffsetsVersion = 9;
 constexpr int16_t kProduceVersion = 12;
 constexpr int16_t kOffsetsVersion = 10;
+// A call carries kRpcMessageBytesMax. The other half is for the partitions' headers.
+constexpr auto kRpcFetchBytesMax = static_cast<int32_t>(limits::kRpcMessageBytesMax / 2);
 
 template <typename Message>
 absl::StatusOr<std::string> ToBytes(const Message& message, int16_t version) {
@@ -147,6 +151,7 @@ void ServeReplicas(RpcServer* server, broker::Replicas* replicas) {
   });
   Handle<wire::FetchRequest, wire::FetchResponse>(
       server, kFetch, kFetchVersion, [replicas](wire::FetchRequest request, auto answer) {
+        request.max_bytes = std::min(request.max_bytes, kRpcFetchBytesMax);
         replicas->Fetch({}, kFetchVersion, std::move(request), std::move(answer));
       });
   Handle<wire::ListOffsetsRequest, wire::ListOffsetsResponse>(

@@ -10,9 +10,12 @@
 #include "kafka/server.h"
 #include "kafka/test_client.h"
 #include "kafka/test_port.h"
+#include "metadata/image_builder.h"
+#include "net/descriptor_budget.h"
 #include "support/catch.h"
 #include "support/wait.h"
 #include "transport/harness.h"
+#include "wire/messages/fetch.h"
 #include "wire/messages/metadata.h"
 #include "wire/messages/produce.h"
 
@@ -153,7 +156,9 @@ TEST_CASE("Half of the descriptors stay for other things", "[kafka]") {
     port->OnConnection({pair[0], "", "127.0.0.1:" + std::to_string(i + 1)});
   }
   CHECK(server->counters().connections == 10);
-  CHECK(server->counters().refused_connections == 1);
+  const std::string request = TestClient::Encode(MetadataRequest(), 9, 1);
+  REQUIRE(::write(others.back(), request.data(), request.size()) == static_cast<ssize_t>(request.size()));
+  CHECK(WaitUntil([&] { return server->counters().refused_connections == 1; }, absl::Seconds(10)));
   server->Stop(absl::Seconds(1));
   for (const int other : others) ::close(other);
 }
@@ -177,6 +182,132 @@ TEST_CASE("A request that never ends is closed, and named", "[kafka]") {
   CHECK_FALSE(WaitUntil([&] { return port.server->counters().live == 0; }, absl::Milliseconds(120)));
   keeper.AnswerAll();
   patient.Receive<ProduceResponse>(9, 1);
+}
+
+// Options of a server in whose cluster broker 2 is registered.
+ServerOptions WithSecondBroker() {
+  BrokerInfo broker;
+  broker.id = NodeId(2);
+  broker.epoch = BrokerEpoch(1);
+  broker.endpoints = {{{"PLAINTEXT", "127.0.0.1", 9092}, SecurityProtocol::kPlaintext}};
+  metadata::ImageBuilder builder(MetadataImage::Empty());
+  REQUIRE(builder.Replay(metadata::RegisterBrokerRecord{broker}).ok());
+  ServerOptions options;
+  options.facts.image = [image = std::move(builder).Build({Offset(1), Epoch(1)}).image] { return image; };
+  return options;
+}
+
+template <typename Request>
+void SendAs(TestClient* client, const std::string& client_id, const Request& request, int16_t version) {
+  client->Write(wire::Join(wire::EncodeRequestFrame({&wire::ApiOf(Request::kKey), version, 1, client_id}, request)));
+}
+
+TEST_CASE("Clients can't lock followers or peers out of max.connections", "[kafka]") {
+  Keeper keeper;
+  ServerOptions options = WithSecondBroker();
+  options.connections_max = options.connections_per_address_max = 2;
+  // With 1,024 descriptors, 16 connections may be unidentified.
+  rlimit before{};
+  REQUIRE(::getrlimit(RLIMIT_NOFILE, &before) == 0);
+  const rlimit low{1024, before.rlim_max};
+  REQUIRE(::setrlimit(RLIMIT_NOFILE, &low) == 0);
+  TestPort port(keeper.Table(), options);
+  REQUIRE(::setrlimit(RLIMIT_NOFILE, &before) == 0);
+  std::string said;
+  SECTION("that are silent") {}
+  SECTION("that never finish a request") { said = ProduceOf(1000, 1).substr(0, 500); }
+  SECTION("that are served") { said = TestClient::Encode(MetadataRequest(), 9, 1); }
+  std::vector<std::unique_ptr<TestClient>> clients;
+  for (int i = 0; i < 50; ++i) clients.emplace_back(std::make_unique<TestClient>(port.port()))->Write(said);
+  REQUIRE(WaitUntil([&] { return port.loop->counters().accepted == 50; }, absl::Seconds(10)));
+
+  TestClient follower(port.port());
+  SendAs(&follower, "broker-2", MetadataRequest(), 9);
+  follower.Receive<MetadataResponse>(9, 1);
+  for (const std::string name : {"client", "broker-3", "broker-app"}) {
+    TestClient stranger(port.port());
+    SendAs(&stranger, name, MetadataRequest(), 9);
+    CHECK(stranger.IsClosed());
+  }
+  const uint64_t handed_over = port.loop->counters().handed_over;
+  TestClient tool(port.port());
+  tool.Write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
+  CHECK(WaitUntil([&] { return port.loop->counters().live == 1; }, absl::Seconds(10)));
+  CHECK(WaitUntil([&] { return port.loop->counters().handed_over > handed_over; }, absl::Seconds(10)));
+}
+
+TEST_CASE("A silent connection stays as long as an idle client", "[kafka]") {
+  Keeper keeper;
+  ServerOptions options;
+  SECTION("beyond the handshake timeout") {
+    TestPort port(keeper.Table(), options);
+    const auto loop = port.Open("OTHER", kBrokerListeners, 0, absl::Milliseconds(200));
+    TestClient silent(loop->port());
+    TestClient halting(loop->port());
+    halting.Write("PRI");
+    CHECK(halting.IsClosed());
+    silent.Ask<MetadataResponse>(MetadataRequest(), 9);
+  }
+  SECTION("and no longer") {
+    options.idle_max = absl::Milliseconds(50);
+    TestPort port(keeper.Table(), options);
+    const auto loop = port.Open("OTHER", kBrokerListeners, 0, absl::Hours(1));
+    CHECK(TestClient(loop->port()).IsClosed());
+  }
+}
+
+TEST_CASE("Consumers that stop reading are evicted, and others are served", "[kafka]") {
+  constexpr uint64_t kResponseBytes = 32U << 20;  // far more than a socket buffers
+  const auto records = std::make_shared<const std::string>(kResponseBytes, 'x');
+  ApiTable table;
+  table.Serve<wire::FetchRequest, wire::FetchResponse>(
+      {}, [records](const Call&, wire::FetchRequest, Reply<wire::FetchResponse> reply) {
+        wire::FetchResponse response;
+        response.responses.emplace_back().partitions.emplace_back().records = {Piece{records, *records}};
+        std::move(reply)(std::move(response));
+      });
+  const auto budget = std::make_shared<ResponseBudget>(3 * kResponseBytes, 0);
+  const auto log = std::make_shared<MemoryLog>();
+  ServerOptions options = WithSecondBroker();
+  options.response_budget = budget;
+  options.log_sink = log;
+  int64_t consumers_left = 0;
+  SECTION("at once above the limit") {
+    options.stall_timeout = absl::Hours(1);
+    consumers_left = 3;
+  }
+  SECTION("after the stall timeout above half of it") {
+    options.stall_timeout = absl::Milliseconds(50);
+    consumers_left = 1;
+  }
+  TestPort port(std::move(table), options);
+  {
+    TestClient follower(port.port());
+    SendAs(&follower, "broker-2", wire::FetchRequest(), 12);
+    std::vector<std::unique_ptr<TestClient>> stalled;
+    for (int i = 0; i < 10; ++i)
+      stalled.emplace_back(std::make_unique<TestClient>(port.port()))->Send(wire::FetchRequest(), 12, 1);
+    REQUIRE(WaitUntil(
+        [&] { return port.server->counters().requests == 11 && port.server->counters().live <= 1 + consumers_left; },
+        absl::Seconds(20)));
+    CHECK(budget->used() <= 3 * kResponseBytes);
+    CHECK(log->Count("doesn't read its responses") >= 1);
+    CHECK(follower.Read().value_or("").size() > kResponseBytes);
+    TestClient healthy(port.port());
+    healthy.Send(wire::FetchRequest(), 12, 1);
+    CHECK(healthy.Read().value_or("").size() > kResponseBytes);
+  }
+  CHECK(WaitUntil([&] { return budget->used() == 0; }, absl::Seconds(10)));
+}
+
+TEST_CASE("The parts of the descriptor budget leave descriptors for the rest of a node", "[kafka]") {
+  for (const int limit : {256, 1024, 1 << 20}) {
+    const net::DescriptorBudget budget(limit);
+    const int listeners = 2 * (budget.rpc_connections() + budget.unidentified_connections());
+    CHECK(budget.clients() + budget.journal_files() + budget.response_files() + budget.cluster_connections() +
+              budget.unidentified_connections() + listeners <=
+          limit - limit / 10);
+  }
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 
 #include "kafka/test_client.h"
 #include "kafka/test_port.h"
+#include "quorate/status.h"
 #include "support/catch.h"
 #include "support/wait.h"
 #include "transport/harness.h"
@@ -229,6 +230,12 @@ TEST_CASE("A broker's connections wait until it is open, and nobody is told what
   ServerOptions options;
   options.waits_for_open = true;
   TestPort port(parked.Table(), options);
+  CHECK_FALSE(TestClient::IsListening(port.port()));
+  CHECK(TestClient::IsListening(port.Open("CONTROLLER", kControllerListeners)->port()));
+  net::AcceptLoopOptions rival;
+  rival.bind = {"PLAINTEXT", "127.0.0.1", port.port()};
+  CHECK(ReasonOf(net::AcceptLoop::Create(std::move(rival)).status()) == Reason::kInUse);
+  REQUIRE(port.server->Listen().ok());
   TestClient early(port.port());
   TestClient gone(port.port());
   early.Send(MetadataRequest(), 9, 1);

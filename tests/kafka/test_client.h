@@ -23,11 +23,13 @@ namespace quorate::kafka::testing {
 class TestClient {
  public:
   explicit TestClient(uint16_t port) : fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_port = htons(port);
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    REQUIRE(::connect(fd_, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0);
+    REQUIRE(Connect(fd_, port));
+  }
+  static bool IsListening(uint16_t port) {
+    const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const bool connected = Connect(fd, port);
+    ::close(fd);
+    return connected;
   }
   ~TestClient() { ::close(fd_); }
   TestClient(const TestClient&) = delete;
@@ -79,6 +81,14 @@ class TestClient {
   bool IsClosed() { return !Read().has_value() && !timed_out_; }
 
  private:
+  static bool Connect(int fd, uint16_t port) {
+    sockaddr_in address{};
+    address.sin_family = AF_INET;
+    address.sin_port = htons(port);
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    return ::connect(fd, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0;
+  }
+
   std::optional<std::string> ReadBytes(size_t wanted) {
     std::string out(wanted, '\0');
     for (size_t done = 0; done < wanted;) {

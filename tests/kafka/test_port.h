@@ -32,12 +32,13 @@ class TestPort {
   [[nodiscard]] uint16_t port() const { return loop->port(); }
 
   // A further listener of the same server. It ends before this object does.
-  std::unique_ptr<net::AcceptLoop> Open(const std::string& name, Listeners kind = kBrokerListeners, uint16_t port = 0) {
+  std::unique_ptr<net::AcceptLoop> Open(const std::string& name, Listeners kind = kBrokerListeners, uint16_t port = 0,
+                                        absl::Duration handshake_timeout = absl::Seconds(10)) {
     net::AcceptLoopOptions options;
     options.bind = {name, "127.0.0.1", port};
     options.connections_max = 1000;
     options.connections_per_address_max = 1000;
-    options.handshake_timeout = absl::Seconds(10);
+    options.handshake_timeout = handshake_timeout;
     options.on_http2 = [](net::AcceptedConnection connection) { ::close(connection.fd); };
     options.kafka = server->Listener(name, kind);
     std::unique_ptr<net::AcceptLoop> opened = *net::AcceptLoop::Create(std::move(options));
