@@ -1,5 +1,5 @@
 # partition: one replica of a partition as a pure state machine.
 quorate_room(partition
   SOURCES epoch_list.cc followers.cc following.cc leading.cc leading_stalls.cc
-          log_state.cc producers.cc producers_codec.cc replica.cc waits.cc
+          log_state.cc producers.cc replica.cc waits.cc
   DEPENDS quorate::base quorate::wire)
