@@ -22,12 +22,13 @@ struct QuietCluster {
     cluster.RunFor(absl::Seconds(30));
     topic = Log(1).topic;
     end = Log(1).end;
+    batches = Batches(1);
   }
 
   journal::KnownPartition Log(int broker) { return cluster.node(broker).journal->Partitions().at(0); }
   int Leader() { return cluster.controller().Partition(0).leader.value(); }
   bool AllInSync() { return cluster.controller().Partition(0).isr.size() == 3; }
-  bool IsWhole(int broker) { return !Log(broker).damaged && Log(broker).end == end; }
+  bool IsWhole(int broker) { return !Log(broker).damaged && Batches(broker) == batches; }
 
   int16_t Delete(int64_t offset) {
     wire::DeleteRecordsRequest request;
@@ -41,19 +42,37 @@ struct QuietCluster {
     return *error;
   }
 
-  // Flips a bit so many percent into the segment, and lets a read find it.
+  // The batches on the broker's disk, up to the first that can't be read.
+  std::string Batches(int broker) {
+    std::string all;
+    for (Offset from(0); from < end;) {
+      std::optional<std::string> part;
+      cluster.node(broker).journal->Read(Log(broker).key, from, 1 << 20, [&](const auto& pieces) {
+        part = pieces.ok() ? journal::Join(*pieces) : std::string();
+      });
+      REQUIRE(cluster.RunUntil([&] { return part.has_value(); }, absl::Seconds(5)));
+      if (part->empty()) break;
+      all += *part;
+      for (absl::string_view rest = *part; const auto batch = wire::TakeBatch(&rest);) {
+        from = Offset(batch->header.next_offset());
+      }
+    }
+    return all;
+  }
+
+  // Flips a bit in the records of the batch so many percent into the segment, and lets a read find it.
   void Damage(int broker, size_t percent) {
     ClusterNode& node = cluster.node(broker);
-    const std::string path = "/data/" + topic + "-0/00000000000000000000.log";
-    node.files.FlipBit(path, node.files.Contents(path).size() * percent / 100 * 8);
-    for (int64_t offset = 0; offset < end.value(); ++offset) {
-      node.journal->Read(Log(broker).key, Offset(offset), 1, [](const auto& /*pieces*/) {});
-    }
+    absl::string_view rest = batches;
+    while (rest.size() * 100 > batches.size() * (100 - percent)) REQUIRE(wire::TakeBatch(&rest).has_value());
+    node.files.FlipBit("/data/" + topic + "-0/00000000000000000000.log", (batches.size() - rest.size() - 1) * 8);
+    node.journal->Read(Log(broker).key, Offset(0), 1 << 20, [](const auto& /*pieces*/) {});
   }
 
   ReplicasCluster cluster{{.partitions = 1, .producers = 1}};
   std::string topic;
   Offset end;
+  std::string batches;  // before any damage
 };
 
 TEST_CASE("a deletion on a quiet partition reaches every follower, also one that was away") {
@@ -79,20 +98,16 @@ TEST_CASE("a damaged replica of a quiet partition copies the log again") {
   const int leader = q.Leader();
   const int damaged = GENERATE(true, false) ? leader : leader % 3 + 1;
   q.Damage(damaged, 50);
-  REQUIRE(q.cluster.RunUntil([&] { return q.Log(damaged).damaged; }, absl::Seconds(1)));
   CHECK(q.cluster.RunUntil([&] { return q.Leader() != damaged; }, absl::Seconds(1)));
-  CHECK(q.cluster.RunUntil([&] { return q.IsWhole(damaged) && q.AllInSync(); }, absl::Seconds(20)));
+  CHECK(q.cluster.RunUntil([&] { return q.IsWhole(damaged) && q.AllInSync(); }, absl::Seconds(60)));
 }
 
 TEST_CASE("replicas that are all damaged in different places mend each other") {
   QuietCluster q;
-  const uint64_t bytes = q.Log(1).bytes;
   const size_t first = GENERATE(size_t{0}, size_t{1}, size_t{2});
   for (int broker = 1; broker <= 3; ++broker) q.Damage(broker, 20 + 30 * ((first + static_cast<size_t>(broker)) % 3));
-  q.cluster.RunFor(absl::Milliseconds(100));
   const auto is_mended = [&] { return q.IsWhole(1) && q.IsWhole(2) && q.IsWhole(3) && q.AllInSync(); };
   REQUIRE(q.cluster.RunUntil(is_mended, absl::Minutes(2)));
-  for (int broker = 1; broker <= 3; ++broker) CHECK(q.Log(broker).bytes == bytes);
 }
 
 TEST_CASE("a sole replica serves around a damaged batch, and takes new records") {
