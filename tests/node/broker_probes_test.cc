@@ -33,15 +33,25 @@ TEST_CASE("A broker that falls silent loses its partitions within two seconds, a
   CHECK_FALSE(cluster.Await([&] { return !all([](const PartitionInfo& p) { return p.partition_epoch == 0; }); },
                             absl::Seconds(10)));
 
+  const auto cut_off = [&](bool is_cut) {
+    cluster.Isolate(silent, is_cut);  // the quorum's links; the calls follow
+    for (const Endpoint& port : {cluster.Clients(silent), cluster.Controllers(silent)}) {
+      cluster.network().SetLink("", port.Address(), !is_cut);
+    }
+  };
   const Instant began = cluster.clock().Now();
-  cluster.Isolate(silent, true);
+  cut_off(true);
   const auto is_out = [&](const PartitionInfo& p) { return p.leader != kNoNode && !p.InIsr(NodeId(silent)); };
   REQUIRE(cluster.Await([&] { return all(is_out); }));
-  for (int32_t p = 0; p < 3; ++p) CHECK(write(p));
   CHECK(cluster.clock().Now() - began < absl::Seconds(2));
+  for (int32_t p = 0; p < 3; ++p) {
+    CAPTURE(p, is_controller);
+    CHECK(write(p));
+    CHECK(cluster.clock().Now() - began < absl::Seconds(2));
+  }
   CHECK_FALSE(cluster.Await([&] { return !all(is_out); }, absl::Seconds(5)));
 
-  cluster.Isolate(silent, false);
+  cut_off(false);
   CHECK(cluster.Await([&] { return all([](const PartitionInfo& p) { return p.isr.size() == 3; }); }, absl::Minutes(2)));
 }
 

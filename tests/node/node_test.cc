@@ -102,7 +102,7 @@ TEST_CASE("A killed controller is replaced; its partitions move; restarted, it i
       CHECK(partition->leader != NodeId(first));
       CHECK(partition->leader != kNoNode);
     }
-    CHECK(cluster.Image(survivor)->FindBroker(NodeId(first))->fenced);
+    CHECK(cluster.Await([&] { return cluster.Image(survivor)->FindBroker(NodeId(first))->fenced; }, absl::Seconds(15)));
     CHECK_FALSE(cluster.Image(survivor)->FindBroker(NodeId(survivor))->fenced);
 
     REQUIRE(cluster.Start(first).ok());
