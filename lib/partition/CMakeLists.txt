@@ -1,5 +1,5 @@
 # partition: one replica of a partition as a pure state machine.
 quorate_room(partition
-  SOURCES epoch_list.cc followers.cc following.cc leading.cc leading_stalls.cc
+  SOURCES epoch_list.cc followers.cc following.cc leading.cc
           log_state.cc producers.cc replica.cc waits.cc
   DEPENDS quorate::base quorate::wire)

@@ -11,7 +11,7 @@
 // finds the epoch in its log waits for the next one (K-R6). For the same reason followers get nothing of an epoch
 // before it is durable that the epoch began.
 //
-// A replica that holds up the others leaves the ISR early, the leader included (leading_stalls.cc).
+// A replica that holds up the others leaves the ISR early, the leader included.
 //
 // replica.h documents the events. One thread at a time.
 #ifndef QUORATE_PARTITION_LEADING_H_
