@@ -9,6 +9,7 @@ were acknowledged, lost, there twice and out of order, and how long a partition 
 lost, doubled or misplaced.
 """
 
+import itertools
 import signal
 import sys
 import time
@@ -110,7 +111,7 @@ def main() -> None:
     for partition, numbers in zip(sender.partitions, read_back(servers, topic, len(sender.partitions)), strict=True):
         lost += len(partition.acknowledged - set(numbers))
         twice += len(numbers) - len(set(numbers))
-        misplaced += sum(after < before for before, after in zip(numbers, numbers[1:]))
+        misplaced += sum(after < before for before, after in itertools.pairwise(numbers))
     gap = max(partition.longest_gap for partition in sender.partitions)
     print(f"{sender.acknowledged} acknowledged, {lost} lost, {twice} twice, {misplaced} out of order, "
           f"{sender.failed} given up, longest gap {gap * 1000:.0f} ms", flush=True)

@@ -6,7 +6,8 @@ The commands are the lines of ```console blocks that begin with "$ "; what follo
 print, in this order, perhaps with others in between. There "…" stands for anything, and any blanks for any others.
 Kafka's tools are links to PROGRAM. Each pair replaces a port of the page by a free one.
 
-Like a person would, it types a command again that doesn't do what it should yet, for a minute. Exits with 0 when all did.
+Like a person would, it types a command again that doesn't do what it should yet, for a minute.
+Exits with 0 when all did.
 """
 
 import os

@@ -15,9 +15,10 @@ import argparse
 import re
 import sys
 from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Iterable, Iterator, NamedTuple, Sequence
+from typing import NamedTuple
 
 REPAIR = "run tests/mutants/mutants.py refresh"
 HOOKS = '#include "base/simulation.h"'
@@ -103,7 +104,7 @@ def find(hunk: Hunk, source: Sequence[str]) -> int:
 
 def matching(ours: Iterable[str], theirs: Iterable[str]) -> int:
     count = 0
-    for one, other in zip(ours, theirs):
+    for one, other in zip(ours, theirs, strict=False):
         if one != other:
             break
         count += 1

@@ -46,7 +46,7 @@ END
   "$q" server "$work/$id.properties" >"$work/$id.log" 2>&1 &
   pids[$id]=$!
 done
-at=(--bootstrap-server localhost:19092,localhost:19093)
+at=(--bootstrap-server "localhost:19092,localhost:19093")
 until [ "$("$q" topics "${at[@]}" --create --topic first --partitions 3 --replication-factor 4 2>&1 | grep -c Created)" = 1 ]; do
   "$q" topics "${at[@]}" --delete --topic first >/dev/null 2>&1 || true
   sleep 0.3

@@ -7,6 +7,7 @@ clang can't read gcc's precompiled headers, so each command is given to it witho
 from __future__ import annotations
 
 import argparse
+import itertools
 import json
 import os
 import re
@@ -38,24 +39,21 @@ def units_of(build: Path) -> list[Unit]:
         sources = [path for path in paths if any(path.is_relative_to(folder) for folder in FOLDERS)]
         words = shlex.split(entry["command"])
         flags = [word for word in words if word.startswith(("-D", "-I", "-std="))]
-        flags += [word + folder for word, folder in zip(words, words[1:]) if word == "-isystem"]
+        flags += [word + folder for word, folder in itertools.pairwise(words) if word == "-isystem"]
         if sources:
             units.append(Unit(file, sources, flags))
     return units
 
 
-def changed_folders(commits: int) -> set[Path] | None:
-    """Folders with C++ files that differ from so many commits ago. None: the history doesn't say."""
-    command = ["git", "-C", str(ROOT), "diff", "--name-only", f"HEAD~{commits}", "--", "*.cc", "*.h"]
-    try:
-        names = subprocess.run(command, check=True, capture_output=True, text=True).stdout.splitlines()
-    except (OSError, subprocess.CalledProcessError):
-        return None
-    return {(ROOT / name).parent for name in names}
+def added_since(commit: str) -> set[Path]:
+    """The C++ files that this commit didn't have."""
+    command = ["git", "-C", str(ROOT), "diff", "--name-only", "--diff-filter=A", commit, "--", "*.cc", "*.h"]
+    names = subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout.splitlines()
+    return {ROOT / name for name in names}
 
 
-def passes(unit: Unit) -> bool:
-    command = ["clang-tidy", "--quiet", f"--config-file={ROOT / '.clang-tidy'}", str(unit.file), "--", *unit.flags]
+def passes(unit: Unit, options: list[str]) -> bool:
+    command = ["clang-tidy", "--quiet", *options, str(unit.file), "--", *unit.flags]
     result = subprocess.run(command, check=False, capture_output=True, text=True)
     name = unit.sources[0].relative_to(ROOT)
     verdict = "ok" if result.returncode == 0 else f"fails\n{result.stdout}{result.stderr}"
@@ -66,14 +64,18 @@ def passes(unit: Unit) -> bool:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=Path, help="such as build/release")
-    parser.add_argument("--commits", type=int, metavar="N", help="only the folders that the last N commits changed")
+    parser.add_argument("--since", metavar="COMMIT", help="only the files that were added after this commit")
     arguments = parser.parse_args()
     units = units_of(arguments.build)
-    changed = None if arguments.commits is None else changed_folders(arguments.commits)
-    if changed is not None:
-        units = [unit for unit in units if any(source.parent in changed for source in unit.sources)]
+    options = [f"--config-file={ROOT / '.clang-tidy'}"]
+    if arguments.since is not None:
+        added = added_since(arguments.since)
+        # A new header counts for the sources of its folder, which include it.
+        folders = {path.parent for path in added if path.suffix == ".h"}
+        units = [unit for unit in units if any(path in added or path.parent in folders for path in unit.sources)]
+        options.append("--line-filter=" + json.dumps([{"name": str(path.relative_to(ROOT))} for path in added]))
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        passed = sum(pool.map(passes, units))
+        passed = sum(pool.map(lambda unit: passes(unit, options), units))
     print(f"clang-tidy: {passed} of {len(units)} translation units pass")
     return 0 if passed == len(units) else 1
 

@@ -1,0 +1,27 @@
+#!/usr/bin/env bash
+# Lints the scripts that were added since release 0.1: ruff for Python, mypy for Python outside tests/, and shellcheck.
+# It installs these tools where they are missing. Every warning is an error.
+set -euo pipefail
+# shellcheck source=/dev/null
+source "$(dirname "${BASH_SOURCE[0]}")/../../cmake/setup.sh"
+cd "$SETUP_ROOT"
+first_release=c0cda7c
+ruff_version=0.17.8
+
+setup_packages linters
+# Debian 12 has no ruff.
+ruff_home=build/ruff-$ruff_version
+if [[ ! -x $ruff_home/bin/ruff ]]; then
+  setup_run "installing ruff" ruff /usr/bin/python3 -m pip install --target "$ruff_home" "ruff==$ruff_version"
+fi
+
+# An assignment of its own, so that a checkout without that commit fails here instead of linting nothing.
+added=$(git diff --name-only --diff-filter=A "$first_release" -- '*.py' '*.sh')
+mapfile -t python < <(grep '\.py$' <<<"$added")
+mapfile -t typed < <(grep '\.py$' <<<"$added" | grep -v '^tests/')
+mapfile -t shell < <(grep '\.sh$' <<<"$added")
+
+"$ruff_home/bin/ruff" check --quiet "${python[@]}"
+((${#typed[@]} == 0)) || mypy --strict --cache-dir build/mypy "${typed[@]}"
+shellcheck --external-sources --source-path=SCRIPTDIR "${shell[@]}"
+echo "lint: ruff passes on ${#python[@]} files, mypy on ${#typed[@]}, shellcheck on ${#shell[@]}"
