@@ -2,7 +2,8 @@
 # A three-node cluster on this machine, from nothing: builds quorate, formats three data directories, starts three
 # processes (each controller and broker), and creates topics. An ordinary Kafka client sends records at a steady rate while
 # the node that leads its partition is killed with SIGKILL, and reads all of them back. Then the active controller is killed,
-# and it is measured how long the others need to acknowledge the next change. Both nodes come back, and nothing is lost.
+# and it is measured how long the others need to acknowledge the next change. Last, all three are stopped and the one that
+# stopped last gets an empty disk. Every node comes back, and nothing is lost.
 #
 #   examples/three_node_cluster/run.sh [--keep] [--ports A,B,C] [--dir DIRECTORY]
 #   examples/three_node_cluster/run.sh --stop [--dir DIRECTORY]
@@ -22,6 +23,7 @@ keep=0 stop_only=0
 dir=$SETUP_ROOT/build/three_node_cluster
 broker_ports=(9092 19092 29092)
 declare -A pids=()   # node id -> process; only those that we started and that aren't known to have ended
+declare -A starts=() # node id -> how often it was started
 stage='starting up'
 nodes_started=0
 
@@ -166,13 +168,14 @@ start_node() {
   # A session of its own: Ctrl-C is for this script, which then stops the nodes in order.
   setsid "$quorate" server "$dir/node-$id.properties" >>"$dir/logs/node-$id.log" 2>&1 </dev/null &
   pids[$id]=$!
+  starts[$id]=$((${starts[$id]:-0} + 1))
   nodes_started=1
 }
 
-# Waits until node $1 said for the $2nd time that it is ready.
+# Waits until node $1 said that it is ready after its latest start.
 wait_ready() {
   local id=$1 deadline=$((SECONDS + 60)) log=$dir/logs/node-$1.log
-  until (($(grep -c '\[server\] ready after' "$log" || true) >= $2)); do
+  until (($(grep -c '\[server\] ready after' "$log" || true) >= starts[$id])); do
     is_running "${pids[$id]}" || fail_with_log "$id" "Node $id ended instead of getting ready."
     ((SECONDS < deadline)) || fail_with_log "$id" "Node $id isn't ready after 60 s."
     sleep 0.05
@@ -236,16 +239,14 @@ run_killer() {
 # Starts node $1 again, and waits until it is as good as before.
 bring_back() {
   stage="bringing node $1 back"
-  printf '\n'
-  setup_say "Starting node $1 again"
   setup_now_ms
   t=$REPLY
   start_node "$1"
-  wait_ready "$1" "$2"
+  wait_ready "$1"
   wait_for "node $1 has caught up" caught_up "$1"
   wait_for 'all replicas are in sync' in_sync_again
   setup_seconds_since "$t"
-  setup_note "Registered again, caught up, and in sync everywhere after $REPLY."
+  setup_note "Node $1 is started again: caught up and in sync everywhere after $REPLY."
 }
 
 write_properties() {
@@ -267,6 +268,26 @@ broker.heartbeat.interval.ms=500
 broker.session.timeout.ms=3000
 END
 }
+
+# Waits until node $1, which got SIGTERM, has ended without an error.
+wait_stopped() {
+  local pid=${pids[$1]} status=0
+  wait_gone "$pid" 40 || fail_with_log "$1" "Node $1 doesn't stop."
+  wait "$pid" || status=$?
+  ((status == 0)) || fail_with_log "$1" "Node $1 stopped with exit code $status instead of 0."
+  unset "pids[$1]"
+}
+
+# Writes all records of email.send to the file $1.
+read_mail() {
+  local end
+  end=$("$quorate" get-offsets --bootstrap-server "$all" --topic email.send) &&
+    "$quorate" console-consumer --bootstrap-server "$all" --topic email.send --partition 0 --offset earliest \
+      --max-messages "${end##*:}" --timeout-ms 30000 >"$1" 2>>"$dir/logs/console-consumer.log"
+}
+
+# Runs a command of quorate with its output in a log.
+quietly() { "$quorate" "$@" >>"$dir/logs/commands.log"; }
 
 # ---- The story ---------------------------------------------------------------------------------------
 
@@ -309,7 +330,8 @@ done
 controllers=${controllers:1}
 for id in 1 2 3; do
   write_properties "$id"
-  show storage format -c "$dir/node-$id.properties" -t "$cluster_id" --initial-controllers "$controllers"
+  ((id == 1)) && run=show || run=quietly
+  "$run" storage format -c "$dir/node-$id.properties" -t "$cluster_id" --initial-controllers "$controllers"
 done
 
 stage='starting the nodes'
@@ -318,7 +340,7 @@ setup_say "Starting nodes 1, 2 and 3: brokers on ${broker_ports[*]}, controllers
 setup_now_ms
 t=$REPLY
 for id in 1 2 3; do start_node "$id"; done
-for id in 1 2 3; do wait_ready "$id" 1; done
+for id in 1 2 3; do wait_ready "$id"; done
 setup_seconds_since "$t"
 setup_note "Usable after $REPLY: a leader is elected, three brokers are in service. Logs: $dir/logs"
 all=$(printf ',localhost:%s' "${broker_ports[@]}")
@@ -326,9 +348,8 @@ all=${all:1}
 
 stage='creating topics'
 show topics --bootstrap-server "localhost:${broker_ports[0]}" --create --topic email.send --partitions 1 --replication-factor 3
-show topics --bootstrap-server "localhost:${broker_ports[1]}" --create --topic email.archive --partitions 12 --replication-factor 3
-show topics --bootstrap-server "localhost:${broker_ports[2]}" --describe
-show metadata-quorum --bootstrap-server "$all" describe --status
+quietly topics --bootstrap-server "localhost:${broker_ports[1]}" --create --topic email.archive --partitions 12 --replication-factor 3
+show topics --bootstrap-server "localhost:${broker_ports[2]}" --describe --topic email.send
 before=$(inventory "$all")
 
 stage='killing the node that a Kafka client writes to'
@@ -337,8 +358,7 @@ mail_leader=$REPLY
 printf '\n'
 setup_say "A Kafka client (librdkafka) sends 200 records a second to email.send; node $mail_leader, which leads it, is killed"
 run_killer "$mail_leader" mail_client "$SETUP_BUILD/bin/mail_client" "${pids[$mail_leader]}" "$all" email.send
-show topics --bootstrap-server "$all" --describe --topic email.send
-bring_back "$mail_leader" 2
+bring_back "$mail_leader"
 
 stage='killing the active controller'
 leader=$("$quorate" metadata-quorum --bootstrap-server "$all" describe --status | awk '$1 == "LeaderId:" { print $2 }')
@@ -362,9 +382,27 @@ t=$REPLY
 wait_for "the partitions that node $leader led have other leaders" leaders_moved "$leader"
 setup_seconds_since "$t"
 setup_note "Node $leader was fenced after another $REPLY: its leaderships moved, the ISRs shrank."
-show topics --bootstrap-server "$survivors" --describe --exclude-internal
-bring_back "$leader" $((leader == mail_leader ? 3 : 2))
-show topics --bootstrap-server "localhost:${broker_ports[leader - 1]}" --describe --exclude-internal
+bring_back "$leader"
+
+stage='replacing a disk'
+read_mail "$dir/logs/records-before.txt" || setup_fail "email.send can't be read."
+printf '\n'
+setup_say "Stopping nodes 3, 2 and 1; node 1, the last replica in sync, gets an empty disk"
+for id in 3 2 1; do
+  kill -TERM "${pids[$id]}"
+  wait_stopped "$id"
+done
+old_directory=$(sed -n 's/^directory.id=//p' "$dir/data-1/meta.properties")
+rm -rf "$dir/data-1"
+show storage format -c "$dir/node-1.properties" -t "$cluster_id" --no-initial-controllers
+for id in 1 2 3; do start_node "$id"; done
+for id in 1 2 3; do wait_ready "$id"; done
+show metadata-quorum --bootstrap-server "$all" remove-controller --controller-id 1 --controller-directory-id "$old_directory"
+show metadata-quorum --bootstrap-server "$all" --command-config "$dir/node-1.properties" add-controller
+wait_for 'all replicas are in sync' in_sync_again
+wait_for 'email.send can be read' read_mail "$dir/logs/records-after.txt"
+cmp -s "$dir/logs/records-before.txt" "$dir/logs/records-after.txt" || setup_fail "email.send has other records than before."
+setup_note "Node 1 has copied its replicas again; email.send has the same $(wc -l <"$dir/logs/records-after.txt") records."
 show metadata-quorum --bootstrap-server "$all" describe --replication
 
 stage='checking that nothing was lost'
@@ -374,7 +412,7 @@ while read -r line; do
   grep -qxF "$line" <<<"$after" || setup_fail "This topic was acknowledged before the kill and isn't there: $line"
 done <<<"$before"
 grep -q '^Topic: failover.probe ' <<<"$after" || setup_fail "The topic that was created during the failover isn't there."
-setup_say "${SETUP_GREEN}Nothing was lost${SETUP_OFF}: every topic that was acknowledged is there, with its id and partitions."
+setup_say "${SETUP_GREEN}Nothing was lost${SETUP_OFF}: every record and every topic that was acknowledged is there."
 
 if ((keep)); then
   kill_line="$0 --stop"
@@ -404,13 +442,7 @@ stage='stopping the nodes'
 setup_now_ms
 t=$REPLY
 for id in 1 2 3; do kill -TERM "${pids[$id]}"; done
-for id in 1 2 3; do
-  pid=${pids[$id]} status=0
-  wait_gone "$pid" 40 || fail_with_log "$id" "Node $id doesn't stop."
-  wait "$pid" || status=$?
-  ((status == 0)) || fail_with_log "$id" "Node $id stopped with exit code $status instead of 0."
-  unset "pids[$id]"
-done
+for id in 1 2 3; do wait_stopped "$id"; done
 setup_seconds_since "$t"
 setup_say "All nodes stopped in order in $REPLY. Data and logs are in $dir."
 setup_seconds_since "$began"
