@@ -1,15 +1,17 @@
 #!/bin/bash
-# rolling_update.sh [FOLDER]: builds the last release from this repository's history in FOLDER (kept for the next time),
-# and updates a cluster of it, node by node, to the program that was built here. Says why when it can't, and ends with 0.
+# rolling_update.sh [FOLDER]: builds releases 0.1 and 0.2 from this repository's history in FOLDER (kept for the next
+# time), and updates a cluster of each, node by node, to the program that was built here. It says why when it can't
+# build them, and ends with 0.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
-last_release=c0cda7c
-folder=${1:-${TMPDIR:-/tmp}/quorate-last-release}
-test=$here/../../build/release/tests/cluster/test_cluster
-[ -x "$test" ] || { echo "build the target test_cluster first" >&2; exit 1; }
-if ! "$here/build_release.sh" "$last_release" "$folder" quorate; then
-  echo "skipped: the last release can't be built here"
+folder=${1:-${TMPDIR:-/tmp}/quorate-releases}
+build=$here/../../build/release
+[ -x "$build/tests/cluster/test_cluster" ] || { echo "build the target test_cluster first" >&2; exit 1; }
+if ! { "$here/build_release.sh" c0cda7c "$folder/0.1" quorate && "$here/build_release.sh" 493d58f "$folder/0.2" quorate; }; then
+  echo "skipped: the releases can't be built here"
   exit 0
 fi
-QUORATE_LAST_RELEASE=$(find "$folder/build/release" -name quorate -type f -perm -u+x | head -1) exec "$test" \
+program_of() { find "$folder/$1/build/release" -name quorate -type f -perm -u+x | head -1; }
+/usr/bin/python3 -B "$here/../operations/upgrade.py" "$build/bin/quorate" "$(program_of 0.2)"
+QUORATE_LAST_RELEASE=$(program_of 0.1) exec "$build/tests/cluster/test_cluster" \
   --filenames-as-tags '[#rolling_update_test]' "${@:2}"

@@ -1,0 +1,149 @@
+"""The data directories that release 0.2 left behind when its three nodes were killed open whole.
+
+    keepsake.py check PROGRAM
+    keepsake.py make PROGRAM      writes the archive; PROGRAM is that release's
+
+They hold records of every codec in segments and in the journal, a compacted topic, a raised log start offset, a deleted
+topic, and the offsets of a group.
+"""
+
+import json
+import sys
+import tarfile
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition
+from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
+
+ARCHIVE = Path(__file__).resolve().parents[1] / "release" / "0.2" / "cluster.tar.xz"
+# The archive is opened years after it was written, so nothing in it may expire.
+SETTINGS: dict[str, object] = {
+    "log.retention.ms": -1,
+    "offsets.retention.minutes": 2**31 - 1,
+    "offsets.topic.num.partitions": 2,
+    "log.cleaner.backoff.ms": 100,
+}
+CODECS = ("none", "gzip", "snappy", "lz4", "zstd")  # one partition of "orders" for each
+RECORDS = 1500  # in each partition of "orders", and in "prices"
+DELETED = 100  # from the beginning of orders-0
+COMMITTED = 700
+KEYS = 50
+
+
+def value(partition: int, offset: int) -> bytes:
+    return f"{partition}:{offset}:".encode().ljust(2000, b".")
+
+
+def write(nodes: Nodes, topic: str, partition: int, offsets: range) -> None:
+    producer = Producer({"bootstrap.servers": nodes.servers, "enable.idempotence": True, "batch.num.messages": 100,
+                         "compression.type": CODECS[partition]})
+    errors: list[object] = []
+    for offset in offsets:
+        producer.produce(topic, value(partition, offset), str(offset % KEYS), partition,
+                         lambda error, _: errors.append(error))
+    require(producer.flush(TIMEOUT_S) == 0 and not any(errors), f"writing to {topic}-{partition}: {set(errors)}")
+
+
+def consumer_of(nodes: Nodes) -> Consumer:
+    return Consumer({"bootstrap.servers": nodes.servers, "group.id": "billing", "enable.auto.commit": False,
+                     "enable.partition.eof": True, "check.crcs": True, "fetch.wait.max.ms": 10, "log_level": 0})
+
+
+def read_offsets(nodes: Nodes, topic: str, partition: int) -> list[int]:
+    """Requires that each record has the value that was written at its offset."""
+    consumer = consumer_of(nodes)
+    consumer.assign([TopicPartition(topic, partition, OFFSET_BEGINNING)])
+    offsets = []
+    while True:
+        message = consumer.poll(TIMEOUT_S)
+        require(message is not None, f"{topic}-{partition} can't be read to its end")
+        if message.error() is None:
+            require(message.value() == value(partition, message.offset()), f"{topic}-{partition}: {message.offset()}")
+            offsets.append(message.offset())
+        elif message.error().code() == KafkaError._PARTITION_EOF:
+            consumer.close()
+            return offsets
+
+
+def delete_oldest_records(nodes: Nodes) -> None:
+    """Writes the rest of orders-0 meanwhile: followers of 0.2 learn a log start offset only together with records."""
+    request = nodes.folder / "delete.json"
+    partitions = [{"topic": "orders", "partition": 0, "offset": DELETED}]
+    request.write_text(json.dumps({"version": 1, "partitions": partitions}))
+    with ThreadPoolExecutor() as pool:
+        deletion = pool.submit(nodes.tool, "delete-records", "--offset-json-file", request)
+        wait_until("the leader has deleted them", lambda: read_offsets(nodes, "orders", 0)[0] == DELETED)
+        for offset in range(RECORDS - 300, RECORDS, 100):
+            write(nodes, "orders", 0, range(offset, offset + 100))
+        deletion.result()
+
+
+def make(nodes: Nodes) -> None:
+    nodes.format(*IDS)
+    nodes.start(*IDS)
+    nodes.wait_until_healthy()
+    nodes.create_topic("orders", len(CODECS), "segment.bytes=1048576")
+    nodes.create_topic("prices", 1, "segment.bytes=1048576", "cleanup.policy=compact")
+    nodes.create_topic("gone", 1)
+    nodes.wait_until_healthy()
+    write(nodes, "gone", 0, range(10))
+    nodes.tool("topics", "--delete", "--topic", "gone")
+    write(nodes, "prices", 0, range(RECORDS))
+    for partition in range(len(CODECS)):
+        write(nodes, "orders", partition, range(RECORDS - 300))
+    # A graceful shutdown moves the records from the journal into segments.
+    nodes.stop(*IDS)
+    nodes.start(*IDS)
+    nodes.wait_until_healthy()
+    wait_until("prices is compacted", lambda: len(read_offsets(nodes, "prices", 0)) < RECORDS)
+    delete_oldest_records(nodes)
+    consumer = consumer_of(nodes)
+    offsets = [TopicPartition("orders", partition, COMMITTED + partition) for partition in range(len(CODECS))]
+    consumer.commit(offsets=offsets, asynchronous=False)
+    consumer.close()
+    for partition in range(1, len(CODECS)):
+        write(nodes, "orders", partition, range(RECORDS - 300, RECORDS))
+    nodes.kill(*IDS)
+    with tarfile.open(ARCHIVE, "w:xz") as archive:
+        for node in IDS:
+            archive.add(nodes.data(node), str(nodes.data(node).relative_to(nodes.folder)))
+
+
+def check_contents(nodes: Nodes, end: int) -> None:
+    for partition in range(len(CODECS)):
+        expected = list(range(DELETED if partition == 0 else 0, end))
+        require(read_offsets(nodes, "orders", partition) == expected, f"orders-{partition} lacks records")
+    require(read_offsets(nodes, "prices", 0)[-KEYS:] == list(range(RECORDS - KEYS, RECORDS)), "prices lacks a key")
+    consumer = consumer_of(nodes)
+    committed = consumer.committed([TopicPartition("orders", p) for p in range(len(CODECS))], TIMEOUT_S)
+    consumer.close()
+    require([each.offset - each.partition for each in committed] == [COMMITTED] * len(CODECS), f"offsets: {committed}")
+
+
+def check(nodes: Nodes) -> None:
+    with tarfile.open(ARCHIVE) as archive:
+        archive.extractall(nodes.folder)
+    nodes.start(*IDS)
+    nodes.wait_until_healthy()
+    require(nodes.tool("topics", "--list", "--exclude-internal").split() == ["orders", "prices"], "other topics")
+    check_contents(nodes, RECORDS)
+    for partition in range(len(CODECS)):
+        write(nodes, "orders", partition, range(RECORDS, RECORDS + 10))
+    # Another replica of each partition leads in one of these rounds.
+    for node in IDS:
+        nodes.stop(node)
+        check_contents(nodes, RECORDS + 10)
+        nodes.start(node)
+        nodes.wait_until_healthy()
+    print("Every record, topic and committed offset is there.")
+
+
+def main() -> None:
+    action = {"make": make, "check": check}[sys.argv[1]]
+    with three_nodes(sys.argv[2], SETTINGS) as nodes:
+        action(nodes)
+
+
+if __name__ == "__main__":
+    main()

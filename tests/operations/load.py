@@ -1,0 +1,63 @@
+"""An idempotent producer that writes at a steady rate beside a test: tests/clients/steady_producer.py."""
+
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from nodes import TIMEOUT_S, Nodes, require, wait_until
+
+PRODUCER = Path(__file__).resolve().parents[1] / "clients" / "steady_producer.py"
+# The client retries at once, so that a write gap is the cluster's and not the client's backoff.
+CLIENT_SETTINGS = (
+    "retry.backoff.ms=5",
+    "reconnect.backoff.ms=5",
+    "reconnect.backoff.max.ms=20",
+    "topic.metadata.refresh.fast.interval.ms=10",
+    "topic.metadata.refresh.interval.ms=200",
+    "log_level=0",
+)
+
+
+class Load:
+    def __init__(self, nodes: Nodes, topic: str, rate: int, settings: tuple[str, ...]) -> None:
+        self.output = nodes.folder / f"producer-{topic}.log"
+        command = [sys.executable, str(PRODUCER), nodes.servers, topic, str(rate), *CLIENT_SETTINGS, *settings]
+        with self.output.open("wb") as output:
+            self.process = subprocess.Popen(command, stdout=output, stderr=output)
+
+    def lines(self, first_word: str) -> list[list[str]]:
+        whole_lines = self.output.read_text().split("\n")[:-1]
+        return [line.split()[1:] for line in whole_lines if line.startswith(first_word + " ")]
+
+    def acknowledged(self) -> int:
+        require(self.process.poll() is None, f"the producer ended: {self.output.read_text()[-1000:]}")
+        counts = self.lines("acknowledged")
+        return int(counts[-1][0]) if counts else 0
+
+    def wait_for(self, records: int) -> None:
+        enough = self.acknowledged() + records
+        wait_until(f"{records} more records are acknowledged", lambda: self.acknowledged() >= enough)
+
+    def gaps(self) -> list[tuple[float, float]]:
+        """Begin and end of each time in which a partition took no record, by the monotonic clock."""
+        return [(float(began), float(ended)) for began, ended in self.lines("gap")]
+
+    def finish(self) -> str:
+        """Requires that each acknowledged record is read back once and in order, and returns the producer's counts."""
+        self.process.terminate()
+        code = self.process.wait(3 * TIMEOUT_S)
+        verdict = self.output.read_text().splitlines()[-1]
+        require(code == 0, verdict)
+        return verdict
+
+
+@contextmanager
+def steady_load(nodes: Nodes, topic: str, rate: int, settings: tuple[str, ...] = ()) -> Iterator[Load]:
+    load = Load(nodes, topic, rate, settings)
+    try:
+        yield load
+    finally:
+        load.process.kill()
+        load.process.wait()

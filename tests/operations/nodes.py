@@ -1,0 +1,150 @@
+"""Three real nodes on loopback, each controller and broker, and an operator's actions on them."""
+
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+IDS = (1, 2, 3)
+TIMEOUT_S = 120.0
+
+
+def require(holds: bool, failure: str) -> None:
+    if not holds:
+        sys.exit(f"FAILED: {failure}")
+
+
+def wait_until(what: str, condition: Callable[[], bool], timeout_s: float = TIMEOUT_S) -> None:
+    deadline = time.monotonic() + timeout_s
+    backoff_s = 0.05
+    while not condition():
+        require(time.monotonic() < deadline, f"waited {timeout_s:.0f} s until {what}")
+        time.sleep(backoff_s)
+        backoff_s = min(1.5 * backoff_s, 1.0)
+
+
+def free_ports(count: int) -> list[int]:
+    with ExitStack() as stack:
+        sockets = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
+        return [each.getsockname()[1] for each in sockets]
+
+
+class Nodes:
+    """The quorum is static, so a data directory holds no address and starts on any ports."""
+
+    def __init__(self, program: str, folder: Path, settings: dict[str, object]) -> None:
+        self.program = program  # for the operator's commands
+        self.folder = folder
+        self.programs = dict.fromkeys(IDS, program)
+        self.settings = {node: dict(settings) for node in IDS}
+        self.groups: dict[int, int] = {}  # the Unix group of a node's process, by which a firewall tells nodes apart
+        self.processes: dict[int, subprocess.Popen[bytes]] = {}
+        self.log_offsets: dict[int, int] = {}  # where the lines of a node's current process begin
+        ports = free_ports(2 * len(IDS))
+        self.broker_ports = dict(zip(IDS, ports[::2], strict=True))
+        self.controller_ports = dict(zip(IDS, ports[1::2], strict=True))
+        self.servers = ",".join(f"127.0.0.1:{port}" for port in self.broker_ports.values())
+        self.cluster_id = self.run(program, "storage", "random-uuid").strip()
+
+    @staticmethod
+    def run(*command: object) -> str:
+        result = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+        require(result.returncode == 0, f"{command}: {result.stdout}{result.stderr}")
+        return result.stdout
+
+    def tool(self, name: str, *arguments: object) -> str:
+        return self.run(self.program, name, "--bootstrap-server", self.servers, *arguments)
+
+    def data(self, node: int) -> Path:
+        return self.folder / f"disk-{node}" / "data"
+
+    def log(self, node: int, offset: int = 0) -> str:
+        return (self.folder / f"node-{node}.log").read_bytes()[offset:].decode(errors="replace")
+
+    def any_log_has(self, text: str) -> bool:
+        return any(text in self.log(node) for node in IDS)
+
+    def write_config(self, node: int) -> Path:
+        voters = ",".join(f"{voter}@127.0.0.1:{port}" for voter, port in self.controller_ports.items())
+        settings = {
+            "process.roles": "broker,controller",
+            "node.id": node,
+            "controller.quorum.voters": voters,
+            "controller.listener.names": "CONTROLLER",
+            "listeners": f"PLAINTEXT://127.0.0.1:{self.broker_ports[node]},"
+            f"CONTROLLER://127.0.0.1:{self.controller_ports[node]}",
+            "log.dirs": self.data(node),
+        } | self.settings[node]
+        path = self.folder / f"node-{node}.properties"
+        path.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
+        return path
+
+    def format(self, *nodes: int) -> None:
+        for node in nodes:
+            self.run(self.programs[node], "storage", "format", "-c", self.write_config(node), "-t", self.cluster_id)
+
+    def start(self, *nodes: int) -> None:
+        for node in nodes:
+            with (self.folder / f"node-{node}.log").open("ab") as log:
+                self.log_offsets[node] = log.tell()
+                command = [self.programs[node], "server", str(self.write_config(node))]
+                self.processes[node] = subprocess.Popen(command, stdout=log, stderr=log, group=self.groups.get(node))
+
+    def stop(self, *nodes: int) -> None:
+        """Shuts them down gracefully, one after the other."""
+        for node in nodes:
+            self.processes[node].terminate()
+            code = self.processes[node].wait(TIMEOUT_S)
+            del self.processes[node]
+            require(code == 0, f"node {node} exited with {code}")
+
+    def kill(self, *nodes: int) -> None:
+        for node in nodes:
+            self.processes[node].send_signal(signal.SIGKILL)
+        for node in nodes:
+            self.processes.pop(node).wait()
+
+    def create_topic(self, name: str, partitions: int, *configs: str) -> None:
+        settings = [word for config in ("min.insync.replicas=2", *configs) for word in ("--config", config)]
+        self.tool("topics", "--create", "--topic", name, "--partitions", partitions, "--replication-factor", 3,
+                  *settings)
+
+    def is_healthy(self) -> bool:
+        """All brokers serve, and every partition has a leader and a full ISR."""
+        for node, process in self.processes.items():
+            require(process.poll() is None, f"node {node} exited with {process.returncode}")
+        for port in self.broker_ports.values():
+            command = [self.program, "topics", "--bootstrap-server", f"127.0.0.1:{port}", "--describe"]
+            for problem in ("--under-replicated-partitions", "--unavailable-partitions"):
+                result = subprocess.run([*command, problem], capture_output=True, timeout=TIMEOUT_S, check=False)
+                if result.returncode != 0 or result.stdout or result.stderr:
+                    return False
+        return self.tool("broker-api-versions").count("(id: ") == len(IDS)
+
+    def wait_until_healthy(self) -> None:
+        def has_started(node: int) -> bool:
+            require(self.processes[node].poll() is None, f"node {node} exited with {self.processes[node].returncode}")
+            return "[server] ready after" in self.log(node, self.log_offsets[node])
+
+        wait_until("all nodes are ready", lambda: all(map(has_started, IDS)))
+        wait_until("all replicas are in sync", self.is_healthy)
+
+
+@contextmanager
+def three_nodes(program: str, settings: dict[str, object]) -> Iterator[Nodes]:
+    """Ends the nodes afterwards. A failure keeps their directories and logs, and names them."""
+    nodes = Nodes(program, Path(tempfile.mkdtemp(prefix="quorate-operations-")), settings)
+    try:
+        yield nodes
+    except BaseException:
+        print(f"Data and logs are in {nodes.folder}", file=sys.stderr)
+        raise
+    finally:
+        nodes.kill(*list(nodes.processes))
+    shutil.rmtree(nodes.folder, ignore_errors=True)
