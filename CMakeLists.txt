@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(quorate VERSION 0.2.0 DESCRIPTION "Embedded consensus in the style of Kafka's KRaft" LANGUAGES CXX)
+project(quorate VERSION 0.3.0 DESCRIPTION "Embedded consensus in the style of Kafka's KRaft" LANGUAGES CXX)
 
 option(QUORATE_GRPC "Build the gRPC transport and everything that needs it (node, program)" ON)
 option(QUORATE_BUILD_PROGRAM "Build the quorate program" ${QUORATE_GRPC})
