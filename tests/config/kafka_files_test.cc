@@ -84,7 +84,7 @@ TEST_CASE("A file of Kafka's doesn't hide a slip of the pen") {
                           "f:23: num.io.threads=eight: must be a whole number from 1 to 2147483647"));
   CHECK(absl::StrContains(problem("num.io.threads=0\n"), "must be a whole number from 1 to 2147483647"));
   CHECK(absl::StrContains(problem("log.cleaner.enable=maybe\n"), "must be true or false"));
-  CHECK(absl::StrContains(problem("log.cleaner.io.max.bytes.per.second=fast\n"), "must be a number from "));
+  CHECK(absl::StrContains(problem("log.cleaner.io.max.bytes.per.second=fast\n"), "=fast: must be a number"));
 }
 
 TEST_CASE("Controllers may listen everywhere without saying where they are; brokers may not") {
