@@ -89,7 +89,11 @@ void Settler::Step() {
     // A full disk is waited for: the batches stay in the journal, and there they are safe. Whatever failed, also if it
     // was a sync, is written anew.
     status = ExplainFull(options_.files, options_.path, kRoomToWork, std::move(status));
-    if (IsWorthRetrying(status)) {
+    // A missing file is one partition's damage, unless the whole data directory has gone.
+    const bool is_gone =
+        IsMissingFile(status) &&
+        !options_.files->Exists(JoinPath(options_.path, CatalogName(catalogs_.back().replay_from))).value_or(true);
+    if (!is_gone && IsWorthRetrying(status)) {
       round_.Drop();
       if (IsOutOfDescriptors(status)) {
         reader_->CloseAllFiles();

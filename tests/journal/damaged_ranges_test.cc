@@ -164,6 +164,21 @@ TEST_CASE("Appends go on when segments are removed or shortened", "[journal]") {
   CHECK(log.Damaged() == expected);
 }
 
+TEST_CASE("A data directory that is removed as a whole goes offline", "[journal]") {
+  SettledLog log;
+  bool is_offline = false;
+  log.machine.options.on_out_of_service = [&](const absl::Status& /*status*/) { is_offline = true; };
+  log.Restart();
+  REQUIRE(log.machine.Append(Key(0), SettledLog::Batch(30)) == absl::OkStatus());
+  log.machine.RunFor(absl::Seconds(30));
+  REQUIRE(log.machine.Append(Key(0), SettledLog::Batch(31)) == absl::OkStatus());
+  log.RemoveFolder();
+  const std::vector<std::string> names = log.machine.files.List(kPath).value();
+  for (const std::string& name : names) REQUIRE(log.machine.files.Remove(JoinPath(kPath, name)).ok());
+  log.machine.RunFor(absl::Seconds(30));
+  CHECK(is_offline);
+}
+
 TEST_CASE("A start finds a removed directory, and opening a partition a removed segment", "[journal]") {
   SettledLog log;
   REQUIRE(log.machine.Call([&](auto done) { log.machine.journal->SetBrokerEpoch(7, std::move(done)); }).ok());
