@@ -1,0 +1,89 @@
+#include "cluster_simulator/admin.h"
+
+#include <memory>
+
+#include "absl/strings/str_cat.h"
+#include "wire/errors.h"
+#include "wire/messages/configs.h"
+#include "wire/messages/delete_records.h"
+#include "wire/messages/replicas.h"
+#include "wire/messages/topics.h"
+
+namespace quorate::cluster_simulator {
+
+namespace {
+constexpr int32_t kAdminMillis = 3000;
+constexpr int8_t kTopicResource = 2;
+}  // namespace
+
+template <typename Response, typename Request>
+std::optional<Response> Admin::Call(int broker, const Request& request, int16_t version) {
+  struct State {
+    bool ended = false;
+    std::optional<Response> response;
+  };
+  const auto state = std::make_shared<State>();
+  cluster_->report().Trace("request " + wire::ToText(request, version));
+  const absl::Duration timeout = absl::Milliseconds(kAdminMillis + 200);
+  cluster_->Send<Response>(broker, request, version, timeout, [state](const Response* response) {
+    state->ended = true;
+    if (response != nullptr) state->response = *response;
+  });
+  cluster_->Await([&] { return state->ended; }, timeout * 2);
+  cluster_->report().Trace(state->response ? "response " + wire::ToText(*state->response, version) : "no response");
+  return state->response;
+}
+
+void Admin::CreateTopic(const std::string& name, int32_t partitions, int16_t replicas, Random& random) {
+  wire::CreateTopicsRequest request;
+  request.timeout_ms = kAdminMillis;
+  request.topics = {{name,
+                     partitions,
+                     replicas,
+                     {},
+                     {{"min.insync.replicas", absl::StrCat(std::min<int>(replicas, Pick(random, {1, 2, 2})))},
+                      {"retention.ms", "-1"},
+                      {"segment.ms", Pick(random, {"300", "2000", "604800000"})},
+                      {"index.interval.bytes", Pick(random, {"0", "4096"})},
+                      {"min.cleanable.dirty.ratio", Pick(random, {"0", "0.5"})}}}};
+  Call<wire::CreateTopicsResponse>(cluster_->AnyBroker(), request, 4);
+}
+
+void Admin::DeleteTopic(const std::string& name) {
+  wire::DeleteTopicsRequest request;
+  request.timeout_ms = kAdminMillis;
+  request.topic_names = {name};
+  Call<wire::DeleteTopicsResponse>(cluster_->AnyBroker(), request, 4);
+}
+
+void Admin::Configure(const std::string& topic, const std::map<std::string, std::string>& settings) {
+  wire::IncrementalAlterConfigsRequest request;
+  request.resources = {{kTopicResource, topic, {}}};
+  for (const auto& [key, value] : settings) request.resources[0].configs.push_back({key, 0, value});
+  Call<wire::IncrementalAlterConfigsResponse>(cluster_->AnyBroker(), request, 1);
+}
+
+void Admin::Elect(PartitionHistory* partition, bool unclean) {
+  wire::ElectLeadersRequest request;
+  request.election_type = unclean ? 1 : 0;
+  request.timeout_ms = kAdminMillis;
+  request.topic_partitions.emplace().push_back({partition->topic, {partition->id.partition}});
+  partition->unclean |= unclean;
+  Call<wire::ElectLeadersResponse>(cluster_->AnyBroker(), request, 2);
+}
+
+int16_t Admin::DeleteRecords(PartitionHistory* partition, int64_t below) {
+  const std::optional<PartitionInfo> info = cluster_->Find(partition->id);
+  if (!info.has_value() || info->leader == kNoNode) return wire::kLeaderNotAvailable;
+  wire::DeleteRecordsRequest request;
+  request.timeout_ms = kAdminMillis;
+  request.topics = {{partition->topic, {{partition->id.partition, below}}}};
+  ledger_->OnDeleteRequested(*partition, below);
+  const auto response = Call<wire::DeleteRecordsResponse>(info->leader.value(), request, 1);
+  if (!response.has_value()) return wire::kNetworkException;
+  const int16_t error = response->topics.at(0).partitions.at(0).error_code;
+  if (error == wire::kNone) ledger_->OnLogStart(partition, 0, below);
+  return error;
+}
+
+}  // namespace quorate::cluster_simulator

@@ -1,0 +1,38 @@
+// The operator's Kafka requests. Each call runs the cluster until its response or its timeout.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_ADMIN_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_ADMIN_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "cluster_simulator/ledger.h"
+
+namespace quorate::cluster_simulator {
+
+class Admin {
+ public:
+  using Setting = std::pair<const std::string, std::string>;
+
+  Admin(Cluster* cluster, Ledger* ledger) : cluster_(cluster), ledger_(ledger) {}
+
+  void CreateTopic(const std::string& name, int32_t partitions, int16_t replicas, Random& random);
+  void DeleteTopic(const std::string& name);
+  void Configure(const std::string& topic, const std::map<std::string, std::string>& settings);
+  void Elect(PartitionHistory* partition, bool unclean);
+  // Returns Kafka's error code.
+  int16_t DeleteRecords(PartitionHistory* partition, int64_t below);
+
+ private:
+  template <typename Response, typename Request>
+  std::optional<Response> Call(int broker, const Request& request, int16_t version);
+
+  Cluster* const cluster_;
+  Ledger* const ledger_;
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_ADMIN_H_

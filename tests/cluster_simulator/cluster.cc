@@ -1,0 +1,58 @@
+#include "cluster_simulator/cluster.h"
+
+#include <algorithm>
+
+namespace quorate::cluster_simulator {
+
+Cluster::Cluster(const Plan& plan, const RunOptions& options)
+    : plan_(plan), scheduler_(~plan.seed), report_(&scheduler_, options), network_(&scheduler_, plan.latency) {
+  for (int id = 1; id <= plan.nodes(); ++id) {
+    machines_.push_back(std::make_unique<Machine>(id, plan, &scheduler_, &network_, &report_));
+  }
+  client_ = network_.Attach(kClientHost, &client_gate_)->MakeRpcClient();
+}
+
+void Cluster::Stop() {
+  client_.reset();
+  machines_.clear();
+  scheduler_.Clear();
+}
+
+bool Cluster::Await(absl::FunctionRef<bool()> condition, absl::Duration limit) {
+  constexpr absl::Duration kStep = absl::Milliseconds(20);
+  const Instant end = scheduler_.Now() + limit;
+  while (!condition()) {
+    if (report_.failed() || scheduler_.Now() >= end) return false;
+    if (!scheduler_.RunFor(std::min(kStep, end - scheduler_.Now()))) {
+      report_.Violate("busy-loop", "too many tasks run in one second");
+      return false;
+    }
+    image();
+  }
+  return true;
+}
+
+void Cluster::RunFor(absl::Duration span) {
+  Await([] { return false; }, span);
+}
+
+const MetadataImage& Cluster::image() {
+  bool changed = false;
+  for (const auto& machine : machines_) {
+    if (machine->node() == nullptr) continue;
+    MetadataImagePtr image = machine->node()->image();
+    if (image->provenance().end <= image_->provenance().end) continue;
+    image_ = std::move(image);
+    changed = true;
+  }
+  if (changed && observer_) observer_();
+  return *image_;
+}
+
+int Cluster::AnyBroker() {
+  int id = 1 + static_cast<int>(scheduler_.random().Below(static_cast<uint64_t>(plan_.brokers())));
+  for (int tries = 1; tries < plan_.brokers() && At(id).node() == nullptr; ++tries) id = id % plan_.brokers() + 1;
+  return id;
+}
+
+}  // namespace quorate::cluster_simulator

@@ -1,0 +1,77 @@
+// The machines and their network, and the way in for clients: Kafka requests to the nodes' real handlers.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_CLUSTER_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_CLUSTER_H_
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cluster_simulator/machine.h"
+#include "node/rpc_kafka.h"
+#include "wire/frame.h"
+
+namespace quorate::cluster_simulator {
+
+class Cluster {
+ public:
+  Cluster(const Plan& plan, const RunOptions& options);
+  ~Cluster() { Stop(); }
+  // Ends all processes and calls. The callbacks of clients may run in this call, and never after it.
+  void Stop();
+
+  // Runs until `condition` holds or a property is violated, at most for `limit`. Returns whether the condition holds.
+  bool Await(absl::FunctionRef<bool()> condition, absl::Duration limit);
+  void RunFor(absl::Duration span);
+  // `observer` runs whenever image() has changed.
+  void OnImage(absl::AnyInvocable<void()> observer) { observer_ = std::move(observer); }
+
+  // The newest metadata that any node has had. Clients find leaders through it, so they never use a deposed leader
+  // after they have seen its successor.
+  const MetadataImage& image();
+  std::optional<PartitionInfo> Find(const PartitionId& id) { return image().FindPartition(id.topic, id.partition); }
+  // A random broker, with a preference for running ones.
+  int AnyBroker();
+
+  // `done` gets null if the call fails. A response's records are valid only during `done`.
+  template <typename Response, typename Request, typename Done>
+  void Send(int broker, const Request& request, int16_t version, absl::Duration timeout, Done done) {
+    if (client_ == nullptr) return;
+    const wire::Api& api = wire::ApiOf(Request::kKey);
+    std::string frame = wire::Join(wire::EncodeRequestFrame({&api, version, 1, "simulator"}, request));
+    frame.erase(0, wire::kFrameLengthBytes);
+    client_->Call(BrokerEndpointOf(broker), node::kKafkaCall, std::move(frame), timeout,
+                  [this, &api, version, done = std::move(done)](absl::StatusOr<std::string> bytes) mutable {
+                    if (client_ == nullptr) return;
+                    if (!bytes.ok()) return done(static_cast<const Response*>(nullptr));
+                    const absl::StatusOr<wire::ResponseFrame> body = wire::DecodeResponseFrame(*bytes, api, version);
+                    const absl::StatusOr<Response> response =
+                        body.ok() ? wire::Decode<Response>(body->body, version) : body.status();
+                    if (!response.ok()) return report_.Violate("well-formed", response.status().ToString());
+                    done(&*response);
+                  });
+  }
+
+  Machine& At(int id) { return *machines_[static_cast<size_t>(id) - 1]; }
+  [[nodiscard]] const std::vector<std::unique_ptr<Machine>>& machines() const { return machines_; }
+  [[nodiscard]] const Plan& plan() const { return plan_; }
+  Scheduler& scheduler() { return scheduler_; }
+  Network& network() { return network_; }
+  Report& report() { return report_; }
+
+ private:
+  const Plan& plan_;
+  Scheduler scheduler_;
+  Report report_;
+  Network network_;
+  Gate client_gate_;
+  std::vector<std::unique_ptr<Machine>> machines_;
+  std::unique_ptr<RpcClient> client_;
+  MetadataImagePtr image_ = MetadataImage::Empty();
+  absl::AnyInvocable<void()> observer_;
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_CLUSTER_H_

@@ -1,0 +1,114 @@
+#include "cluster_simulator/consumer.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "wire/errors.h"
+#include "wire/messages/list_offsets.h"
+#include "wire/records.h"
+
+namespace quorate::cluster_simulator {
+
+namespace {
+constexpr absl::Duration kFetchTimeout = absl::Seconds(1);
+}  // namespace
+
+void ConsumerClient::Rewind() {
+  ++generation_;
+  position_ = -1;
+  in_flight_ = at_end_ = false;
+}
+
+void ConsumerClient::Poll() {
+  if (in_flight_) return;
+  const std::optional<PartitionInfo> info = cluster_->Find(partition_->id);
+  if (!info.has_value() || info->leader == kNoNode) {
+    last_error_ = wire::kLeaderNotAvailable;
+    return;
+  }
+  in_flight_ = true;
+  if (position_ < 0) return FindLogStart(*info);
+  Fetch(*info);
+}
+
+void ConsumerClient::FindLogStart(const PartitionInfo& info) {
+  wire::ListOffsetsRequest request;
+  request.replica_id = -1;
+  request.topics = {{partition_->topic, {{partition_->id.partition, info.leader_epoch, wire::kEarliestTimestamp}}}};
+  cluster_->Send<wire::ListOffsetsResponse>(
+      info.leader.value(), request, 6, kFetchTimeout,
+      [this, generation = generation_](const wire::ListOffsetsResponse* response) {
+        if (generation != generation_) return;
+        in_flight_ = false;
+        last_error_ =
+            response == nullptr ? wire::kNetworkException : response->topics.at(0).partitions.at(0).error_code;
+        if (last_error_ != wire::kNone) return;
+        // The request names the topic, so the response may be about an earlier incarnation. Fetch names the id, and
+        // only its log start goes to the ledger.
+        position_ = response->topics.at(0).partitions.at(0).offset;
+        Poll();
+      });
+}
+
+void ConsumerClient::Fetch(const PartitionInfo& info) {
+  wire::FetchRequest::FetchPartition wanted;
+  wanted.partition = partition_->id.partition;
+  wanted.current_leader_epoch = info.leader_epoch;
+  wanted.fetch_offset = position_;
+  wanted.partition_max_bytes = Pick(cluster_->scheduler().random(), {2000, 1 << 20});
+  wire::FetchRequest request;
+  request.topics = {{"", partition_->id.topic.value(), {wanted}}};
+  cluster_->Send<wire::FetchResponse>(
+      info.leader.value(), request, 13, kFetchTimeout,
+      [this, generation = generation_, known_log_start = partition_->log_start](const wire::FetchResponse* response) {
+        if (generation != generation_) return;
+        in_flight_ = false;
+        last_error_ = wire::kNetworkException;
+        if (response == nullptr || response->responses.empty()) return;
+        cluster_->image();  // the ledger must know of a policy that the leader has applied
+        OnFetched(response->responses.at(0).partitions.at(0), known_log_start);
+      });
+}
+
+void ConsumerClient::OnFetched(const wire::FetchResponse::PartitionData& data, int64_t known_log_start) {
+  last_error_ = data.error_code;
+  if (last_error_ == wire::kOffsetOutOfRange) return Rewind();
+  if (last_error_ != wire::kNone) return;
+  ledger_->OnLogStart(partition_, known_log_start, data.log_start_offset);
+  const int64_t before = position_;
+  const std::string bytes = wire::Join(data.records);
+  for (absl::string_view rest = bytes; const std::optional<wire::Batch> batch = wire::TakeBatch(&rest);) {
+    OnBatch(*batch);
+  }
+  if (position_ > before && position_ > data.high_watermark) {
+    cluster_->report().Violate("well-formed", absl::StrCat(partition_->name, " serves offset ", position_ - 1,
+                                                           " with the high watermark ", data.high_watermark));
+  }
+  at_end_ = position_ >= data.high_watermark;
+  if (!at_end_ && position_ > before) Poll();
+}
+
+void ConsumerClient::OnBatch(const wire::Batch& batch) {
+  Report& report = cluster_->report();
+  const std::string where = absl::StrCat(partition_->name, " at offset ", batch.header.base_offset);
+  if (!wire::HasRightCrc(batch.bytes)) return report.Violate("well-formed", "a corrupt batch is served from " + where);
+  wire::RecordReader reader(batch.records());
+  while (const std::optional<wire::RecordView> record = reader.Next()) {
+    const int64_t offset = batch.header.base_offset + record->offset_delta;
+    const std::vector<RecordId> ids = MarkersIn(record->value.value_or(""));
+    if (ids.size() != 1 || record->value != Ledger::ValueOf(ids[0]) || record->key != Ledger::KeyOf(ids[0])) {
+      return report.Violate("well-formed", "a record that was never sent is served from " + where);
+    }
+    if (offset < position_) continue;
+    ledger_->OnAbsent(*partition_, position_, offset);
+    ledger_->OnCommitted(partition_, ids[0], offset);
+    position_ = offset + 1;
+  }
+  // Compaction keeps a batch's last offset.
+  ledger_->OnAbsent(*partition_, position_, batch.header.next_offset());
+  position_ = std::max(position_, batch.header.next_offset());
+}
+
+}  // namespace quorate::cluster_simulator

@@ -1,0 +1,46 @@
+// A consumer for one partition. It checks every batch and reports records and gaps to the ledger.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_CONSUMER_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_CONSUMER_H_
+
+#include <cstdint>
+
+#include "cluster_simulator/ledger.h"
+#include "wire/messages/fetch.h"
+#include "wire/record_batch.h"
+
+namespace quorate::cluster_simulator {
+
+class ConsumerClient {
+ public:
+  ConsumerClient(Cluster* cluster, Ledger* ledger, PartitionHistory* partition)
+      : cluster_(cluster), ledger_(ledger), partition_(partition) {}
+
+  // Fetches until it reaches the high watermark or meets an error, unless a request is in flight.
+  void Poll();
+  // The next Poll begins at the log start.
+  void Rewind();
+
+  // It has read from the log start to the high watermark since Rewind.
+  [[nodiscard]] bool at_end() const { return at_end_; }
+  [[nodiscard]] int64_t position() const { return position_; }
+  [[nodiscard]] int16_t last_error() const { return last_error_; }
+
+ private:
+  void FindLogStart(const PartitionInfo& info);
+  void Fetch(const PartitionInfo& info);
+  void OnFetched(const wire::FetchResponse::PartitionData& data, int64_t known_log_start);
+  void OnBatch(const wire::Batch& batch);
+
+  Cluster* const cluster_;
+  Ledger* const ledger_;
+  PartitionHistory* const partition_;
+  int64_t position_ = -1;  // -1: at the log start, wherever that is
+  bool in_flight_ = false;
+  bool at_end_ = false;
+  int16_t last_error_ = 0;
+  uint64_t generation_ = 0;  // cancels the callbacks from before a Rewind
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_CONSUMER_H_

@@ -1,0 +1,249 @@
+#include "cluster_simulator/events.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+
+namespace quorate::cluster_simulator {
+
+namespace {
+constexpr char kChangingTopic[] = "changing";
+}  // namespace
+
+void Events::CreateTopics() {
+  Xoshiro random(cluster_->plan().seed + 1);
+  admin_.CreateTopic(kPermanentTopic, 2, static_cast<int16_t>(cluster_->plan().brokers()), random);
+  CreateTopic(kChangingTopic, random);
+}
+
+void Events::CreateTopic(const std::string& name, Random& random) {
+  const auto replicas = static_cast<int16_t>(std::min(cluster_->plan().brokers(), Pick(random, {1, 2, 3, 3})));
+  admin_.CreateTopic(name, Pick(random, {1, 2}), replicas, random);
+}
+
+void Events::Apply(const Event& event) {
+  cluster_->report().Trace("EVENT " + Describe(event));
+  Xoshiro random(event.choice);
+  Machine& machine = cluster_->At(event.node);
+  const int other = event.node % cluster_->plan().nodes() + 1;
+  switch (event.kind) {
+    case EventKind::kCrash:
+      return machine.Kill();
+    case EventKind::kPowerLoss:
+      return CutPower(machine);
+    case EventKind::kGracefulStop:
+      return StopGracefully(machine);
+    case EventKind::kStart:
+      return machine.Start().IgnoreError();
+    case EventKind::kRestartAll:
+      for (Machine* each : Shuffled(random)) StopGracefully(*each);
+      return StartAll(random);
+    case EventKind::kPowerLossAll:
+      for (Machine* each : Shuffled(random)) CutPower(*each);
+      return StartAll(random);
+    case EventKind::kIsolate:
+      return SetLinks(event.node, Link::kDropping, Link::kDropping);
+    case EventKind::kCutLink:
+      if (other == event.node) return;
+      cluster_->network().SetLink(other, event.node, Link::kDropping);
+      return cluster_->network().SetLink(event.node, other, Link::kDropping);
+    case EventKind::kOneWayLink:
+      if (other != event.node) cluster_->network().SetLink(event.node, other, Link::kDropping);
+      return;
+    case EventKind::kRejectingLinks:
+      return random.Below(2) == 0 ? SetLinks(event.node, Link::kRejecting, Link::kUp)
+                                  : SetLinks(event.node, Link::kUp, Link::kRejecting);
+    case EventKind::kPause:
+      return machine.Pause();
+    case EventKind::kClockJump:
+      // Larger jumps would expire producer ids and commits, which is a policy that the ledger doesn't model.
+      return machine.SetClockOffset(absl::Seconds(Pick(random, {-1800, -5, 5, 1800})));
+    case EventKind::kRecreateTopic:
+      admin_.DeleteTopic(kChangingTopic);
+      return CreateTopic(kChangingTopic, random);
+    case EventKind::kDeleteTopic:
+      return admin_.DeleteTopic(kChangingTopic);
+    case EventKind::kSnapshot:
+      return machine.TakeSnapshot();
+    case EventKind::kStalePolicy:
+      return RestartFromStalePolicy(random);
+    case EventKind::kIdle:
+      workload_->set_traffic(false);
+      cluster_->RunFor(absl::Seconds(Pick(random, {3, 12, 40})));
+      return workload_->set_traffic(true);
+    case EventKind::kHeal:
+      return Heal();
+    case EventKind::kMinIsr:
+    case EventKind::kRetention:
+    case EventKind::kCompaction:
+    case EventKind::kAllowUnclean:
+    case EventKind::kElectUnclean:
+    case EventKind::kElectPreferred:
+    case EventKind::kDeleteRecords: {
+      std::vector<PartitionHistory*> partitions = ledger_->LivePartitions();
+      std::erase_if(partitions, [](const PartitionHistory* partition) { return partition->topic == kOffsetsTopic; });
+      if (!partitions.empty()) ApplyToPartition(event.kind, partitions[random.Below(partitions.size())], random);
+      return;
+    }
+    default:
+      // The quorum's simulator covers the disks of voters.
+      return ApplyToBroker(event.kind, machine.is_broker() ? machine : cluster_->At(1), random);
+  }
+}
+
+void Events::ApplyToBroker(EventKind kind, Machine& broker, Random& random) {
+  switch (kind) {
+    case EventKind::kReplaceDisk:
+    case EventKind::kReformatDisk:
+      ReplaceDisk(broker, kind == EventKind::kReformatDisk);
+      return broker.Start().IgnoreError();
+    case EventKind::kStopAllReplaceDisk:
+      for (Machine* each : Shuffled(random)) StopGracefully(*each);
+      ReplaceDisk(broker, random.Below(2) == 0);
+      return StartAll(random);
+    case EventKind::kFullDisk:
+      return broker.FillDisk();
+    case EventKind::kSlowDisk:
+      return broker.SlowDisk(absl::Milliseconds(Pick(random, {20, 200, 1000})));
+    case EventKind::kHungDisk:
+      return broker.HangDisk();
+    case EventKind::kFailingDisk:
+      broker.FailDisk();
+      if (!cluster_->plan().syncs()) ledger_->OnDataDestroyed();
+      return;
+    default:
+      return Damage(kind, broker, random);
+  }
+}
+
+void Events::ApplyToPartition(EventKind kind, PartitionHistory* partition, Random& random) {
+  const std::string& topic = partition->topic;
+  switch (kind) {
+    case EventKind::kMinIsr:
+      return admin_.Configure(
+          topic, {{"min.insync.replicas", absl::StrCat(1 + random.Below(static_cast<uint64_t>(partition->replicas)))}});
+    case EventKind::kRetention:
+      if (partition->retention) return admin_.Configure(topic, {{"retention.ms", "-1"}, {"retention.bytes", "-1"}});
+      if (random.Below(3) == 0) return admin_.Configure(topic, {{"retention.bytes", Pick(random, {"0", "3000"})}});
+      return admin_.Configure(topic, {{"retention.ms", Pick(random, {"1", "1500"})}});
+    case EventKind::kCompaction:
+      return admin_.Configure(
+          topic, {{"cleanup.policy", partition->compaction ? "delete" : Pick(random, {"compact", "compact,delete"})}});
+    case EventKind::kAllowUnclean:
+      return admin_.Configure(topic, {{"unclean.leader.election.enable", "true"}});
+    case EventKind::kDeleteRecords:
+      if (partition->by_offset.empty()) return;
+      admin_.DeleteRecords(
+          partition,
+          static_cast<int64_t>(random.Below(static_cast<uint64_t>(partition->by_offset.rbegin()->first) + 2)));
+      return;
+    default:
+      return admin_.Elect(partition, kind == EventKind::kElectUnclean);
+  }
+}
+
+void Events::RestartFromStalePolicy(Random& random) {
+  admin_.Configure(kPermanentTopic, {random.Below(2) == 0 ? Admin::Setting("retention.ms", "1")
+                                                          : Admin::Setting("cleanup.policy", "compact")});
+  cluster_->RunFor(absl::Milliseconds(100));
+  for (const auto& machine : cluster_->machines()) machine->TakeSnapshot();
+  cluster_->RunFor(absl::Milliseconds(100));
+  admin_.Configure(kPermanentTopic, {{"retention.ms", "-1"}, {"cleanup.policy", "delete"}});
+  cluster_->RunFor(absl::Seconds(2.5));
+  for (Machine* each : Shuffled(random)) each->Kill();
+  StartAll(random);
+}
+
+void Events::Damage(EventKind kind, Machine& broker, Random& random) {
+  // The files of partitions, and for flipped bits sometimes the journal and the catalog.
+  const bool shared = kind == EventKind::kFlipBit && random.Below(4) == 0;
+  std::vector<std::pair<std::string, std::string>> candidates;  // directory and path
+  for (std::string& path : broker.disk().FilesBelow(kDataPath)) {
+    const std::string relative = path.substr(sizeof(kDataPath));
+    if (shared && (absl::StartsWith(relative, "quorate-journal.") || absl::StartsWith(relative, "quorate-catalog."))) {
+      candidates.emplace_back("", path);
+    }
+    for (const PartitionHistory* partition : ledger_->LivePartitions()) {
+      if (!shared && absl::StartsWith(relative, partition->name + "/")) candidates.emplace_back(partition->name, path);
+    }
+  }
+  if (random.Below(2) == 0 && !shared) {
+    std::erase_if(candidates, [](const auto& candidate) { return !absl::EndsWith(candidate.second, ".log"); });
+  }
+  if (candidates.empty()) return;
+  const auto& [directory, path] = candidates[random.Below(candidates.size())];
+  cluster_->report().Trace(absl::StrCat("damage on node ", broker.id(), " at ", path));
+  cluster_->report().Count("files damaged");
+  if (kind == EventKind::kFlipBit) {
+    broker.disk().FlipBit(path, random.Next());
+  } else {
+    broker.disk().RemoveTree(kind == EventKind::kRemoveFile ? path : absl::StrCat(kDataPath, "/", directory));
+  }
+  broker.MarkDamaged(directory);
+  ledger_->OnDataDestroyed();
+}
+
+void Events::StopGracefully(Machine& machine) {
+  if (machine.node() == nullptr) return;
+  machine.Drain();
+  cluster_->Await([&] { return machine.drained(); }, absl::Seconds(4));
+  machine.Exit();
+}
+
+void Events::CutPower(Machine& machine) {
+  machine.CutPower();
+  if (!cluster_->plan().syncs()) ledger_->OnDataDestroyed();
+}
+
+void Events::ReplaceDisk(Machine& broker, bool keep_directory_id) {
+  cluster_->report().Trace(absl::StrCat("node ", broker.id(), " gets an empty disk"));
+  broker.Kill();
+  broker.ReplaceDisk(keep_directory_id);
+  ledger_->OnDataDestroyed();
+}
+
+std::vector<Machine*> Events::Shuffled(Random& random) {
+  std::vector<Machine*> order;
+  for (const auto& machine : cluster_->machines()) {
+    order.push_back(machine.get());
+    std::swap(order.back(), order[random.Below(order.size())]);
+  }
+  return order;
+}
+
+void Events::StartAll(Random& random) {
+  for (Machine* machine : Shuffled(random)) {
+    machine->Start().IgnoreError();
+    cluster_->RunFor(absl::Milliseconds(Pick(random, {0, 100, 2000})));
+  }
+}
+
+void Events::SetLinks(int node, Link out, Link in) {
+  for (int other = 1; other <= cluster_->plan().nodes(); ++other) {
+    if (other == node) continue;
+    cluster_->network().SetLink(node, other, out);
+    cluster_->network().SetLink(other, node, in);
+  }
+}
+
+void Events::Heal() {
+  cluster_->network().HealLinks();
+  for (const auto& machine : cluster_->machines()) machine->Heal();
+  Supervise();
+}
+
+void Events::Supervise() {
+  for (const auto& machine : cluster_->machines()) {
+    const bool halted = machine->halted();
+    if (halted) machine->Kill();
+    if (!(halted && machine->NeedsNewDiskAfterHalt()) && (machine->Start().ok() || !machine->has_damage())) continue;
+    cluster_->report().Count("disks replaced after a halt");
+    ReplaceDisk(*machine, false);
+    machine->Start().IgnoreError();
+  }
+}
+
+}  // namespace quorate::cluster_simulator

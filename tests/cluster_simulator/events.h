@@ -1,0 +1,46 @@
+// Carries out the events of a plan: faults, and the operator's actions.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_EVENTS_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_EVENTS_H_
+
+#include <vector>
+
+#include "cluster_simulator/admin.h"
+#include "cluster_simulator/workload.h"
+
+namespace quorate::cluster_simulator {
+
+class Events {
+ public:
+  Events(Cluster* cluster, Ledger* ledger, Workload* workload)
+      : cluster_(cluster), ledger_(ledger), workload_(workload), admin_(cluster, ledger) {}
+
+  void Apply(const Event& event);
+  // Ends every fault and starts every node.
+  void Heal();
+  // Restarts the nodes that have halted, and replaces a damaged disk on which its node can't run.
+  void Supervise();
+  void CreateTopics();
+
+ private:
+  void ApplyToBroker(EventKind kind, Machine& broker, Random& random);
+  void ApplyToPartition(EventKind kind, PartitionHistory* partition, Random& random);
+  void CreateTopic(const std::string& name, Random& random);
+  void StopGracefully(Machine& machine);
+  void CutPower(Machine& machine);
+  void ReplaceDisk(Machine& broker, bool keep_directory_id);
+  // All nodes restart from snapshots that hold a policy which has ended since.
+  void RestartFromStalePolicy(Random& random);
+  void Damage(EventKind kind, Machine& broker, Random& random);
+  void StartAll(Random& random);
+  void SetLinks(int node, Link out, Link in);
+  std::vector<Machine*> Shuffled(Random& random);
+
+  Cluster* const cluster_;
+  Ledger* const ledger_;
+  Workload* const workload_;
+  Admin admin_;
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_EVENTS_H_

@@ -1,0 +1,48 @@
+// A member of a classic group. It joins, commits growing offsets for one partition, and checks before each commit that
+// the last acknowledged one stands.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_GROUP_MEMBER_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_GROUP_MEMBER_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cluster_simulator/ledger.h"
+
+namespace quorate::cluster_simulator {
+
+inline constexpr char kPermanentTopic[] = "permanent";  // never deleted, so its commits never go
+
+class GroupMember {
+ public:
+  GroupMember(Cluster* cluster, Ledger* ledger, int32_t partition)
+      : cluster_(cluster), ledger_(ledger), partition_(partition) {}
+
+  // Takes the next step, unless a request is in flight.
+  void Poll();
+
+  [[nodiscard]] size_t commits() const { return acknowledged_.size(); }
+  [[nodiscard]] int16_t last_error() const { return last_error_; }
+
+ private:
+  template <typename Response, typename Request, typename Done>
+  void Send(int broker, const Request& request, int16_t version, absl::Duration timeout, Done done);
+  void Join(int coordinator);
+  void Sync(int coordinator);
+  void CheckCommitted(int coordinator, PartitionHistory* log);
+  void Commit(int coordinator, PartitionHistory* log);
+  bool Succeeded(int16_t error);
+
+  Cluster* const cluster_;
+  Ledger* const ledger_;
+  const int32_t partition_;
+  std::string member_id_;
+  int32_t generation_ = -1;  // -1: it must join
+  bool in_flight_ = false;
+  int16_t last_error_ = 0;
+  std::vector<RecordId> acknowledged_;  // a commit's id is also the offset that it commits
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_GROUP_MEMBER_H_

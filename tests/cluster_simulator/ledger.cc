@@ -1,0 +1,212 @@
+#include "cluster_simulator/ledger.h"
+
+#include <algorithm>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+
+namespace quorate::cluster_simulator {
+
+namespace {
+
+constexpr RecordId kKeys = 7;
+
+std::string Setting(const MetadataImage& image, const TopicId& topic, absl::string_view key, const char* otherwise) {
+  const ConfigMap& configs = image.TopicConfigs(topic);
+  const auto found = configs.find(key);
+  return found == configs.end() ? otherwise : found->second;
+}
+
+std::string Joined(const ReplicaList& nodes) {
+  return absl::StrJoin(nodes, ",", [](std::string* out, NodeId node) { absl::StrAppend(out, node.value()); });
+}
+
+bool HasRetention(const MetadataImage& image, const TopicId& topic) {
+  return Setting(image, topic, "retention.ms", "-1") != "-1" || Setting(image, topic, "retention.bytes", "-1") != "-1";
+}
+
+bool HasCompaction(const MetadataImage& image, const TopicId& topic) {
+  return absl::StrContains(Setting(image, topic, "cleanup.policy", ""), "compact");
+}
+
+}  // namespace
+
+std::vector<PartitionHistory*> Ledger::Refresh() {
+  const MetadataImage& image = cluster_->image();
+  std::vector<PartitionHistory*> added;
+  image.ForEachTopic([&](const TopicInfo& topic) {
+    for (int32_t index = 0; index < topic.partition_count; ++index) {
+      const auto [entry, is_new] = partitions_.try_emplace({topic.id, index});
+      if (!is_new) continue;
+      PartitionHistory& partition = entry->second;
+      partition.id = entry->first;
+      partition.topic = std::string(topic.name);
+      partition.name = absl::StrCat(topic.name, "-", index);
+      added.push_back(&partition);
+    }
+    return true;
+  });
+  for (PartitionHistory* partition : LivePartitions()) {
+    const std::optional<PartitionInfo> info = image.FindPartition(partition->id.topic, partition->id.partition);
+    partition->deleted = !info.has_value();
+    if (partition->deleted) continue;
+    partition->replicas = static_cast<int>(info->replicas.size());
+    RefreshPolicies(partition, image);
+    if (std::exchange(partition->traced_epoch, info->partition_epoch) == info->partition_epoch) continue;
+    cluster_->report().Trace(absl::StrCat("partition ", partition->name, " leader=", info->leader.value(), " epoch=",
+                                          info->leader_epoch, " isr=", Joined(info->isr), " elr=", Joined(info->elr)));
+  }
+  return added;
+}
+
+void Ledger::RefreshPolicies(PartitionHistory* partition, const MetadataImage& image) {
+  const TopicId& topic = partition->id.topic;
+  partition->min_isr = std::stoi(Setting(image, topic, "min.insync.replicas", "1"));
+  partition->unclean |= Setting(image, topic, "unclean.leader.election.enable", "false") == "true";
+  // A policy ends once every running node has seen its end. A node that later starts from older metadata doesn't
+  // bring it back.
+  const auto applies = [&](bool applied, bool (*has)(const MetadataImage&, const TopicId&)) {
+    const auto& machines = cluster_->machines();
+    return has(image, topic) || (applied && std::any_of(machines.begin(), machines.end(), [&](const auto& machine) {
+                                   return machine->node() != nullptr && has(*machine->node()->image(), topic);
+                                 }));
+  };
+  const bool retention = applies(partition->retention, &HasRetention);
+  const bool compaction = applies(partition->compaction, &HasCompaction);
+  if (retention == partition->retention && compaction == partition->compaction) return;
+  partition->retention = retention;
+  partition->compaction = compaction;
+  for (const RecordId id : partition->records) {
+    records_[id].under_retention |= retention;
+    records_[id].under_compaction |= compaction;
+  }
+}
+
+std::vector<PartitionHistory*> Ledger::LivePartitions() {
+  std::vector<PartitionHistory*> live;
+  for (auto& [id, partition] : partitions_) {
+    if (!partition.deleted) live.push_back(&partition);
+  }
+  return live;
+}
+
+RecordId Ledger::NewRecord(PartitionHistory* partition) {
+  const auto id = static_cast<RecordId>(records_.size());
+  records_.push_back(
+      {.partition = partition, .under_retention = partition->retention, .under_compaction = partition->compaction});
+  partition->records.push_back(id);
+  return id;
+}
+
+std::string Ledger::KeyOf(RecordId id) { return absl::StrCat("key-", id % kKeys); }
+std::string Ledger::ValueOf(RecordId id) { return MarkerOf(id) + std::string(id * 37 % 200, '.'); }
+
+void Ledger::OnCommitted(PartitionHistory* partition, RecordId id, int64_t offset) {
+  Report& report = cluster_->report();
+  if (partition->deleted) return;
+  if (id >= records_.size() || records_[id].partition != partition) {
+    return report.Violate("well-formed", absl::StrCat(partition->name, " has the foreign record ", id));
+  }
+  Record& record = records_[id];
+  if (record.offset == offset) return;
+  if (record.committed && !IsExcused(id)) {
+    return report.Violate("exactly-once", absl::StrCat(partition->name, " has record ", id, " at the offsets ",
+                                                       record.offset, " and ", offset));
+  }
+  const auto other = partition->by_offset.find(offset);
+  if (other != partition->by_offset.end() && !IsExcused(other->second) &&
+      !(partition->lossy && MayBeAbsent(other->second))) {
+    return report.Violate("durable", absl::StrCat(partition->name, " has record ", id, " at offset ", offset,
+                                                  ", where record ", other->second, " was committed"));
+  }
+  if (other != partition->by_offset.end()) records_[other->second].offset = -1;
+  partition->by_offset.erase(record.offset);
+  const auto placed = partition->by_offset.insert_or_assign(offset, id).first;
+  record.offset = offset;
+  record.committed = true;
+  CheckCopies(id);
+  // A partition has one producer, and its ids grow.
+  const bool in_order = (placed == partition->by_offset.begin() || std::prev(placed)->second < id) &&
+                        (std::next(placed) == partition->by_offset.end() || std::next(placed)->second > id);
+  if (!in_order && !partition->lossy && !partition->unclean) {
+    report.Violate("ordered", absl::StrCat(partition->name, " has record ", id, " out of order at offset ", offset));
+  }
+}
+
+void Ledger::OnGroupCommit(RecordId id) {
+  records_[id].committed = true;
+  CheckCopies(id);
+}
+
+void Ledger::CheckCopies(RecordId id) {
+  Record& record = records_[id];
+  if (!data_was_destroyed_ || record.last_copy_lost) return;
+  for (const auto& machine : cluster_->machines()) {
+    if (machine->disk().Holds(id) && !machine->IsDamaged(record.partition->name)) return;
+  }
+  // The record may be committed without a client knowing yet, so this holds for unacknowledged ones, too.
+  record.last_copy_lost = record.partition->lossy = true;
+}
+
+void Ledger::OnDataDestroyed() {
+  data_was_destroyed_ = true;
+  for (RecordId id = 0; id < records_.size(); ++id) {
+    if (records_[id].committed) CheckCopies(id);
+  }
+}
+
+bool Ledger::IsExcused(RecordId id) const { return records_[id].last_copy_lost || records_[id].partition->unclean; }
+
+bool Ledger::MayBeAbsent(RecordId id) const {
+  const Record& record = records_[id];
+  if (IsExcused(id) || record.under_retention) return true;
+  const auto deletable = deletable_below_.find(record.partition->name);
+  if (deletable != deletable_below_.end() && record.offset < deletable->second) return true;
+  const std::vector<RecordId>& all = record.partition->records;
+  return record.under_compaction && std::any_of(all.begin(), all.end(), [id](RecordId other) {
+           return other > id && other % kKeys == id % kKeys;
+         });
+}
+
+void Ledger::OnAbsent(const PartitionHistory& partition, int64_t from, int64_t to) {
+  if (partition.deleted) return;
+  for (auto at = partition.by_offset.lower_bound(from); at != partition.by_offset.end() && at->first < to; ++at) {
+    if (MayBeAbsent(at->second)) continue;
+    return cluster_->report().Violate(
+        "durable", absl::StrCat(partition.name, " has lost record ", at->second, " at offset ", at->first));
+  }
+}
+
+void Ledger::OnLogStart(PartitionHistory* partition, int64_t known_before, int64_t log_start) {
+  if (partition->deleted) return;
+  // A log start has no marker, so the ledger can't tell whether its last copy was destroyed.
+  if (log_start < known_before && !partition->unclean && !data_was_destroyed_) {
+    cluster_->report().Violate("log-start",
+                               absl::StrCat(partition->name, " started at ", known_before, " and now at ", log_start));
+  }
+  if (log_start <= partition->log_start) return;
+  OnAbsent(*partition, partition->log_start, log_start);
+  partition->log_start = log_start;
+}
+
+void Ledger::OnDeleteRequested(const PartitionHistory& partition, int64_t below) {
+  int64_t& bound = deletable_below_[partition.name];
+  bound = std::max(bound, below);
+}
+
+int64_t Ledger::RequiredEnd(const PartitionHistory& partition) const {
+  for (auto at = partition.by_offset.rbegin(); at != partition.by_offset.rend(); ++at) {
+    if (!MayBeAbsent(at->second)) return at->first + 1;
+  }
+  return 0;
+}
+
+bool Ledger::HasIntactReplica(const PartitionHistory& partition) {
+  const std::optional<PartitionInfo> info = cluster_->Find(partition.id);
+  return info.has_value() && std::any_of(info->replicas.begin(), info->replicas.end(), [&](NodeId replica) {
+           return !cluster_->At(replica.value()).IsDamaged(partition.name);
+         });
+}
+
+}  // namespace quorate::cluster_simulator

@@ -1,0 +1,90 @@
+// The safety checker. It knows every record that was sent, acknowledged or read, and decides whether the absence of a
+// record has an excuse: no intact disk held it, an unclean election was allowed, or a policy or a request deleted it.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_LEDGER_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_LEDGER_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cluster_simulator/cluster.h"
+
+namespace quorate::cluster_simulator {
+
+inline constexpr char kOffsetsTopic[] = "__consumer_offsets";
+
+// One partition of one incarnation of a topic.
+struct PartitionHistory {
+  PartitionId id;
+  std::string topic;
+  std::string name;  // also its directory's
+  int replicas = 0;
+  int min_isr = 1;
+  int32_t traced_epoch = -1;
+  bool deleted = false;
+  bool retention = false;  // a running node may be applying the policy
+  bool compaction = false;
+  bool unclean = false;   // an unclean election was allowed at some time
+  bool lossy = false;     // records may have been lost with an excuse, so offsets may be used again
+  int64_t log_start = 0;  // the highest that a client was told
+  std::vector<RecordId> records;
+  std::map<int64_t, RecordId> by_offset;  // acknowledged or read
+};
+
+class Ledger {
+ public:
+  explicit Ledger(Cluster* cluster) : cluster_(cluster) {}
+
+  // Learns topics and their settings from the cluster's newest image. Returns the new partitions.
+  std::vector<PartitionHistory*> Refresh();
+  [[nodiscard]] std::vector<PartitionHistory*> LivePartitions();
+
+  RecordId NewRecord(PartitionHistory* partition);
+  static std::string KeyOf(RecordId id);
+  static std::string ValueOf(RecordId id);
+
+  // The record was acknowledged with acks=all, or served to a consumer. Both mean that it is committed at `offset`.
+  void OnCommitted(PartitionHistory* partition, RecordId id, int64_t offset);
+  // A group's commit was acknowledged. Its offset in the log is unknown.
+  void OnGroupCommit(RecordId id);
+  [[nodiscard]] bool IsExcused(RecordId id) const;
+  // A consumer found no record in the range of offsets [from, to).
+  void OnAbsent(const PartitionHistory& partition, int64_t from, int64_t to);
+  // `known_before` is the partition's log_start at the time of the request.
+  void OnLogStart(PartitionHistory* partition, int64_t known_before, int64_t log_start);
+  void OnDeleteRequested(const PartitionHistory& partition, int64_t below);
+  // A disk has lost data. Excuses the records of which that was the last intact copy.
+  void OnDataDestroyed();
+
+  // The offset after the last committed record that must still be there.
+  [[nodiscard]] int64_t RequiredEnd(const PartitionHistory& partition) const;
+  // False if every replica is damaged: then the partition may stay offline.
+  bool HasIntactReplica(const PartitionHistory& partition);
+
+ private:
+  struct Record {
+    PartitionHistory* partition = nullptr;
+    int64_t offset = -1;
+    bool committed = false;
+    bool last_copy_lost = false;
+    bool under_retention = false;
+    bool under_compaction = false;
+  };
+
+  void RefreshPolicies(PartitionHistory* partition, const MetadataImage& image);
+  void CheckCopies(RecordId id);
+  [[nodiscard]] bool MayBeAbsent(RecordId id) const;
+
+  Cluster* const cluster_;
+  std::map<PartitionId, PartitionHistory> partitions_;
+  std::vector<Record> records_;
+  // By partition name, because a delayed DeleteRecords may reach the topic's next incarnation.
+  std::map<std::string, int64_t> deletable_below_;
+  bool data_was_destroyed_ = false;
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_LEDGER_H_

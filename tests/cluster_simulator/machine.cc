@@ -1,0 +1,193 @@
+#include "cluster_simulator/machine.h"
+
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+
+namespace quorate::cluster_simulator {
+
+namespace {
+
+constexpr char kMetadataPath[] = "/metadata";
+constexpr int64_t kDiskDelayNanosMax = 400'000;
+
+DirectoryId DirectoryOf(uint64_t number) { return DirectoryId(Uuid(5, 1000 + number)); }
+
+std::vector<Voter> VotersOf(const Plan& plan) {
+  std::vector<Voter> voters;
+  for (int id = plan.shape == Shape::kDedicated ? plan.nodes() : 1; id <= plan.nodes(); ++id) {
+    voters.push_back({{NodeId(id), DirectoryOf(static_cast<uint64_t>(id))}, {ControllerEndpointOf(id)}, 0, 1});
+  }
+  return voters;
+}
+
+// Opens the metadata log with smaller segments than the configuration allows, because they are filled with zeros.
+absl::StatusOr<std::unique_ptr<Node>> CreateNode(const NodeOptions& options, NodeDependencies dependencies) {
+  FileStorageOptions storage;
+  storage.path = options.metadata_dir();
+  storage.segment_bytes = 64u << 10;
+  storage.files = dependencies.files;
+  storage.executors = dependencies.executors;
+  storage.clock = dependencies.clock;
+  storage.log_sink = dependencies.log_sink;
+  absl::StatusOr<std::unique_ptr<DataDirectory>> directory = DataDirectory::Open(std::move(storage));
+  if (!directory.ok()) return directory.status();
+  dependencies.directory = *std::move(directory);
+  return Node::Create(options, std::move(dependencies));
+}
+
+}  // namespace
+
+class Machine::Sink final : public LogSink {
+ public:
+  explicit Sink(Machine* machine) : machine_(machine) {}
+  [[nodiscard]] bool Enabled(LogLevel level) const override { return level != LogLevel::kDebug; }
+  void Write(LogLevel level, absl::string_view component, absl::string_view line) override {
+    if (!Enabled(level) || machine_->dying_) return;
+    ++machine_->log_lines_;
+    machine_->report_->Trace(absl::StrCat("  node ", machine_->id(), " ", component, " ", line));
+  }
+
+ private:
+  Machine* const machine_;
+};
+
+Machine::Machine(int id, const Plan& plan, Scheduler* scheduler, Network* network, Report* report)
+    : plan_(plan),
+      scheduler_(scheduler),
+      network_(network),
+      report_(report),
+      options_(plan.options),
+      random_(scheduler->random().Next()),
+      disk_(scheduler->random().Next()),
+      disk_gate_{false, kDiskDelayNanosMax, &process_gate_},
+      data_directory_(100 * static_cast<uint64_t>(id)) {
+  options_.id = NodeId(id);
+  options_.is_broker = id <= plan.brokers();
+  options_.is_controller = plan.shape != Shape::kDedicated || !options_.is_broker;
+  options_.controller_listener_names = {"CONTROLLER"};
+  for (const Voter& voter : VotersOf(plan)) options_.bootstrap_servers.push_back(voter.endpoints.front());
+  options_.log_dirs = {options_.is_broker ? kDataPath : kMetadataPath};
+  if (options_.is_broker) {
+    options_.listeners.push_back(BrokerEndpointOf(id));
+    Format(kDataPath, data_directory_);
+  }
+  if (options_.is_controller) {
+    options_.listeners.push_back(ControllerEndpointOf(id));
+    options_.metadata_log_dir = kMetadataPath;
+    Format(kMetadataPath, static_cast<uint64_t>(id));
+  }
+}
+
+void Machine::Format(const std::string& path, uint64_t directory) {
+  DirectoryIdentity identity;
+  identity.cluster_id = ClusterId(Uuid(11, 12));
+  identity.node_id = options_.id;
+  identity.directory_id = DirectoryOf(directory);
+  if (path == kMetadataPath) identity.initial_voters = VotersOf(plan_);
+  const absl::Status formatted = FormatDirectory(&disk_, path, identity);
+  if (!formatted.ok()) report_->Violate("starts", formatted.ToString());
+}
+
+std::unique_ptr<Executor> Machine::MakeSerial(absl::string_view name) {
+  const bool for_data = name == "quorate-journal" || name == "quorate-settle" || name == "quorate-read";
+  const bool for_metadata = name == "quorate-log" || name == "quorate-vote" || name == "quorate-prepare";
+  const bool waits_for_disk = for_data || (for_metadata && !options_.is_controller);
+  return std::make_unique<Lane>(scheduler_, waits_for_disk ? &disk_gate_ : &process_gate_);
+}
+
+absl::Status Machine::Start() {
+  if (node_ != nullptr) return absl::OkStatus();
+  report_->Trace(absl::StrCat("node ", id(), " starts"));
+  network_->SetHostState(id(), HostState::kRunning);
+  may_halt_ = disk_is_faulty_;
+  NodeDependencies dependencies;
+  dependencies.clock = this;
+  dependencies.random = &random_;
+  dependencies.files = &disk_;
+  dependencies.executors = this;
+  dependencies.log_sink = std::make_shared<Sink>(this);
+  dependencies.network = network_->Attach(id(), &process_gate_);
+  dependencies.on_fault = [this](const absl::Status& cause) { OnHalt(cause); };
+  absl::StatusOr<std::unique_ptr<Node>> node = CreateNode(options_, std::move(dependencies));
+  absl::Status started = node.status();
+  if (node.ok()) {
+    node_ = *std::move(node);
+    started = node_->Start();
+  }
+  if (started.ok()) return started;
+  report_->Trace(absl::StrCat("node ", id(), " doesn't start: ", started.message()));
+  if (!may_halt_ && !has_damage()) report_->Violate("starts", absl::StrCat("node ", id(), ": ", started.message()));
+  Kill();
+  return started;
+}
+
+void Machine::OnHalt(const absl::Status& cause) {
+  if (dying_) return;
+  halted_ = true;
+  const std::string text = absl::StrCat("node ", id(), " halts: ", cause.message());
+  report_->Trace(text);
+  // A broker gives up when it can't register in time, as in Kafka.
+  const bool could_not_register = node_ != nullptr && node_->status().broker_epoch == kNoBrokerEpoch;
+  if (!may_halt_ && !NeedsNewDiskAfterHalt() && !could_not_register) report_->Violate("keeps-running", text);
+}
+
+void Machine::End(HostState state, testing::Survival survival) {
+  dying_ = true;
+  network_->SetHostState(id(), state);
+  disk_.Freeze();
+  node_.reset();
+  disk_.Thaw(survival);
+  dying_ = halted_ = drained_ = process_gate_.closed = false;
+}
+
+void Machine::CutPower() {
+  End(HostState::kPoweredOff, Pick(random_, {testing::Survival::kNone, testing::Survival::kRandom}));
+  if (!plan_.syncs()) disk_.ForgetRecords();
+}
+
+void Machine::Exit() {
+  // A process whose disk hangs can't close its files.
+  if (!disk_gate_.IsClosed()) node_.reset();
+  Kill();
+}
+
+void Machine::Drain() {
+  if (node_ == nullptr) return;
+  node_->BeginControlledShutdown(absl::Seconds(3), [this](const absl::Status&) { drained_ = true; });
+}
+
+void Machine::TakeSnapshot() {
+  if (node_ != nullptr) node_->TakeSnapshot([](const absl::StatusOr<LogPosition>&) {});
+}
+
+void Machine::ReplaceDisk(bool keep_directory_id) {
+  Heal();
+  disk_.RemoveTree(kDataPath);
+  disk_.ForgetRecords();
+  damaged_.clear();
+  reuses_replica_key_ = keep_directory_id && !options_.is_controller;
+  Format(kDataPath, keep_directory_id ? data_directory_ : ++data_directory_);
+}
+
+void Machine::FailDisk() {
+  disk_.set_failing(true);
+  disk_is_faulty_ = may_halt_ = true;
+  // A failed sync drops the dirty pages.
+  if (!plan_.syncs()) disk_.ForgetRecords();
+}
+
+void Machine::FillDisk() {
+  disk_.set_full(true);
+  disk_is_faulty_ = may_halt_ = true;
+}
+
+void Machine::Heal() {
+  process_gate_.closed = disk_gate_.closed = disk_is_faulty_ = false;
+  disk_gate_.delay_nanos_max = kDiskDelayNanosMax;
+  disk_.set_failing(false);
+  disk_.set_full(false);
+}
+
+}  // namespace quorate::cluster_simulator

@@ -1,0 +1,97 @@
+// One machine: a disk, a wall clock, and at times a process with a real Node in it.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_MACHINE_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_MACHINE_H_
+
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "cluster_simulator/disk.h"
+#include "cluster_simulator/network.h"
+#include "cluster_simulator/plan.h"
+#include "cluster_simulator/report.h"
+#include "quorate/node.h"
+
+namespace quorate::cluster_simulator {
+
+class Machine final : private Clock, private ExecutorFactory {
+ public:
+  Machine(int id, const Plan& plan, Scheduler* scheduler, Network* network, Report* report);
+  ~Machine() override { Kill(); }
+
+  // Does nothing if the process runs.
+  absl::Status Start();
+  // The process dies, and the page cache survives.
+  void Kill() { End(HostState::kProcessGone, testing::Survival::kAll); }
+  void CutPower();
+  // The process closes its files and ends. A graceful stop drains the broker first.
+  void Exit();
+  // Begins a controlled shutdown, after which the node still votes.
+  void Drain();
+  void TakeSnapshot();
+  // The data disk is empty afterwards. The process must not run.
+  void ReplaceDisk(bool keep_directory_id);
+
+  void Pause() { process_gate_.closed = true; }
+  void HangDisk() { disk_gate_.closed = true; }
+  void SlowDisk(absl::Duration delay_max) { disk_gate_.delay_nanos_max = absl::ToInt64Nanoseconds(delay_max); }
+  void FailDisk();
+  void FillDisk();
+  void SetClockOffset(absl::Duration offset) { wall_offset_ = offset; }
+  // Ends the faults above, except for the clock's.
+  void Heal();
+
+  // `directory` names a partition, or is empty for a file that all partitions depend on.
+  void MarkDamaged(const std::string& directory) { damaged_.insert(directory); }
+  [[nodiscard]] bool IsDamaged(const std::string& directory) const {
+    return damaged_.contains(directory) || damaged_.contains("");
+  }
+  [[nodiscard]] bool has_damage() const { return !damaged_.empty(); }
+
+  // The quorum refuses a replica whose metadata log is shorter than it was under the same directory id.
+  [[nodiscard]] bool NeedsNewDiskAfterHalt() const { return has_damage() || reuses_replica_key_; }
+
+  [[nodiscard]] int id() const { return options_.id.value(); }
+  [[nodiscard]] bool is_broker() const { return options_.is_broker; }
+  [[nodiscard]] Node* node() const { return node_.get(); }
+  [[nodiscard]] bool drained() const { return drained_; }
+  [[nodiscard]] bool halted() const { return halted_; }
+  [[nodiscard]] uint64_t log_lines() const { return log_lines_; }
+  Disk& disk() { return disk_; }
+
+ private:
+  class Sink;
+
+  Instant Now() override { return scheduler_->Now(); }
+  absl::Time WallNow() override { return scheduler_->WallNow() + wall_offset_; }
+  std::unique_ptr<Executor> MakeSerial(absl::string_view name) override;
+  void Format(const std::string& path, uint64_t directory);
+  void End(HostState state, testing::Survival survival);
+  void OnHalt(const absl::Status& cause);
+
+  const Plan& plan_;
+  Scheduler* const scheduler_;
+  Network* const network_;
+  Report* const report_;
+  NodeOptions options_;
+  Xoshiro random_;
+  Disk disk_;
+  Gate process_gate_;
+  Gate disk_gate_;
+  absl::Duration wall_offset_;
+  uint64_t data_directory_;
+  uint64_t log_lines_ = 0;
+  std::set<std::string> damaged_;
+  bool disk_is_faulty_ = false;
+  bool may_halt_ = false;  // this process has met a faulty disk
+  bool reuses_replica_key_ = false;
+  bool drained_ = false;
+  bool halted_ = false;
+  bool dying_ = false;
+  std::unique_ptr<Node> node_;
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_MACHINE_H_

@@ -1,0 +1,123 @@
+// quorate-cluster-sim: runs seeds of the simulator for whole clusters (docs/cluster-simulator.md).
+#include <cstdint>
+#include <iostream>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
+#include "cluster_simulator/simulation.h"
+
+namespace quorate::cluster_simulator {
+namespace {
+
+constexpr char kUsage[] = R"(usage: quorate-cluster-sim --seeds FIRST[..LAST][,...] [OPTION...]
+  --trace             print events, client results and the nodes' log lines
+  --shrink            remove the events that a failure doesn't need
+  --without KIND,...  leave out these events
+  --ignore NAME,...   don't check these properties
+  --twice             run each seed twice and compare the traces
+  --counts            print how often each event was drawn
+)";
+
+struct Arguments {
+  std::vector<std::pair<uint64_t, uint64_t>> seeds;
+  std::set<std::string> without;
+  RunOptions run;
+  bool shrink = false;
+  bool twice = false;
+  bool counts = false;
+};
+
+bool ParseSeeds(const std::string& text, Arguments* arguments) {
+  for (const absl::string_view range : absl::StrSplit(text, ',')) {
+    const std::vector<std::string> ends = absl::StrSplit(range, "..");
+    auto& [first, last] = arguments->seeds.emplace_back();
+    if (!absl::SimpleAtoi(ends.front(), &first) || !absl::SimpleAtoi(ends.back(), &last) || last < first) return false;
+  }
+  return true;
+}
+
+std::optional<Arguments> ParseArguments(const std::vector<std::string>& words) {
+  Arguments arguments;
+  const std::map<std::string, bool*> switches = {{"--trace", &arguments.run.trace},
+                                                 {"--shrink", &arguments.shrink},
+                                                 {"--twice", &arguments.twice},
+                                                 {"--counts", &arguments.counts}};
+  const std::map<std::string, std::set<std::string>*> lists = {{"--without", &arguments.without},
+                                                               {"--ignore", &arguments.run.ignored}};
+  for (size_t i = 0; i < words.size(); ++i) {
+    const std::string& word = words[i];
+    if (switches.contains(word)) {
+      *switches.at(word) = true;
+    } else if (++i == words.size()) {
+      return std::nullopt;
+    } else if (lists.contains(word)) {
+      for (const absl::string_view name : absl::StrSplit(words[i], ',')) lists.at(word)->emplace(name);
+    } else if (word != "--seeds" || !ParseSeeds(words[i], &arguments)) {
+      return std::nullopt;
+    }
+  }
+  if (arguments.seeds.empty()) return std::nullopt;
+  return arguments;
+}
+
+Verdict RunSeed(uint64_t seed, const Arguments& arguments) {
+  Plan plan = DrawPlan(seed);
+  const auto is_left_out = [&](const Event& event) {
+    return arguments.without.contains(std::string(NameOf(event.kind)));
+  };
+  std::erase_if(plan.events, is_left_out);
+  if (is_left_out(plan.lasting_fault)) plan.lasting_fault.kind = EventKind::kGracefulStop;
+  RunOptions quiet = arguments.run;
+  quiet.trace = false;
+  Verdict verdict = Simulate(plan, arguments.shrink ? quiet : arguments.run);
+  if (arguments.twice && Simulate(plan, quiet).digest != verdict.digest) {
+    verdict.property = "deterministic";
+    verdict.detail = "two runs differ";
+  } else if (arguments.shrink && !verdict.property.empty()) {
+    plan = Shrink(std::move(plan), quiet, verdict.property);
+    verdict = Simulate(plan, arguments.run);
+  }
+  if (!verdict.property.empty()) {
+    std::cout << "seed " << seed << " violates " << verdict.property << ": " << verdict.detail << "\n  "
+              << Describe(plan) << "\n"
+              << std::flush;
+  }
+  return verdict;
+}
+
+int RunSeeds(const Arguments& arguments) {
+  uint64_t total = 0;
+  uint64_t passed = 0;
+  std::map<std::string, uint64_t> counts;
+  std::map<std::string, uint64_t> violations;
+  for (const auto& [first, last] : arguments.seeds) {
+    for (uint64_t seed = first; seed <= last; ++seed, ++total) {
+      const Verdict verdict = RunSeed(seed, arguments);
+      for (const auto& [name, count] : verdict.counts) counts[name] += count;
+      ++(verdict.property.empty() ? passed : violations[verdict.property]);
+    }
+  }
+  if (arguments.counts) {
+    for (const auto& [name, count] : counts) std::cout << name << ": " << count << "\n";
+  }
+  for (const auto& [property, count] : violations) std::cout << "violations of " << property << ": " << count << "\n";
+  std::cout << passed << " of " << total << " seeds pass\n";
+  return passed == total ? 0 : 1;
+}
+
+}  // namespace
+}  // namespace quorate::cluster_simulator
+
+int main(int argc, char** argv) {
+  namespace simulator = quorate::cluster_simulator;
+  const auto arguments = simulator::ParseArguments({argv + 1, argv + argc});
+  if (arguments.has_value()) return simulator::RunSeeds(*arguments);
+  std::cerr << simulator::kUsage;
+  return 2;
+}

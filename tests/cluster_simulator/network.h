@@ -1,0 +1,81 @@
+// The network between nodes and clients, with a state for each direction of each link. The quorum's messages travel
+// over the product's in-process network. RPCs are carried here, because that network can't tell their senders apart.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_NETWORK_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_NETWORK_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "cluster_simulator/scheduler.h"
+#include "quorate/node.h"
+
+namespace quorate::cluster_simulator {
+
+inline constexpr int kClientHost = 0;  // nodes are the hosts from 1 on
+
+enum class Link : uint8_t {
+  kUp,
+  kDropping,   // packets vanish
+  kRejecting,  // a firewall refuses new calls; the other direction's calls work
+};
+
+enum class HostState : uint8_t {
+  kRunning,
+  kProcessGone,  // the machine refuses connections
+  kPoweredOff,   // the machine is silent
+};
+
+Endpoint BrokerEndpointOf(int host);
+Endpoint ControllerEndpointOf(int host);
+
+class Network {
+ public:
+  Network(Scheduler* scheduler, absl::Duration latency);
+  ~Network();
+
+  // The view of one process. Its handlers and callbacks run behind `gate`.
+  std::shared_ptr<NodeNetwork> Attach(int host, const Gate* gate);
+  void SetHostState(int host, HostState state);
+  void SetLink(int from, int to, Link link);
+  void HealLinks();
+
+  [[nodiscard]] uint64_t calls_between_nodes() const { return calls_between_nodes_; }
+
+ private:
+  class Client;
+  class Listener;
+  class PeerTransport;
+  class View;
+  struct PendingCall {
+    Client* client = nullptr;
+    int from = 0;
+    int served_by = -1;  // -1 until the request has arrived
+    Executor::TimerId timer = Executor::kNoTimer;
+    RpcReply done;
+  };
+
+  [[nodiscard]] Link LinkOf(int from, int to) const;
+  void Deliver(uint64_t call, const Endpoint& to, const std::string& method, RpcRequest request);
+  void Respond(uint64_t call, int host, absl::StatusOr<std::string> response);
+  void Complete(uint64_t call, absl::StatusOr<std::string> response);
+  void ResetCallsTo(int host);
+
+  Scheduler* const scheduler_;
+  const absl::Duration latency_;
+  const std::unique_ptr<InProcessNetwork> peers_;
+  std::map<int, HostState> hosts_;
+  std::map<std::pair<int, int>, Link> links_;
+  std::map<std::string, Listener*> listeners_;
+  // A machine without power closes no connection, so its transport stays registered until the power returns.
+  std::map<int, std::unique_ptr<PeerHandler>> silent_transports_;
+  std::map<uint64_t, PendingCall> calls_;
+  uint64_t last_call_ = 0;
+  uint64_t calls_between_nodes_ = 0;
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_NETWORK_H_

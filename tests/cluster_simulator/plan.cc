@@ -1,0 +1,123 @@
+#include "cluster_simulator/plan.h"
+
+#include <array>
+
+#include "absl/strings/str_cat.h"
+#include "base/xoshiro.h"
+
+namespace quorate::cluster_simulator {
+
+namespace {
+
+absl::Duration PickMillis(Random& random, std::initializer_list<int> values) {
+  return absl::Milliseconds(Pick(random, values));
+}
+
+NodeOptions DrawOptions(Random& random, int brokers) {
+  NodeOptions options;
+  options.snapshots.interval = PickMillis(random, {0, 3000, 3'600'000});
+  options.broker_session_timeout = PickMillis(random, {3000, 9000});
+  options.broker_heartbeat_interval = options.broker_session_timeout / Pick(random, {4, 9});
+  BrokerOptions& broker = options.broker;
+  broker.auto_create_topics = false;
+  broker.flush = random.Below(3) == 0 ? DataFlush::kNone : DataFlush::kJournal;
+  broker.journal_bytes = Pick<uint64_t>(random, {256u << 20, 1u << 30});
+  broker.tail_bytes = Pick<uint64_t>(random, {0, 4096, 64u << 20});
+  broker.reserve_bytes = Pick<uint64_t>(random, {0, 256u << 20});
+  broker.retention_check_interval = PickMillis(random, {200, 1000, 300'000});
+  broker.compaction_check_interval = PickMillis(random, {200, 1000, 15'000});
+  broker.replica_lag_time_max = PickMillis(random, {2000, 10'000, 30'000});
+  broker.replica_fetch_bytes_max = Pick(random, {1, 1000, 1 << 20});
+  broker.replica_fetch_response_bytes_max = Pick(random, {2000, 10 << 20});
+  broker.replica_fetch_wait_max = PickMillis(random, {200, 500});
+  broker.replica_fetch_backoff = PickMillis(random, {100, 1000});
+  broker.fetch_sessions_max = Pick(random, {0, 1000, 1000});
+  broker.offsets_topic_partitions = 1;
+  broker.offsets_topic_replication_factor = static_cast<int16_t>(brokers);
+  broker.group_initial_rebalance_delay = PickMillis(random, {0, 300});
+  return options;
+}
+
+}  // namespace
+
+absl::string_view NameOf(EventKind kind) {
+  static constexpr std::array<absl::string_view, kEventKinds> kNames = {"crash",
+                                                                        "power-loss",
+                                                                        "graceful-stop",
+                                                                        "start",
+                                                                        "restart-all",
+                                                                        "power-loss-all",
+                                                                        "replace-disk",
+                                                                        "reformat-disk",
+                                                                        "stop-all-replace-disk",
+                                                                        "full-disk",
+                                                                        "slow-disk",
+                                                                        "hung-disk",
+                                                                        "failing-disk",
+                                                                        "flip-bit",
+                                                                        "remove-file",
+                                                                        "remove-directory",
+                                                                        "isolate",
+                                                                        "cut-link",
+                                                                        "one-way-link",
+                                                                        "rejecting-links",
+                                                                        "pause",
+                                                                        "clock-jump",
+                                                                        "recreate-topic",
+                                                                        "delete-topic",
+                                                                        "min-isr",
+                                                                        "retention",
+                                                                        "compaction",
+                                                                        "allow-unclean",
+                                                                        "elect-unclean",
+                                                                        "elect-preferred",
+                                                                        "delete-records",
+                                                                        "snapshot",
+                                                                        "stale-policy",
+                                                                        "idle",
+                                                                        "heal"};
+  return kNames[static_cast<size_t>(kind)];
+}
+
+Plan DrawPlan(uint64_t seed) {
+  Xoshiro random(seed);
+  Plan plan;
+  plan.seed = seed;
+  plan.shape = random.Below(10) == 0 ? Shape::kSingle : Pick(random, {Shape::kCombined, Shape::kDedicated});
+  plan.options = DrawOptions(random, plan.brokers());
+  plan.latency = absl::Microseconds(Pick(random, {50, 500, 3000}));
+
+  std::vector<EventKind> kinds = {EventKind::kStart, EventKind::kHeal};
+  for (uint64_t left = 2 + random.Below(7); left > 0; --left) {
+    kinds.push_back(static_cast<EventKind>(random.Below(kEventKinds)));
+  }
+  const auto draw = [&](EventKind kind, int nodes) {
+    Event event;
+    event.kind = kind;
+    event.node = 1 + static_cast<int>(random.Below(static_cast<uint64_t>(nodes)));
+    event.choice = random.Next();
+    event.after = PickMillis(random, {0, 5, 50, 300, 300, 1000, 1000, 4000});
+    return event;
+  };
+  for (uint64_t left = 4 + random.Below(14); left > 0; --left) {
+    plan.events.push_back(draw(kinds[random.Below(kinds.size())], plan.nodes()));
+  }
+  plan.lasting_fault = draw(Pick(random, {EventKind::kCrash, EventKind::kPowerLoss, EventKind::kGracefulStop,
+                                          EventKind::kPause, EventKind::kIsolate, EventKind::kRejectingLinks,
+                                          EventKind::kFullDisk, EventKind::kHungDisk, EventKind::kFailingDisk}),
+                            plan.brokers());
+  return plan;
+}
+
+std::string Describe(const Event& event) { return absl::StrCat(NameOf(event.kind), "(", event.node, ")"); }
+
+std::string Describe(const Plan& plan) {
+  static constexpr std::array<absl::string_view, 3> kShapes = {"single", "combined", "dedicated"};
+  std::string text = absl::StrCat(kShapes[static_cast<size_t>(plan.shape)], plan.syncs() ? "" : " flush=none",
+                                  " session=", absl::FormatDuration(plan.options.broker_session_timeout),
+                                  " lag=", absl::FormatDuration(plan.options.broker.replica_lag_time_max), ":");
+  for (const Event& event : plan.events) absl::StrAppend(&text, " ", Describe(event));
+  return absl::StrCat(text, "; lasting ", Describe(plan.lasting_fault));
+}
+
+}  // namespace quorate::cluster_simulator

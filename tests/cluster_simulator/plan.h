@@ -1,0 +1,93 @@
+// Everything that a seed decides before it runs: the cluster's shape, its settings and the list of events. Each seed
+// uses a random subset of the event kinds (swarm testing). Removing an event leaves the others as they are.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_PLAN_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_PLAN_H_
+
+#include <cstdint>
+#include <initializer_list>
+#include <string>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "quorate/node_options.h"
+
+namespace quorate::cluster_simulator {
+
+enum class Shape : uint8_t {
+  kSingle,     // one node with both roles
+  kCombined,   // three nodes with both roles, and the metadata log on a disk of its own
+  kDedicated,  // nodes 1 to 3 are brokers with one disk each, and node 4 is the controller
+};
+
+enum class EventKind : uint8_t {
+  kCrash,
+  kPowerLoss,
+  kGracefulStop,
+  kStart,
+  kRestartAll,
+  kPowerLossAll,
+  kReplaceDisk,
+  kReformatDisk,
+  kStopAllReplaceDisk,
+  kFullDisk,
+  kSlowDisk,
+  kHungDisk,
+  kFailingDisk,
+  kFlipBit,
+  kRemoveFile,
+  kRemoveDirectory,
+  kIsolate,
+  kCutLink,
+  kOneWayLink,
+  kRejectingLinks,
+  kPause,
+  kClockJump,
+  kRecreateTopic,
+  kDeleteTopic,
+  kMinIsr,
+  kRetention,
+  kCompaction,
+  kAllowUnclean,
+  kElectUnclean,
+  kElectPreferred,
+  kDeleteRecords,
+  kSnapshot,
+  kStalePolicy,
+  kIdle,
+  kHeal,
+};
+inline constexpr size_t kEventKinds = static_cast<size_t>(EventKind::kHeal) + 1;
+absl::string_view NameOf(EventKind kind);
+
+struct Event {
+  EventKind kind = EventKind::kIdle;
+  int node = 1;
+  uint64_t choice = 0;        // seeds the event's own decisions
+  absl::Duration after = {};  // the time until the next event
+};
+
+struct Plan {
+  uint64_t seed = 0;
+  Shape shape = Shape::kCombined;
+  NodeOptions options;  // the part that all nodes share
+  absl::Duration latency;
+  std::vector<Event> events;
+  Event lasting_fault;  // of one broker, for the liveness check
+
+  [[nodiscard]] int brokers() const { return shape == Shape::kSingle ? 1 : 3; }
+  [[nodiscard]] int nodes() const { return shape == Shape::kDedicated ? 4 : brokers(); }
+  [[nodiscard]] bool syncs() const { return options.broker.flush == DataFlush::kJournal; }
+};
+
+Plan DrawPlan(uint64_t seed);
+std::string Describe(const Event& event);
+std::string Describe(const Plan& plan);
+
+template <typename T>
+T Pick(Random& random, std::initializer_list<T> values) {
+  return values.begin()[random.Below(values.size())];
+}
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_PLAN_H_

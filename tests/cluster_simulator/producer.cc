@@ -1,0 +1,93 @@
+#include "cluster_simulator/producer.h"
+
+#include "absl/strings/str_cat.h"
+#include "wire/batch_builder.h"
+#include "wire/errors.h"
+#include "wire/messages/init_producer_id.h"
+
+namespace quorate::cluster_simulator {
+
+namespace {
+constexpr absl::Duration kProduceTimeout = absl::Milliseconds(500);
+}  // namespace
+
+void ProducerClient::Produce() {
+  if (busy() || partition_->deleted) return;
+  for (uint64_t left = 1 + cluster_->scheduler().random().Below(3); left > 0; --left) {
+    records_.push_back(ledger_->NewRecord(partition_));
+  }
+  timestamp_ = absl::ToUnixMillis(cluster_->scheduler().WallNow());
+  Send();
+}
+
+void ProducerClient::Abandon() {
+  if (!busy()) return;
+  ++generation_;
+  records_.clear();
+  producer_id_ = -1;
+}
+
+void ProducerClient::SendLater() {
+  cluster_->scheduler().After(absl::Milliseconds(100), [this, generation = generation_] {
+    if (generation == generation_) Send();
+  });
+}
+
+void ProducerClient::InitProducerId() {
+  cluster_->Send<wire::InitProducerIdResponse>(
+      cluster_->AnyBroker(), wire::InitProducerIdRequest(), 4, kProduceTimeout,
+      [this, generation = generation_](const wire::InitProducerIdResponse* response) {
+        if (generation != generation_) return;
+        if (response == nullptr || response->error_code != wire::kNone) return SendLater();
+        producer_id_ = response->producer_id;
+        sequence_ = 0;
+        Send();
+      });
+}
+
+void ProducerClient::Send() {
+  const std::optional<PartitionInfo> info = cluster_->Find(partition_->id);
+  if (!info.has_value()) return Abandon();
+  if (producer_id_ < 0) return InitProducerId();
+  last_error_ = wire::kLeaderNotAvailable;
+  if (info->leader == kNoNode) return SendLater();
+
+  wire::BatchBuilder builder({.producer_id = producer_id_, .producer_epoch = 0, .base_sequence = sequence_});
+  for (const RecordId id : records_) {
+    builder.Add({.timestamp = timestamp_, .key = Ledger::KeyOf(id), .value = Ledger::ValueOf(id)});
+  }
+  const std::string batch = builder.Build();
+  wire::ProduceRequest request;
+  request.acks = -1;
+  request.timeout_ms = static_cast<int32_t>(absl::ToInt64Milliseconds(kProduceTimeout));
+  request.topic_data = {{"", partition_->id.topic.value(), {{partition_->id.partition, batch}}}};
+  cluster_->Send<wire::ProduceResponse>(info->leader.value(), request, 13, kProduceTimeout * 1.2,
+                                        [this, generation = generation_](const wire::ProduceResponse* response) {
+                                          if (generation != generation_) return;
+                                          last_error_ = wire::kNetworkException;
+                                          if (response == nullptr) return SendLater();
+                                          OnResponse(response->responses.at(0).partition_responses.at(0));
+                                        });
+}
+
+void ProducerClient::OnResponse(const wire::ProduceResponse::PartitionProduceResponse& response) {
+  Report& report = cluster_->report();
+  last_error_ = response.error_code;
+  report.Trace(absl::StrCat("produce ", partition_->name, " record=", records_.front(), " count=", records_.size(),
+                            " error=", response.error_code, " offset=", response.base_offset));
+  if (last_error_ == wire::kOutOfOrderSequenceNumber || last_error_ == wire::kUnknownProducerId) {
+    // The broker lacks the previous batch. The consumer finds out whether that has an excuse.
+    report.Count("producer ids given up");
+    producer_id_ = -1;
+    records_.clear();
+    return Produce();
+  }
+  if (last_error_ != wire::kNone) return SendLater();
+  int64_t offset = response.base_offset;
+  for (const RecordId id : records_) ledger_->OnCommitted(partition_, id, offset++);
+  report.Count("records acknowledged", records_.size());
+  sequence_ += static_cast<int32_t>(records_.size());
+  records_.clear();
+}
+
+}  // namespace quorate::cluster_simulator

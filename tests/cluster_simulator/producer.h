@@ -1,0 +1,46 @@
+// An idempotent producer for one partition. It sends with acks=all and repeats a batch until it is acknowledged.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_PRODUCER_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_PRODUCER_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cluster_simulator/ledger.h"
+#include "wire/messages/produce.h"
+
+namespace quorate::cluster_simulator {
+
+class ProducerClient {
+ public:
+  ProducerClient(Cluster* cluster, Ledger* ledger, PartitionHistory* partition)
+      : cluster_(cluster), ledger_(ledger), partition_(partition) {}
+
+  // Begins a new batch unless one is in flight.
+  void Produce();
+  // Gives up the batch in flight, and with it the producer id.
+  void Abandon();
+
+  [[nodiscard]] bool busy() const { return !records_.empty(); }
+  [[nodiscard]] int16_t last_error() const { return last_error_; }
+
+ private:
+  void Send();
+  void SendLater();
+  void InitProducerId();
+  void OnResponse(const wire::ProduceResponse::PartitionProduceResponse& response);
+
+  Cluster* const cluster_;
+  Ledger* const ledger_;
+  PartitionHistory* const partition_;
+  std::vector<RecordId> records_;  // the batch in flight
+  int64_t timestamp_ = 0;
+  int64_t producer_id_ = -1;
+  int32_t sequence_ = 0;
+  int16_t last_error_ = 0;
+  uint64_t generation_ = 0;  // cancels the callbacks of an abandoned batch
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_PRODUCER_H_

@@ -1,0 +1,83 @@
+// Runs a whole simulation on one thread under virtual time. Each thread of a node is a Lane. A lane's tasks start after
+// a seeded delay, which varies the interleaving, and a Gate holds them back to model a pause or a slow or hung disk.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_SCHEDULER_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_SCHEDULER_H_
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "base/xoshiro.h"
+#include "quorate/environment.h"
+
+namespace quorate::cluster_simulator {
+
+class Scheduler final : public Executor, public Clock {
+ public:
+  explicit Scheduler(uint64_t seed) : random_(seed) {}
+  ~Scheduler() override { Clear(); }
+
+  Instant Now() override { return Instant::FromNanos(now_); }
+  absl::Time WallNow() override;
+  void Post(Task task) override { PostAt(Now(), std::move(task)); }
+  TimerId PostAt(Instant when, Task task) override;
+  bool Cancel(TimerId id) override;
+  void After(absl::Duration delay, Task task) { PostAt(Now() + delay, std::move(task)); }
+
+  // Runs the tasks that are due within `span`. False if they are too many for anything but a busy loop.
+  bool RunFor(absl::Duration span);
+  // Drops all tasks.
+  void Clear();
+
+  Random& random() { return random_; }
+  [[nodiscard]] uint64_t tasks_run() const { return tasks_run_; }
+
+ private:
+  Xoshiro random_;
+  int64_t now_ = 1'000'000'000;
+  TimerId last_id_ = kNoTimer;
+  uint64_t tasks_run_ = 0;
+  int64_t second_ = 0;
+  uint64_t tasks_in_second_ = 0;
+  std::map<std::pair<int64_t, TimerId>, Task> tasks_;
+  std::map<TimerId, int64_t> due_times_;
+};
+
+// The speed of a group of lanes.
+struct Gate {
+  bool closed = false;
+  int64_t delay_nanos_max = 20'000;  // before each task
+  const Gate* outer = nullptr;       // a closed outer gate closes this one, too
+
+  [[nodiscard]] bool IsClosed() const { return closed || (outer != nullptr && outer->closed); }
+};
+
+// A serial executor. The scheduler and the gate outlive it.
+class Lane final : public Executor {
+ public:
+  Lane(Scheduler* scheduler, const Gate* gate) : scheduler_(scheduler), gate_(gate) {}
+  ~Lane() override;
+
+  void Post(Task task) override { Enqueue(kNoTimer, std::move(task)); }
+  TimerId PostAt(Instant when, Task task) override;
+  bool Cancel(TimerId id) override;
+
+ private:
+  void Enqueue(TimerId timer, Task task);
+  void ScheduleTurn();
+  void RunTurn();
+
+  Scheduler* const scheduler_;
+  const Gate* const gate_;
+  std::deque<std::pair<TimerId, Task>> ready_;
+  std::map<TimerId, TimerId> timers_;  // this lane's id to the scheduler's
+  TimerId last_timer_ = kNoTimer;
+  TimerId turn_ = kNoTimer;
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_SCHEDULER_H_

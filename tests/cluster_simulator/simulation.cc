@@ -1,0 +1,308 @@
+#include "cluster_simulator/simulation.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/invariant.h"
+#include "cluster_simulator/events.h"
+#include "wire/errors.h"
+
+namespace quorate::cluster_simulator {
+
+namespace {
+
+// Longer than every timeout that a plan draws.
+constexpr absl::Duration kRecoveryLimit = absl::Seconds(75);
+constexpr absl::Duration kFailoverLimit = absl::Seconds(5);
+
+Report* current_report = nullptr;  // for the invariant hook, which has no context
+
+class Simulation {
+ public:
+  Simulation(const Plan& plan, const RunOptions& options)
+      : cluster_(plan, options),
+        ledger_(&cluster_),
+        workload_(&cluster_, &ledger_),
+        events_(&cluster_, &ledger_, &workload_),
+        report_(cluster_.report()) {}
+  ~Simulation() { cluster_.Stop(); }
+
+  Verdict Run() {
+    current_report = &report_;
+    for (const auto phase :
+         {&Simulation::Begin, &Simulation::RunEvents, &Simulation::Recover, &Simulation::CheckProgress,
+          &Simulation::CheckLastingFault, &Simulation::CheckDeleteRecords, &Simulation::ReadEveryReplica}) {
+      if (!report_.failed()) (this->*phase)();
+    }
+    current_report = nullptr;
+    report_.Count("tasks", cluster_.scheduler().tasks_run());
+    report_.Count("virtual seconds", static_cast<uint64_t>(cluster_.scheduler().Now().nanos() / 1'000'000'000));
+    return report_.verdict();
+  }
+
+ private:
+  // `problem` returns an empty text once the property holds.
+  bool Require(const std::string& property, absl::Duration limit, absl::FunctionRef<std::string()> problem) {
+    std::string last;
+    const bool holds = cluster_.Await(
+        [&] {
+          if (faulty_node_ == 0) events_.Supervise();
+          last = problem();
+          return last.empty();
+        },
+        limit);
+    if (!holds) report_.Violate(property, absl::StrCat(last, " after ", absl::FormatDuration(limit)));
+    return holds;
+  }
+
+  void Begin() {
+    Require("rejoins", kRecoveryLimit, [this] { return MissingReplica(); });
+    events_.CreateTopics();
+    workload_.set_traffic(true);
+    cluster_.RunFor(absl::Seconds(1.5));
+    if (cluster_.plan().seed % 2 == 1) return;
+    // Records reach their segments ten seconds after the journal, and most disk faults need segments.
+    workload_.set_traffic(false);
+    cluster_.RunFor(absl::Seconds(12));
+    workload_.set_traffic(true);
+  }
+
+  void RunEvents() {
+    for (const Event& event : cluster_.plan().events) {
+      if (report_.failed()) return;
+      report_.Count(absl::StrCat("event ", NameOf(event.kind)));
+      events_.Apply(event);
+      cluster_.RunFor(event.after);
+    }
+  }
+
+  // Every replica returns to its ISR without the help of traffic.
+  void Recover() {
+    report_.Trace("PHASE recover");
+    workload_.set_traffic(false);
+    for (Workload::Clients& clients : workload_.clients()) clients.producer.Abandon();
+    faulty_node_ = 0;
+    events_.Heal();
+    // The metadata may still show the state from before the last fault.
+    cluster_.RunFor(absl::Seconds(1));
+    Require("rejoins", kRecoveryLimit, [this] { return MissingReplica(); });
+  }
+
+  std::string MissingReplica() {
+    for (const auto& machine : cluster_.machines()) {
+      if (!machine->is_broker()) continue;
+      const BrokerInfo* broker = cluster_.image().FindBroker(NodeId(machine->id()));
+      if (machine->node() == nullptr || broker == nullptr || !broker->active() ||
+          broker->epoch != machine->node()->status().broker_epoch) {
+        return absl::StrCat("broker ", machine->id(), " is fenced");
+      }
+    }
+    for (const PartitionHistory* partition : ledger_.LivePartitions()) {
+      const std::optional<PartitionInfo> info = cluster_.Find(partition->id);
+      if (!info.has_value() || MayBeStuck(*partition)) continue;
+      if (info->leader == kNoNode) return partition->name + " has no leader";
+      for (const NodeId replica : info->replicas) {
+        if (!info->InIsr(replica)) return absl::StrCat(partition->name, " lacks node ", replica.value(), " in its ISR");
+      }
+    }
+    return "";
+  }
+
+  // Damage to the only copy of a record needs an operator's decision.
+  bool MayBeStuck(const PartitionHistory& partition) {
+    const auto& machines = cluster_.machines();
+    const bool damaged = std::any_of(machines.begin(), machines.end(),
+                                     [&](const auto& machine) { return machine->IsDamaged(partition.name); });
+    return !ledger_.HasIntactReplica(partition) || (damaged && partition.lossy);
+  }
+
+  bool MustBeWritable(const PartitionHistory& partition) {
+    const std::optional<PartitionInfo> info = cluster_.Find(partition.id);
+    if (!info.has_value() || MayBeStuck(partition)) return false;
+    const auto healthy = std::count_if(info->replicas.begin(), info->replicas.end(), [&](NodeId replica) {
+      return replica.value() != faulty_node_ &&
+             (faulty_node_ == 0 || !cluster_.At(replica.value()).IsDamaged(partition.name));
+    });
+    return healthy >= partition.min_isr;
+  }
+
+  // Early failover needs two members to remain in the ISR.
+  std::string PendingWrite(bool early_failover_only) {
+    for (Workload::Clients& clients : workload_.clients()) {
+      const PartitionHistory& partition = *clients.partition;
+      if (!clients.producer.busy() || !MustBeWritable(partition)) continue;
+      if (early_failover_only && partition.replicas < 3) continue;
+      return absl::StrCat(partition.name, " refuses a write with error ", clients.producer.last_error());
+    }
+    return "";
+  }
+
+  void WriteEverywhere() {
+    for (Workload::Clients& clients : workload_.clients()) {
+      if (MustBeWritable(*clients.partition)) clients.producer.Produce();
+    }
+  }
+
+  void CheckProgress() {
+    report_.Trace("PHASE progress");
+    ReadEverything();
+    WriteEverywhere();
+    Require("writable", kRecoveryLimit, [this] { return PendingWrite(false); });
+    for (const PartitionHistory* partition : ledger_.LivePartitions()) {
+      if (partition->topic == kOffsetsTopic && MayBeStuck(*partition)) return;
+    }
+    GroupMember& member = workload_.members().front();
+    Require("group-commits", kRecoveryLimit, [&, before = member.commits()] {
+      if (member.commits() > before) return std::string();
+      member.Poll();
+      return absl::StrCat("the group can't commit, with error ", member.last_error());
+    });
+  }
+
+  void CheckLastingFault() {
+    const auto& machines = cluster_.machines();
+    // Undetected damage on another node would be a second fault.
+    const bool damaged = std::any_of(machines.begin(), machines.end(), [](const auto& m) { return m->has_damage(); });
+    if (cluster_.plan().brokers() == 1 || damaged) return CheckIdleWork();
+    report_.Trace("PHASE lasting fault");
+    Require("rejoins", kRecoveryLimit, [this] { return MissingReplica(); });
+    const Event& fault = cluster_.plan().lasting_fault;
+    report_.Count(absl::StrCat("lasting ", NameOf(fault.kind)));
+    faulty_node_ = fault.node;
+    events_.Apply(fault);
+    WriteEverywhere();
+    // A short replica.lag.time.max.ms switches the probes off (docs/failure-detection.md).
+    if (cluster_.plan().options.broker.replica_lag_time_max > kFailoverLimit) {
+      Require("fails-over", kFailoverLimit, [this] { return PendingWrite(true); });
+    }
+    Require("writable", kRecoveryLimit, [this] { return PendingWrite(false); });
+    CheckIdleWork();
+    Recover();
+  }
+
+  void CheckIdleWork() {
+    struct Meter {
+      const char* name;
+      uint64_t per_second_max;
+      uint64_t value;
+    };
+    const auto read = [this] {
+      uint64_t lines = 0;
+      uint64_t writes = 0;
+      for (const auto& machine : cluster_.machines()) {
+        lines += machine->log_lines();
+        writes += machine->disk().writes();
+      }
+      return std::vector<Meter>{
+          {"requests", 300, cluster_.network().calls_between_nodes()},
+          {"metadata records", 20, static_cast<uint64_t>(cluster_.image().provenance().end.value())},
+          {"log lines", 40, lines},
+          {"disk writes", 150, writes}};
+    };
+    constexpr uint64_t kSeconds = 3;
+    for (Workload::Clients& clients : workload_.clients()) clients.producer.Abandon();
+    cluster_.RunFor(absl::Seconds(1));
+    const std::vector<Meter> before = read();
+    cluster_.RunFor(absl::Seconds(kSeconds));
+    const std::vector<Meter> after = read();
+    for (size_t i = 0; i < after.size(); ++i) {
+      const uint64_t rate = (after[i].value - before[i].value) / kSeconds;
+      if (rate <= after[i].per_second_max) continue;
+      report_.Violate("bounded-work", absl::StrCat(rate, " ", after[i].name, " per idle second"));
+    }
+  }
+
+  void CheckDeleteRecords() {
+    report_.Trace("PHASE delete records");
+    Admin admin(&cluster_, &ledger_);
+    for (PartitionHistory* partition : ledger_.LivePartitions()) {
+      if (partition->topic != kPermanentTopic || partition->compaction || MayBeStuck(*partition)) continue;
+      const int64_t below = partition->log_start + 1;
+      if (below >= ledger_.RequiredEnd(*partition)) continue;
+      // A leader may change during one attempt.
+      for (int attempt = 0; attempt < 3; ++attempt) {
+        if (admin.DeleteRecords(partition, below) != wire::kRequestTimedOut) return;
+      }
+      return report_.Violate("requests-end", "DeleteRecords times out on the healthy partition " + partition->name);
+    }
+  }
+
+  void ReadEverything() {
+    // The vector stays valid while new partitions appear.
+    std::vector<Workload::Clients*> readers;
+    for (Workload::Clients& clients : workload_.clients()) readers.push_back(&clients);
+    for (Workload::Clients* clients : readers) clients->consumer.Rewind();
+    const auto unread = [&](bool need_records) {
+      std::string problem;
+      for (Workload::Clients* clients : readers) {
+        const PartitionHistory& partition = *clients->partition;
+        ConsumerClient& consumer = clients->consumer;
+        if (!MustBeReadable(partition)) continue;
+        const int64_t end = need_records ? ledger_.RequiredEnd(partition) : 0;
+        if (consumer.at_end() && consumer.position() >= end) continue;
+        consumer.Poll();
+        problem = absl::StrCat(partition.name, " is readable up to offset ", consumer.position(), " of ",
+                               ledger_.RequiredEnd(partition), ", with error ", consumer.last_error());
+      }
+      return problem;
+    };
+    // A new leader's high watermark may lag for a while.
+    if (Require("readable", kRecoveryLimit, [&] { return unread(false); })) {
+      Require("durable", kRecoveryLimit, [&] { return unread(true); });
+    }
+  }
+
+  bool MustBeReadable(const PartitionHistory& partition) {
+    const std::optional<PartitionInfo> info = cluster_.Find(partition.id);
+    if (!info.has_value() || MayBeStuck(partition)) return false;
+    return std::any_of(info->replicas.begin(), info->replicas.end(), [&](NodeId replica) {
+      const Machine& machine = cluster_.At(replica.value());
+      return !machine.drained() && !machine.IsDamaged(partition.name) && (faulty_node_ == 0 || info->InIsr(replica));
+    });
+  }
+
+  // Drains one broker after the other, so that the followers come to lead and must serve the same records.
+  void ReadEveryReplica() {
+    report_.Trace("PHASE read every replica");
+    ReadEverything();
+    const int brokers = cluster_.plan().brokers();
+    cluster_.RunFor(absl::Seconds(1));  // followers learn the high watermark
+    for (int step = 1; step < brokers && !report_.failed(); ++step) {
+      Machine& machine = cluster_.At((cluster_.plan().lasting_fault.node + step) % brokers + 1);
+      faulty_node_ = machine.id();
+      report_.Trace(absl::StrCat("node ", machine.id(), " is drained"));
+      machine.Drain();
+      Require("requests-end", kRecoveryLimit, [&] { return machine.drained() ? "" : "a controlled shutdown lasts"; });
+      ReadEverything();
+    }
+  }
+
+  Cluster cluster_;
+  Ledger ledger_;
+  Workload workload_;
+  Events events_;
+  Report& report_;
+  int faulty_node_ = 0;  // 0: none, and the operator restarts halted nodes
+};
+
+}  // namespace
+
+Verdict Simulate(const Plan& plan, const RunOptions& options) {
+  SetInvariantHook([](const char* text) {
+    if (current_report != nullptr) current_report->Violate("invariant", text);
+  });
+  return Simulation(plan, options).Run();
+}
+
+Plan Shrink(Plan plan, const RunOptions& options, const std::string& property) {
+  for (size_t i = plan.events.size(); i-- > 0;) {
+    Plan smaller = plan;
+    smaller.events.erase(smaller.events.begin() + static_cast<ptrdiff_t>(i));
+    if (Simulate(smaller, options).property == property) plan = std::move(smaller);
+  }
+  return plan;
+}
+
+}  // namespace quorate::cluster_simulator

@@ -1,0 +1,35 @@
+#include "cluster_simulator/workload.h"
+
+#include "absl/time/time.h"
+
+namespace quorate::cluster_simulator {
+
+Workload::Workload(Cluster* cluster, Ledger* ledger) : cluster_(cluster) {
+  cluster->OnImage([this, ledger] {
+    for (PartitionHistory* partition : ledger->Refresh()) {
+      if (partition->topic == kOffsetsTopic) continue;
+      clients_.push_back({partition, {cluster_, ledger, partition}, {cluster_, ledger, partition}});
+    }
+  });
+  for (int32_t partition = 0; partition < 2; ++partition) members_.emplace_back(cluster, ledger, partition);
+  Tick();
+}
+
+void Workload::Tick() {
+  cluster_->scheduler().After(absl::Milliseconds(50), [this] { Tick(); });
+  if (!traffic_) return;
+  Random& random = cluster_->scheduler().random();
+  // A client's call may add clients, so no iterator is kept.
+  for (size_t i = 0; i < clients_.size(); ++i) {  // NOLINT(modernize-loop-convert)
+    Clients& clients = clients_[i];
+    if (clients.partition->deleted) continue;
+    if (random.Below(5) == 0) clients.producer.Produce();
+    if (random.Below(100) == 0) clients.consumer.Rewind();
+    if (random.Below(8) == 0) clients.consumer.Poll();
+  }
+  for (GroupMember& member : members_) {
+    if (random.Below(6) == 0) member.Poll();
+  }
+}
+
+}  // namespace quorate::cluster_simulator

@@ -1,0 +1,39 @@
+// The clients: a producer and a consumer for each partition, and a group with two members.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_WORKLOAD_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_WORKLOAD_H_
+
+#include <deque>
+
+#include "cluster_simulator/consumer.h"
+#include "cluster_simulator/group_member.h"
+#include "cluster_simulator/producer.h"
+
+namespace quorate::cluster_simulator {
+
+class Workload {
+ public:
+  struct Clients {
+    PartitionHistory* partition;
+    ProducerClient producer;
+    ConsumerClient consumer;
+  };
+
+  Workload(Cluster* cluster, Ledger* ledger);
+
+  // Without traffic, batches in flight are still repeated.
+  void set_traffic(bool on) { traffic_ = on; }
+  std::deque<Clients>& clients() { return clients_; }
+  std::deque<GroupMember>& members() { return members_; }
+
+ private:
+  void Tick();
+
+  Cluster* const cluster_;
+  std::deque<Clients> clients_;
+  std::deque<GroupMember> members_;
+  bool traffic_ = false;
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_WORKLOAD_H_
