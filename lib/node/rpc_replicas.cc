@@ -20,7 +20,7 @@ namespace {
 constexpr char kFetch[] = "/quorate.v1.Replicas/Fetch";
 constexpr char kListOffsets[] = "/quorate.v1.Replicas/ListOffsets";
 constexpr char kProduce[] = "/quorate.v1.Replicas/Produce";
-constexpr int16_t kFetchVersion = 17;
+constexpr int16_t kFetchVersion = 18;  // adds only a tagged field, which nodes that expect 17 skip
 constexpr int16_t kListOffsetsVersion = 9;
 constexpr int16_t kProduceVersion = 12;
 constexpr int16_t kOffsetsVersion = 10;

@@ -128,8 +128,6 @@ TEST_CASE("a cluster works at both bounds of every effective key", "[settings]")
       // These two would take minutes: thousands of heartbeats in each virtual second, and 100,000 group logs.
       if (setting == "controller.quorum.fetch.timeout.ms=1" || setting == "offsets.topic.num.partitions=100000")
         continue;
-      // A follower without a session polls without a pause, so virtual time would stand still.
-      if (setting == "max.incremental.fetch.session.cache.slots=0") continue;
       DYNAMIC_SECTION(setting) {
         RecordsCluster cluster(3);
         const absl::Status configured =
