@@ -49,6 +49,7 @@ class Disk final : public FileSystem {
   void RemoveTree(const std::string& path);
 
   [[nodiscard]] bool Holds(RecordId id) const { return records_.contains(id); }
+  void Forget(RecordId id) { records_.erase(id); }
   void ForgetRecords() { records_.clear(); }
   [[nodiscard]] uint64_t writes() const { return writes_; }
 

@@ -1,5 +1,7 @@
 #include "cluster_simulator/producer.h"
 
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "wire/batch_builder.h"
 #include "wire/errors.h"
@@ -51,6 +53,13 @@ void ProducerClient::Send() {
   if (producer_id_ < 0) return InitProducerId();
   last_error_ = wire::kLeaderNotAvailable;
   if (info->leader == kNoNode) return SendLater();
+
+  if (std::exchange(leader_epoch_, info->leader_epoch) != info->leader_epoch) {
+    // A new leader may make followers truncate the copies of earlier attempts, which the disks can't see.
+    for (const auto& machine : cluster_->machines()) {
+      for (const RecordId id : records_) machine->disk().Forget(id);
+    }
+  }
 
   wire::BatchBuilder builder({.producer_id = producer_id_, .producer_epoch = 0, .base_sequence = sequence_});
   for (const RecordId id : records_) {

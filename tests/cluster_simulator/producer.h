@@ -37,6 +37,7 @@ class ProducerClient {
   int64_t timestamp_ = 0;
   int64_t producer_id_ = -1;
   int32_t sequence_ = 0;
+  int32_t leader_epoch_ = -1;  // of the last attempt
   int16_t last_error_ = 0;
   uint64_t generation_ = 0;  // cancels the callbacks of an abandoned batch
 };
