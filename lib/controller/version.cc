@@ -15,6 +15,18 @@ int16_t KnownTo(const BrokerInfo& broker) {
   return 0;  // release 0.1
 }
 
+// Lossy elections aren't recorded below level 3. A replica that missed one must truncate its log before that level
+// makes it refuse to, and it has done so once it is back in the ISR.
+bool MayHaveMissedElection(const MetadataImage& image, NodeId broker) {
+  if (image.IsrCount(broker) == image.ReplicaCount(broker)) return false;
+  bool missed = false;
+  image.ForEachReplicaOf(broker, [&](const PartitionId&, const PartitionInfo& partition) {
+    missed = partition.leader != kNoNode && partition.leader_epoch > 0 && !partition.InIsr(broker);
+    return !missed;
+  });
+  return missed;
+}
+
 }  // namespace
 
 bool MayRiseFurther(const ControllerConfig& config, const MetadataImage& image) {
@@ -34,7 +46,11 @@ RaiseVersionResponse RaiseVersion(const RaiseVersionRequest& request, const Cont
     return response;
   }
   image.ForEachBroker([&](const BrokerInfo& broker) {
-    if (KnownTo(broker) < next) wait_for("the registered broker", broker.id, KnownTo(broker));
+    if (KnownTo(broker) < next) {
+      wait_for("the registered broker", broker.id, KnownTo(broker));
+    } else if (next == kQuorateVersionElr && MayHaveMissedElection(image, broker.id)) {
+      response.waits_for = absl::StrCat("broker ", broker.id.value(), " has replicas that aren't in sync");
+    }
     return response.waits_for.empty();
   });
   if (!response.waits_for.empty()) return response;

@@ -47,6 +47,25 @@ TEST_CASE("quorate.version rises when all brokers and the whole quorum know the 
   CHECK(answer.waits_for.empty());
 }
 
+TEST_CASE("Level 3 waits for a replica that may have missed an unclean election") {
+  ControllerConfig config = TestConfig();
+  config.quorate_version_max = kQuorateVersionElr - 1;
+  Cluster cluster(config);
+  cluster.Start({1, 2});
+  cluster.CreateOn("orders", {1, 2});
+  Xoshiro random(1);
+  Controller updated(TestConfig(), random);
+  SECTION("all replicas are in sync") {
+    CHECK(Raise(updated, cluster, {NodeId(1), kQuorateVersionMax}).level == kQuorateVersionElr);
+  }
+  SECTION("the former leader isn't") {
+    cluster.Fence(1);
+    const RaiseVersionResponse response = Raise(updated, cluster, {NodeId(1), kQuorateVersionMax});
+    CHECK(response.level == kQuorateVersionElr - 1);
+    CHECK(response.waits_for == "broker 1 has replicas that aren't in sync");
+  }
+}
+
 TEST_CASE("quorate.version is held back by the configuration of the active controller") {
   Cluster cluster = OldCluster();
   cluster.Start({1});
