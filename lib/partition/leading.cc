@@ -272,6 +272,10 @@ std::vector<IsrMember> Leading::Successors(Instant now, bool resigns) const {
 }
 
 std::vector<IsrMember> Leading::WantedIsr(Instant now) const {
+  // The controller refuses a whole list for one ineligible newcomer, so a lagging member is removed by itself first.
+  const bool shrinks = std::any_of(followers_.all().begin(), followers_.all().end(), [&](const Follower& follower) {
+    return Contains(assignment_.isr, follower.id) && !follower.IsCaughtUp(log_.end(), now, options_.lag_time_max);
+  });
   std::vector<IsrMember> wanted;
   for (const NodeId id : assignment_.replicas) {
     const Follower* follower = followers_.Find(id);
@@ -280,7 +284,7 @@ std::vector<IsrMember> Leading::WantedIsr(Instant now) const {
     } else if (Contains(assignment_.isr, id)) {
       if (follower->IsCaughtUp(log_.end(), now, options_.lag_time_max)) wanted.push_back({id, follower->epoch});
     } else if (IsJoining(*follower, now) && follower->end >= log_.high_watermark()) {
-      wanted.push_back({id, follower->epoch});
+      if (!shrinks) wanted.push_back({id, follower->epoch});
     }
   }
   for (const Follower& follower : followers_.all()) {

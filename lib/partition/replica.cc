@@ -227,7 +227,9 @@ void Replica::OnIsrAnswer(Instant now, const IsrProposal& proposal, int16_t erro
   if (leading() != nullptr) leading()->OnIsrAnswer(now, proposal, error, out);
   // A closed replica gets no metadata, so only the response ends its resignation.
   const bool is_over = error == wire::kFencedLeaderEpoch || error == wire::kUnknownTopicId;
-  if (is_over && resigns_from_ == proposal.leader_epoch) resigns_from_.reset();
+  // A controller of release 0.2 takes no resignation. Repeating it would keep the leader from changing its ISR.
+  const bool is_refused = error == wire::kInvalidRequest && leading() != nullptr;
+  if ((is_over || is_refused) && resigns_from_ == proposal.leader_epoch) resigns_from_.reset();
 }
 
 ReplicaList Replica::FollowersToWake() const {

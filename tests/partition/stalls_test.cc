@@ -160,6 +160,29 @@ TEST_CASE("a member that fetches below the high watermark leaves the ISR at once
   CHECK(leader.Pass(absl::ZeroDuration()) == Ids{1, 2});
 }
 
+TEST_CASE("a leader whose resignation a controller of release 0.2 refuses goes on changing its ISR", "[stalls]") {
+  LeaderOfThree leader;
+  leader.replica.Resign(leader.now, &leader.effects);
+  const IsrProposal resignation = leader.replica.ProposeIsr(leader.now, &leader.effects).value();
+  leader.replica.OnIsrAnswer(leader.now, resignation, wire::kInvalidRequest, &leader.effects);
+  leader.Append();
+  leader.Catch({1, 2});
+  CHECK(leader.Pass(absl::Seconds(1)) == Ids{1, 2});
+}
+
+TEST_CASE("a lagging member is removed although the controller refuses another replica's return", "[stalls]") {
+  LeaderOfThree leader;
+  leader.info.isr = {NodeId(1), NodeId(2)};
+  ++leader.info.partition_epoch;
+  leader.Assign();
+  leader.Append();
+  leader.now = leader.now + absl::Seconds(31);
+  leader.Catch({1, 3, 3});
+  const IsrProposal proposal = leader.replica.ProposeIsr(leader.now, &leader.effects).value();
+  REQUIRE(proposal.isr.size() == 1);
+  CHECK(proposal.isr.front().id == NodeId(1));
+}
+
 TEST_CASE("a leader resigns with or without a log, once another member can take over", "[stalls]") {
   LeaderOfThree leader;
   SECTION("its log is closed") {
