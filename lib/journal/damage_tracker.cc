@@ -29,7 +29,9 @@ void DamageTracker::Mark(const PartitionKey& key, uint64_t generation, OffsetRan
 void DamageTracker::Clear(const PartitionKey& key, uint64_t generation, OffsetRange range) {
   const std::optional<std::string> name = catalog_->With([&](Catalog& catalog) -> std::optional<std::string> {
     PartitionLog* log = catalog.Find(key);
-    if (log == nullptr || log->generation != generation || !log->ClearDamage(range)) return std::nullopt;
+    if (log == nullptr || log->generation != generation) return std::nullopt;
+    // Ending a compaction from here would expose its new segments to the sweep. The next scrub clears the range.
+    if (log->pass != 0 || !log->ClearDamage(range)) return std::nullopt;
     return PartitionDirectoryName(log->topic, key.partition);
   });
   if (!name.has_value()) return;
