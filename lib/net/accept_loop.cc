@@ -204,7 +204,8 @@ bool AcceptLoop::TakeSlot(Pending* pending) {
     if (!Register(*pending)) return false;
   } else if (const std::optional<absl::Duration> idle_max = options_.kafka->AdmitSilent(pending->host)) {
     pending->slot = Slot::kClient;
-    timeout = *idle_max;
+    // The caller may be a quorum member whose first bytes are on their way, also with connections.max.idle.ms=0.
+    timeout = std::max(*idle_max, absl::Milliseconds(100));
   } else {
     pending->slot = Slot::kOverflow;
     ++overflow_;
