@@ -12,12 +12,17 @@ namespace quorate::node {
 namespace {
 
 constexpr absl::Duration kBusyAfterSlice = absl::Seconds(1);
+constexpr size_t kLeadershipsOfSlice = 100;
 
-// Whether a broker that is out of service still leads: the controller is handing its partitions over, slice by slice.
-bool IsFailingOver(const MetadataImage& image) {
+// Whether the controller is handing a broker's partitions over, slice by slice. That broker still leads, and is either
+// out of service or has just lost many leaderships: a silent one is demoted before it is fenced.
+bool IsFailingOver(const MetadataImage& before, const MetadataImage& image) {
   bool found = false;
   image.ForEachBroker([&](const BrokerInfo& broker) {
-    found = !broker.active() && image.LeaderCount(broker.id) > 0;
+    const size_t leads = image.LeaderCount(broker.id);
+    const bool is_demoted = before.LeaderCount(broker.id) >= leads + kLeadershipsOfSlice &&
+                            before.ReplicaCount(broker.id) <= image.ReplicaCount(broker.id);
+    found = leads > 0 && (!broker.active() || is_demoted);
     return !found;
   });
   return found;
@@ -69,7 +74,7 @@ void MetadataApplier::Show(const WorkPtr& work, absl::StatusOr<metadata::BuiltIm
     return;
   }
   append_time_ms_ = work->chunk.batches.back().header().append_time_ms;
-  if (IsFailingOver(*next->image)) busy_until_ = engine_->Now() + kBusyAfterSlice;
+  if (IsFailingOver(*slot_->Load(), *next->image)) busy_until_ = engine_->Now() + kBusyAfterSlice;
   slot_->Store(next->image);
   events_.on_image(next->image, std::move(next->delta));
   Answer(work);
