@@ -255,7 +255,7 @@ class Storm {
 TEST_CASE("I-17, I-22: random histories keep the metadata legal and the replay equal") {
   const uint64_t seed = GENERATE(range(1, 41));
   Storm storm(seed);
-  for (int step = 0; step < 400; ++step) storm.Step();
+  for (int step = 0; step < 600; ++step) storm.Step();
   Cluster& cluster = storm.cluster();
   CHECK(cluster.log().size() > 100);
   metadata::ImageBuilder from_scratch(MetadataImage::Empty());
