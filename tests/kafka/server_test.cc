@@ -234,7 +234,8 @@ TEST_CASE("A broker's connections wait until it is open, and nobody is told what
   CHECK(TestClient::IsListening(port.Open("CONTROLLER", kControllerListeners)->port()));
   net::AcceptLoopOptions rival;
   rival.bind = {"PLAINTEXT", "127.0.0.1", port.port()};
-  CHECK(ReasonOf(net::AcceptLoop::Create(std::move(rival)).status()) == Reason::kInUse);
+  const absl::Status taken = net::AcceptLoop::Create(std::move(rival)).status();
+  CHECK(ReasonOf(taken) == Reason::kInUse);
   REQUIRE(port.server->Listen().ok());
   TestClient early(port.port());
   TestClient gone(port.port());
