@@ -97,7 +97,7 @@ absl::StatusOr<BrokerGoneResponse> BrokerGone(const BrokerGoneRequest& request, 
   std::optional<Instant> refused_at;
   if (!request.silent) refused_at = now + -request.ago;
   if (sessions.OverSince(request.reporter).has_value()) {
-    // The reporter itself has ended and comes back. Who ended with it is fenced with it, when it registers (F-B06).
+    // The reporter itself has ended and comes back. Brokers that ended with it are fenced when it registers (F-B06).
     if (refused_at.has_value() && !(sessions.LastHeard(broker->id) > *refused_at)) sessions.SetOver(broker->id, now);
     return BrokerGoneResponse{false};
   }

@@ -1,6 +1,6 @@
 // File: controller/suspicions.h
 //
-// What brokers have reported about each other, and which of them recently failed as leaders. Soft state like the
+// The brokers' reports about each other, and the brokers that recently failed as leaders. Soft state like the
 // sessions: witnesses repeat their reports to a new controller. All of it belongs to one registration of a broker.
 //
 // Not thread-safe; owned by the controller.
