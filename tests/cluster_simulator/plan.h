@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
+#include "quorate/environment.h"
 #include "quorate/node_options.h"
 
 namespace quorate::cluster_simulator {

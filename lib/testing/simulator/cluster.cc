@@ -39,7 +39,6 @@ class TraceSink final : public LogSink {
 
 Cluster::Cluster(Scheduler* scheduler, const SimulationPlan& plan, Subject subject, Referee* referee)
     : scheduler_(scheduler),
-      plan_(plan),
       config_(plan.config),
       subject_(std::move(subject)),
       referee_(referee),

@@ -136,7 +136,6 @@ class Cluster {
   bool Sends(int index, const Message& message);
 
   Scheduler* const scheduler_;
-  const SimulationPlan& plan_;
   const SimulationConfig& config_;
   Subject subject_;
   Referee* const referee_;
