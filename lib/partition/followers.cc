@@ -1,6 +1,7 @@
 #include "partition/followers.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/invariant.h"
 
@@ -16,13 +17,13 @@ constexpr absl::Duration kStallsForgottenAfter = absl::Minutes(2);
 
 void Followers::Reset(Instant now, const PartitionInfo& partition, NodeId self) {
   followers_.clear();
-  SetReplicas(partition, self);
+  SetReplicas(partition, self, kNoOffset);
   for (Follower& follower : followers_) {
     if (Contains(partition.isr, follower.id)) follower.caught_up = now;
   }
 }
 
-void Followers::SetReplicas(const PartitionInfo& partition, NodeId self) {
+void Followers::SetReplicas(const PartitionInfo& partition, NodeId self, Offset leader_end) {
   std::erase_if(followers_, [&](const Follower& follower) { return !Contains(partition.replicas, follower.id); });
   for (const NodeId id : partition.replicas) {
     if (id != self && Find(id) == nullptr) {
@@ -30,6 +31,11 @@ void Followers::SetReplicas(const PartitionInfo& partition, NodeId self) {
       follower.id = id;
       followers_.push_back(follower);
     }
+  }
+  for (Follower& follower : followers_) {
+    const bool was_in_isr = std::exchange(follower.in_isr, Contains(partition.isr, follower.id));
+    // Its last fetch may be recent, and the high watermark would wait for it as for a follower that is about to join.
+    if (was_in_isr && !follower.in_isr && follower.end < leader_end) follower.stalled = true;
   }
 }
 

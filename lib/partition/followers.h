@@ -38,6 +38,7 @@ struct Follower {
   std::optional<Instant> caught_up;
   Offset leader_end_at_last_fetch = kNoOffset;
   Instant last_fetch;
+  bool in_isr = false;
   bool stalled = false;  // it held up the other replicas, and has made no progress since
   int stalls = 0;        // recent ones; each doubles the backoff
   Instant rejoin_at;     // the end of that backoff; in the past once it is over
@@ -52,7 +53,7 @@ class Followers {
   // A new leader knows nothing of them; those in the ISR count as caught up now (K-R2).
   void Reset(Instant now, const PartitionInfo& partition, NodeId self);
   // Replicas may come and go within a leader epoch.
-  void SetReplicas(const PartitionInfo& partition, NodeId self);
+  void SetReplicas(const PartitionInfo& partition, NodeId self, Offset leader_end);
   void OnFetch(Instant now, NodeId id, BrokerEpoch epoch, Offset from, Offset start, Offset leader_end);
   // The log goes on behind `end`: until now, whoever had all below it had everything. One that has nothing to fetch
   // doesn't say so again and again.

@@ -55,7 +55,7 @@ void Leading::Begin(Instant now, std::optional<IsrProposal> inherited, Effects* 
 void Leading::OnPlacement(Instant now, Effects* out) {
   // Metadata newer than those on which a proposal was based have taken it in, or made it void.
   if (proposal_.has_value() && assignment_.partition_epoch > proposal_->partition_epoch) proposal_.reset();
-  followers_.SetReplicas(assignment_, options_.self);
+  followers_.SetReplicas(assignment_, options_.self, log_.end());
   AdvanceWatermark(now, out);
   FinishDeletions(out);
   out->isr = true;

@@ -151,6 +151,19 @@ TEST_CASE("followers that were dropped for silence don't rejoin without a fetch"
   CHECK(leader.Pass(absl::ZeroDuration()) == Ids{1, 2});
 }
 
+TEST_CASE("a silent follower that the controller removes holds up no write", "[stalls]") {
+  LeaderOfThree leader;
+  leader.Append();
+  leader.Catch({1, 2});
+  leader.info.isr = {NodeId(1), NodeId(2)};
+  ++leader.info.partition_epoch;
+  leader.Assign();
+  CHECK(leader.replica.high_watermark() == leader.replica.end());
+  CHECK(leader.Pass(absl::ZeroDuration()) == Ids{1, 2});
+  leader.Catch({3});
+  CHECK(leader.Pass(absl::ZeroDuration()) == Ids{1, 2, 3});
+}
+
 TEST_CASE("a member that fetches below the high watermark leaves the ISR at once", "[stalls]") {
   LeaderOfThree leader;
   leader.Append();
