@@ -16,8 +16,10 @@ constexpr size_t kSessionPartitionsMax = 100'000;      // in one session
 constexpr int32_t kFetchBytesMax = 1 << 30;
 constexpr int32_t kLastEpoch = INT32_MAX;
 
-bool IsFollower(int16_t version, const wire::FetchRequest& request) {
-  return (version >= kFetchVersionWithReplicaState ? request.replica_state.replica_id : request.replica_id) >= 0;
+// kNoNode for a consumer.
+NodeId FollowerOf(int16_t version, const wire::FetchRequest& request) {
+  const int32_t id = version >= kFetchVersionWithReplicaState ? request.replica_state.replica_id : request.replica_id;
+  return id >= 0 ? NodeId(id) : kNoNode;
 }
 
 size_t CountPartitions(const wire::FetchRequest& request) {
@@ -36,9 +38,9 @@ void ReadSessions::Fetch(const CallContext& context, int16_t version, wire::Fetc
   question.listener = context.listener;
   const absl::Duration wait = std::min(absl::Milliseconds(std::max(request.max_wait_ms, 0)), kWaitMax);
   question.deadline = std::min(context.deadline, now + wait);
-  const bool is_follower = IsFollower(version, request);
+  const NodeId follower = FollowerOf(version, request);
   request.max_bytes = std::min(request.max_bytes, kFetchBytesMax);
-  if (!is_follower) request.max_bytes = std::min(request.max_bytes, context_->options.client_fetch_max_bytes);
+  if (follower == kNoNode) request.max_bytes = std::min(request.max_bytes, context_->options.client_fetch_max_bytes);
   const int32_t epoch = version < kFetchVersionWithSessions ? -1 : request.session_epoch;
   std::shared_ptr<Reader> reader;
   std::shared_ptr<Reader> closed;
@@ -57,8 +59,7 @@ void ReadSessions::Fetch(const CallContext& context, int16_t version, wire::Fetc
         sessions_.erase(old);
       }
       if (epoch == 0) {
-        question.session_id =
-            Begin(version >= kFetchVersionWithTopicIds, is_follower, CountPartitions(request), &reader);
+        question.session_id = Begin(version >= kFetchVersionWithTopicIds, follower, CountPartitions(request), &reader);
       }
     }
     evicted = std::move(evicted_);
@@ -90,13 +91,25 @@ int16_t ReadSessions::Continue(int16_t version, const wire::FetchRequest& reques
   return 0;
 }
 
-int32_t ReadSessions::Begin(bool by_id, bool follower, size_t partitions, std::shared_ptr<Reader>* reader) {
-  if (stopped_ || partitions == 0 || partitions > kSessionPartitionsMax || !MakeRoom(follower, partitions)) return 0;
+int32_t ReadSessions::Begin(bool by_id, NodeId follower, size_t partitions, std::shared_ptr<Reader>* reader) {
+  if (follower != kNoNode) EvictSessionOf(follower);
+  if (stopped_ || partitions == 0 || partitions > kSessionPartitionsMax) return 0;
+  if (!MakeRoom(follower != kNoNode, partitions)) return 0;
   int32_t id = 0;
   while (id == 0 || sessions_.contains(id)) id = static_cast<int32_t>(random_->Next() & INT32_MAX);
   *reader = MakeReader(id);
   sessions_[id] = {*reader, 1, by_id, follower, context_->clock->Now()};
   return id;
+}
+
+// A follower names each position once. A delayed request of a session that it has given up would take the leader back
+// to an older position, which no later request corrects.
+void ReadSessions::EvictSessionOf(NodeId follower) {
+  const auto found = std::find_if(sessions_.begin(), sessions_.end(),
+                                  [follower](const auto& entry) { return entry.second.follower == follower; });
+  if (found == sessions_.end()) return;
+  evicted_ = std::move(found->second.reader);
+  sessions_.erase(found);
 }
 
 // One that is idle goes first, then a smaller one; a follower's only for another follower (K-F13).
@@ -107,7 +120,7 @@ bool ReadSessions::MakeRoom(bool follower, size_t partitions) {
   const auto is_idle = [&](const Session& session) { return now - session.last_used >= kIdleMin; };
   const auto worth = [&](const auto& entry) {
     const Session& session = entry.second;
-    return std::make_tuple(!is_idle(session), session.follower, session.reader->size());
+    return std::make_tuple(!is_idle(session), session.follower != kNoNode, session.reader->size());
   };
   const auto least = std::min_element(sessions_.begin(), sessions_.end(),
                                       [&](const auto& a, const auto& b) { return worth(a) < worth(b); });

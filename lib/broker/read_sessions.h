@@ -32,8 +32,8 @@ class ReadSessions : public std::enable_shared_from_this<ReadSessions> {
   struct Session {
     std::shared_ptr<Reader> reader;
     int32_t next_epoch = 1;
-    bool by_id = false;     // its partitions are named by topic id
-    bool follower = false;  // followers are the last to lose theirs
+    bool by_id = false;         // its partitions are named by topic id
+    NodeId follower = kNoNode;  // followers are the last to lose theirs
     Instant last_used;
   };
 
@@ -41,7 +41,8 @@ class ReadSessions : public std::enable_shared_from_this<ReadSessions> {
   // The session of an incremental request, or the error.
   int16_t Continue(int16_t version, const wire::FetchRequest& request, std::shared_ptr<Reader>* reader);
   // 0: there is no room.
-  int32_t Begin(bool by_id, bool follower, size_t partitions, std::shared_ptr<Reader>* reader);
+  int32_t Begin(bool by_id, NodeId follower, size_t partitions, std::shared_ptr<Reader>* reader);
+  void EvictSessionOf(NodeId follower);
   bool MakeRoom(bool follower, size_t partitions);
 
   [[nodiscard]] std::shared_ptr<Reader> MakeReader(int32_t id);

@@ -368,29 +368,46 @@ TEST_CASE("a session ends with its last partition, and only its next epoch goes 
   CHECK(broker.FetchNow(session.Next()).error_code == wire::kFetchSessionIdNotFound);
 }
 
+int32_t OpenSession(OneBroker& broker, int32_t replica_id) {
+  wire::FetchRequest request = OneBroker::From("a", 0);
+  request.max_wait_ms = 0;
+  request.session_epoch = 0;
+  request.replica_id = replica_id;
+  return broker.FetchNow(request).session_id;
+}
+
+int16_t ContinueSession(OneBroker& broker, int32_t id) {
+  wire::FetchRequest request;
+  request.session_id = id;
+  request.session_epoch = 1;
+  return broker.FetchNow(request).error_code;
+}
+
 TEST_CASE("there is room for some sessions, and a followers' one is worth more", "[replicas]") {
   ReplicasOptions options;
   options.fetch_sessions_max = 2;
   OneBroker broker(options);
-  broker.CreateTopic("a", 1, {NodeId(1), NodeId(2)});
-  const auto open = [&](bool follower) {
-    wire::FetchRequest request = OneBroker::From("a", 0);
-    request.max_wait_ms = 0;
-    request.session_epoch = 0;
-    request.replica_id = follower ? 2 : -1;
-    return broker.FetchNow(request).session_id;
-  };
-  const int32_t first = open(false);
+  broker.CreateTopic("a", 1, {NodeId(1), NodeId(2), NodeId(3)});
+  constexpr int32_t kConsumer = -1;
+  const int32_t first = OpenSession(broker, kConsumer);
   CHECK(first != 0);
-  CHECK(open(true) != 0);
-  CHECK(open(false) == 0);
-  CHECK(open(true) != 0);
-  wire::FetchRequest next;
-  next.session_id = first;
-  next.session_epoch = 1;
-  CHECK(broker.FetchNow(next).error_code == wire::kFetchSessionIdNotFound);
+  CHECK(OpenSession(broker, 2) != 0);
+  CHECK(OpenSession(broker, kConsumer) == 0);
+  CHECK(OpenSession(broker, 3) != 0);
+  CHECK(ContinueSession(broker, first) == wire::kFetchSessionIdNotFound);
   broker.machine.RunFor(absl::Minutes(2));
-  CHECK(open(false) != 0);
+  CHECK(OpenSession(broker, kConsumer) != 0);
+}
+
+TEST_CASE("a follower's new session ends its old one, whose delayed requests name old positions", "[replicas]") {
+  OneBroker broker;
+  broker.CreateTopic("a", 1, {NodeId(1), NodeId(2), NodeId(3)});
+  const int32_t old = OpenSession(broker, 2);
+  const int32_t of_another = OpenSession(broker, 3);
+  const int32_t current = OpenSession(broker, 2);
+  CHECK(ContinueSession(broker, old) == wire::kFetchSessionIdNotFound);
+  CHECK(ContinueSession(broker, of_another) == wire::kNone);
+  CHECK(ContinueSession(broker, current) == wire::kNone);
 }
 
 // ---- Followers ----
