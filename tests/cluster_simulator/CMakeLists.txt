@@ -1,5 +1,5 @@
 add_executable(quorate-cluster-sim admin.cc cluster.cc consumer.cc disk.cc events.cc group_member.cc ledger.cc machine.cc
-  main.cc network.cc plan.cc producer.cc scheduler.cc simulation.cc workload.cc)
+  main.cc network.cc plan.cc producer.cc scheduler.cc settings.cc simulation.cc workload.cc)
 target_include_directories(quorate-cluster-sim PRIVATE ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(quorate-cluster-sim PRIVATE quorate::node quorate::testing quorate_build_flags)
 set_target_properties(quorate-cluster-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})

@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "cluster_simulator/settings.h"
 #include "wire/errors.h"
 #include "wire/messages/configs.h"
 #include "wire/messages/delete_records.h"
@@ -37,15 +38,11 @@ std::optional<Response> Admin::Call(int broker, const Request& request, int16_t 
 void Admin::CreateTopic(const std::string& name, int32_t partitions, int16_t replicas, Random& random) {
   wire::CreateTopicsRequest request;
   request.timeout_ms = kAdminMillis;
-  request.topics = {{name,
-                     partitions,
-                     replicas,
-                     {},
-                     {{"min.insync.replicas", absl::StrCat(std::min<int>(replicas, Pick(random, {1, 2, 2})))},
-                      {"retention.ms", "-1"},
-                      {"segment.ms", Pick(random, {"300", "2000", "604800000"})},
-                      {"index.interval.bytes", Pick(random, {"0", "4096"})},
-                      {"min.cleanable.dirty.ratio", Pick(random, {"0", "0.5"})}}}};
+  request.topics = {{name, partitions, replicas, {}, {}}};
+  config::Values settings = DrawTopicSettings(random);
+  settings["min.insync.replicas"] = absl::StrCat(std::min<int>(replicas, Pick(random, {1, 2, 2})));
+  settings["retention.ms"] = "-1";
+  for (const auto& [key, value] : settings) request.topics[0].configs.push_back({key, value});
   Call<wire::CreateTopicsResponse>(cluster_->AnyBroker(), request, 4);
 }
 

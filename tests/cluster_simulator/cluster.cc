@@ -23,7 +23,8 @@ bool Cluster::Await(absl::FunctionRef<bool()> condition, absl::Duration limit) {
   const Instant end = scheduler_.Now() + limit;
   while (!condition()) {
     if (report_.failed() || scheduler_.Now() >= end) return false;
-    if (!scheduler_.RunFor(std::min(kStep, end - scheduler_.Now()))) {
+    // An interval of a millisecond keeps a node busy at the operator's wish.
+    if (!scheduler_.RunFor(std::min(kStep, end - scheduler_.Now())) && !EndExtremeSettings()) {
       report_.Violate("busy-loop", "too many tasks run in one second");
       return false;
     }
@@ -34,6 +35,18 @@ bool Cluster::Await(absl::FunctionRef<bool()> condition, absl::Duration limit) {
 
 void Cluster::RunFor(absl::Duration span) {
   Await([] { return false; }, span);
+}
+
+bool Cluster::EndExtremeSettings() {
+  bool any = false;
+  for (const auto& machine : machines_) {
+    if (!machine->has_extreme_settings()) continue;
+    any = true;
+    machine->SetExtremeSettings({});
+    machine->Kill();
+    machine->Start().IgnoreError();
+  }
+  return any;
 }
 
 const MetadataImage& Cluster::image() {

@@ -27,6 +27,9 @@ class Cluster {
   // `observer` runs whenever image() has changed.
   void OnImage(absl::AnyInvocable<void()> observer) { observer_ = std::move(observer); }
 
+  // Restarts the machines that have extreme settings without them. Returns whether there were any.
+  bool EndExtremeSettings();
+
   // The newest metadata that any node has had. Clients find leaders through it, so they never use a deposed leader
   // after they have seen its successor.
   const MetadataImage& image();

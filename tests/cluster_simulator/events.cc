@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "cluster_simulator/settings.h"
 
 namespace quorate::cluster_simulator {
 
@@ -70,6 +71,8 @@ void Events::Apply(const Event& event) {
       return machine.TakeSnapshot();
     case EventKind::kStalePolicy:
       return RestartFromStalePolicy(random);
+    case EventKind::kExtremeSettings:
+      return RestartWithExtremeSettings(machine, random);
     case EventKind::kIdle:
       workload_->set_traffic(false);
       cluster_->RunFor(absl::Seconds(Pick(random, {3, 12, 40})));
@@ -127,8 +130,8 @@ void Events::ApplyToPartition(EventKind kind, PartitionHistory* partition, Rando
           topic, {{"min.insync.replicas", absl::StrCat(1 + random.Below(static_cast<uint64_t>(partition->replicas)))}});
     case EventKind::kRetention:
       if (partition->retention) return admin_.Configure(topic, {{"retention.ms", "-1"}, {"retention.bytes", "-1"}});
-      if (random.Below(3) == 0) return admin_.Configure(topic, {{"retention.bytes", Pick(random, {"0", "3000"})}});
-      return admin_.Configure(topic, {{"retention.ms", Pick(random, {"1", "1500"})}});
+      return admin_.Configure(topic, {{Pick(random, {"retention.bytes", "retention.ms", "retention.ms"}),
+                                       absl::StrCat(DrawNumber(random, 0, INT64_MAX))}});
     case EventKind::kCompaction:
       return admin_.Configure(
           topic, {{"cleanup.policy", partition->compaction ? "delete" : Pick(random, {"compact", "compact,delete"})}});
@@ -155,6 +158,15 @@ void Events::RestartFromStalePolicy(Random& random) {
   cluster_->RunFor(absl::Seconds(2.5));
   for (Machine* each : Shuffled(random)) each->Kill();
   StartAll(random);
+}
+
+void Events::RestartWithExtremeSettings(Machine& machine, Random& random) {
+  const config::Values settings = DrawExtremeSettings(random);
+  for (Machine* each : random.Below(2) == 0 ? Shuffled(random) : std::vector<Machine*>{&machine}) {
+    StopGracefully(*each);
+    each->SetExtremeSettings(settings);
+    each->Start().IgnoreError();
+  }
 }
 
 void Events::Damage(EventKind kind, Machine& broker, Random& random) {
@@ -232,6 +244,7 @@ void Events::SetLinks(int node, Link out, Link in) {
 void Events::Heal() {
   cluster_->network().HealLinks();
   for (const auto& machine : cluster_->machines()) machine->Heal();
+  cluster_->EndExtremeSettings();
   Supervise();
 }
 

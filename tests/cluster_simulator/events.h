@@ -15,7 +15,7 @@ class Events {
       : cluster_(cluster), ledger_(ledger), workload_(workload), admin_(cluster, ledger) {}
 
   void Apply(const Event& event);
-  // Ends every fault and starts every node.
+  // Ends every fault and extreme setting, and starts every node.
   void Heal();
   // Restarts the nodes that have halted, and replaces a damaged disk on which its node can't run.
   void Supervise();
@@ -30,6 +30,8 @@ class Events {
   void ReplaceDisk(Machine& broker, bool keep_directory_id);
   // All nodes restart from snapshots that hold a policy which has ended since.
   void RestartFromStalePolicy(Random& random);
+  // Restarts this machine, or all of them.
+  void RestartWithExtremeSettings(Machine& machine, Random& random);
   void Damage(EventKind kind, Machine& broker, Random& random);
   void StartAll(Random& random);
   void SetLinks(int node, Link out, Link in);

@@ -3,7 +3,10 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cluster_simulator/settings.h"
 
 namespace quorate::cluster_simulator {
 
@@ -46,6 +49,7 @@ class Machine::Sink final : public LogSink {
   void Write(LogLevel level, absl::string_view component, absl::string_view line) override {
     if (!Enabled(level) || machine_->dying_) return;
     ++machine_->log_lines_;
+    if (absl::StartsWith(line, "event=partition_offline")) machine_->report_->Count(kOfflineCausesLogged);
     machine_->report_->Trace(absl::StrCat("  node ", machine_->id(), " ", component, " ", line));
   }
 
@@ -99,7 +103,15 @@ std::unique_ptr<Executor> Machine::MakeSerial(absl::string_view name) {
 
 absl::Status Machine::Start() {
   if (node_ != nullptr) return absl::OkStatus();
-  report_->Trace(absl::StrCat("node ", id(), " starts"));
+  NodeOptions options = options_;
+  ApplySettings(extreme_settings_, &options);
+  // Some extreme settings contradict others, and the operator takes back what the node refuses.
+  if (has_extreme_settings() && !ValidateNodeOptions(options).ok()) {
+    extreme_settings_.clear();
+    options = options_;
+  }
+  report_->Trace(
+      absl::StrCat("node ", id(), " starts ", absl::StrJoin(extreme_settings_, " ", absl::PairFormatter("="))));
   network_->SetHostState(id(), HostState::kRunning);
   may_halt_ = disk_is_faulty_;
   NodeDependencies dependencies;
@@ -110,7 +122,7 @@ absl::Status Machine::Start() {
   dependencies.log_sink = std::make_shared<Sink>(this);
   dependencies.network = network_->Attach(id(), &process_gate_);
   dependencies.on_fault = [this](const absl::Status& cause) { OnHalt(cause); };
-  absl::StatusOr<std::unique_ptr<Node>> node = CreateNode(options_, std::move(dependencies));
+  absl::StatusOr<std::unique_ptr<Node>> node = CreateNode(options, std::move(dependencies));
   absl::Status started = node.status();
   if (node.ok()) {
     node_ = *std::move(node);

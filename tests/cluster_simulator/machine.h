@@ -6,14 +6,18 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "cluster_simulator/disk.h"
 #include "cluster_simulator/network.h"
 #include "cluster_simulator/plan.h"
 #include "cluster_simulator/report.h"
+#include "config/keys.h"
 #include "quorate/node.h"
 
 namespace quorate::cluster_simulator {
+
+inline constexpr char kOfflineCausesLogged[] = "causes of offline partitions logged";
 
 class Machine final : private Clock, private ExecutorFactory {
  public:
@@ -32,6 +36,10 @@ class Machine final : private Clock, private ExecutorFactory {
   void TakeSnapshot();
   // The data disk is empty afterwards. The process must not run.
   void ReplaceDisk(bool keep_directory_id);
+
+  // They replace the earlier ones, from the next start on.
+  void SetExtremeSettings(config::Values settings) { extreme_settings_ = std::move(settings); }
+  [[nodiscard]] bool has_extreme_settings() const { return !extreme_settings_.empty(); }
 
   void Pause() { process_gate_.closed = true; }
   void HangDisk() { disk_gate_.closed = true; }
@@ -75,6 +83,7 @@ class Machine final : private Clock, private ExecutorFactory {
   Network* const network_;
   Report* const report_;
   NodeOptions options_;
+  config::Values extreme_settings_;
   Xoshiro random_;
   Disk disk_;
   Gate process_gate_;

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/xoshiro.h"
+#include "cluster_simulator/settings.h"
 
 namespace quorate::cluster_simulator {
 
@@ -15,26 +16,10 @@ absl::Duration PickMillis(Random& random, std::initializer_list<int> values) {
 
 NodeOptions DrawOptions(Random& random, int brokers) {
   NodeOptions options;
-  options.snapshots.interval = PickMillis(random, {0, 3000, 3'600'000});
-  options.broker_session_timeout = PickMillis(random, {3000, 9000});
-  options.broker_heartbeat_interval = options.broker_session_timeout / Pick(random, {4, 9});
-  BrokerOptions& broker = options.broker;
-  broker.auto_create_topics = false;
-  broker.flush = random.Below(3) == 0 ? DataFlush::kNone : DataFlush::kJournal;
-  broker.journal_bytes = Pick<uint64_t>(random, {256u << 20, 1u << 30});
-  broker.tail_bytes = Pick<uint64_t>(random, {0, 4096, 64u << 20});
-  broker.reserve_bytes = Pick<uint64_t>(random, {0, 256u << 20});
-  broker.retention_check_interval = PickMillis(random, {200, 1000, 300'000});
-  broker.compaction_check_interval = PickMillis(random, {200, 1000, 15'000});
-  broker.replica_lag_time_max = PickMillis(random, {2000, 10'000, 30'000});
-  broker.replica_fetch_bytes_max = Pick(random, {1, 1000, 1 << 20});
-  broker.replica_fetch_response_bytes_max = Pick(random, {2000, 10 << 20});
-  broker.replica_fetch_wait_max = PickMillis(random, {200, 500});
-  broker.replica_fetch_backoff = PickMillis(random, {100, 1000});
-  broker.fetch_sessions_max = Pick(random, {0, 1000, 1000});
-  broker.offsets_topic_partitions = 1;
-  broker.offsets_topic_replication_factor = static_cast<int16_t>(brokers);
-  broker.group_initial_rebalance_delay = PickMillis(random, {0, 300});
+  ApplySettings(DrawBrokerSettings(random), &options);
+  options.broker.auto_create_topics = false;
+  options.broker.offsets_topic_partitions = 1;
+  options.broker.offsets_topic_replication_factor = static_cast<int16_t>(brokers);
   return options;
 }
 
@@ -74,6 +59,7 @@ absl::string_view NameOf(EventKind kind) {
                                                                         "delete-records",
                                                                         "snapshot",
                                                                         "stale-policy",
+                                                                        "extreme-settings",
                                                                         "idle",
                                                                         "heal"};
   return kNames[static_cast<size_t>(kind)];
@@ -106,6 +92,7 @@ Plan DrawPlan(uint64_t seed) {
                                           EventKind::kPause, EventKind::kIsolate, EventKind::kRejectingLinks,
                                           EventKind::kFullDisk, EventKind::kHungDisk, EventKind::kFailingDisk}),
                             plan.brokers());
+  plan.calms_down = random.Below(8) == 0;
   return plan;
 }
 

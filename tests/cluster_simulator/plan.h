@@ -54,6 +54,7 @@ enum class EventKind : uint8_t {
   kDeleteRecords,
   kSnapshot,
   kStalePolicy,
+  kExtremeSettings,
   kIdle,
   kHeal,
 };
@@ -73,7 +74,8 @@ struct Plan {
   NodeOptions options;  // the part that all nodes share
   absl::Duration latency;
   std::vector<Event> events;
-  Event lasting_fault;  // of one broker, for the liveness check
+  Event lasting_fault;      // of one broker, for the liveness check
+  bool calms_down = false;  // before that fault, so that the adaptive timeouts are at their minimum
 
   [[nodiscard]] int brokers() const { return shape == Shape::kSingle ? 1 : 3; }
   [[nodiscard]] int nodes() const { return shape == Shape::kDedicated ? 4 : brokers(); }

@@ -45,6 +45,10 @@ class Report {
   }
   void Count(const std::string& name, uint64_t by = 1) { verdict_.counts[name] += by; }
 
+  [[nodiscard]] uint64_t CountOf(const std::string& name) const {
+    const auto found = verdict_.counts.find(name);
+    return found == verdict_.counts.end() ? 0 : found->second;
+  }
   [[nodiscard]] bool failed() const { return !verdict_.property.empty(); }
   [[nodiscard]] const Verdict& verdict() const { return verdict_; }
 

@@ -7,39 +7,42 @@ namespace quorate::cluster_simulator {
 absl::Time Scheduler::WallNow() { return absl::FromUnixSeconds(1'577'836'800) + absl::Nanoseconds(now_); }
 
 Executor::TimerId Scheduler::PostAt(Instant when, Task task) {
-  const int64_t due = std::max(when.nanos(), now_);
-  due_times_.emplace_hint(due_times_.end(), ++last_id_, due);
-  tasks_.emplace(std::make_pair(due, last_id_), std::move(task));
+  due_.emplace(std::max(when.nanos(), now_), ++last_id_);
+  tasks_.emplace(last_id_, std::move(task));
   return last_id_;
 }
 
-bool Scheduler::Cancel(TimerId id) {
-  const auto due = due_times_.find(id);
-  if (due == due_times_.end()) return false;
-  // The task's destructor may call the scheduler, so it runs after both maps have changed.
-  const auto cancelled = tasks_.extract({due->second, id});
-  due_times_.erase(due);
-  return true;
-}
+// The task's destructor may call the scheduler, so it runs after the map has changed.
+bool Scheduler::Cancel(TimerId id) { return !tasks_.extract(id).empty(); }
 
 bool Scheduler::RunFor(absl::Duration span) {
   constexpr uint64_t kTasksPerSecondMax = 15'000;  // twenty times a busy cluster's
   const int64_t end = (Now() + span).nanos();
-  while (!tasks_.empty() && tasks_.begin()->first.first <= end) {
+  while (!due_.empty() && due_.top().first <= end) {
     if (const int64_t second = now_ / 1'000'000'000; std::exchange(second_, second) != second) tasks_in_second_ = 0;
-    if (++tasks_in_second_ > kTasksPerSecondMax) return false;
-    auto next = tasks_.extract(tasks_.begin());
-    due_times_.erase(next.key().second);
-    now_ = next.key().first;
+    if (tasks_in_second_ > kTasksPerSecondMax) {
+      tasks_in_second_ = 0;
+      return false;
+    }
+    const auto [due, id] = due_.top();
+    due_.pop();
+    auto task = tasks_.extract(id);
+    if (task.empty()) continue;
+    now_ = due;
+    ++tasks_in_second_;
     ++tasks_run_;
-    std::move(next.mapped())();
+    std::move(task.mapped())();
   }
   now_ = end;
   return true;
 }
 
 void Scheduler::Clear() {
-  while (!due_times_.empty()) Cancel(due_times_.begin()->first);
+  while (!due_.empty()) {
+    const TimerId id = due_.top().second;
+    due_.pop();
+    Cancel(id);
+  }
 }
 
 Lane::~Lane() {

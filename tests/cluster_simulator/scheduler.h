@@ -5,10 +5,14 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
+#include <queue>
 #include <utility>
+#include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "base/xoshiro.h"
 #include "quorate/environment.h"
@@ -42,8 +46,9 @@ class Scheduler final : public Executor, public Clock {
   uint64_t tasks_run_ = 0;
   int64_t second_ = 0;
   uint64_t tasks_in_second_ = 0;
-  std::map<std::pair<int64_t, TimerId>, Task> tasks_;
-  std::map<TimerId, int64_t> due_times_;
+  using Due = std::pair<int64_t, TimerId>;
+  std::priority_queue<Due, std::vector<Due>, std::greater<>> due_;  // cancelled tasks too
+  absl::flat_hash_map<TimerId, Task> tasks_;
 };
 
 // The speed of a group of lanes.

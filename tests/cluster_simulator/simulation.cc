@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/invariant.h"
 #include "cluster_simulator/events.h"
+#include "node/broker_probes.h"
 #include "wire/errors.h"
 
 namespace quorate::cluster_simulator {
@@ -15,7 +17,10 @@ namespace {
 
 // Longer than every timeout that a plan draws.
 constexpr absl::Duration kRecoveryLimit = absl::Seconds(75);
-constexpr absl::Duration kFailoverLimit = absl::Seconds(5);
+// Electing a controller and a leader, and the client's retry, come on top of the detector's timeout.
+constexpr absl::Duration kFailoverMargin = absl::Seconds(2);
+// The peak of an adaptive timeout halves six times.
+constexpr absl::Duration kCalmTime = absl::Seconds(30);
 
 Report* current_report = nullptr;  // for the invariant hook, which has no context
 
@@ -33,7 +38,8 @@ class Simulation {
     current_report = &report_;
     for (const auto phase :
          {&Simulation::Begin, &Simulation::RunEvents, &Simulation::Recover, &Simulation::CheckProgress,
-          &Simulation::CheckLastingFault, &Simulation::CheckDeleteRecords, &Simulation::ReadEveryReplica}) {
+          &Simulation::CheckLastingFault, &Simulation::CheckDeleteRecords, &Simulation::ReadEveryReplica,
+          &Simulation::CheckOfflineCause}) {
       if (!report_.failed()) (this->*phase)();
     }
     current_report = nullptr;
@@ -58,6 +64,7 @@ class Simulation {
   }
 
   void Begin() {
+    report_.Trace("SETTINGS " + absl::StrJoin(cluster_.plan().options.properties, " ", absl::PairFormatter("=")));
     Require("rejoins", kRecoveryLimit, [this] { return MissingReplica(); });
     events_.CreateTopics();
     workload_.set_traffic(true);
@@ -168,14 +175,17 @@ class Simulation {
     if (cluster_.plan().brokers() == 1 || damaged) return CheckIdleWork();
     report_.Trace("PHASE lasting fault");
     Require("rejoins", kRecoveryLimit, [this] { return MissingReplica(); });
+    if (cluster_.plan().calms_down) cluster_.RunFor(kCalmTime);
     const Event& fault = cluster_.plan().lasting_fault;
     report_.Count(absl::StrCat("lasting ", NameOf(fault.kind)));
     faulty_node_ = fault.node;
     events_.Apply(fault);
     WriteEverywhere();
     // A short replica.lag.time.max.ms switches the probes off (docs/failure-detection.md).
-    if (cluster_.plan().options.broker.replica_lag_time_max > kFailoverLimit) {
-      Require("fails-over", kFailoverLimit, [this] { return PendingWrite(true); });
+    const partition::SilenceBounds bounds = node::SilenceBoundsOf(cluster_.plan().options);
+    if (cluster_.plan().options.broker.replica_lag_time_max > bounds.max) {
+      const absl::Duration timeout = cluster_.plan().calms_down ? bounds.min : bounds.max;
+      Require("fails-over", timeout + kFailoverMargin, [this] { return PendingWrite(true); });
     }
     Require("writable", kRecoveryLimit, [this] { return PendingWrite(false); });
     CheckIdleWork();
@@ -204,14 +214,20 @@ class Simulation {
     constexpr uint64_t kSeconds = 3;
     for (Workload::Clients& clients : workload_.clients()) clients.producer.Abandon();
     cluster_.RunFor(absl::Seconds(1));
-    const std::vector<Meter> before = read();
-    cluster_.RunFor(absl::Seconds(kSeconds));
-    const std::vector<Meter> after = read();
-    for (size_t i = 0; i < after.size(); ++i) {
-      const uint64_t rate = (after[i].value - before[i].value) / kSeconds;
-      if (rate <= after[i].per_second_max) continue;
-      report_.Violate("bounded-work", absl::StrCat(rate, " ", after[i].name, " per idle second"));
+    // Earlier traffic reaches its segments in one burst, but a loop exceeds a ceiling in every period.
+    std::string excess;
+    for (int period = 0; period < 3; ++period) {
+      const std::vector<Meter> before = read();
+      cluster_.RunFor(absl::Seconds(kSeconds));
+      const std::vector<Meter> after = read();
+      excess.clear();
+      for (size_t i = 0; i < after.size(); ++i) {
+        const uint64_t rate = (after[i].value - before[i].value) / kSeconds;
+        if (rate > after[i].per_second_max) excess = absl::StrCat(rate, " ", after[i].name, " per idle second");
+      }
+      if (excess.empty()) return;
     }
+    report_.Violate("bounded-work", excess);
   }
 
   void CheckDeleteRecords() {
@@ -277,6 +293,29 @@ class Simulation {
       Require("requests-end", kRecoveryLimit, [&] { return machine.drained() ? "" : "a controlled shutdown lasts"; });
       ReadEverything();
     }
+  }
+
+  // The last broker leaves, and the first returns. It can't prove that its logs are complete.
+  void CheckOfflineCause() {
+    const int brokers = cluster_.plan().brokers();
+    if (brokers == 1) return;
+    report_.Trace("PHASE offline cause");
+    Machine& last = cluster_.At(cluster_.plan().lasting_fault.node % brokers + 1);
+    Machine& first = cluster_.At(last.id() % brokers + 1);
+    if (last.has_damage() || first.has_damage()) return;
+    const uint64_t logged_before = report_.CountOf(kOfflineCausesLogged);
+    last.Drain();
+    Require("requests-end", kRecoveryLimit, [&] { return last.drained() ? "" : "a controlled shutdown lasts"; });
+    first.Exit();
+    first.Start().IgnoreError();
+    Require("names-cause", kRecoveryLimit, [&] {
+      for (const PartitionHistory* partition : ledger_.LivePartitions()) {
+        const std::optional<PartitionInfo> info = cluster_.Find(partition->id);
+        if (partition->replicas < brokers || !info.has_value() || info->leader != kNoNode) continue;
+        if (report_.CountOf(kOfflineCausesLogged) == logged_before) return partition->name + " is offline in silence";
+      }
+      return std::string();
+    });
   }
 
   Cluster cluster_;

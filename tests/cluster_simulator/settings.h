@@ -1,0 +1,27 @@
+// Draws settings by their keys. The allowed ranges come from the product's own table.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_SETTINGS_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_SETTINGS_H_
+
+#include <cstdint>
+
+#include "config/keys.h"
+#include "quorate/environment.h"
+#include "quorate/node_options.h"
+
+namespace quorate::cluster_simulator {
+
+// Prefers the bounds, and otherwise gives each order of magnitude a chance.
+int64_t DrawNumber(Random& random, int64_t min, int64_t max);
+
+// Settings under which a healthy cluster must make progress within the simulator's limits.
+config::Values DrawBrokerSettings(Random& random);
+// One to three settings from their whole allowed range, such as a session of 1 ms. Only safety must hold under them.
+config::Values DrawExtremeSettings(Random& random);
+// Settings that change a topic's files, and never which records it keeps.
+config::Values DrawTopicSettings(Random& random);
+
+void ApplySettings(const config::Values& settings, NodeOptions* options);
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_SETTINGS_H_
