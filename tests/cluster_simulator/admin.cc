@@ -1,5 +1,6 @@
 #include "cluster_simulator/admin.h"
 
+#include <algorithm>
 #include <memory>
 
 #include "absl/strings/str_cat.h"
@@ -79,7 +80,9 @@ int16_t Admin::DeleteRecords(PartitionHistory* partition, int64_t below) {
   const auto response = Call<wire::DeleteRecordsResponse>(info->leader.value(), request, 1);
   if (!response.has_value()) return wire::kNetworkException;
   const int16_t error = response->topics.at(0).partitions.at(0).error_code;
-  if (error == wire::kNone) ledger_->OnLogStart(partition, 0, below);
+  if (error != wire::kNone) return error;
+  partition->committed_log_start = std::max(partition->committed_log_start, below);
+  ledger_->OnLogStart(partition, info->leader_epoch, 0, below);
   return error;
 }
 

@@ -62,21 +62,25 @@ void ConsumerClient::Fetch(const PartitionInfo& info) {
   request.topics = {{"", partition_->id.topic.value(), {wanted}}};
   cluster_->Send<wire::FetchResponse>(
       info.leader.value(), request, 13, kFetchTimeout,
-      [this, generation = generation_, known_log_start = partition_->log_start](const wire::FetchResponse* response) {
+      [this, generation = generation_, leader_epoch = info.leader_epoch,
+       committed_log_start = partition_->committed_log_start](const wire::FetchResponse* response) {
         if (generation != generation_) return;
         in_flight_ = false;
         last_error_ = wire::kNetworkException;
         if (response == nullptr || response->responses.empty()) return;
         cluster_->image();  // the ledger must know of a policy that the leader has applied
-        OnFetched(response->responses.at(0).partitions.at(0), known_log_start);
+        const wire::FetchResponse::PartitionData& data = response->responses.at(0).partitions.at(0);
+        if (data.error_code == wire::kNone) {
+          ledger_->OnLogStart(partition_, leader_epoch, committed_log_start, data.log_start_offset);
+        }
+        OnFetched(data);
       });
 }
 
-void ConsumerClient::OnFetched(const wire::FetchResponse::PartitionData& data, int64_t known_log_start) {
+void ConsumerClient::OnFetched(const wire::FetchResponse::PartitionData& data) {
   last_error_ = data.error_code;
   if (last_error_ == wire::kOffsetOutOfRange) return Rewind();
   if (last_error_ != wire::kNone) return;
-  ledger_->OnLogStart(partition_, known_log_start, data.log_start_offset);
   const int64_t before = position_;
   const std::string bytes = wire::Join(data.records);
   for (absl::string_view rest = bytes; const std::optional<wire::Batch> batch = wire::TakeBatch(&rest);) {

@@ -28,7 +28,7 @@ class ConsumerClient {
  private:
   void FindLogStart(const PartitionInfo& info);
   void Fetch(const PartitionInfo& info);
-  void OnFetched(const wire::FetchResponse::PartitionData& data, int64_t known_log_start);
+  void OnFetched(const wire::FetchResponse::PartitionData& data);
   void OnBatch(const wire::Batch& batch);
 
   Cluster* const cluster_;

@@ -178,16 +178,32 @@ void Ledger::OnAbsent(const PartitionHistory& partition, int64_t from, int64_t t
   }
 }
 
-void Ledger::OnLogStart(PartitionHistory* partition, int64_t known_before, int64_t log_start) {
+void Ledger::OnLogStart(PartitionHistory* partition, int32_t leader_epoch, int64_t committed_before,
+                        int64_t log_start) {
   if (partition->deleted) return;
   // A log start has no marker, so the ledger can't tell whether its last copy was destroyed.
-  if (log_start < known_before && !partition->unclean && !data_was_destroyed_) {
-    cluster_->report().Violate("log-start",
-                               absl::StrCat(partition->name, " started at ", known_before, " and now at ", log_start));
+  if (log_start < committed_before && !partition->unclean && !data_was_destroyed_) {
+    cluster_->report().Violate(
+        "log-start", absl::StrCat(partition->name, " started at ", committed_before, " and now at ", log_start));
+  }
+  std::optional<PendingLogStart>& pending = partition->pending_log_start;
+  if (log_start > partition->committed_log_start && (!pending.has_value() || pending->leader_epoch < leader_epoch)) {
+    pending = {log_start, leader_epoch};
   }
   if (log_start <= partition->log_start) return;
   OnAbsent(*partition, partition->log_start, log_start);
   partition->log_start = log_start;
+}
+
+// The first batch may be older than the log start. The second makes the log start durable on the leader, and the
+// followers get it with the third.
+void Ledger::OnBatchAcknowledged(PartitionHistory* partition) {
+  std::optional<PendingLogStart>& pending = partition->pending_log_start;
+  const std::optional<PartitionInfo> info = cluster_->Find(partition->id);
+  if (!pending.has_value() || !info.has_value() || info->leader_epoch != pending->leader_epoch) return;
+  if (++pending->acknowledgements < 3) return;
+  partition->committed_log_start = std::max(partition->committed_log_start, pending->offset);
+  pending.reset();
 }
 
 void Ledger::OnDeleteRequested(const PartitionHistory& partition, int64_t below) {

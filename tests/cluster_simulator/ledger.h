@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,6 +15,13 @@
 namespace quorate::cluster_simulator {
 
 inline constexpr char kOffsetsTopic[] = "__consumer_offsets";
+
+// A log start that a leader has shown and may not have replicated yet. As in Kafka, it can be lost with that leader.
+struct PendingLogStart {
+  int64_t offset = 0;
+  int32_t leader_epoch = 0;
+  int acknowledgements = 0;  // of batches, since then
+};
 
 // One partition of one incarnation of a topic.
 struct PartitionHistory {
@@ -26,9 +34,11 @@ struct PartitionHistory {
   bool deleted = false;
   bool retention = false;  // a running node may be applying the policy
   bool compaction = false;
-  bool unclean = false;   // an unclean election was allowed at some time
-  bool lossy = false;     // records may have been lost with an excuse, so offsets may be used again
-  int64_t log_start = 0;  // the highest that a client was told
+  bool unclean = false;             // an unclean election was allowed at some time
+  bool lossy = false;               // records may have been lost with an excuse, so offsets may be used again
+  int64_t log_start = 0;            // the highest that a client was told
+  int64_t committed_log_start = 0;  // every replica that may lead has it
+  std::optional<PendingLogStart> pending_log_start;
   std::vector<RecordId> records;
   std::map<int64_t, RecordId> by_offset;  // acknowledged or read
 };
@@ -52,8 +62,9 @@ class Ledger {
   [[nodiscard]] bool IsExcused(RecordId id) const;
   // A consumer found no record in the range of offsets [from, to).
   void OnAbsent(const PartitionHistory& partition, int64_t from, int64_t to);
-  // `known_before` is the partition's log_start at the time of the request.
-  void OnLogStart(PartitionHistory* partition, int64_t known_before, int64_t log_start);
+  // `committed_before` is the partition's committed_log_start at the time of the request.
+  void OnLogStart(PartitionHistory* partition, int32_t leader_epoch, int64_t committed_before, int64_t log_start);
+  void OnBatchAcknowledged(PartitionHistory* partition);
   void OnDeleteRequested(const PartitionHistory& partition, int64_t below);
   // A disk has lost data. Excuses the records of which that was the last intact copy.
   void OnDataDestroyed();

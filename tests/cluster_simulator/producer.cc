@@ -94,6 +94,7 @@ void ProducerClient::OnResponse(const wire::ProduceResponse::PartitionProduceRes
   if (last_error_ != wire::kNone) return SendLater();
   int64_t offset = response.base_offset;
   for (const RecordId id : records_) ledger_->OnCommitted(partition_, id, offset++);
+  ledger_->OnBatchAcknowledged(partition_);
   report.Count("records acknowledged", records_.size());
   sequence_ += static_cast<int32_t>(records_.size());
   records_.clear();

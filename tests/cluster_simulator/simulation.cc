@@ -135,12 +135,22 @@ class Simulation {
     return healthy >= partition.min_isr;
   }
 
+  // A broker that responds to probes but can't reach the controller never learns of its election. Its session ends
+  // that.
+  bool WasGivenToFaultyNode(const PartitionHistory& partition) {
+    const PartitionId& id = partition.id;
+    const std::optional<PartitionInfo> before = image_before_fault_->FindPartition(id.topic, id.partition);
+    const std::optional<PartitionInfo> now = cluster_.Find(id);
+    return cluster_.plan().lasting_fault.kind == EventKind::kRejectingLinks && before.has_value() && now.has_value() &&
+           now->leader.value() == faulty_node_ && now->leader_epoch != before->leader_epoch;
+  }
+
   // Early failover needs two members to remain in the ISR.
   std::string PendingWrite(bool early_failover_only) {
     for (Workload::Clients& clients : workload_.clients()) {
       const PartitionHistory& partition = *clients.partition;
       if (!clients.producer.busy() || !MustBeWritable(partition)) continue;
-      if (early_failover_only && partition.replicas < 3) continue;
+      if (early_failover_only && (partition.replicas < 3 || WasGivenToFaultyNode(partition))) continue;
       return absl::StrCat(partition.name, " refuses a write with error ", clients.producer.last_error());
     }
     return "";
@@ -174,11 +184,12 @@ class Simulation {
     const bool damaged = std::any_of(machines.begin(), machines.end(), [](const auto& m) { return m->has_damage(); });
     if (cluster_.plan().brokers() == 1 || damaged) return CheckIdleWork();
     report_.Trace("PHASE lasting fault");
-    Require("rejoins", kRecoveryLimit, [this] { return MissingReplica(); });
     if (cluster_.plan().calms_down) cluster_.RunFor(kCalmTime);
+    if (!Require("rejoins", kRecoveryLimit, [this] { return MissingReplica(); })) return;
     const Event& fault = cluster_.plan().lasting_fault;
     report_.Count(absl::StrCat("lasting ", NameOf(fault.kind)));
     faulty_node_ = fault.node;
+    image_before_fault_ = cluster_.At(fault.node).node()->image();
     events_.Apply(fault);
     WriteEverywhere();
     // A short replica.lag.time.max.ms switches the probes off (docs/failure-detection.md).
@@ -323,7 +334,8 @@ class Simulation {
   Workload workload_;
   Events events_;
   Report& report_;
-  int faulty_node_ = 0;  // 0: none, and the operator restarts halted nodes
+  MetadataImagePtr image_before_fault_;  // of the faulty node
+  int faulty_node_ = 0;                  // 0: none, and the operator restarts halted nodes
 };
 
 }  // namespace
