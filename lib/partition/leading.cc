@@ -132,6 +132,11 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
     // A batch that was cut off isn't remembered, or its producer would hear that it is there.
     QUORATE_INVARIANT(end <= log_.end(), "duplicate=", admission.base.value(), " ends_at=", end.value(),
                       " log_end=", log_.end().value());
+    if (!round_.has_value() && end > log_.high_watermark()) {
+      last_round_end_ = log_.high_watermark();  // the leader before appended the batch, so it has had no round here
+      TrackRound(now);
+      TrackRound(now);  // the healthy replicas may have it already
+    }
   } else {
     BatchInfo appended = batch;
     appended.base = log_.end();

@@ -35,8 +35,8 @@ struct LeaderOfThree {
     REQUIRE(replica.Append(now, batch, {.token = ++token, .acks = acks}, &effects).append);
   }
   void Fetch(int id, Offset from) {
-    replica.OnFollowerFetch(now, {NodeId(id), BrokerEpoch(id), from, Offset(0), 0, from > Offset(0) ? 0 : -1},
-                            &effects);
+    replica.OnFollowerFetch(
+        now, {NodeId(id), BrokerEpoch(id), from, Offset(0), info.leader_epoch, from > Offset(0) ? 0 : -1}, &effects);
   }
   // These replicas have the whole log on their disks.
   void Catch(const Ids& ids) {
@@ -162,6 +162,24 @@ TEST_CASE("a silent follower that the controller removes holds up no write", "[s
   CHECK(leader.Pass(absl::ZeroDuration()) == Ids{1, 2});
   leader.Catch({3});
   CHECK(leader.Pass(absl::ZeroDuration()) == Ids{1, 2, 3});
+}
+
+TEST_CASE("a stalled follower is dropped when a new leader has only a repeated batch to commit", "[stalls]") {
+  LeaderOfThree leader;
+  BatchInfo batch;
+  batch.last_delta = batch.first_sequence = 0;
+  batch.producer_id = batch.producer_epoch = 0;
+  REQUIRE(leader.replica.Append(leader.now, batch, {.token = 1, .acks = -1}, &leader.effects).append);
+  leader.Catch({1});
+  leader.info.leader_epoch = leader.info.partition_epoch = 1;
+  leader.Assign();
+  leader.replica.OnEpochDurable(leader.now, 1, &leader.effects);
+  leader.Catch({2});
+  const Admission repeated = leader.replica.Append(leader.now, batch, {.token = 2, .acks = -1}, &leader.effects);
+  REQUIRE(repeated.error == 0);
+  REQUIRE_FALSE(repeated.append);
+  CHECK(leader.Pass(absl::Seconds(2)) == Ids{1, 2});
+  CHECK(leader.replica.high_watermark() == leader.replica.end());
 }
 
 TEST_CASE("a member that fetches below the high watermark leaves the ISR at once", "[stalls]") {
