@@ -47,6 +47,14 @@ if(QUORATE_SANITIZE)
   # Reports need names and lines, and no more: with the rest of -g such a build takes half as long again.
   target_compile_options(quorate_build_flags INTERFACE -fsanitize=${QUORATE_SANITIZE} -fno-omit-frame-pointer -g1)
   target_link_options(quorate_build_flags INTERFACE -fsanitize=${QUORATE_SANITIZE})
+  # The tests ask for gcc's macros, which clang 14 lacks.
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+    if(QUORATE_SANITIZE MATCHES "address")
+      target_compile_definitions(quorate_build_flags INTERFACE __SANITIZE_ADDRESS__)
+    elseif(QUORATE_SANITIZE MATCHES "thread")
+      target_compile_definitions(quorate_build_flags INTERFACE __SANITIZE_THREAD__)
+    endif()
+  endif()
 endif()
 
 # What all tests, and the processes that they start, run with. Undefined behaviour ends the program: else it is only
