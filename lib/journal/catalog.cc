@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/little_endian.h"
+#include "journal/damaged_ranges.h"
 #include "wire/record_batch.h"
 
 namespace quorate::journal {
@@ -98,6 +99,14 @@ void Catalog::ApplyWatermark(uint64_t position, const Watermark& watermark) {
   if (log != nullptr && position >= log->as_of) log->RaiseWatermark(watermark.offset);
 }
 
+void Catalog::ReplayDamage(const FrameHeader& frame, absl::string_view text) {
+  PartitionLog* log = FindFor(frame);
+  if (log == nullptr) return;
+  std::vector<OffsetRange> ranges;
+  const std::string description = DecodeDamage(text, &ranges);
+  for (const OffsetRange& range : ranges) log->MarkDamaged(range, description);
+}
+
 bool Catalog::Replay(const FrameHeader& frame, absl::string_view body) {
   switch (frame.kind) {
     case FrameKind::kBatches: {
@@ -110,6 +119,7 @@ bool Catalog::Replay(const FrameHeader& frame, absl::string_view body) {
       const std::optional<Change> change = DecodeChange(body);
       if (!change.has_value()) return false;
       ApplyChange(frame, *change);
+      if (change->type == Change::Type::kDamage) ReplayDamage(frame, change->damage);
       return true;
     }
     case FrameKind::kNote: {

@@ -70,6 +70,7 @@ class Catalog {
 
  private:
   PartitionLog* FindFor(const FrameHeader& frame);
+  void ReplayDamage(const FrameHeader& frame, absl::string_view text);
 
   uint64_t generations_ = 0;  // the last that was given to a partition
 };

@@ -63,11 +63,22 @@ class BlockWriter {
   std::string entries_;
 };
 
+void AddNeeds(const PartitionLog& log, WrittenCatalog* written) {
+  if (!log.unusable) {
+    written->needs_from = std::min(written->needs_from, log.OldestPosition());
+    return;
+  }
+  for (const Run& run : log.runs) written->pinned.push_back(run.position);
+  for (const Note& note : log.notes) {
+    if (note.position != 0) written->pinned.push_back(note.position);
+  }
+}
+
 // The entries behind `*last`, at most a slice of them. False when there are no more.
-bool TakeSlice(const Catalog& catalog, std::optional<PartitionKey>* last, uint64_t* needs_from, std::string* out) {
+bool TakeSlice(const Catalog& catalog, std::optional<PartitionKey>* last, WrittenCatalog* written, std::string* out) {
   auto next = last->has_value() ? catalog.partitions.upper_bound(**last) : catalog.partitions.begin();
   for (int i = 0; i < kEntriesPerSlice && next != catalog.partitions.end(); ++i, ++next) {
-    *needs_from = std::min(*needs_from, next->second.OldestPosition());
+    AddNeeds(next->second, written);
     AppendPartition(next->first, next->second, catalog.applied, out);
     *last = next->first;
     if (out->size() >= kBlockTargetBytes) return true;
@@ -75,16 +86,15 @@ bool TakeSlice(const Catalog& catalog, std::optional<PartitionKey>* last, uint64
   return next != catalog.partitions.end();
 }
 
-absl::Status WriteEntries(SharedCatalog* catalog, BlockWriter* writer, CatalogHeader* header) {
+absl::Status WriteEntries(SharedCatalog* catalog, BlockWriter* writer, CatalogHeader* header, WrittenCatalog* written) {
   catalog->With([&](const Catalog& now) {
-    header->replay_from = header->needs_from = now.applied;
+    header->replay_from = written->replay_from = written->needs_from = now.applied;
     header->broker_epoch = now.broker_epoch.value_or(-1);
     for (const Removal& removal : now.removals) AppendRemoval(removal, writer->entries());
   });
   std::optional<PartitionKey> last;
   for (bool more = true; more;) {
-    more = catalog->With(
-        [&](const Catalog& now) { return TakeSlice(now, &last, &header->needs_from, writer->entries()); });
+    more = catalog->With([&](const Catalog& now) { return TakeSlice(now, &last, written, writer->entries()); });
     if (more && writer->entries()->size() < kBlockTargetBytes) continue;
     if (absl::Status status = writer->Flush(); !status.ok()) return status;
   }
@@ -129,16 +139,20 @@ absl::StatusOr<WrittenCatalog> WriteCatalog(FileSystem* files, const std::string
   if (absl::Status status = (*file)->Truncate(0); !status.ok()) return status;
   BlockWriter writer(file->get());
   CatalogHeader header;
-  if (absl::Status status = WriteEntries(catalog, &writer, &header); !status.ok()) return status;
+  WrittenCatalog written;
+  if (absl::Status status = WriteEntries(catalog, &writer, &header, &written); !status.ok()) return status;
+  std::sort(written.pinned.begin(), written.pinned.end());
+  header.needs_from =
+      written.pinned.empty() ? written.needs_from : std::min(written.needs_from, written.pinned.front());
   header.complete_to = durable_end();
-  header.bytes = writer.end();
+  header.bytes = written.bytes = writer.end();
   const std::string head = EncodeHeader(header, id);
   if (absl::Status status = (*file)->WriteAt(0, {head}); !status.ok()) return status;
   if (absl::Status status = (*file)->Sync(); !status.ok()) return status;
   const std::string path = JoinPath(directory, CatalogName(header.replay_from));
   if (absl::Status status = files->Rename(temporary, path); !status.ok()) return status;
   if (absl::Status status = files->SyncDirectory(directory); !status.ok()) return status;
-  return WrittenCatalog{header.replay_from, header.needs_from, header.bytes};
+  return written;
 }
 
 absl::StatusOr<CatalogHeader> ReadCatalogHeader(FileSystem* files, const std::string& path, DirectoryId id) {

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -32,8 +33,11 @@ struct CatalogHeader {
 
 struct WrittenCatalog {
   uint64_t replay_from = 0;
-  uint64_t needs_from = 0;
+  uint64_t needs_from = 0;  // all of the journal from here on
   uint64_t bytes = 0;
+  // And the segments that hold these sorted positions, of partitions that can't settle. The file's header has only the
+  // lowest of all.
+  std::vector<uint64_t> pinned = {};
 };
 
 // Writes the catalog under its name, durably. `durable_end` is asked when all entries are written.

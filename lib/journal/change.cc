@@ -22,6 +22,7 @@ std::string EncodeChange(const Change& change) {
     AppendLittleEndian(change.start.value(), &out);
     for (const LogFile& file : change.files) AppendLogFile(file, &out);
   }
+  if (change.type == Change::Type::kDamage) out.append(change.damage);
   return out;
 }
 
@@ -43,8 +44,11 @@ std::optional<Change> DecodeChange(absl::string_view bytes) {
     change.start = Offset(reader.Take<int64_t>());
     while (reader.ok() && !reader.AtEnd()) change.files.push_back(TakeLogFile(&reader));
   }
+  while (change.type == Change::Type::kDamage && reader.ok() && !reader.AtEnd()) {
+    change.damage.push_back(static_cast<char>(reader.Take<uint8_t>()));
+  }
   const bool known =
-      type >= static_cast<uint32_t>(Change::Type::kCreate) && type <= static_cast<uint32_t>(Change::Type::kAdopt);
+      type >= static_cast<uint32_t>(Change::Type::kCreate) && type <= static_cast<uint32_t>(Change::Type::kDamage);
   if (!known || !reader.AtEnd()) return std::nullopt;
   return change;
 }

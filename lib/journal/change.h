@@ -29,6 +29,7 @@ struct Change {
     kBrokerEpoch = 7,  // offset: the broker's epoch; no partition
     kReplace = 8,      // file: what the files from its base up to `offset` are now; cleaned_to
     kAdopt = 9,        // files, start, offset: the end; epoch, of all batches
+    kDamage = 10,      // damage. Only a start applies it: the running catalog has had it before.
   };
   Type type = Type::kCreate;
   Epoch epoch;
@@ -40,6 +41,7 @@ struct Change {
   Offset cleaned_to = {};
   std::vector<LogFile> files = {};
   Offset start = {};
+  std::string damage = {};  // as in a catalog (damaged_ranges.h)
 };
 
 std::string EncodeChange(const Change& change);

@@ -42,7 +42,7 @@ void DamageTracker::Clear(const PartitionKey& key, uint64_t generation, OffsetRa
 }
 
 void DamageTracker::Report(const PartitionKey& key) const {
-  save_catalog_();
+  save_(key);
   if (options_.on_damage != nullptr) options_.on_damage(key);
 }
 

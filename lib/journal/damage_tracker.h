@@ -19,9 +19,9 @@ namespace quorate::journal {
 
 class DamageTracker {
  public:
-  // `options` and `catalog` outlive it. `save_catalog` asks for new catalogs on disk.
-  DamageTracker(const JournalOptions& options, SharedCatalog* catalog, std::function<void()> save_catalog)
-      : options_(options), catalog_(catalog), save_catalog_(std::move(save_catalog)) {}
+  // `options` and `catalog` outlive it. `save` has the partition's ranges written to the disk.
+  DamageTracker(const JournalOptions& options, SharedCatalog* catalog, std::function<void(const PartitionKey&)> save)
+      : options_(options), catalog_(catalog), save_(std::move(save)) {}
 
   // Both do nothing unless the partition still has `generation`: the finding may be about bytes that have left the log.
   void Mark(const PartitionKey& key, uint64_t generation, OffsetRange range, absl::string_view description);
@@ -34,7 +34,7 @@ class DamageTracker {
 
   const JournalOptions& options_;
   SharedCatalog* const catalog_;
-  const std::function<void()> save_catalog_;
+  const std::function<void(const PartitionKey&)> save_;
 };
 
 }  // namespace quorate::journal

@@ -79,7 +79,7 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
       segments_(std::move(segments)),
       queue_(options_.tail_bytes),
       space_(std::make_unique<FreeSpace>(options_, &catalog_)),
-      damage_(options_, &catalog_, [this] { settler_->SaveCatalogs(); }),
+      damage_(options_, &catalog_, [this](const PartitionKey& key) { SaveDamage(key); }),
       reader_(options_, segments_.get(), &catalog_, &damage_),
       read_executor_(options_.executors->MakeSerial("quorate-read")),
       settle_executor_(options_.executors->MakeSerial("quorate-settle")),
@@ -203,6 +203,7 @@ absl::Status DiskJournal::CheckAppends(const std::vector<PartitionAppend>& appen
     const PartitionKey& key = appends[i].key;
     Tail::Partition* partition = FindPartition(key);
     if (partition == nullptr) return UnknownPartition(key);
+    if (absl::Status status = settler_->CheckDirectory(key); !status.ok()) return status;
     if (summaries[i].bytes > kFrameBodyBytesMax) {
       return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
                        absl::StrCat("one append to a partition has at most ", kFrameBodyBytesMax, " bytes"));
@@ -403,6 +404,7 @@ absl::Status DiskJournal::CheckAppend() const {
 void DiskJournal::AllowReserve(PartitionKey key) { space_->AllowReserve(key); }
 
 absl::Status DiskJournal::CheckAppendTo(PartitionKey key) const {
+  if (absl::Status status = settler_->CheckDirectory(key); !status.ok()) return status;
   absl::Status status = CheckAppend();
   if (status.ok() || !space_->HasReserveFor(key, /*is_new=*/true)) return status;
   const std::lock_guard<std::mutex> lock(queue_.mutex);
@@ -484,6 +486,15 @@ std::vector<OffsetRange> DiskJournal::DamagedRanges(PartitionKey key) const {
     const PartitionLog* log = catalog.Find(key);
     return log == nullptr ? std::vector<OffsetRange>() : log->damaged;
   });
+}
+
+// A catalog may be long in coming, or impossible without an inode. A frame is durable with the next group.
+void DiskJournal::SaveDamage(const PartitionKey& key) {
+  settler_->SaveCatalogs();
+  const std::lock_guard<std::mutex> lock(queue_.mutex);
+  ChangeCall call{key, Change(), [](const absl::Status& /*status*/) {}, queue_.dead};
+  call.change->type = Change::Type::kDamage;
+  loop_.Enqueue(std::move(call), 0);
 }
 
 std::vector<LogPart> DiskJournal::Parts(PartitionKey key) const {

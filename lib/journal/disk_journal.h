@@ -84,6 +84,7 @@ class DiskJournal final : public Journal {
   absl::StatusOr<std::vector<Piece>> ReadAnywhere(const PartitionKey& key, Offset from, size_t max_bytes);
 
   Compactor::Hooks CompactorHooks();
+  void SaveDamage(const PartitionKey& key);
   // On the settler's thread: renames the directory of a partition that has settled.
   absl::Status MoveAside(const PartitionKey& key);
 

@@ -7,11 +7,15 @@
 #define QUORATE_JOURNAL_ERRORS_H_
 
 #include <cstdint>
+#include <string>
 
 #include "absl/status/status.h"
+#include "absl/strings/cord.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "quorate/status.h"
+#include "quorate/types.h"
 
 namespace quorate::journal {
 
@@ -19,6 +23,20 @@ namespace quorate::journal {
 inline absl::Status CorruptionError(absl::string_view path, uint64_t offset, absl::string_view what) {
   return MakeError(Reason::kCorruption, Outcome::kNotApplied,
                    absl::StrCat(path, " is damaged at byte ", offset, ": ", what));
+}
+
+inline constexpr char kDamagedOffsetUrl[] = "quorate/damaged-offset";
+
+inline void SetDamagedOffset(Offset offset, absl::Status* error) {
+  error->SetPayload(kDamagedOffsetUrl, absl::Cord(absl::StrCat(offset.value())));
+}
+
+// The offset at which Journal::Read has met a damaged range. No batch lies between the offset that was asked for and
+// this one. kNoOffset for other errors.
+inline Offset DamagedOffsetOf(const absl::Status& error) {
+  const absl::optional<absl::Cord> payload = error.GetPayload(kDamagedOffsetUrl);
+  int64_t offset = 0;
+  return payload.has_value() && absl::SimpleAtoi(std::string(*payload), &offset) ? Offset(offset) : kNoOffset;
 }
 
 inline absl::Status InvalidError(absl::string_view message) {

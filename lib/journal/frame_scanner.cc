@@ -1,6 +1,9 @@
 #include "journal/frame_scanner.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "journal/frame_correction.h"
 
 namespace quorate::journal {
 namespace {
@@ -37,8 +40,12 @@ absl::StatusOr<std::optional<FrameScanner::Frame>> FrameScanner::FrameAt(uint64_
   const uint64_t length = FrameHeader::kBytes + header->body_bytes;
   bytes = Window(position, length);
   if (!bytes.ok()) return bytes.status();
-  if (bytes->size() < length || !codec_->IsValid(*header, *bytes)) return std::nullopt;
-  return Frame{*header, *bytes};
+  if (bytes->size() < length) return std::nullopt;
+  if (codec_->IsValid(*header, *bytes)) return Frame{*header, *bytes};
+  std::optional<std::string> corrected = CorrectBatchHead(*codec_, *header, *bytes);
+  if (!corrected.has_value()) return std::nullopt;
+  corrected_ = *std::move(corrected);
+  return Frame{*header, corrected_, /*is_corrected=*/true};
 }
 
 absl::StatusOr<std::optional<FrameScanner::Frame>> FrameScanner::Next(uint64_t limit) {

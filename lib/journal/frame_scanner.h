@@ -26,7 +26,8 @@ class FrameScanner {
 
   struct Frame {
     FrameHeader header;
-    absl::string_view bytes;  // header and body, until the next call
+    absl::string_view bytes;    // header and body, until the next call
+    bool is_corrected = false;  // the disk has a damaged byte in the head of a batch, and `bytes` has the right one
     [[nodiscard]] absl::string_view body() const { return bytes.substr(FrameHeader::kBytes, header.body_bytes); }
   };
   // The next frame below `limit`, or nullopt: then end() is where a frame should begin and doesn't.
@@ -49,6 +50,7 @@ class FrameScanner {
   uint64_t group_;  // where the group of the last frame began
   std::string window_;
   uint64_t window_position_ = 0;
+  std::string corrected_;
 };
 
 }  // namespace quorate::journal

@@ -94,7 +94,7 @@ std::optional<FrameHeader> FrameCodec::Peek(absl::string_view bytes, uint64_t po
   return header;
 }
 
-bool FrameCodec::IsValid(const FrameHeader& header, absl::string_view frame) const {
+uint32_t FrameCodec::Syndrome(const FrameHeader& header, absl::string_view frame) const {
   uint32_t sum = ExtendCrc32c(seed_, frame.substr(0, kFrameSumAt));
   const absl::string_view body = frame.substr(FrameHeader::kBytes, header.body_bytes);
   if (header.kind == FrameKind::kBatches) {
@@ -104,7 +104,7 @@ bool FrameCodec::IsValid(const FrameHeader& header, absl::string_view frame) con
   } else {
     sum = ExtendCrc32c(sum, body);
   }
-  return sum == ReadLittleEndian<uint32_t>(frame.data() + kFrameSumAt);
+  return sum ^ ReadLittleEndian<uint32_t>(frame.data() + kFrameSumAt);
 }
 
 void AddBatchHeads(absl::string_view batches, std::vector<absl::string_view>* heads) {

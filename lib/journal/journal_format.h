@@ -67,7 +67,11 @@ class FrameCodec {
   // takes the body.
   [[nodiscard]] static std::optional<FrameHeader> Peek(absl::string_view bytes, uint64_t position);
   // Whether the checksum is right. `frame` has header and body.
-  [[nodiscard]] bool IsValid(const FrameHeader& header, absl::string_view frame) const;
+  [[nodiscard]] bool IsValid(const FrameHeader& header, absl::string_view frame) const {
+    return Syndrome(header, frame) == 0;
+  }
+  // The stored checksum XOR the computed one.
+  [[nodiscard]] uint32_t Syndrome(const FrameHeader& header, absl::string_view frame) const;
 
  private:
   uint32_t seed_;  // CRC of the directory id

@@ -9,6 +9,14 @@
 #include "journal/names.h"
 
 namespace quorate::journal {
+namespace {
+
+bool HoldsAny(const JournalSegment& segment, const std::vector<uint64_t>& positions) {
+  const auto next = std::lower_bound(positions.begin(), positions.end(), segment.position);
+  return next != positions.end() && *next < segment.end();
+}
+
+}  // namespace
 
 JournalSegments::JournalSegments(FileSystem* files, std::string directory, uint64_t segment_bytes,
                                  uint64_t journal_bytes)
@@ -76,17 +84,31 @@ absl::StatusOr<JournalSegment> JournalSegments::Begin(uint64_t position, uint64_
   return next;
 }
 
-void JournalSegments::Release(uint64_t position) {
+void JournalSegments::Release(uint64_t position, const std::vector<uint64_t>& pinned) {
   std::lock_guard<std::mutex> lock(mutex_);
-  while (used_.size() > 1 && used_.front().end() <= position) {
-    free_.push_back(std::move(used_.front()));
-    used_.pop_front();
+  for (size_t i = 0; i + 1 < used_.size() && used_[i].end() <= position;) {
+    if (HoldsAny(used_[i], pinned)) {
+      ++i;
+      continue;
+    }
+    free_.push_back(std::move(used_[i]));
+    used_.erase(used_.begin() + static_cast<ptrdiff_t>(i));
   }
 }
 
-bool JournalSegments::CanRelease(uint64_t position) const {
+bool JournalSegments::CanRelease(uint64_t position, const std::vector<uint64_t>& pinned) const {
   const std::lock_guard<std::mutex> lock(mutex_);
-  return used_.size() > 1 && used_.front().end() <= position;
+  for (size_t i = 0; i + 1 < used_.size() && used_[i].end() <= position; ++i) {
+    if (!HoldsAny(used_[i], pinned)) return true;
+  }
+  return false;
+}
+
+uint64_t JournalSegments::PinnedBytes(const std::vector<uint64_t>& pinned) const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  uint64_t bytes = 0;
+  for (const JournalSegment& segment : used_) bytes += HoldsAny(segment, pinned) ? segment.capacity : 0;
+  return bytes;
 }
 
 void JournalSegments::RemoveSurplus() {

@@ -42,9 +42,11 @@ class JournalSegments {
   // A file, known by its new name, for the segment that begins at `position` and holds `bytes` at least. Its contents
   // are those of whatever it was before. kDiskFull: there is no room, and nothing has happened.
   absl::StatusOr<JournalSegment> Begin(uint64_t position, uint64_t bytes);
-  // Nothing below `position` is needed any more, by no catalog on disk.
-  void Release(uint64_t position);
-  [[nodiscard]] bool CanRelease(uint64_t position) const;  // Release would free a segment
+  // Nothing below `position` is needed any more, by no catalog on disk, except the sorted positions `pinned`.
+  void Release(uint64_t position, const std::vector<uint64_t>& pinned);
+  // Release would free a segment.
+  [[nodiscard]] bool CanRelease(uint64_t position, const std::vector<uint64_t>& pinned) const;
+  [[nodiscard]] uint64_t PinnedBytes(const std::vector<uint64_t>& pinned) const;  // of the segments that hold them
   // Removes the free files that can't be used again, or that the journal's limit has no room for.
   void RemoveSurplus();
 

@@ -44,6 +44,7 @@ absl::Status WriteKafkaCheckpoints(FileSystem* files, const std::string& path, c
       starts.Add(absl::StrCat(name, log.start.value()));
       watermarks.Add(absl::StrCat(name, log.high_watermark.value()));
       ends.Add(absl::StrCat(name, log.FileEnd(log.files.size() - 1).value()));
+      if (log.unusable) continue;
       const std::string directory = JoinPath(path, PartitionDirectoryName(log.topic, key.partition));
       Checkpoint epochs{JoinPath(directory, "leader-epoch-checkpoint")};
       for (const EpochStart& epoch : log.epochs) {
@@ -55,10 +56,9 @@ absl::Status WriteKafkaCheckpoints(FileSystem* files, const std::string& path, c
   checkpoints.push_back(std::move(starts));
   checkpoints.push_back(std::move(watermarks));
   checkpoints.push_back(std::move(ends));
-  for (const Checkpoint& checkpoint : checkpoints) {
-    if (absl::Status status = Write(files, checkpoint); !status.ok()) return status;
-  }
-  return absl::OkStatus();
+  absl::Status result;
+  for (const Checkpoint& checkpoint : checkpoints) result.Update(Write(files, checkpoint));
+  return result;
 }
 
 }  // namespace quorate::journal

@@ -85,9 +85,12 @@ absl::Status LogReader::CheckReadable(const PartitionKey& key, Offset from) cons
     const PartitionLog* log = catalog.Find(key);
     const OffsetRange* damaged = log == nullptr ? nullptr : NextRange(log->damaged, from);
     if (damaged == nullptr || damaged->begin > from) return absl::OkStatus();
-    return MakeError(Reason::kCorruption, Outcome::kNotApplied,
-                     absl::StrCat("the offsets from ", damaged->begin.value(), " to ", damaged->end.value() - 1, " of ",
-                                  log->topic, "-", key.partition, " are damaged; last finding: ", log->damage));
+    absl::Status error =
+        MakeError(Reason::kCorruption, Outcome::kNotApplied,
+                  absl::StrCat("the offsets from ", damaged->begin.value(), " to ", damaged->end.value() - 1, " of ",
+                               log->topic, "-", key.partition, " are damaged; last finding: ", log->damage));
+    SetDamagedOffset(from, &error);
+    return error;
   });
 }
 

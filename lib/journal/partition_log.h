@@ -74,6 +74,7 @@ struct PartitionLog {
   bool cut_later = false;       // a file is longer than it should be, and somebody may still read it there
   bool cutting = false;         // a truncation is on its way, which names where the batches lie now: nothing may move
   bool queued = false;          // waits for the settler
+  bool unusable = false;        // its last visit failed on its directory (unusable_directories.h)
   uint64_t pass = 0;            // the number of the compaction that is under way; a truncation ends it
 
   // ---- What happens to it ----

@@ -12,6 +12,7 @@
 #include "base/invariant.h"
 #include "journal/errors.h"
 #include "journal/frame_scanner.h"
+#include "journal/free_space.h"
 #include "journal/journal_format.h"
 #include "journal/names.h"
 #include "wire/record_batch.h"
@@ -35,6 +36,7 @@ struct PendingFrame {
   std::string body;    // of other kinds
   std::string damage;  // a batch in it has the wrong checksum
   std::vector<OffsetRange> damaged;
+  std::string corrected;  // the frame as it was written, if the head of a batch is damaged and all else is intact
 };
 
 // The last offset of a batch whose CRC is wrong, so that its header may be. `rest` follows it in the frame.
@@ -77,6 +79,7 @@ class Recovery {
   void Apply(const PendingFrame& pending);
   absl::Status CopyUncertain();
   absl::Status WriteCopies(JournalSegment* target);
+  absl::Status RewriteUncertain();
   void SortSegments();
   void MarkMissingDirectories();
 
@@ -273,6 +276,14 @@ void Recovery::Take(const FrameScanner::Frame& frame, const OldSegment& segment)
       wire::WriteBatchHeader(header, repaired.data() + (batch->bytes.data() - frame.body().data()));
     }
     pending.batches = Summarize({repaired.empty() ? frame.body() : absl::string_view(repaired)});
+    if (frame.is_corrected && pending.batches.has_value()) {
+      // Every later read of the frame fails on its checksum.
+      if (pending.damage.empty()) pending.corrected = std::string(frame.bytes);
+      pending.damaged = {{pending.batches->first, pending.batches->last + 1}};
+      pending.damage = std::string(CorruptionError(segment.file.path, frame.header.position - segment.file.position,
+                                                   "the checksum over the batches' headers is wrong")
+                                       .message());
+    }
   } else {
     pending.body = std::string(frame.body());
   }
@@ -320,7 +331,8 @@ void Recovery::MarkMissingDirectories() {
 absl::Status Recovery::CopyUncertain() {
   // A group that a crash tore may have its frames in front of, and behind, a body that isn't whole.
   const auto torn = std::find_if(pending_.begin(), pending_.end(), [](const PendingFrame& frame) {
-    return !frame.damage.empty() || (frame.header.kind == FrameKind::kBatches && !frame.batches.has_value());
+    const bool is_whole = frame.damage.empty() || !frame.corrected.empty();
+    return !is_whole || (frame.header.kind == FrameKind::kBatches && !frame.batches.has_value());
   });
   pending_.erase(torn, pending_.end());
   // No position is used twice, not even one that a crash left half written.
@@ -334,7 +346,13 @@ absl::Status Recovery::CopyUncertain() {
   target.position = next;
   target.capacity = std::max(options_.segment_bytes, RoundUp(bytes, kBlockBytes));
   target.path = JoinPath(options_.path, SegmentName(next));
-  if (absl::Status status = WriteCopies(&target); !status.ok()) return status;
+  std::deque<PendingFrame> originals = pending_;
+  if (absl::Status status = ExplainFull(files_, options_.path, bytes, WriteCopies(&target)); !status.ok()) {
+    if (ReasonOf(status) != Reason::kDiskFull || files_->Exists(target.path).value_or(true)) return status;
+    files_->Remove(JoinPath(options_.path, kTemporarySegmentName)).IgnoreError();  // or the next start does
+    pending_ = std::move(originals);
+    return RewriteUncertain();
+  }
   RaiseMark(pending_.back().header.end());
   out_.write_position = RoundUp(out_.durable_end, kBlockBytes);
   out_.active = std::move(target);
@@ -358,6 +376,10 @@ absl::Status Recovery::WriteCopies(JournalSegment* target) {
       return status;
     }
     if (frame.size() != length) return CorruptionError(last_->file.path, copy.position, "it became shorter");
+    if (!pending.corrected.empty()) {
+      frame = std::exchange(pending.corrected, {});
+      pending.damage.clear();
+    }
     copy.position = target->position + at;
     copy.synced_through = out_.durable_end;
     copy.group_offset = static_cast<uint32_t>(at - kBlockBytes);
@@ -379,6 +401,27 @@ absl::Status Recovery::WriteCopies(JournalSegment* target) {
   if (absl::Status status = target->file->Sync(); !status.ok()) return status;
   if (absl::Status status = files_->Rename(temporary, target->path); !status.ok()) return status;
   return files_->SyncDirectory(options_.path);
+}
+
+// There is no inode or no block for a copy. Writing the same bytes to the same place takes neither. It is the second
+// choice, because a power failure during the write may tear a block that was durable.
+absl::Status Recovery::RewriteUncertain() {
+  constexpr uint64_t kRewriteBytes = 1u << 20;
+  const JournalSegment& segment = last_->file;
+  const uint64_t end = pending_.back().header.end();
+  uint64_t at = (pending_.front().header.position - segment.position) / kBlockBytes * kBlockBytes;
+  if (at == kBlockBytes) at = 0;  // the segment's header was written with its first group
+  const uint64_t to = RoundUp(end - segment.position, kBlockBytes);
+  for (std::string bytes; at < to; at += kRewriteBytes) {
+    if (absl::Status status = segment.file->ReadAt(at, std::min(kRewriteBytes, to - at), &bytes); !status.ok()) {
+      return status;
+    }
+    if (absl::Status status = segment.file->WriteAt(at, {bytes}); !status.ok()) return status;
+  }
+  if (absl::Status status = segment.file->Sync(); !status.ok()) return status;
+  if (absl::Status status = files_->SyncDirectory(options_.path); !status.ok()) return status;
+  RaiseMark(end);
+  return absl::OkStatus();
 }
 
 void Recovery::SortSegments() {

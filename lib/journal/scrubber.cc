@@ -188,8 +188,9 @@ void Scrubber::ScanSegment(uint64_t cost_max) {
       break;
     }
   }
-  intact.begin = std::max(intact.begin, scanner.bounds().file.base);
-  parts_.damage->Clear(*key_, segment.generation, intact);
+  // The gap in front of the first segment is as good as that segment's first batch.
+  intact.begin = std::max(intact.begin, scanner.bounds().log_start);
+  if (intact.end > scanner.bounds().file.base) parts_.damage->Clear(*key_, segment.generation, intact);
   if (!is_over && verified_to_ < segment_end) return;
   if (segment.audit != nullptr && segment.audit->NeedsRebuild()) RebuildIndexes();
   segment_.reset();

@@ -29,7 +29,7 @@ bool IsWorthRetrying(const absl::Status& error) {
   const int number = ErrnoOf(error);
   return ReasonOf(error) == Reason::kDiskFull || IsMissingFile(error) || number == EACCES || number == EPERM ||
          number == EEXIST || number == EISDIR || number == ENOTEMPTY || number == EBUSY || number == EMLINK ||
-         number == ENOMEM;
+         number == ELOOP || number == ENOMEM;
 }
 
 }  // namespace
@@ -42,6 +42,7 @@ Settler::Settler(const JournalOptions& options, JournalSegments* segments, Share
       reader_(reader),
       executor_(executor),
       hooks_(std::move(hooks)),
+      unusable_(options, catalog),
       catalogs_(std::move(catalogs)),
       round_(options, catalog, reader, damage, &limits_) {}
 
@@ -83,41 +84,54 @@ void Settler::Step() {
   step_bytes_ = 0;
   if (save_catalogs_.exchange(false)) catalogs_wanted_ = kCatalogsKept;
   TakeTick();
+  if (unusable_.ForgetSettled()) catalogs_wanted_ = kCatalogsKept;  // they release its segments of the journal
+  unusable_.RetryDue(begun);
   absl::Status status = Work();
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) status = std::move(broken);
-  if (!status.ok()) {
-    // A full disk is waited for: the batches stay in the journal, and there they are safe. Whatever failed, also if it
-    // was a sync, is written anew.
-    status = ExplainFull(options_.files, options_.path, kRoomToWork, std::move(status));
-    // A missing file is one partition's damage, unless the whole data directory has gone.
-    const bool is_gone =
-        IsMissingFile(status) &&
-        !options_.files->Exists(JoinPath(options_.path, CatalogName(catalogs_.back().replay_from))).value_or(true);
-    if (!is_gone && IsWorthRetrying(status)) {
-      round_.Drop();
-      if (IsOutOfDescriptors(status)) {
-        reader_->CloseAllFiles();
-        round_.UseFewerFiles();
-      }
-      SetStalled(status);
-      if (hurry_until_.has_value() && options_.clock->Now() >= *hurry_until_) FinishAll(std::move(status));
-      return Schedule(kTick);
-    }
-    dead_ = true;
-    hooks_.failed(status);
-    return FinishAll(std::move(status));
-  }
+  if (!status.ok()) return OnError(std::move(status));
   if (!round_.empty()) return Schedule(Pause(begun));
-  SetStalled(absl::OkStatus());
+  SetStalled(CheckPinned());
   // Until the journal has moved on. Whoever waits for room appends nothing that would wake us.
   if (hurry_until_.has_value() || catalogs_wanted_ > 0 || MustFree()) return Schedule(kShortTick);
   const bool idle =
       catalog_->With([](const Catalog& catalog) { return catalog.unsettled.empty() && catalog.removals.empty(); });
-  if (!idle) return Schedule(kTick);
+  if (!idle || !unusable_.empty()) return Schedule(kTick);
   awake_ = false;
   // What came between the look and this line would not have woken us.
   const bool missed = catalog_->With([](const Catalog& catalog) { return !catalog.unsettled.empty(); });
   if (missed || save_catalogs_) Wake();
+}
+
+// A full disk is waited for: the batches stay in the journal, and there they are safe. Whatever failed, also if it was
+// a sync, is written anew.
+void Settler::OnError(absl::Status error) {
+  error = ExplainFull(options_.files, options_.path, kRoomToWork, std::move(error));
+  // A missing file is one partition's damage, unless the whole data directory has gone.
+  const bool is_gone =
+      IsMissingFile(error) &&
+      !options_.files->Exists(JoinPath(options_.path, CatalogName(catalogs_.back().replay_from))).value_or(true);
+  if (is_gone || !IsWorthRetrying(error)) {
+    dead_ = true;
+    hooks_.failed(error);
+    return FinishAll(std::move(error));
+  }
+  if (const std::optional<PartitionKey> key = round_.DropFailedVisit(error)) {
+    unusable_.OnFailure(*key, error);
+    return Schedule(absl::ZeroDuration());
+  }
+  round_.Drop();
+  if (IsOutOfDescriptors(error)) {
+    reader_->CloseAllFiles();
+    round_.UseFewerFiles();
+  }
+  SetStalled(error);
+  if (hurry_until_.has_value() && options_.clock->Now() >= *hurry_until_) FinishAll(std::move(error));
+  Schedule(kTick);
+}
+
+absl::Status Settler::CheckPinned() const {
+  const bool is_too_much = segments_->PinnedBytes(catalogs_.back().pinned) > options_.journal_bytes / 2;
+  return is_too_much ? unusable_.CheckAll() : absl::OkStatus();
 }
 
 absl::Status Settler::Work() {
@@ -142,6 +156,7 @@ absl::Status Settler::Work() {
       if (absl::Status status = round_.ContinueVisit(&step_bytes_); !status.ok()) return status;
     }
   }
+  round_.LeavePartition();
   if (CatalogIsDue()) {
     if (absl::Status status = WriteNewCatalog(); !status.ok()) return status;
   }
@@ -149,6 +164,7 @@ absl::Status Settler::Work() {
   const bool finished = catalogs_wanted_ == 0 || options_.clock->Now() >= *hurry_until_;
   if (!finished) return absl::OkStatus();
   absl::Status status = WriteKafkaCheckpoints(options_.files, options_.path, *catalog_);
+  if (is_last_) status.Update(unusable_.CheckAll());
   FinishAll(std::move(status));
   return absl::OkStatus();
 }
@@ -171,7 +187,9 @@ std::optional<PartitionKey> Settler::NextPartition() {
 absl::Status Settler::FinishRound() {
   if (round_.empty()) return absl::OkStatus();
   absl::Status status = round_.Finish(catalogs_written_);
-  if (status.ok()) SetStalled(status);
+  if (!status.ok()) return status;
+  if (unusable_.ForgetSettled()) catalogs_wanted_ = kCatalogsKept;
+  SetStalled(CheckPinned());
   return status;
 }
 
@@ -205,7 +223,8 @@ absl::Duration Settler::Pause(Instant begun) const {
 
 bool Settler::MustFree() const {
   return segments_->used_bytes() > options_.journal_bytes / 2 &&
-         segments_->CanRelease(catalog_->With([](const Catalog& catalog) { return catalog.OldestNeeded(); }));
+         segments_->CanRelease(catalog_->With([](const Catalog& catalog) { return catalog.OldestNeeded(); }),
+                               catalogs_.back().pinned);
 }
 
 bool Settler::CatalogIsDue() {
@@ -241,11 +260,15 @@ absl::Status Settler::WriteNewCatalog() {
   if (removes) {
     if (absl::Status status = options_.files->SyncDirectory(options_.path); !status.ok()) return status;
   }
+  std::vector<uint64_t> pinned;
+  for (const WrittenCatalog& catalog : catalogs_)
+    pinned.insert(pinned.end(), catalog.pinned.begin(), catalog.pinned.end());
+  std::sort(pinned.begin(), pinned.end());
   uint64_t needed = UINT64_MAX;
   for (const WrittenCatalog& catalog : catalogs_) {
     needed = std::min(needed, catalog.needs_from);
   }
-  segments_->Release(needed);
+  segments_->Release(needed, pinned);
   segments_->RemoveSurplus();
   hooks_.freed();
   return absl::OkStatus();
@@ -259,6 +282,8 @@ void Settler::SettleAll(absl::Duration limit, Journal::Done done, bool is_last) 
     }
     all_done_ = std::move(done);
     if (is_last) round_.CutTruncatedFiles();
+    is_last_ = is_last;
+    unusable_.RetryDue(Instant::Infinite());
     hurry_until_ = options_.clock->Now() + limit;
     catalogs_wanted_ = kCatalogsKept;
     awake_ = true;

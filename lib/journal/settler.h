@@ -25,6 +25,7 @@
 #include "journal/journal_segments.h"
 #include "journal/log_reader.h"
 #include "journal/settler_round.h"
+#include "journal/unusable_directories.h"
 
 namespace quorate::journal {
 
@@ -53,6 +54,8 @@ class Settler {
   void SaveCatalogs();  // WantCatalogs from any thread
   // Its last step has failed for a reason that may pass, such as a full disk. It tries again by itself.
   [[nodiscard]] bool stalled() const { return stalled_; }
+  // OK unless the partition's own directory keeps it from settling.
+  [[nodiscard]] absl::Status CheckDirectory(const PartitionKey& key) const { return unusable_.Check(key); }
   // As Journal::Settle.
   // `is_last`: the journal stops next, so no reader needs the truncated end of a segment any more.
   void SettleAll(absl::Duration limit, Journal::Done done, bool is_last = true);
@@ -66,6 +69,9 @@ class Settler {
   void Schedule(absl::Duration delay);
   void Step();
   absl::Status Work();
+  void OnError(absl::Status error);
+  // Not OK if partitions that can't settle pin so much of the journal that the others may never get room.
+  [[nodiscard]] absl::Status CheckPinned() const;
   void SetStalled(const absl::Status& cause);  // OK: it goes on
   void TakeTick();
   [[nodiscard]] bool IsDue(const Catalog& catalog, uint64_t position) const;
@@ -88,6 +94,7 @@ class Settler {
   const Hooks hooks_;
 
   FileLimitsTable limits_;
+  UnusableDirectories unusable_;
   std::atomic<bool> awake_{false};  // a step is to come
   std::atomic<bool> stopping_{false};
   std::atomic<bool> save_catalogs_{false};
@@ -105,6 +112,7 @@ class Settler {
   uint64_t catalogs_written_ = 0;
   uint64_t touched_at_ = 0;  // where the journal ended when it was last touched
   Journal::Done all_done_;
+  bool is_last_ = false;  // as SettleAll was told
 };
 
 }  // namespace quorate::journal

@@ -1,10 +1,12 @@
 #include "journal/settler_round.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
 #include "base/invariant.h"
 #include "journal/names.h"
 #include "quorate/status.h"
@@ -13,6 +15,13 @@ namespace quorate::journal {
 namespace {
 
 constexpr uint64_t kRoundBytes = 64u << 20;
+
+// The error is about a name, and may spare all other names.
+bool IsAboutOnePath(const absl::Status& error) {
+  const int number = ErrnoOf(error);
+  return IsMissingFile(error) || number == EACCES || number == EPERM || number == EEXIST || number == EISDIR ||
+         number == ENOTEMPTY || number == EBUSY || number == EMLINK || number == ELOOP;
+}
 
 }  // namespace
 
@@ -49,9 +58,13 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   };
   std::optional<PartitionLog> log = copy_log();
   if (!log.has_value()) return absl::OkStatus();
+  current_ = key;
   if (!log->settled_before) {
     // A topic that had the name before was removed, perhaps a moment ago: its directory goes first.
-    if (absl::Status status = RemoveDirectories(); !status.ok()) return status;
+    const auto has_same_name = [&](const Removal& removal) {
+      return removal.key.partition == key.partition && removal.topic == log->topic;
+    };
+    if (absl::Status status = RemoveDirectoriesIf(has_same_name); !status.ok()) return status;
     const bool sweep = log->sweep;
     log = copy_log();
     if (!log.has_value()) return absl::OkStatus();
@@ -98,6 +111,7 @@ bool SettlerRound::IsFull() const {
 
 absl::Status SettlerRound::ContinueVisit(uint64_t* step_bytes) {
   Visit& visit = visits_.back();
+  current_ = visit.key;
   while (*step_bytes < kStepBytes) {
     const bool enough = visit.runs > 0 && IsFull();
     const std::optional<Run> run = catalog_->With([&](const Catalog& catalog) -> std::optional<Run> {
@@ -162,12 +176,15 @@ absl::Status SettlerRound::SyncRound() {
   }
   for (Visit& visit : visits_) {
     if (!IsCurrent(visit)) continue;
+    current_ = visit.key;
     if (absl::Status status = visit.writer->SyncEach(); !status.ok()) return status;
   }
+  current_.reset();
   return options_.files->SyncDirectory(options_.path);
 }
 
 absl::Status SettlerRound::Finish(uint64_t catalogs_written) {
+  current_.reset();
   const bool wrote = std::any_of(visits_.begin(), visits_.end(),
                                  [](const Visit& visit) { return visit.renamed || visit.writer->files_written() > 0; });
   if (wrote) {
@@ -214,6 +231,16 @@ void SettlerRound::Drop() {
   round_bytes_ = round_files_ = 0;
 }
 
+std::optional<PartitionKey> SettlerRound::DropFailedVisit(const absl::Status& error) {
+  const std::optional<PartitionKey> key = std::exchange(current_, std::nullopt);
+  if (!key.has_value() || !IsAboutOnePath(error)) return std::nullopt;
+  std::erase_if(visits_, [&](const Visit& visit) { return visit.key == *key; });
+  visiting_ = false;
+  if (visits_.empty()) round_bytes_ = round_files_ = 0;
+  Requeue(*key);
+  return key;
+}
+
 void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_written) {
   PartitionLog* log = catalog->Find(visit->key);
   if (log == nullptr) return;
@@ -240,27 +267,46 @@ void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_writt
   }
   log->roll = visit->writer->rolls();
   log->settled_before = true;
+  log->unusable = false;
   catalog->unsettled_bytes -= visit->run_bytes;
   const uint64_t oldest = log->OldestPosition();
   if (oldest != UINT64_MAX) catalog->Queue(visit->key, log, oldest);
 }
 
 absl::Status SettlerRound::RemoveDirectories() {
-  const std::vector<Removal> removals = catalog_->With([](const Catalog& catalog) { return catalog.removals; });
-  for (const Removal& removal : removals) {
-    if (absl::Status status = directories_.Remove(removal); !status.ok()) return status;
+  current_.reset();
+  absl::Status status = RemoveDirectoriesIf([](const Removal& /*removal*/) { return true; });
+  if (!status.ok() && !IsAboutOnePath(status)) return status;
+  if (!std::exchange(removal_fails_, !status.ok()) && !status.ok()) {
+    options_.log_sink->Write(LogLevel::kWarning, "journal",
+                             absl::StrCat("event=directory_not_removed error=\"", status.message(), "\""));
   }
-  if (removals.empty()) return absl::OkStatus();
+  return absl::OkStatus();
+}
+
+absl::Status SettlerRound::RemoveDirectoriesIf(absl::FunctionRef<bool(const Removal&)> is_due) {
+  const std::vector<Removal> removals = catalog_->With([](const Catalog& catalog) { return catalog.removals; });
+  std::vector<Removal> left;
+  absl::Status result;
   for (const Removal& removal : removals) {
+    const bool is_tried = is_due(removal);
+    absl::Status status = is_tried ? directories_.Remove(removal) : absl::OkStatus();
+    if (!status.ok() && !IsAboutOnePath(status)) return status;
+    if (!is_tried || !status.ok()) {
+      left.push_back(removal);
+      result.Update(status);
+      continue;
+    }
     const bool is_back = catalog_->With([&](const Catalog& catalog) { return catalog.Find(removal.key) != nullptr; });
     if (!is_back) limits_->Forget(removal.key);
   }
+  if (left.size() == removals.size()) return result;
   catalog_->With([&](Catalog& catalog) {
     if (!QUORATE_INVARIANT(catalog.removals.size() >= removals.size(), "removed=", removals.size())) return;
-    catalog.removals.erase(catalog.removals.begin(),
-                           catalog.removals.begin() + static_cast<ptrdiff_t>(removals.size()));
+    left.insert(left.end(), catalog.removals.begin() + static_cast<ptrdiff_t>(removals.size()), catalog.removals.end());
+    catalog.removals = std::move(left);
   });
-  return absl::OkStatus();
+  return result;
 }
 
 }  // namespace quorate::journal

@@ -15,10 +15,12 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "journal/catalog.h"
 #include "journal/damage_tracker.h"
 #include "journal/journal.h"
@@ -56,7 +58,7 @@ class SettlerRound {
         directories_(options.files, options.path),
         files_max_(std::max<size_t>(options.open_files / 2, 1)) {}
 
-  // Of partitions that were removed.
+  // Of partitions that were removed. A directory that can't be removed is tried again by the next call.
   absl::Status RemoveDirectories();
   absl::Status BeginVisit(const PartitionKey& key);
   // Until the visit is over, or `*step_bytes`, to which it adds, are kStepBytes.
@@ -65,6 +67,9 @@ class SettlerRound {
   absl::Status Finish(uint64_t catalogs_written);
   // Likewise, but nothing counts: its partitions are queued again.
   void Drop();
+  // If the last error came from one partition's directory: drops that partition's visit alone, and returns its key.
+  std::optional<PartitionKey> DropFailedVisit(const absl::Status& error);
+  void LeavePartition() { current_.reset(); }  // the next error is no partition's
   // For a partition that was taken off the queue, and whose visit has failed or hasn't begun.
   void Requeue(const PartitionKey& key);
   // The process is short of descriptors. Rounds grow again as they succeed.
@@ -91,6 +96,8 @@ class SettlerRound {
     std::vector<std::pair<OffsetRange, std::string>> lost;  // runs that were damaged in the journal
   };
 
+  // Removes the directories for which `is_due` holds. Returns the first error.
+  absl::Status RemoveDirectoriesIf(absl::FunctionRef<bool(const Removal&)> is_due);
   // Neither cut nor removed since the visit began.
   [[nodiscard]] bool IsCurrent(const Visit& visit) const;
   absl::Status SettleRun(Visit* visit, const Run& run);
@@ -107,7 +114,9 @@ class SettlerRound {
 
   size_t files_max_;  // open in a round
   std::vector<Visit> visits_;
-  bool visiting_ = false;  // the last of them isn't done
+  bool visiting_ = false;                // the last of them isn't done
+  std::optional<PartitionKey> current_;  // the partition whose files are being touched
+  bool removal_fails_ = false;           // that was logged
   uint64_t round_bytes_ = 0;
   size_t round_files_ = 0;  // that are open until it is synced
 };

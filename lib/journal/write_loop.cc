@@ -12,6 +12,7 @@
 #include "base/file_errors.h"
 #include "base/invariant.h"
 #include "base/overloaded.h"
+#include "journal/damaged_ranges.h"
 #include "journal/errors.h"
 #include "journal/retention.h"
 #include "quorate/status.h"
@@ -179,6 +180,7 @@ absl::Status WriteLoop::Stage(Call* call) {
     const bool replaces =
         change->change->type == Change::Type::kReplace || change->change->type == Change::Type::kAdopt;
     if (replaces) return StageReplacement(change);
+    if (change->change->type == Change::Type::kDamage) return StageDamage(change);
     if (change->change->type == Change::Type::kRemove) {
       // Its name is in the catalog once all before this has taken effect.
       if (writer_.Concerns(change->key)) {
@@ -233,6 +235,19 @@ absl::Status WriteLoop::StageReplacement(ChangeCall* call) {
   } else {
     call->refusal = InvalidError("the partition has changed meanwhile");
   }
+  return absl::OkStatus();
+}
+
+// The frame has the ranges as they are at its place in the journal: a truncation may have removed some since the call.
+absl::Status WriteLoop::StageDamage(ChangeCall* call) {
+  if (writer_.Concerns(call->key)) {
+    if (absl::Status status = FlushAll(); !status.ok()) return status;
+  }
+  call->change->damage = catalog_.With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(call->key);
+    return log == nullptr || log->damaged.empty() ? std::string() : EncodeDamage(log->damaged, log->damage);
+  });
+  if (!call->change->damage.empty()) writer_.AddChange(call->key, *call->change);
   return absl::OkStatus();
 }
 

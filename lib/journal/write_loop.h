@@ -54,6 +54,7 @@ class WriteLoop {
   absl::Status Stage(Call* call);
   absl::Status StageTruncation(TruncateCall* call);
   absl::Status StageReplacement(ChangeCall* call);
+  absl::Status StageDamage(ChangeCall* call);
   bool StageRetention(RetainCall* call);  // false: nothing is to be dropped
   absl::Status Commit();
   absl::Status FlushAll();

@@ -98,6 +98,43 @@ class Compacted {
   int64_t end = 0;
 };
 
+TEST_CASE("The scrubber takes nothing that a compaction replaces under it for damage", "[journal]") {
+  Compacted log;
+  int reports = 0;
+  log.machine.options.on_damage = [&](PartitionKey /*key*/) { ++reports; };
+  log.machine.options.scrub_bytes_per_second = 40'000;  // a segment stays open for some seconds
+  log.machine.Stop();
+  REQUIRE(log.machine.Start() == absl::OkStatus());
+  log.machine.journal->SetFileLimits(Key(0), {.segment_bytes = 20'000, .index_interval_bytes = 500});
+  log.Append({}, {{kNow, "kept", std::string(200, 'k')}});
+  for (int i = 0; i < 100; ++i) log.Append({}, {{kNow, absl::StrCat("key ", i % 7), std::string(1000 + i, 'v')}});
+  log.Roll();
+  // The scrubber rebuilds it, unless the segment is another by then.
+  REQUIRE(log.machine.files.Remove("/data/orders-0/00000000000000000000.index").ok());
+  int scrubbed = 0;
+  log.machine.files.SetHook([&](const testing::FileCallInfo& call) {
+    if (call.call == testing::FileCall::kOpen && call.path.ends_with(".log")) ++scrubbed;
+    return absl::OkStatus();
+  });
+  const int segments = GENERATE(1, 2, 4);
+  for (int i = 0; i < 600 && scrubbed < segments; ++i) log.machine.RunFor(absl::Milliseconds(100));
+  REQUIRE(scrubbed >= segments);
+  log.machine.files.SetHook(nullptr);
+  const auto table = TableOf(log.Records());
+  log.Compact();
+  const std::string compacted = log.Bytes();
+  CHECK(RecordsIn(compacted).size() < 40);
+  log.machine.RunFor(absl::Minutes(5));
+  CHECK(reports == 0);
+  CHECK(log.Bytes() == compacted);
+  CHECK(TableOf(log.Records()) == table);
+  // It still looks at the new segments.
+  log.machine.files.FlipBit("/data/orders-0/00000000000000000000.log", 800);
+  log.machine.RunFor(absl::Minutes(5));
+  CHECK(reports == 1);
+  log.machine.Stop();
+}
+
 TEST_CASE("Files that were small because of their index lose nothing when they become one", "[journal]") {
   Compacted log;
   FileLimits files;

@@ -135,6 +135,43 @@ TEST_CASE("What rots in the journal while the node runs isn't served, and doesn'
   CHECK(absl::StrContains(machine.Open(Key(0)).value().damage, place.path));
 }
 
+TEST_CASE("A damaged byte in front of a batch's checksummed part costs that append alone at a start", "[journal]") {
+  const bool is_followed = GENERATE(true, false);  // by a frame that says it was durable
+  const std::string appended[] = {MakeBatch(0, 1, 2, 30), MakeBatch(2, 1, 2, 40), MakeBatch(7, 2, 1, 50)};
+  const std::string& hit = appended[GENERATE(0, 1, 2)];
+  const std::string all = appended[0] + appended[1] + appended[2];
+  const std::string next = MakeBatch(8, 2, 1, 60);
+  const std::string other = MakeBatch(0, 1, 1, 70);
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  for (int p = 0; p < 2; ++p) REQUIRE(machine.Create(Key(p)) == absl::OkStatus());
+  REQUIRE(machine.Append(Key(1), other) == absl::OkStatus());
+  REQUIRE(machine.Append(Key(0), all) == absl::OkStatus());
+  if (is_followed) REQUIRE(machine.Append(Key(0), next) == absl::OkStatus());
+  machine.Stop();
+  const Place place = FindOnDisk(&machine, kPath, hit);
+  const testing::SimDisk intact = machine.files.SaveDisk();
+  for (uint64_t byte = 0; byte < wire::kBatchCrcStart; ++byte) {
+    INFO("byte " << byte);
+    machine.files.LoadDisk(intact);
+    machine.files.FlipBit(place.path, 8 * (place.position + byte) + byte % 8);
+    if (byte % 2 == 1) machine.files.FlipBit(place.path, 8 * (place.position + byte) + (byte + 3) % 8);
+    REQUIRE(machine.Start() == absl::OkStatus());
+    CHECK(machine.ReadAll(Key(1), 0).value() == other);
+    const PartitionState state = machine.Open(Key(0)).value();
+    CHECK(state.epochs == std::vector<EpochStart>{{Epoch(1), Offset(0)}, {Epoch(2), Offset(7)}});
+    if (is_followed) {
+      CHECK(state.damaged == std::vector<OffsetRange>{{Offset(0), Offset(8)}});
+      CHECK(ReasonOf(machine.Read(Key(0), 2, 1 << 20).status()) == Reason::kCorruption);
+      CHECK(machine.ReadAll(Key(0), 8).value() == next);
+    } else {
+      // The last group may have been acknowledged, so it isn't dropped as a torn one. Its copy is whole.
+      CHECK(machine.ReadAll(Key(0), 0).value() == all);
+    }
+    machine.Stop();
+  }
+}
+
 TEST_CASE("A frame's header that rotted can be anybody's: the directory is refused", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "base/file_errors.h"
 #include "journal/fixtures.h"
 #include "journal/names.h"
@@ -224,6 +225,28 @@ TEST_CASE("Known damage outlives a crash, and goes with its offsets", "[journal]
   CHECK_FALSE(log.machine.journal->Partitions()[0].damaged);
 }
 
+TEST_CASE("Damage outlives a crash that comes before the next catalog", "[journal]") {
+  SettledLog log;
+  log.machine.files.SetHook([](const testing::FileCallInfo& call) {
+    return absl::EndsWith(call.path, kTemporaryCatalogName) ? ErrnoError("open", call.path, ENOSPC) : absl::OkStatus();
+  });
+  log.Flip(14, 100);
+  const bool is_replaced = GENERATE(false, true);
+  // The truncation is queued when the damage is found, and takes effect later.
+  log.machine.journal->Read(Key(0), Offset(14), 1, [](const auto& /*pieces*/) {});
+  if (is_replaced) {
+    REQUIRE(log.machine.Truncate(Key(0), 12).ok());
+    REQUIRE(log.machine.Append(Key(0), SettledLog::Batches(12, 30)) == absl::OkStatus());
+  }
+  log.machine.Run();
+  REQUIRE(log.reports == 1);
+  log.machine.files.Crash();
+  log.machine.Stop();
+  log.machine.files.Restart(testing::Survival::kNone);
+  log.Restart();
+  CHECK(log.Damaged() == (is_replaced ? Ranges() : OneRange(14, 15)));
+}
+
 TEST_CASE("Compaction finds a moved offset, and then cleans the segments behind it", "[journal]") {
   SettledLog log;
   log.Flip(9, 7, 6);
@@ -255,6 +278,23 @@ TEST_CASE("The scrubber finds damage without a reader, and sees when it is gone"
   log.machine.RunFor(absl::Minutes(1));
   CHECK(log.Damaged().empty());
   CHECK(log.Refused().empty());
+}
+
+TEST_CASE("The scrubber clears the gap in front of a first segment that was put back", "[journal]") {
+  Machine machine;
+  machine.options.tail_bytes = 0;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  REQUIRE(machine.Append(Key(0), SettledLog::Batches(10, 12)) == absl::OkStatus());
+  machine.Settle();
+  const uint64_t bit = 800;
+  machine.files.FlipBit(SettledLog::PathOf(10), bit);
+  CHECK(ReasonOf(machine.Read(Key(0), 0, 1).status()) == Reason::kCorruption);
+  machine.RunFor(absl::Minutes(1));
+  CHECK(machine.journal->DamagedRanges(Key(0)) == OneRange(0, 11));
+  machine.files.FlipBit(SettledLog::PathOf(10), bit);
+  machine.RunFor(absl::Minutes(1));
+  CHECK(machine.journal->DamagedRanges(Key(0)).empty());
 }
 
 TEST_CASE("The scrubber keeps to its rate, and writes nothing to an intact log", "[journal]") {

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "base/file_errors.h"
 #include "journal/fixtures.h"
 #include "journal/names.h"
@@ -77,6 +78,44 @@ TEST_CASE("Whichever open fails for lack of descriptors, inodes or quota, all go
     CHECK(machine.files.Contents("/data/orders-0/00000000000000000000.log") == batch);
     CHECK(machine.files.Contents("/data/orders-1/00000000000000000000.log") == batch);
   }
+}
+
+TEST_CASE("A start after a crash needs no inode and no block, and what it shows is durable", "[journal]") {
+  const testing::FileCall refused = GENERATE(testing::FileCall::kOpen, testing::FileCall::kWrite);
+  const int64_t synced = GENERATE(0, 2);
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  std::string all;
+  machine.journal->Create(Key(0), "orders", [](const absl::Status& /*status*/) {});
+  for (int64_t i = 0; i <= synced; ++i) {
+    // The last batch stays in the page cache, where it can be read.
+    machine.files.SetHook([&](const testing::FileCallInfo& call) {
+      return i == synced && call.call == testing::FileCall::kSync ? ErrnoError("fsync", call.path, EIO)
+                                                                  : absl::OkStatus();
+    });
+    all += MakeBatch(i, 1, 1, 5000);
+    REQUIRE(machine.Append(Key(0), MakeBatch(i, 1, 1, 5000)).ok() == (i < synced));
+  }
+  machine.Stop();
+  machine.files.SetHook([&](const testing::FileCallInfo& call) {
+    return call.call == refused && absl::EndsWith(call.path, kTemporarySegmentName)
+               ? ErrnoError("open", call.path, ENOSPC)
+               : absl::OkStatus();
+  });
+  REQUIRE(machine.Start() == absl::OkStatus());
+  CHECK(machine.ReadAll(Key(0), 0).value() == all);
+  machine.files.Crash();
+  machine.Stop();
+  machine.files.Restart(testing::Survival::kNone);
+  REQUIRE(machine.Start() == absl::OkStatus());
+  CHECK(machine.ReadAll(Key(0), 0).value() == all);
+
+  machine.files.SetHook(nullptr);
+  const std::string later = MakeBatch(synced + 1, 1, 1, 10);
+  REQUIRE(machine.Append(Key(0), later) == absl::OkStatus());
+  machine.Stop();
+  REQUIRE(machine.Start() == absl::OkStatus());
+  CHECK(machine.ReadAll(Key(0), 0).value() == all + later);
 }
 
 TEST_CASE("Records are refused, not held, while a full journal can't settle", "[journal]") {
