@@ -181,28 +181,39 @@ void GroupHost::BeginLoading() {
 // when the watermark is there: until then it mustn't be shown.
 void GroupHost::LookAtLog() {
   auto again = InThisLife([](GroupHost& host) { host.LookAtLog(); });
-  auto read = InThisLife([](GroupHost& host, Offset start, Offset end) { host.ReadLog(start, end); });
+  auto read =
+      InThisLife([](GroupHost& host, Offset start, Offset end, bool is_sole) { host.ReadLog(start, end, is_sole); });
   auto closed = InThisLife([](GroupHost& host) { host.Fail(wire::kNotCoordinator, "the partition is closed"); });
   partition_->Do([partition = partition_.get(), epoch = leader_epoch_, again = std::move(again), read = std::move(read),
                   closed = std::move(closed)](Replica& replica, partition::Effects* /*out*/) mutable {
     if (!replica.open()) return closed();
     const bool leads = replica.CheckLeader(epoch) == 0;
-    if (leads && replica.high_watermark() >= replica.end()) return read(replica.start(), replica.end());
+    if (leads && replica.high_watermark() >= replica.end()) {
+      return read(replica.start(), replica.end(), replica.assignment().replicas.size() == 1);
+    }
     // A change of its role ends this wait, too.
     const Offset after = leads ? replica.end() - 1 : Offset(INT64_MAX);
     partition->WaitForData(ReadLimit::kHighWatermark, after, std::move(again));
   });
 }
 
-void GroupHost::ReadLog(Offset start, Offset end) {
+// Another replica may still have the commits in a damaged range. A sole replica has nothing to wait for.
+void GroupHost::ReadLog(Offset start, Offset end, bool is_sole) {
   cancel_loading_ = std::make_shared<std::atomic<bool>>(false);
-  LoadGroups(
-      context_->hosts->journal, partition_->key(), start, end, context_->make_coordinator(), cancel_loading_,
-      InThisLife([](GroupHost& host, absl::StatusOr<LoadedGroups> loaded) { host.OnLoaded(std::move(loaded)); }));
+  LoadGroups(context_->hosts->journal, partition_->key(), start, end, context_->make_coordinator(), cancel_loading_,
+             InThisLife([](GroupHost& host, absl::StatusOr<LoadedGroups> loaded) { host.OnLoaded(std::move(loaded)); }),
+             /*skips_damage=*/is_sole);
 }
 
 void GroupHost::OnLoaded(absl::StatusOr<LoadedGroups> loaded) {
   if (!loaded.ok()) return Fail(wire::kCoordinatorNotAvailable, loaded.status().message());
+  if (!loaded->skipped.empty()) {
+    context_->hosts->log_sink->Write(
+        LogLevel::kError, "groups",
+        absl::StrCat("event=group_records_lost partition=", id_.partition, " ranges=", loaded->skipped.size(),
+                     " first=", loaded->skipped.front().begin.value(), " last=", loaded->skipped.back().end.value() - 1,
+                     " effect=\"groups may resume from an earlier commit, or from none\""));
+  }
   if (loaded->records > 0) {
     std::string line = absl::StrCat("event=groups_loaded partition=", id_.partition, " leader_epoch=", leader_epoch_,
                                     " records=", loaded->records);

@@ -104,7 +104,7 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
   // ---- On the strand: loading ----
   void BeginLoading();
   void LookAtLog();
-  void ReadLog(Offset start, Offset end);
+  void ReadLog(Offset start, Offset end, bool is_sole);
   void OnLoaded(absl::StatusOr<LoadedGroups> loaded);
 
   // ---- On the strand: appending ----

@@ -81,10 +81,17 @@ void Load::EndTransaction(const wire::BatchHeader& header, const PieceWalk& walk
 
 void LoadGroups(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset end,
                 std::unique_ptr<groups::Coordinator> coordinator, std::shared_ptr<const std::atomic<bool>> cancelled,
-                absl::AnyInvocable<void(absl::StatusOr<LoadedGroups>) &&> done) {
+                absl::AnyInvocable<void(absl::StatusOr<LoadedGroups>) &&> done, bool skips_damage) {
   auto load = std::make_shared<Load>();
   load->groups.coordinator = std::move(coordinator);
   load->cancelled = std::move(cancelled);
+  std::function<void(journal::OffsetRange)> on_skip;
+  if (skips_damage) {
+    on_skip = [load](journal::OffsetRange range) {
+      load->groups.skipped.push_back(range);
+      load->open.clear();  // their markers may be lost, and a later one must not commit them
+    };
+  }
   WalkLog(
       journal, key, start, end,
       [load](const wire::BatchHeader& header, const PieceWalk& walk) {
@@ -101,7 +108,8 @@ void LoadGroups(journal::Journal* journal, journal::PartitionKey key, Offset sta
         if (status.ok()) status = load->status;
         if (!status.ok()) return std::move(done)(std::move(status));
         std::move(done)(std::move(load->groups));
-      });
+      },
+      std::move(on_skip));
 }
 
 }  // namespace quorate::broker

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -25,13 +26,14 @@ struct LoadedGroups {
   int64_t records = 0;
   int64_t unreadable = 0;    // of them: left out, so that one bad record doesn't cost all groups their coordinator
   std::string first_reason;  // of the first of those
+  std::vector<journal::OffsetRange> skipped;  // damaged
 };
 
 // `coordinator` is empty. `done` runs once, on a thread of the journal, with an error when the log can't be read or
-// `cancelled` was set meanwhile.
+// `cancelled` was set meanwhile. Damage is such an error, unless `skips_damage`.
 void LoadGroups(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset end,
                 std::unique_ptr<groups::Coordinator> coordinator, std::shared_ptr<const std::atomic<bool>> cancelled,
-                absl::AnyInvocable<void(absl::StatusOr<LoadedGroups>) &&> done);
+                absl::AnyInvocable<void(absl::StatusOr<LoadedGroups>) &&> done, bool skips_damage = false);
 
 }  // namespace quorate::broker
 

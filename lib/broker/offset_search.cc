@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -16,6 +17,7 @@ namespace quorate::broker {
 namespace {
 
 using Done = absl::AnyInvocable<void(absl::StatusOr<FoundOffset>) &&>;
+using OnSkip = std::function<void(journal::OffsetRange)>;
 
 // The first record of a batch that is at `start` or behind it, and at `time` or later. Records of a batch come in any
 // order of time.
@@ -41,6 +43,7 @@ struct Search {
   Offset start;
   Offset limit;
   int64_t time;
+  OnSkip on_skip;
   Done done;
   std::vector<journal::LogPart> parts = {};
   size_t next = 0;
@@ -81,19 +84,21 @@ void SearchNextPart(std::shared_ptr<Search> search) {
           if (!status.ok()) return std::move(search->done)(status);
           if (search->found.offset != kNoOffset) return std::move(search->done)(search->found);
           SearchNextPart(std::move(search));
-        });
+        },
+        search->on_skip);
   });
 }
 
 void SearchTime(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset limit, int64_t time,
-                Done done) {
-  auto search = std::make_shared<Search>(Search{journal, key, start, limit, time, std::move(done)});
+                const OnSkip& on_skip, Done done) {
+  auto search = std::make_shared<Search>(Search{journal, key, start, limit, time, on_skip, std::move(done)});
   search->parts = PartsBetween(*journal, key, start, limit);
   SearchNextPart(std::move(search));
 }
 
 // The largest time of all, off the headers: what is known of a part may be that of a record that was deleted.
-void ReadLargestTime(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset limit, Done done) {
+void ReadLargestTime(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset limit,
+                     const OnSkip& on_skip, Done done) {
   auto largest = std::make_shared<int64_t>(-1);
   WalkLog(
       journal, key, start, limit,
@@ -104,26 +109,28 @@ void ReadLargestTime(journal::Journal* journal, journal::PartitionKey key, Offse
       [=, done = std::move(done)](const absl::Status& status) mutable {
         if (!status.ok()) return std::move(done)(status);
         if (*largest < 0) return std::move(done)(FoundOffset());
-        SearchTime(journal, key, start, limit, *largest, std::move(done));
-      });
+        SearchTime(journal, key, start, limit, *largest, on_skip, std::move(done));
+      },
+      on_skip);
 }
 
 }  // namespace
 
 void SearchOffset(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset limit,
-                  std::optional<int64_t> time, Done done) {
-  if (time.has_value()) return SearchTime(journal, key, start, limit, *time, std::move(done));
+                  std::optional<int64_t> time, bool skips_damage, Done done) {
+  const OnSkip on_skip = skips_damage ? OnSkip([](journal::OffsetRange /*range*/) {}) : nullptr;
+  if (time.has_value()) return SearchTime(journal, key, start, limit, *time, on_skip, std::move(done));
   int64_t largest = -1;
   for (const journal::LogPart& part : PartsBetween(*journal, key, start, limit)) {
     largest = std::max(largest, part.newest_ms);
   }
-  if (largest == INT64_MAX) return ReadLargestTime(journal, key, start, limit, std::move(done));
+  if (largest == INT64_MAX) return ReadLargestTime(journal, key, start, limit, on_skip, std::move(done));
   if (largest < 0) return std::move(done)(FoundOffset());
-  SearchTime(journal, key, start, limit, largest,
+  SearchTime(journal, key, start, limit, largest, on_skip,
              [=, done = std::move(done)](absl::StatusOr<FoundOffset> found) mutable {
                const bool is_there = !found.ok() || found->offset != kNoOffset;
                if (is_there) return std::move(done)(std::move(found));
-               ReadLargestTime(journal, key, start, limit, std::move(done));
+               ReadLargestTime(journal, key, start, limit, on_skip, std::move(done));
              });
 }
 

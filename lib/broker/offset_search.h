@@ -24,9 +24,11 @@ struct FoundOffset {
 };
 
 // The first record from `start` on, and below `limit`, whose time is `time` or later (K-O2); without a time, the first
-// of those that have the largest one (K-O3). `done` runs once, on a thread of the journal.
+// of those that have the largest one (K-O3). `done` runs once, on a thread of the journal. Damage is an error,
+// unless `skips_damage`.
 void SearchOffset(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset limit,
-                  std::optional<int64_t> time, absl::AnyInvocable<void(absl::StatusOr<FoundOffset>) &&> done);
+                  std::optional<int64_t> time, bool skips_damage,
+                  absl::AnyInvocable<void(absl::StatusOr<FoundOffset>) &&> done);
 
 }  // namespace quorate::broker
 

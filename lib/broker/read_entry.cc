@@ -7,6 +7,7 @@
 #include "base/response_budget.h"
 #include "broker/replica_selector.h"
 #include "broker/replicas_log.h"
+#include "journal/errors.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 
@@ -96,6 +97,9 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
   const ReadTerms& terms = owner->terms();
   Offset from(asked.fetch_offset);
   partition::ReadPlan plan;
+  // Behind a gap the reader stands at the damage, and the replica decides as it would there.
+  const Offset gap_end = std::exchange(gap_end_, kNoOffset);
+  const auto meets_damage = [&] { return gap_end > from && plan.error == 0 && !plan.diverging.has_value(); };
   if (terms.follower != kNoNode) {
     partition::FollowerFetch fetch{
         terms.follower,          terms.follower_epoch, from, Offset(asked.log_start_offset), asked.current_leader_epoch,
@@ -106,9 +110,16 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
     // A refused position wasn't counted. If the next request takes the place of this one, the follower never hears of
     // that.
     named = named && plan.error != 0;
+    if (meets_damage()) {
+      fetch.from = gap_end;
+      fetch.last_epoch = -1;
+      plan = replica.PlanFollowerRead(fetch);
+    }
   } else {
     plan = replica.PlanRead(
         {from, asked.current_leader_epoch, asked.last_fetched_epoch, terms.stable_only, terms.may_follow});
+    if (meets_damage())
+      plan = replica.PlanRead({gap_end, asked.current_leader_epoch, -1, terms.stable_only, terms.may_follow});
   }
   if (plan.error != 0) {
     result = Failure(asked.partition, plan.error);
@@ -187,7 +198,7 @@ void ReadEntry::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit)
           if (!pinned.ok()) pieces = pinned;
         }
         if (!pieces.ok()) {
-          if (self->ReportReadError(*owner, pieces.status())) return self->Read(owner, budget);
+          if (self->ReportReadError(pieces.status())) return self->Read(owner, budget);
           self->result = Failure(self->asked.partition, ErrorOf(pieces.status()));
           return owner->OnEntryRead();
         }
@@ -202,10 +213,10 @@ void ReadEntry::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit)
       });
 }
 
-bool ReadEntry::ReportReadError(const Owner& owner, const absl::Status& error) {
+bool ReadEntry::ReportReadError(const absl::Status& error) {
   PartitionHost& host = *place_->host;
-  for (const journal::OffsetRange& range : owner.context().journal->DamagedRanges(host.key())) {
-    if (read_from_ < range.begin || read_from_ >= range.end) continue;
+  if (const Offset damaged = journal::DamagedOffsetOf(error); damaged != kNoOffset) {
+    gap_end_ = damaged;
     host.OnDamage();
     return true;
   }

@@ -96,9 +96,10 @@ class ReadEntry : public std::enable_shared_from_this<ReadEntry> {
   void ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit);
 
   // True: the read met a damaged range, which the replica now knows, so it can be planned again.
-  bool ReportReadError(const Owner& owner, const absl::Status& error);
+  bool ReportReadError(const absl::Status& error);
 
   Offset read_from_;              // the fetch offset, or the end of the damaged range that holds it
+  Offset gap_end_ = kNoOffset;    // for the next plan only: the last read found no batch up to here, and then damage
   std::shared_ptr<Place> place_;  // null: the host is still to be found
 };
 

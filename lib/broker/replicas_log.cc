@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "base/invariant.h"
+#include "journal/damaged_ranges.h"
+#include "journal/errors.h"
 #include "quorate/status.h"
 #include "wire/batch_records.h"
 #include "wire/compression.h"
@@ -43,13 +45,25 @@ struct Walk {
   Offset to;
   Visitor visit;
   absl::AnyInvocable<void(absl::Status) &&> done;
+  std::function<void(journal::OffsetRange)> on_skip;
 };
 
 void Step(std::shared_ptr<Walk> walk) {
   if (walk->from >= walk->to) return std::move(walk->done)(absl::OkStatus());
   journal::Journal* journal = walk->journal;
   journal->Read(walk->key, walk->from, kStepBytes, [walk](absl::StatusOr<std::vector<Piece>> pieces) mutable {
-    if (!pieces.ok()) return std::move(walk->done)(pieces.status());
+    if (!pieces.ok()) {
+      const Offset damaged = journal::DamagedOffsetOf(pieces.status());
+      if (damaged >= walk->to) return std::move(walk->done)(absl::OkStatus());
+      if (damaged == kNoOffset || walk->on_skip == nullptr) return std::move(walk->done)(pieces.status());
+      const std::vector<journal::OffsetRange> ranges = walk->journal->DamagedRanges(walk->key);
+      // The scrubber may have cleared the range since the read.
+      if (const auto* range = journal::NextRange(ranges, damaged); range != nullptr && range->begin <= damaged) {
+        walk->on_skip(*range);
+        walk->from = range->end;
+      }
+      return Step(std::move(walk));
+    }
     PieceWalk batches(*pieces);
     wire::BatchHeader header;
     bool moved = false;
@@ -156,8 +170,8 @@ void CutForConsumer(Offset limit, std::vector<Piece>* pieces) {
 }
 
 void WalkLog(journal::Journal* journal, journal::PartitionKey key, Offset from, Offset to, Visitor visit,
-             absl::AnyInvocable<void(absl::Status) &&> done) {
-  Step(std::make_shared<Walk>(Walk{journal, key, from, to, std::move(visit), std::move(done)}));
+             absl::AnyInvocable<void(absl::Status) &&> done, std::function<void(journal::OffsetRange)> on_skip) {
+  Step(std::make_shared<Walk>(Walk{journal, key, from, to, std::move(visit), std::move(done), std::move(on_skip)}));
 }
 
 }  // namespace quorate::broker

@@ -53,10 +53,13 @@ void CutAt(Offset limit, std::vector<Piece>* pieces);
 // compressed anew, so the result may be a little larger or smaller.
 void CutForConsumer(Offset limit, std::vector<Piece>* pieces);
 
-// Calls `visit` for each batch that ends above `from` and begins below `to`, until it returns false. Then `done`.
+// Calls `visit` for each batch that ends above `from` and begins below `to`, until it returns false. Then `done`. A
+// damaged range ends the walk with kCorruption, unless `on_skip` is set: that is called, and the walk goes on behind
+// it.
 using Visitor = absl::AnyInvocable<bool(const wire::BatchHeader& header, const PieceWalk& walk)>;
 void WalkLog(journal::Journal* journal, journal::PartitionKey key, Offset from, Offset to, Visitor visit,
-             absl::AnyInvocable<void(absl::Status) &&> done);
+             absl::AnyInvocable<void(absl::Status) &&> done,
+             std::function<void(journal::OffsetRange)> on_skip = nullptr);
 
 }  // namespace quorate::broker
 

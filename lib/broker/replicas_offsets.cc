@@ -130,23 +130,25 @@ void AnswerListOffsets(PartitionTable& table, journal::Journal* journal, int16_t
       const Question question{version, request.isolation_level == 1, request.replica_id >= 0, asked.timestamp,
                               asked.current_leader_epoch};
       pending->Expect();
-      found.host->Do([pending, slot, question, journal, key = found.host->key()](Replica& replica,
-                                                                                 partition::Effects* /*out*/) {
-        Offset limit;
-        if (AnswerFromState(question, replica, slot, &limit)) return pending->Done();
-        const std::optional<int64_t> time =
-            question.timestamp == kOfLargestTime ? std::nullopt : std::make_optional(question.timestamp);
-        SearchOffset(journal, key, replica.start(), limit, time, [pending, slot](absl::StatusOr<FoundOffset> found) {
-          if (found.ok()) {
-            slot->offset = found->offset.value();
-            slot->timestamp = found->timestamp;
-            slot->leader_epoch = found->leader_epoch;
-          } else {
-            slot->error_code = wire::kKafkaStorageError;
-          }
-          pending->Done();
-        });
-      });
+      found.host->Do(
+          [pending, slot, question, journal, key = found.host->key()](Replica& replica, partition::Effects* /*out*/) {
+            Offset limit;
+            if (AnswerFromState(question, replica, slot, &limit)) return pending->Done();
+            const std::optional<int64_t> time =
+                question.timestamp == kOfLargestTime ? std::nullopt : std::make_optional(question.timestamp);
+            const bool is_sole = replica.assignment().replicas.size() == 1;  // its consumers skip damage, too
+            SearchOffset(journal, key, replica.start(), limit, time, is_sole,
+                         [pending, slot](absl::StatusOr<FoundOffset> found) {
+                           if (found.ok()) {
+                             slot->offset = found->offset.value();
+                             slot->timestamp = found->timestamp;
+                             slot->leader_epoch = found->leader_epoch;
+                           } else {
+                             slot->error_code = wire::kKafkaStorageError;
+                           }
+                           pending->Done();
+                         });
+          });
     }
   }
   pending->Done();

@@ -36,7 +36,8 @@ struct ClusterOptions {
   absl::Duration metadata_delay_max = absl::Milliseconds(20);
   absl::Duration lag_time_max = absl::Milliseconds(500);
   absl::Duration fetch_wait_max = absl::Milliseconds(100);
-  int idle_steps = 0;  // of a random life: faults come, and nobody uses the partitions yet
+  int idle_steps = 0;          // of a random life: faults come, and nobody uses the partitions yet
+  uint64_t reserve_bytes = 0;  // of each disk
   // Mistakes that the referee has to notice.
   bool answers_before_sync = false;  // the journals do
   bool fetches_blindly = false;      // followers don't say of which epoch their last record is, as before KIP-320

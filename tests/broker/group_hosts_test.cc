@@ -167,6 +167,32 @@ TEST_CASE("a group commits while a full disk refuses records") {
   CHECK(commit_with(48u << 20) == 0);
 }
 
+TEST_CASE("groups load around a damaged batch only if no other replica may have it") {
+  const bool is_sole = GENERATE(true, false);
+  Groups groups;
+  groups.Create(is_sole ? ReplicaList{NodeId(1)} : ReplicaList{NodeId(1), NodeId(2)});
+  if (!is_sole) groups.Change(1, {NodeId(1)});
+  for (const int64_t number : {1111, 2222, 3333}) {
+    const auto commit = groups.Commit(number);
+    groups.machine.Run();
+    REQUIRE(Groups::ErrorOf(commit) == 0);
+  }
+  groups.machine.Settle();
+  groups.one.Stop();
+  const std::string path = "/data/__consumer_offsets-0/00000000000000000000.log";
+  const bool is_last = GENERATE(false, true);
+  groups.machine.files.FlipBit(path, 8 * groups.machine.files.Contents(path).find(is_last ? "3333" : "2222"));
+  groups.one.Start();
+  if (!is_sole) {
+    groups.Change(2, {NodeId(2)});
+    groups.Change(1, {NodeId(1)});
+  }
+  if (is_sole) CHECK(groups.Fetched() == (is_last ? 2222 : 3333));
+  const auto commit = groups.Commit(4444);
+  groups.machine.RunFor(absl::Seconds(2));
+  CHECK(Groups::ErrorOf(commit) == (is_sole ? 0 : wire::kCoordinatorNotAvailable));
+}
+
 TEST_CASE("max.message.bytes of the offsets topic limits what a group stores") {
   Xoshiro random(3);
   groups::Options options;

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_format.h"
 #include "broker/replicas_cluster.h"
 #include "broker/replicas_fixture.h"
 #include "support/catch.h"
@@ -123,6 +124,54 @@ TEST_CASE("a sole replica serves around a damaged batch, and takes new records")
   CHECK(Values(broker.ReadNow("orders", 0).records) == std::vector<std::string>{"first"});
   CHECK(Values(broker.ReadNow("orders", 1).records) == std::vector<std::string>{"third"});
   CHECK(broker.SendNow("orders", Sent().Build()).base_offset == 3);
+}
+
+TEST_CASE("the readers of a sole replica get from a gap past the damage behind it") {
+  OneBroker broker;
+  broker.Stop();
+  const journal::PartitionKey key{Uuid(7, 1), 0};
+  const auto path = [](int base) { return absl::StrFormat("/data/orders-0/%020d.log", base); };
+  REQUIRE(broker.machine.Start().ok());
+  REQUIRE(broker.machine.Create(key).ok());
+  broker.machine.journal->SetFileLimits(key, {.segment_bytes = 1});
+  for (const int base : {0, 5, 10, 12}) {  // as compaction leaves them
+    REQUIRE(broker.machine.Append(key, journal::MakeBatch(base, 0, 1, 1, 1000 + base), base + 1).ok());
+  }
+  broker.machine.Settle();
+  broker.machine.Stop();
+  for (const int base : {5, 10}) broker.machine.files.FlipBit(path(base), uint64_t{8} * wire::kBatchHeaderBytes);
+  broker.ApplyUnseen({metadata::TopicRecord{TopicId(key.topic), "orders"},
+                      metadata::PartitionRecord{{TopicId(key.topic), 0}, [] {
+                                                  PartitionInfo info;
+                                                  info.replicas = info.isr = {NodeId(1)};
+                                                  info.leader = NodeId(1);
+                                                  return info;
+                                                }()}});
+  broker.Start();
+  for (const int from : {1, 4, 5, 11}) {
+    const OneBroker::FetchPart part = broker.ReadNow("orders", from);
+    CHECK(part.error_code == 0);
+    CHECK(Values(part.records) == std::vector<std::string>{"m"});
+  }
+  CHECK(broker.OffsetNow("orders", 1003).offset == 12);
+}
+
+TEST_CASE("a leader whose disk is nearly full hands over, and returns to the ISR when there is room") {
+  constexpr uint64_t kReserve = 1u << 20;
+  ReplicasCluster cluster({.partitions = 1, .producers = 1, .reserve_bytes = kReserve});
+  const auto partition = [&] { return cluster.controller().Partition(0); };
+  cluster.clients().Produce(0);
+  REQUIRE(cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(10)));
+  const NodeId full = partition().leader;
+  testing::SimFileSystem& files = cluster.node(full.value()).files;
+  files.SetQuotaBytes(files.TotalBytes() + kReserve / 4);
+  cluster.RunFor(absl::Seconds(1));
+  const int64_t acknowledged = cluster.totals().acknowledged;
+  cluster.clients().Produce(0);
+  CHECK(cluster.RunUntil([&] { return partition().leader != full; }, absl::Seconds(1)));
+  CHECK(cluster.RunUntil([&] { return cluster.totals().acknowledged > acknowledged; }, absl::Seconds(2)));
+  files.SetQuotaBytes(UINT64_MAX);
+  CHECK(cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(10)));
 }
 
 TEST_CASE("a replica whose log can't be opened tries again with backoff") {

@@ -71,7 +71,7 @@ void ReplicasCluster::Start(int id) {
   journal.segment_bytes = 64u << 10;
   journal.journal_bytes = 1u << 20;
   journal.tail_bytes = 64u << 10;
-  journal.reserve_bytes = 0;
+  journal.reserve_bytes = stage_.options.reserve_bytes;
   journal.files = &self.files;
   journal.executors = self.disk_threads.get();
   journal.clock = &stage_.clock;
