@@ -88,10 +88,11 @@ include(QuorateBuildTime)
 
 set_property(GLOBAL PROPERTY QUORATE_ROOMS "")
 
-# COLD_SOURCES are on no path that is ever hot, such as that of a record or of a commit, and are optimised lightly. Both
-# kinds go into one archive.
+# COLD_SOURCES are on no path that is ever hot, such as that of a record or of a commit, and are optimised lightly. SEEDED_SOURCES
+# are compiled like SOURCES, but apart from them, so that a test can link copies with seeded bugs in their place and need
+# not build the whole room again. All kinds go into one archive.
 function(quorate_room name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;COLD_SOURCES;DEPENDS;PRIVATE_DEPENDS" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "SOURCES;COLD_SOURCES;SEEDED_SOURCES;DEPENDS;PRIVATE_DEPENDS" ${ARGN})
   set(target quorate_${name})
   add_library(${target} STATIC ${ARG_SOURCES})
   add_library(quorate::${name} ALIAS ${target})
@@ -104,6 +105,12 @@ function(quorate_room name)
     target_sources(${target} PRIVATE $<TARGET_OBJECTS:${target}_cold>)
     list(APPEND parts ${target}_cold)
   endif()
+  if(ARG_SEEDED_SOURCES)
+    add_library(${target}_seeded OBJECT ${ARG_SEEDED_SOURCES})
+    quorate_use_precompiled(${target}_seeded quorate_common_headers)
+    target_sources(${target} PRIVATE $<TARGET_OBJECTS:${target}_seeded>)
+    list(APPEND parts ${target}_seeded)
+  endif()
   foreach(part IN LISTS parts)
     target_compile_features(${part} PUBLIC cxx_std_20)
     target_include_directories(${part}
@@ -113,9 +120,11 @@ function(quorate_room name)
   endforeach()
   set_property(GLOBAL APPEND PROPERTY QUORATE_ROOMS ${target})
   # The room's files: tests build some rooms once more, with hooks in them.
-  set(sources ${ARG_SOURCES} ${ARG_COLD_SOURCES})
+  set(sources ${ARG_SOURCES} ${ARG_COLD_SOURCES} ${ARG_SEEDED_SOURCES})
   list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
   set_property(GLOBAL PROPERTY QUORATE_SOURCES_${name} ${sources})
+  list(TRANSFORM ARG_SEEDED_SOURCES PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+  set_property(GLOBAL PROPERTY QUORATE_SEEDED_SOURCES_${name} ${ARG_SEEDED_SOURCES})
 endfunction()
 
 # Messages and services of proto/, compiled once each, in their own library: no public header shows them.

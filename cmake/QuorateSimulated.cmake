@@ -2,6 +2,8 @@
 # tests/mutants puts into a copy of the sources. Nothing links both builds of a room.
 #
 #   quorate_simulated(quorate_journal_simulated ROOMS journal DEPENDS quorate::base quorate::wire)
+#
+# PARTS_OF builds only the SEEDED_SOURCES of its rooms, and the program takes the rest from their plain build.
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(QUORATE_MUTANTS_DIR ${PROJECT_SOURCE_DIR}/tests/mutants)
@@ -16,12 +18,16 @@ endforeach()
 list(TRANSFORM QUORATE_MUTATED REPLACE "^--- a/" "")
 
 function(quorate_simulated target)
-  cmake_parse_arguments(ARG "" "" "ROOMS;DEPENDS;PRIVATE_DEPENDS" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "ROOMS;PARTS_OF;DEPENDS;PRIVATE_DEPENDS" ${ARGN})
   set(copy ${CMAKE_CURRENT_BINARY_DIR}/mutated)
   set(sources)
   set(mutated)
-  foreach(room IN LISTS ARG_ROOMS)
-    get_property(of_room GLOBAL PROPERTY QUORATE_SOURCES_${room})
+  foreach(room IN LISTS ARG_ROOMS ARG_PARTS_OF)
+    if(room IN_LIST ARG_ROOMS)
+      get_property(of_room GLOBAL PROPERTY QUORATE_SOURCES_${room})
+    else()
+      get_property(of_room GLOBAL PROPERTY QUORATE_SEEDED_SOURCES_${room})
+    endif()
     foreach(source IN LISTS of_room)
       file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${source})
       if(path IN_LIST QUORATE_MUTATED)

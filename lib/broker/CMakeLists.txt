@@ -3,7 +3,8 @@ quorate_room(broker
   SOURCES dormant_isrs.cc fetch_session.cc fetched_batches.cc fetchers.cc group_batches.cc group_host.cc
           group_hosts.cc group_loader.cc group_refusal.cc isr_keeper.cc isr_proposals.cc leader_hints.cc
           leader_range.cc lifecycle.cc node_replicas.cc offset_search.cc partition_news.cc partition_table.cc
-          producer_id_pool.cc read_entry.cc read_sessions.cc reader.cc record_intake.cc replicas_host.cc
+          producer_id_pool.cc read_entry.cc read_sessions.cc reader.cc record_intake.cc
           producer_snapshots.cc refused_batches.cc replica_incidents.cc replicas_log.cc replicas_offsets.cc
-          metadata_lease.cc replica_selector.cc strays.cc upkeep.cc wakeups.cc
+          metadata_lease.cc replica_selector.cc strays.cc wakeups.cc
+  SEEDED_SOURCES replicas_host.cc upkeep.cc
   DEPENDS quorate::groups quorate::metadata quorate::journal quorate::partition quorate::wire)

@@ -1,8 +1,8 @@
 # controller: decides what becomes of brokers, topics and partitions; pure.
 quorate_room(controller
   SOURCES broker_epoch.cc configs.cc controller.cc draft.cc election.cc features.cc isr.cc leader_balance.cc
-          leader_elections.cc new_partitions.cc partition_change.cc placement.cc producer_ids.cc registration_check.cc
-          registry.cc sessions.cc topic_name.cc topics.cc unclean_elections.cc upkeep.cc version.cc
-          log_recovery.cc min_isr.cc offsets_replicas.cc
-          broker_gone.cc suspicions.cc
+          leader_elections.cc new_partitions.cc placement.cc producer_ids.cc registration_check.cc
+          sessions.cc topic_name.cc topics.cc unclean_elections.cc upkeep.cc version.cc
+          min_isr.cc offsets_replicas.cc suspicions.cc
+  SEEDED_SOURCES broker_gone.cc log_recovery.cc partition_change.cc registry.cc
   DEPENDS quorate::config quorate::metadata quorate::wire)

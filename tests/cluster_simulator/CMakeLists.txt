@@ -1,11 +1,30 @@
-add_executable(quorate-cluster-sim admin.cc cluster.cc consumer.cc disk.cc events.cc group_member.cc ledger.cc machine.cc
-  main.cc network.cc plan.cc producer.cc scheduler.cc settings.cc simulation.cc workload.cc)
-target_include_directories(quorate-cluster-sim PRIVATE ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
-target_link_libraries(quorate-cluster-sim PRIVATE quorate::node quorate::testing quorate_build_flags)
+add_library(quorate_cluster_simulator STATIC
+  admin.cc cluster.cc consumer.cc disk.cc events.cc fencing.cc group_member.cc ledger.cc machine.cc
+  network.cc plan.cc producer.cc repairs.cc scheduler.cc settings.cc simulation.cc workload.cc)
+target_include_directories(quorate_cluster_simulator PUBLIC ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
+target_link_libraries(quorate_cluster_simulator PUBLIC quorate::node quorate::testing quorate_build_flags)
+
+add_executable(quorate-cluster-sim main.cc)
+target_link_libraries(quorate-cluster-sim PRIVATE quorate_cluster_simulator)
 set_target_properties(quorate-cluster-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
-quorate_optimize_lightly(quorate-cluster-sim)
+quorate_optimize_lightly(quorate_cluster_simulator quorate-cluster-sim)
 
 add_test(NAME cluster_simulator COMMAND quorate-cluster-sim --seeds 1..12)
 add_test(NAME cluster_simulator_determinism COMMAND quorate-cluster-sim --seeds 1..4 --twice)
 set_tests_properties(cluster_simulator cluster_simulator_determinism PROPERTIES LABELS simulator)
 quorate_timeout("cluster_simulator;cluster_simulator_determinism" 600)
+
+if(NOT QUORATE_SANITIZE)
+  # The objects with seeded bugs come before the node's archives, so the linker never takes their plain twins.
+  quorate_simulated(quorate_cluster_simulated PARTS_OF broker controller DEPENDS quorate::broker quorate::controller)
+  add_executable(quorate-cluster-mutants mutants.cc mutants_main.cc $<TARGET_OBJECTS:quorate_cluster_simulated>
+    $<TARGET_OBJECTS:quorate_journal_simulated> $<TARGET_OBJECTS:quorate_partition_simulated>)
+  target_compile_definitions(quorate-cluster-mutants PRIVATE QUORATE_SIMULATION)
+  target_link_libraries(quorate-cluster-mutants PRIVATE quorate_cluster_simulator)
+  set_target_properties(quorate-cluster-mutants PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
+  quorate_optimize_lightly(quorate-cluster-mutants)
+
+  add_test(NAME cluster_simulator_mutants COMMAND quorate-cluster-mutants --focused --limit 200)
+  set_tests_properties(cluster_simulator_mutants PROPERTIES LABELS simulator)
+  quorate_timeout(cluster_simulator_mutants 600)
+endif()

@@ -61,7 +61,7 @@ void ConsumerClient::Fetch(const PartitionInfo& info) {
   wire::FetchRequest request;
   request.topics = {{"", partition_->id.topic.value(), {wanted}}};
   cluster_->Send<wire::FetchResponse>(
-      info.leader.value(), request, 13, kFetchTimeout,
+      replica_.value_or(info.leader.value()), request, 13, kFetchTimeout,
       [this, generation = generation_, leader_epoch = info.leader_epoch,
        committed_log_start = partition_->committed_log_start](const wire::FetchResponse* response) {
         if (generation != generation_) return;

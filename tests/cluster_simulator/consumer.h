@@ -3,6 +3,7 @@
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_CONSUMER_H_
 
 #include <cstdint>
+#include <optional>
 
 #include "cluster_simulator/ledger.h"
 #include "wire/messages/fetch.h"
@@ -19,6 +20,11 @@ class ConsumerClient {
   void Poll();
   // The next Poll begins at the log start.
   void Rewind();
+  // Rewinds, and fetches from this replica from now on. Empty: from the leader.
+  void ReadFrom(std::optional<int> replica) {
+    replica_ = replica;
+    Rewind();
+  }
 
   // It has read from the log start to the high watermark since Rewind.
   [[nodiscard]] bool at_end() const { return at_end_; }
@@ -35,6 +41,7 @@ class ConsumerClient {
   Ledger* const ledger_;
   PartitionHistory* const partition_;
   int64_t position_ = -1;  // -1: at the log start, wherever that is
+  std::optional<int> replica_;
   bool in_flight_ = false;
   bool at_end_ = false;
   int16_t last_error_ = 0;

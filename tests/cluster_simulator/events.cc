@@ -157,6 +157,9 @@ void Events::RestartFromStalePolicy(Random& random) {
   admin_.Configure(kPermanentTopic, {{"retention.ms", "-1"}, {"cleanup.policy", "delete"}});
   cluster_->RunFor(absl::Seconds(2.5));
   for (Machine* each : Shuffled(random)) each->Kill();
+  // Policies work on segments. One node stays alone until the last records have reached theirs.
+  Shuffled(random).front()->Start().IgnoreError();
+  cluster_->RunFor(absl::Seconds(12));
   StartAll(random);
 }
 

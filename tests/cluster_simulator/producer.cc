@@ -59,6 +59,11 @@ void ProducerClient::Send() {
     for (const auto& machine : cluster_->machines()) {
       for (const RecordId id : records_) machine->disk().Forget(id);
     }
+    // A repeated batch takes the same offsets again, and would hide a replica that keeps the deposed leader's tail.
+    if (cluster_->scheduler().random().Below(3) == 0) {
+      Abandon();
+      return Produce();
+    }
   }
 
   wire::BatchBuilder builder({.producer_id = producer_id_, .producer_epoch = 0, .base_sequence = sequence_});
@@ -85,6 +90,9 @@ void ProducerClient::OnResponse(const wire::ProduceResponse::PartitionProduceRes
   report.Trace(absl::StrCat("produce ", partition_->name, " record=", records_.front(), " count=", records_.size(),
                             " error=", response.error_code, " offset=", response.base_offset));
   if (last_error_ == wire::kOutOfOrderSequenceNumber || last_error_ == wire::kUnknownProducerId) {
+    if (!partition_->lossy && !partition_->unclean) {
+      return report.Violate("in-sequence", absl::StrCat(partition_->name, " refuses the sequence number ", sequence_));
+    }
     // The broker lacks the previous batch. The consumer finds out whether that has an excuse.
     report.Count("producer ids given up");
     producer_id_ = -1;

@@ -8,6 +8,8 @@
 #include "absl/strings/str_join.h"
 #include "base/invariant.h"
 #include "cluster_simulator/events.h"
+#include "cluster_simulator/fencing.h"
+#include "cluster_simulator/repairs.h"
 #include "node/broker_probes.h"
 #include "wire/errors.h"
 
@@ -199,7 +201,12 @@ class Simulation {
       Require("fails-over", timeout + kFailoverMargin, [this] { return PendingWrite(true); });
     }
     Require("writable", kRecoveryLimit, [this] { return PendingWrite(false); });
+    // A full disk is noticed only after a moment. The partitions that can't take a write get one, too.
+    cluster_.RunFor(absl::Milliseconds(300));
+    for (Workload::Clients& clients : workload_.clients()) clients.producer.Produce();
+    Require("writable", kRecoveryLimit, [this] { return PendingWrite(false); });
     CheckIdleWork();
+    CheckShutdownsHaveEnded(cluster_);
     Recover();
   }
 
@@ -292,6 +299,8 @@ class Simulation {
 
   // Drains one broker after the other, so that the followers come to lead and must serve the same records.
   void ReadEveryReplica() {
+    CheckRepairs(cluster_, workload_, kRecoveryLimit);
+    CheckOneWitness(cluster_);
     report_.Trace("PHASE read every replica");
     ReadEverything();
     const int brokers = cluster_.plan().brokers();

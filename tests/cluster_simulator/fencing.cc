@@ -1,0 +1,44 @@
+#include "cluster_simulator/fencing.h"
+
+#include <algorithm>
+#include <map>
+
+#include "absl/strings/str_cat.h"
+
+namespace quorate::cluster_simulator {
+
+void CheckOneWitness(Cluster& cluster) {
+  const auto& machines = cluster.machines();
+  // A damaged replica leaves its ISR whenever the damage is found.
+  const bool damaged = std::ranges::any_of(machines, [](const auto& machine) { return machine->has_damage(); });
+  if (cluster.plan().shape != Shape::kDedicated || damaged) return;
+  cluster.report().Trace("PHASE one witness");
+  const int witness = cluster.plan().lasting_fault.node;
+  std::map<int, size_t> isr_counts;
+  for (int id = 1; id <= cluster.plan().brokers(); ++id) {
+    if (id == witness) continue;
+    isr_counts[id] = cluster.image().IsrCount(NodeId(id));
+    cluster.network().SetLink(witness, id, Link::kRejecting);
+  }
+  const auto is_demoted = [&](const auto& entry) {
+    const BrokerInfo* broker = cluster.image().FindBroker(NodeId(entry.first));
+    return broker == nullptr || broker->fenced || cluster.image().IsrCount(NodeId(entry.first)) < entry.second;
+  };
+  if (cluster.Await([&] { return std::ranges::any_of(isr_counts, is_demoted); }, absl::Seconds(2))) {
+    cluster.report().Violate("one-witness", absl::StrCat("only broker ", witness, " misses a broker that is demoted"));
+  }
+  cluster.network().HealLinks();
+  cluster.RunFor(absl::Seconds(1.5));  // its reports expire
+}
+
+void CheckShutdownsHaveEnded(Cluster& cluster) {
+  cluster.image().ForEachBroker([&](const BrokerInfo& broker) {
+    if (broker.fenced && broker.in_controlled_shutdown) {
+      cluster.report().Violate("requests-end",
+                               absl::StrCat("the fenced broker ", broker.id.value(), " is still shutting down"));
+    }
+    return true;
+  });
+}
+
+}  // namespace quorate::cluster_simulator

@@ -1,0 +1,96 @@
+#include "cluster_simulator/mutants.h"
+
+#include <utility>
+
+namespace quorate::cluster_simulator {
+
+namespace {
+
+bool IsSingle(const Plan& plan) { return plan.shape == Shape::kSingle; }
+bool IsReplicated(const Plan& plan) { return plan.brokers() > 1; }
+bool IsDedicated(const Plan& plan) { return plan.shape == Shape::kDedicated; }
+bool Syncs(const Plan& plan) { return IsReplicated(plan) && plan.syncs(); }
+bool HasShortLag(const Plan& plan) {
+  return IsReplicated(plan) && plan.options.broker.replica_lag_time_max <= absl::Seconds(2);
+}
+bool HasLongTimeouts(const Plan& plan) {
+  return IsReplicated(plan) && plan.options.broker.replica_lag_time_max >= absl::Seconds(10) &&
+         plan.options.broker_session_timeout >= absl::Seconds(9);
+}
+bool ReadsFromDisk(const Plan& plan) { return plan.options.broker.tail_bytes <= 4096; }
+bool ReplicasReadFromDisk(const Plan& plan) { return IsReplicated(plan) && ReadsFromDisk(plan); }
+bool SingleReadsFromDisk(const Plan& plan) { return IsSingle(plan) && ReadsFromDisk(plan); }
+bool CleansOften(const Plan& plan) {
+  return plan.options.broker.retention_check_interval <= absl::Seconds(1) &&
+         plan.options.broker.compaction_check_interval <= absl::Seconds(1);
+}
+bool ReplicasCleanOften(const Plan& plan) { return IsReplicated(plan) && CleansOften(plan); }
+
+}  // namespace
+
+std::vector<Mutant> AllMutants() {
+  using enum EventKind;
+  const std::set<std::string> loses = {"durable", "exactly-once", "commit-stands"};
+  const std::set<std::string> stalls = {"fails-over", "writable"};
+  const std::set<std::string> spins = {"bounded-work", "busy-loop"};
+  const absl::Duration lasts = absl::Seconds(3);
+  const Focus new_disk = {IsReplicated, {{kStopAllReplaceDisk}}};
+  const Focus restarts = {IsReplicated, {{kGracefulStop, lasts}, {kRestartAll}, {kGracefulStop, lasts}, {kRestartAll}}};
+  const Focus missed_deletion = {IsReplicated, {{kGracefulStop, lasts}, {kDeleteRecords}, {kDeleteRecords}}};
+  const Focus flips = {ReadsFromDisk, {{kIdle}, {kFlipBit}, {kFlipBit}, {kFlipBit}, {kFlipBit}}};
+  const Focus one_flip = {ReplicasReadFromDisk, {{kIdle}, {kFlipBit}}};
+  const Focus power_losses = {Syncs, {{kSlowDisk}, {kSlowDisk}, {kPowerLossAll}, {kSlowDisk}, {kPowerLossAll}}};
+  const Focus failovers = {HasLongTimeouts, {{kIsolate, lasts}, {kHeal}, {kIsolate, lasts}, {kHeal}}};
+  const Focus unclean_leader = {
+      IsDedicated, {{kAllowUnclean}, {kDeleteRecords}, {kDeleteRecords}, {kDeleteRecords}, {kStopAllReplaceDisk}}};
+  std::vector<Mutant> mutants = {
+      {"B-11", "the last member of an ISR stays in it with an empty disk", loses, new_disk},
+      {"B-12", "a broker with a new directory id counts as intact", loses, new_disk},
+      {"B-13", "a broker with its old directory id counts as intact without proof", loses, new_disk},
+      {"B-14", "a replica stays eligible after it has lost its disk", loses, new_disk},
+      {"B-15", "a replica stays eligible while the high watermark moves on", loses, restarts},
+      {"B-16", "the first replica that reports its log leads, not the best one", loses, new_disk},
+      {"B-17", "a follower whose log starts above an unclean leader's end doesn't reset", {"rejoins"}, unclean_leader},
+      {"B-21", "a starting node applies retention from its old snapshot", loses, {CleansOften, {{kStalePolicy}}}},
+      {"B-22", "a starting node compacts by its old snapshot", loses, {ReplicasCleanOften, {{kStalePolicy}}}},
+      {"B-31", "a leader whose disk refuses records keeps leading", stalls, {IsReplicated, {}, kFullDisk}},
+      {"B-32", "a failed replica never opens its log again", {"rejoins", "writable"}, {IsReplicated, {}, kFullDisk}},
+      {"B-33", "a leader whose disk hangs keeps leading", stalls, {HasLongTimeouts, {}, kHungDisk}},
+      {"B-34", "a damaged leader keeps leading", {"readable"}, one_flip},
+      {"B-35", "a batch with a wrong checksum is served", {"well-formed"}, flips},
+      {"B-36", "a batch with a damaged offset is served", {"well-formed", "durable", "readable"}, flips},
+      {"B-37", "a damaged follower doesn't copy the log again", {"repairs"}, one_flip},
+      {"B-38", "a sole replica serves nothing behind damage", {"repairs"}, {SingleReadsFromDisk, one_flip.events}},
+      {"B-41", "one witness fences a broker", {"one-witness"}, {IsDedicated, {}}},
+      {"B-42", "a silent leader leads until its session ends", stalls, {HasLongTimeouts, {}, kPause}},
+      {"B-43", "a stalled follower stays in the ISR until the lag timeout", stalls, {HasLongTimeouts, {}, kHungDisk}},
+      {"B-51", "a new log start doesn't wake the fetches of a quiet partition", {"requests-end"}, {IsReplicated, {}}},
+      {"B-52", "a returning follower doesn't report its new log start", {"rejoins"}, missed_deletion},
+      {"B-53", "a dropped follower rejoins without a fetch, and the ISR flaps", spins, {HasShortLag, {}, kHungDisk}},
+      {"B-54", "a follower on a full disk retries and logs without backoff", spins, {IsReplicated, {}, kFullDisk}},
+      {"B-55", "a stopped broker stays shutting down", {"requests-end"}, {IsReplicated, {}, kGracefulStop}},
+      {"J-early", "an append is answered before its flush", loses, power_losses},
+      {"P-03", "the leader counts itself before it is durable", loses, power_losses},
+      {"P-06", "a follower acknowledges what isn't durable", loses, power_losses},
+      {"P-09", "a follower doesn't learn of producers", {"exactly-once", "in-sequence"}, failovers},
+      {"P-11", "a follower doesn't name its last epoch, and keeps a diverged tail", {"durable", "rejoins"}, failovers},
+  };
+  return mutants;
+}
+
+std::optional<Plan> DrawFocusedPlan(uint64_t seed, const Focus& focus) {
+  Plan plan = DrawPlan(seed);
+  if (!focus.suits(plan)) return std::nullopt;
+  const std::vector<Event> drawn = std::exchange(plan.events, {});
+  for (const Focus::Step& step : focus.events) {
+    const size_t index = plan.events.size();
+    Event& event = plan.events.emplace_back(drawn[index % drawn.size()]);
+    event.kind = step.kind;
+    event.after = step.after.value_or(event.after);
+    event.choice += index;
+  }
+  plan.lasting_fault.kind = focus.lasting_fault;
+  return plan;
+}
+
+}  // namespace quorate::cluster_simulator

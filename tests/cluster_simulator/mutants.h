@@ -1,0 +1,40 @@
+// The seeded bugs that the simulator must find. Each has a patch in tests/mutants.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_MUTANTS_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_MUTANTS_H_
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cluster_simulator/plan.h"
+
+namespace quorate::cluster_simulator {
+
+// The part of all plans in which a bug shows. The seed still decides nodes, settings and the schedule.
+struct Focus {
+  struct Step {
+    EventKind kind;
+    std::optional<absl::Duration> after = std::nullopt;  // empty: the seed decides
+  };
+
+  bool (*suits)(const Plan&);
+  std::vector<Step> events;
+  EventKind lasting_fault = EventKind::kGracefulStop;
+};
+
+struct Mutant {
+  std::string id;
+  std::string description;
+  std::set<std::string> properties;  // a violation of any other one is no find
+  Focus focus;
+};
+
+std::vector<Mutant> AllMutants();
+
+// The seed's plan with the focus's events in place of its own. Empty if the plan doesn't suit the focus.
+std::optional<Plan> DrawFocusedPlan(uint64_t seed, const Focus& focus);
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_MUTANTS_H_

@@ -1,0 +1,63 @@
+#include "cluster_simulator/repairs.h"
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+
+namespace quorate::cluster_simulator {
+
+namespace {
+
+std::optional<int> ReplicaToRepair(Cluster& cluster, const PartitionHistory& partition) {
+  const std::optional<PartitionInfo> info = cluster.Find(partition.id);
+  // Each replica applies retention by itself, so the leader's log start says nothing about the others.
+  if (!info.has_value() || partition.retention) return std::nullopt;
+  // No intact copy of the damaged range may be left.
+  if (info->replicas.size() > 1 && (partition.lossy || partition.unclean)) return std::nullopt;
+  std::vector<int> damaged;
+  for (const NodeId replica : info->replicas) {
+    if (cluster.At(replica.value()).IsDamaged(partition.name)) damaged.push_back(replica.value());
+  }
+  if (damaged.size() != 1 || cluster.At(damaged.front()).IsDamaged("")) return std::nullopt;
+  return damaged.front();
+}
+
+// Lost records may have had higher offsets.
+int64_t EndOfNewestRecord(const PartitionHistory& partition) {
+  const auto newest = std::ranges::max_element(partition.by_offset, {}, [](const auto& entry) { return entry.second; });
+  return newest == partition.by_offset.end() ? 0 : newest->first + 1;
+}
+
+}  // namespace
+
+void CheckRepairs(Cluster& cluster, Workload& workload, absl::Duration limit) {
+  // New partitions add clients, so no iterator is kept.
+  for (size_t i = 0; i < workload.clients().size(); ++i) {  // NOLINT(modernize-loop-convert)
+    Workload::Clients& clients = workload.clients()[i];
+    const std::optional<int> replica = ReplicaToRepair(cluster, *clients.partition);
+    if (!replica.has_value()) continue;
+    cluster.report().Trace(absl::StrCat("PHASE repair of ", clients.partition->name, " on node ", *replica));
+    cluster.report().Count("damaged replicas read");
+    // A consumer gets past damage at the end of a log only with a later record.
+    clients.producer.Produce();
+    bool serves = cluster.Await([&] { return !clients.producer.busy(); }, limit);
+    const int64_t end = EndOfNewestRecord(*clients.partition);
+    clients.consumer.ReadFrom(*replica);
+    const auto has_read_all = [&] {
+      clients.consumer.Poll();
+      return clients.consumer.at_end() && clients.consumer.position() >= end;
+    };
+    serves = serves && cluster.Await(has_read_all, limit);
+    if (!serves) {
+      return cluster.report().Violate(
+          "repairs", absl::StrCat("the damaged node ", *replica, " serves ", clients.partition->name, " up to offset ",
+                                  clients.consumer.position(), " of ", end, ", with the errors ",
+                                  clients.producer.last_error(), " and ", clients.consumer.last_error()));
+    }
+    clients.consumer.ReadFrom(std::nullopt);
+  }
+}
+
+}  // namespace quorate::cluster_simulator
