@@ -310,6 +310,15 @@ std::optional<IsrProposal> Leading::ProposeIsr(Instant now, bool resigns, Effect
     return proposal_;
   }
   std::vector<IsrMember> wanted = WantedIsr(now);
+  // Followers get nothing from a leader whose disk hangs, and as the only member it could never be replaced.
+  if (wanted.size() == 1 && assignment_.isr.size() > 1 && IsOwnDiskLate(now)) {
+    wanted.clear();
+    for (const Follower& follower : followers_.all()) {
+      if (Contains(assignment_.isr, follower.id)) wanted.push_back({follower.id, follower.epoch});
+    }
+    proposal_ = IsrProposal{std::move(wanted), assignment_.leader_epoch, assignment_.partition_epoch};
+    return proposal_;
+  }
   const bool same = wanted.size() == assignment_.isr.size() &&
                     std::all_of(wanted.begin(), wanted.end(),
                                 [&](const IsrMember& member) { return Contains(assignment_.isr, member.id); });
@@ -360,6 +369,11 @@ size_t Leading::EarlyIsrFloor() const { return static_cast<size_t>(std::max(opti
 // A follower can't be blamed for records that the leader doesn't show yet.
 bool Leading::HasRound(const Follower& follower) const {
   return follower.end >= std::min(round_->end, FollowerLimit());
+}
+
+bool Leading::IsOwnDiskLate(Instant now) const {
+  return round_.has_value() && log_.durable() < round_->end &&
+         now - round_->began >= std::min(options_.silence.min, options_.lag_time_max / 2);
 }
 
 Leading::RoundProgress Leading::ProgressOfRound(Instant now) const {
@@ -447,7 +461,8 @@ void Leading::FinishDeletions(Effects* out) {
     const bool is_live = std::any_of(peers_.begin(), peers_.end(),
                                      [&](const Peer& peer) { return peer.id == follower.id && peer.active; });
     // A follower that may lead next has to know, too.
-    if (is_live || Contains(assignment_.isr, follower.id)) everywhere = std::min(everywhere, follower.start);
+    const bool may_lead = Contains(assignment_.isr, follower.id) || Contains(assignment_.elr, follower.id);
+    if (is_live || may_lead) everywhere = std::min(everywhere, follower.start);
   }
   deletions_.Reach(everywhere, &out->finished);
 }

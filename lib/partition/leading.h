@@ -97,6 +97,7 @@ class Leading {
   // Only Kafka's timeouts take the ISR below this size.
   [[nodiscard]] size_t EarlyIsrFloor() const;
   [[nodiscard]] bool HasRound(const Follower& follower) const;
+  [[nodiscard]] bool IsOwnDiskLate(Instant now) const;
   [[nodiscard]] RoundProgress ProgressOfRound(Instant now) const;
   void TrackRound(Instant now);
   void CheckRound(Instant now, Effects* out);

@@ -200,11 +200,13 @@ class Simulation {
       const absl::Duration timeout = cluster_.plan().calms_down ? bounds.min : bounds.max;
       Require("fails-over", timeout + kFailoverMargin, [this] { return PendingWrite(true); });
     }
-    Require("writable", kRecoveryLimit, [this] { return PendingWrite(false); });
+    // Below the floor of early removal, a hung replica may get the leadership just before it would leave the ISR.
+    const absl::Duration limit = kRecoveryLimit + 2 * cluster_.plan().options.broker.replica_lag_time_max;
+    Require("writable", limit, [this] { return PendingWrite(false); });
     // A full disk is noticed only after a moment. The partitions that can't take a write get one, too.
     cluster_.RunFor(absl::Milliseconds(300));
     for (Workload::Clients& clients : workload_.clients()) clients.producer.Produce();
-    Require("writable", kRecoveryLimit, [this] { return PendingWrite(false); });
+    Require("writable", limit, [this] { return PendingWrite(false); });
     CheckIdleWork();
     CheckShutdownsHaveEnded(cluster_);
     Recover();
