@@ -9,6 +9,7 @@
 #include "broker/replicas_log.h"
 #include "journal/errors.h"
 #include "quorate/status.h"
+#include "wire/batch_builder.h"
 #include "wire/errors.h"
 
 namespace quorate::broker {
@@ -38,6 +39,17 @@ Offset EndOfPieces(const std::vector<Piece>& pieces) {
   PieceWalk walk(pieces);
   for (wire::BatchHeader header; walk.Next(&header);) end = Offset(header.next_offset());
   return end;
+}
+
+// A follower passes a hole with the batch behind it. A hole at the end of the log has none, and below
+// min.insync.replicas none can be written before that follower has caught up.
+Piece EmptyBatchBelow(Offset end, const partition::Replica& replica) {
+  int32_t epoch = -1;
+  for (const partition::EpochStart& entry : replica.epochs().entries()) {
+    if (entry.start < end) epoch = entry.epoch;
+  }
+  const auto batch = std::make_shared<const std::string>(wire::EmptyBatch(end.value() - 1, epoch));
+  return {batch, *batch};
 }
 
 // A range of a file keeps the file open until it is sent. Ranges that the budget has no descriptor for are read now.
@@ -139,6 +151,10 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
   if (terms.image != nullptr) {
     data.preferred_read_replica = SelectReadReplica(*terms.image, replica, terms.client_rack, from).value();
     if (data.preferred_read_replica >= 0) return owner->OnEntryRead();
+  }
+  if (terms.follower != kNoNode && plan.skip_to >= plan.limit && plan.limit > from) {
+    TakePieces(terms, budget, plan.limit, {EmptyBatchBelow(plan.limit, replica)});
+    return owner->OnEntryRead();
   }
   read_from_ = from = std::max(from, plan.skip_to);
   if (terms.stable_only) {

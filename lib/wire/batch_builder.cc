@@ -54,6 +54,18 @@ std::string BatchBuilder::Build() {
   return batch + records;
 }
 
+std::string EmptyBatch(int64_t offset, int32_t leader_epoch) {
+  BatchHeader header;
+  header.base_offset = offset;
+  header.partition_leader_epoch = leader_epoch;
+  header.last_offset_delta = 0;
+  header.batch_length = static_cast<int32_t>(kBatchHeaderBytes - kBatchLengthEnd);
+  header.crc = CrcOf(header, {});
+  std::string batch(kBatchHeaderBytes, '\0');
+  WriteBatchHeader(header, batch.data());
+  return batch;
+}
+
 std::string EndTransactionMarker(bool commit, int64_t producer_id, int16_t producer_epoch, int32_t coordinator_epoch,
                                  int64_t timestamp) {
   Writer key;

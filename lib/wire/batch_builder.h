@@ -56,6 +56,9 @@ class BatchBuilder {
   Writer records_;
 };
 
+// A batch without records that takes one offset, as compaction leaves them.
+std::string EmptyBatch(int64_t offset, int32_t leader_epoch);
+
 // The end of a transaction in a partition (K-T1).
 std::string EndTransactionMarker(bool commit, int64_t producer_id, int16_t producer_epoch, int32_t coordinator_epoch,
                                  int64_t timestamp);

@@ -8,6 +8,7 @@
 #include "broker/replicas_cluster.h"
 #include "broker/replicas_fixture.h"
 #include "support/catch.h"
+#include "wire/batch_builder.h"
 
 namespace quorate::broker {
 namespace {
@@ -172,6 +173,28 @@ TEST_CASE("a leader whose disk is nearly full hands over, and returns to the ISR
   CHECK(cluster.RunUntil([&] { return cluster.totals().acknowledged > acknowledged; }, absl::Seconds(2)));
   files.SetQuotaBytes(UINT64_MAX);
   CHECK(cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(10)));
+}
+
+TEST_CASE("a follower passes a hole at the end of its leader's log with an empty batch") {
+  OneBroker broker;
+  broker.Stop();
+  broker.machine.options.create = false;
+  broker.machine.options.tail_bytes = 0;
+  broker.Start();
+  broker.CreateTopic("orders", 1, {NodeId(1), NodeId(2)});
+  for (const char* value : {"first", "second"}) broker.Send("orders", Sent{.values = {value}}.Build());
+  broker.machine.Settle();
+  const std::string path = "/data/orders-0/00000000000000000000.log";
+  broker.machine.files.FlipBit(path, broker.machine.files.Contents(path).find("second") * 8);
+  journal::Journal& log = *broker.machine.journal;
+  log.Read(log.Partitions().at(0).key, Offset(0), 1 << 20, [](const auto& /*pieces*/) {});
+  broker.machine.Run();
+  wire::FetchRequest request = OneBroker::From("orders", 1);
+  request.replica_id = 2;
+  request.topics.at(0).partitions.at(0).log_start_offset = 0;
+  const std::string bytes = journal::Join(broker.FetchNow(request).responses.at(0).partitions.at(0).records);
+  CHECK(bytes == wire::EmptyBatch(1, 0));
+  CHECK(wire::HasRightCrc(bytes));
 }
 
 TEST_CASE("a replica whose log can't be opened tries again with backoff") {
