@@ -75,6 +75,7 @@ Fetchers::Leader& Fetchers::LeaderOf(NodeId id) {
 
 void Fetchers::OnChange(const std::shared_ptr<PartitionHost>& host, const Replica& replica) {
   const bool follows = replica.role() == Replica::Role::kFollower;
+  NodeId former_leader;
   NodeId leader;
   bool is_lost = false;
   {
@@ -87,7 +88,7 @@ void Fetchers::OnChange(const std::shared_ptr<PartitionHost>& host, const Replic
       found->second.host = host;
     }
     Follower& follower = found->second;
-    leader = follower.leader;
+    former_leader = leader = follower.leader;
     if (!follows || leader != replica.assignment().leader) Leave(follower, host->id());
     if (follows) {
       leader = replica.assignment().leader;
@@ -99,6 +100,8 @@ void Fetchers::OnChange(const std::shared_ptr<PartitionHost>& host, const Replic
   }
   if (is_lost) AskOffsets(leader);
   SendDue(leader);
+  // The next request to the former leader may have waited for this replica's write.
+  if (former_leader != leader && former_leader != kNoNode) SendDue(former_leader);
 }
 
 void Fetchers::Leave(Follower& follower, const PartitionId& id) {

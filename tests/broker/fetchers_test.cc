@@ -1,6 +1,7 @@
 // What followers ask their leaders, and what they make of each answer. The leader is the test.
 #include "broker/fetchers.h"
 
+#include <algorithm>
 #include <deque>
 #include <optional>
 
@@ -78,12 +79,16 @@ struct FetchersFixture : Hosts {
     return data;
   }
   void Answer(ScriptedLeaders::Asked asked, std::vector<PartitionData> partitions, int16_t error = 0) {
+    Deliver(std::move(asked), std::move(partitions), error);
+    machine.Run();
+  }
+  // The records aren't durable afterwards.
+  static void Deliver(ScriptedLeaders::Asked asked, std::vector<PartitionData> partitions, int16_t error = 0) {
     auto response = std::make_shared<wire::FetchResponse>();
     response->error_code = error;
     response->session_id = error == 0 ? 5 : 0;
     if (!partitions.empty()) response->responses.push_back({"", kTopic.value(), std::move(partitions)});
     std::move(asked.done)(Received<wire::FetchResponse>{response, nullptr});
-    machine.Run();
   }
 
   ScriptedLeaders leaders;
@@ -159,6 +164,18 @@ TEST_CASE("What is fetched is written, and then acknowledged by the next request
   CHECK(f.Ask(0, [](const partition::Replica& replica) { return replica.high_watermark(); }) == Offset(5));
   f.Answer(std::move(third), {});
   CHECK(f.leaders.open.size() == 1);
+}
+
+TEST_CASE("A partition that changes its leader during a write doesn't stop the others of the former leader") {
+  FetchersFixture f;
+  f.Assign(0, 2, 4);
+  f.Assign(1, 2, 4);
+  f.Answer(f.Next(), {});
+  FetchersFixture::Deliver(f.Next(), {FetchersFixture::Data(0, 0, journal::MakeBatch(0, 4, 3, 10))});
+  REQUIRE(f.leaders.open.empty());
+  f.Assign(0, 3, 5);
+  CHECK(std::any_of(f.leaders.open.begin(), f.leaders.open.end(),
+                    [](const ScriptedLeaders::Asked& asked) { return asked.leader == NodeId(2); }));
 }
 
 TEST_CASE("A partition that begins to follow doesn't wait for a request that the leader keeps") {
