@@ -72,6 +72,7 @@ void Forwarder::Try(const PendingPtr& pending) {
   enum class Way { kNone, kHere, kThere } way = Way::kNone;
   Endpoint there;
   uint64_t generation = 0;
+  uint64_t attempt = 0;
   absl::Status refusal;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -81,6 +82,7 @@ void Forwarder::Try(const PendingPtr& pending) {
       --waiting_;
     }
     generation = generation_;
+    attempt = pending->attempt;
     const bool other_leads = leadership_.leader != kNoNode && leadership_.leader != self_;
     if (active_here_) {
       way = Way::kHere;
@@ -89,6 +91,7 @@ void Forwarder::Try(const PendingPtr& pending) {
     } else if (other_leads && !leadership_.endpoint.host.empty()) {
       way = Way::kThere;
       there = leadership_.endpoint;
+      pending->sent_to = leadership_.leader;
     } else if (!WaitLocked(pending, absl::InfiniteDuration())) {
       refusal =
           MakeError(Reason::kOverloaded, Outcome::kNotApplied,
@@ -102,8 +105,8 @@ void Forwarder::Try(const PendingPtr& pending) {
   }
   if (way == Way::kNone) return;
   const absl::Duration left = pending->deadline - clock_->Now();
-  auto answer = [self = shared_from_this(), pending, generation](absl::StatusOr<ControllerAnswer> answer) mutable {
-    self->OnAnswer(pending, generation, std::move(answer));
+  auto answer = [self = shared_from_this(), pending, generation, attempt](absl::StatusOr<ControllerAnswer> answer) {
+    if (self->EndAttempt(pending, attempt)) self->OnAnswer(pending, generation, std::move(answer));
   };
   if (left <= absl::ZeroDuration()) {
     // The deadline's timer answers.
@@ -125,6 +128,14 @@ void Forwarder::Try(const PendingPtr& pending) {
   }
   const std::lock_guard<std::mutex> lock(mutex_);
   if (--calling_out_ == 0) called_out_.notify_all();
+}
+
+bool Forwarder::EndAttempt(const PendingPtr& pending, uint64_t attempt) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (pending->attempt != attempt) return false;
+  ++pending->attempt;
+  pending->sent_to = kNoNode;
+  return true;
 }
 
 void Forwarder::OnAnswer(const PendingPtr& pending, uint64_t generation, absl::StatusOr<ControllerAnswer> answer) {
@@ -169,19 +180,33 @@ bool Forwarder::WaitLocked(const PendingPtr& pending, absl::Duration retry_in) {
 
 void Forwarder::OnLeadership(const Leadership& leadership, bool active_here) {
   std::vector<PendingPtr> ready;
+  std::vector<std::pair<PendingPtr, uint64_t>> misdirected;  // with their attempts
+  uint64_t former_generation = 0;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (leadership == leadership_ && active_here == active_here_) return;
     leadership_ = leadership;
     active_here_ = active_here;
-    ++generation_;
+    former_generation = generation_++;
     for (const auto& [id, pending] : pending_) {
       if (pending->waiting) ready.push_back(pending);
+      // An admin request keeps waiting, because its caller needs the outcome.
+      const bool is_replaced = leadership.leader != kNoNode && leadership.leader != pending->sent_to;
+      if (!pending->call.mark && pending->sent_to != kNoNode && is_replaced) {
+        misdirected.emplace_back(pending, pending->attempt);
+      }
     }
   }
   // Not here: this is the strand, and a call may be large.
   for (PendingPtr& pending : ready) {
     executor_->Post([self = shared_from_this(), pending = std::move(pending)] { self->Try(pending); });
+  }
+  for (auto& call : misdirected) {
+    executor_->Post([self = shared_from_this(), call = std::move(call), former_generation] {
+      if (!self->EndAttempt(call.first, call.second)) return;
+      self->OnAnswer(call.first, former_generation,
+                     MakeError(Reason::kUnreachable, Outcome::kUnknown, "the controller was replaced meanwhile"));
+    });
   }
 }
 

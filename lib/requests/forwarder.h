@@ -7,6 +7,9 @@
 // again only after an error that says "not applied" (or if it is idempotent); one whose answer got lost is reported
 // as unknown, never repeated behind the caller's back.
 //
+// A broker's own request doesn't wait for a deposed controller, which may hang: once another leader is known, it is
+// treated as if its connection had broken.
+//
 // A request travels at most one hop: it is marked when it is passed on, and who gets a marked one decides or refuses
 // (KRaft's brokers wrap such requests in an Envelope, KIP-590; a mark is enough here, as there is
 // no principal to carry yet). Two nodes that take each other for the leader thus can't play ping-pong.
@@ -87,6 +90,8 @@ class Forwarder : public std::enable_shared_from_this<Forwarder> {
     Executor::TimerId timer = Executor::kNoTimer;
     bool waiting = false;  // for a controller or for the next try; else on its way
     uint64_t wait_round = 0;
+    uint64_t attempt = 0;      // responses to earlier ones are ignored
+    NodeId sent_to = kNoNode;  // while it is in flight to another node
     absl::Duration pause = absl::ZeroDuration();
     absl::Status last_error;        // why it waits
     bool may_have_arrived = false;  // an earlier try, whose answer was lost
@@ -98,6 +103,8 @@ class Forwarder : public std::enable_shared_from_this<Forwarder> {
 
   void Try(const PendingPtr& pending);
   void OnAnswer(const PendingPtr& pending, uint64_t generation, absl::StatusOr<ControllerAnswer> answer);
+  // False: the attempt has ended before.
+  bool EndAttempt(const PendingPtr& pending, uint64_t attempt);
   void OnDeadline(const PendingPtr& pending);
   void Finish(const PendingPtr& pending, absl::StatusOr<ControllerAnswer> answer);
   // Both with mutex_ held. False when too many wait already.

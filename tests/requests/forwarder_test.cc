@@ -334,5 +334,25 @@ TEST_CASE("A timeout must be finite and lie ahead") {
   CHECK(ReasonOf(f.answers[1].status()) == Reason::kDeadlineExceeded);
 }
 
+TEST_CASE("A broker's request doesn't wait for a controller that has been replaced, and an admin request does") {
+  Fixture f;
+  f.Lead(2, 1);
+  f.Send(/*here_or_nowhere=*/false, /*idempotent=*/true);
+  f.Send();
+  Sent of_broker = f.Next();
+  Sent of_admin = f.Next();
+  f.Lead(-1, 2);
+  f.Lead(2, 2);
+  CHECK(f.sent.empty());
+  f.Lead(3, 3);
+  Sent again = f.Next();
+  CHECK(again.to == "node-3:9093");
+  std::move(of_broker.reply)(MakeError(Reason::kUnreachable, Outcome::kUnknown, "late"));
+  CHECK_FALSE(f.executor.RunUntilTrue([&] { return !f.sent.empty() || !f.answers.empty(); }, absl::Seconds(1)));
+  std::move(again.reply)(std::string("new"));
+  std::move(of_admin.reply)(std::string("old"));
+  CHECK(f.answers == std::vector<absl::StatusOr<std::string>>{"new", "old"});
+}
+
 }  // namespace
 }  // namespace quorate::requests
