@@ -92,6 +92,7 @@ class ConnectionImpl final : public ClientConnection,
   Instant lost_at_;
   bool gone_ = false;  // nobody listened there when we looked last
   Instant next_attempt_;
+  Executor::TimerId attempt_timer_ = Executor::kNoTimer;
   Instant answer_due_ = Instant::Infinite();  // to ApiVersions
   Instant check_at_ = Instant::Infinite();
   Executor::TimerId check_timer_ = Executor::kNoTimer;
@@ -173,10 +174,12 @@ bool ConnectionImpl::OnFrame(net::Frame frame, net::BudgetShare) {
 void ConnectionImpl::Connect(absl::Duration after) {
   thread_->PostAt(net::MonotonicNow() + after, [self = shared_from_this()] {
     const std::lock_guard<std::mutex> lock(self->mutex_);
-    if (self->stopped_ || self->state_ != State::kIdle) return;
-    self->lost_ = self->gone_;
-    self->lost_at_ = net::MonotonicNow();
-    self->ConnectLocked();
+    if (self->stopped_ || self->state_ == State::kReady) return;
+    if (self->gone_ && !std::exchange(self->lost_, true)) self->lost_at_ = net::MonotonicNow();
+    // The caller has a reason to look now, so the backoff of earlier failures ends.
+    self->failures_ = 0;
+    self->next_attempt_ = Instant();
+    if (self->state_ == State::kIdle || self->thread_->Cancel(self->attempt_timer_)) self->ConnectLocked();
   });
 }
 
@@ -191,7 +194,7 @@ void ConnectionImpl::ConnectLocked() {
   state_ = State::kConnecting;
   auto attempt = [self = shared_from_this()] { self->Attempt(); };
   if (next_attempt_ > net::MonotonicNow()) {
-    thread_->PostAt(next_attempt_, std::move(attempt));
+    attempt_timer_ = thread_->PostAt(next_attempt_, std::move(attempt));
   } else {
     thread_->Post(std::move(attempt));
   }

@@ -1,10 +1,14 @@
 #include "node/broker_watch.h"
 
+#include "quorate/status.h"
+
 namespace quorate::node {
 namespace {
 
-// The active controller may be the one that died: what was on its way there has no answer, and can't be repeated
-// without looking again.
+// The active controller may be the one that died. A report that broke off is repeated at once, with its age, and then
+// waits for the next controller.
+constexpr int kReportRepeatsMax = 2;
+// After other failures the port is tried again first.
 constexpr absl::Duration kReportAgain = absl::Milliseconds(50);
 
 }  // namespace
@@ -63,13 +67,23 @@ void BrokerWatch::OnGone(NodeId broker) {
   request.reporter_epoch = BrokerEpoch(epoch_.load());
   request.broker = broker;
   request.epoch = known->epoch;
+  Report(request, clock_->Now(), 0);
+}
+
+void BrokerWatch::Report(controller::BrokerGoneRequest request, Instant refused_at, int repeats) {
+  request.ago = clock_->Now() - refused_at;
   CallContext context;
-  context.deadline = clock_->Now() + session_timeout_;
+  context.deadline = refused_at + session_timeout_;
   requests_->Call(request, context,
-                  [weak = weak_from_this(), broker](const absl::StatusOr<controller::BrokerGoneResponse>& answer) {
-                    if (answer.ok() && answer->fenced) return;
+                  [weak = weak_from_this(), request, refused_at,
+                   repeats](const absl::StatusOr<controller::BrokerGoneResponse>& response) {
                     const auto self = weak.lock();
-                    if (self != nullptr) self->Watch(broker, answer.ok() ? self->session_timeout_ / 3 : kReportAgain);
+                    if (self == nullptr || (response.ok() && response->fenced)) return;
+                    if (response.ok()) return self->Watch(request.broker, self->session_timeout_ / 3);
+                    if (ReasonOf(response.status()) == Reason::kUnreachable && repeats < kReportRepeatsMax) {
+                      return self->Report(request, refused_at, repeats + 1);
+                    }
+                    self->Watch(request.broker, kReportAgain);
                   });
 }
 

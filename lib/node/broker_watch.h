@@ -49,6 +49,7 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
  private:
   BrokerWatch(NodeId self, absl::Duration session_timeout, Clock* clock, requests::Requests* requests);
   void Watch(NodeId broker, absl::Duration after);
+  void Report(controller::BrokerGoneRequest request, Instant refused_at, int repeats);
 
   const NodeId self_;
   const absl::Duration session_timeout_;

@@ -291,5 +291,24 @@ TEST_CASE("Calls that can't begin end with a reason", "[kafka]") {
   CHECK(ReasonOf(stopped.Wait().status()) == Reason::kShuttingDown);
 }
 
+TEST_CASE("A broker is reported gone again while a fetch waits for the next attempt to connect", "[kafka]") {
+  auto leader = std::make_unique<Leader>();
+  Follower follower;
+  follower.Knows(leader->server.port());
+  const auto fetches = [&] {
+    AnswerHeard<wire::FetchResponse> response;
+    follower.client->Fetch(kLeader, Fetch(1), absl::Seconds(20), response.Done());
+    return response.Wait().ok();
+  };
+  REQUIRE(fetches());
+  leader.reset();
+  REQUIRE(WaitUntil([&] { return follower.gone == 1; }, absl::Seconds(10)));
+  for (int i = 0; i < 4; ++i) REQUIRE_FALSE(fetches());  // the backoff grows
+  AnswerHeard<wire::FetchResponse> waiting;
+  follower.client->Fetch(kLeader, Fetch(2), absl::Seconds(20), waiting.Done());
+  follower.client->Watch(kLeader, absl::ZeroDuration());
+  CHECK(WaitUntil([&] { return follower.gone == 2; }, absl::Seconds(10)));
+}
+
 }  // namespace
 }  // namespace quorate::kafka

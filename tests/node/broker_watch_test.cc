@@ -44,11 +44,16 @@ class OneAnswer : public requests::Requests {
   MetadataImagePtr image;
   absl::StatusOr<bool> fenced = true;
   int asked = 0;
+  int breaks = 0;  // of the next requests
 
  protected:
   void Send(const void*, std::shared_ptr<const void>, const CallContext&,
             requests::Done<std::shared_ptr<void>> done) override {
     ++asked;
+    if (breaks > 0) {
+      --breaks;
+      return std::move(done)(MakeError(Reason::kUnreachable, Outcome::kUnknown, "the connection broke"));
+    }
     if (!fenced.ok()) return std::move(done)(fenced.status());
     std::move(done)(std::make_shared<controller::BrokerGoneResponse>(controller::BrokerGoneResponse{*fenced}));
   }
@@ -71,10 +76,15 @@ TEST_CASE("A report that a broker is gone is repeated: soon if nobody answered, 
   watch->OnGone(NodeId(2));
   CHECK(requests.asked == 1);
   CHECK(client.looks.empty());  // fenced: there is nothing left to do
+  // The report was on its way to the dead broker, and the next controller gets it without a delay.
+  requests.breaks = 1;
+  watch->OnGone(NodeId(2));
+  CHECK(requests.asked == 3);
+  CHECK(client.looks.empty());
   requests.fenced = false;
   watch->OnGone(NodeId(2));
   CHECK(client.looks == std::vector<absl::Duration>{kSession / 3});
-  // It was the active controller itself.
+  // No controller responds.
   client.looks.clear();
   requests.fenced = MakeError(Reason::kUnreachable, Outcome::kUnknown, "the connection broke");
   watch->OnGone(NodeId(2));
