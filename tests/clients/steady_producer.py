@@ -4,18 +4,20 @@
 
 The pairs are settings of the client.
 Each partition gets numbers that count up. Prints "acknowledged N" some times a second, for who watches, and "gap BEGAN
-ENDED" when a partition took none for a while, in seconds of the monotonic clock. In the end it says how many records
-were acknowledged, lost, there twice and out of order, and how long a partition took none. Exits with 0 if none was
-lost, doubled or misplaced.
+ENDED" when a partition took none for a while, in seconds of the monotonic clock. In the end it prints "lost SENT" or
+"twice SENT" for each such record, with its time on that clock, and says how many records were acknowledged, lost, there
+twice and out of order, and how long a partition took none. Exits with 0 if none was lost, doubled, misplaced or given
+up.
 """
 
 import itertools
 import signal
 import sys
 import time
+from collections import Counter
 from dataclasses import dataclass, field
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Message, Producer, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Message, Producer, TopicPartition
 
 PATIENCE_S = 60.0
 REPORT_S = 0.1
@@ -37,6 +39,7 @@ class Sender:
         self.topic = topic
         self.failed = 0
         self.acknowledged = 0
+        self.began = 0.0
         self.producer = Producer({"bootstrap.servers": servers, "enable.idempotence": True, "linger.ms": 1} | settings)
         found = self.producer.list_topics(topic, PATIENCE_S).topics[topic].partitions
         self.partitions = [Partition() for _ in found]
@@ -66,11 +69,11 @@ class Sender:
         """Until SIGTERM."""
         stopped: list[int] = []
         signal.signal(signal.SIGTERM, lambda number, frame: stopped.append(number))
-        began = reported = time.monotonic()
+        self.began = reported = time.monotonic()
         index = 0
         while not stopped:
             now = time.monotonic()
-            while index < (now - began) * rate:
+            while index < (now - self.began) * rate:
                 self.send(index)
                 index += 1
             if now - reported >= REPORT_S:
@@ -79,7 +82,8 @@ class Sender:
             self.producer.poll(1 / rate)
         left = self.producer.flush(PATIENCE_S)
         if left > 0:
-            sys.exit(f"{left} records weren't acknowledged within {PATIENCE_S} s after the end")
+            self.failed += left
+            print(f"{left} records weren't acknowledged within {PATIENCE_S} s after the end", flush=True)
 
 
 def read_back(servers: str, topic: str, partitions: int) -> list[list[int]]:
@@ -93,10 +97,11 @@ def read_back(servers: str, topic: str, partitions: int) -> list[list[int]]:
     deadline = time.monotonic() + PATIENCE_S
     while len(ended) < partitions:
         if time.monotonic() > deadline:
-            sys.exit(f"{topic} couldn't be read to its end within {PATIENCE_S} s")
+            sys.exit(f"{topic} gave no record for {PATIENCE_S} s before its end")
         for message in consumer.consume(10000, 0.2):
             if message.error() is None:
                 found[message.partition()].append(int(message.value()))
+                deadline = time.monotonic() + PATIENCE_S
             elif message.error().code() == KafkaError._PARTITION_EOF:
                 ended.add(message.partition())
     consumer.close()
@@ -106,11 +111,21 @@ def read_back(servers: str, topic: str, partitions: int) -> list[list[int]]:
 def main() -> None:
     servers, topic, rate = sys.argv[1], sys.argv[2], float(sys.argv[3])
     sender = Sender(servers, topic, dict(pair.split("=", 1) for pair in sys.argv[4:]))
-    sender.run(rate)
+    try:
+        sender.run(rate)
+    except (KafkaException, BufferError, SystemError) as error:  # the client has given up; its records are still checked
+        sender.failed += 1
+        print(f"fatal {error.__cause__ or error}", flush=True)
     lost = twice = misplaced = 0
-    for partition, numbers in zip(sender.partitions, read_back(servers, topic, len(sender.partitions)), strict=True):
-        lost += len(partition.acknowledged - set(numbers))
-        twice += len(numbers) - len(set(numbers))
+    count = len(sender.partitions)
+    for index, numbers in enumerate(read_back(servers, topic, count)):
+        missing = sender.partitions[index].acknowledged - set(numbers)
+        repeated = [number for number, copies in Counter(numbers).items() for _ in range(copies - 1)]
+        for word, wrong in (("lost", missing), ("twice", repeated)):
+            for number in wrong:
+                print(f"{word} {sender.began + (number * count + index) / rate:.4f}")
+        lost += len(missing)
+        twice += len(repeated)
         misplaced += sum(after < before for before, after in itertools.pairwise(numbers))
     gap = max(partition.longest_gap for partition in sender.partitions)
     print(f"{sender.acknowledged} acknowledged, {lost} lost, {twice} twice, {misplaced} out of order, "

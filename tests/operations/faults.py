@@ -10,20 +10,26 @@ import os
 import random
 import shutil
 import signal
+import statistics
+import subprocess
 import sys
 import time
-from collections import defaultdict
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
 
+from confluent_kafka.admin import AdminClient
 from load import Load, steady_load
-from nodes import IDS, Nodes, three_nodes
+from nodes import IDS, TIMEOUT_S, Nodes, three_nodes
 
 RATE = 600
 SETTINGS: dict[str, object] = {"quorate.data.journal.bytes": 256 << 20, "quorate.data.reserve.bytes": 64 << 20}
-# librdkafka waits a minute by default for a broker that is silent, whatever the metadata say.
-CLIENT_SETTINGS = ("socket.timeout.ms=1000", "socket.connection.setup.timeout.ms=1000", "request.timeout.ms=1000")
+# librdkafka waits a minute by default for a broker that is silent, whatever the metadata say. It checks its timeouts once
+# a second, so it gives such a request up after 0.5 to 1.5 s here.
+CLIENT_SETTINGS = ("socket.timeout.ms=500", "socket.connection.setup.timeout.ms=1000", "request.timeout.ms=400")
 FIRST_GROUP = 61000
+FAILURES = (SystemExit, OSError, subprocess.SubprocessError)
 
 # A fault lasts until its context ends. The time passes inside `hold`, which a fault may replace.
 Hold = Callable[[float], None]
@@ -67,11 +73,16 @@ def slow(nodes: Nodes, node: int) -> Iterator[Hold]:
 def firewall(nodes: Nodes, links: list[tuple[int, int]]) -> Iterator[Hold]:
     """Drops the packets that the first node of a link sends to the ports of the second."""
     nodes.run("nft", "add table ip cut; add chain ip cut out { type filter hook output priority 0; }")
-    for source, target in links:
-        ports = f"{{ {nodes.broker_ports[target]}, {nodes.controller_ports[target]} }}"
-        nodes.run("nft", f"add rule ip cut out meta skgid {nodes.groups[source]} tcp dport {ports} drop")
-    yield time.sleep
-    nodes.run("nft", "delete table ip cut")
+    rules = [
+        f"add rule ip cut out meta skgid {nodes.groups[source]} "
+        f"tcp dport {{ {nodes.broker_ports[target]}, {nodes.controller_ports[target]} }} drop"
+        for source, target in links
+    ]
+    try:
+        nodes.run("nft", "; ".join(rules))
+        yield time.sleep
+    finally:
+        nodes.run("nft", "delete table ip cut")
 
 
 def unreachable(nodes: Nodes, node: int) -> AbstractContextManager[Hold]:
@@ -129,36 +140,9 @@ def mount_disks(nodes: Nodes, mounts: ExitStack) -> None:
         nodes.groups[node] = FIRST_GROUP + node
 
 
-def run_round(nodes: Nodes, load: Load, name: str, hold_s: float) -> float:
-    """Returns the longest write gap from the fault's beginning until the cluster has healed, in seconds."""
-    node = random.choice(IDS)
-    began = time.monotonic()
-    with FAULTS[name](nodes, node) as hold:
-        hold(hold_s)
-    nodes.wait_until_healthy()
-    load.wait_for(2 * RATE)
-    gap = max((end - begin for begin, end in load.gaps() if end > began), default=0.0)
-    print(f"{name} node {node}: gap {gap * 1000:.0f} ms, healed after {time.monotonic() - began:.1f} s", flush=True)
-    nodes.tool("leader-election", "--election-type", "preferred", "--all-topic-partitions")
-    load.wait_for(RATE)
-    return gap
-
-
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("program")
-    parser.add_argument("--minutes", type=float, default=0, help="repeat for so long [each fault once]")
-    parser.add_argument("--hold", type=float, default=5, metavar="SECONDS", help="how long a fault lasts [5]")
-    parser.add_argument("--fault", action="append", choices=FAULTS, help="only this kind; once for each")
-    parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--in-namespaces", action="store_true", help=argparse.SUPPRESS)
-    arguments = parser.parse_args()
-    if not arguments.in_namespaces:
-        os.execvp("unshare", ["unshare", "--net", "--mount", sys.executable, *sys.argv, "--in-namespaces"])
-    Nodes.run("ip", "link", "set", "lo", "up")
-    random.seed(arguments.seed)
-    gaps: dict[str, list[float]] = defaultdict(list)
-    with three_nodes(arguments.program, SETTINGS) as nodes, ExitStack() as mounts:
+@contextmanager
+def loaded_cluster(program: str, settings: dict[str, object]) -> Iterator[tuple[Nodes, Load]]:
+    with three_nodes(program, SETTINGS | settings) as nodes, ExitStack() as mounts:
         mount_disks(nodes, mounts)
         nodes.format(*IDS)
         nodes.start(*IDS)
@@ -167,14 +151,152 @@ def main() -> None:
         nodes.wait_until_healthy()
         with steady_load(nodes, "orders", RATE, CLIENT_SETTINGS) as load:
             load.wait_for(RATE)
-            end = time.monotonic() + 60 * arguments.minutes
-            while not gaps or time.monotonic() < end:
-                for name in arguments.fault or FAULTS:
-                    gaps[name].append(run_round(nodes, load, name, arguments.hold))
-            print(load.finish())
-    print("fault            rounds   longest write gap (0: under 50 ms)")
-    for name, each in gaps.items():
-        print(f"{name:16} {len(each):6} {max(each) * 1000:8.0f} ms")
+            yield nodes, load
+
+
+@dataclass
+class Round:
+    """One fault and the healing after it. Its records are those that were sent until the next round began."""
+
+    kind: str
+    began: float
+    acknowledged: int = 0
+    lost: int = 0
+    duplicated: int = 0
+    gap: float = 0.0  # the longest, in seconds
+    failed: bool = True
+
+
+def run_round(nodes: Nodes, load: Load, this: Round, hold_s: float) -> None:
+    node = random.choice(IDS)
+    role = "controller" if node == int(nodes.quorum_status()["LeaderId"]) else "broker"
+    print(f"{time.strftime('%T')} {this.kind} node {node} ({role}): ", end="", flush=True)
+    before = load.acknowledged()
+    began = time.monotonic()
+    with FAULTS[this.kind](nodes, node) as hold:
+        hold(hold_s)
+    nodes.wait_until_healthy()
+    healed = time.monotonic()
+    nodes.tool("leader-election", "--election-type", "preferred", "--all-topic-partitions")
+    load.wait_for(2 * RATE)
+    this.gap, at = max(((end - begin, begin - began) for begin, end in load.gaps() if end > began), default=(0, 0))
+    this.acknowledged = load.acknowledged() - before
+    this.failed = False
+    print(f"gap {this.gap * 1000:.0f} ms at {at:.1f} s, healed after {healed - began:.1f} s", flush=True)
+
+
+def check_records(load: Load, rounds: list[Round]) -> None:
+    def round_at(sent: float) -> Round:
+        return next((each for each in reversed(rounds) if each.began <= sent), rounds[0])
+
+    try:
+        print(load.finish(), flush=True)
+    finally:
+        for sent in load.sent_times("lost"):
+            round_at(sent).lost += 1
+        for sent in load.sent_times("twice"):
+            round_at(sent).duplicated += 1
+
+
+def run_faults(program: str, kinds: list[str], minutes: float, hold_s: float) -> bool:
+    """A round that fails ends its cluster, whose logs stay. The run goes on with a new cluster."""
+    end = time.monotonic() + 60 * minutes
+    rounds: list[Round] = []
+    failures = 0
+
+    def is_over() -> bool:
+        return len(rounds) >= len(kinds) and time.monotonic() >= end
+
+    while not is_over():
+        first = len(rounds)
+        try:
+            with loaded_cluster(program, {}) as (nodes, load):
+                try:
+                    while len(rounds) == first or not is_over():
+                        rounds.append(Round(kinds[len(rounds) % len(kinds)], time.monotonic()))
+                        run_round(nodes, load, rounds[-1], hold_s)
+                except FAILURES as failure:
+                    print(failure, flush=True)
+                    raise
+                finally:
+                    check_records(load, rounds[first:])
+        except FAILURES as failure:
+            print(f"the cluster is given up: {failure}", flush=True)
+            failures += 1
+            if len(rounds) == first:
+                break  # it doesn't even start
+    print_table(rounds)
+    return failures == 0
+
+
+def print_table(rounds: list[Round]) -> None:
+    print("fault            rounds  failed  acknowledged  lost  duplicated  median gap  longest gap (0: under 50 ms)")
+    for kind in dict.fromkeys(each.kind for each in rounds):
+        own = [each for each in rounds if each.kind == kind]
+        gaps = [each.gap * 1000 for each in own]
+        print(f"{kind:16} {len(own):6} {sum(each.failed for each in own):7} "
+              f"{sum(each.acknowledged for each in own):13} {sum(each.lost for each in own):5} "
+              f"{sum(each.duplicated for each in own):11} {statistics.median(gaps):8.0f} ms {max(gaps):9.0f} ms")
+
+
+def cpu_ticks() -> tuple[int, int]:
+    """Idle ticks and all ticks of the machine."""
+    ticks = [int(word) for word in Path("/proc/stat").read_text().split()[1:9]]
+    return ticks[3] + ticks[4], sum(ticks)
+
+
+def run_without_faults(program: str, minutes: float, burners: int) -> bool:
+    """Counts the changes of leaders and ISRs. An idle controller writes nothing here, so its log misses none."""
+    with loaded_cluster(program, {"metadata.max.idle.interval.ms": 0}) as (nodes, load), ExitStack() as stack:
+        for _ in range(burners):
+            burner = stack.enter_context(subprocess.Popen([sys.executable, "-c", "while True: pass"]))
+            stack.callback(burner.kill)
+        client = AdminClient({"bootstrap.servers": nodes.servers})
+
+        def placement() -> list[tuple[int, list[int]]]:
+            partitions = client.list_topics("orders", TIMEOUT_S).topics["orders"].partitions
+            return [(partitions[index].leader, sorted(partitions[index].isrs)) for index in sorted(partitions)]
+
+        quorum_before, (idle_before, ticks_before) = nodes.quorum_status(), cpu_ticks()
+        last, changes = placement(), 0
+        end = time.monotonic() + 60 * minutes
+        while time.monotonic() < end:
+            time.sleep(0.2)
+            now = placement()
+            changes += sum(old != new for old, new in zip(last, now, strict=True))
+            last = now
+        quorum, (idle, ticks) = nodes.quorum_status(), cpu_ticks()
+        records, epochs = (int(quorum[key]) - int(quorum_before[key]) for key in ("HighWatermark", "LeaderEpoch"))
+        print(f"{changes} changes of a leader or an ISR, {records} metadata records, {epochs} new quorum epochs, "
+              f"{os.cpu_count()} cores {100 * (idle - idle_before) / (ticks - ticks_before):.1f} % idle")
+        print(load.finish())
+    return changes == 0
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("program")
+    parser.add_argument("--minutes", type=float, default=0, help="repeat for so long [each fault once]")
+    parser.add_argument("--hold", type=float, default=5, metavar="SECONDS", help="how long a fault lasts [5]")
+    parser.add_argument("--fault", action="append", choices=FAULTS, help="only this kind; once for each")
+    parser.add_argument("--no-faults", action="store_true", help="only the load; fails if a leader or an ISR changes")
+    parser.add_argument("--burners", type=int, default=0, help="with --no-faults: processes that spin meanwhile [0]")
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--in-namespaces", action="store_true", help=argparse.SUPPRESS)
+    arguments = parser.parse_args()
+    if arguments.no_faults and (arguments.fault or arguments.minutes <= 0):
+        parser.error("--no-faults needs --minutes, and takes no --fault")
+    if arguments.burners and not arguments.no_faults:
+        parser.error("--burners needs --no-faults")
+    if not arguments.in_namespaces:
+        os.execvp("unshare", ["unshare", "--net", "--mount", sys.executable, *sys.argv, "--in-namespaces"])
+    Nodes.run("ip", "link", "set", "lo", "up")
+    random.seed(arguments.seed)
+    if arguments.no_faults:
+        passed = run_without_faults(arguments.program, arguments.minutes, arguments.burners)
+    else:
+        passed = run_faults(arguments.program, arguments.fault or list(FAULTS), arguments.minutes, arguments.hold)
+    sys.exit(0 if passed else 1)
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -26,13 +27,21 @@ class Load:
         command = [sys.executable, str(PRODUCER), nodes.servers, topic, str(rate), *CLIENT_SETTINGS, *settings]
         with self.output.open("wb") as output:
             self.process = subprocess.Popen(command, stdout=output, stderr=output)
+        self.parsed_bytes = 0
+        self.parsed: dict[str, list[list[str]]] = defaultdict(list)  # by first word
 
     def lines(self, first_word: str) -> list[list[str]]:
-        whole_lines = self.output.read_text().split("\n")[:-1]
-        return [line.split()[1:] for line in whole_lines if line.startswith(first_word + " ")]
+        with self.output.open("rb") as output:
+            output.seek(self.parsed_bytes)
+            for line in output.read().split(b"\n")[:-1]:
+                self.parsed_bytes += len(line) + 1
+                word, *rest = line.decode(errors="replace").split(" ")
+                self.parsed[word].append(rest)
+        return self.parsed[first_word]
 
     def acknowledged(self) -> int:
-        require(self.process.poll() is None, f"the producer ended: {self.output.read_text()[-1000:]}")
+        if self.process.poll() is not None:
+            sys.exit(f"FAILED: the producer ended: {self.output.read_text()[-1000:]}")
         counts = self.lines("acknowledged")
         return int(counts[-1][0]) if counts else 0
 
@@ -43,6 +52,10 @@ class Load:
     def gaps(self) -> list[tuple[float, float]]:
         """Begin and end of each time in which a partition took no record, by the monotonic clock."""
         return [(float(began), float(ended)) for began, ended in self.lines("gap")]
+
+    def sent_times(self, verdict: str) -> list[float]:
+        """After `finish`: when each record that is "lost" or there "twice" was sent, by the monotonic clock."""
+        return [float(sent) for (sent,) in self.lines(verdict)]
 
     def finish(self) -> str:
         """Requires that each acknowledged record is read back once and in order, and returns the producer's counts."""

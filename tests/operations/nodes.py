@@ -61,6 +61,10 @@ class Nodes:
     def tool(self, name: str, *arguments: object) -> str:
         return self.run(self.program, name, "--bootstrap-server", self.servers, *arguments)
 
+    def quorum_status(self) -> dict[str, str]:
+        lines = self.tool("metadata-quorum", "describe", "--status").splitlines()
+        return {key: value.strip() for key, _, value in (line.partition(":") for line in lines)}
+
     def data(self, node: int) -> Path:
         return self.folder / f"disk-{node}" / "data"
 
