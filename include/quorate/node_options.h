@@ -102,7 +102,7 @@ struct NodeOptions {
   int16_t quorate_version_max = kQuorateVersionMax;
   // Requests that wait for a leader on this node; over it the answer is kOverloaded.
   size_t waiting_requests_max = 1024;
-  // Connections on one listener and from one address (max.connections, max.connections.per.ip); 0: limits.h.
+  // Clients' connections in all and from one address (max.connections, max.connections.per.ip); 0: by `ulimit -n`.
   int connections_max = 0;
   int connections_per_address_max = 0;
 

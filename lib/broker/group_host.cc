@@ -148,7 +148,18 @@ void GroupHost::CarryOut() {
 void GroupHost::Send(uint64_t token, groups::Response response) {
   auto node = asked_.extract(token);
   if (!QUORATE_INVARIANT(!node.empty(), "token=", token, " last=", last_token_)) return;  // each is answered once
-  std::move(node.mapped().answer)(std::move(response));
+  Asked& asked = node.mapped();
+  const auto& confirm_leader = context_->hosts->confirm_leader;
+  if (!FencesInstance(response) || confirm_leader == nullptr) return std::move(asked.answer)(std::move(response));
+  // A deposed coordinator doesn't know the member id that its successor gave this instance.
+  confirm_leader(
+      id_, leader_epoch_,
+      [self = shared_from_this(), asked = std::move(asked), response = std::move(response)](bool leads) mutable {
+        if (!leads) response = RefuseGroupRequest(asked.outline, asked.version, wire::kNotCoordinator);
+        self->Enter([answer = std::move(asked.answer), response = std::move(response)]() mutable {
+          std::move(answer)(std::move(response));
+        });
+      });
 }
 
 void GroupHost::RefuseAsked(uint64_t token, int16_t error) {

@@ -1,5 +1,6 @@
 #include "broker/group_refusal.h"
 
+#include <algorithm>
 #include <variant>
 
 #include "base/overloaded.h"
@@ -37,6 +38,25 @@ groups::Response RefuseGroupRequest(const groups::Request& request, int16_t vers
     if (std::holds_alternative<wire::HeartbeatRequest>(request)) error = wire::kNone;
   }
   return groups::Refuse(request, version, error);
+}
+
+bool FencesInstance(const groups::Response& response) {
+  const auto fences = [](const auto& part) {
+    return part.error_code == wire::kFencedInstanceId || part.error_code == wire::kUnreleasedInstanceId;
+  };
+  if (const auto* commit = std::get_if<wire::OffsetCommitResponse>(&response)) {
+    return std::ranges::any_of(commit->topics,
+                               [&](const auto& topic) { return std::ranges::any_of(topic.partitions, fences); });
+  }
+  return std::visit(
+      [&](const auto& other) {
+        if constexpr (requires { other.error_code; }) {
+          return fences(other);
+        } else {
+          return false;
+        }
+      },
+      response);
 }
 
 bool OnlyWrites(const groups::Request& request) {

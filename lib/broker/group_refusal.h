@@ -23,6 +23,9 @@ groups::Response RefuseGroupRequest(const groups::Request& request, int16_t vers
 // Whether the request does nothing but write. It had better be refused at once while too few replicas are in sync.
 bool OnlyWrites(const groups::Request& request);
 
+// Whether the response says that another member has the caller's group.instance.id. Clients end on that.
+[[nodiscard]] bool FencesInstance(const groups::Response& response);
+
 }  // namespace quorate::broker
 
 #endif  // QUORATE_BROKER_GROUP_REFUSAL_H_

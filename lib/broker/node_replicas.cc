@@ -1,9 +1,11 @@
 #include "broker/node_replicas.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "broker/damage_relay.h"
+#include "broker/leader_check.h"
 #include "broker/pending_answer.h"
 #include "broker/replicas_offsets.h"
 #include "wire/errors.h"
@@ -40,6 +42,7 @@ std::shared_ptr<NodeReplicas::Context> NodeReplicas::MakeContext(const ReplicasO
   context->journal = dependencies.journal;
   context->log_sink = SinkOrNone(dependencies.log_sink);
   context->on_broken = dependencies.on_broken;
+  if (dependencies.contact != nullptr) context->contact = dependencies.contact;
   return context;
 }
 
@@ -54,6 +57,8 @@ NodeReplicas::NodeReplicas(ReplicasOptions options, ReplicasDependencies depende
       lease_(std::make_shared<MetadataLease>(context_, table_, dependencies_.metadata_barrier)),
       strays_(std::make_shared<Strays>(context_, table_, lease_)),
       upkeep_(std::make_shared<Upkeep>(context_, table_, lease_)) {
+  context_->confirm_leader =
+      std::bind_front(&LeaderCheck::Confirm, LeaderCheck(table_, dependencies_.metadata_barrier, context_->contact));
   if (dependencies_.channel != nullptr) {
     fetchers_ = Fetchers::Make(context_, dependencies_.channel);
     context_->on_fetch = CallWeakly(fetchers_, &Fetchers::OnChange);
@@ -96,6 +101,10 @@ void NodeReplicas::Fetch(const CallContext& context, int16_t version, wire::Fetc
 
 void NodeReplicas::ListOffsets(const CallContext& /*context*/, int16_t version, wire::ListOffsetsRequest request,
                                Answer<wire::ListOffsetsResponse> answer) {
+  const NodeId sender(request.replica_id);
+  if (request.topics.empty() && table_->image()->FindBroker(sender) != nullptr) {
+    context_->contact->OnProbe(sender, dependencies_.clock->Now());
+  }
   AnswerListOffsets(*table_, dependencies_.journal, version, request, std::move(answer));
 }
 
@@ -129,10 +138,13 @@ void NodeReplicas::DeleteRecords(const CallContext& context, int16_t /*version*/
       PartitionHost* host = found.host.get();
       host->Do([pending, slot, host, now, deadline, offset = Offset(topic.partitions[p].offset)](
                    partition::Replica& replica, partition::Effects* out) {
-        const uint64_t token = host->WaitForFinish([pending, slot](int16_t error, Offset start) {
-          slot->error_code = error;
-          slot->low_watermark = error == 0 ? start.value() : -1;
-          pending->Done();
+        const uint64_t token = host->WaitForFinish([pending, slot, host](int16_t error, Offset start) {
+          const auto respond = [pending, slot, start](int16_t result) {
+            slot->error_code = result;
+            slot->low_watermark = result == 0 ? start.value() : -1;
+            pending->Done();
+          };
+          error == wire::kOffsetOutOfRange ? host->ConfirmError(error, respond) : respond(error);
         });
         replica.DeleteRecords(now, offset, token, deadline, out);
       });

@@ -133,6 +133,13 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
     if (meets_damage())
       plan = replica.PlanRead({gap_end, asked.current_leader_epoch, -1, terms.stable_only, terms.may_follow});
   }
+  // The consumer may have read further from a newer leader, and would reset its position.
+  if (plan.error == wire::kOffsetOutOfRange && terms.follower == kNoNode && from > replica.end()) {
+    return place_->host->ConfirmError(plan.error, [self = shared_from_this(), owner](int16_t error) {
+      self->result = Failure(self->asked.partition, error);
+      owner->OnEntryRead();
+    });
+  }
   if (plan.error != 0) {
     result = Failure(asked.partition, plan.error);
     return owner->OnEntryRead();

@@ -66,6 +66,7 @@ namespace quorate::broker {
 
 class DamageRelay;
 class GroupCoordinators;
+class PeerContact;
 class ReplicaChannel;
 
 // Producer ids come from the controller in blocks, each committed before it is used (K-I9).
@@ -112,7 +113,8 @@ struct ReplicasDependencies {
   ProducerIdSource* producer_ids = nullptr;
   ReplicaChannel* channel = nullptr;  // null: partitions with several replicas take no records
   std::shared_ptr<LogSink> log_sink;
-  std::shared_ptr<DamageRelay> damage;  // null: replicas learn of damage only when they are opened or read
+  std::shared_ptr<DamageRelay> damage;   // null: replicas learn of damage only when they are opened or read
+  std::shared_ptr<PeerContact> contact;  // null: there is no failure detector
   // The effective settings of a topic. Thread-safe; called when a topic is first used, and after OnSettingsChanged.
   std::function<partition::Settings(const MetadataImage& image, const TopicInfo& topic)> settings;
   // An empty coordinator for the groups of one partition. Thread-safe; null: this node looks after no groups.

@@ -19,6 +19,12 @@ constexpr int kOpenRetriesMax = 5;
 constexpr absl::Duration kReportInterval = absl::Minutes(1);
 constexpr size_t kWaitingToOpenMax = 10'000;
 
+// A deposed leader lacks the batches that its successor took, and would judge their producers wrongly.
+bool FollowsFromProducerState(int16_t error) {
+  return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
+         error == wire::kInvalidTxnState || error == wire::kPolicyViolation;
+}
+
 }  // namespace
 
 absl::Duration HostContext::BackoffAfter(int tries) const {
@@ -199,6 +205,7 @@ void PartitionHost::ArmTimer() {
     if (self == nullptr) return;
     self->Tell([&host = *self, due](Replica& replica, Effects* out) {
       if (host.timer_at_ == due) host.timer_at_ = Instant::Infinite();
+      replica.SetIsolated(host.context_->contact->isolated());
       replica.OnTime(host.context_->clock->Now(), out);
     });
   });
@@ -211,8 +218,12 @@ void PartitionHost::Append(NewBatch batch, partition::Write write, Finish finish
     if (write.refused == 0 && !context_->journal->CheckAppendTo(key()).ok()) write.refused = wire::kKafkaStorageError;
     write.token = ++context_->last_token;
     if (write.refused == wire::kKafkaStorageError) replica.HandOver(context_->clock->Now(), out);
+    replica.SetIsolated(context_->contact->isolated());
     const partition::Admission admission = replica.Append(context_->clock->Now(), batch.info, write, out);
-    if (admission.error != 0 || write.acks == 0) {
+    if (FollowsFromProducerState(admission.error)) {
+      ConfirmError(admission.error,
+                   [finish = std::move(finish)](int16_t error) mutable { std::move(finish)(error, kNoOffset); });
+    } else if (admission.error != 0 || write.acks == 0) {
       std::move(finish)(admission.error, admission.base);
     } else {
       finishes_.emplace(write.token, std::move(finish));
@@ -227,6 +238,14 @@ void PartitionHost::Append(NewBatch batch, partition::Write write, Finish finish
     piece.memory = absl::string_view(batch.bytes, batch.size);
     to_store_end_ = admission.base + batch.info.last_delta + 1;
   });
+}
+
+void PartitionHost::ConfirmError(int16_t error, absl::AnyInvocable<void(int16_t) &&> done) {
+  if (context_->confirm_leader == nullptr) return std::move(done)(error);
+  context_->confirm_leader(id_, replica_.assignment().leader_epoch,
+                           [error, done = std::move(done)](bool leads) mutable {
+                             std::move(done)(leads ? error : int16_t{wire::kNotLeaderOrFollower});
+                           });
 }
 
 void PartitionHost::Store(std::vector<Piece> batches, Offset end) {

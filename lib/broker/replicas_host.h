@@ -28,6 +28,7 @@
 #include "absl/functional/any_invocable.h"
 #include "base/invariant.h"
 #include "base/strand.h"
+#include "broker/peer_contact.h"
 #include "broker/producer_snapshots.h"
 #include "broker/replicas.h"
 #include "journal/journal.h"
@@ -53,6 +54,9 @@ struct HostContext {
   std::function<void()> on_dormant_isrs;
   // An invariant of the data path broke: the node has to stop. From any thread, perhaps more than once.
   std::function<void(absl::Status)> on_broken;
+  // As LeaderCheck::Confirm. Null: the metadata are always current.
+  std::function<void(const PartitionId&, int32_t leader_epoch, absl::AnyInvocable<void(bool) &&>)> confirm_leader;
+  std::shared_ptr<PeerContact> contact = std::make_shared<PeerContact>();
   std::atomic<uint64_t> last_token{0};
   std::atomic<bool> knows_lossy_elections{false};  // by the level of quorate.version
 
@@ -137,6 +141,10 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   // Inside an action: whole batches from a leader's answer, which the state machine has taken, up to `end`. They are
   // written once the action's other effects are carried out.
   void Store(std::vector<Piece> batches, Offset end);
+
+  // Inside an action: `done` gets `error` once the quorum has confirmed this leader, or else NOT_LEADER_OR_FOLLOWER.
+  // For errors that follow from the log and that clients don't retry. `done` runs on any thread.
+  void ConfirmError(int16_t error, absl::AnyInvocable<void(int16_t) &&> done);
 
   // Inside an action: `finish` runs with what the state machine says of the token; `wake` when there is something to
   // read.

@@ -15,6 +15,9 @@ constexpr size_t kProbeTargetsMax = 4;
 // A report may be on its way to a controller that hangs itself.
 constexpr absl::Duration kSilenceReportTimeout = absl::Milliseconds(500);
 constexpr absl::Duration kSilenceLogInterval = absl::Seconds(30);
+constexpr absl::Duration kShortLagTimeMax = absl::Seconds(5);
+// The reports of the first of them have had an interval to get their responses.
+constexpr int kLonelyChecksUntilIsolated = 2;
 
 }  // namespace
 
@@ -60,13 +63,21 @@ std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& 
   return others;
 }
 
+// A broker whose own probes still arrive is alive, and applies Kafka's lag timeout to the followers that can't reach
+// it. With a short timeout that rule prevails. A broker that hangs or is cut off is reported in any case.
+bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
+  return parts_.lag_time_max <= kShortLagTimeMax &&
+         parts_.contact->SinceProbe(broker, now) < 4 * parts_.bounds.check_interval();
+}
+
 void BrokerProbes::Check(Instant due) {
   std::unique_lock<std::mutex> lock(mutex_);
   scheduled_ = false;
-  if (stopped_ || epoch_ == kNoBrokerEpoch) return;
+  if (stopped_ || epoch_ == kNoBrokerEpoch) return parts_.contact->SetIsolated(false);
   const Instant now = parts_.clock->Now();
   ScheduleCheck(now);
-  own_timeout_.Observe(now, now - due);
+  // Repeated pauses raise the timeout step by step. One long pause, after which all is well, mustn't blind a witness.
+  own_timeout_.Observe(now, std::min(now - due, own_timeout_.Get(now, parts_.bounds) / 2));
   const MetadataImagePtr image = parts_.requests->Image();
   const std::vector<const BrokerInfo*> chosen = ChooseTargets(*image);
   std::erase_if(targets_, [&](const auto& target) {
@@ -77,6 +88,7 @@ void BrokerProbes::Check(Instant due) {
   std::vector<const BrokerInfo*> to_probe;
   std::vector<const BrokerInfo*> to_report;
   std::vector<NodeId> to_log;
+  size_t silent = 0;
   for (const BrokerInfo* broker : chosen) {
     Target& target = targets_[broker->id];
     target.epoch = broker->epoch;
@@ -85,12 +97,16 @@ void BrokerProbes::Check(Instant due) {
     }
     target.silence += parts_.bounds.check_interval();
     if (!std::exchange(target.probing, true)) to_probe.push_back(broker);
-    if (!target.suspected) continue;
+    if (!target.suspected || IsLeftToLagTimeout(broker->id, now)) continue;
+    ++silent;
     if (!std::exchange(target.reporting, true)) to_report.push_back(broker);
     if (now < target.log_again_at) continue;
     target.log_again_at = now + kSilenceLogInterval;
     to_log.push_back(broker->id);
   }
+  const bool is_lonely = silent > 0 && silent == chosen.size();
+  lonely_checks_ = is_lonely ? std::min(lonely_checks_ + 1, kLonelyChecksUntilIsolated) : 0;
+  parts_.contact->SetIsolated(lonely_checks_ == kLonelyChecksUntilIsolated);
   const BrokerEpoch own_epoch = epoch_;
   lock.unlock();
   for (const NodeId id : to_log) {
@@ -136,10 +152,11 @@ void BrokerProbes::SendReport(const BrokerInfo& broker, BrokerEpoch own_epoch) {
   context.deadline = parts_.clock->Now() + kSilenceReportTimeout;
   parts_.requests->Call(
       request, context,
-      [weak = weak_from_this(), id = broker.id](const absl::StatusOr<controller::BrokerGoneResponse>& /*response*/) {
+      [weak = weak_from_this(), id = broker.id](const absl::StatusOr<controller::BrokerGoneResponse>& response) {
         const auto self = weak.lock();
         if (self == nullptr) return;
         const std::lock_guard<std::mutex> lock(self->mutex_);
+        if (response.ok()) self->lonely_checks_ = 0;
         if (const auto found = self->targets_.find(id); found != self->targets_.end()) found->second.reporting = false;
       });
 }

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "broker/peer_contact.h"
 #include "broker/replica_channel.h"
 #include "partition/adaptive_timeout.h"
 #include "quorate/environment.h"
@@ -36,10 +37,12 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
   struct Parts {
     NodeId self = kNoNode;
     partition::SilenceBounds bounds;
+    absl::Duration lag_time_max;  // replica.lag.time.max.ms
     Clock* clock = nullptr;
     Executor* executor = nullptr;
     broker::ReplicaChannel* channel = nullptr;
     requests::Requests* requests = nullptr;
+    std::shared_ptr<broker::PeerContact> contact;
     std::shared_ptr<LogSink> log_sink;
   };
   explicit BrokerProbes(Parts parts);
@@ -60,6 +63,7 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
   };
 
   [[nodiscard]] std::vector<const BrokerInfo*> ChooseTargets(const MetadataImage& image) const;
+  [[nodiscard]] bool IsLeftToLagTimeout(NodeId broker, Instant now) const;
   void ScheduleCheck(Instant now);  // with mutex_ held
   void Check(Instant due);
   void SendProbe(const BrokerInfo& broker);
@@ -72,6 +76,7 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
   BrokerEpoch epoch_ = kNoBrokerEpoch;
   bool scheduled_ = false;
   bool stopped_ = false;
+  int lonely_checks_ = 0;  // in a row: all targets were silent, and the controller responded to no report
   partition::AdaptiveTimeout own_timeout_;  // follows this node's own pauses
   std::map<NodeId, Target> targets_;
 };

@@ -29,12 +29,9 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
   log_reporter_ = parts_.data->MakeLogReporter(parts_.executor);
   lifecycle_ = broker::Lifecycle::Make(std::move(broker), dependencies_.clock, dependencies_.random, parts_.executor,
                                        parts_.controller, dependencies_.log_sink, std::move(listener));
-  const partition::SilenceBounds bounds = SilenceBoundsOf(options_);
-  // An operator who sets Kafka's lag timeout within the detector's range has chosen Kafka's rule for silent brokers.
-  if (options_.broker.replica_lag_time_max <= bounds.max) return;
-  probes_ = std::make_shared<BrokerProbes>(BrokerProbes::Parts{options_.id, bounds, dependencies_.clock,
-                                                               parts_.executor, parts_.data->channel(), parts_.requests,
-                                                               dependencies_.log_sink});
+  probes_ = std::make_shared<BrokerProbes>(BrokerProbes::Parts{
+      options_.id, SilenceBoundsOf(options_), options_.broker.replica_lag_time_max, dependencies_.clock,
+      parts_.executor, parts_.data->channel(), parts_.requests, parts_.data->contact(), dependencies_.log_sink});
 }
 
 void BrokerRole::Start() {
@@ -46,7 +43,7 @@ void BrokerRole::Stop() {
   lifecycle_->Stop();
   isr_keeper_->Stop();
   log_reporter_->Stop();
-  if (probes_ != nullptr) probes_->Stop();
+  probes_->Stop();
 }
 
 void BrokerRole::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) {
@@ -83,7 +80,7 @@ void BrokerRole::OnBrokerStatus(const broker::LifecycleStatus& now) {
   if (KafkaErrorOf(now.problem) == wire::kDuplicateBrokerRegistration) parts_.data->OnFormerLifeInTheWay();
   if (now.state == BrokerState::kRunning) parts_.data->OnInService();
   leading_epoch_ = leads ? now.epoch : kNoBrokerEpoch;
-  if (probes_ != nullptr) probes_->SetBrokerEpoch(leading_epoch_);
+  probes_->SetBrokerEpoch(leading_epoch_);
   TellWhoKeepsIsrs();
   parts_.status->Update([&](NodeStatus& status) {
     status.broker = now.state;

@@ -62,8 +62,8 @@ class BrokerRole {
   std::shared_ptr<LogReporter> log_reporter_;
   std::shared_ptr<broker::Lifecycle> lifecycle_;
   std::shared_ptr<broker::IsrKeeper> isr_keeper_;
-  std::shared_ptr<BrokerProbes> probes_;  // null: only Kafka's timeouts find a silent broker
-  int16_t noted_version_ = 0;             // strand only
+  std::shared_ptr<BrokerProbes> probes_;
+  int16_t noted_version_ = 0;  // strand only
   // Executor only: our registration, while we may lead; and why we leave.
   BrokerEpoch leading_epoch_ = kNoBrokerEpoch;
   absl::Status leaves_because_;

@@ -174,6 +174,7 @@ void DataPlane::MakeReplicas() {
   dependencies.executors = given_.executors;
   dependencies.journal = journal_.get();
   dependencies.damage = damage_;
+  dependencies.contact = contact_;
   dependencies.controller = given_.controller;
   dependencies.producer_ids = producer_ids_.get();
   dependencies.channel = MakeChannel();
@@ -335,6 +336,7 @@ void DataPlane::Stop(absl::Duration limit) {
   if (server_ != nullptr) server_->Stop(limit / kSteps);
   if (watch_ != nullptr) watch_->SetClient(nullptr);
   if (replica_client_ != nullptr) replica_client_->Stop();
+  if (rpc_channel_ != nullptr) rpc_channel_->Stop();
   if (journal_ != nullptr && in_order) {
     WaitFor(limit / kSteps,
             [&](auto through) { journal_->Settle(limit / kSteps, [through](const absl::Status&) { through(); }); });

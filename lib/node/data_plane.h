@@ -24,6 +24,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "broker/peer_contact.h"
 #include "broker/replicas.h"
 #include "config/keys.h"
 #include "kafka/handlers/backend.h"
@@ -99,6 +100,7 @@ class DataPlane {
   }
   // The same for consumers in this process.
   [[nodiscard]] broker::ConsumerChannel* consumers();
+  [[nodiscard]] const std::shared_ptr<broker::PeerContact>& contact() const { return contact_; }
 
  private:
   class ProducerIds;
@@ -125,6 +127,7 @@ class DataPlane {
   std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};  // of our registration
   std::vector<std::unique_ptr<File>> locks_;            // of log.dirs
   std::shared_ptr<broker::DamageRelay> damage_;
+  const std::shared_ptr<broker::PeerContact> contact_ = std::make_shared<broker::PeerContact>();
   std::unique_ptr<journal::Journal> journal_;
   std::unique_ptr<net::IoThreads> threads_;               // null: no port speaks Kafka's protocol
   std::shared_ptr<BrokerWatch> watch_;                    // null without sockets

@@ -77,7 +77,22 @@ void RpcReplicaChannel::Call(NodeId broker, const char* method, absl::StatusOr<s
                                      absl::StrCat("broker ", broker.value(), " has no listener ", listener_)));
   }
   if (!payload.ok()) return std::move(done)(payload.status());
+  std::unique_lock<std::mutex> lock(mutex_);
+  if (stopped_) {
+    lock.unlock();
+    return std::move(done)(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node is stopping"));
+  }
+  ++callers_;
+  lock.unlock();
   client_->Call(*to, method, *std::move(payload), timeout, std::move(done));
+  lock.lock();
+  if (--callers_ == 0) client_unused_.notify_all();
+}
+
+void RpcReplicaChannel::Stop() {
+  std::unique_lock<std::mutex> lock(mutex_);
+  stopped_ = true;
+  client_unused_.wait(lock, [this] { return callers_ == 0; });
 }
 
 template <typename Request, typename Response>

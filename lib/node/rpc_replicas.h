@@ -7,8 +7,10 @@
 #ifndef QUORATE_NODE_RPC_REPLICAS_H_
 #define QUORATE_NODE_RPC_REPLICAS_H_
 
+#include <condition_variable>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -22,7 +24,7 @@
 
 namespace quorate::node {
 
-// The end of followers, and of consumers in this process. `client` outlives it, and the answers to its calls.
+// The end of followers, and of consumers in this process. `client` lives until Stop has returned.
 class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::ConsumerChannel {
  public:
   RpcReplicaChannel(RpcClient* client, std::string listener, std::function<MetadataImagePtr()> image)
@@ -42,6 +44,8 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
               Done<wire::OffsetCommitResponse> done) override;
   void Committed(NodeId coordinator, std::shared_ptr<const wire::OffsetFetchRequest> request, absl::Duration timeout,
                  Done<wire::OffsetFetchResponse> done) override;
+  // Refuses later calls, and returns when no thread is inside the client any more.
+  void Stop();
 
  private:
   void Call(NodeId broker, const char* method, absl::StatusOr<std::string> payload, absl::Duration timeout,
@@ -56,6 +60,11 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
   RpcClient* const client_;
   const std::string listener_;
   const std::function<MetadataImagePtr()> image_;
+
+  std::mutex mutex_;  // guards what follows
+  bool stopped_ = false;
+  int callers_ = 0;  // inside client_
+  std::condition_variable client_unused_;
 };
 
 // All bytes of some pieces, also those that lie in files.

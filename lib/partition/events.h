@@ -28,6 +28,7 @@ struct ReplicaOptions {
   SilenceBounds silence = {};
   bool compacted = false;              // gaps between batches are normal
   bool knows_lossy_elections = false;  // the metadata keeps PartitionInfo::lossy_leader_epoch
+  bool isolated = false;               // this broker reaches neither other brokers nor the controller
 };
 
 struct OffsetRange {

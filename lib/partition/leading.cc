@@ -112,6 +112,7 @@ bool Leading::HasMinIsr() const {
 
 Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& write, Effects* out) {
   if (write.acks == -1 && !HasMinIsr()) return {.error = refusal_.Note(now, wire::kNotEnoughReplicas)};
+  if (write.acks == -1 && IsCutOff(now)) return {.error = refusal_.Note(now, wire::kNotLeaderOrFollower)};
   if (write.refused == wire::kKafkaStorageError) return {.error = refusal_.Note(now, write.refused)};
   if (write.refused != 0) return {.error = write.refused};
   QUORATE_INVARIANT(batch.last_delta >= 0, "last_delta=", batch.last_delta, " producer=", batch.producer_id);
@@ -390,6 +391,15 @@ Leading::RoundProgress Leading::ProgressOfRound(Instant now) const {
   return progress;
 }
 
+// Such a leader can commit nothing, and can't learn of its successor. Its producers had better look for one than wait.
+bool Leading::IsCutOff(Instant now) const {
+  if (!options_.isolated || !round_.has_value() || assignment_.isr.size() < 2) return false;
+  if (now - round_->began < options_.silence.check_interval()) return false;
+  return std::none_of(followers_.all().begin(), followers_.all().end(), [&](const Follower& follower) {
+    return follower.end != kNoOffset && now - follower.last_fetch < options_.silence.min;
+  });
+}
+
 void Leading::TrackRound(Instant now) {
   if (!options_.silence.enabled() || followers_.all().empty()) return;
   if (round_.has_value()) {
@@ -416,6 +426,7 @@ void Leading::TrackRound(Instant now) {
 void Leading::CheckRound(Instant now, Effects* out) {
   if (!round_.has_value() || now < round_->next_check) return;
   round_->next_check = now + options_.silence.check_interval();
+  if (IsCutOff(now)) committed_writes_.FailAll(refusal_.Note(now, wire::kNotLeaderOrFollower), &out->finished);
   if (round_->others_done) round_->waited += options_.silence.check_interval();
   const absl::Duration timeout = timeout_.Get(now, options_.silence);
   const RoundProgress progress = ProgressOfRound(now);

@@ -99,6 +99,7 @@ class Leading {
   [[nodiscard]] bool HasRound(const Follower& follower) const;
   [[nodiscard]] bool IsOwnDiskLate(Instant now) const;
   [[nodiscard]] RoundProgress ProgressOfRound(Instant now) const;
+  [[nodiscard]] bool IsCutOff(Instant now) const;
   void TrackRound(Instant now);
   void CheckRound(Instant now, Effects* out);
 

@@ -43,6 +43,7 @@ class Replica {
   void OnAssignment(Instant now, const PartitionInfo& partition, std::vector<Peer> peers, Effects* out);
   void SetMinInsyncReplicas(Instant now, int32_t min, Effects* out);
   void SetCompacted(bool compacted) { options_.compacted = compacted; }
+  void SetIsolated(bool isolated) { options_.isolated = isolated; }
   void SetKnowsLossyElections(bool knows) { options_.knows_lossy_elections = knows; }
   // The log failed. Waits and later requests end with KAFKA_STORAGE_ERROR until OnOpened, and a leader resigns. If no
   // other replica takes over, it resumes its leader epoch then: the store must still have every batch that it accepted.

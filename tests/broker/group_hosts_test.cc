@@ -56,6 +56,10 @@ class Numbers final : public groups::Coordinator {
               if (joining_.empty()) join_end_ = now.time + kJoinTime;
               joining_.push_back(token);
             },
+            [&](const wire::HeartbeatRequest& beat) {
+              const int16_t error = beat.group_instance_id.has_value() ? wire::kFencedInstanceId : wire::kNone;
+              out->answers.push_back({token, groups::Refuse(beat, 3, error), false});
+            },
             [&](const auto& other) {
               out->answers.push_back({token, groups::Refuse(groups::Request(other), 0, 0), false});
             }},
@@ -379,6 +383,18 @@ TEST_CASE("a coordinator hears of topics, and a stop answers everybody", "[group
   CHECK(Groups::ErrorOf(late) == wire::kNotCoordinator);
   CHECK(coordinators->Led().empty());
   CHECK(broker.Beat() == wire::kNotCoordinator);
+}
+
+TEST_CASE("A coordinator that may have been deposed fences no static member", "[group_hosts]") {
+  Groups groups;
+  groups.Create({NodeId(1), NodeId(2)});
+  groups.one.has_quorum = GENERATE(true, false);
+  wire::HeartbeatRequest request;
+  request.group_id = "g";
+  request.group_instance_id = "instance";
+  const auto response = groups.AskGroups<wire::HeartbeatResponse>(request);
+  groups.machine.Run();
+  CHECK(response->value().error_code == (groups.one.has_quorum ? wire::kFencedInstanceId : wire::kNotCoordinator));
 }
 
 }  // namespace

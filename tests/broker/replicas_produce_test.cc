@@ -312,5 +312,39 @@ TEST_CASE("a broker that stops answers what waits, and takes nothing more", "[re
   CHECK(broker.ReadNow("orders", 0).error_code == wire::kNotLeaderOrFollower);
 }
 
+TEST_CASE("an error that clients don't retry needs the quorum's word that this broker still leads", "[replicas]") {
+  OneBroker broker;
+  const PartitionId id{broker.CreateTopic("orders", 1, {NodeId(1), NodeId(2)}), 0};
+  broker.CreateTopic("alone");
+  const auto errors = [&](const std::string& topic) {
+    const auto send = [&](int16_t epoch, int32_t sequence) {
+      return broker.SendNow(topic, Sent{.producer = 9, .producer_epoch = epoch, .sequence = sequence}.Build(), 1);
+    };
+    REQUIRE(send(1, 0).error_code == 0);
+    const auto deleted = broker.Delete(topic, 100);
+    broker.machine.Run();
+    return std::vector<int16_t>{send(1, 7).error_code, send(0, 1).error_code, broker.ReadNow(topic, 100).error_code,
+                                deleted->value().topics.at(0).partitions.at(0).error_code};
+  };
+  const std::vector<int16_t> verdicts = {wire::kOutOfOrderSequenceNumber, wire::kInvalidProducerEpoch,
+                                         wire::kOffsetOutOfRange, wire::kOffsetOutOfRange};
+  const std::vector<int16_t> retries(verdicts.size(), wire::kNotLeaderOrFollower);
+  CHECK(errors("orders") == verdicts);
+  SECTION("it is cut off") {
+    broker.has_quorum = false;
+    CHECK(errors("orders") == retries);
+    CHECK(errors("alone") == verdicts);
+  }
+  SECTION("it wakes from a pause, and its metadata are behind") {
+    broker.unapplied_metadata = 1;
+    CHECK(errors("orders") == retries);
+  }
+  SECTION("the metadata name its successor, and the replica hasn't heard of that yet") {
+    broker.Apply({metadata::PartitionChangeRecord{id, {}, NodeId(2), {}, {}}});
+    const Sent ahead{.producer = 9, .producer_epoch = 1, .sequence = 7};
+    CHECK(broker.SendNow("orders", ahead.Build()).error_code == wire::kNotLeaderOrFollower);
+  }
+}
+
 }  // namespace
 }  // namespace quorate::broker

@@ -33,6 +33,12 @@ TEST_CASE("A broker that falls silent loses its partitions within two seconds, a
   CHECK_FALSE(cluster.Await([&] { return !all([](const PartitionInfo& p) { return p.partition_epoch == 0; }); },
                             absl::Seconds(10)));
 
+  if (GENERATE(false, true)) {  // the witnesses were paused a while ago
+    cluster.clock().Advance(absl::Seconds(5));
+    CHECK_FALSE(cluster.Await([] { return false; }, absl::Seconds(6)));
+    REQUIRE(cluster.Await([&] { return all([](const PartitionInfo& p) { return p.isr.size() == 3; }); }));
+  }
+
   const auto cut_off = [&](bool is_cut) {
     cluster.Isolate(silent, is_cut);  // the quorum's links; the calls follow
     for (const Endpoint& port : {cluster.Clients(silent), cluster.Controllers(silent)}) {
@@ -53,6 +59,21 @@ TEST_CASE("A broker that falls silent loses its partitions within two seconds, a
 
   cut_off(false);
   CHECK(cluster.Await([&] { return all([](const PartitionInfo& p) { return p.isr.size() == 3; }); }, absl::Minutes(2)));
+}
+
+TEST_CASE("With a short lag timeout a silent broker is still found, unless its own probes arrive") {
+  RecordsCluster cluster(3);
+  cluster.Configure([](NodeOptions& options) { options.broker.replica_lag_time_max = absl::Seconds(4); });
+  cluster.StartAll();
+  REQUIRE(cluster.Await([&] { return cluster.AllBrokersRunning(); }));
+  const int controller = cluster.AwaitController();
+  const int silent = Other(controller);
+  REQUIRE(cluster.Create(controller, "t", 1, 3).ok());
+  const auto is_out = [&] { return !cluster.Partition(controller, "t", 0)->InIsr(NodeId(silent)); };
+  cluster.network().SetLink("", cluster.Clients(silent).Address(), false);
+  CHECK_FALSE(cluster.Await(is_out, absl::Seconds(3)));
+  cluster.Crash(silent);  // no port refuses a connection in this network
+  CHECK(cluster.Await(is_out, absl::Seconds(2)));
 }
 
 }  // namespace

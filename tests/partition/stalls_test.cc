@@ -259,5 +259,29 @@ TEST_CASE("a leader resigns with or without a log, once another member can take 
   }
 }
 
+TEST_CASE("an isolated leader whose followers are silent sends its producers away", "[stalls]") {
+  LeaderOfThree leader;
+  const auto error_of = [&](int16_t acks) {
+    BatchInfo batch;
+    batch.last_delta = 0;
+    return leader.replica.Append(leader.now, batch, {.token = ++leader.token, .acks = acks}, &leader.effects).error;
+  };
+  leader.Append();
+  leader.Catch({1});
+  leader.Pass(absl::Seconds(2));
+  CHECK(leader.effects.finished.empty());  // the followers' disks may be slow
+  leader.replica.SetIsolated(true);
+  leader.Pass(absl::Milliseconds(200));
+  CHECK(leader.effects.finished == std::vector<Finished>{{1, wire::kNotLeaderOrFollower, Offset(0)}});
+  CHECK(error_of(-1) == wire::kNotLeaderOrFollower);
+  CHECK(error_of(1) == 0);
+
+  // Followers may reach a broker that can't reach them, also after a quiet time.
+  leader.Catch({1, 2, 3});
+  leader.Pass(absl::Minutes(1));
+  CHECK(error_of(-1) == 0);
+  CHECK(error_of(-1) == 0);
+}
+
 }  // namespace
 }  // namespace quorate::partition

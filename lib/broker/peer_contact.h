@@ -1,0 +1,44 @@
+// File: broker/peer_contact.h
+//
+// The state that the failure detector (node/broker_probes.h) and the replicas share.
+//
+// Thread-safe.
+#ifndef QUORATE_BROKER_PEER_CONTACT_H_
+#define QUORATE_BROKER_PEER_CONTACT_H_
+
+#include <atomic>
+#include <map>
+#include <mutex>
+
+#include "absl/time/time.h"
+#include "quorate/environment.h"
+#include "quorate/types.h"
+
+namespace quorate::broker {
+
+class PeerContact {
+ public:
+  // This broker reaches neither the brokers that it probes nor the controller.
+  void SetIsolated(bool isolated) { isolated_.store(isolated, std::memory_order_relaxed); }
+  [[nodiscard]] bool isolated() const { return isolated_.load(std::memory_order_relaxed); }
+
+  // A registered broker has probed this one.
+  void OnProbe(NodeId from, Instant now) {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    probed_at_[from] = now;
+  }
+  [[nodiscard]] absl::Duration SinceProbe(NodeId from, Instant now) const {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    const auto found = probed_at_.find(from);
+    return found == probed_at_.end() ? absl::InfiniteDuration() : now - found->second;
+  }
+
+ private:
+  std::atomic<bool> isolated_{false};
+  mutable std::mutex mutex_;  // guards the one below
+  std::map<NodeId, Instant> probed_at_;
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_PEER_CONTACT_H_
