@@ -1,8 +1,9 @@
 """Puts one node of three at a time through faults, while an idempotent producer writes to all of them.
 
 It fails if an acknowledged record is lost, duplicated or misplaced, or if the cluster doesn't heal after a fault. It
-reports the longest write gap for each kind of fault. It needs root and nftables: the nodes run in network and mount
-namespaces of their own, where a firewall cuts links and each data directory is a small tmpfs.
+reports the write gaps for each kind of fault, of that producer (librdkafka) and of a client that retries at once. It
+needs root and nftables: the nodes run in network and mount namespaces of their own, where a firewall cuts links and
+each data directory is a small tmpfs.
 """
 
 import argparse
@@ -20,14 +21,16 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from confluent_kafka.admin import AdminClient
+from eager_writer import EagerWriter, eager_writer
 from load import Load, steady_load
-from nodes import IDS, TIMEOUT_S, Nodes, three_nodes
+from nodes import IDS, TIMEOUT_S, Nodes, three_nodes, wait_until
 
-RATE = 600
+RATE = 300
 SETTINGS: dict[str, object] = {"quorate.data.journal.bytes": 256 << 20, "quorate.data.reserve.bytes": 64 << 20}
-# librdkafka waits a minute by default for a broker that is silent, whatever the metadata say. It checks its timeouts once
-# a second, so it gives such a request up after 0.5 to 1.5 s here.
-CLIENT_SETTINGS = ("socket.timeout.ms=500", "socket.connection.setup.timeout.ms=1000", "request.timeout.ms=400")
+# librdkafka waits a minute by default for a broker that is silent, whatever the metadata say. It checks its timeouts only
+# every one or two seconds, so it may need over 2 s to give a request up even with these settings.
+CLIENT_SETTINGS = ("socket.timeout.ms=500", "socket.connection.setup.timeout.ms=1000", "request.timeout.ms=400",
+                   "linger.ms=15")
 FIRST_GROUP = 61000
 FAILURES = (SystemExit, OSError, subprocess.SubprocessError)
 
@@ -141,17 +144,21 @@ def mount_disks(nodes: Nodes, mounts: ExitStack) -> None:
 
 
 @contextmanager
-def loaded_cluster(program: str, settings: dict[str, object]) -> Iterator[tuple[Nodes, Load]]:
+def loaded_cluster(program: str, settings: dict[str, object]) -> Iterator[tuple[Nodes, Load, EagerWriter]]:
     with three_nodes(program, SETTINGS | settings) as nodes, ExitStack() as mounts:
         mount_disks(nodes, mounts)
         nodes.format(*IDS)
         nodes.start(*IDS)
         nodes.wait_until_healthy()
-        nodes.create_topic("orders", 6, "segment.bytes=1048576")
+        nodes.create_topic("orders", len(IDS), "segment.bytes=1048576")
+        nodes.create_topic("pings", len(IDS), "segment.bytes=1048576")
         nodes.wait_until_healthy()
-        with steady_load(nodes, "orders", RATE, CLIENT_SETTINGS) as load:
+        with (
+            steady_load(nodes, "orders", RATE, CLIENT_SETTINGS) as load,
+            eager_writer(list(nodes.broker_ports.values()), "pings") as eager,
+        ):
             load.wait_for(RATE)
-            yield nodes, load
+            yield nodes, load, eager
 
 
 @dataclass
@@ -163,11 +170,17 @@ class Round:
     acknowledged: int = 0
     lost: int = 0
     duplicated: int = 0
-    gap: float = 0.0  # the longest, in seconds
+    gap: float = 0.0  # the longest of librdkafka, in seconds
+    eager_gap: float = 0.0
     failed: bool = True
 
 
-def run_round(nodes: Nodes, load: Load, this: Round, hold_s: float) -> None:
+def longest_gap(gaps: list[tuple[float, float]], since: float) -> tuple[float, float]:
+    """Its length, and its beginning after `since`."""
+    return max(((end - begin, max(begin - since, 0)) for begin, end in gaps if end > since), default=(0, 0))
+
+
+def run_round(nodes: Nodes, load: Load, eager: EagerWriter, this: Round, hold_s: float) -> None:
     node = random.choice(IDS)
     role = "controller" if node == int(nodes.quorum_status()["LeaderId"]) else "broker"
     print(f"{time.strftime('%T')} {this.kind} node {node} ({role}): ", end="", flush=True)
@@ -179,10 +192,13 @@ def run_round(nodes: Nodes, load: Load, this: Round, hold_s: float) -> None:
     healed = time.monotonic()
     nodes.tool("leader-election", "--election-type", "preferred", "--all-topic-partitions")
     load.wait_for(2 * RATE)
-    this.gap, at = max(((end - begin, begin - began) for begin, end in load.gaps() if end > began), default=(0, 0))
+    wait_until("each partition takes a write", lambda: eager.has_written_since(healed))
+    this.gap, at = longest_gap(load.gaps(), began)
+    this.eager_gap, eager_at = longest_gap(eager.gaps, began)
     this.acknowledged = load.acknowledged() - before
     this.failed = False
-    print(f"gap {this.gap * 1000:.0f} ms at {at:.1f} s, healed after {healed - began:.1f} s", flush=True)
+    print(f"gap {this.eager_gap * 1000:.0f} ms at {eager_at:.1f} s, of librdkafka {this.gap * 1000:.0f} ms at "
+          f"{at:.1f} s, healed after {healed - began:.1f} s", flush=True)
 
 
 def check_records(load: Load, rounds: list[Round]) -> None:
@@ -210,11 +226,11 @@ def run_faults(program: str, kinds: list[str], minutes: float, hold_s: float) ->
     while not is_over():
         first = len(rounds)
         try:
-            with loaded_cluster(program, {}) as (nodes, load):
+            with loaded_cluster(program, {}) as (nodes, load, eager):
                 try:
                     while len(rounds) == first or not is_over():
                         rounds.append(Round(kinds[len(rounds) % len(kinds)], time.monotonic()))
-                        run_round(nodes, load, rounds[-1], hold_s)
+                        run_round(nodes, load, eager, rounds[-1], hold_s)
                 except FAILURES as failure:
                     print(failure, flush=True)
                     raise
@@ -230,13 +246,17 @@ def run_faults(program: str, kinds: list[str], minutes: float, hold_s: float) ->
 
 
 def print_table(rounds: list[Round]) -> None:
-    print("fault            rounds  failed  acknowledged  lost  duplicated  median gap  longest gap (0: under 50 ms)")
+    def spread(gaps: list[float]) -> str:
+        return f"{statistics.median(gaps) * 1000:.0f} / {max(gaps) * 1000:.0f}"
+
+    print("Write gaps are median / longest in ms; 0 is under 50 ms.")
+    print("fault            rounds  failed  acknowledged  lost  duplicated  eager client    librdkafka")
     for kind in dict.fromkeys(each.kind for each in rounds):
         own = [each for each in rounds if each.kind == kind]
-        gaps = [each.gap * 1000 for each in own]
         print(f"{kind:16} {len(own):6} {sum(each.failed for each in own):7} "
               f"{sum(each.acknowledged for each in own):13} {sum(each.lost for each in own):5} "
-              f"{sum(each.duplicated for each in own):11} {statistics.median(gaps):8.0f} ms {max(gaps):9.0f} ms")
+              f"{sum(each.duplicated for each in own):11} {spread([each.eager_gap for each in own]):>13} "
+              f"{spread([each.gap for each in own]):>13}")
 
 
 def cpu_ticks() -> tuple[int, int]:
@@ -247,7 +267,7 @@ def cpu_ticks() -> tuple[int, int]:
 
 def run_without_faults(program: str, minutes: float, burners: int) -> bool:
     """Counts the changes of leaders and ISRs. An idle controller writes nothing here, so its log misses none."""
-    with loaded_cluster(program, {"metadata.max.idle.interval.ms": 0}) as (nodes, load), ExitStack() as stack:
+    with loaded_cluster(program, {"metadata.max.idle.interval.ms": 0}) as (nodes, load, _), ExitStack() as stack:
         for _ in range(burners):
             burner = stack.enter_context(subprocess.Popen([sys.executable, "-c", "while True: pass"]))
             stack.callback(burner.kill)
