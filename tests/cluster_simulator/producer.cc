@@ -35,9 +35,9 @@ void ProducerClient::SendLater() {
   });
 }
 
-void ProducerClient::InitProducerId() {
+void ProducerClient::InitProducerId(int broker) {
   cluster_->Send<wire::InitProducerIdResponse>(
-      cluster_->AnyBroker(), wire::InitProducerIdRequest(), 4, kProduceTimeout,
+      broker, wire::InitProducerIdRequest(), 4, kProduceTimeout,
       [this, generation = generation_](const wire::InitProducerIdResponse* response) {
         if (generation != generation_) return;
         if (response == nullptr || response->error_code != wire::kNone) return SendLater();
@@ -50,9 +50,10 @@ void ProducerClient::InitProducerId() {
 void ProducerClient::Send() {
   const std::optional<PartitionInfo> info = cluster_->Find(partition_->id);
   if (!info.has_value()) return Abandon();
-  if (producer_id_ < 0) return InitProducerId();
   last_error_ = wire::kLeaderNotAvailable;
   if (info->leader == kNoNode) return SendLater();
+  // A random broker may be the faulty one several times in a row, which would count against the failover.
+  if (producer_id_ < 0) return InitProducerId(info->leader.value());
 
   if (std::exchange(leader_epoch_, info->leader_epoch) != info->leader_epoch) {
     // A new leader may make followers truncate the copies of earlier attempts, which the disks can't see.

@@ -27,7 +27,7 @@ class ProducerClient {
  private:
   void Send();
   void SendLater();
-  void InitProducerId();
+  void InitProducerId(int broker);
   void OnResponse(const wire::ProduceResponse::PartitionProduceResponse& response);
 
   Cluster* const cluster_;
