@@ -9,6 +9,7 @@ option(QUORATE_BUILD_BENCH "Build the benchmarks" ${PROJECT_IS_TOP_LEVEL})
 option(QUORATE_INSTALL "Make install rules" ${PROJECT_IS_TOP_LEVEL})
 option(QUORATE_WERROR "Treat warnings as errors" ${PROJECT_IS_TOP_LEVEL})
 option(QUORATE_FUZZ "Build the fuzz targets with libFuzzer (clang)" OFF)
+option(QUORATE_SHORT_SUITE "Add the tests that CI runs under the sanitizers (tests/sanitizers)" OFF)
 set(QUORATE_SANITIZE "" CACHE STRING "Sanitizers to build with: address,undefined or thread")
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)

@@ -23,6 +23,7 @@ SETUP_PACKAGES_build=(build-essential cmake ninja-build ccache pkg-config python
   libasio-dev zlib1g-dev libsnappy-dev liblz4-dev libzstd-dev libre2-dev librdkafka-dev)
 SETUP_PACKAGES_checks=(clang-format clang-tidy strace valgrind)
 SETUP_PACKAGES_clients=(kcat python3-confluent-kafka openjdk-17-jdk-headless maven)
+SETUP_PACKAGES_sanitizers=(clang libclang-rt-14-dev llvm)
 SETUP_PACKAGES_linters=(git shellcheck mypy python3-pip)
 
 if [[ -t 1 && ${TERM:-dumb} != dumb && -z ${NO_COLOR:-} ]]; then

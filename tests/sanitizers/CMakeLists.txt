@@ -1,0 +1,56 @@
+# The short suite that CI runs under the sanitizers (run.sh). Its builds aren't optimised, so it leaves out the long random
+# runs, and the thread sanitizer gets only programs that start threads.
+add_custom_target(short_suite)
+
+# short_test(NAME PROGRAM [ONLY STEM…] [EXCEPT STEM…] [WITHOUT_CASE PATTERN]): STEM names the file STEM_test.cc.
+function(short_test name program)
+  cmake_parse_arguments(ARG "" "WITHOUT_CASE" "ONLY;EXCEPT" ${ARGN})
+  list(TRANSFORM ARG_EXCEPT REPLACE "(.+)" "~[#\\1_test]")
+  string(JOIN "" filter "~[.]" ${ARG_EXCEPT})
+  if(ARG_WITHOUT_CASE)
+    string(APPEND filter "~${ARG_WITHOUT_CASE}")
+  endif()
+  if(ARG_ONLY)
+    list(TRANSFORM ARG_ONLY REPLACE "(.+)" "[#\\1_test]${filter}")
+    list(JOIN ARG_ONLY "," filter)
+  endif()
+  add_test(NAME short_${name} COMMAND ${program} --filenames-as-tags "${filter}")
+  set_tests_properties(short_${name} PROPERTIES FAIL_REGULAR_EXPRESSION "No tests ran" TIMEOUT 600)
+  add_dependencies(short_suite ${program})
+endfunction()
+
+# Sets `result` to the stems of a folder's tests, for folders that share their program with another.
+function(stems_of folder result)
+  file(GLOB files RELATIVE ${PROJECT_SOURCE_DIR}/tests/${folder} ${PROJECT_SOURCE_DIR}/tests/${folder}/*_test.cc)
+  list(TRANSFORM files REPLACE "_test\\.cc$" "")
+  set(${result} ${files} PARENT_SCOPE)
+endfunction()
+stems_of(kafka kafka_stems)
+stems_of(net net_stems)
+set(threaded_node_stems host metadata_applier publisher_hub real_node test_cluster)
+
+short_test(kafka test_kafka ONLY ${kafka_stems})
+if(QUORATE_SANITIZE MATCHES "thread")
+  set(seeds 1..1)
+  short_test(net test_transport ONLY ${net_stems})
+  short_test(broker test_broker ONLY replicas_threads)
+  short_test(node test_node ONLY ${threaded_node_stems})
+else()
+  set(seeds 1..3)
+  # UBSan needs a pipe to check an object's type, and reports a false error when the process has no descriptor left.
+  short_test(net test_transport ONLY ${net_stems} WITHOUT_CASE "the port survives running out of descriptors")
+  short_test(journal test_journal EXCEPT crash mutants)
+  short_test(journal_crashes test_journal ONLY crash)
+  set_tests_properties(short_journal_crashes PROPERTIES ENVIRONMENT QUORATE_JOURNAL_SEEDS=3)
+  short_test(partition test_partition EXCEPT mutants random)
+  short_test(groups test_groups EXCEPT assignor consumer_random damage mutants random)
+  short_test(broker test_broker WITHOUT_CASE "random lives*")
+  # Three nodes of a TestCluster must respond within 100 ms, which they can't here on a busy machine.
+  short_test(node test_node WITHOUT_CASE "Of three nodes one may go*"
+    ONLY ${threaded_node_stems} broker_probes broker_watch consumer failing_disk groups log_dirs log_recovery node power_cut
+         producer)
+endif()
+
+add_test(NAME short_cluster_simulator COMMAND quorate-cluster-sim --seeds ${seeds})
+set_tests_properties(short_cluster_simulator PROPERTIES TIMEOUT 600)
+add_dependencies(short_suite quorate-cluster-sim)
