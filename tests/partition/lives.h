@@ -35,7 +35,7 @@ inline WorldOptions PlanLife(uint64_t seed) {
 inline void OneFault(World& world, Xoshiro& random, int replicas) {
   const int id = static_cast<int>(1 + random.Below(static_cast<uint64_t>(replicas)));
   const int other = static_cast<int>(1 + random.Below(static_cast<uint64_t>(replicas)));
-  switch (random.Below(8)) {
+  switch (random.Below(9)) {
     case 0:
     case 1:
       if (world.alive(id)) world.brokers().Crash(id);
@@ -55,6 +55,9 @@ inline void OneFault(World& world, Xoshiro& random, int replicas) {
       return;
     case 7:
       world.brokers().Fence(id);
+      return;
+    case 8:
+      world.brokers().BounceNextLeader();
       return;
   }
 }

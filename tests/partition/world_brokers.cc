@@ -127,6 +127,17 @@ void WorldBrokers::MoveLeadership() {
   Publish();
 }
 
+void WorldBrokers::BounceNextLeader() {
+  MoveLeadership();
+  const int id = controller_.truth().leader.value();
+  if (controller_.truth().leader == kNoNode || !stage_.alive(id)) return;
+  stage_.node(id).disk_busy = true;
+  stage_.OnNode(id, stage_.Below(absl::Milliseconds(200)), [this, id](WorldNode&) {
+    Crash(id);
+    Start(id);
+  });
+}
+
 void WorldBrokers::Publish() {
   ++last_news_;
   for (int id = 1; id <= stage_.options.replicas; ++id) {

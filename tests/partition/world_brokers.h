@@ -25,6 +25,8 @@ class WorldBrokers {
   void Fence(int id);
   // The controller gives the leadership to another member of the ISR.
   void MoveLeadership();
+  // The next leader's disk stalls, and the leader crashes and returns before the controller has noticed.
+  void BounceNextLeader();
   void Write(int id, const std::vector<StoredBatch>& batches);
 
  private:

@@ -95,8 +95,8 @@ void WorldClients::DeleteRecords() {
   const int id = controller_.truth().leader.value();
   if (controller_.truth().leader == kNoNode || !stage_.alive(id)) return;
   const uint64_t token = ++stage_.last_token;
-  stage_.node(id).waiting.emplace(token, [this](int16_t error, Offset offset) {
-    if (error == 0) referee_.OnDeleted(offset);
+  stage_.node(id).waiting.emplace(token, [this, id](int16_t error, Offset offset) {
+    if (error == 0) referee_.OnDeleted(stage_.node(id).replica->assignment().leader_epoch, offset);
   });
   brokers_.Do(id, [&](Replica& replica, Effects* out) {
     const auto shown = static_cast<uint64_t>(replica.high_watermark() - replica.start());

@@ -1,5 +1,6 @@
 #include "partition/world_referee.h"
 
+#include <algorithm>
 #include <set>
 
 #include "absl/strings/str_cat.h"
@@ -11,6 +12,14 @@ void WorldReferee::Complain(std::string what) {
     violations_.push_back(absl::StrCat("at ", stage_.now().nanos() / 1'000'000, " ms: ", what));
 }
 
+Offset WorldReferee::deleted_below(int32_t leader_epoch) const {
+  Offset highest;
+  for (const auto& [epoch, below] : deletions_) {
+    if (epoch <= leader_epoch) highest = std::max(highest, below);
+  }
+  return highest;
+}
+
 // Looks at what `id` shows that it didn't show before.
 void WorldReferee::Check(int id) {
   WorldNode& self = stage_.node(id);
@@ -20,7 +29,9 @@ void WorldReferee::Check(int id) {
     Complain(absl::StrCat("node ", id, " has its offsets in disorder"));
   }
   if (!replica.open()) return;
-  if (replica.role() == Replica::Role::kLeader && replica.start() < deleted_below() && !self.in_the_past) {
+  // As in Kafka, a deletion doesn't wait for a fenced broker, which may still take itself for the leader. A client that
+  // knows the later leader epoch gets UNKNOWN_LEADER_EPOCH from it.
+  if (replica.role() == Replica::Role::kLeader && replica.start() < deleted_below(replica.assignment().leader_epoch)) {
     Complain(absl::StrCat("leader ", id, " shows deleted records from ", replica.start().value(), " on"));
   }
   for (Offset offset = std::max(self.checked, replica.start()); offset < replica.high_watermark();) {

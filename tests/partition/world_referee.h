@@ -2,7 +2,6 @@
 #ifndef QUORATE_TESTS_PARTITION_WORLD_REFEREE_H_
 #define QUORATE_TESTS_PARTITION_WORLD_REFEREE_H_
 
-#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -24,9 +23,10 @@ class WorldReferee {
   void CheckTheEnd();
   void OnAcknowledged(int64_t record, Offset offset);
   void OnProduced(int64_t record, int producer, int64_t sequence) { sequence_of_[record] = {producer, sequence}; }
-  void OnDeleted(Offset below) { deleted_below_ = std::max(deleted_below_, below); }
+  void OnDeleted(int32_t leader_epoch, Offset below) { deletions_.emplace_back(leader_epoch, below); }
 
-  [[nodiscard]] Offset deleted_below() const { return deleted_below_; }
+  // The highest deletion that a leader of this epoch or an earlier one has acknowledged.
+  [[nodiscard]] Offset deleted_below(int32_t leader_epoch = INT32_MAX) const;
   [[nodiscard]] const std::vector<std::string>& violations() const { return violations_; }
 
  private:
@@ -36,7 +36,7 @@ class WorldReferee {
   std::map<int64_t, Offset> acknowledged_;  // by record
   std::map<int64_t, int64_t> shown_;        // offset -> record, of all that was ever below a high watermark
   std::map<int64_t, std::pair<int, int64_t>> sequence_of_;  // record -> producer, its number there
-  Offset deleted_below_;
+  std::vector<std::pair<int32_t, Offset>> deletions_;
   std::vector<std::string> violations_;
 };
 
