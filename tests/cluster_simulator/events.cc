@@ -139,6 +139,11 @@ void Events::ApplyToPartition(EventKind kind, PartitionHistory* partition, Rando
       return admin_.Configure(topic, {{"unclean.leader.election.enable", "true"}});
     case EventKind::kDeleteRecords:
       if (partition->by_offset.empty()) return;
+      // Only a deletion of everything leaves a producer's state without a batch behind it.
+      if (random.Below(3) == 0) {
+        admin_.DeleteRecords(partition, partition->by_offset.rbegin()->first + 1);
+        return;
+      }
       admin_.DeleteRecords(
           partition,
           static_cast<int64_t>(random.Below(static_cast<uint64_t>(partition->by_offset.rbegin()->first) + 2)));

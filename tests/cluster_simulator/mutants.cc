@@ -24,6 +24,7 @@ bool CleansOften(const Plan& plan) {
   return plan.options.broker.retention_check_interval <= absl::Seconds(1) &&
          plan.options.broker.compaction_check_interval <= absl::Seconds(1);
 }
+bool SingleSyncs(const Plan& plan) { return IsSingle(plan) && plan.syncs(); }
 bool ReplicasCleanOften(const Plan& plan) { return IsReplicated(plan) && CleansOften(plan); }
 
 }  // namespace
@@ -34,6 +35,7 @@ std::vector<Mutant> AllMutants() {
   const std::set<std::string> stalls = {"fails-over", "writable"};
   const std::set<std::string> spins = {"bounded-work", "busy-loop"};
   const absl::Duration lasts = absl::Seconds(3);
+  const absl::Duration settles = absl::Seconds(7);  // a new leader holds back OUT_OF_ORDER_SEQUENCE_NUMBER for 5 s
   const Focus new_disk = {IsReplicated, {{kStopAllReplaceDisk}}};
   const Focus restarts = {IsReplicated, {{kGracefulStop, lasts}, {kRestartAll}, {kGracefulStop, lasts}, {kRestartAll}}};
   const Focus missed_deletion = {IsReplicated, {{kGracefulStop, lasts}, {kDeleteRecords}, {kDeleteRecords}}};
@@ -41,6 +43,11 @@ std::vector<Mutant> AllMutants() {
   const Focus one_flip = {ReplicasReadFromDisk, {{kIdle}, {kFlipBit}}};
   const Focus power_losses = {Syncs, {{kSlowDisk}, {kSlowDisk}, {kPowerLossAll}, {kSlowDisk}, {kPowerLossAll}}};
   const Focus failovers = {HasLongTimeouts, {{kIsolate, lasts}, {kHeal}, {kIsolate, lasts}, {kHeal}}};
+  const Focus::Step deletion = {kDeleteRecords, absl::ZeroDuration()};
+  const Focus deleted_producer = {SingleSyncs,
+                                  {{kRestartAll, lasts}, deletion, deletion, deletion, {kCrash}, {kStart, settles}}};
+  const Focus leader_changes = {
+      IsReplicated, {{kGracefulStop, lasts}, {kHeal, lasts}, {kElectPreferred}, {kElectPreferred, settles}}};
   const Focus unclean_leader = {
       IsDedicated, {{kAllowUnclean}, {kDeleteRecords}, {kDeleteRecords}, {kDeleteRecords}, {kStopAllReplaceDisk}}};
   std::vector<Mutant> mutants = {
@@ -69,10 +76,11 @@ std::vector<Mutant> AllMutants() {
       {"B-53", "a dropped follower rejoins without a fetch, and the ISR flaps", spins, {HasShortLag, {}, kHungDisk}},
       {"B-54", "a follower on a full disk retries and logs without backoff", spins, {IsReplicated, {}, kFullDisk}},
       {"B-55", "a stopped broker stays shutting down", {"requests-end"}, {IsReplicated, {}, kGracefulStop}},
+      {"B-61", "producer state is stale after a deletion and a restart", {"in-sequence"}, deleted_producer},
       {"J-early", "an append is answered before its flush", loses, power_losses},
       {"P-03", "the leader counts itself before it is durable", loses, power_losses},
       {"P-06", "a follower acknowledges what isn't durable", loses, power_losses},
-      {"P-09", "a follower doesn't learn of producers", {"exactly-once", "in-sequence"}, failovers},
+      {"P-09", "a follower doesn't learn of producers", {"exactly-once", "in-sequence"}, leader_changes},
       {"P-11", "a follower doesn't name its last epoch, and keeps a diverged tail", {"durable", "rejoins"}, failovers},
   };
   return mutants;
