@@ -1,5 +1,5 @@
 quorate_test(broker
-  SOURCES cluster_clients.cc cluster_controller.cc cluster_link.cc cluster_referee.cc controlled_shutdown_test.cc
+  SOURCES cluster_clients.cc cluster_controller.cc cluster_link.cc controlled_shutdown_test.cc
           dormant_test.cc fetch_session_test.cc fetchers_test.cc group_batches_test.cc group_hosts_test.cc
           group_loader_test.cc invariants_test.cc isr_keeper_test.cc isr_proposals_test.cc lifecycle_test.cc
           partition_news_test.cc replicas_cluster.cc replicas_crash_test.cc replicas_fetch_test.cc replicas_host_test.cc

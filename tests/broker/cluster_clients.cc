@@ -9,10 +9,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "wire/batch_builder.h"
-#include "wire/messages/fetch.h"
 #include "wire/messages/produce.h"
-#include "wire/record_batch.h"
-#include "wire/records.h"
 
 namespace quorate::broker {
 namespace {
@@ -20,7 +17,6 @@ namespace {
 constexpr size_t kInFlightMax = 5;
 constexpr absl::Duration kRetryAfter = absl::Milliseconds(60);
 constexpr int16_t kProduceVersion = 13;
-constexpr int16_t kConsumerFetchVersion = 17;
 
 }  // namespace
 
@@ -79,72 +75,25 @@ void ClusterClients::Send(int producer, const Batch& batch) {
             [this, producer, number, to, life = stage_.node(to).life](const wire::ProduceResponse& response) {
               if (stage_.node(to).life != life) return;  // the dead say nothing
               const auto& answer = response.responses.at(0).partition_responses.at(0);
-              stage_.Later(stage_.Below(stage_.options.delay_max),
-                           [this, producer, number, error = answer.error_code, base = Offset(answer.base_offset)] {
-                             OnProduced(producer, number, error, base);
-                           });
+              stage_.Later(stage_.Below(stage_.options.delay_max), [this, producer, number, error = answer.error_code] {
+                OnProduced(producer, number, error);
+              });
             });
       });
 }
 
-void ClusterClients::OnProduced(int producer, size_t number, int16_t error, Offset base) {
+void ClusterClients::OnProduced(int producer, size_t number, int16_t error) {
   if (error != 0) return;  // sent again when its time has come
   std::deque<Batch>& open = producers_[static_cast<size_t>(producer)].open;
   const auto batch = std::find_if(open.begin(), open.end(), [&](const Batch& other) { return other.number == number; });
   if (batch == open.end()) return;  // acknowledged before
-  referee_.OnAcknowledged(producer % stage_.options.partitions, base, batch->values);
+  stage_.totals.acknowledged += static_cast<int64_t>(batch->values.size());
   open.erase(batch);
 }
 
 bool ClusterClients::all_acknowledged() const {
   return std::all_of(producers_.begin(), producers_.end(),
                      [](const Producer& producer) { return producer.open.empty(); });
-}
-
-void ClusterClients::Consume(int id) {
-  for (int index = 0; index < stage_.options.partitions; ++index) ConsumePartition(id, index);
-}
-
-void ClusterClients::ConsumePartition(int id, int index) {
-  if (!stage_.alive(id)) return;
-  wire::FetchRequest request;
-  request.max_wait_ms = 0;
-  wire::FetchRequest::FetchPartition partition;
-  partition.partition = index;
-  partition.fetch_offset = stage_.node(id).shown[index].value();
-  partition.partition_max_bytes = 1 << 20;
-  request.topics.push_back({"orders", controller_.topic().value(), {partition}});
-  stage_.node(id).replicas->Fetch({}, kConsumerFetchVersion, std::move(request),
-                                  [this, id, index, life = stage_.node(id).life](const wire::FetchResponse& response) {
-                                    if (stage_.node(id).life == life) OnConsumed(id, index, response);
-                                  });
-}
-
-void ClusterClients::OnConsumed(int id, int index, const wire::FetchResponse& response) {
-  if (response.responses.empty()) return;
-  const wire::FetchResponse::PartitionData& data = response.responses.at(0).partitions.at(0);
-  if (data.error_code != 0) return;
-  std::string bytes;
-  for (const Piece& piece : data.records) {
-    std::string part(piece.memory);
-    if (piece.file != nullptr) REQUIRE(piece.file->ReadAt(piece.position, piece.length, &part).ok());
-    bytes += part;
-  }
-  absl::string_view rest = bytes;
-  while (const auto batch = wire::TakeBatch(&rest)) {
-    if (!wire::HasRightCrc(batch->bytes)) referee_.Complain(absl::StrCat("broker ", id, " shows a damaged batch"));
-    wire::RecordReader records(batch->records());
-    while (const auto record = records.Next()) {
-      referee_.Show(id, index, Offset(batch->header.base_offset + record->offset_delta),
-                    std::string(record->value.value()));
-    }
-  }
-}
-
-std::string ClusterClients::DescribeProducers() const {
-  std::string text;
-  for (const Producer& producer : producers_) absl::StrAppend(&text, "producer has open ", producer.open.size(), "\n");
-  return text;
 }
 
 }  // namespace quorate::broker

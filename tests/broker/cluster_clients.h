@@ -1,5 +1,4 @@
-// The clients of a ReplicasCluster: producers that send each record until it is acknowledged, each to one partition,
-// and a consumer at each broker.
+// The clients of a ReplicasCluster: producers that send each record until it is acknowledged, each to one partition.
 #ifndef QUORATE_TESTS_BROKER_CLUSTER_CLIENTS_H_
 #define QUORATE_TESTS_BROKER_CLUSTER_CLIENTS_H_
 
@@ -8,24 +7,17 @@
 #include <vector>
 
 #include "broker/cluster_controller.h"
-#include "broker/cluster_referee.h"
 #include "broker/cluster_stage.h"
 
 namespace quorate::broker {
 
 class ClusterClients {
  public:
-  ClusterClients(ClusterStage& stage, ClusterController& controller, ClusterReferee& referee)
-      : stage_(stage),
-        controller_(controller),
-        referee_(referee),
-        producers_(static_cast<size_t>(stage.options.producers)) {}
+  ClusterClients(ClusterStage& stage, ClusterController& controller)
+      : stage_(stage), controller_(controller), producers_(static_cast<size_t>(stage.options.producers)) {}
 
   void Produce(int producer);
   [[nodiscard]] bool all_acknowledged() const;
-  // Reads what `broker` shows and wasn't read in this life of it.
-  void Consume(int id);
-  [[nodiscard]] std::string DescribeProducers() const;
 
  private:
   struct Batch {
@@ -44,13 +36,10 @@ class ClusterClients {
 
   void SendOpen(int producer);
   void Send(int producer, const Batch& batch);
-  void OnProduced(int producer, size_t number, int16_t error, Offset base);
-  void ConsumePartition(int id, int index);
-  void OnConsumed(int id, int index, const wire::FetchResponse& response);
+  void OnProduced(int producer, size_t number, int16_t error);
 
   ClusterStage& stage_;
   ClusterController& controller_;
-  ClusterReferee& referee_;
 
   std::vector<Producer> producers_;
 };

@@ -16,8 +16,6 @@ void ClusterController::Publish() {
   metadata::ImageBuilder builder(newest_.image);
   for (; logged_ < log.size(); ++logged_) {
     REQUIRE(builder.Replay(log[logged_]).ok());
-    const auto* change = std::get_if<metadata::PartitionChangeRecord>(&log[logged_]);
-    if (change != nullptr && change->leader.has_value() && *change->leader != kNoNode) ++stage_.totals.elections;
   }
   newest_ = std::move(builder).Build(quorum_.image()->provenance());
   news_.push_back(newest_);
@@ -42,20 +40,6 @@ void ClusterController::Tick() {
     Publish();
   }
   stage_.Later(absl::Milliseconds(20), [this] { Tick(); });
-}
-
-void ClusterController::NewController() {
-  (void)Now();
-  quorum_.Elect();
-  Publish();
-  for (int id = 1; id <= stage_.options.brokers; ++id) {
-    if (!stage_.alive(id)) continue;
-    stage_.Later(stage_.Below(stage_.options.metadata_delay_max), [this, id, life = stage_.node(id).life] {
-      if (stage_.node(id).life != life) return;
-      stage_.node(id).lifecycle->OnControllerChanged();
-      stage_.node(id).replicas->OnControllerChanged();
-    });
-  }
 }
 
 PartitionInfo ClusterController::Partition(int index) const {

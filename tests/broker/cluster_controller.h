@@ -27,7 +27,6 @@ class ClusterController {
   controller::RequestContext Now();
   void Publish();
   void Tick();
-  void NewController();
   [[nodiscard]] PartitionInfo Partition(int index) const;
   void CreateTopic();
   controller::Cluster& quorum() { return quorum_; }

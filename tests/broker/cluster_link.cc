@@ -58,7 +58,6 @@ void ClusterLink::Ask(NodeId to, absl::Duration timeout, Done<Response> done, Se
     return stage_.random.Below(1000) < static_cast<uint64_t>(stage_.options.break_permille);
   };
   stage_.Later(stage_.Below(stage_.options.delay_max), [this, call, shared, serve, breaks]() mutable {
-    if (!stage_.Reaches(call->from, call->to)) return;  // silence
     if (!stage_.alive(call->to)) {
       ReportGone(NodeId(call->to));
       return call->Fail("connection refused");
@@ -68,8 +67,7 @@ void ClusterLink::Ask(NodeId to, absl::Duration timeout, Done<Response> done, Se
           [this, call, shared, breaks, life = stage_.node(call->to).life](auto response) {
             if (stage_.node(call->to).life != life) return;  // the dead say nothing
             const auto received = std::make_shared<Received<Response>>(std::move(response));
-            stage_.Later(stage_.Below(stage_.options.delay_max), [this, call, shared, received, breaks] {
-              if (!stage_.Reaches(call->from, call->to)) return;
+            stage_.Later(stage_.Below(stage_.options.delay_max), [call, shared, received, breaks] {
               if (breaks()) return call->Fail("the connection broke on the way back");
               if (call->End()) std::move (*shared)(std::move(*received));
             });
@@ -80,13 +78,6 @@ void ClusterLink::Ask(NodeId to, absl::Duration timeout, Done<Response> done, Se
 void ClusterLink::Fetch(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
                         Done<wire::FetchResponse> done) {
   ++stage_.totals.fetches;
-  if (stage_.options.fetches_blindly) {
-    auto blind = std::make_shared<wire::FetchRequest>(*request);
-    for (auto& topic : blind->topics) {
-      for (auto& partition : topic.partitions) partition.last_fetched_epoch = -1;
-    }
-    request = std::move(blind);
-  }
   Ask<wire::FetchResponse>(leader, timeout, std::move(done), [request](Replicas& replicas, auto answer) {
     replicas.Fetch({}, kFollowerFetchVersion, *request, [answer](const wire::FetchResponse& response) mutable {
       answer(Carry(response, kFollowerFetchVersion));
@@ -109,8 +100,7 @@ template <typename T, typename Decide>
 void ClusterLink::AskController(ChannelDone<T> done, Decide decide) {
   stage_.Later(stage_.Below(stage_.options.delay_max), [this, done = std::move(done), decide]() mutable {
     const auto is_lost = [&] {
-      return !stage_.Reaches(self_, kController) ||
-             stage_.random.Below(1000) < static_cast<uint64_t>(stage_.options.break_permille);
+      return stage_.random.Below(1000) < static_cast<uint64_t>(stage_.options.break_permille);
     };
     absl::StatusOr<T> answer = MakeError(Reason::kUnreachable, Outcome::kUnknown, "the connection broke");
     if (!is_lost()) {

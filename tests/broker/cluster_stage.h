@@ -1,11 +1,9 @@
-// The ground that all parts of a ReplicasCluster stand on: time, dice, the brokers, and the links that are cut.
+// The ground that all parts of a ReplicasCluster stand on: time, dice and the brokers.
 #ifndef QUORATE_TESTS_BROKER_CLUSTER_STAGE_H_
 #define QUORATE_TESTS_BROKER_CLUSTER_STAGE_H_
 
 #include <cstdint>
-#include <map>
 #include <memory>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -21,8 +19,6 @@ namespace quorate::broker {
 
 inline constexpr absl::Duration kHeartbeat = absl::Milliseconds(100);
 inline constexpr absl::Duration kSession = absl::Milliseconds(400);
-// In cut links: the controller is nobody's broker.
-inline constexpr int kController = 0;
 
 struct ClusterOptions {
   uint64_t seed = 1;
@@ -36,18 +32,12 @@ struct ClusterOptions {
   absl::Duration metadata_delay_max = absl::Milliseconds(20);
   absl::Duration lag_time_max = absl::Milliseconds(500);
   absl::Duration fetch_wait_max = absl::Milliseconds(100);
-  int idle_steps = 0;          // of a random life: faults come, and nobody uses the partitions yet
   uint64_t reserve_bytes = 0;  // of each disk
-  // Mistakes that the referee has to notice.
-  bool answers_before_sync = false;  // the journals do
-  bool fetches_blindly = false;      // followers don't say of which epoch their last record is, as before KIP-320
 };
 
 struct ClusterTotals {
   int64_t acknowledged = 0;
-  int64_t shown = 0;
   int64_t fetches = 0;
-  int elections = 0;
   int isr_changes = 0;
 };
 
@@ -60,8 +50,7 @@ struct ClusterNode {
   std::shared_ptr<Lifecycle> lifecycle;
   std::unique_ptr<Replicas> replicas;  // null: it is down
   int life = 0;
-  size_t heard = 0;             // of the controller's news
-  std::map<int, Offset> shown;  // by partition: what was read of it in this life
+  size_t heard = 0;  // of the controller's news
 };
 
 struct ClusterStage {
@@ -69,7 +58,6 @@ struct ClusterStage {
 
   ClusterNode& node(int id) { return *nodes[static_cast<size_t>(id)]; }
   [[nodiscard]] bool alive(int broker) const { return nodes[static_cast<size_t>(broker)]->replicas != nullptr; }
-  [[nodiscard]] bool Reaches(int from, int to) const { return from == to || !cut.contains(std::minmax(from, to)); }
   absl::Duration Below(absl::Duration max) {
     return absl::Microseconds(1 + random.Below(static_cast<uint64_t>(absl::ToInt64Microseconds(max))));
   }
@@ -80,7 +68,6 @@ struct ClusterStage {
   testing::ManualClock clock;
   testing::ManualExecutor executor{&clock};
   std::vector<std::unique_ptr<ClusterNode>> nodes;  // from 1
-  std::set<std::pair<int, int>> cut;
   ClusterTotals totals;
 };
 

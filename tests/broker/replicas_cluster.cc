@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "broker/damage_relay.h"
 #include "broker/slow_executors.h"
 #include "support/catch.h"
@@ -67,7 +66,6 @@ void ReplicasCluster::Start(int id) {
   journal.path = kPath;
   journal.directory_id = DirectoryId(Uuid(500, static_cast<uint64_t>(id) + 200));
   journal.create = life == 1;
-  if (stage_.options.answers_before_sync) journal.flush = journal::FlushMode::kNone;
   journal.segment_bytes = 64u << 10;
   journal.journal_bytes = 1u << 20;
   journal.tail_bytes = 64u << 10;
@@ -124,7 +122,6 @@ void ReplicasCluster::Start(int id) {
                                    nullptr, std::move(listener));
   // It begins with the metadata that it has, perhaps as the leader that it was.
   self.heard = controller_.published();
-  self.shown.clear();
   MetadataDelta everything;
   everything.base = MetadataImage::Empty();
   everything.everything = true;
@@ -157,32 +154,7 @@ bool ReplicasCluster::Settled() {
   for (int index = 0; index < stage_.options.partitions; ++index) {
     if (controller_.Partition(index).isr.size() != static_cast<size_t>(stage_.options.brokers)) return false;
   }
-  for (int id = 1; id <= stage_.options.brokers; ++id) clients_.Consume(id);
-  for (int index = 0; index < stage_.options.partitions; ++index) {
-    const Offset end = referee_.KnownEnd(index);
-    for (int id = 1; id <= stage_.options.brokers; ++id) {
-      if (stage_.node(id).shown[index] != end) return false;
-    }
-  }
   return true;
-}
-
-std::string ReplicasCluster::Describe() {
-  std::string text;
-  for (int index = 0; index < stage_.options.partitions; ++index) {
-    const PartitionInfo partition = controller_.Partition(index);
-    absl::StrAppend(&text, "partition ", index, ": leader ", partition.leader.value(), " epoch ",
-                    partition.leader_epoch, "/", partition.partition_epoch, " isr");
-    for (const NodeId member : partition.isr) absl::StrAppend(&text, " ", member.value());
-    for (int id = 1; id <= stage_.options.brokers; ++id) {
-      absl::StrAppend(&text, stage_.alive(id) ? "; shown by " : "; shown by the dead ", id, ": ",
-                      stage_.node(id).shown[index].value());
-    }
-    absl::StrAppend(&text, "\n");
-  }
-  text += clients_.DescribeProducers();
-  absl::StrAppend(&text, calls_.open.size(), " requests between brokers are open\n");
-  return text;
 }
 
 }  // namespace quorate::broker

@@ -3,17 +3,12 @@
 // decides who leads and who is in sync, the real Lifecycle registers them. Producers send again until they are
 // answered.
 //
-// What the referee demands at every moment of what any of them shows to consumers:
-//   - an offset never gets another record
-//   - an acknowledged record is where its acknowledgement said
-//   - the records of a producer are there once, in order
-// and at the end, when nothing fails any more: everybody shows the same, and nobody waits for an answer.
+// This is a fixture for scripted cases. Random faults belong to the cluster simulator.
 #ifndef QUORATE_TESTS_BROKER_REPLICAS_CLUSTER_H_
 #define QUORATE_TESTS_BROKER_REPLICAS_CLUSTER_H_
 
 #include <functional>
 #include <map>
-#include <string>
 
 #include "absl/time/time.h"
 #include "broker/cluster_clients.h"
@@ -36,27 +31,20 @@ class ReplicasCluster {
   ClusterController& controller() { return controller_; }
   ClusterNode& node(int broker) { return stage_.node(broker); }
   ClusterClients& clients() { return clients_; }
-  ClusterReferee& referee() { return referee_; }
 
   void Crash(int broker, testing::Survival survival);
   void Start(int broker);
-  void CutLink(int a, int b) { stage_.cut.insert(std::minmax(a, b)); }
-  void HealLinks() { stage_.cut.clear(); }
-  void StopBreaking() { stage_.options.break_permille = 0; }
 
-  [[nodiscard]] bool alive(int broker) const { return stage_.alive(broker); }
   [[nodiscard]] size_t LogsOn(int broker) { return stage_.node(broker).journal->Partitions().size(); }
-  // Everybody is in sync and shows the same, with all that was acknowledged, and every producer was answered.
+  // Everybody is in sync, and every producer was answered.
   [[nodiscard]] bool Settled();
-  [[nodiscard]] std::string Describe();
   [[nodiscard]] const Totals& totals() const { return stage_.totals; }
   [[nodiscard]] testing::ManualClock& clock() { return stage_.clock; }
 
  private:
   ClusterStage stage_;
   ClusterController controller_{stage_};
-  ClusterReferee referee_{stage_};
-  ClusterClients clients_{stage_, controller_, referee_};
+  ClusterClients clients_{stage_, controller_};
   OpenCalls calls_;
   std::map<int, ClusterLink> links_;  // by broker
 };
