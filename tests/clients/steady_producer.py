@@ -113,7 +113,7 @@ def main() -> None:
     sender = Sender(servers, topic, dict(pair.split("=", 1) for pair in sys.argv[4:]))
     try:
         sender.run(rate)
-    except (KafkaException, BufferError, SystemError) as error:  # the client has given up; its records are still checked
+    except (KafkaException, BufferError, SystemError) as error:  # the client gave up; its records are still checked
         sender.failed += 1
         print(f"fatal {error.__cause__ or error}", flush=True)
     lost = twice = misplaced = 0

@@ -27,8 +27,8 @@ from nodes import IDS, TIMEOUT_S, Nodes, three_nodes, wait_until
 
 RATE = 300
 SETTINGS: dict[str, object] = {"quorate.data.journal.bytes": 256 << 20, "quorate.data.reserve.bytes": 64 << 20}
-# librdkafka waits a minute by default for a broker that is silent, whatever the metadata say. It checks its timeouts only
-# every one or two seconds, so it may need over 2 s to give a request up even with these settings.
+# librdkafka waits a minute by default for a broker that is silent, whatever the metadata say. It checks its timeouts
+# only every one or two seconds, so it may need over 2 s to give a request up even with these settings.
 CLIENT_SETTINGS = ("socket.timeout.ms=500", "socket.connection.setup.timeout.ms=1000", "request.timeout.ms=400",
                    "linger.ms=15")
 FIRST_GROUP = 61000
@@ -271,7 +271,7 @@ def run_without_faults(program: str, minutes: float, burners: int) -> bool:
         for _ in range(burners):
             burner = stack.enter_context(subprocess.Popen([sys.executable, "-c", "while True: pass"]))
             stack.callback(burner.kill)
-        client = AdminClient({"bootstrap.servers": nodes.servers})
+        client = AdminClient({"bootstrap.servers": nodes.servers, "log_level": 0})
 
         def placement() -> list[tuple[int, list[int]]]:
             partitions = client.list_topics("orders", TIMEOUT_S).topics["orders"].partitions
