@@ -310,6 +310,12 @@ std::vector<OptionProblem> QuestionableOptions(const NodeOptions& options) {
     found.push_back(
         {"offsets.topic.segment.bytes", absl::StrCat("is raised to the smallest segment.bytes, ", min), {}});
   }
+  if (options.is_broker && options.broker.reserve_bytes < kReserveBytesMin) {
+    found.push_back({"quorate.data.reserve.bytes",
+                     absl::StrCat("is raised to ", kReserveBytesMin,
+                                  ": with less, a node can't delete a topic or restart on a full disk"),
+                     {}});
+  }
   if (options.log_dirs.size() > 1) {
     found.push_back({"log.dirs",
                      absl::StrCat("names ", options.log_dirs.size(),

@@ -8,12 +8,16 @@
 #ifndef QUORATE_CONFIG_OPTIONS_CHECK_H_
 #define QUORATE_CONFIG_OPTIONS_CHECK_H_
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
 #include "quorate/node_options.h"
 
 namespace quorate::config {
+
+// A restart may copy a segment of the metadata log, and a deletion writes the catalog.
+inline constexpr uint64_t kReserveBytesMin = 32u << 20;
 
 struct OptionProblem {
   std::string key;      // Kafka's name

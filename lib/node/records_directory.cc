@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "config/options_check.h"
 #include "net/descriptor_budget.h"
 #include "node/log_dirs.h"
 #include "storage/journal_mark.h"
@@ -30,7 +31,7 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
   journal.journal_bytes = options.broker.journal_bytes;
   journal.scrub_bytes_per_second = options.broker.scrub_bytes_per_second;
   journal.tail_bytes = options.broker.tail_bytes;
-  journal.reserve_bytes = options.broker.reserve_bytes;
+  journal.reserve_bytes = std::max(options.broker.reserve_bytes, config::kReserveBytesMin);
   journal.open_files =
       std::min(journal.open_files, static_cast<size_t>(net::DescriptorBudget::OfProcess().journal_files()));
   journal.files = environment.files;
