@@ -117,6 +117,9 @@ void Events::ApplyToBroker(EventKind kind, Machine& broker, Random& random) {
       broker.FailDisk();
       if (!cluster_->plan().syncs()) ledger_->OnDataDestroyed();
       return;
+    case EventKind::kFlipBit:
+      if (cluster_->plan().brokers() > 1 && random.Below(4) == 0) return DamageLastReplica(broker, random);
+      return Damage(kind, broker, random);
     default:
       return Damage(kind, broker, random);
   }
@@ -175,6 +178,23 @@ void Events::RestartWithExtremeSettings(Machine& machine, Random& random) {
     each->SetExtremeSettings(settings);
     each->Start().IgnoreError();
   }
+}
+
+void Events::DamageLastReplica(Machine& last, Random& random) {
+  cluster_->report().Count("last replicas damaged");
+  Machine& stale = cluster_->At(last.id() % cluster_->plan().brokers() + 1);
+  Machine& intact = cluster_->At(stale.id() % cluster_->plan().brokers() + 1);
+  StopGracefully(stale);
+  cluster_->RunFor(absl::Seconds(3));
+  workload_->set_traffic(false);
+  cluster_->RunFor(absl::Seconds(12));  // the records reach their segments
+  workload_->set_traffic(true);
+  StopGracefully(intact);
+  StopGracefully(last);
+  Damage(EventKind::kFlipBit, last, random);
+  last.Start().IgnoreError();
+  stale.Start().IgnoreError();
+  cluster_->RunFor(absl::Seconds(2));
 }
 
 void Events::Damage(EventKind kind, Machine& broker, Random& random) {

@@ -76,6 +76,7 @@ void Ledger::RefreshPolicies(PartitionHistory* partition, const MetadataImage& i
   const bool compaction = applies(partition->compaction, &HasCompaction);
   if (retention == partition->retention && compaction == partition->compaction) return;
   partition->retention = retention;
+  partition->had_retention |= retention;
   partition->compaction = compaction;
   for (const RecordId id : partition->records) {
     records_[id].under_retention |= retention;

@@ -34,6 +34,7 @@ struct PartitionHistory {
   bool deleted = false;
   bool retention = false;  // a running node may be applying the policy
   bool compaction = false;
+  bool had_retention = false;
   bool unclean = false;             // an unclean election was allowed at some time
   bool lossy = false;               // records may have been lost with an excuse, so offsets may be used again
   int64_t log_start = 0;            // the highest that a client was told

@@ -13,7 +13,7 @@ namespace {
 std::optional<int> ReplicaToRepair(Cluster& cluster, const PartitionHistory& partition) {
   const std::optional<PartitionInfo> info = cluster.Find(partition.id);
   // Each replica applies retention by itself, so the leader's log start says nothing about the others.
-  if (!info.has_value() || partition.retention) return std::nullopt;
+  if (!info.has_value() || partition.had_retention) return std::nullopt;
   // No intact copy of the damaged range may be left.
   if (info->replicas.size() > 1 && (partition.lossy || partition.unclean)) return std::nullopt;
   std::vector<int> damaged;

@@ -194,9 +194,10 @@ class Simulation {
     image_before_fault_ = cluster_.At(fault.node).node()->image();
     events_.Apply(fault);
     WriteEverywhere();
-    // A short replica.lag.time.max.ms switches the probes off (docs/failure-detection.md).
-    const partition::SilenceBounds bounds = node::SilenceBoundsOf(cluster_.plan().options);
-    if (cluster_.plan().options.broker.replica_lag_time_max > bounds.max) {
+    // A short lag timeout leaves a leader that its followers can't reach to Kafka's rule (docs/failure-detection.md).
+    const bool has_short_lag = cluster_.plan().options.broker.replica_lag_time_max <= absl::Seconds(5);
+    if (!has_short_lag || fault.kind != EventKind::kRejectingLinks) {
+      const partition::SilenceBounds bounds = node::SilenceBoundsOf(cluster_.plan().options);
       const absl::Duration timeout = cluster_.plan().calms_down ? bounds.min : bounds.max;
       Require("fails-over", timeout + kFailoverMargin, [this] { return PendingWrite(true); });
     }
