@@ -19,7 +19,8 @@ std::string DescribeIncident(absl::string_view topic, int32_t partition, const p
     case Kind::kFollowerAhead:
       return line("leader_lacks_records", "follower",
                   "the follower has committed records from this offset on that this replica lacks, so it stops "
-                  "leading; if no other replica takes over, stop this broker and elect that follower");
+                  "leading; if no other replica takes over, stop this broker, and if the partition then stays offline, "
+                  "run an unclean election, which gives up this replica's newer records");
     case Kind::kRepairStarted:
       return line("replica_repair_started", "leader", "this replica copies the log again from this offset on");
     case Kind::kRepairImpossible:
@@ -31,13 +32,14 @@ std::string DescribeIncident(absl::string_view topic, int32_t partition, const p
 
 std::string DescribeDamage(absl::string_view topic, int32_t partition, const partition::Replica& replica) {
   const std::vector<partition::OffsetRange>& ranges = replica.damaged();
-  return absl::StrCat("event=replica_damaged topic=", topic, " partition=", partition, " ranges=", ranges.size(),
-                      " first_offset=", ranges.front().begin.value(), " last_offset=", ranges.back().end.value() - 1,
-                      " effect=\"",
-                      replica.assignment().replicas.size() <= 1
-                          ? "no other replica exists; the damaged records are lost, and consumers skip them"
-                          : "consumers wait at the damaged records until another replica leads",
-                      "\"");
+  return absl::StrCat(
+      "event=replica_damaged topic=", topic, " partition=", partition, " ranges=", ranges.size(),
+      " first_offset=", ranges.front().begin.value(), " last_offset=", ranges.back().end.value() - 1, " effect=\"",
+      replica.assignment().replicas.size() <= 1
+          ? "no other replica exists; the damaged records are lost, and consumers skip them"
+          : "consumers wait at the damaged records until another replica leads; followers that lack them "
+            "wait until every registered replica has shown its log",
+      "\"");
 }
 
 }  // namespace quorate::broker

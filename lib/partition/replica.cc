@@ -276,6 +276,16 @@ ReadPlan Replica::PlanRead(const ClientRead& read) const {
 
 bool Replica::KnowsLatest() const { return leading() == nullptr || leading()->KnowsLatest(); }
 
+// Whether a registered broker other than this follower may have the record at its fetch offset. Only a fetch from below
+// that offset proves the opposite, and not one that verifies a damaged log.
+bool Replica::MayOthersHave(const FollowerFetch& fetch) const {
+  return std::any_of(placement_.peers.begin(), placement_.peers.end(), [&](const Peer& peer) {
+    const Follower* other = leading()->FindFollower(peer.id);
+    if (peer.id == fetch.replica || other == nullptr) return false;
+    return Contains(assignment().isr, peer.id) || other->start == kNoOffset || other->end > fetch.from;
+  });
+}
+
 ReadPlan Replica::PlanFollowerRead(const FollowerFetch& fetch) const {
   if (const int16_t error = CheckLeader(fetch.leader_epoch); error != 0) return {.error = error};
   ReadPlan plan = leading()->PlanFollowerRead(fetch);
@@ -283,10 +293,8 @@ ReadPlan Replica::PlanFollowerRead(const FollowerFetch& fetch) const {
   if (plan.error != 0 || plan.diverging.has_value() || intact == fetch.from) return plan;
   // A follower that verifies this log must not take the hole for a gap of compaction.
   if (fetch.start == kNoOffset) return {.error = wire::kCorruptMessage};
-  // The successor may have the records. Without one, the follower copies what is left.
-  const bool has_successor = std::any_of(assignment().isr.begin(), assignment().isr.end(),
-                                         [&](NodeId id) { return id != options_.self && id != fetch.replica; });
-  if (has_successor) return {.error = wire::kKafkaStorageError};
+  // The follower's copy would show consumers an ordinary gap, so it waits while another replica may have the records.
+  if (MayOthersHave(fetch)) return {.error = wire::kKafkaStorageError};
   plan.skip_to = intact;
   return plan;
 }

@@ -148,6 +148,7 @@ class Replica {
   [[nodiscard]] Instant NextHandOver() const;
   [[nodiscard]] bool IsDamagedLeader() const { return leading() != nullptr && !log_.damaged().empty(); }
   void HandOverIfDamaged(Instant now, Effects* out);
+  [[nodiscard]] bool MayOthersHave(const FollowerFetch& fetch) const;
   [[nodiscard]] bool LacksRecordsOf(const FollowerFetch& fetch, const ReadPlan& plan) const;
   [[nodiscard]] int16_t CheckEpoch(int32_t leader_epoch) const;
   // At the end of each event that changes the log or the role.

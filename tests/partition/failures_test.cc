@@ -183,6 +183,13 @@ TEST_CASE("readers pass a hole only if no other replica can serve it", "[failure
     t.Assign(1, 5, {1});
     CHECK(t.replica.PlanRead(consumer).error == wire::kKafkaStorageError);
     CHECK(t.replica.PlanRead({.from = Offset(30)}).error == 0);
+    // Broker 3 may have the records until it fetches from below them.
+    CHECK(t.replica.PlanFollowerRead(follower).error == wire::kKafkaStorageError);
+    t.replica.OnFollowerFetch(t.now, {.replica = NodeId(3), .from = Offset(25), .start = Offset(0)}, &t.effects);
+    CHECK(t.replica.PlanFollowerRead(follower).error == wire::kKafkaStorageError);
+    t.replica.OnFollowerFetch(t.now, {.replica = NodeId(3), .from = Offset(10), .start = kNoOffset}, &t.effects);
+    CHECK(t.replica.PlanFollowerRead(follower).error == wire::kKafkaStorageError);
+    t.replica.OnFollowerFetch(t.now, {.replica = NodeId(3), .from = Offset(20), .start = Offset(0)}, &t.effects);
     CHECK(t.replica.PlanFollowerRead(follower).skip_to == Offset(30));
     follower.start = kNoOffset;
     CHECK(t.replica.PlanFollowerRead(follower).error == wire::kCorruptMessage);
