@@ -187,12 +187,17 @@ void Events::DamageLastReplica(Machine& last, Random& random) {
   StopGracefully(stale);
   cluster_->RunFor(absl::Seconds(3));
   workload_->set_traffic(false);
-  cluster_->RunFor(absl::Seconds(12));  // the records reach their segments
+  cluster_->RunFor(absl::Seconds(22));  // two rounds bring the records to their segments
   workload_->set_traffic(true);
   StopGracefully(intact);
-  StopGracefully(last);
-  Damage(EventKind::kFlipBit, last, random);
-  last.Start().IgnoreError();
+  const std::string directory = absl::StrCat(kPermanentTopic, "-0");
+  std::vector<std::string> segments = last.disk().FilesBelow(absl::StrCat(kDataPath, "/", directory));
+  std::erase_if(segments, [](const std::string& path) { return !absl::EndsWith(path, ".log"); });
+  if (!segments.empty()) {
+    last.disk().FlipBit(*std::max_element(segments.begin(), segments.end()), random.Next());
+    last.MarkDamaged(directory);
+    ledger_->OnDataDestroyed();
+  }
   stale.Start().IgnoreError();
   cluster_->RunFor(absl::Seconds(2));
 }

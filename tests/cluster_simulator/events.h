@@ -32,7 +32,7 @@ class Events {
   void RestartFromStalePolicy(Random& random);
   // Restarts this machine, or all of them.
   void RestartWithExtremeSettings(Machine& machine, Random& random);
-  // The brokers stop in turn. The last one returns with a flipped bit, beside the first one, which lacks records.
+  // Two brokers stop in turn, and the last one gets a flipped bit. Then the first returns, which lacks records.
   void DamageLastReplica(Machine& last, Random& random);
   void Damage(EventKind kind, Machine& broker, Random& random);
   void StartAll(Random& random);

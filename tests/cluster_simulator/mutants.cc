@@ -19,6 +19,7 @@ bool HasLongTimeouts(const Plan& plan) {
 }
 bool ReadsFromDisk(const Plan& plan) { return plan.options.broker.tail_bytes <= 4096; }
 bool ReplicasReadFromDisk(const Plan& plan) { return IsReplicated(plan) && ReadsFromDisk(plan); }
+bool DedicatedReadFromDisk(const Plan& plan) { return IsDedicated(plan) && ReadsFromDisk(plan); }
 bool SingleReadsFromDisk(const Plan& plan) { return IsSingle(plan) && ReadsFromDisk(plan); }
 bool CleansOften(const Plan& plan) {
   return plan.options.broker.retention_check_interval <= absl::Seconds(1) &&
@@ -71,7 +72,7 @@ std::vector<Mutant> AllMutants() {
       {"B-39",
        "a follower copies a hole as a gap while a stopped replica has the records",
        loses,
-       {IsReplicated, {{kFlipBit}}}},
+       {DedicatedReadFromDisk, {{kFlipBit}}}},
       {"B-41", "one witness fences a broker", {"one-witness"}, {IsDedicated, {}}},
       {"B-42", "a silent leader leads until its session ends", stalls, {HasLongTimeouts, {}, kPause}},
       {"B-43", "a stalled follower stays in the ISR until the lag timeout", stalls, {HasLongTimeouts, {}, kHungDisk}},
