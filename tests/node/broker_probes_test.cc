@@ -1,6 +1,8 @@
 // Whole nodes find a silent broker long before its session ends.
 #include "node/records_fixture.h"
+#include "quorate/status.h"
 #include "support/catch.h"
+#include "wire/errors.h"
 
 namespace quorate::node {
 namespace {
@@ -74,6 +76,31 @@ TEST_CASE("With a short lag timeout a silent broker is still found, unless its o
   CHECK_FALSE(cluster.Await(is_out, absl::Seconds(3)));
   cluster.Crash(silent);  // no port refuses a connection in this network
   CHECK(cluster.Await(is_out, absl::Seconds(2)));
+}
+
+TEST_CASE("A leader around which all is silent ends a waiting write within two seconds") {
+  RecordsCluster cluster(3);
+  cluster.StartAll();
+  REQUIRE(cluster.Await([&] { return cluster.AllBrokersRunning(); }));
+  const int controller = cluster.AwaitController();
+  REQUIRE(cluster.Create(controller, "t", 3, 3).ok());
+  const int leader = GENERATE(false, true) ? controller : Other(controller);
+  ProducerRecord record;
+  record.topic = "t";
+  record.value = "v";
+  for (int32_t p = 0; p < 3; ++p) {
+    if (cluster.Partition(controller, "t", p)->leader == NodeId(leader)) record.partition = p;
+  }
+  ProducerOptions options;
+  options.idempotence = false;  // so it doesn't retry
+  const std::unique_ptr<Producer> producer = cluster.MakeProducer(leader, options);
+  REQUIRE(cluster.Send(*producer, record).ok());
+
+  cluster.Crash(Other(leader));
+  cluster.Crash(Other(Other(leader)));
+  const Instant began = cluster.clock().Now();
+  CHECK(KafkaErrorOf(cluster.Send(*producer, record).status()) == wire::kNotLeaderOrFollower);
+  CHECK(cluster.clock().Now() - began < absl::Seconds(2));
 }
 
 }  // namespace
