@@ -1,11 +1,11 @@
 // File: quorate/blocking.h
 //
-// The calls of a QuorumNode for threads that may wait for the answer:
+// Blocking forms of a QuorumNode's calls, for threads that may wait for the result:
 //
 //   absl::StatusOr<quorate::Proposed> reply = quorate::ProposeAndWait(*node, {.records = {"+1"}});
 //
-// Each returns what its callback would have got, at the latest soon after the call's timeout. Not from a callback of
-// the node, nor from its state machine: the answer comes on the thread that would be waiting for it.
+// Each returns the result that its callback would get, at the latest soon after the call's timeout. Don't call them
+// from a callback of the node or from its state machine: the result would have to arrive on the thread that waits.
 //
 // Any thread.
 #ifndef QUORATE_BLOCKING_H_
@@ -24,7 +24,7 @@
 
 namespace quorate {
 
-// For any call that takes a callback: `call` is given one, and what that gets is returned.
+// Blocks on any call that takes a callback: passes one to `call`, and returns the result that it receives.
 //   auto position = Await<absl::StatusOr<LogPosition>>([&](auto done) { node->TakeSnapshot(std::move(done)); });
 template <typename Result, typename Call>
 Result Await(Call&& call) {

@@ -1,7 +1,7 @@
 // File: quorate/broker_options.h
 //
-// What a broker is told about records, replicas and clients: NodeOptions::broker. The names in comments are the keys of
-// server.properties (docs/configuration.md), the defaults Kafka's where nothing else is said there.
+// A broker's settings for records, replicas and clients: NodeOptions::broker. The names in comments are the keys of
+// server.properties (docs/configuration.md). The defaults are Kafka's unless that page says otherwise.
 //
 // Plain values.
 #ifndef QUORATE_BROKER_OPTIONS_H_
@@ -25,7 +25,7 @@ struct BrokerOptions {
   int32_t request_bytes_max = 100 << 20;                    // socket.request.max.bytes
   absl::Duration connection_idle_max = absl::Minutes(10);   // connections.max.idle.ms; infinite: any time
   bool auto_create_topics = true;                           // auto.create.topics.enable
-  int32_t fetch_bytes_max = 55 << 20;                       // fetch.max.bytes: of one answer to a consumer
+  int32_t fetch_bytes_max = 55 << 20;                       // fetch.max.bytes: per response to a consumer
   int32_t fetch_sessions_max = 1000;                        // max.incremental.fetch.session.cache.slots
   absl::Duration producer_id_expiration = absl::Hours(24);  // producer.id.expiration.ms
 

@@ -1,11 +1,11 @@
 // File: quorate/broker_versions.h
 //
-// What the brokers of a cluster can do, by their own word: which APIs of Kafka's protocol each has, in which versions.
-// An answer is also the shortest proof that a broker serves clients (`quorate broker-api-versions`, docs/cli.md).
+// Lists the Kafka APIs and versions that each broker of a cluster advertises. A response is also the quickest proof
+// that a broker serves clients (`quorate broker-api-versions`, docs/cli.md).
 //
 //   const auto brokers = DescribeBrokerVersions({{"", "localhost", 9092}}, absl::Seconds(15));
 //
-// Any cluster that speaks Kafka's protocol is asked in the same way.
+// Works with any cluster that speaks Kafka's protocol.
 #ifndef QUORATE_BROKER_VERSIONS_H_
 #define QUORATE_BROKER_VERSIONS_H_
 
@@ -22,10 +22,10 @@ namespace quorate {
 struct ApiVersionRange {
   int16_t key = 0;
   std::string name = {};  // empty: quorate doesn't know this API
-  // The broker's; newest < oldest: it doesn't have this API.
+  // The broker's range of versions. newest < oldest: the broker doesn't support this API.
   int16_t oldest = 0;
   int16_t newest = -1;
-  int16_t usable = -1;  // the newest version that quorate knows, too; -1: there is none
+  int16_t usable = -1;  // the newest version that both the broker and quorate support; -1: none
 };
 
 struct BrokerVersions {
@@ -35,8 +35,8 @@ struct BrokerVersions {
   absl::StatusOr<std::vector<ApiVersionRange>> apis = std::vector<ApiVersionRange>();  // by key
 };
 
-// Asks the first of `servers` that answers who the brokers are, and then each of them. Blocks, for each question at
-// most for `timeout`. Thread-safe.
+// Gets the list of brokers from the first of `servers` that responds, then queries each broker. Blocks for at most
+// `timeout` per request. Thread-safe.
 absl::StatusOr<std::vector<BrokerVersions>> DescribeBrokerVersions(const std::vector<Endpoint>& servers,
                                                                    absl::Duration timeout);
 

@@ -1,18 +1,19 @@
 // File: quorate/host_version.h
 //
-// What the programs of a quorum's members can read, so that a host's own records may change their form while it runs.
+// Tracks which record versions the members of a quorum can read, so that an application can change the format of its
+// records during a rolling upgrade.
 //
-// While members are updated one by one, two releases of your program read one log. A state machine that gets a record
-// which it doesn't know has to stop; so a new program that wrote its new records as soon as it leads would stop each
-// member that isn't updated yet, and with them the majority. Therefore give your program a number, let it grow with
-// each release that writes something new, and ask before you write that:
+// During a rolling upgrade, two releases of your program read one log. A state machine has to stop at a record that it
+// doesn't know. If a new release wrote its new records as soon as it led, it would stop every member that isn't
+// upgraded yet, and with them the majority. So give your program a version, raise it with each release that writes
+// something new, and check it before you write the new format:
 //
 //   options.host_version = 2;                      // QuorumOptions: this program reads whatever version 2 writes
 //   node->Propose({.records = {NewForm(x)}, .host_version = 2}, …);       // refused while a voter can't read it; or
 //   const bool all_read_it = node->LowestHostVersion().version >= 2;      // ask, and write the old form until then
 //
-// Members tell each other when they connect. Who doesn't say it, such as a member on quorate 0.1, is at version 0.
-// docs/embedding.md has the whole way ("Updating your program").
+// Members exchange their versions when they connect. A member that sends none, such as one on quorate 0.1, counts as
+// version 0. docs/embedding.md has the whole procedure ("Updating your program").
 #ifndef QUORATE_HOST_VERSION_H_
 #define QUORATE_HOST_VERSION_H_
 
@@ -23,19 +24,19 @@
 
 namespace quorate {
 
-// What one member's program can read, and how that is known.
+// The record version that one member's program can read, and the source of that knowledge.
 struct HostVersion {
   enum class Source : uint8_t {
-    kNotHeard,    // it wasn't connected since this node started: taken for version 0
-    kRemembered,  // it said so on a connection that is gone, and may come back with another program
-    kConnected,   // it said so on a connection that stands
-    kItself,      // it is the node that was asked
+    kNotHeard,    // not connected since this node started: counts as version 0
+    kRemembered,  // reported on a connection that has closed; the member may return with another program
+    kConnected,   // reported on an open connection
+    kItself,      // the member is this node
   };
   int32_t version = 0;
-  NodeId node = kNoNode;  // whose it is; kNoNode: no voter is known yet
+  NodeId node = kNoNode;  // the member with this version; kNoNode: no voter is known yet
   Source source = Source::kNotHeard;
 
-  // For people: "the program of node 3 reads records up to version 1".
+  // A readable form: "the program of node 3 reads records up to version 1".
   [[nodiscard]] std::string ToString() const;
   friend bool operator==(const HostVersion&, const HostVersion&) = default;
 };

@@ -1,12 +1,12 @@
 // File: quorate/inspection_client.h
 //
-// What only the brokers themselves know: their disks, and the groups for which they assign partitions (KIP-848). It is
-// asked in Kafka's protocol, so that it works with every cluster that speaks it.
+// Queries state that only the brokers have: their log directories, and groups on the consumer protocol (KIP-848). It
+// uses Kafka's protocol, so it works with every cluster that speaks it.
 //
 //   auto client = quorate::InspectionClient::Create({.servers = {{"", "localhost", 9092}}});
 //   auto disks = (*client)->DescribeLogDirs(std::nullopt);
 //
-// Calls block, at most for the options' timeout. Thread-safe. Connections are plain ones.
+// Calls block, at most for the options' timeout. Thread-safe. Connections are plaintext.
 #ifndef QUORATE_INSPECTION_CLIENT_H_
 #define QUORATE_INSPECTION_CLIENT_H_
 
@@ -33,7 +33,7 @@ struct ReplicaOnDisk {
 
 struct LogDirDescription {
   std::string path;
-  absl::Status status;       // why it is out of service
+  absl::Status status;       // why it is offline
   int64_t total_bytes = -1;  // of the disk; -1: unknown
   int64_t usable_bytes = -1;
   std::vector<ReplicaOnDisk> replicas;  // by topic and partition
@@ -56,10 +56,10 @@ struct AssignedMember {
   std::string host;
   int32_t epoch = 0;
   std::vector<Partition> assignment;  // by topic and partition
-  std::vector<Partition> target;      // what it is to have
+  std::vector<Partition> target;      // the target assignment
 };
 
-// A group for which the broker assigns.
+// A group on the consumer protocol (KIP-848).
 struct AssignedGroup {
   std::string group;
   std::string state;
@@ -79,12 +79,12 @@ class InspectionClient {
   static absl::StatusOr<std::unique_ptr<InspectionClient>> Create(InspectionClientOptions options);
   virtual ~InspectionClient() = default;
 
-  // The cluster's id as people write it (quorate/cluster_name.h). Controllers may be asked, too.
+  // The cluster id as the operator typed it (quorate/cluster_name.h). Controllers serve this call, too.
   virtual absl::StatusOr<std::string> ClusterName() = 0;
-  // Of these brokers, or of all that are in service. INVALID_REQUEST (42) if there is no such broker; a broker that
-  // can't be asked has an error of its own.
+  // Describes these brokers, or all unfenced ones. INVALID_REQUEST: there is no such broker. An unreachable broker has
+  // the error in its own result.
   virtual absl::StatusOr<std::vector<BrokerLogDirs>> DescribeLogDirs(std::optional<std::vector<NodeId>> brokers) = 0;
-  // GROUP_ID_NOT_FOUND (69): there is none for which the broker assigns.
+  // GROUP_ID_NOT_FOUND: no group of this name uses the consumer protocol.
   virtual absl::StatusOr<AssignedGroup> DescribeGroup(const std::string& group) = 0;
 };
 

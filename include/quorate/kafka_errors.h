@@ -1,11 +1,13 @@
 // File: quorate/kafka_errors.h
 //
-// The numbers of Kafka's errors, by Kafka's names. A refusal that Kafka has a number for carries it:
+// Kafka's error codes, by Kafka's names. A status carries the code if Kafka has one for that error:
 //
 //   if (KafkaErrorOf(status) == kafka_errors::kTopicAlreadyExists) …
 //
-// KafkaErrorName (quorate/status.h) turns a number into its name. What clients do about each is theirs to decide: 3, 5,
-// 6, 72, 74 and 100 make them ask for the metadata again, and 14, 15 and 16 for the coordinator.
+// KafkaErrorName (quorate/status.h) turns a code into its name. Clients decide how to react. They refresh their
+// metadata after UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER, LISTENER_NOT_FOUND,
+// FENCED_LEADER_EPOCH and UNKNOWN_TOPIC_ID. They retry, or find the coordinator again, after
+// COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE and NOT_COORDINATOR.
 //
 // Constants; any thread.
 #ifndef QUORATE_KAFKA_ERRORS_H_

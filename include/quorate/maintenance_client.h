@@ -1,13 +1,13 @@
 // File: quorate/maintenance_client.h
 //
-// What an operator does to a running cluster now and then, beside its topics, settings and quorum (admin_client.h):
+// Occasional maintenance of a running cluster. Topics, settings and the quorum are in admin_client.h.
 //
 //   auto client = quorate::MaintenanceClient::Create(options);  // AdminClientOptions
 //   auto elected = (*client)->ElectLeaders(Election::kPreferred, std::nullopt);
 //   absl::Status gone = (*client)->UnregisterBroker(NodeId(3));
 //
 // Calls block, at most for the options' timeout, and try the next server when one can't be reached. All are
-// thread-safe. A call's error is about the whole call; what happened to each partition is in its result.
+// thread-safe. An error status concerns the whole call; each partition's outcome is in its own result.
 #ifndef QUORATE_MAINTENANCE_CLIENT_H_
 #define QUORATE_MAINTENANCE_CLIENT_H_
 
@@ -25,7 +25,7 @@
 namespace quorate {
 
 enum class Election : uint8_t {
-  kPreferred,  // the first replica shall lead, where it is in sync
+  kPreferred,  // the first replica becomes the leader, if it is in sync
   kUnclean,    // a partition without a leader gets one, even if records are lost
 };
 
@@ -37,7 +37,7 @@ struct PartitionName {
 
 struct ElectionResult {
   PartitionName partition;
-  absl::Status status;  // ELECTION_NOT_NEEDED (84): nothing was to be done
+  absl::Status status;  // ELECTION_NOT_NEEDED: there was nothing to do
 };
 
 class MaintenanceClient {
@@ -45,11 +45,11 @@ class MaintenanceClient {
   static absl::StatusOr<std::unique_ptr<MaintenanceClient>> Create(AdminClientOptions options);
   virtual ~MaintenanceClient() = default;
 
-  // Of all partitions that could have another leader when `partitions` is nullopt.
+  // With `partitions` nullopt, holds an election for every partition that could have another leader.
   virtual absl::StatusOr<std::vector<ElectionResult>> ElectLeaders(
       Election election, std::optional<std::vector<PartitionName>> partitions) = 0;
-  // Forgets a broker that won't come back: nobody waits for its replicas any more. One that runs registers again.
-  // BROKER_ID_NOT_REGISTERED (102).
+  // Unregisters a broker that won't come back, so that the cluster stops waiting for its replicas. A running broker
+  // registers again. An unknown id fails with BROKER_ID_NOT_REGISTERED.
   virtual absl::Status UnregisterBroker(NodeId broker) = 0;
 };
 

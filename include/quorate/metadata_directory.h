@@ -14,8 +14,9 @@
 
 namespace quorate {
 
-// options.metadata_dir(), unless metadata.log.dir isn't set, the first of log.dirs has never held the log, and another
-// one does. An error: the choice is ambiguous, or the node would found a new cluster beside the log of its old one.
+// Returns options.metadata_dir(), unless metadata.log.dir isn't set, the first of log.dirs has never held the log, and
+// another one holds it. Fails if the choice is ambiguous, or if the node would bootstrap a new cluster beside the log
+// of its old one.
 absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, FileSystem* files);
 
 }  // namespace quorate

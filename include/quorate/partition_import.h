@@ -1,19 +1,19 @@
 // File: quorate/partition_import.h
 //
-// Takes a partition's records over from a Kafka broker, while both it and the node here are stopped. This is what
-// `quorate storage import-partition` does (docs/cli.md).
+// Imports a partition's records from a Kafka broker, while both that broker and this node are stopped. It implements
+// `quorate storage import-partition` (docs/cli.md).
 //
 //   PartitionImport import;
 //   import.directory = "/var/lib/kafka/orders-0";
 //   import.topic = "orders";
 //   absl::StatusOr<ImportedPartition> done = ImportPartition(options, import);
 //
-// The topic exists in the cluster, and this node, which has run since, has a replica of the partition without a record.
-// Every batch is copied and checked; the directory that it comes from stays as it is. After a crash the partition has
-// all of the records or none. They keep their offsets and times, and go on under this cluster's leader epochs.
+// The topic must exist in the cluster. This node must have run since its creation, and must have an empty replica of
+// the partition. Every batch is copied and checked; the source directory isn't changed. After a crash the partition has
+// all of the records or none. They keep their offsets and timestamps, and continue under this cluster's leader epochs.
 //
-// Of several replicas each is to be imported before any of them is started: one that has nothing might lead, and the
-// others would follow it.
+// Import every replica before starting any of them. Otherwise an empty replica might become the leader, and the others
+// would truncate to match it.
 #ifndef QUORATE_PARTITION_IMPORT_H_
 #define QUORATE_PARTITION_IMPORT_H_
 
@@ -34,9 +34,9 @@ namespace quorate {
 
 struct PartitionImport {
   std::string directory;  // of the partition, in log.dirs of the Kafka broker
-  std::string topic;      // here
+  std::string topic;      // the destination in this cluster
   int32_t partition = 0;
-  std::function<void(uint64_t bytes, uint64_t all)> on_progress = {};  // now and then, on the calling thread
+  std::function<void(uint64_t bytes, uint64_t all)> on_progress = {};  // called periodically, on the calling thread
 
   FileSystem* files = nullptr;             // null: PosixFileSystem()
   std::shared_ptr<LogSink> log_sink = {};  // null: NullLogSink()
@@ -50,8 +50,9 @@ struct ImportedPartition {
   std::vector<NodeId> other_replicas;
 };
 
-// Blocks until everything is on disk. `options`: the node's. kInUse: it runs. kInvalidArgument: this can't be imported,
-// or not there. kCorruption: a file is damaged, with its name and the byte.
+// Blocks until everything is on disk. `options` are the node's. kInUse: the node is running. kInvalidArgument: the
+// source can't be imported, or not into this partition. kCorruption: a file is damaged; the message names it and the
+// byte position.
 absl::StatusOr<ImportedPartition> ImportPartition(const NodeOptions& options, const PartitionImport& import);
 
 }  // namespace quorate

@@ -1,7 +1,7 @@
 // File: quorate/producer.h
 //
-// Appends records to topics, in the process of a broker: without socket and request, and from the partition on the
-// same way that a Kafka client's records go.
+// Appends records to topics inside a broker's process, without a socket or a request. From the partition on, the
+// records take the same path as those of a Kafka client.
 //
 //   auto producer = quorate::Producer::Create(node.get(), {});
 //   if (!producer.ok()) return producer.status();
@@ -9,17 +9,17 @@
 //                     [](absl::StatusOr<quorate::RecordPosition> stored) { … });
 //   (*producer)->Flush(absl::Seconds(5));
 //
-// Records that come while a batch of their partition is on its way travel together in the next one; nobody waits for a
-// batch to fill. A topic that doesn't exist is created if the node does so for clients (auto.create.topics.enable).
+// Records sent while a batch of their partition is in flight go together into the next batch; the producer never waits
+// for a batch to fill. A missing topic is created if auto.create.topics.enable allows it.
 //
-// Promises: a record that completes with OK is stored as `acks` says. The records of one partition are stored in the
-// order in which one thread sends them, and with idempotence none twice, whatever has to be repeated: a change of the
-// leader ends in a retry, and only the delivery timeout in an error, which says whether the record may be stored all
-// the same (OutcomeOf). Memory is bounded: over it, kOverloaded.
+// Guarantees: a record that completes with OK is stored as `acks` says. The records that one thread sends to one
+// partition are stored in order. With idempotence, retries store no duplicates. A leader change causes a retry, and
+// only the delivery timeout causes an error; OutcomeOf says whether the record may have been stored anyway. Memory is
+// bounded: beyond the limit, Send fails with kOverloaded.
 //
 // All methods are thread-safe, and don't block unless they say so. Callbacks run exactly once, without a lock held, on
-// the node's apply thread like all of the host's code; they may send. Once the node was shut down every callback has
-// run, and what is sent then ends with kShuttingDown inside of the call. The producer may outlive its node.
+// the node's apply thread like all application code; they may send. Once the node is shut down every callback has run,
+// and a later Send fails with kShuttingDown inside the call. The producer may outlive its node.
 #ifndef QUORATE_PRODUCER_H_
 #define QUORATE_PRODUCER_H_
 
@@ -41,20 +41,20 @@ namespace quorate {
 
 class Node;
 
-// Who must have a record before it counts as stored.
+// The replicas that must have a record before it counts as stored.
 enum class Acks : int16_t {
-  kNone = 0,    // nobody
+  kNone = 0,    // none
   kLeader = 1,  // the partition's leader
-  kAll = -1,    // all replicas in sync, of which there are min.insync.replicas
+  kAll = -1,    // all in-sync replicas, and at least min.insync.replicas of them
 };
 
-// How a batch is packed. The numbers are Kafka's.
+// The compression codec of a batch. The numbers are Kafka's.
 enum class RecordCompression : int8_t { kNone = 0, kGzip = 1, kSnappy = 2, kLz4 = 3, kZstd = 4 };
 
 // The names in comments are those of Kafka's producer.
 struct ProducerOptions {
   Acks acks = Acks::kAll;  // acks
-  // enable.idempotence. Without it a batch whose fate is unknown isn't sent again: its records end with that error.
+  // enable.idempotence. Without it a batch with an unknown outcome isn't retried, and its records fail with that error.
   bool idempotence = true;
   RecordCompression compression = RecordCompression::kNone;  // compression.type
   absl::Duration delivery_timeout = absl::Minutes(2);        // delivery.timeout.ms: from Send to the callback
@@ -64,11 +64,10 @@ struct ProducerOptions {
 
 struct ProducerRecord {
   absl::string_view topic = {};
-  // Without one, records with the same key go to the same partition, which is the one that Kafka's clients choose.
-  // Those without a key are spread.
+  // If unset, the key selects the same partition that Kafka's clients would choose. Records without a key are spread.
   std::optional<int32_t> partition = {};
   std::optional<absl::string_view> key = {};
-  std::optional<absl::string_view> value = {};  // none deletes the key, in a compacted topic
+  std::optional<absl::string_view> value = {};  // none: a tombstone, in a compacted topic
   std::vector<RecordHeader> headers = {};
   std::optional<absl::Time> timestamp = {};  // none: now. In whole milliseconds
 };
@@ -85,15 +84,15 @@ class Producer {
 
   // `node` is a broker; it needn't be started yet. kInvalidArgument names what is wrong with the options.
   static absl::StatusOr<std::unique_ptr<Producer>> Create(Node* node, ProducerOptions options);
-  // What is still pending ends with kShuttingDown, here; no callback runs afterwards. Flush first.
+  // Fails pending records with kShuttingDown before it returns. No callback runs afterwards. Call Flush first.
   virtual ~Producer() = default;
 
   // Copies the record. `done` may be null.
   virtual void Send(const ProducerRecord& record, Done done) = 0;
 
-  // Blocks until the callbacks of all records that were sent before have run: OK, whatever they were told;
-  // kDeadlineExceeded after `timeout`. Not for callbacks (kRefused), nor under virtual time, where nothing would happen
-  // meanwhile.
+  // Blocks until the callbacks of all earlier records have run, and returns OK even if some records failed.
+  // kDeadlineExceeded after `timeout`. Don't call it from a callback (kRefused), or under virtual time, which wouldn't
+  // advance meanwhile.
   virtual absl::Status Flush(absl::Duration timeout) = 0;
 };
 

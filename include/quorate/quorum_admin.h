@@ -1,17 +1,17 @@
 // File: quorate/quorum_admin.h
 //
-// The operator's view of a QuorumNode, on a port of its host:
+// Serves the admin API of a QuorumNode on one of the application's ports:
 //
 //   auto admin = quorate::QuorumAdmin::Create({.node = node.get(), .listener = listener.get()});
 //   ...                                                 // before listener->Start()
 //   (*admin)->Stop();                                   // before the node and the listener end
 //
-// From then on the quorate program and AdminClient ask this quorum who leads and how far its members are, and change
-// who votes and who leads, as they do with a whole cluster:
+// The quorate program and AdminClient can then describe this quorum's leader and the progress of its members, change
+// its voters and transfer its leadership, as they do with a whole cluster:
 //
 //   quorate metadata-quorum --bootstrap-controller host-1:9093 describe --status
 //
-// Any member may be asked: one that doesn't lead passes the request on, over one hop.
+// Any member accepts requests. One that isn't the leader forwards them, over one hop.
 //
 // Link quorate::requests. Thread-safe.
 #ifndef QUORATE_QUORUM_ADMIN_H_
@@ -32,8 +32,8 @@ struct QuorumAdminOptions {
   // Both outlive the service. The listener must not have been started, and serves one quorum's administration.
   QuorumNode* node = nullptr;
   RpcServer* listener = nullptr;
-  // Where the service of the member that leads is reached, given what the quorum knows of it (the endpoint of its
-  // peers). Null: there. Called from several threads.
+  // Maps a leader hint, which holds the endpoint that peers use, to the endpoint of that member's admin service. Null:
+  // the two are the same. Called from several threads.
   std::function<Endpoint(const LeaderHint& leader)> leader_endpoint = {};
   std::unique_ptr<RpcClient> rpc = {};  // null: NewGrpcRpcClient()
 };
@@ -44,7 +44,8 @@ class QuorumAdmin {
   static absl::StatusOr<std::unique_ptr<QuorumAdmin>> Create(QuorumAdminOptions options);
   virtual ~QuorumAdmin() = default;  // = Stop()
 
-  // Refuses what comes from now on, and touches the node no more when it returned. Idempotent. Not from a callback.
+  // Refuses new requests, and no longer touches the node once it has returned. Idempotent. Don't call it from a
+  // callback.
   virtual void Stop() = 0;
 };
 

@@ -1,6 +1,6 @@
 // File: quorate/quorum_member.h
 //
-// A QuorumNode with all that it stands on in production, opened in one call: its data directory, its port, itself.
+// Opens a QuorumNode for production in one call, together with its data directory and its port.
 //
 //   quorate::QuorumMemberOptions options;
 //   options.storage.path = "/var/lib/counter";
@@ -11,7 +11,7 @@
 //   quorate::ProposeAndWait(*(*member)->node(), {.records = {"+1"}});            // quorate/blocking.h
 //   (*member)->Shutdown(absl::Seconds(5));
 //
-// Who needs other stores, transports or executors puts the parts together by hand (docs/embedding.md).
+// An application that needs other stores, transports or executors assembles the parts itself (docs/embedding.md).
 //
 // Link quorate::service. Thread-safe.
 #ifndef QUORATE_QUORUM_MEMBER_H_
@@ -34,18 +34,18 @@ namespace quorate {
 
 struct QuorumMemberOptions {
   FileStorageOptions storage = {};
-  // With what an unformatted directory is formatted. Only for a first try: a member whose disk was lost must not come
-  // back as if it remembered. nullopt: kNotFormatted.
+  // The identity with which to format an unformatted directory. Only for experiments: a member that lost its disk must
+  // not return under its old identity. nullopt: Open fails with kNotFormatted.
   std::optional<DirectoryIdentity> format_if_empty = {};
   GrpcListenerOptions listener = {};
-  // cluster_id and self are the directory's, and initial_voters, too, if they are empty here.
+  // cluster_id and self come from the directory. So do initial_voters, if they are empty here.
   QuorumOptions quorum = {};
   StateMachine* state_machine = nullptr;  // outlives the member
-  // Called before the port opens, to add what else it serves: a ProposalService, a QuorumAdmin, RPC methods of the
-  // host's own. Whatever uses the node is stopped before the member.
+  // Called before the port opens, to add other services to it: a ProposalService, a QuorumAdmin, the application's own
+  // RPC methods. Stop everything that uses the node before you stop the member.
   std::function<absl::Status(QuorumNode* node, GrpcListener* listener)> attach = {};
   absl::AnyInvocable<void(absl::Status)> on_fault = {};  // QuorumDependencies::on_fault
-  std::shared_ptr<LogSink> log_sink = {};                // of all parts that have none of their own
+  std::shared_ptr<LogSink> log_sink = {};                // for all parts that have no sink of their own
 };
 
 class QuorumMember {
@@ -55,8 +55,8 @@ class QuorumMember {
   virtual ~QuorumMember() = default;  // = Shutdown(0)
 
   [[nodiscard]] virtual QuorumNode* node() = 0;
-  [[nodiscard]] virtual uint16_t port() const = 0;  // the real one
-  // As QuorumNode::Shutdown; then closes the port. The directory is let go by the destructor.
+  [[nodiscard]] virtual uint16_t port() const = 0;  // the bound port
+  // Calls QuorumNode::Shutdown, then closes the port. The destructor releases the directory.
   virtual absl::Status Shutdown(absl::Duration deadline) = 0;
 };
 

@@ -1,8 +1,8 @@
 // File: quorate/record.h
 //
-// What producers and consumers in a broker's process (producer.h, consumer.h) have in common.
+// Types shared by the in-process producer and consumer (producer.h, consumer.h).
 //
-// Plain values. A string_view says where it is used how long it lives.
+// Plain values. Each use of a string_view documents its lifetime.
 #ifndef QUORATE_RECORD_H_
 #define QUORATE_RECORD_H_
 
@@ -21,7 +21,7 @@ struct TopicPartition {
   friend auto operator<=>(const TopicPartition&, const TopicPartition&) = default;
 };
 
-// Keys may come several times.
+// A record may have several headers with the same key.
 struct RecordHeader {
   absl::string_view key = {};
   std::optional<absl::string_view> value = {};

@@ -1,7 +1,7 @@
 // File: quorate/test_cluster.h
 //
-// A real Kafka inside a test: one node or several in this process, on loopback and free ports, started within
-// milliseconds. Whatever speaks to Kafka is given its address:
+// A real Kafka-compatible cluster inside a test: one or more nodes in this process, on loopback and free ports, started
+// within milliseconds. Give its address to any Kafka client:
 //
 //   auto cluster = quorate::TestCluster::Create({.nodes = 3});
 //   if (!cluster.ok()) …
@@ -11,11 +11,11 @@
 //   (*cluster)->Kill(2);            // does it get over that?
 //   service.TakeOrder(…);
 //
-// Its files lie in a temporary directory, aren't synced, and go with the object: it survives its nodes' crashes, not
-// the machine's. Nothing else differs from a production node; the settings that a test would otherwise wait for are
-// in TestClusterOptions::configure's comment.
+// Its files are in a temporary directory, aren't synced, and are deleted with the object, so data survives a node's
+// crash but not the machine's. Nothing else differs from a production node, except the settings listed at
+// TestClusterOptions::configure.
 //
-// All methods are thread-safe, but Kill, Start and the destructor for what node() gave.
+// All methods are thread-safe. Kill, Start and the destructor invalidate the pointer that node() returned.
 #ifndef QUORATE_TEST_CLUSTER_H_
 #define QUORATE_TEST_CLUSTER_H_
 
@@ -35,8 +35,8 @@ namespace quorate {
 
 struct TestClusterOptions {
   int nodes = 1;  // ids 1 to `nodes`, each controller and broker
-  // Changes a node's options before each of its starts, but not who it is and where it listens. Already set: topics
-  // have one partition, and three replicas if there are so many nodes; consumer groups don't wait for more members.
+  // Changes a node's options before each of its starts, except its identity and listeners. Presets: topics have one
+  // partition, and three replicas if there are that many nodes; consumer groups have no initial rebalance delay.
   std::function<void(NodeOptions&)> configure = {};
   std::shared_ptr<LogSink> log_sink = {};            // of all nodes; null: none
   absl::Duration start_timeout = absl::Seconds(30);  // for Create and Start
@@ -44,22 +44,22 @@ struct TestClusterOptions {
 
 class TestCluster {
  public:
-  // Returns when every node is in service and takes records.
+  // Returns when every node is unfenced and accepts records.
   static absl::StatusOr<std::unique_ptr<TestCluster>> Create(TestClusterOptions options);
   virtual ~TestCluster() = default;
 
-  // "127.0.0.1:34567,127.0.0.1:34569": for clients. The same for the cluster's whole life.
+  // "127.0.0.1:34567,127.0.0.1:34569", for clients. It never changes.
   [[nodiscard]] virtual const std::string& bootstrap_servers() const = 0;
-  // Null while it is down, and for an id that there isn't.
+  // Null while the node is down, and for an unknown id.
   [[nodiscard]] virtual Node* node(int id) = 0;
 
-  // Returns when all nodes that are up know the topic and who leads its partitions.
+  // Returns when all running nodes know the topic and the leaders of its partitions.
   virtual absl::Status CreateTopic(NewTopic topic) = 0;
 
-  // As a crash of its process: connections break, nothing is handed over. What was written stays. No-op while it is
-  // down.
+  // Simulates a crash of the node's process: connections break and no leadership is handed over. Written data stays.
+  // No-op while the node is down.
   virtual void Kill(int id) = 0;
-  // Where it was, with what it had. Returns when it is in service.
+  // Restarts the node with its old ports and data. Returns when it is unfenced.
   virtual absl::Status Start(int id) = 0;
 };
 
