@@ -1,5 +1,5 @@
-// Rules are named by ids (M-08, K-L41); docs/rules.md says what each id means. An id without a line there is a riddle,
-// and a line whose id, file or test is gone sends its reader astray.
+// Rules are named by ids (M-08, K-L41); docs/internals/rules.md says what each id means. An id without a line there is
+// a riddle, and a line whose id, file or test is gone sends its reader astray.
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -28,7 +28,7 @@ std::string TextOf(const fs::path& path) {
 
 // What another release or a run of the simulator wrote is quoted, not said.
 bool IsQuoted(const std::string& path) {
-  return path == "docs/rules.md" || path.rfind("tests/release/0.1/", 0) == 0 ||
+  return path == "docs/internals/rules.md" || path.rfind("tests/release/0.1/", 0) == 0 ||
          path.rfind("tests/simulator/seeds/", 0) == 0;
 }
 
@@ -76,12 +76,12 @@ std::vector<Rule> RulesOf(const std::string& page) {
   return rules;
 }
 
-TEST_CASE("Each rule that is named by an id has its line in docs/rules.md", "[tidy]") {
+TEST_CASE("Each rule that is named by an id has its line in docs/internals/rules.md", "[tidy]") {
   const fs::path root(QUORATE_SOURCE_DIR);
   const std::map<std::string, std::string> uses = FirstUses({"lib", "proto", "tests", "examples", "bench", "docs"});
   REQUIRE(uses.size() > 200);
   std::set<std::string> known;
-  for (const Rule& rule : RulesOf(TextOf(root / "docs/rules.md"))) {
+  for (const Rule& rule : RulesOf(TextOf(root / "docs/internals/rules.md"))) {
     INFO(rule.id);
     CHECK(known.insert(rule.id).second);
     CHECK(uses.count(rule.id) == 1);  // or else nobody needs its line
@@ -91,7 +91,7 @@ TEST_CASE("Each rule that is named by an id has its line in docs/rules.md", "[ti
     }
   }
   for (const auto& [id, path] : uses) {
-    if (known.count(id) == 0) FAIL_CHECK(path << " names " << id << ", which docs/rules.md doesn't explain");
+    if (known.count(id) == 0) FAIL_CHECK(path << " names " << id << ", which docs/internals/rules.md doesn't explain");
   }
 }
 
@@ -100,7 +100,7 @@ TEST_CASE("Public headers state a rule, and not its id", "[tidy]") {
   CHECK(FirstUses({"include"}) == none);
 }
 
-TEST_CASE("A line of docs/rules.md names its rule, a file and a test", "[tidy]") {
+TEST_CASE("A line of docs/internals/rules.md names its rule, a file and a test", "[tidy]") {
   const std::vector<Rule> rules = RulesOf(
       "| id | rule | kept in | shown by |\n|---|---|---|---|\n"
       "| M-08 | Not as M-09. | `lib/a.cc` | `tests/a_test.cc` |\n| K-L41 | The newest `key` stays. | | |\nM-10 in "

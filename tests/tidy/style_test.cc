@@ -242,7 +242,7 @@ TEST_CASE("Nothing is left to be done later", "[tidy]") {
 
 TEST_CASE("The licence and the pages that everybody looks for are there", "[tidy]") {
   const std::filesystem::path root = QUORATE_SOURCE_DIR;
-  for (const char* page : {"README.md", "CHANGELOG.md", "LICENSE", "docs/README.md", "docs/architecture.md",
+  for (const char* page : {"README.md", "CHANGELOG.md", "LICENSE", "docs/README.md", "docs/internals/architecture.md",
                            "docs/dependencies.md", "docs/status.md", "docs/cli.md", "docs/embedding.md"}) {
     INFO(page);
     CHECK(std::filesystem::exists(root / page));
@@ -274,7 +274,7 @@ TEST_CASE("The links in the documentation lead somewhere", "[tidy]") {
   }
 }
 
-// Top level, fixed by docs/architecture.md: a new folder there is a decision, not an accident.
+// Top level, fixed by docs/internals/architecture.md: a new folder there is a decision, not an accident.
 TEST_CASE("The top level holds what it is meant to hold", "[tidy]") {
   const std::set<std::string> known = {"CMakeLists.txt",
                                        "CMakePresets.json",
