@@ -19,15 +19,15 @@ bool IsSoftwareText(absl::string_view text) {
          absl::ascii_isalnum(static_cast<unsigned char>(text.back()));
 }
 
-// Why the client gets nothing but an error (K-B7).
+// The error with which to refuse the request, if any (K-B7).
 int16_t Objection(const NodeFacts& facts, int16_t version, const wire::ApiVersionsRequest& request) {
   if (version >= 3 &&
       !(IsSoftwareText(request.client_software_name) && IsSoftwareText(request.client_software_version)))
     return wire::kInvalidRequest;
   if (request.node_id != -1 && !request.cluster_id.has_value()) return wire::kInvalidRequest;
-  // The client has an old address, and learns so before it does harm (KIP-1242).
+  // A client with a stale address learns that before it does harm (KIP-1242).
   if (request.cluster_id.has_value()) {
-    const absl::StatusOr<ClusterId> asked = ParseClusterId(*request.cluster_id);  // any text may be one
+    const absl::StatusOr<ClusterId> asked = ParseClusterId(*request.cluster_id);  // any text may be an id
     if (!asked.ok() || *asked != facts.cluster_id) return wire::kRebootstrapRequired;
   }
   if (request.node_id != -1 && request.node_id != facts.node_id.value()) return wire::kRebootstrapRequired;
@@ -50,7 +50,7 @@ void AddFeatures(const NodeFacts& facts, int16_t version, wire::ApiVersionsRespo
     response->finalized_features.push_back({std::string(name), level, level});
     return true;
   });
-  // Clients take the answer with the higher epoch for the newer one.
+  // Clients treat the response with the higher epoch as the newer one.
   response->finalized_features_epoch = image->provenance().end.value() - 1;
 }
 

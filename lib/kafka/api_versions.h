@@ -1,7 +1,7 @@
 // File: kafka/api_versions.h
 //
-// The answer to ApiVersions: what this node is, and which APIs, versions and features it has. Clients ask for it first
-// and believe it, so an API is named only where somebody serves it.
+// Builds the ApiVersions response: this node's identity, APIs, versions and features. Clients request it first and rely
+// on it, so it lists only the APIs that have a handler.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_KAFKA_API_VERSIONS_H_
@@ -22,7 +22,7 @@ struct NodeFacts {
   ClusterId cluster_id;
   NodeId node_id = kNoNode;
   std::vector<FeatureRange> supported_features;
-  // The newest metadata, for the features that are finalised. Thread-safe; null: none are told.
+  // Returns the newest metadata, for the finalized features. Thread-safe; null: none are reported.
   std::function<MetadataImagePtr()> image;
 };
 

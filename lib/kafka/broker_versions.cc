@@ -18,7 +18,7 @@ namespace {
 
 using wire::ApiKey;
 
-// Brokers and controllers use these among themselves, so it is no lack if a broker doesn't offer them to clients.
+// Only brokers and controllers use these APIs, so a broker that doesn't offer them to clients lacks nothing.
 constexpr ApiKey kBetweenNodes[] = {ApiKey::kVote,
                                     ApiKey::kBeginQuorumEpoch,
                                     ApiKey::kEndQuorumEpoch,
@@ -32,7 +32,7 @@ constexpr ApiKey kBetweenNodes[] = {ApiKey::kVote,
                                     ApiKey::kAssignReplicasToDirs,
                                     ApiKey::kUpdateRaftVoter};
 
-constexpr int16_t kMetadataOldest = 1;  // from then on an empty list means no topic
+constexpr int16_t kMetadataOldest = 1;  // from this version on, an empty list means no topics
 constexpr int16_t kApiVersionsOldest = 0;
 
 template <typename Response, typename Request>

@@ -69,7 +69,7 @@ class ConnectionImpl final : public ClientConnection,
 
   void ConnectLocked();
   void BackOffLocked();
-  // An error ends the call, without the lock.
+  // Sends the call. On an error the caller must fail `back`, without the lock.
   absl::Status SendLocked(Pending pending, Pending* back);
   void WatchLocked(Instant deadline);
   static void Fail(Calls calls, const absl::Status& why);
@@ -82,21 +82,21 @@ class ConnectionImpl final : public ClientConnection,
   bool stopped_ = false;
   std::shared_ptr<net::Dial> dial_;
   std::shared_ptr<net::FrameStream> stream_;
-  std::map<int16_t, Range> ranges_;  // what the other side knows, by API
+  std::map<int16_t, Range> ranges_;  // the peer's supported versions, by API
   Calls waiting_;                    // for the connection
-  Calls under_way_;                  // in the order of their answers
+  Calls under_way_;                  // in the order of their responses
   int32_t last_correlation_id_ = 0;
   int failures_ = 0;
   Instant stands_since_;
-  bool lost_ = false;  // a connection that stood is gone, and it isn't known yet why
+  bool lost_ = false;  // an established connection broke, and the cause isn't known yet
   Instant lost_at_;
-  bool gone_ = false;  // nobody listened there when we looked last
+  bool gone_ = false;  // the last attempt was refused
   Instant next_attempt_;
   Executor::TimerId attempt_timer_ = Executor::kNoTimer;
   Instant answer_due_ = Instant::Infinite();  // to ApiVersions
   Instant check_at_ = Instant::Infinite();
   Executor::TimerId check_timer_ = Executor::kNoTimer;
-  std::condition_variable closed_;  // dial_ or stream_ is null again
+  std::condition_variable closed_;  // signalled when dial_ or stream_ becomes null
 };
 
 // ---- Calls ---------------------------------------------------------------------------------------------------
@@ -307,7 +307,7 @@ void ConnectionImpl::OnClosed(absl::Status why) {
       state_ = State::kIdle;
       lost_ = options_.on_gone != nullptr;
       lost_at_ = net::MonotonicNow();
-      // Who hangs up right after the greeting may do it again.
+      // A peer that closes right after the handshake may do it again.
       if (net::MonotonicNow() - stands_since_ < kShortLife) {
         BackOffLocked();
       } else {
@@ -328,7 +328,7 @@ void ConnectionImpl::OnClosed(absl::Status why) {
 
 // ---- Deadlines -----------------------------------------------------------------------------------------------
 
-// One timer serves all calls: while they keep coming it is set anew once per timeout, and not once per call.
+// One timer serves all calls, so under load it is reset once per timeout instead of once per call.
 void ConnectionImpl::WatchLocked(Instant deadline) {
   if (stopped_ || deadline >= check_at_) return;
   thread_->Cancel(check_timer_);
@@ -375,7 +375,7 @@ void ConnectionImpl::Stop() {
   if (dial_ != nullptr) dial_->Cancel();
   if (stream_ != nullptr) stream_->Close(absl::CancelledError("this node is stopping"));
   closed_.wait(lock, [this] { return dial_ == nullptr && stream_ == nullptr; });
-  // What runs on the I/O thread now is through once a further task has run there.
+  // Once a newly posted task has run, the I/O thread has finished any callback that was running.
   bool through = false;
   thread_->Post([this, &through] {
     const std::lock_guard<std::mutex> inner(mutex_);

@@ -1,15 +1,14 @@
 // File: kafka/client_connection.h
 //
-// A connection of ours to another broker: it dials when somebody first calls, asks which versions the other side knows,
-// and then carries calls, several at a time. Answers come in the order of the calls.
+// An outgoing connection to another broker. It connects at the first call, negotiates API versions, and then pipelines
+// calls. Responses arrive in the order of the calls.
 //
-// What a caller can count on: a connection that breaks ends all its calls at once, and the next one is tried at once;
-// if that is refused, nobody listens there any more, and `on_gone` says so. Later attempts are spread by a backoff that
-// grows; calls wait for them up to their own deadlines. A call that isn't answered in time ends the connection, because
-// all later answers are behind it.
+// A broken connection fails all its calls and reconnects at once. If the reconnect is refused, the broker no longer
+// listens, and `on_gone` runs. Later attempts use a growing backoff; calls wait for them until their own deadlines. A
+// call that times out closes the connection, because all later responses are queued behind it.
 //
-// Thread-safe. Whoever calls writes the request; `done` runs exactly once, mostly on the I/O thread, never with a lock
-// held.
+// Thread-safe. The calling thread writes the request. `done` runs exactly once, mostly on the I/O thread, never with a
+// lock held.
 #ifndef QUORATE_KAFKA_CLIENT_CONNECTION_H_
 #define QUORATE_KAFKA_CLIENT_CONNECTION_H_
 
@@ -32,9 +31,9 @@
 namespace quorate::kafka {
 
 struct ClientConnectionOptions {
-  // Where the broker listens now; nullopt: it isn't known. Thread-safe; asked before each attempt.
+  // Returns the broker's current endpoint, or nullopt if it is unknown. Thread-safe; called before each attempt.
   std::function<std::optional<Endpoint>()> locate;
-  std::function<void()> on_gone;  // null: nobody wants to know
+  std::function<void()> on_gone;  // may be null
   std::string client_id;
   absl::Duration connect_timeout = absl::Seconds(2);
   absl::Duration backoff_min = absl::Milliseconds(10);
@@ -45,9 +44,9 @@ struct ClientConnectionOptions {
 
 struct ClientCall {
   const wire::Api* api = nullptr;
-  int16_t oldest = 0;  // the other side must know this version or a newer one
+  int16_t oldest = 0;  // the peer must support this version or a newer one
   absl::Duration timeout;
-  // The whole frame, in the version that the header names. Runs once, unless the call ends before.
+  // Encodes the whole frame, in the version that the header names. Runs once, unless the call fails first.
   absl::AnyInvocable<std::vector<Piece>(const wire::RequestHeader&) &&> encode;
 
   struct Answer {
@@ -63,12 +62,12 @@ class ClientConnection {
   static std::shared_ptr<ClientConnection> Make(net::IoThread* thread, ClientConnectionOptions options);
   virtual ~ClientConnection() = default;  // after Stop
   virtual void Call(ClientCall call) = 0;
-  // Connects after a while, unless it is connected then: also a connection that nobody uses tells when the broker is
-  // gone. If that is known already and nobody listens yet, `on_gone` says so again.
+  // Connects after the delay, unless already connected, because even an idle connection detects a dead broker. If the
+  // broker is known to be gone and still refuses connections, `on_gone` runs again.
   virtual void Connect(absl::Duration after) = 0;
-  // The same at once, and as if it had been connected before: `on_gone` runs if nobody listens.
+  // Connects at once, as if a connection had just broken: `on_gone` runs if the attempt is refused.
   virtual void Look() = 0;
-  // Ends all calls, and those that come later. Returns when nothing happens here any more. Not on the I/O thread.
+  // Fails all current and later calls. Returns when no callback runs any more. Don't call it on the I/O thread.
   virtual void Stop() = 0;
 };
 

@@ -12,13 +12,13 @@
 namespace quorate::kafka {
 namespace {
 
-// What one connection may have under way at a time, beside the first request: producers send five.
+// Limits on a connection's requests in flight, besides the first. Producers send five.
 constexpr size_t kPipelinedRequestsMax = 32;
 constexpr size_t kPipelinedBytesMax = 32u << 20;
 
 }  // namespace
 
-// A request under way. How it ends is written by whoever ends it, and read with the connection's lock held.
+// A request in flight. The thread that completes it sets the outcome, which the connection's lock guards.
 class Connection::Request final : public Exchange {
  public:
   enum class End : uint8_t { kNone, kAnswer, kNothing, kClose };
@@ -34,7 +34,7 @@ class Connection::Request final : public Exchange {
 
   const ApiTable::Row* row = nullptr;  // null: ApiVersions
 
-  // With the connection's lock.
+  // Guarded by the connection's lock.
   End end = End::kNone;
   std::vector<Piece> answer;
   std::string why;
@@ -43,7 +43,7 @@ class Connection::Request final : public Exchange {
   void Finish(End how, std::vector<Piece> frame, absl::string_view reason) {
     {
       const std::lock_guard<std::mutex> lock(connection_->mutex_);
-      // Each request is answered once: a second answer would be taken for the next one's.
+      // Each request completes once: the client would take a second response for that of its next request.
       if (!QUORATE_INVARIANT(end == End::kNone, "ended=", static_cast<int>(end), " again=", static_cast<int>(how))) {
         return;
       }
@@ -60,7 +60,7 @@ class Connection::Request final : public Exchange {
   const size_t bytes_;
 };
 
-// ---- Life ----------------------------------------------------------------------------------------------------
+// ---- Lifecycle -----------------------------------------------------------------------------------------------
 
 void Connection::Start(std::shared_ptr<net::FrameStream> stream, std::string first_bytes, Events events) {
   events_ = std::move(events);
@@ -93,7 +93,7 @@ void Connection::OnClosed(absl::Status why) {
     held.swap(held_);
     stream_ = nullptr;
   }
-  // Impossible lengths, frames that never end, and those for which there is no memory.
+  // Invalid lengths, frames that never complete, and frames that exceed the memory budget.
   if (absl::IsInvalidArgument(why) || absl::IsAborted(why) || absl::IsResourceExhausted(why)) {
     ++state_->refused_requests;
     Log(nullptr, why.message());
@@ -137,7 +137,7 @@ bool Connection::OnFrame(net::Frame frame, net::BudgetShare share) {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (finishing_) return false;
     if (!decoded.ok()) {
-      // After the answers to what came before.
+      // Close only after the responses to earlier requests.
       request->end = Request::End::kClose;
       request->why = std::string(decoded.status().message());
       BeginLocked(request);
@@ -171,7 +171,7 @@ void Connection::BeginLocked(const std::shared_ptr<Request>& request) {
   under_way_bytes_ += request->bytes();
 }
 
-// What breaks while a request is handled ends its connection: nothing is known any more of the answers on it.
+// An invariant that breaks in a handler closes the connection, because its responses can no longer be trusted.
 void Connection::Run(const std::shared_ptr<Request>& request) {
   const InvariantScope invariants;
   Handle(request);
@@ -218,10 +218,10 @@ void Connection::RunHeld() {
   stream->Resume();
 }
 
-// ---- Answers -------------------------------------------------------------------------------------------------
+// ---- Responses -----------------------------------------------------------------------------------------------
 
 void Connection::OnEnded() {
-  std::vector<std::shared_ptr<Request>> ended;  // let go without the lock
+  std::vector<std::shared_ptr<Request>> ended;  // destroyed without the lock
   std::shared_ptr<Request> refused;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -243,7 +243,7 @@ void Connection::OnEnded() {
       }
       ended.push_back(std::move(request));
     }
-    // Under the lock, so that the next one's answer can't overtake.
+    // Send under the lock, so that a later response can't overtake these.
     if (!answers.empty()) stream_->Send(std::move(answers));
     if (refused != nullptr || (finishing_ && !closed_ && under_way_.empty())) {
       stream_->CloseWhenSent(absl::OkStatus());

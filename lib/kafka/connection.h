@@ -1,13 +1,13 @@
 // File: kafka/connection.h
 //
-// One client's connection. Requests are worked on one at a time, and answers leave in the order of the requests (K-B4);
-// only requests of a pipelined API (Produce, and a follower's Fetch) may begin while those of the same API before them
-// wait for their answers.
+// One client's connection. Requests are handled one at a time, and responses leave in request order (K-B4). Only a
+// request of a pipelined API (Produce, and a follower's Fetch) may begin while earlier requests of the same API are in
+// flight.
 //
-// Whoever gives an answer writes it. The I/O thread is only woken when the next request has come in the meantime, which
-// a client that waits for its answers never makes happen.
+// The thread that produces a response writes it. The I/O thread is woken only if the next request has arrived in the
+// meantime, which never happens with a client that waits for each response.
 //
-// Made and used by kafka/server.cc. Receives on its I/O thread, is answered from any.
+// Created and used by kafka/server.cc. Receives on its I/O thread; responses may come from any thread.
 #ifndef QUORATE_KAFKA_CONNECTION_H_
 #define QUORATE_KAFKA_CONNECTION_H_
 
@@ -27,7 +27,7 @@
 
 namespace quorate::kafka {
 
-// What all connections of a server share.
+// State shared by all connections of a server.
 struct ServerState {
   ServerState(ApiTable table, ServerOptions options)
       : table(std::move(table)), options(std::move(options)), budget(this->options.queued_request_bytes_max) {}
@@ -54,11 +54,11 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   struct Events {
     // The first request has arrived. False: the connection is over a limit, and is closed without a response.
     std::function<bool(const std::string& client_id)> on_identified;
-    // Nothing more happens here.
+    // The connection is closed, and no other event follows.
     std::function<void()> on_closed;
   };
   void Start(std::shared_ptr<net::FrameStream> stream, std::string first_bytes, Events events);
-  // Takes no more requests, and closes once those under way are answered.
+  // Accepts no more requests, and closes once those in flight have their responses.
   void Finish();
   void CloseNow();
 
@@ -76,7 +76,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
 
   [[nodiscard]] bool MayBeginLocked(const Request& request) const;
   void BeginLocked(const std::shared_ptr<Request>& request);
-  // `request` has its end: sends what is due.
+  // Called when a request completes. Sends the responses that are now due.
   void OnEnded();
   void Log(const wire::RequestHeader* header, absl::string_view why);
 
@@ -87,9 +87,9 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
 
   std::mutex mutex_;  // guards what follows
   std::shared_ptr<net::FrameStream> stream_;
-  std::deque<std::shared_ptr<Request>> under_way_;  // in the order in which they came
+  std::deque<std::shared_ptr<Request>> under_way_;  // in arrival order
   size_t under_way_bytes_ = 0;
-  std::shared_ptr<Request> held_;  // came too early; nothing is read behind it
+  std::shared_ptr<Request> held_;  // may not begin yet; reading pauses until it does
   bool finishing_ = false;
   bool closed_ = false;
 };

@@ -1,7 +1,7 @@
 // File: kafka/handlers.h
 //
-// Which APIs of Kafka's protocol a node serves, and by what. Each has one row; what has no row isn't offered in
-// ApiVersions, and closes the connection that asks for it (K-B1):
+// Maps each Kafka API that a node serves to its handler. An API without a row isn't offered in ApiVersions, and a
+// request for it closes the connection (K-B1):
 //
 //   ApiTable table;
 //   table.Serve<wire::MetadataRequest, wire::MetadataResponse>(
@@ -10,10 +10,10 @@
 //         std::move(reply)(DescribeTopics(call.context.listener, call.version(), request));
 //       });
 //
-// A handler runs on the thread that read the request, which has other connections to look after: what waits for a disk,
-// another node or time returns, and gives the answer later, on any thread. `Reply` fits where an
-// absl::AnyInvocable<void(Response) &&> is wanted, without an allocation. One that is destroyed without an answer
-// closes the connection, so that no client waits for ever.
+// A handler runs on the thread that read the request, which also serves other connections. A handler that must wait for
+// a disk, another node or a timer returns, and responds later from any thread. `Reply` converts to an
+// absl::AnyInvocable<void(Response) &&> without an allocation. A Reply that is destroyed unused closes the connection,
+// so that no client waits for ever.
 //
 // Threads: a table is filled before its server starts, and only read afterwards. Handlers must be thread-safe: those of
 // several connections run at once.
@@ -39,10 +39,10 @@
 
 namespace quorate::kafka {
 
-// Whom a port is for. One port may be for both.
+// The role of a port. One port may have both.
 enum Listeners : uint8_t { kBrokerListeners = 1, kControllerListeners = 2, kAllListeners = 3 };
 
-// What a handler knows beside the request. It lives until the handler has returned and the reply is gone.
+// The context of a request. It lives until the handler has returned and the reply is destroyed.
 struct Call {
   CallContext context;
   wire::RequestHeader header;         // its client id has moved to `context`
@@ -53,7 +53,7 @@ struct Call {
   [[nodiscard]] int16_t version() const { return header.api_version; }
 };
 
-// One request and the way back for its answer. Exactly one of the three functions is called, once, on any thread.
+// One request and the path for its response. Exactly one of the three functions is called, once, on any thread.
 class Exchange {
  public:
   virtual ~Exchange() = default;
@@ -64,7 +64,7 @@ class Exchange {
   Call call;  // doesn't change once the handler runs
 };
 
-// The answer to one request. Call it, or one of the two others, once.
+// Completes one request. Call exactly one of operator(), Nothing and Close, once.
 template <typename Response>
 class Reply {
  public:
@@ -78,14 +78,14 @@ class Reply {
     if (exchange_ != nullptr) exchange_->Close("it got no answer");
   }
 
-  // Encodes the answer and writes it as soon as those to earlier requests are written.
+  // Encodes the response, and writes it as soon as the responses to earlier requests are written.
   void operator()(Response response) && {
     const std::shared_ptr<Exchange> exchange = std::move(exchange_);
     exchange->Answer(wire::EncodeResponseFrame(exchange->call.header, response));
   }
-  // The request is done, and its sender expects no answer: Produce with acks=0 (K-P1).
+  // Completes a request whose client expects no response: Produce with acks=0 (K-P1).
   void Nothing() && { std::exchange(exchange_, nullptr)->AnswerNothing(); }
-  // Closes the connection, after the answers to earlier requests. `why` is for the log.
+  // Closes the connection after the responses to earlier requests. `why` is for the log.
   void Close(absl::string_view why) && { std::exchange(exchange_, nullptr)->Close(why); }
 
  private:
@@ -96,13 +96,13 @@ struct ServeOptions {
   Listeners listeners = kBrokerListeners;
   // The newest version to offer, when that is older than what wire/api.h knows.
   int16_t newest = std::numeric_limits<int16_t>::max();
-  // The next request of this API may begin before this one is answered. Its handler sees the requests of a connection
-  // in their order all the same. Without it one request of a connection is worked on at a time (K-B4).
+  // The next request of this API may begin before this one completes. The handler still sees a connection's requests in
+  // order. Without this flag a connection has one request in flight at a time (K-B4).
   bool pipelined = false;
   bool pipelined_for_brokers = false;  // the same, only for clients whose id begins with kBrokerClientId
 };
 
-// Brokers give each other this client id, with their number behind it.
+// The client id that brokers use with each other, followed by the broker's id.
 inline constexpr absl::string_view kBrokerClientId = "broker-";
 
 class ApiTable {

@@ -1,5 +1,4 @@
-// InspectionClient: questions to brokers over connections as followers have them, each answered before the call
-// returns.
+// InspectionClient: blocking requests to brokers, over the same kind of connection that followers use.
 #include "quorate/inspection_client.h"
 
 #include <algorithm>
@@ -30,7 +29,7 @@ using kafka::ClientConnection;
 
 constexpr int8_t kControllers = 2;  // EndpointType of DescribeCluster
 
-// A broker's refusal, with its sentence if it has one.
+// Converts a broker's error code into a status, with the broker's error message if there is one.
 absl::Status Refusal(int16_t code, const std::optional<std::string>& text, absl::string_view what) {
   if (code == wire::kNone) return absl::OkStatus();
   return MakeKafkaError(code,
@@ -156,7 +155,7 @@ class Inspector final : public InspectionClient {
     return broker;
   }
 
-  // `any`: a controller's answer is good, too.
+  // `any`: a controller's response is acceptable, too.
   absl::StatusOr<wire::DescribeClusterResponse> DescribeCluster(Instant deadline, bool any) {
     absl::Status last = MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "there is nobody to ask");
     for (const Endpoint& server : options_.servers) {
@@ -190,7 +189,7 @@ class Inspector final : public InspectionClient {
     return last;
   }
 
-  // `oldest`: the version from which on the request means this.
+  // `oldest`: the first version in which the request has the intended meaning.
   template <typename Response, typename Request>
   absl::StatusOr<Response> Ask(const Endpoint& server, Request request, Instant deadline, int16_t oldest = 0) {
     auto answered = std::make_shared<std::promise<absl::StatusOr<Response>>>();

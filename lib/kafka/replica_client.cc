@@ -18,13 +18,13 @@
 namespace quorate::kafka {
 namespace {
 
-// The first versions that name topics by id, and that say which leader epoch is meant.
+// The first versions that name topics by id, and that carry the leader epoch.
 constexpr int16_t kFetchOldest = 13;
 constexpr int16_t kListOffsetsOldest = 4;
 constexpr int16_t kProduceOldest = 9;
 constexpr int16_t kOffsetsOldest = 9;
 
-constexpr int kReadsMax = 64;  // of one broker, at the same time
+constexpr int kReadsMax = 64;  // concurrent reads per broker
 
 class ClientImpl final : public ReplicaClient {
  public:
@@ -58,7 +58,7 @@ class ClientImpl final : public ReplicaClient {
     Ask({coordinator, Lane::kGroups}, std::move(request), kOffsetsOldest, timeout, std::move(done));
   }
   void Watch(NodeId broker, absl::Duration after) override {
-    // One of the two connections tells.
+    // Only the fetch connection reports a dead broker.
     const std::shared_ptr<ClientConnection> connection = ConnectionTo({broker, Lane::kFetch});
     if (connection != nullptr) connection->Connect(after);
   }
@@ -85,7 +85,7 @@ class ClientImpl final : public ReplicaClient {
 
   std::mutex mutex_;  // guards what follows
   std::map<Key, std::shared_ptr<ClientConnection>> connections_;
-  std::set<Key> reading_;  // lanes of reads that aren't answered yet
+  std::set<Key> reading_;  // lanes with a read in flight
   bool stopped_ = false;
 };
 

@@ -1,10 +1,9 @@
 // File: kafka/replica_client.h
 //
-// How followers reach the leaders of their partitions: over the listener that is meant for traffic between brokers,
-// with one connection for fetches, which wait at the leader until there is something, one for the records of producers
-// in this process, which wait for their replicas, and one for all else. Consumers in this process reach leaders and
-// coordinators in the same way: each read that waits has a connection of its own, since a broker works on one request
-// of a connection at a time.
+// Connects followers to their leaders over the inter-broker listener. Each leader gets one connection for fetches,
+// which the leader parks until it has records, one for in-process producers, whose requests wait for replication, and
+// one for everything else. In-process consumers reach leaders and coordinators the same way. Each parked read has its
+// own connection, because a broker handles one request per connection at a time.
 //
 //   auto channel = kafka::ReplicaClient::Make(threads, {.image = …, .listener = "INTERNAL", …});
 //   … broker::ReplicasDependencies::channel = channel.get();
@@ -30,7 +29,7 @@ namespace quorate::kafka {
 struct ReplicaClientOptions {
   NodeId self = kNoNode;
   std::string listener;                     // inter.broker.listener.name
-  std::function<MetadataImagePtr()> image;  // the newest: where the brokers are
+  std::function<MetadataImagePtr()> image;  // the newest metadata, for the brokers' endpoints
   // The process of that broker is gone: its connection broke, and a second one was refused. Runs on an I/O thread and
   // must not block; may call Watch. May be null.
   std::function<void(NodeId)> on_broker_gone;
@@ -40,12 +39,12 @@ struct ReplicaClientOptions {
 class ReplicaClient : public broker::ReplicaChannel, public broker::ConsumerChannel {
  public:
   static std::unique_ptr<ReplicaClient> Make(net::IoThreads* threads, ReplicaClientOptions options);
-  // Holds a connection to this broker, from `after` on, though nobody asks it anything: so it is known when it is gone.
-  // One that is known to be gone is said to be so again, if it still is.
+  // Keeps a connection to this broker open, starting after the delay, even without requests, to detect when it dies. A
+  // broker that is already known to be gone is reported again if it still is.
   virtual void Watch(NodeId broker, absl::Duration after) = 0;
-  // Asks now whether it is gone, though there was no connection to it yet.
+  // Probes now whether the broker is gone, even if there was never a connection to it.
   virtual void Look(NodeId broker) = 0;
-  // Ends all calls, and those that come later. Nothing runs any more once it returned. Idempotent.
+  // Fails all current and later calls. No callback runs after it returns. Idempotent.
   virtual void Stop() = 0;
 };
 

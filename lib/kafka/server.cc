@@ -53,8 +53,8 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
   absl::Status ListenWhenReady(std::function<absl::Status()> listen);
 
  private:
-  // The limit against which a connection counts. One that finds the clients' limit reached is kUnidentified until its
-  // first request shows whether it belongs to the cluster. kNone: it was refused, and is closing.
+  // The limit against which a connection counts. If the client limit is reached, a new connection is kUnidentified
+  // until its first request shows whether it belongs to the cluster. kNone: it was refused, and is closing.
   enum class Slot : uint8_t { kNone, kClient, kCluster, kUnidentified };
   struct Entry {
     std::shared_ptr<Connection> connection;
@@ -91,7 +91,7 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
   uint64_t taken_ = 0;
   uint64_t refused_ = 0;
   bool stopping_ = false;
-  std::condition_variable closed_;  // a connection is forgotten
+  std::condition_variable closed_;  // signalled when a connection is removed
 };
 
 // One port. It may outlive the server, whose connections it then refuses.
@@ -195,7 +195,7 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
     entry.slot = Slot::kUnidentified;
     unidentified_.push_back(connection.get());
   }
-  // The oldest one goes, so that clients that never finish a request can't keep a follower from being heard.
+  // Close the oldest one, so that clients that never finish a request can't lock out a follower.
   if (static_cast<int>(unidentified_.size()) > descriptors_.unidentified_connections()) {
     Entry& oldest = connections_.at(unidentified_.front());
     ReleaseSlotLocked(&oldest);
@@ -215,7 +215,7 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
   events.on_identified = [this, raw = connection.get(), stream = stream.get(), kind](const std::string& client_id) {
     const bool is_broker = IsBroker(client_id);
     const Slot slot = Identify(raw, is_broker || kind == kControllerListeners);
-    // A follower is never evicted for the sake of consumers. Its fetch size bounds what its connection holds.
+    // A follower is never evicted for the sake of consumers. Its fetch size bounds its connection's memory.
     if (!is_broker || slot != Slot::kCluster) stream->SetResponseBudget(state_->options.response_budget);
     return slot != Slot::kNone;
   };

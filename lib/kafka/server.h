@@ -1,7 +1,7 @@
 // File: kafka/server.h
 //
-// The Kafka protocol of a node, on all of its ports: it takes the connections that begin as Kafka's protocol, and calls
-// the handlers of the table. How a node puts it together:
+// A node's Kafka server, on all of its ports. It accepts the connections that begin with Kafka's protocol, and calls
+// the handlers in the table. A node assembles it like this:
 //
 //   std::unique_ptr<net::IoThreads> threads = *net::IoThreads::Start();          // outlives the server
 //   auto server = kafka::Server::Make(threads.get(), std::move(table), options);
@@ -10,8 +10,8 @@
 //   node_listener->Stop(…);                   // no new connections
 //   server->Stop(absl::Seconds(5));           // the answers that are under way still go out
 //
-// A port may be 0: what it is bound to is `node_listener->port()`, and nothing here needs to know. Which addresses
-// clients are told is the business of the metadata's handlers, by `call.context.listener`.
+// A port may be 0; `node_listener->port()` has the bound port, and the server doesn't need it. The metadata handlers
+// choose the advertised addresses, by `call.context.listener`.
 //
 // Thread-safe, but Stop must not be called from a handler.
 #ifndef QUORATE_KAFKA_SERVER_H_
@@ -40,7 +40,7 @@ struct ServerOptions {
   size_t request_bytes_max = 100u << 20;         // socket.request.max.bytes
   size_t queued_request_bytes_max = 256u << 20;  // queued.max.request.bytes: of all connections together
   absl::Duration idle_max = absl::Minutes(10);   // connections.max.idle.ms
-  // In each of these periods a request that has begun has to be complete, or to grow by 64 KiB.
+  // In each such period, a partly received request must complete or grow by 64 KiB.
   absl::Duration frame_period = absl::Seconds(30);
   // The clients' unsent responses count against it; null: they are unbounded.
   std::shared_ptr<ResponseBudget> response_budget;
@@ -50,10 +50,10 @@ struct ServerOptions {
   int connections_max = std::numeric_limits<int>::max();
   // max.connections.per.ip; 0: half of connections_max, so that one address can't shut out all others.
   int connections_per_address_max = 0;
-  // The deadline that handlers are told. Requests with a timeout of their own keep to that.
+  // The deadline passed to handlers. A request with its own timeout uses that instead.
   absl::Duration call_timeout = absl::Seconds(60);
-  // Brokers' ports refuse connections until Listen, and serve them from Open on: a client that asks a broker which has
-  // just begun, and knows nothing yet, would hear that its topics don't exist.
+  // Broker ports refuse connections until Listen, and serve them from Open on. Otherwise a broker that has no metadata
+  // yet would tell clients that their topics don't exist.
   bool waits_for_open = false;
   Clock* clock = nullptr;             // null: SystemClock()
   std::shared_ptr<LogSink> log_sink;  // null: NullLogSink()
@@ -64,22 +64,22 @@ class Server {
   static std::shared_ptr<Server> Make(net::IoThreads* threads, ApiTable table, ServerOptions options);
   virtual ~Server() = default;  // after Stop
 
-  // Takes the connections of one port. `name`: of the listener, as in `listeners`.
+  // Returns the handler for one port's connections. `name` is the listener's name in `listeners`.
   virtual std::shared_ptr<net::ConnectionHandler> Listener(std::string name, Listeners kind) = 0;
 
   // Both are idempotent. Listen fails if another process has taken a port since it was bound.
   virtual absl::Status Listen() = 0;
   virtual void Open() = 0;
 
-  // Takes no more requests, lets the answers that are under way go out for up to `grace`, and closes all connections.
-  // Once it returned, no handler runs, and replies that come later are dropped. Idempotent.
+  // Accepts no more requests, waits up to `grace` for responses in flight, and closes all connections. After it
+  // returns, no handler runs and late replies are dropped. Idempotent.
   virtual void Stop(absl::Duration grace) = 0;
 
   struct Counters {
-    uint64_t connections = 0;          // taken
+    uint64_t connections = 0;          // accepted
     uint64_t refused_connections = 0;  // over a limit
     uint64_t requests = 0;
-    uint64_t refused_requests = 0;  // the connection was closed for them: unknown, malformed, too large
+    uint64_t refused_requests = 0;  // unknown, malformed or too large; each closed its connection
     int64_t live = 0;               // connections now
   };
   [[nodiscard]] virtual Counters counters() const = 0;

@@ -1,5 +1,5 @@
-// IncrementalAlterConfigs, and AlterConfigs, which replaces all that a resource has (KIP-339). Each resource succeeds
-// or fails for itself.
+// IncrementalAlterConfigs, and AlterConfigs, which replaces a resource's whole configuration (KIP-339). Each resource
+// succeeds or fails on its own.
 #include <algorithm>
 #include <cstddef>
 #include <optional>
@@ -49,14 +49,14 @@ absl::StatusOr<controller::AlterConfigsRequest::Resource> ResourceToController(c
   return to;
 }
 
-// Answers in the order of the request. What is wrong in itself is answered here, and the rest asked of the controller.
+// Results are in request order. Malformed resources are refused here; the rest go to the controller.
 template <typename Request, typename Response>
 void Alter(const Backend& backend, const Call& call, const Request& request, bool replace, Reply<Response> reply) {
   controller::AlterConfigsRequest asked;
   asked.replace = replace;
   asked.validate_only = request.validate_only;
   Response response;
-  std::vector<size_t> places;  // of what is asked, in the answer
+  std::vector<size_t> places;  // of the forwarded resources, in the response
   for (const auto& resource : request.resources) {
     auto& result = response.responses.emplace_back();
     result.resource_type = resource.resource_type;

@@ -10,7 +10,7 @@ namespace quorate::kafka {
 
 namespace {
 
-// Clients ask again when a topic isn't there yet. Most topics are made within milliseconds, and that is worth a wait.
+// Clients retry when a topic doesn't exist yet. Most topics are created within milliseconds, so a short wait pays off.
 constexpr int32_t kCreationWaitMaxMs = 500;
 
 }  // namespace

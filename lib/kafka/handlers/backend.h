@@ -1,11 +1,11 @@
 // File: kafka/handlers/backend.h
 //
-// What the handlers of Kafka's APIs stand on, and how they get into the table of those that a node serves:
+// The dependencies of the Kafka API handlers, and the functions that register them in a node's table:
 //
 //   ApiTable table;
 //   ServeBrokerApis({.cluster_id = …, .self = …, .requests = …, .clock = …}, &table);
 //
-// One file for each API or two; each has a function here that adds its rows.
+// Each file handles one or two APIs, and has a function here that adds its rows.
 //
 // Threads: the table is filled at the start. The handlers run on any thread.
 #ifndef QUORATE_KAFKA_HANDLERS_BACKEND_H_
@@ -31,7 +31,7 @@ class Replicas;
 
 namespace quorate::kafka {
 
-// What lies in one of this node's data directories.
+// The contents of one of this node's data directories.
 struct LogDir {
   struct Partition {
     std::string topic;
@@ -40,7 +40,7 @@ struct LogDir {
     int64_t lag = 0;  // how far its end is behind the leader's; 0 if it leads, or doesn't know
   };
   std::string path;
-  absl::Status status = absl::OkStatus();  // why it is out of service
+  absl::Status status = absl::OkStatus();  // why it is offline
   int64_t total_bytes = -1;
   int64_t usable_bytes = -1;
   std::vector<Partition> partitions = {};
@@ -61,12 +61,11 @@ struct Backend {
   size_t auto_create_topics_max = SIZE_MAX;  // quorate.auto.create.topics.max
 };
 
-// The call's context, with the time that the client itself gives the request.
+// The call's context, with the timeout that the client set in the request.
 CallContext WithTimeout(const Backend& backend, const Call& call, int32_t timeout_ms);
 
-// Has topics created for a client that asked about them, waits a little until this node knows them, and gives the
-// newest metadata to `then`. Whatever fails, or if another broker was faster: the client is told what there is by then,
-// and asks again.
+// Auto-creates topics for a client, waits briefly until this node knows them, and passes the newest metadata to `then`.
+// If creation fails or another broker was faster, the client gets the metadata as it is, and retries.
 void CreateTopicsAndThen(const Backend& backend, const Call& call, controller::CreateTopicsRequest creation,
                          absl::AnyInvocable<void(const MetadataImage& image) &&> then);
 
@@ -87,10 +86,10 @@ void ServeDescribeQuorum(const Backend& backend, ApiTable* table);
 void ServeRaftVoters(const Backend& backend, ApiTable* table);  // AddRaftVoter and RemoveRaftVoter
 // Produce, Fetch, ListOffsets, OffsetForLeaderEpoch, DeleteRecords, InitProducerId.
 void ServeRecords(const Backend& backend, ApiTable* table);
-// All that members of consumer groups ask, and tools about them.
+// All APIs that group members and group tools use.
 void ServeGroups(const Backend& backend, ApiTable* table);
 
-// All of them.
+// Registers all of the above.
 void ServeBrokerApis(const Backend& backend, ApiTable* table);
 
 }  // namespace quorate::kafka

@@ -1,5 +1,5 @@
-// The cluster's id as people write it. A node that was formatted with a text knows it, and puts it among its
-// properties: no key of a configuration has that name.
+// The cluster id as the operator typed it. A node that was formatted with a text id puts it among its properties, under
+// a name that no configuration key has.
 #ifndef QUORATE_KAFKA_HANDLERS_CLUSTER_TEXT_H_
 #define QUORATE_KAFKA_HANDLERS_CLUSTER_TEXT_H_
 

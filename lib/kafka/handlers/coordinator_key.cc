@@ -5,7 +5,7 @@
 namespace quorate::kafka {
 namespace {
 
-constexpr uint32_t kReplacement = 0xfffd;  // what Java reads where there is no UTF-8
+constexpr uint32_t kReplacement = 0xfffd;  // Java's substitute for invalid UTF-8
 
 // Takes one character from the front.
 uint32_t NextCharacter(absl::string_view* text) {
@@ -28,7 +28,7 @@ int32_t CoordinatorPartition(absl::string_view key, int32_t partitions) {
   uint32_t hash = 0;
   while (!key.empty()) {
     const uint32_t character = NextCharacter(&key);
-    if (character >= 0x10000) {  // Java's strings have two halves for it
+    if (character >= 0x10000) {  // a surrogate pair in Java's strings
       hash = 31 * hash + (0xd7c0 + (character >> 10));
       hash = 31 * hash + (0xdc00 | (character & 0x3ff));
     } else {

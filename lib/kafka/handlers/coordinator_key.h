@@ -1,7 +1,7 @@
 // File: kafka/handlers/coordinator_key.h
 //
-// Which partition of its internal topic a group or transactional id belongs to; the leader of that partition is its
-// coordinator (K-M7). Kafka's clients never compute it, but Kafka's tools and brokers do, and must find the same.
+// Maps a group id or transactional id to a partition of its internal topic, whose leader is the coordinator (K-M7).
+// Kafka's clients never compute this, but its tools and brokers do, so the result must match theirs.
 //
 // Pure function.
 #ifndef QUORATE_KAFKA_HANDLERS_COORDINATOR_KEY_H_

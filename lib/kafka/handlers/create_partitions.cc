@@ -31,7 +31,7 @@ CreatePartitionsResponse::CreatePartitionsTopicResult Show(const std::string& na
   CreatePartitionsResponse::CreatePartitionsTopicResult result;
   result.name = name;
   result.error_code = ErrorCodeOf(status);
-  // Kafka has no sentence for this one.
+  // Kafka sends no error message with this code.
   if (result.error_code != wire::kUnknownTopicOrPartition) result.error_message = ErrorMessageOf(status);
   return result;
 }
@@ -54,7 +54,7 @@ void ServeCreatePartitions(const Backend& backend, ApiTable* table) {
                                    const absl::StatusOr<controller::CreatePartitionsResponse>& answer) mutable {
                                  CreatePartitionsResponse response;
                                  if (answer.ok()) {
-                                   absl::flat_hash_set<std::string> answered;  // who is named twice is refused once
+                                   absl::flat_hash_set<std::string> answered;  // a topic named twice gets one error
                                    for (const auto& topic : answer->topics) {
                                      if (!answered.insert(topic.name).second) continue;
                                      response.results.push_back(Show(topic.name, topic.status));

@@ -1,4 +1,4 @@
-// CreateTopics: each topic succeeds or fails for itself.
+// CreateTopics: each topic succeeds or fails on its own.
 #include <cstddef>
 #include <optional>
 #include <string>
@@ -19,7 +19,7 @@ using wire::CreateTopicsRequest;
 using wire::CreateTopicsResponse;
 using Result = CreateTopicsResponse::CreatableTopicResult;
 
-constexpr int16_t kVersionWithConfigs = 5;  // in the answer
+constexpr int16_t kVersionWithConfigs = 5;  // in the response
 
 controller::CreateTopicsRequest ToController(const CreateTopicsRequest& request) {
   controller::CreateTopicsRequest asked;
@@ -41,7 +41,7 @@ controller::CreateTopicsRequest ToController(const CreateTopicsRequest& request)
   return asked;
 }
 
-// All that is in force for the new topic (KIP-525).
+// The effective configuration of the new topic (KIP-525).
 std::vector<CreateTopicsResponse::CreatableTopicConfigs> ShowConfigs(const Backend& backend, const MetadataImage& image,
                                                                      const std::string& name, const ConfigMap& own) {
   std::vector<CreateTopicsResponse::CreatableTopicConfigs> configs;
@@ -75,7 +75,7 @@ CreateTopicsResponse Answer(const Backend& backend, int16_t version, const std::
                             const controller::CreateTopicsResponse& answer) {
   const MetadataImagePtr image = backend.requests->Image();
   CreateTopicsResponse response;
-  absl::flat_hash_set<std::string> answered;  // who is named twice is refused once
+  absl::flat_hash_set<std::string> answered;  // a topic named twice gets one error
   for (size_t i = 0; i < answer.topics.size(); ++i) {
     if (!answered.insert(answer.topics[i].name).second) continue;
     Result& result = response.topics.emplace_back(FromController(answer.topics[i]));

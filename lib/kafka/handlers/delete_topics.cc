@@ -31,7 +31,7 @@ controller::DeleteTopicsRequest ToController(const DeleteTopicsRequest& request,
   return to;
 }
 
-// What was asked, each with the same error: the request as a whole has no place for one.
+// Gives each requested topic the same error, because the response has no top-level error code.
 DeleteTopicsResponse Refuse(const controller::DeleteTopicsRequest& asked, const absl::Status& status) {
   DeleteTopicsResponse response;
   for (const controller::DeleteTopicsRequest::Topic& topic : asked.topics) {
@@ -47,7 +47,7 @@ DeleteTopicsResponse Refuse(const controller::DeleteTopicsRequest& asked, const 
 DeleteTopicsResponse FromController(const controller::DeleteTopicsRequest& asked,
                                     const controller::DeleteTopicsResponse& answer) {
   DeleteTopicsResponse response;
-  absl::flat_hash_set<std::pair<std::string, TopicId>> answered;  // who is named twice is refused once
+  absl::flat_hash_set<std::pair<std::string, TopicId>> answered;  // a topic named twice gets one error
   for (size_t i = 0; i < answer.topics.size() && i < asked.topics.size(); ++i) {
     const controller::DeleteTopicsRequest::Topic& named = asked.topics[i];
     if (!answered.emplace(named.name.value_or(""), named.id.value_or(TopicId())).second) continue;

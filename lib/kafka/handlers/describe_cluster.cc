@@ -1,5 +1,5 @@
-// DescribeCluster: who there is to talk to, for admin clients. A broker's listener tells the brokers, a controller's
-// the controllers (KIP-919).
+// DescribeCluster, for admin clients. A broker's listener lists the brokers, and a controller's listener the
+// controllers (KIP-919).
 #include <string>
 #include <utility>
 
@@ -44,7 +44,7 @@ void AddBrokers(const MetadataImage& image, const ListenerView& view, absl::stri
   });
 }
 
-// Why this port can't tell what is asked.
+// The refusal of an endpoint type that this port doesn't describe.
 DescribeClusterResponse Refuse(int8_t asked, EndpointType ours) {
   DescribeClusterResponse response;
   if (asked != kBrokers && asked != kControllers) {
@@ -71,7 +71,7 @@ DescribeClusterResponse DescribeBrokers(const Backend& backend, const Call& call
   return response;
 }
 
-// The voters, each by its address of the listener that was asked.
+// Lists the voters, each with its endpoint for the listener that received the request.
 DescribeClusterResponse DescribeControllers(const std::string& cluster_id, absl::string_view listener,
                                             const DescribeClusterRequest& request,
                                             const absl::StatusOr<QuorumDescription>& quorum) {

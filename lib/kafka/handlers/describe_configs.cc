@@ -1,5 +1,4 @@
-// DescribeConfigs and ListConfigResources: what is set, where, and for whom. This node answers, by the metadata and by
-// its own file.
+// DescribeConfigs and ListConfigResources. This node serves both from the metadata and its own static configuration.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -21,7 +20,7 @@ using wire::DescribeConfigsRequest;
 using wire::DescribeConfigsResponse;
 using Asked = DescribeConfigsRequest::DescribeConfigsResource;
 
-constexpr int16_t kVersionWithTypes = 1;  // of ListConfigResources; before, it listed metrics' subscriptions alone
+constexpr int16_t kVersionWithTypes = 1;  // of ListConfigResources; version 0 lists only metrics subscriptions
 
 DescribeConfigsResponse::DescribeConfigsResourceResult Show(const requests::ConfigState& config,
                                                             const DescribeConfigsRequest& request) {
@@ -75,7 +74,7 @@ wire::ListConfigResourcesResponse List(const MetadataImage& image, std::vector<i
   wire::ListConfigResourcesResponse response;
   if (version < kVersionWithTypes) return response;
   if (!std::all_of(types.begin(), types.end(), &IsResourceType)) {
-    response.error_code = wire::kUnsupportedVersion;  // a later client may know more
+    response.error_code = wire::kUnsupportedVersion;  // a newer client may know more types
     return response;
   }
   const auto wanted = [&](int8_t type) {
@@ -102,7 +101,7 @@ void ServeDescribeConfigs(const Backend& backend, ApiTable* table) {
   table->Serve<DescribeConfigsRequest, DescribeConfigsResponse>(
       {.listeners = kAllListeners},
       [backend](const Call& call, DescribeConfigsRequest request, Reply<DescribeConfigsResponse> reply) {
-        // Who has just changed a config at another broker sees it here.
+        // A client that has just changed a setting through another broker must see it here.
         backend.requests->FreshImage(call.context, [backend, request = std::move(request), reply = std::move(reply)](
                                                        const absl::StatusOr<requests::FreshImage>& fresh) mutable {
           const MetadataImagePtr image = fresh.ok() ? fresh->image : backend.requests->Image();

@@ -1,4 +1,4 @@
-// DescribeLogDirs: what this broker's partitions take on its disks, for kafka-log-dirs.
+// DescribeLogDirs: the disk usage of this broker's partitions, for kafka-log-dirs.
 #include <cstddef>
 #include <map>
 #include <optional>
@@ -33,7 +33,7 @@ DescribeLogDirsResponse::DescribeLogDirsResult Show(const LogDir& directory, con
   shown.log_dir = directory.path;
   shown.total_bytes = directory.total_bytes;
   shown.usable_bytes = directory.usable_bytes;
-  std::map<std::string, size_t> places;  // of topics, in the answer
+  std::map<std::string, size_t> places;  // of topics, in the response
   for (const LogDir::Partition& partition : directory.partitions) {
     if (wanted.has_value() && !wanted->contains({partition.topic, partition.index})) continue;
     const auto [place, added] = places.emplace(partition.topic, shown.topics.size());

@@ -1,4 +1,4 @@
-// DescribeQuorum: who leads the metadata log, and how far each replica of it is.
+// DescribeQuorum: the leader of the metadata log, and the progress of each replica.
 #include <string>
 #include <utility>
 #include <vector>

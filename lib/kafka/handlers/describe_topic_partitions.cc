@@ -1,5 +1,5 @@
-// DescribeTopicPartitions: what kafka-topics --describe shows, in pages, so that a large cluster doesn't become one
-// answer (KIP-966).
+// DescribeTopicPartitions, for kafka-topics --describe. It is paginated, so that a large cluster doesn't need one huge
+// response (KIP-966).
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -24,11 +24,11 @@ class Page {
  public:
   Page(const MetadataImage& image, absl::string_view listener, const Request& request)
       : image_(image), view_(image, listener), cursor_(request.cursor) {
-    // One at least, whatever the client says: else it would never get to the end (K-M10).
+    // At least one, whatever the client requests; otherwise it would never reach the end (K-M10).
     left_ = std::clamp(request.response_partition_limit, 1, kPartitionsPerPageMax);
   }
 
-  // False once the page is full. `listed`: the client named the topic, and hears of it if it doesn't exist.
+  // False once the page is full. `listed`: the client named the topic, and gets an error if it doesn't exist.
   bool Add(absl::string_view name, bool listed) {
     if (left_ == 0) return Continue(name, 0);
     const std::optional<TopicInfo> topic = image_.FindTopic(name);
@@ -70,7 +70,7 @@ class Page {
     shown.replica_nodes = std::move(partition.replicas);
     shown.isr_nodes = std::move(partition.isr);
     shown.offline_replicas = std::move(partition.offline);
-    // Empty and not null: Java's client of 3.9 dies of null.
+    // Empty rather than null: the Java client 3.9 fails on null.
     shown.eligible_leader_replicas.emplace();
     for (const NodeId replica : info.elr) shown.eligible_leader_replicas->push_back(replica.value());
     shown.last_known_elr.emplace();
@@ -83,7 +83,7 @@ class Page {
   Response response_;
 };
 
-// A cursor that is no partition, or of a topic that isn't asked for. Kafka then gives each topic the error.
+// Whether the cursor has a negative partition, or a topic that wasn't requested. Kafka then fails each topic.
 bool IsBadCursor(const Request& request, const std::vector<std::string>& names) {
   if (!request.cursor.has_value()) return false;
   return request.cursor->partition_index < 0 ||

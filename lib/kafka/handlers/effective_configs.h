@@ -1,6 +1,7 @@
 // File: kafka/handlers/effective_configs.h
 //
-// What is in force for one topic or broker, for the answers that show it (requests/describe_configs.h has the rules).
+// The effective configuration of one topic or broker, for responses that show it (requests/describe_configs.h has the
+// rules).
 //
 // Any thread.
 #ifndef QUORATE_KAFKA_HANDLERS_EFFECTIVE_CONFIGS_H_

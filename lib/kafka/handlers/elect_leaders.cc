@@ -1,4 +1,4 @@
-// ElectLeaders: back to the preferred replicas, or to anybody at all (KIP-183, KIP-460).
+// ElectLeaders: preferred and unclean elections (KIP-183, KIP-460).
 #include <optional>
 #include <string>
 #include <utility>
@@ -29,14 +29,14 @@ std::optional<Partitions> ToController(const ElectLeadersRequest& request) {
   return partitions;
 }
 
-// Those of a topic come in a row.
+// The partitions of one topic must be added consecutively.
 void Add(const std::string& topic, int32_t partition, const absl::Status& status, ElectLeadersResponse* response) {
   auto& topics = response->replica_election_results;
   if (topics.empty() || topics.back().topic != topic) topics.emplace_back().topic = topic;
   topics.back().partition_result.push_back({partition, ErrorCodeOf(status), ErrorMessageOf(status)});
 }
 
-// The first version has no other place for an error than each partition.
+// The first version has no top-level error code, so each partition gets the error, too.
 ElectLeadersResponse Refuse(const std::optional<Partitions>& asked, const absl::Status& status) {
   ElectLeadersResponse response;
   response.error_code = ErrorCodeOf(status);

@@ -1,6 +1,6 @@
 // File: kafka/handlers/errors.h
 //
-// A status as Kafka's protocol tells it: a number, and a sentence that tools print as it is.
+// Converts a status into a Kafka error code, and an error message that tools print verbatim.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_KAFKA_HANDLERS_ERRORS_H_
@@ -14,8 +14,8 @@
 
 namespace quorate::kafka {
 
-// Refusals have their number already. What may go well later gets one that clients try again: 7 when it isn't known
-// whether the request takes effect, 41 when it certainly doesn't and another broker may know more.
+// Refusals already carry their code. Transient failures get a retriable one: REQUEST_TIMED_OUT if the outcome is
+// unknown, NOT_CONTROLLER if the request certainly had no effect and another broker may know more.
 int16_t ErrorCodeOf(const absl::Status& status);
 
 // None for OK.

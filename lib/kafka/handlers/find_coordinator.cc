@@ -1,4 +1,4 @@
-// FindCoordinator: which broker looks after a group. The first who asks has the groups' topic created.
+// FindCoordinator: the broker that coordinates a group. The first request creates the offsets topic.
 #include "wire/messages/find_coordinator.h"
 
 #include <memory>
@@ -35,7 +35,7 @@ Coordinator Find(const MetadataImage& image, const ListenerView& view, const std
   if (type != kGroup && type != kTransaction && type != kShare) {
     return Refuse(key, wire::kInvalidRequest, absl::StrCat("There is no coordinator of type ", type, "."));
   }
-  // Of transactions and share groups there are none yet: no topic, and so no coordinator.
+  // Transactions and share groups have no topic yet, and so no coordinator.
   const std::optional<TopicInfo> topic = type == kGroup ? image.FindTopic(kGroupsTopic) : std::nullopt;
   if (topic.has_value()) {
     const int32_t index = CoordinatorPartition(key, topic->partition_count);
@@ -59,7 +59,7 @@ FindCoordinatorResponse Answer(const MetadataImage& image, const Call& call, con
   }
   Coordinator found = Find(image, view, request.key, request.key_type);
   response.error_code = found.error_code;
-  response.error_message = found.error_code == wire::kNone ? "NONE" : found.error_message;  // as Kafka says it
+  response.error_message = found.error_code == wire::kNone ? "NONE" : found.error_message;  // as in Kafka
   response.node_id = found.node_id;
   response.host = std::move(found.host);
   response.port = found.port;

@@ -1,5 +1,5 @@
-// The APIs of consumer groups. A request is about one group, whose coordinator answers it; one that names several, or
-// none, is asked in parts, and the answers are put together in the order of the request.
+// The consumer group APIs. The coordinator of a group handles each request about it. A request that names several
+// groups, or none, is split, and the responses are merged in request order.
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -22,7 +22,7 @@ namespace {
 
 constexpr int16_t kOffsetFetchVersionWithSeveralGroups = 8;
 
-// Whom the coordinators see: the host without its port, as Kafka writes it.
+// The client as coordinators see it: its host without the port, in Kafka's notation.
 groups::Caller CallerOf(const Call& call) {
   absl::string_view host = call.context.client_address;
   host = host.substr(0, host.rfind(':'));
@@ -31,7 +31,7 @@ groups::Caller CallerOf(const Call& call) {
   return {call.version(), call.context.client_id, absl::StrCat("/", host)};
 }
 
-// Asks the coordinator of the group that the request names.
+// Sends the request to the coordinator of the group that it names.
 template <typename Response, typename Request, typename Answer>
 void AskOne(const Backend& backend, const Call& call, Request request, Answer answer) {
   groups::Request asked(std::move(request));
@@ -61,7 +61,7 @@ bool WantsOperations(const Message& request) {
   return false;
 }
 
-// `asked` is the list of groups in the request, `told` that of their results in the answer.
+// `asked` is the list of groups in the request, and `told` the list of their results in the response.
 template <typename Request, typename Response, typename Asked, typename Told>
 void AskEach(const Backend& backend, const Call& call, Request request, std::vector<Asked> Request::*asked,
              std::vector<Told> Response::*told, Reply<Response> reply) {
@@ -107,8 +107,8 @@ void ServeOffsetFetch(const Backend& backend, ApiTable* table) {
       });
 }
 
-// Every partition that this broker leads has its groups. One that can't tell makes the whole answer an error, so that
-// nobody takes part of the groups for all of them; clients ask again.
+// Collects the groups of every partition that this broker leads. An error in one partition fails the whole response, so
+// that no client mistakes a partial list for a complete one. Clients retry.
 void ListGroups(const Backend& backend, const Call& call, const wire::ListGroupsRequest& request,
                 Reply<wire::ListGroupsResponse> reply) {
   broker::GroupCoordinators* const coordinators = backend.groups;

@@ -21,7 +21,7 @@ controller::CreateTopicsRequest GroupsTopic(const config::Values& properties, co
   topic.name = std::string(broker::kGroupsTopic);
   topic.partitions = static_cast<int32_t>(number("offsets.topic.num.partitions"));
   topic.replication_factor = static_cast<int32_t>(number(kReplicasKey));
-  // Kafka's default is three, and with fewer brokers no group ever works. Who sets it means it.
+  // Kafka's default is three, and with fewer brokers no group would ever work. An explicit value is kept.
   if (!properties.contains(kReplicasKey)) {
     topic.replication_factor = std::min(topic.replication_factor, static_cast<int32_t>(image.broker_count()));
   }

@@ -1,6 +1,6 @@
 // File: kafka/handlers/groups_topic.h
 //
-// The topic that keeps the groups' offsets, as the first who needs a coordinator has it created.
+// The request that creates the offsets topic, sent when a client first needs a coordinator.
 //
 // Pure function.
 #ifndef QUORATE_KAFKA_HANDLERS_GROUPS_TOPIC_H_
@@ -12,7 +12,7 @@
 
 namespace quorate::kafka {
 
-// `properties`: what this broker's file says (offsets.topic.*).
+// `properties`: this broker's static configuration (offsets.topic.*).
 controller::CreateTopicsRequest GroupsTopic(const config::Values& properties, const MetadataImage& image);
 
 }  // namespace quorate::kafka

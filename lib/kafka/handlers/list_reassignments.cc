@@ -1,5 +1,5 @@
-// ListPartitionReassignments: the partitions with adding or removing replicas. kafka-topics --describe asks for them,
-// too.
+// ListPartitionReassignments: the partitions with adding or removing replicas. kafka-topics --describe sends this
+// request, too.
 #include <cstdint>
 #include <optional>
 #include <string>

@@ -3,7 +3,7 @@
 // The cluster as clients of one listener see it: each broker has the address that it registered under that listener's
 // name, and one that has none, or is fenced, can't be reached (K-M6).
 //
-// Not changed once it is made; any thread. Points into the image, which must outlive it.
+// Immutable; any thread. Points into the image, which must outlive it.
 #ifndef QUORATE_KAFKA_HANDLERS_LISTENER_VIEW_H_
 #define QUORATE_KAFKA_HANDLERS_LISTENER_VIEW_H_
 
@@ -29,11 +29,11 @@ class ListenerView {
   [[nodiscard]] const std::vector<Broker>& reachable() const { return reachable_; }
   [[nodiscard]] const Broker* Find(NodeId id) const;  // null: it can't be reached
 
-  // Where clients send what a controller decides: any broker passes it on. `self`, if clients can reach it: they have
-  // a connection already. -1 when there is no broker.
+  // The broker that clients are told is the controller; any broker forwards their requests. Prefers `self` if clients
+  // can reach it, because they are already connected. -1 if there is no broker.
   [[nodiscard]] int32_t ControllerId(NodeId self) const;
 
-  // What every answer about partitions says of one.
+  // The fields that all responses about partitions share.
   struct Partition {
     int16_t error_code = wire::kNone;  // why clients can't use its leader
     int32_t leader_id = -1;
@@ -51,7 +51,7 @@ class ListenerView {
 // Topics that brokers keep their own state in.
 bool IsInternalTopic(absl::string_view name);
 
-// All operations that exist on a kind of resource, one bit for each, as a client sees them that may do everything.
+// Bit masks of all operations on each resource type, as reported to a client that is authorized for everything.
 inline constexpr int32_t kAllTopicOperations = 0x0df8;
 inline constexpr int32_t kAllClusterOperations = 0x1fa0;
 inline constexpr int32_t kAllGroupOperations = 0x0d48;

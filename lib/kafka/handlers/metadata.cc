@@ -1,5 +1,5 @@
-// Metadata: what every client asks first, and again whenever something has moved. It is answered from what this node
-// knows; the controller is asked only for topics that are to be created.
+// Metadata: every client's first request, repeated whenever a leader moves. This node serves it from its own image, and
+// contacts the controller only to auto-create topics.
 #include "wire/messages/metadata.h"
 
 #include <algorithm>
@@ -51,7 +51,7 @@ MetadataResponse::Topic ShowTopic(const MetadataImage& image, const ListenerView
   return shown;
 }
 
-// A topic that was asked for; with an error when it can't be shown (K-M2).
+// Describes a requested topic, or gives the error that prevents it (K-M2).
 MetadataResponse::Topic ShowAsked(const MetadataImage& image, const ListenerView& view,
                                   const MetadataRequest::Topic& asked, int16_t version) {
   const bool by_id = !asked.name.has_value();
@@ -110,7 +110,7 @@ MetadataResponse Answer(const Backend& backend, const MetadataImage& image, cons
   return response;
 }
 
-// A topic that is named twice is answered once (K-B6).
+// A topic that is named twice appears once in the response (K-B6).
 void DropRepeated(MetadataRequest* request) {
   if (!request->topics.has_value()) return;
   std::vector<MetadataRequest::Topic>& topics = *request->topics;
@@ -123,13 +123,13 @@ void DropRepeated(MetadataRequest* request) {
   topics = std::move(once);
 }
 
-// The topics that the broker creates for a client that asked for them (K-M3).
+// The requested topics that the broker auto-creates (K-M3).
 std::vector<std::string> TopicsToCreate(const Backend& backend, const MetadataImage& image,
                                         const MetadataRequest& request) {
   std::vector<std::string> names;
   if (!backend.auto_create_topics || !request.allow_auto_topic_creation || !request.topics.has_value()) return names;
   for (const MetadataRequest::Topic& topic : *request.topics) {
-    // Internal topics are created by whoever keeps something in them, with settings of their own.
+    // An internal topic is created by the component that uses it, with its own settings.
     if (!topic.name.has_value() || IsInternalTopic(*topic.name) || image.FindTopic(*topic.name).has_value()) continue;
     if (controller::CheckTopicName(*topic.name).ok()) names.push_back(*topic.name);
   }

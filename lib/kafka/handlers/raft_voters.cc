@@ -1,4 +1,4 @@
-// AddRaftVoter and RemoveRaftVoter: who is a controller (KIP-853).
+// AddRaftVoter and RemoveRaftVoter: changes of the set of controllers (KIP-853).
 #include <optional>
 #include <string>
 #include <utility>
@@ -33,7 +33,7 @@ Response Tell(const absl::Status& status) {
   return response;
 }
 
-// `Response`'s only content is how `change` went.
+// `Response` carries only the outcome of `change`.
 template <typename Response, typename Change>
 void Ask(const Backend& backend, Change change, const CallContext& context, Reply<Response> reply) {
   backend.requests->Call(std::move(change), context,

@@ -1,5 +1,5 @@
-// The APIs of the data plane: Produce, Fetch and what belongs to them. The node's replicas do the work; here is what
-// concerns the connection.
+// The data plane's APIs: Produce, Fetch and related ones. The node's replicas do the work; this file handles the
+// connection's side.
 #include <algorithm>
 #include <utility>
 
@@ -26,8 +26,8 @@ bool HasError(const ProduceResponse& response) {
   });
 }
 
-// Who sends with acks=0 reads no answer: a connection that closes is the only way to say that something is wrong, and
-// makes the client look for the leader again (K-P1).
+// A producer with acks=0 reads no response. Closing the connection is the only way to signal an error, and makes the
+// client look up the leader again (K-P1).
 broker::Answer<ProduceResponse> WithoutAnswer(Reply<ProduceResponse> reply) {
   return [reply = std::move(reply)](const ProduceResponse& response) mutable {
     if (HasError(response)) {
@@ -38,7 +38,7 @@ broker::Answer<ProduceResponse> WithoutAnswer(Reply<ProduceResponse> reply) {
   };
 }
 
-// An API whose requests and answers go to the replicas and back as they are.
+// Registers an API whose requests and responses pass to and from the replicas unchanged.
 template <typename Request, typename Response, typename Method>
 void Pass(const Backend& backend, Method method, ApiTable* table, ServeOptions options = {}) {
   table->Serve<Request, Response>(
@@ -51,7 +51,7 @@ void Pass(const Backend& backend, Method method, ApiTable* table, ServeOptions o
 
 void ServeRecords(const Backend& backend, ApiTable* table) {
   using broker::Replicas;
-  // A producer's next batch is taken while the one before waits for the disk and for followers.
+  // Accept a producer's next batch while the previous one waits for the disk and the followers.
   table->Serve<ProduceRequest, ProduceResponse>(
       {.pipelined = true},
       [replicas = backend.replicas](const Call& call, ProduceRequest request, Reply<ProduceResponse> reply) {
@@ -60,7 +60,7 @@ void ServeRecords(const Backend& backend, ApiTable* table) {
             call.context, call.version(), std::move(request), call.frame,
             wants_answer ? broker::Answer<ProduceResponse>(std::move(reply)) : WithoutAnswer(std::move(reply)));
       });
-  // A follower that has a further partition to name doesn't wait for its parked fetch: the new one ends it (K-F11).
+  // A follower that adds a partition doesn't wait for its parked fetch: the new fetch completes the old one (K-F11).
   Pass<wire::FetchRequest, wire::FetchResponse>(backend, &Replicas::Fetch, table, {.pipelined_for_brokers = true});
   Pass<wire::ListOffsetsRequest, wire::ListOffsetsResponse>(backend, &Replicas::ListOffsets, table);
   Pass<wire::OffsetForLeaderEpochRequest, wire::OffsetForLeaderEpochResponse>(backend, &Replicas::OffsetForLeaderEpoch,

@@ -1,6 +1,6 @@
 // File: kafka/handlers/resource_types.h
 //
-// Kafka's numbers for what has a configuration. Here topics and brokers have one.
+// Kafka's codes for the types of configuration resources. In quorate only topics and brokers have a configuration.
 //
 // Constants and pure functions.
 #ifndef QUORATE_KAFKA_HANDLERS_RESOURCE_TYPES_H_

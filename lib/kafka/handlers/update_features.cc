@@ -1,4 +1,4 @@
-// UpdateFeatures: levels that an operator asks for (KIP-584). All are updated or none.
+// UpdateFeatures: sets feature levels for an operator (KIP-584). All are updated or none.
 #include <string>
 #include <utility>
 #include <vector>
@@ -40,7 +40,7 @@ void ServeUpdateFeatures(const Backend& backend, ApiTable* table) {
                                  response.error_message = ErrorMessageOf(answer.status());
                                  if (answer.ok()) {
                                    for (const std::string& name : names) {
-                                     response.results.push_back({name, wire::kNone, "NONE"});  // as Kafka says it
+                                     response.results.push_back({name, wire::kNone, "NONE"});  // as in Kafka
                                    }
                                  }
                                  std::move(reply)(std::move(response));
