@@ -22,7 +22,7 @@ const Assignor* FindAssignor(absl::string_view name) {
   return nullptr;
 }
 
-// Members that stand by their instance id come first: their place in the order outlives a restart.
+// Static members come first, ordered by instance id, so that their position survives a restart.
 std::vector<Partitions> AssignRanges(absl::Span<const SubscribedTopic> topics,
                                      absl::Span<const Subscriber> subscribers) {
   std::vector<uint32_t> order(subscribers.size());

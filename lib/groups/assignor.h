@@ -1,13 +1,12 @@
 // File: groups/assignor.h
 //
-// Who reads which partitions of a group for which the broker decides (KIP-848). Two ways, with Kafka's names and
-// results:
+// Server-side assignors for groups on the consumer protocol (KIP-848). There are two, with Kafka's names and results:
 //
-//   uniform  everybody has as many partitions as the others, or one more or less, as far as subscriptions allow. An
-//            assignment changes as little as that needs: whoever reads a partition goes on with it. The default.
-//   range    the partitions of each topic are cut into ranges, one for each subscriber, in an order that lasts. So
-//            topics that have equally many partitions and the same subscribers go together: partition 3 of both is
-//            read by one member. It doesn't look at what was before.
+//   uniform  The members' partition counts differ by at most one, as far as subscriptions allow. It is sticky:
+//            partitions move only as far as the balance requires. The default.
+//   range    Each topic's partitions are split into ranges, one per subscriber, in a stable order. Topics with equal
+//            partition counts and the same subscribers are thus co-partitioned: one member reads partition 3 of
+//            both. It ignores the previous assignment.
 //
 // Both take time in proportion to subscriptions and partitions: a thousand members and ten thousand partitions take
 // milliseconds (assignor_uniform.cc says how, when subscriptions differ).
@@ -25,7 +24,7 @@
 
 namespace quorate::groups {
 
-using Partitions = std::vector<PartitionId>;  // ascending, none twice
+using Partitions = std::vector<PartitionId>;  // ascending, without duplicates
 
 struct SubscribedTopic {
   TopicId id;
@@ -35,12 +34,12 @@ struct SubscribedTopic {
 struct Subscriber {
   absl::string_view member_id;
   absl::string_view instance_id;         // empty: none
-  std::vector<uint32_t> topics;          // where they stand in the list of topics; ascending
-  const Partitions* assigned = nullptr;  // what it was assigned until now; null: nothing
+  std::vector<uint32_t> topics;          // indexes into the list of topics; ascending
+  const Partitions* assigned = nullptr;  // its current assignment; null: none
 };
 
-// `topics` ascend by id. What each subscriber is to read, in their order. Each partition goes to exactly one of those
-// who subscribe to its topic. Equal questions have equal answers.
+// Returns each subscriber's assignment, in their order. `topics` ascend by id. Each partition goes to exactly one
+// subscriber of its topic. The result is deterministic.
 using Assign = std::vector<Partitions> (*)(absl::Span<const SubscribedTopic> topics,
                                            absl::Span<const Subscriber> subscribers);
 std::vector<Partitions> AssignUniformly(absl::Span<const SubscribedTopic> topics,

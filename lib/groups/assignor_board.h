@@ -1,7 +1,7 @@
 // File: groups/assignor_board.h
 //
-// Only for assignors. All partitions of the subscribed topics in one row, so that each is a small number, and who reads
-// it stands in an array.
+// For assignors only. Numbers all partitions of the subscribed topics consecutively, so that an array can hold their
+// owners.
 //
 // One thread at a time.
 #ifndef QUORATE_GROUPS_ASSIGNOR_BOARD_H_
@@ -37,8 +37,8 @@ class AssignorBoard {
   [[nodiscard]] uint32_t reader(uint32_t partition) const { return reader_[partition]; }
   void Give(uint32_t partition, uint32_t subscriber) { reader_[partition] = subscriber; }
 
-  // What a subscriber had until now and may go on with: it still subscribes to the topic, which still has that
-  // partition, and nobody else has it.
+  // The partitions that a subscriber may keep: it still subscribes to the topic, the partition still exists, and no
+  // other subscriber has it.
   [[nodiscard]] std::vector<uint32_t> StillRead(const Subscriber& subscriber) const {
     std::vector<uint32_t> out;
     if (subscriber.assigned == nullptr) return out;
@@ -67,11 +67,11 @@ class AssignorBoard {
 
  private:
   absl::Span<const SubscribedTopic> topics_;
-  std::vector<uint32_t> first_;   // of each topic's partitions; one more than there are topics
-  std::vector<uint32_t> reader_;  // of each partition
+  std::vector<uint32_t> first_;   // each topic's first partition number, plus an end marker
+  std::vector<uint32_t> reader_;  // the owner of each partition
 };
 
-// For each topic those who subscribe to it, in the order of `order`.
+// The subscribers of each topic, in the order of `order`.
 inline std::vector<std::vector<uint32_t>> SubscribersOf(size_t topics, absl::Span<const Subscriber> subscribers,
                                                         absl::Span<const uint32_t> order) {
   std::vector<std::vector<uint32_t>> out(topics);

@@ -1,12 +1,12 @@
 // The uniform assignor.
 //
-// When all subscribe to the same topics, shares are known from the start: the average, or one more for as many as the
-// division leaves over. Who has more gives up the rest, and what is free fills up the others.
+// If all members subscribe to the same topics, the shares are known in advance: the average, plus one for as many
+// members as the remainder. Members above their share give up the excess, and free partitions fill up the others.
 //
-// When subscriptions differ, nobody knows the shares. So partitions are moved until no move helps: for each topic, from
-// the subscriber with the most partitions to the one with the fewest, as long as they are two or more apart. Each move
-// makes the sum of the squares smaller, so this ends. A topic costs its subscribers and partitions, and all of them are
-// looked at a few times.
+// If subscriptions differ, the shares are unknown, so partitions are moved until no move helps. For each topic they
+// move from the subscriber with the most partitions to the one with the fewest, while the two differ by two or more.
+// Each move reduces the sum of the squared loads, so the loop ends. A topic costs time in proportion to its subscribers
+// and partitions, and each topic is visited a few times.
 #include <algorithm>
 #include <queue>
 #include <utility>
@@ -17,8 +17,8 @@
 namespace quorate::groups {
 namespace {
 
-// Moves that make room for others are rare: two or three rounds are the rule. An assignment that isn't quite even when
-// they are over does no harm.
+// Moves that enable other moves are rare: two or three rounds usually suffice. An assignment that is still slightly
+// uneven after the last round does no harm.
 constexpr int kRoundsMax = 64;
 
 std::vector<Partitions> AssignAlike(AssignorBoard board, absl::Span<const Subscriber> subscribers) {
@@ -26,7 +26,7 @@ std::vector<Partitions> AssignAlike(AssignorBoard board, absl::Span<const Subscr
   const uint32_t share = board.size() / count;
   uint32_t one_more = board.size() % count;
   std::vector<uint32_t> wants(count, share);
-  std::vector<uint32_t> content;  // with `share`, unless there are still some left over
+  std::vector<uint32_t> content;  // members at `share`, which get one more if partitions are left over
   for (uint32_t i = 0; i < count; ++i) {
     std::vector<uint32_t> kept = board.StillRead(subscribers[i]);
     if (kept.size() > share && one_more > 0) {
@@ -75,14 +75,14 @@ class Balance {
   }
 
  private:
-  using Entry = std::pair<uint32_t, uint32_t>;  // load, and who has it; of equals the first one
+  using Entry = std::pair<uint32_t, uint32_t>;  // (load, subscriber); ties go to the first subscriber
 
   void Give(uint32_t partition, uint32_t reader) {
     board_.Give(partition, reader);
     ++load_[reader];
   }
 
-  // What nobody reads goes to whoever has the fewest.
+  // Gives each unassigned partition to the subscriber with the fewest.
   void GiveFree(size_t topic) {
     if (readers_[topic].empty()) return;
     std::priority_queue<Entry, std::vector<Entry>, std::greater<>> idle;
@@ -113,7 +113,7 @@ class Balance {
   // Whether anything was moved.
   bool Even(size_t topic) {
     if (readers_[topic].empty() || board_.begin_of(topic) == board_.end_of(topic) || IsEven(topic)) return false;
-    // What each subscriber reads of this topic. What it read before lies below the rest, and so is taken last.
+    // Each subscriber's partitions of this topic. Those that it already had come first, so they are moved last.
     std::vector<std::vector<uint32_t>> read(readers_[topic].size());
     for (uint32_t i = 0; i < readers_[topic].size(); ++i) at_[readers_[topic][i]] = i;
     for (const bool old : {true, false}) {
@@ -128,7 +128,7 @@ class Balance {
       if (!read[at_[reader]].empty()) busy.emplace(load_[reader], reader);
       idle.emplace(load_[reader], reader);
     }
-    // Loads have changed since an entry was made if it says something else: there is a newer one.
+    // An entry whose load is out of date has been superseded by a newer one.
     const auto is_old = [&](const Entry& entry) { return entry.first != load_[entry.second]; };
     while (true) {
       while (!busy.empty() && (is_old(busy.top()) || read[at_[busy.top().second]].empty())) busy.pop();
@@ -151,9 +151,9 @@ class Balance {
 
   AssignorBoard board_;
   std::vector<uint32_t> load_;                  // how many partitions each subscriber reads
-  std::vector<uint32_t> at_;                    // where it stands among the readers of the topic that is looked at
-  std::vector<uint32_t> before_;                // who read each partition when this began
-  std::vector<std::vector<uint32_t>> readers_;  // who may read each topic
+  std::vector<uint32_t> at_;                    // each subscriber's index among the subscribers of the current topic
+  std::vector<uint32_t> before_;                // each partition's owner at the start
+  std::vector<std::vector<uint32_t>> readers_;  // each topic's subscribers
 };
 
 }  // namespace

@@ -119,7 +119,7 @@ void ClassicGroup::Sync(Event* event, const Caller& caller, uint64_t token, cons
   member->owes_sync = false;
   members_.KeepAlive(event, member);
   if (rebalance_.state() == ClassicState::kStable) return event->Answer(token, rebalance_.Synced(*member), true);
-  // It asked before, and doesn't wait for that answer any more.
+  // This request replaces the member's earlier SyncGroup, if one is pending.
   members_.RefuseSync(event, member, wire::kRebalanceInProgress);
   member->sync = token;
   if (member->id == members_.leader()) rebalance_.TakeAssignment(event, request);
@@ -152,19 +152,19 @@ wire::LeaveGroupResponse ClassicGroup::Leave(Event* event, const Caller& caller,
 
 int16_t ClassicGroup::CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) {
   const int32_t generation = request.generation_id_or_member_epoch;
-  // Tools, and consumers that choose their partitions themselves.
+  // Tools, and consumers that assign their partitions manually.
   if (generation < 0 && members_.empty()) return wire::kNone;
   if (generation < 0 && request.member_id.empty() && !request.group_instance_id.has_value()) {
     return wire::kUnknownMemberId;
   }
-  if (members_.empty() && rebalance_.protocol_type().empty()) {  // nobody ever joined
+  if (members_.empty() && rebalance_.protocol_type().empty()) {  // no member ever joined
     return caller.version >= kCommitVersionWithUnknownGroups ? wire::kGroupIdNotFound : wire::kIllegalGeneration;
   }
   if (const int16_t error = members_.CheckMember(request.member_id, request.group_instance_id); error != 0)
     return error;
   if (generation != rebalance_.generation()) return wire::kIllegalGeneration;
-  // While a rebalance is being prepared members commit what they have read so far. Afterwards their partitions may be
-  // somebody else's.
+  // Members may commit while a rebalance is being prepared. Once it is completing, their partitions may belong to other
+  // members.
   if (rebalance_.state() == ClassicState::kCompleting) return wire::kRebalanceInProgress;
   members_.KeepAlive(event, members_.Find(request.member_id));
   return wire::kNone;

@@ -1,13 +1,14 @@
 // File: groups/classic_group.h
 //
-// A group whose members share out the work themselves: each says what it wants (JoinGroup), one of them, the leader,
-// hears it all and hands out the assignment (SyncGroup), and all say that they live (Heartbeat).
+// A group on the classic protocol, whose members assign partitions themselves. Each member sends its subscription
+// (JoinGroup), the group's leader receives them all and distributes the assignment (SyncGroup), and all members keep
+// their sessions alive (Heartbeat).
 //
-// This class answers the requests. classic_members.h keeps the members, and classic_rebalance.h the generations.
+// This class handles the requests. classic_members.h keeps the members, and classic_rebalance.h the generations.
 //
-// Nobody can hold up a group for ever: the join phase ends after the largest rebalance timeout of the members, who
-// doesn't fetch its assignment in that time is out, and so is who is silent for its session timeout. An id that was
-// given out and isn't used is forgotten after that time, too.
+// No member can block a group for ever. The join phase ends after the members' largest rebalance timeout. A member is
+// removed if it doesn't fetch its assignment within that time, or is silent for its session timeout. An issued member
+// id that is never used also expires after the session timeout.
 //
 // Rules: K-C1 to K-C37. One thread at a time.
 #ifndef QUORATE_GROUPS_CLASSIC_GROUP_H_
@@ -48,9 +49,9 @@ class ClassicGroup final : public Group {
   [[nodiscard]] bool busy() const override { return !members_.empty() || members_.has_reserved(); }
   void Delete(Event* event) override { rebalance_.Delete(event); }
 
-  // For a group of another kind that goes on with its members: what the log would have of them now.
+  // The group's current state as a record, for converting it into a group of the other kind.
   [[nodiscard]] GroupValue Value() const { return rebalance_.Value(); }
-  // Its end although it has members: those that wait for something are told to join again.
+  // Ends the group although it has members. Members with a pending request are told to rejoin.
   void Dissolve(Event* event);
 
  private:

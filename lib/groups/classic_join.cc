@@ -11,7 +11,7 @@
 namespace quorate::groups {
 namespace {
 
-// Whether all of it can stand in a record.
+// Checks that the request's fields fit into a record.
 int16_t CheckSizes(const Event& event, const wire::JoinGroupRequest& request) {
   size_t longest = std::max(request.protocol_type.size(), request.group_instance_id.value_or("").size());
   size_t metadata = 0;
@@ -60,19 +60,19 @@ int16_t ClassicJoin::CheckJoin(const Event& event, const wire::JoinGroupRequest&
   if (!HasRoom(event, known)) return wire::kGroupMaxSizeReached;
   if (!Suits(request, known)) return wire::kInconsistentGroupProtocol;
   if (const int16_t error = CheckSizes(event, request); error != 0) return error;
-  // One protocol of each member has to fit into a record; nobody has more than a few.
+  // One protocol of each member has to fit into a record, and no member has more than a few protocols.
   const bool too_much = known == nullptr && members_.metadata_bytes() > 4 * event.RecordBytesMax();
   return too_much ? wire::kGroupMaxSizeReached : wire::kNone;
 }
 
-// In the join phase the places are for those who come first, since some of the old members may be gone.
+// In the join phase only members that have joined count against the limit, since some old members may be gone.
 bool ClassicJoin::HasRoom(const Event& event, const ClassicMember* known) const {
   const bool preparing = rebalance_.state() == ClassicState::kPreparing;
   if (known != nullptr && (!preparing || known->join.has_value())) return true;
   return (preparing ? members_.joins() : members_.size()) < static_cast<size_t>(event.options.members_max);
 }
 
-// Whether all other members know one of its protocols.
+// Whether all other members support one of the request's protocols.
 bool ClassicJoin::Suits(const wire::JoinGroupRequest& request, const ClassicMember* known) const {
   if (request.protocol_type.empty() || request.protocols.empty()) return false;
   const size_t others = members_.size() - (known != nullptr ? 1 : 0);
@@ -95,7 +95,7 @@ void ClassicJoin::Admit(Event* event, const Joining& joining, const std::string&
 
 void ClassicJoin::JoinAgain(Event* event, const Joining& joining, ClassicMember* member) {
   const bool same = IsSame(member->protocols, joining.request.protocols);
-  // The leader of a stable group asks for a rebalance in this way, when topics have changed, say.
+  // The leader of a stable group rejoins to request a rebalance, for example when topics have changed.
   const bool asks = rebalance_.state() == ClassicState::kStable && member->id == members_.leader();
   if (rebalance_.state() != ClassicState::kPreparing && same && !asks) {
     members_.KeepAlive(event, member);
@@ -106,9 +106,9 @@ void ClassicJoin::JoinAgain(Event* event, const Joining& joining, ClassicMember*
   rebalance_.OnChange(event);
 }
 
-// A static member was restarted. It gets a new id, so that its former life, if that still runs, is told so. In a stable
-// group it takes over its assignment, and the others don't notice (KIP-345). Not while the assignment is being made:
-// that would be for the old id.
+// A static member has restarted. It gets a new member id, which fences its previous incarnation. In a stable group it
+// keeps its assignment without a rebalance (KIP-345). If the assignment is still being computed, the group rebalances,
+// because that assignment would name the old id.
 void ClassicJoin::ComeBack(Event* event, const Joining& joining, const std::string& old_id) {
   const bool led = members_.leader() == old_id;
   ClassicMember* member =
@@ -122,7 +122,7 @@ void ClassicJoin::ComeBack(Event* event, const Joining& joining, const std::stri
     if (joining.caller.version >= 9) {
       answer.skip_assignment = led;
     } else if (led) {
-      // It would make an assignment that nobody waits for if it knew that it leads.
+      // Hide that it is the leader, or it would compute an assignment that no member waits for.
       answer.leader = old_id;
       answer.members.clear();
     }
@@ -132,7 +132,7 @@ void ClassicJoin::ComeBack(Event* event, const Joining& joining, const std::stri
   rebalance_.OnChange(event);
 }
 
-// Sorted: clients name them in any order. Those of other types of groups are their own business.
+// Sorted, because clients list topics in any order. Empty for other protocol types, whose metadata is opaque.
 std::vector<std::string> ClassicJoin::TopicsOf(const ClassicMember& member) const {
   if (rebalance_.protocol_type() != kConsumerProtocolType) return {};
   std::vector<std::string> topics =

@@ -1,6 +1,6 @@
 // File: groups/classic_join.h
 //
-// One JoinGroup at a classic group: a client becomes a member, or a member says anew what it wants.
+// Handles one JoinGroup of a classic group: a client becomes a member, or a member renews its subscription.
 //
 // One thread at a time.
 #ifndef QUORATE_GROUPS_CLASSIC_JOIN_H_
@@ -25,7 +25,7 @@ class ClassicJoin {
  public:
   ClassicJoin(ClassicMembers* members, ClassicRebalance* rebalance) : members_(*members), rebalance_(*rebalance) {}
 
-  // Answers at once, or leaves the member waiting for the end of the join phase.
+  // Responds at once, or parks the request until the join phase ends.
   void Join(Event* event, const Joining& joining);
 
  private:

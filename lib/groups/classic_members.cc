@@ -11,13 +11,13 @@
 namespace quorate::groups {
 namespace {
 
-// Ids of one group that were given out and aren't used yet.
+// The limit on a group's member ids that were issued but not used yet.
 constexpr size_t kPendingMax = 10'000;
-// A newcomer may wait that long for the end of a join phase. Longer, and clients that give up and ask again as somebody
-// new would fill the group.
+// How long a new member may wait for the join phase to end. Without this limit, clients that time out and rejoin as new
+// members would fill the group.
 constexpr absl::Duration kNewcomerPatience = absl::Minutes(5);
 
-// A member that waits for an answer can't say anything.
+// A member that waits for a response can't send heartbeats.
 Instant SilentAt(const ClassicMember& member) {
   const bool waits = member.sync.has_value() || (member.join.has_value() && !member.newcomer);
   return waits ? Instant::Infinite() : member.alive_until;
@@ -33,7 +33,7 @@ const std::string& MetadataFor(const ClassicMember& member, absl::string_view pr
   return *kNone;
 }
 
-// ---- Coming and going ----
+// ---- Joining and leaving ----
 
 void ClassicMembers::Load(const GroupValue& group) {
   *this = ClassicMembers(alarm_);
@@ -87,7 +87,7 @@ void ClassicMembers::SetProtocols(ClassicMember* member, ClassicMember::Protocol
     metadata_bytes_ -= protocol.metadata.size();
     if (--found->second == 0) supporters_.erase(found);
   }
-  // A name that comes twice would count twice.
+  // Drop duplicate names, which would be counted twice.
   std::set<std::string> names;
   std::erase_if(protocols, [&](const auto& protocol) { return !names.insert(protocol.name).second; });
   member->protocols = std::move(protocols);
@@ -142,7 +142,7 @@ void ClassicMembers::ScheduleWake() {
 // ---- Waiting ----
 
 void ClassicMembers::WaitForJoin(Event* event, uint64_t token, ClassicMember* member) {
-  // It asked before, and doesn't wait for that answer any more.
+  // This request replaces the member's earlier JoinGroup, if one is pending.
   AnswerJoin(event, member, RefuseJoin(wire::kRebalanceInProgress, member->id));
   member->join = token;
   ++joins_;
@@ -173,7 +173,7 @@ void ClassicMembers::RefuseSync(Event* event, ClassicMember* member, int16_t err
 
 // ---- The members together ----
 
-// The leader stays as long as it joins.
+// The current leader stays the leader if it rejoins.
 void ClassicMembers::ChooseLeader() {
   const auto leader = members_.find(leader_);
   if (leader != members_.end() && leader->second.join.has_value()) return;
@@ -185,7 +185,7 @@ void ClassicMembers::ChooseLeader() {
   }
 }
 
-// Of those that all know, the one that most members like best.
+// Among the protocols that all members support, the one that most members prefer.
 std::string ClassicMembers::ChooseProtocol() const {
   std::map<absl::string_view, size_t> votes;
   for (const auto& [id, member] : members_) {

@@ -1,7 +1,7 @@
 // File: groups/classic_members.h
 //
-// The members of a classic group: their sessions, their protocols, their leader, and the answers that they wait for.
-// Also the ids that were given out and aren't used yet. Nothing here knows of generations (classic_rebalance.h).
+// The members of a classic group: their sessions, protocols, leader and pending requests, and the member ids that were
+// issued but not used yet. Generations are in classic_rebalance.h.
 //
 // One thread at a time.
 #ifndef QUORATE_GROUPS_CLASSIC_MEMBERS_H_
@@ -26,7 +26,7 @@ struct ClassicMember {
   using Protocols = std::vector<wire::JoinGroupRequest::Protocol>;
 
   std::string id;
-  std::optional<std::string> instance_id;  // a static member: it may come back in this place
+  std::optional<std::string> instance_id;  // set for a static member, which keeps its place across restarts
   std::string client_id;
   std::string host;
   int32_t session_timeout_ms = 0;
@@ -35,23 +35,23 @@ struct ClassicMember {
   std::string assignment;
 
   Instant alive_until;
-  std::optional<uint64_t> join;  // waits for the end of the join phase
-  std::optional<uint64_t> sync;  // waits for the assignment
-  bool owes_sync = false;        // it heard of this generation, and hasn't asked for its assignment yet
-  bool newcomer = true;          // it was in no generation yet
+  std::optional<uint64_t> join;  // the token of its pending JoinGroup
+  std::optional<uint64_t> sync;  // the token of its pending SyncGroup
+  bool owes_sync = false;        // it has joined this generation, but hasn't sent SyncGroup yet
+  bool newcomer = true;          // it hasn't been part of a generation yet
 };
 
-// The metadata that a member has sent for one protocol; empty if it doesn't know that one.
+// The metadata that a member has sent for one protocol; empty if it doesn't support that protocol.
 const std::string& MetadataFor(const ClassicMember& member, absl::string_view protocol);
 
 class ClassicMembers {
  public:
   explicit ClassicMembers(Alarm* alarm) : alarm_(alarm) {}
 
-  // ---- Coming and going ----
-  // The members that the log has, in place of all others.
+  // ---- Joining and leaving ----
+  // Replaces all members with those of the record.
   void Load(const GroupValue& group);
-  // The id counts until then: the join phase waits for it.
+  // Reserves an issued member id until the deadline. The join phase waits for it.
   void Reserve(const std::string& id, Instant until);
   // False: the id wasn't reserved.
   bool Release(const std::string& id) { return pending_.erase(id) > 0; }
@@ -61,14 +61,15 @@ class ClassicMembers {
   void Remove(Event* event, const std::string& id);
   // Removes the members that haven't joined again and aren't static.
   void DropAbsent(Event* event);
-  // Removes silent members, and with `sync_is_over` those that didn't ask for their assignment. True: somebody went.
+  // Removes members whose session expired and, with `sync_is_over`, those that sent no SyncGroup. True if any was
+  // removed.
   bool DropLate(Event* event, bool sync_is_over);
   void KeepAlive(Event* event, ClassicMember* member);
   void ScheduleWake();
 
   // ---- Waiting ----
   void WaitForJoin(Event* event, uint64_t token, ClassicMember* member);
-  // Ends a wait; nothing when there is none.
+  // Each completes the member's pending request, if it has one.
   void AnswerJoin(Event* event, ClassicMember* member, wire::JoinGroupResponse answer);
   void AnswerSync(Event* event, ClassicMember* member, wire::SyncGroupResponse answer, bool after_log = false);
   void RefuseSync(Event* event, ClassicMember* member, int16_t error);
@@ -77,13 +78,13 @@ class ClassicMembers {
   void ChooseLeader();
   [[nodiscard]] std::string ChooseProtocol() const;
   [[nodiscard]] absl::Duration RebalanceTimeout() const;
-  // Whether all members but `known`, which may be null, know one of these protocols.
+  // Whether all members except `known`, which may be null, support one of these protocols.
   [[nodiscard]] bool OthersKnowOneOf(const ClassicMember::Protocols& protocols, const ClassicMember* known) const;
 
   // ---- Looking up ----
-  // The member that this is about: by its id, or as a static one that comes back. Null: a new one.
+  // The member that the request refers to, by instance id or member id. Null for a new member.
   [[nodiscard]] const ClassicMember* Known(const wire::JoinGroupRequest& request) const;
-  // 0, 25 or 82.
+  // Returns NONE, UNKNOWN_MEMBER_ID or FENCED_INSTANCE_ID.
   [[nodiscard]] int16_t CheckMember(const std::string& id, const std::optional<std::string>& instance_id) const;
   // Null: there is no such member.
   [[nodiscard]] ClassicMember* Find(const std::string& id);
@@ -106,10 +107,10 @@ class ClassicMembers {
   std::map<std::string, ClassicMember> members_;
   StaticMembers instances_;
   std::string leader_;
-  std::map<std::string, size_t, std::less<>> supporters_;  // protocol → how many members know it
+  std::map<std::string, size_t, std::less<>> supporters_;  // protocol → how many members support it
   size_t metadata_bytes_ = 0;                              // of all members and protocols
   size_t joins_ = 0;                                       // members that wait for the end of the join phase
-  std::map<std::string, Instant> pending_;                 // ids that were given out, and until when they count
+  std::map<std::string, Instant> pending_;                 // issued member ids, and when they expire
 };
 
 }  // namespace quorate::groups

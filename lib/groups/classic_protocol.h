@@ -17,8 +17,8 @@
 
 namespace quorate::groups {
 
-// From this version of JoinGroup on, a client comes back with an id that it was given: else it would leave a member
-// behind each time that its answer gets lost (KIP-394).
+// From this version of JoinGroup on, a new client first gets a member id and then joins with it. Otherwise each lost
+// response would leave a stale member behind (KIP-394).
 inline constexpr int16_t kJoinWithId = 4;
 
 inline wire::JoinGroupResponse RefuseJoin(int16_t error, const std::string& member_id) {
@@ -38,8 +38,8 @@ inline int32_t RebalanceTimeoutMs(const wire::JoinGroupRequest& request) {
   return request.rebalance_timeout_ms > 0 ? request.rebalance_timeout_ms : request.session_timeout_ms;
 }
 
-// Up to version 2 one member says that it goes; later several can be named, by a tool, too. `leave` takes a member id
-// and an instance id, and gives Kafka's error.
+// Up to version 2 the request names one member. Later versions name several, and tools may send them. `leave` takes a
+// member id and an instance id, and returns an error code.
 inline wire::LeaveGroupResponse LeaveEach(
     const Caller& caller, const wire::LeaveGroupRequest& request,
     absl::FunctionRef<int16_t(const std::string&, const std::optional<std::string>&)> leave) {

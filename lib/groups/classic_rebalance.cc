@@ -36,7 +36,7 @@ void ClassicRebalance::OnTime(Event* event) {
   alarm_->WakeAt(sync_ends_);
 }
 
-// The members hear of it with their next heartbeat, and join again.
+// The members learn of the rebalance from their next heartbeat, and rejoin.
 void ClassicRebalance::Rebalance(Event* event) {
   const Instant now = event->now.time;
   const absl::Duration most = members_.RebalanceTimeout();
@@ -59,7 +59,7 @@ void ClassicRebalance::Rebalance(Event* event) {
 
 void ClassicRebalance::EndJoinPhase(Event* event) {
   if (state_ != ClassicState::kPreparing) return;
-  // With one too many counted, no join phase would end before its time.
+  // If the count were too high, every join phase would last until its timeout.
   QUORATE_INVARIANT(members_.joins() <= members_.size(), "joins=", members_.joins(), " members=", members_.size());
   const Instant now = event->now.time;
   const bool over = now >= join_ends_ || members_.empty();
@@ -72,7 +72,7 @@ void ClassicRebalance::EndJoinPhase(Event* event) {
   }
   members_.DropAbsent(event);
   if (members_.joins() == 0 && !members_.empty()) {
-    // Only static members are left, and none is there. Their places are kept as long as their sessions last.
+    // Only static members are left, and none has rejoined. They keep their places until their sessions expire.
     join_ends_ = now + std::max(members_.RebalanceTimeout(), absl::Seconds(1));
     return alarm_->WakeAt(join_ends_);
   }
@@ -90,7 +90,7 @@ void ClassicRebalance::BeginGeneration(Event* event) {
     return;
   }
   members_.ChooseLeader();
-  // Somebody has to hand out the assignment.
+  // The generation needs a leader to compute its assignment.
   QUORATE_INVARIANT(members_.Find(members_.leader()) != nullptr, "leader=", members_.leader(),
                     " members=", members_.size());
   protocol_ = members_.ChooseProtocol();
@@ -106,8 +106,8 @@ void ClassicRebalance::BeginGeneration(Event* event) {
   }
 }
 
-// Nobody hears of an assignment that the log doesn't have: a new coordinator would make another one for the same
-// generation.
+// Members get the assignment only after the log has it. Otherwise a new coordinator could distribute a different one
+// for the same generation.
 void ClassicRebalance::TakeAssignment(Event* event, const wire::SyncGroupRequest& request) {
   QUORATE_INVARIANT(state_ == ClassicState::kCompleting && request.generation_id == generation_,
                     "generation=", generation_, " assigned=", request.generation_id);

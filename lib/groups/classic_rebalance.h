@@ -1,14 +1,14 @@
 // File: groups/classic_rebalance.h
 //
-// The generations of a classic group: from the first sign that something changed to the next assignment, and the record
-// that the log keeps of it.
+// The generations of a classic group: the rebalance from the first change to the next assignment, and the group's
+// record in the log.
 //
 //   Empty ──join──▶ Preparing ──everybody is there──▶ Completing ──the leader's assignment──▶ Stable
 //     ▲                 │ ▲                               │                                      │
 //     └── nobody left ──┘ └──────────── somebody comes, goes, or wants something else ───────────┘
 //
-// Each time the join phase ends, a new generation begins, and requests of an older one are refused. The log has the
-// last generation that got its assignment; a new coordinator goes on from there.
+// A new generation begins whenever the join phase ends, and requests of older generations are refused. The log has the
+// last generation that got its assignment; a new coordinator resumes from there.
 //
 // One thread at a time.
 #ifndef QUORATE_GROUPS_CLASSIC_REBALANCE_H_
@@ -35,7 +35,7 @@ class ClassicRebalance {
 
   // ---- Generations ----
   void OnNewcomer(Event* event);
-  void OnChange(Event* event);  // somebody came, went, or wants something else
+  void OnChange(Event* event);  // a member joined, left, or changed its subscription
   void OnTime(Event* event);
   void EndJoinPhase(Event* event);  // if it is over
   void TakeAssignment(Event* event, const wire::SyncGroupRequest& request);
@@ -74,15 +74,15 @@ class ClassicRebalance {
   ClassicState state_ = ClassicState::kEmpty;
   int64_t state_ms_ = -1;  // since when, by the wall clock
   int32_t generation_ = 0;
-  std::string protocol_type_;  // "" until somebody has joined: then it only has offsets
+  std::string protocol_type_;  // empty while the group only stores offsets and no member has joined
   std::string protocol_;
-  // The topics whose offsets are needed. Nothing: that can't be said.
+  // The topics whose offsets are in use; nullopt if that is unknown.
   std::optional<std::set<std::string, std::less<>>> subscribed_;
   bool logged_ = false;
 
   // ---- Preparing ----
   Instant join_ends_;
-  // The first members of an empty group wait for others, as long as somebody new comes, at most until then.
+  // The limit of the initial rebalance delay, which is extended as long as new members arrive.
   std::optional<Instant> gather_until_;
   bool somebody_came_ = false;
   // ---- Completing and Stable ----

@@ -8,12 +8,12 @@
 namespace quorate::groups {
 namespace {
 
-// Of a topic that is no more, though another may have its name.
+// Whether the offset's topic was deleted, even if another topic now has its name.
 bool IsOrphan(const std::optional<TopicInfo>& topic, const OffsetValue& offset) {
   return !topic.has_value() || (!offset.topic_id.is_zero() && TopicId(offset.topic_id) != topic->id);
 }
 
-// Clients of 2018 and before say how long an offset is to be kept.
+// Clients from 2018 and earlier send a retention time with the commit.
 int64_t ExpiresAt(int64_t now_ms, int64_t retention_ms) {
   return retention_ms < 0 || retention_ms > INT64_MAX - now_ms ? -1 : now_ms + retention_ms;
 }
@@ -104,7 +104,7 @@ wire::OffsetCommitResponse CommittedOffsets::Commit(Event* event, const Caller& 
 
 // ----------------------------------------------------------------------------------------------------------- fetch
 
-// What isn't there is no error (K-C34).
+// A missing offset isn't an error (K-C34).
 template <typename Partition>
 Partition CommittedOffsets::FetchOne(const std::optional<TopicInfo>& topic, int32_t index) const {
   Partition answer;

@@ -1,9 +1,9 @@
 // File: groups/committed_offsets.h
 //
-// What one group has committed, and the requests about it. The rules for who may commit are the group's (group.h).
+// One group's committed offsets, and the requests about them. The group decides which clients may commit (group.h).
 //
-// An offset belongs to a topic by its id: when a topic is deleted and another gets its name, the old offsets are as
-// good as gone at once, and really gone soon after (DropUnused).
+// An offset belongs to a topic id. When a topic is deleted and its name is reused, the old offsets are hidden at once,
+// and deleted soon after (DropUnused).
 //
 // A value; one thread at a time.
 #ifndef QUORATE_GROUPS_COMMITTED_OFFSETS_H_
@@ -19,8 +19,8 @@
 
 namespace quorate::groups {
 
-// The topics that some group of a coordinator has offsets of, with the ids that they had: what to look for when topics
-// are deleted. A zero id isn't known.
+// The topics for which any group of a coordinator has offsets, with their ids, to detect deleted topics. A zero id is
+// unknown.
 using TopicIds = std::map<std::string, TopicId, std::less<>>;
 
 class CommittedOffsets {
@@ -33,14 +33,14 @@ class CommittedOffsets {
   [[nodiscard]] bool empty() const { return topics_.empty(); }
   [[nodiscard]] size_t size() const { return size_; }
 
-  // Each appends what it changes, or nothing when it refuses.
+  // Each appends records for its changes, or nothing if it refuses the request.
   wire::OffsetCommitResponse Commit(Event* event, const Caller& caller, Group* group,
                                     const wire::OffsetCommitRequest& request, size_t new_offsets_max);
   [[nodiscard]] wire::OffsetFetchResponse Fetch(const Event& event, const Caller& caller, const Group& group,
                                                 const wire::OffsetFetchRequest& request) const;
   wire::OffsetDeleteResponse Delete(Event* event, const Group& group, const wire::OffsetDeleteRequest& request);
 
-  // Drops what nobody needs any more, or everything. False: the batch is full, and there is more.
+  // They delete the expired offsets, or all offsets. False: the batch is full, and more remain.
   bool DropUnused(Event* event, const Group& group);
   bool DropAll(Event* event, const Group& group);
 

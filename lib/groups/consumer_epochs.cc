@@ -24,7 +24,7 @@ void ConsumerEpochs::BeginAssigned(Event* event, int32_t epoch) {
   LogTargetEpoch(event);
 }
 
-// A group without members has nothing to assign. The time says since when nobody needs its offsets.
+// A group without members has nothing to assign. The target's timestamp then starts the retention of its offsets.
 void ConsumerEpochs::BeginEpoch(Event* event) {
   ++epoch_.epoch;
   if (members_.empty()) {
@@ -86,7 +86,7 @@ const char* ConsumerEpochs::State() const {
   return stable ? "Stable" : "Reconciling";
 }
 
-// The one that most members ask for; some don't ask for any.
+// The assignor that most members request. Members may have no preference.
 const Assignor& ConsumerEpochs::ChosenAssignor() const {
   const Assignor* chosen = &Assignors().front();
   int64_t most = 0;
@@ -117,7 +117,7 @@ std::vector<Partitions> ConsumerEpochs::ComputeTargets(const MetadataImage& imag
     added.member_id = member_id;
     if (member.said.instance_id.has_value()) added.instance_id = *member.said.instance_id;
     added.assigned = &member.target;
-    // Most members want what others want.
+    // Most members have the same subscription, so reuse the previous member's list.
     if (last != nullptr && last->topics == member.said.topics && last->expression == member.said.expression) {
       added.topics = subscribers[subscribers.size() - 2].topics;
       continue;
@@ -151,8 +151,8 @@ void ConsumerEpochs::AssignIfDue(Event* event) {
       bytes += RecordBytes(members_.group_id().size() + member_id.size(), 32 + target.size() * (sizeof(int32_t) + 1));
     }
   }
-  // The targets are one batch. If this one has no room for them, they come in the next one. Those that don't fit into
-  // any can't be had: everybody keeps what he has, and no group beside this one is harmed.
+  // The targets must go into one batch. If the current batch lacks space, they go into the next. If they fit into no
+  // batch, every member keeps its assignment, and other groups are unaffected.
   const bool fits = event->appended_bytes + bytes <= event->RecordBytesMax();
   assigns_alone_ = !fits && event->appended_bytes > 0;
   if (assigns_alone_) return alarm_->WakeAt(event->now.time);

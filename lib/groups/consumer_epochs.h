@@ -2,11 +2,11 @@
 //
 // The epochs of a consumer group, and the targets that the assignor computes for them.
 //
-// Three numbers say how far everybody is:
+// Three epochs track the group's progress:
 //
-//   group's epoch    grows when members come, go or want something else, and when their topics change
-//   target's epoch   that of the group when the assignor was asked last (assignor.h). It is asked once a second at most
-//   member's epoch   that of the target that it has reached (consumer_group_step.h)
+//   group epoch    rises when members join, leave or change their subscription, and when their topics change
+//   target epoch   the group epoch at the assignor's last run (assignor.h). It runs at most once a second
+//   member epoch   the epoch of the target that the member has reached (consumer_group_step.h)
 //
 //   Assigning: the target is behind the group. Reconciling: a member is behind the target. Stable: neither is.
 //
@@ -31,14 +31,15 @@ class ConsumerEpochs {
   ConsumerEpochs(ConsumerMembers* members, ConsumerTopics* topics, Alarm* alarm)
       : members_(*members), topics_(*topics), alarm_(alarm) {}
 
-  // Each record of the group, whatever its type.
+  // Receives every record of the group, whatever its type.
   absl::Status Replay(RecordType type, std::optional<absl::string_view> value);
   // The group's first epoch, in which its members have their targets already.
   void BeginAssigned(Event* event, int32_t epoch);
   void BeginEpoch(Event* event);
   // Begins an epoch if `members_changed` or the topics did, and computes the targets when that is due.
   void Refresh(Event* event, bool members_changed);
-  // A member has described itself, and reads `owned` (null: it didn't say). It takes its next step to the target.
+  // Applies a member's new description, and moves it one step towards its target. `owned` are the partitions that it
+  // reports; null if it sent none.
   void Advance(Event* event, ConsumerMember* member, MemberValue said, bool members_changed, const Partitions* owned);
   void OnTime(Event* event);
   void Delete(Event* event);
@@ -61,7 +62,7 @@ class ConsumerEpochs {
   GroupEpochValue epoch_{.epoch = 1};
   TargetEpochValue target_epoch_{.epoch = 1};
   bool logged_ = false;
-  Instant next_target_;         // the assignor isn't asked before
+  Instant next_target_;         // the earliest time for the assignor's next run
   bool assigns_alone_ = false;  // the new targets need a batch of their own
 };
 

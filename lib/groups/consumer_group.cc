@@ -18,7 +18,7 @@ namespace {
 
 using DescribeResponse = wire::ConsumerGroupDescribeResponse;
 
-// The first versions in which members of KIP-848 can say their epoch.
+// The first OffsetCommit version in which KIP-848 members can send their epoch.
 constexpr int16_t kCommitWithEpoch = 9;
 constexpr int16_t kDescribeWithErrors = 6;
 
@@ -61,7 +61,7 @@ absl::Status ConsumerGroup::Replay(absl::string_view key, std::optional<absl::st
     case RecordType::kConsumerRegularExpression:
       break;
     default:
-      return absl::OkStatus();  // an epoch, or what versions before Kafka 4.1 noted of the topics' partitions
+      return absl::OkStatus();  // an epoch, or the partition metadata that Kafka wrote before 4.1
   }
   const absl::StatusOr<std::string> item = DecodeConsumerItem(key);
   if (!item.ok()) return item.status();
@@ -82,7 +82,7 @@ void ConsumerGroup::Ask(Event* event, const Caller& caller, uint64_t token, cons
             if (!r.member_id.empty()) {
               return event->Answer(token, AnswerHeartbeat(members_, epochs_, event, caller, r), true);
             }
-            wire::ConsumerGroupHeartbeatRequest named = r;  // version 0 leaves it to the broker
+            wire::ConsumerGroupHeartbeatRequest named = r;  // in version 0 the broker chooses the member id
             const uint64_t high = event->random.Next();
             named.member_id = Uuid(high, event->random.Next()).ToString();
             event->Answer(token, AnswerHeartbeat(members_, epochs_, event, caller, named), true);
@@ -118,7 +118,7 @@ void ConsumerGroup::OnTime(Event* event) {
 // ---- Offsets ----
 
 int16_t ConsumerGroup::CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) {
-  // Tools and consumers without a group may commit while nobody else does.
+  // Tools and manually assigned consumers may commit while the group has no members.
   if (request.generation_id_or_member_epoch < 0 && members_.empty()) return wire::kNone;
   ConsumerMember* const member = members_.Find(request.member_id);
   if (member == nullptr) return wire::kUnknownMemberId;
@@ -130,7 +130,7 @@ int16_t ConsumerGroup::CheckCommit(Event* event, const Caller& caller, const wir
   return request.generation_id_or_member_epoch == member->has.epoch ? wire::kNone : wire::kStaleMemberEpoch;
 }
 
-// It commits while a heartbeat brings the next epoch, say.
+// For example, the member commits while a heartbeat response brings it the next epoch.
 bool ConsumerGroup::HadAlready(const wire::OffsetCommitRequest& request, const PartitionId& id) const {
   const MemberAssignmentValue& has = members_.Find(request.member_id)->has;
   const int32_t epoch = request.generation_id_or_member_epoch;
@@ -153,7 +153,7 @@ int16_t ConsumerGroup::CheckDelete(absl::string_view topic) const {
 }
 
 std::optional<int64_t> ConsumerGroup::UnusedSince(absl::string_view topic, int64_t committed_ms) const {
-  if (members_.empty()) return std::max(committed_ms, epochs_.target().computed_ms);  // since when it is empty
+  if (members_.empty()) return std::max(committed_ms, epochs_.target().computed_ms);  // when the group became empty
   if (topics_.IsSubscribed(topic)) return std::nullopt;
   return committed_ms;
 }
@@ -186,7 +186,7 @@ DescribeResponse::DescribedGroup ConsumerGroup::Describe(const MetadataImage& im
     described.client_host = member.said.client_host;
     described.subscribed_topic_names = member.said.topics;
     described.subscribed_topic_regex = member.said.expression;
-    // Partitions that it still has to give up are its own until then.
+    // Partitions that the member has yet to revoke still count as its own.
     std::vector<OwnedPartition> reads = member.has.assigned;
     reads.insert(reads.end(), member.has.revoking.begin(), member.has.revoking.end());
     std::sort(reads.begin(), reads.end());

@@ -1,16 +1,16 @@
 // File: groups/consumer_group.h
 //
-// A group for which the broker decides who reads what (KIP-848). Members need one request, a heartbeat: it joins,
-// leaves, says what a member wants and what it reads, and its answer says what it is to read from now on.
+// A group on the consumer protocol (KIP-848), in which the broker assigns partitions. Members need only the heartbeat:
+// it joins, leaves, and reports the subscription and the owned partitions. Its response carries the new assignment.
 //
 // A group consists of its topics, its members and its epochs (consumer_topics.h, consumer_members.h,
-// consumer_epochs.h). This class brings requests and records to them, and answers for offsets and tools.
+// consumer_epochs.h). This class routes requests and records to them, validates offset requests and serves tools.
 //
-// A member that is silent for its session is out, and so is one that doesn't give up partitions in its rebalance
-// timeout. One with an instance id may leave for a while (epoch -2): whoever brings the same id takes its place.
+// A member is removed if its session expires, or if it doesn't revoke partitions within its rebalance timeout. A static
+// member may leave temporarily (epoch -2); the next member with the same instance id takes its place.
 //
-// Targets are computed when a member asks, so a group at rest costs nothing. Only expressions over many topics
-// go on in the background (subscription.h).
+// Targets are computed during heartbeats, so an idle group costs nothing. Only regular expressions over many topics are
+// resolved in the background (subscription.h).
 //
 // Rules: K-G1 to K-G11. One thread at a time.
 #ifndef QUORATE_GROUPS_CONSUMER_GROUP_H_
@@ -53,7 +53,7 @@ class ConsumerGroup final : public Group {
   [[nodiscard]] bool busy() const override { return !members_.empty(); }
   void Delete(Event* event) override { epochs_.Delete(event); }
 
-  // A new group goes on with the members of a classic one. False: that can't be, and nothing has happened.
+  // Imports the members of a classic group into this new group. False: that is impossible, and nothing has changed.
   bool Adopt(Event* event, const GroupValue& classic);
 
  private:

@@ -39,7 +39,7 @@ MemberAssignmentValue NextStep(const MemberAssignmentValue& now, const Target& t
   int32_t epoch = now.epoch;
   if (now.state == MemberState::kUnrevoked) {
     if (StillOwns(owned, now.revoking)) return now;
-    // What it gave up may soon belong to somebody else. In an epoch of its own its late commits are told apart.
+    // The revoked partitions may soon belong to another member. A new epoch makes late commits for them recognizable.
     epoch = std::min(epoch + 1, target.epoch);
   }
   Difference difference = Compare(now.assigned, target.partitions);
@@ -57,7 +57,7 @@ MemberAssignmentValue NextStep(const MemberAssignmentValue& now, const Target& t
     return next;
   }
   next.epoch = target.epoch;
-  const auto is_own = [&](const PartitionId& id) {  // it gave it up, and nobody else has it yet
+  const auto is_own = [&](const PartitionId& id) {  // this member revoked it, and no other has it yet
     const auto at = std::lower_bound(now.revoking.begin(), now.revoking.end(), OwnedPartition{id, INT32_MIN});
     return at != now.revoking.end() && at->id == id;
   };
@@ -69,7 +69,7 @@ MemberAssignmentValue NextStep(const MemberAssignmentValue& now, const Target& t
     }
   }
   std::sort(next.assigned.begin(), next.assigned.end());
-  // It still waits for the same.
+  // The member is still waiting for the same partitions.
   if (next.epoch == now.epoch && next.state == now.state && next.assigned == now.assigned) return now;
   return next;
 }

@@ -1,12 +1,12 @@
 // File: groups/consumer_group_step.h
 //
-// How a member comes from what it reads to what it is to read, its target: first it gives up what isn't among that,
-// then it gets what others have given up. So no partition is read by two at a time (KIP-848).
+// Reconciles a member's assignment with its target. The member first revokes the partitions outside the target, then
+// receives those that other members have released. So no partition has two owners at a time (KIP-848).
 //
-//   kStable ──a new target──▶ kUnrevoked ──it says that it gave up──▶ kUnreleased ──the others gave up──▶ kStable
+//   kStable ──a new target──▶ kUnrevoked ──the member has revoked──▶ kUnreleased ──the others have revoked──▶ kStable
 //
-// States that have nothing to do are skipped. A member is in the epoch of its target as soon as it has given up all it
-// had to, so that its commits for the rest are refused from then on.
+// States with nothing to do are skipped. A member reaches the target's epoch as soon as it has revoked all that it
+// must, so that its commits for the revoked partitions are refused from then on.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_GROUPS_CONSUMER_GROUP_STEP_H_
@@ -20,14 +20,14 @@
 
 namespace quorate::groups {
 
-// What a member is to have, and the epoch of the group in which that was decided.
+// A member's target assignment, and the group epoch in which it was computed.
 struct Target {
   const Partitions& partitions;
   int32_t epoch = 0;
 };
 
-// The next state of a member. `owned` is what it says that it reads; null: it didn't say. `is_free` tells whether no
-// member has a partition, this one included.
+// The next state of a member. `owned` are the partitions that it reports; null if it sent none. `is_free` returns
+// whether no member owns a partition, this one included.
 MemberAssignmentValue NextStep(const MemberAssignmentValue& now, const Target& target, const Partitions* owned,
                                absl::FunctionRef<bool(const PartitionId&)> is_free);
 

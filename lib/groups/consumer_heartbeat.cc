@@ -40,7 +40,7 @@ ConsumerGroupHeartbeatResponse::Assignment AssignmentOf(const MemberAssignmentVa
   return out;
 }
 
-// All that a request says of the member; the rest stays.
+// Applies the fields that the request sets; the others keep their values.
 MemberValue Merge(MemberValue said, const Caller& caller, const ConsumerGroupHeartbeatRequest& request) {
   said.client_id = caller.client_id;
   said.client_host = caller.host;
@@ -103,7 +103,7 @@ ConsumerMembers::Refusal CheckEpoch(const ConsumerMember& member, const Consumer
                                                known, "). The member must abandon all its partitions and rejoin.")};
   };
   if (request.member_epoch > known) return fenced("greater");
-  // The answer that told the new epoch was lost.
+  // The response that carried the new epoch was lost.
   if (request.member_epoch == member.has.previous_epoch && owned.has_value() && HasAll(member.has, *owned)) return {};
   return fenced("smaller");
 }

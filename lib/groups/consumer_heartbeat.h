@@ -1,6 +1,6 @@
 // File: groups/consumer_heartbeat.h
 //
-// ConsumerGroupHeartbeat, the one request that members of KIP-848 need. The texts of refusals are Kafka's: people
+// ConsumerGroupHeartbeat, the only request that KIP-848 members need. The error messages are Kafka's, because users
 // search for them.
 //
 // One thread at a time.
@@ -15,7 +15,7 @@
 
 namespace quorate::groups {
 
-// The answer to a request that is wrong whatever group it is for; nothing: the group may look at it.
+// Returns the refusal of a request that is invalid for any group, or nullopt if it is valid.
 std::optional<wire::ConsumerGroupHeartbeatResponse> RefuseHeartbeat(const Caller& caller,
                                                                     const wire::ConsumerGroupHeartbeatRequest& request);
 

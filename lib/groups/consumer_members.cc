@@ -44,7 +44,7 @@ const ConsumerMember* ConsumerMembers::Find(const std::string& id) const {
   return found == members_.end() ? nullptr : &found->second;
 }
 
-// ---- Coming and going ----
+// ---- Joining and leaving ----
 
 ConsumerMember* ConsumerMembers::Join(Event* event, const Newcomer& newcomer, Refusal* refusal) {
   if (newcomer.instance_id.has_value()) {
@@ -52,8 +52,8 @@ ConsumerMember* ConsumerMembers::Join(Event* event, const Newcomer& newcomer, Re
     if (owner == nullptr) return Admit(*event, newcomer, refusal);
     ConsumerMember* const old = &members_.at(*owner);
     const bool is_away = old->has.epoch == kEpochOfAbsence;
-    if (old->id == newcomer.id && !is_away) return old;  // the answer was lost
-    // Members that speak the classic protocol don't say that they go for a while.
+    if (old->id == newcomer.id && !is_away) return old;  // the response was lost
+    // Members on the classic protocol don't announce a temporary leave.
     if (is_away || old->said.classic.has_value() || newcomer.is_classic) return TakeOver(event, old, newcomer.id);
     *refusal = {wire::kUnreleasedInstanceId,
                 absl::StrCat("Static member ", newcomer.id, " with instance id ", *newcomer.instance_id,
@@ -80,9 +80,9 @@ ConsumerMember* ConsumerMembers::Add(const std::string& id, const std::optional<
   return &member;
 }
 
-// The new member begins where the old one ended, whose client has stopped reading.
+// The new member inherits the state of the old one, whose client has stopped reading.
 ConsumerMember* ConsumerMembers::TakeOver(Event* event, ConsumerMember* old, const std::string& member_id) {
-  // Another member may have the id that the newcomer brings: that was its former life.
+  // A member that already has the new id is this client's previous incarnation.
   if (member_id != old->id && members_.contains(member_id)) Remove(event, member_id);
   ConsumerMember taken = std::move(*old);
   members_.erase(taken.id);
@@ -130,7 +130,7 @@ bool ConsumerMembers::DropLate(Event* event) {
   }
   bool dropped = false;
   for (const std::string& member_id : late) {
-    if (event->IsNearlyFull()) break;  // the others come next
+    if (event->IsNearlyFull()) break;  // a later event removes the rest
     Remove(event, member_id);
     dropped = true;
   }
@@ -194,7 +194,7 @@ void ConsumerMembers::SetAssignment(Event* event, ConsumerMember* member, Member
   if (next == member->has) return;
   std::string key = EncodeConsumerKey(RecordType::kConsumerAssignmentOfMember, group_id_, member->id);
   std::string value = EncodeMemberAssignment(next);
-  // The next heartbeat has more room.
+  // The batch is full; the next heartbeat retries.
   if (event->appended_bytes + RecordBytes(key.size(), value.size()) > event->RecordBytesMax()) return;
   event->Append(std::move(key), std::move(value));
   Hold(member->has, -1);
@@ -213,7 +213,7 @@ void ConsumerMembers::Hold(const MemberAssignmentValue& assignment, int32_t by) 
     for (const OwnedPartition& partition : *partitions) {
       const auto held = held_.try_emplace(std::pair(partition.id.topic, partition.id.partition), 0).first;
       held->second += by;
-      // Below zero, somebody would get what another one still reads.
+      // A negative count would let a member get a partition that another one still reads.
       QUORATE_INVARIANT(held->second >= 0, "topic=", partition.id.topic.ToString(),
                         " partition=", partition.id.partition);
       if (held->second <= 0) held_.erase(held);

@@ -1,7 +1,7 @@
 // File: groups/consumer_members.h
 //
-// The members of a consumer group: what each has said, the partitions that it has and is to have, and its deadlines.
-// Each change is appended to the log here. Nothing here knows of epochs (consumer_epochs.h).
+// The members of a consumer group: each one's subscription, current and target assignments, and deadlines. This class
+// appends a record for each change. Epochs are in consumer_epochs.h.
 //
 // One thread at a time.
 #ifndef QUORATE_GROUPS_CONSUMER_MEMBERS_H_
@@ -24,9 +24,9 @@
 
 namespace quorate::groups {
 
-// Values of a member's epoch with a meaning of their own. A member that leaves for good sends -1.
+// Special values of the member epoch. A member that leaves for good sends -1.
 inline constexpr int32_t kEpochOfJoin = 0;
-inline constexpr int32_t kEpochOfAbsence = -2;  // of a member with an instance id that will be back
+inline constexpr int32_t kEpochOfAbsence = -2;  // a static member leaves temporarily
 
 struct ConsumerMember {
   std::string id;
@@ -34,10 +34,10 @@ struct ConsumerMember {
   MemberAssignmentValue has;
   Partitions target;
   Instant alive_until;
-  // Until then it has to have done what it was told: to give up partitions, or, if it speaks the classic protocol, to
-  // join again or to fetch its assignment.
+  // The deadline by which the member must revoke partitions or, on the classic protocol, rejoin or fetch its
+  // assignment.
   Instant done_by = Instant::Infinite();
-  bool is_logged = false;  // whether `said` is
+  bool is_logged = false;  // whether the log has `said`
 };
 
 class ConsumerMembers {
@@ -57,12 +57,12 @@ class ConsumerMembers {
   ConsumerMembers(const std::string& group_id, ConsumerTopics* topics, Alarm* alarm)
       : group_id_(group_id), topics_(*topics), alarm_(alarm) {}
 
-  // A record of one member. Those of a member that is gone may be there without each other: Start forgets them.
+  // Replays one member's record. A departed member may have left an incomplete set of records, which Start discards.
   absl::Status Replay(RecordType type, const std::string& member_id, std::optional<absl::string_view> value);
   void Start(Event* event);
 
-  // ---- Coming and going ----
-  // Null: it is refused.
+  // ---- Joining and leaving ----
+  // Returns null if the member is refused.
   ConsumerMember* Join(Event* event, const Newcomer& newcomer, Refusal* refusal);
   // Adds a member regardless of the limits.
   ConsumerMember* Add(const std::string& id, const std::optional<std::string>& instance_id);
@@ -70,14 +70,14 @@ class ConsumerMembers {
   // True: a member was removed.
   bool DropLate(Event* event);
   void KeepAlive(const Event& event, ConsumerMember* member);
-  void SetTask(const Event& event, ConsumerMember* member);  // to be done in its rebalance timeout
+  void SetTask(const Event& event, ConsumerMember* member);  // starts the member's rebalance timeout
 
   // ---- Subscriptions and partitions ----
-  // A member describes itself. True: the group has to be assigned anew.
+  // Updates a member's description. True: the group needs a new assignment.
   bool Say(Event* event, ConsumerMember* member, MemberValue said);
   void SetTarget(Event* event, ConsumerMember* member, Partitions target);
   void SetAssignment(Event* event, ConsumerMember* member, MemberAssignmentValue next);
-  // No member has the partition, or still has to give it up.
+  // Whether no member owns the partition, or has yet to revoke it.
   [[nodiscard]] bool IsFree(const PartitionId& id) const { return !held_.contains({id.topic, id.partition}); }
 
   // ---- Looking up ----
@@ -99,7 +99,7 @@ class ConsumerMembers {
   ConsumerMember* Admit(const Event& event, const Newcomer& newcomer, Refusal* refusal);
   ConsumerMember* TakeOver(Event* event, ConsumerMember* old, const std::string& id);
   void LogEnd(Event* event, const std::string& id) const;
-  // Takes from a target what its member no longer wants.
+  // Removes from the target the partitions that the member no longer subscribes to.
   void TrimTarget(Event* event, ConsumerMember* member);
   void Hold(const MemberAssignmentValue& assignment, int32_t by);
 
@@ -108,7 +108,7 @@ class ConsumerMembers {
   Alarm* const alarm_;
   std::map<std::string, ConsumerMember> members_;
   StaticMembers instances_;
-  // How many members have a partition, or still have to give it up: one, if the log tells no nonsense.
+  // How many members own each partition, or have yet to revoke it: one, if the log is consistent.
   absl::flat_hash_map<std::pair<TopicId, int32_t>, int32_t> held_;
 };
 

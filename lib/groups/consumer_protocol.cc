@@ -10,7 +10,7 @@ namespace quorate::groups {
 
 namespace {
 
-// The newest that there is.
+// The newest version that exists.
 constexpr int16_t kVersionMax = 3;
 
 std::string TakeText(wire::Reader* in) {

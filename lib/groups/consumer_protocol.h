@@ -1,8 +1,8 @@
 // File: groups/consumer_protocol.h
 //
-// What members of type "consumer" tell each other. In a classic group the broker passes it on unread, but for the
-// topics that a member wants: their offsets stay. In a group of KIP-848 it takes the leader's place
-// (mixed_group.h).
+// The subscriptions and assignments that members of protocol type "consumer" exchange. In a classic group the broker
+// relays them, and reads only the subscribed topics, whose offsets must not expire. In a KIP-848 group the broker acts
+// as the group's leader (mixed_group.h).
 //
 // Pure functions; any thread.
 #ifndef QUORATE_GROUPS_CONSUMER_PROTOCOL_H_
@@ -19,8 +19,8 @@ namespace quorate::groups {
 
 inline constexpr absl::string_view kConsumerProtocolType = "consumer";
 
-// The topics of a member's subscription; nothing when it can't be read. Clients leave out fields at the end, whatever
-// version they name, so only the beginning is looked at.
+// The topics of a member's subscription; nullopt if it can't be parsed. Only the beginning is read, because clients
+// omit trailing fields whatever version they declare.
 std::optional<std::vector<std::string>> SubscribedTopics(absl::string_view subscription);
 
 struct NamedPartitions {
@@ -32,13 +32,13 @@ struct NamedPartitions {
 struct ConsumerSubscription {
   int16_t version = 0;
   std::vector<std::string> topics;
-  std::vector<NamedPartitions> owned;  // what the member still reads; none before version 1
+  std::vector<NamedPartitions> owned;  // the partitions that the member still owns; none before version 1
 };
-// As SubscribedTopics, and more.
+// Like SubscribedTopics, but also reads the owned partitions.
 std::optional<ConsumerSubscription> ReadSubscription(absl::string_view subscription);
 
 std::string WriteAssignment(int16_t version, const std::vector<NamedPartitions>& partitions);
-// What can't be read assigns nothing.
+// An assignment that can't be parsed counts as empty.
 std::vector<NamedPartitions> ReadAssignment(absl::string_view assignment);
 
 }  // namespace quorate::groups

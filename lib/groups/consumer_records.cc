@@ -25,7 +25,7 @@ struct ItemKey {
 struct TopicPartitions {
   Uuid topic_id;
   std::vector<int32_t> partitions;
-  std::optional<std::vector<int32_t>> epochs;  // since Kafka 4.2; only of what a member reads
+  std::optional<std::vector<int32_t>> epochs;  // since Kafka 4.2; only in current assignments
 };
 struct TargetFields {
   std::vector<TopicPartitions> topics;
@@ -73,7 +73,7 @@ std::vector<TopicPartitions> ByTopic(const std::vector<OwnedPartition>& partitio
   return out;
 }
 
-// Kafka before 4.2 didn't note epochs: then the member's own counts, as it was when the record was written.
+// Kafka before 4.2 didn't record epochs per partition; the member epoch in the record is used instead.
 std::vector<OwnedPartition> Flat(const std::vector<TopicPartitions>& topics, int32_t member_epoch) {
   std::vector<OwnedPartition> out;
   for (const TopicPartitions& topic : topics) {
@@ -249,7 +249,7 @@ absl::StatusOr<Partitions> DecodeTarget(absl::string_view value) {
   return out;
 }
 
-// A state that only newer versions know is as good as waiting: the member is looked at again with its next heartbeat.
+// A state that only newer versions know is read as kUnreleased, so the next heartbeat reconciles the member again.
 absl::StatusOr<MemberAssignmentValue> DecodeMemberAssignment(absl::string_view value) {
   const absl::StatusOr<AssignmentFields> fields = DecodeValue<AssignmentFields>(value, kOnlyVersion);
   if (!fields.ok()) return fields.status();

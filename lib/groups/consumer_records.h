@@ -1,10 +1,10 @@
 // File: groups/consumer_records.h
 //
-// The records of __consumer_offsets that hold a group of KIP-848, in Kafka's format: the group's epoch, its members,
-// what each of them is to read, what it reads, and what expressions stand for. All keys begin with the group's id.
-// records.h has the rest of that topic.
+// The records of __consumer_offsets that hold a KIP-848 group, in Kafka's format: the group epoch, the members, their
+// target and current assignments, and the resolved regular expressions. All keys begin with the group id. records.h has
+// the topic's other records.
 //
-// What a record says is what the group keeps in memory (consumer_group.h), so that nothing is translated.
+// The group keeps these same structs in memory (consumer_group.h), so nothing is translated.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_GROUPS_CONSUMER_RECORDS_H_
@@ -24,14 +24,14 @@
 
 namespace quorate::groups {
 
-// Type 3. The epoch grows whenever the group has to be assigned anew.
+// Type 3. The epoch rises whenever the group needs a new assignment.
 struct GroupEpochValue {
   int32_t epoch = 0;
-  int64_t topics_hash = 0;  // of the topics that the group reads, as they were then
+  int64_t topics_hash = 0;  // of the subscribed topics, at the start of the epoch
   friend bool operator==(const GroupEpochValue&, const GroupEpochValue&) = default;
 };
 
-// Type 5: what a member said of itself.
+// Type 5: a member's description of itself.
 struct MemberValue {
   struct Protocol {
     std::string name;
@@ -49,7 +49,7 @@ struct MemberValue {
   std::optional<std::string> rack_id;
   std::string client_id;
   std::string client_host;
-  std::vector<std::string> topics;  // ascending, none twice
+  std::vector<std::string> topics;  // ascending, without duplicates
   std::string expression;           // empty: none
   int32_t rebalance_timeout_ms = -1;
   std::optional<std::string> assignor;
@@ -66,14 +66,14 @@ struct TargetEpochValue {
 
 // Kafka's numbers.
 enum class MemberState : int8_t {
-  kStable = 0,      // it has all that it was to have in its epoch
-  kUnrevoked = 1,   // it still has to give something up
-  kUnreleased = 2,  // it waits for what others have to give up
+  kStable = 0,      // it has its whole assignment for its epoch
+  kUnrevoked = 1,   // it has yet to revoke some partitions
+  kUnreleased = 2,  // it waits for other members to revoke partitions
 };
 
 struct OwnedPartition {
   PartitionId id;
-  int32_t epoch = 0;  // the member's when it was given the partition
+  int32_t epoch = 0;  // the member's epoch when it received the partition
   friend auto operator<=>(const OwnedPartition&, const OwnedPartition&) = default;
 };
 
@@ -83,11 +83,11 @@ struct MemberAssignmentValue {
   int32_t previous_epoch = 0;
   MemberState state = MemberState::kStable;
   std::vector<OwnedPartition> assigned;
-  std::vector<OwnedPartition> revoking;  // to be given up
+  std::vector<OwnedPartition> revoking;  // pending revocation
   friend bool operator==(const MemberAssignmentValue&, const MemberAssignmentValue&) = default;
 };
 
-// Type 16: the topics whose names match an expression.
+// Type 16: the topics whose names match a regular expression.
 struct ExpressionValue {
   std::vector<std::string> topics;  // ascending
   int64_t metadata_offset = 0;      // of the image in which they were looked up
@@ -97,7 +97,7 @@ struct ExpressionValue {
 
 // Types 3, 4 and 6.
 std::string EncodeConsumerKey(RecordType type, const std::string& group);
-// Types 5, 7, 8 and 16: of a member, or of an expression.
+// Types 5, 7, 8 and 16. `item` is a member id or a regular expression.
 std::string EncodeConsumerKey(RecordType type, const std::string& group, const std::string& item);
 std::string EncodeGroupEpoch(const GroupEpochValue& value);
 std::string EncodeMember(const MemberValue& value);
@@ -106,7 +106,7 @@ std::string EncodeTarget(const Partitions& value);  // type 7
 std::string EncodeMemberAssignment(const MemberAssignmentValue& value);
 std::string EncodeExpression(const ExpressionValue& value);
 
-// What a key of types 5, 7, 8 and 16 names beside its group.
+// Returns the member id or regular expression in a key of type 5, 7, 8 or 16.
 absl::StatusOr<std::string> DecodeConsumerItem(absl::string_view key);
 absl::StatusOr<GroupEpochValue> DecodeGroupEpoch(absl::string_view value);
 absl::StatusOr<MemberValue> DecodeMember(absl::string_view value);
@@ -115,7 +115,7 @@ absl::StatusOr<Partitions> DecodeTarget(absl::string_view value);
 absl::StatusOr<MemberAssignmentValue> DecodeMemberAssignment(absl::string_view value);
 absl::StatusOr<ExpressionValue> DecodeExpression(absl::string_view value);
 
-// Takes a decoded value over, unless it is an error.
+// Moves a decoded value into `into`, unless it is an error.
 template <typename Value>
 absl::Status TakeDecoded(absl::StatusOr<Value> decoded, Value* into) {
   if (decoded.ok()) *into = std::move(*decoded);

@@ -10,7 +10,8 @@
 namespace quorate::groups {
 namespace {
 
-// An expression is looked up again after each change of the metadata, but not for more than a small part of the time.
+// A regular expression is resolved again after each metadata change. This delay keeps that to a small share of the
+// time.
 constexpr absl::Duration kPausePerSlice = absl::Seconds(1);
 
 }  // namespace
@@ -119,7 +120,7 @@ void ConsumerTopics::Search(Event* event, const std::string& text, Expression* e
                        .metadata_offset = search->image()->provenance().end.value(),
                        .resolved_ms = event->now.wall_ms};
   const std::string value = EncodeExpression(expression->value);
-  // Too long a list is looked up again by the next coordinator, and so is one whose record is out of date.
+  // An overlong list isn't logged. The next coordinator resolves it again, as it does for an outdated record.
   const bool fits = value.size() < event->options.batch_bytes_max / 8;
   if (fits || expression->logged) {
     event->Append(EncodeConsumerKey(RecordType::kConsumerRegularExpression, group_id_, text),
@@ -128,7 +129,7 @@ void ConsumerTopics::Search(Event* event, const std::string& text, Expression* e
   expression->logged = fits;
 }
 
-// One expression is looked up at once, which is all that most groups have. More of them take turns in OnTime.
+// One regular expression is resolved at once, and most groups have no more. Any others take turns in OnTime.
 bool ConsumerTopics::TopicsChanged(Event* event, int64_t hash) {
   const MetadataProvenance& newest = event->image->provenance();
   if (looked_at_ == newest || event->now.time < next_look_) return false;

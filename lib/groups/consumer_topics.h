@@ -1,7 +1,7 @@
 // File: groups/consumer_topics.h
 //
-// The topics that the members of a consumer group name, and those that their regular expressions stand for. An
-// expression over many topics is looked up in slices (subscription.h).
+// The topics that the members of a consumer group subscribe to, by name or by regular expression. A regular expression
+// over many topics is resolved in slices (subscription.h).
 //
 // One thread at a time.
 #ifndef QUORATE_GROUPS_CONSUMER_TOPICS_H_
@@ -28,24 +28,24 @@ class ConsumerTopics {
   // The arguments are the group's, and outlive this.
   ConsumerTopics(const std::string& group_id, Alarm* alarm) : group_id_(group_id), alarm_(alarm) {}
 
-  // Loading: the records of expressions, then each member, then Start.
+  // To load: Replay the regular expressions' records, Count each member, then Start.
   absl::Status Replay(const std::string& text, std::optional<absl::string_view> value);
   void Count(const MemberValue& said);
   void Start(Instant now);
 
   void Subscribe(Event* event, const MemberValue& said);
   void Unsubscribe(Event* event, const MemberValue& said);
-  // Whether the topics no longer have this hash. Looks only now and then.
+  // Whether the topics no longer have this hash. The check is rate-limited.
   bool TopicsChanged(Event* event, int64_t hash);
   void GoOnSearching(Event* event);  // for a few milliseconds
   [[nodiscard]] bool IsSearching() const;
 
   [[nodiscard]] bool Wants(const MemberValue& said, absl::string_view topic) const;
   [[nodiscard]] bool IsSubscribed(absl::string_view topic) const;
-  [[nodiscard]] bool KnowsTopics() const;  // what each expression stands for
+  [[nodiscard]] bool KnowsTopics() const;  // whether every regular expression is resolved
   [[nodiscard]] std::vector<TopicInfo> SubscribedTopics(const MetadataImage& image) const;  // by id
   [[nodiscard]] int64_t HashTopics(const MetadataImage& image) const;
-  // Of an expression that a member uses.
+  // The topics that match a regular expression. A member must be using it.
   [[nodiscard]] const std::vector<std::string>& Matches(const std::string& text) const {
     return expressions_.at(text).value.topics;
   }
@@ -53,10 +53,10 @@ class ConsumerTopics {
  private:
   struct Expression {
     ExpressionValue value;
-    bool known = false;   // whether `value` is
-    bool logged = false;  // a very long list of topics isn't
+    bool known = false;   // whether `value` is resolved
+    bool logged = false;  // a very long list of topics isn't logged
     int32_t members = 0;  // that use it
-    bool is_old = false;  // it has to be looked up again
+    bool is_old = false;  // it must be resolved again
     std::unique_ptr<TopicSearch> search;
     [[nodiscard]] bool waits() const { return is_old || search != nullptr; }
   };
@@ -65,10 +65,10 @@ class ConsumerTopics {
 
   const std::string& group_id_;
   Alarm* const alarm_;
-  std::map<std::string, int32_t, std::less<>> topics_;  // that members name, and how many do
+  std::map<std::string, int32_t, std::less<>> topics_;  // topic name → how many members subscribe to it
   std::map<std::string, Expression> expressions_;
-  Instant next_look_;                            // topics aren't looked at before
-  std::optional<MetadataProvenance> looked_at_;  // the image that was looked at last
+  Instant next_look_;                            // the earliest time for the next check of the topics
+  std::optional<MetadataProvenance> looked_at_;  // the image of the last check
 };
 
 }  // namespace quorate::groups

@@ -1,6 +1,6 @@
 // File: groups/effects.h
 //
-// What there is to do after an event at a coordinator.
+// The actions that a coordinator's owner must carry out after an event.
 //
 // Plain values.
 #ifndef QUORATE_GROUPS_EFFECTS_H_
@@ -18,15 +18,15 @@ namespace quorate::groups {
 // A record of __consumer_offsets, in Kafka's format (groups/records.h).
 struct Record {
   std::string key;
-  std::optional<std::string> value;  // absent: the key's last value is over
+  std::optional<std::string> value;  // absent: a tombstone
   friend bool operator==(const Record&, const Record&) = default;
 };
 
 struct Answer {
-  uint64_t token = 0;  // of the request, chosen by who brought it
+  uint64_t token = 0;  // identifies the request; chosen by the caller
   Response response;
-  // It shows what the log has to have first: it goes out once everything appended so far, this event's records
-  // included, is committed. Otherwise at once.
+  // True: the response reveals logged state, so it is sent once all records so far, including this event's, are
+  // committed. False: it is sent at once.
   bool after_log = false;
 };
 

@@ -1,11 +1,11 @@
 // File: groups/group.h
 //
-// One group, as the coordinator sees it: who is a member, and what follows from that for the group's offsets. There are
-// two kinds, classic groups (classic_group.h) and those of KIP-848 (consumer_group.h). The committed offsets are the
-// coordinator's, the same for both.
+// One group as the coordinator sees it: its members, and the rules that they imply for its offsets. There are two
+// kinds, classic groups (classic_group.h) and KIP-848 groups (consumer_group.h). The coordinator stores the committed
+// offsets, in the same way for both.
 //
-// A group is a function of its inputs, too: an Event brings the time and the metadata, and takes what there is to log
-// and to answer. Each token that Ask brings is answered exactly once, then or by a later event.
+// A group is also a function of its inputs: an Event supplies the time and the metadata, and collects records and
+// responses. Each token passed to Ask gets exactly one response, at once or from a later event.
 //
 // One thread at a time.
 #ifndef QUORATE_GROUPS_GROUP_H_
@@ -31,7 +31,7 @@ namespace quorate::groups {
 // The bytes that a record takes in a batch, at most.
 constexpr size_t RecordBytes(size_t key, size_t value) { return key + value + 32; }
 
-// The surroundings of a group while it handles something.
+// The inputs and outputs of a group during one event.
 struct Event {
   const Options& options;
   Random& random;
@@ -54,11 +54,11 @@ struct Event {
   }
 };
 
-// When a group wants OnTime next: the earliest time that one of its parts has asked for.
+// The time of a group's next OnTime: the earliest that one of its parts has requested.
 class Alarm {
  public:
   void WakeAt(Instant when) { due_ = std::min(due_, when); }
-  // At the start of OnTime, which then says anew what is next.
+  // Called at the start of OnTime, which then requests the next wake-up again.
   void Forget() { due_ = Instant::Infinite(); }
   [[nodiscard]] Instant due() const { return due_; }
 
@@ -83,41 +83,45 @@ class Group {
   virtual void Start(Event* event) = 0;  // appends nothing
 
   // ---- Members ----
-  // Any request but those about offsets, ListGroups and DeleteGroups: also the other kind's, which are refused as
-  // Kafka does.
+  // Handles every request except offset requests, ListGroups and DeleteGroups. Requests for the other kind of group are
+  // refused as in Kafka.
   virtual void Ask(Event* event, const Caller& caller, uint64_t token, const Request& request) = 0;
   virtual void OnTime(Event* event) = 0;
-  // Topics came, went or grew. Appends nothing: what takes records waits for OnTime, in which groups take turns.
+  // Topics were created, deleted or extended. Appends nothing: work that needs records waits for OnTime, in which
+  // groups take turns.
   virtual void OnMetadata(Event* /*event*/) {}
-  // Call OnTime then; earlier is harmless.
+  // The time at which to call OnTime. An earlier call is harmless.
   [[nodiscard]] Instant due() const { return alarm_.due(); }
 
   // ---- Offsets ----
-  // Whether that member may commit now: 0 or Kafka's error, for all partitions. It is a sign of life.
+  // Checks whether the member may commit now, and returns an error code for all partitions. A commit may also extend
+  // the member's session.
   virtual int16_t CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) = 0;
-  // A commit of an old epoch is refused with 113, but not for partitions that the member has had since then.
+  // A commit with an old epoch fails with STALE_MEMBER_EPOCH, except for partitions that the member has owned since
+  // that epoch.
   [[nodiscard]] virtual bool HadAlready(const wire::OffsetCommitRequest& /*request*/, const PartitionId& /*id*/) const {
     return false;
   }
   [[nodiscard]] virtual int16_t CheckFetch(const wire::OffsetFetchRequest::Group& request) const = 0;
-  // Whether an offset of `topic` may be deleted: 0, 86 when the group reads it, 68 when it has members that may.
+  // Whether an offset of `topic` may be deleted: NONE, GROUP_SUBSCRIBED_TO_TOPIC, or NON_EMPTY_GROUP if the members'
+  // subscriptions are unknown.
   [[nodiscard]] virtual int16_t CheckDelete(absl::string_view topic) const = 0;
-  // Since when nobody needs an offset that was committed at `committed_ms`. Nothing: it is in use.
+  // The time since which an offset committed at `committed_ms` has been unused; nullopt if it is in use.
   [[nodiscard]] virtual std::optional<int64_t> UnusedSince(absl::string_view topic, int64_t committed_ms) const = 0;
 
   // ---- For tools ----
   [[nodiscard]] virtual wire::ListGroupsResponse::ListedGroup List() const = 0;
-  // With members a group is neither deleted nor turned into one of the other kind.
+  // A group with members is neither deleted nor replaced by one of the other kind.
   [[nodiscard]] virtual bool has_members() const = 0;
-  // With the ids that were given out and haven't joined yet.
+  // Includes member ids that were issued but haven't joined yet.
   [[nodiscard]] virtual size_t member_count() const = 0;
 
-  // ---- Its end ----
-  // Whether the log has records of it, beside offsets.
+  // ---- Deletion ----
+  // Whether the log has records of the group, besides offsets.
   [[nodiscard]] virtual bool logged() const = 0;
-  // Whether it has to be kept although the log doesn't know it: somebody was given a member id, say.
+  // Whether the group must be kept even without records in the log, for example because it has issued a member id.
   [[nodiscard]] virtual bool busy() const = 0;
-  // Appends the end of its records. It has no members, and isn't used again.
+  // Appends tombstones for the group's records. The group has no members, and isn't used again.
   virtual void Delete(Event* event) = 0;
 
  protected:
@@ -128,7 +132,7 @@ class Group {
   Alarm alarm_;
 };
 
-// A group without members, of which the log knows nothing. Null: there are no groups of that kind.
+// Creates a group without members or records. Null: there are no groups of that kind.
 std::unique_ptr<Group> MakeGroup(GroupKind kind, std::string id);
 
 }  // namespace quorate::groups

@@ -14,7 +14,7 @@
 namespace quorate::groups {
 namespace {
 
-// An empty name is one of old consumers that don't join anything (K-C33).
+// The empty group id is allowed for old consumers that never join a group (K-C33).
 int16_t CheckName(const std::string& id, const Request& request) {
   const bool joins = std::holds_alternative<wire::JoinGroupRequest>(request) ||
                      std::holds_alternative<wire::SyncGroupRequest>(request) ||
@@ -23,7 +23,7 @@ int16_t CheckName(const std::string& id, const Request& request) {
   return id.size() > kRecordTextMax || (joins && id.empty()) ? wire::kInvalidGroupId : wire::kNone;
 }
 
-// For requests that don't make an unknown group known. Nothing: for others.
+// The response for an unknown group, if the request doesn't create groups; otherwise nullopt.
 std::optional<Response> AnswerForUnknown(const std::string& id, int16_t version, const Request& request) {
   Response response = Refuse(request, version, wire::kGroupIdNotFound);
   const std::string message = absl::StrCat("Group ", id, " not found.");
@@ -53,11 +53,12 @@ bool Passes(const std::vector<std::string>& filter, const std::string& value) {
                                        [&](const std::string& f) { return absl::EqualsIgnoreCase(f, value); });
 }
 
-// Between two slices of long work, others have their turn.
+// The delay between two slices of long work, in which other work runs.
 constexpr absl::Duration kPause = absl::Milliseconds(5);
-// As many offsets are looked at in one slice: a few milliseconds.
+// The number of offsets checked in one slice, which takes a few milliseconds.
 constexpr size_t kSlice = 20'000;
-// Whoever looks at a group that its members have just left finds it empty, not gone, whenever the next sweep comes.
+// An empty group is kept at least this long, so that a tool sees it as Empty just after its last member left, whenever
+// the next sweep comes.
 constexpr absl::Duration kEmptyMin = absl::Minutes(1);
 
 bool IsForgotten(const Event& event, const Group& group) {
@@ -101,7 +102,7 @@ GroupTable::Entries::iterator GroupTable::Settle(Now now, Entries::iterator at, 
   total_members_ = total_members_ + members - std::exchange(entry.counted_members, members);
   total_offsets_ = total_offsets_ + entry.offsets.size() - std::exchange(entry.counted_offsets, entry.offsets.size());
   if (needed && wake == entry.wake) return std::next(at);
-  // The name in it goes with the entry.
+  // The key in wakes_ points into the entry, so it must not outlive it.
   const size_t erased = wakes_.erase({entry.wake, at->first});
   QUORATE_INVARIANT(erased == (entry.wake.is_infinite() ? 0 : 1), "group=", at->first, " erased=", erased);
   if (!needed) return entries_.erase(at);
@@ -154,7 +155,7 @@ absl::Status GroupTable::ReplayGroup(GroupKind kind, const std::string& id, absl
   const auto entry = Enter(id);
   Entry& known = entry->second;
   absl::Status status;
-  // When a group becomes one of the other kind, the old records end, in either order.
+  // When a group changes its kind, the old kind's tombstones may come before or after the new kind's records.
   if (known.group->kind() != kind && value.has_value()) {
     if (std::unique_ptr<Group> other = MakeGroup(kind, id)) known.group = std::move(other);
   }
@@ -183,7 +184,7 @@ void GroupTable::Ask(Now now, const Caller& caller, uint64_t token, Request requ
   const std::string& id = GroupOf(request);
   const auto known = entries_.find(id);
   const auto* heartbeat = std::get_if<wire::ConsumerGroupHeartbeatRequest>(&request);
-  // One that makes no sense changes no group's kind, and makes none known (K-G1).
+  // An invalid heartbeat must neither change a group's kind nor create a group (K-G1).
   if (heartbeat != nullptr && (known == entries_.end() || known->second.group->kind() != GroupKind::kConsumer)) {
     std::optional<wire::ConsumerGroupHeartbeatResponse> refused = RefuseHeartbeat(caller, *heartbeat);
     if (refused.has_value()) return event.Answer(token, *std::move(refused));
@@ -254,8 +255,8 @@ void GroupTable::Handle(Event* event, const Caller& caller, uint64_t token, cons
              request);
 }
 
-// A group without members becomes what the first new member wants. Classic consumers go on in a group of KIP-848 as
-// soon as one joins that speaks its protocol (K-G9).
+// An empty group takes the kind of its first new member. A classic group of consumers is converted into a KIP-848 group
+// as soon as a member on that protocol joins (K-G9).
 void GroupTable::FitKind(Event* event, const Request& request, Entry* entry) {
   GroupKind kind = entry->group->kind();
   const auto* join = std::get_if<wire::JoinGroupRequest>(&request);
@@ -288,7 +289,7 @@ void GroupTable::List(Event* event, uint64_t token, const wire::ListGroupsReques
   event->Answer(token, std::move(response), true);
 }
 
-// ---- Without anybody asking: time passes, topics are deleted, offsets and groups go ----
+// ---- Background work: timers, deleted topics, expiry of offsets and groups ----
 
 Instant GroupTable::next_deadline() const {
   return wakes_.empty() ? next_sweep_ : std::min(next_sweep_, wakes_.begin()->first);
@@ -301,7 +302,7 @@ void GroupTable::OnTime(Now now, Effects* out) {
     Entry& entry = at->second;
     if (!entry.deletions.empty()) Delete(&event, &entry);
     entry.group->OnTime(&event);
-    // A group that is never content doesn't stop the others.
+    // The delay keeps a group that is always due from starving the others.
     Settle(now, at, absl::Milliseconds(1));
   }
   if (now.time >= next_sweep_ && !event.IsNearlyFull()) Sweep(&event);
@@ -328,7 +329,7 @@ void GroupTable::OnMetadata(Now now, MetadataImagePtr image, Effects* out) {
   next_sweep_ = now.time;
 }
 
-// Again and again until it is through: a batch has room for so many offsets only.
+// Called repeatedly until the deletion is complete, because a batch holds a limited number of tombstones.
 void GroupTable::Delete(Event* event, Entry* entry) {
   int16_t error = wire::kNone;
   if (entry->group->has_members()) {

@@ -1,12 +1,12 @@
 // File: groups/group_table.h
 //
-// The groups of a coordinator: who is asked about which, when each wants to be woken, and what becomes of those that
-// nobody needs any more.
+// The groups of a coordinator. Routes requests to them, schedules their timers, and removes those that are no longer
+// needed.
 //
-// A group is in the table as long as there is something to know about it: members, ids that were given out, records in
-// the log, offsets. Whoever asks about another one gets the answers of a new, empty group, which is forgotten again.
+// A group stays in the table while it has members, issued member ids, records in the log, or offsets. A request about
+// any other group is handled by a temporary empty one.
 //
-// Whatever takes long is done in slices: each event appends one batch at most, and the rest follows soon.
+// Long work is done in slices: each event appends at most one batch, and the rest follows soon.
 //
 // One thread at a time.
 #ifndef QUORATE_GROUPS_GROUP_TABLE_H_
@@ -45,8 +45,8 @@ class GroupTable final : public Coordinator {
     Entry(const std::string& id, TopicIds* known);
     std::unique_ptr<Group> group;
     CommittedOffsets offsets;
-    Instant wake = Instant::Infinite();  // where it stands in wakes_
-    std::vector<uint64_t> deletions;     // who waits for its end
+    Instant wake = Instant::Infinite();  // its key in wakes_
+    std::vector<uint64_t> deletions;     // tokens of DeleteGroups requests that wait for it
     size_t counted_members = 0;          // its share of the table's totals
     size_t counted_offsets = 0;
     [[nodiscard]] bool IsNeeded() const;
@@ -55,8 +55,8 @@ class GroupTable final : public Coordinator {
 
   Event Begin(Now now, Effects* out) { return {options_, random_, now, image_, *out}; }
   Entries::iterator Enter(const std::string& id);
-  // Last, after anything happened to a group: forgets it, or wakes it in time, but not before `pause`. Says which
-  // comes next.
+  // Call last after each event of a group. Removes the group if it is no longer needed, or schedules its timer, at
+  // least `pause` from now. Returns the next entry.
   Entries::iterator Settle(Now now, Entries::iterator entry, absl::Duration pause = absl::ZeroDuration());
 
   absl::Status ReplayOffset(absl::string_view key, std::optional<absl::string_view> value);
@@ -82,7 +82,7 @@ class GroupTable final : public Coordinator {
   Entries entries_;
   size_t total_members_ = 0;  // as of each entry's last Settle
   size_t total_offsets_ = 0;
-  std::set<std::pair<Instant, absl::string_view>> wakes_;  // names of entries_
+  std::set<std::pair<Instant, absl::string_view>> wakes_;  // the names point into entries_
 
   Instant next_sweep_ = Instant::Infinite();
   std::string sweep_from_;

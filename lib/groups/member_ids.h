@@ -1,6 +1,6 @@
 // File: groups/member_ids.h
 //
-// Names for members: "client-3b6f0c1e-…", as Kafka makes them, so that people recognise the client in them.
+// Generates member ids in Kafka's form, "client-3b6f0c1e-…", so that operators recognise the client.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_GROUPS_MEMBER_IDS_H_

@@ -57,7 +57,7 @@ int16_t CheckClassicJoin(const Event& event, const wire::JoinGroupRequest& reque
   return bytes > event.RecordBytesMax() / 4 ? wire::kMessageTooLarge : wire::kNone;
 }
 
-// Whether there is something for a member that it only gets by joining again.
+// Whether the member must rejoin to receive a change of its assignment.
 bool HasToJoin(const ConsumerEpochs& epochs, const ConsumerMember& member) {
   if (member.has.epoch != epochs.target().epoch || member.has.state == MemberState::kUnrevoked) return true;
   if (member.has.state == MemberState::kStable) return false;
@@ -93,7 +93,7 @@ wire::JoinGroupResponse JoinClassic(ConsumerMembers& members, ConsumerEpochs& ep
   said.rebalance_timeout_ms = RebalanceTimeoutMs(request);
   said.classic = MemberValue::Classic{.session_timeout_ms = request.session_timeout_ms, .protocols = {}};
   for (const auto& protocol : request.protocols) said.classic->protocols.push_back({protocol.name, protocol.metadata});
-  // Members that don't say what they read have given up everything before they join.
+  // Members that report no owned partitions have revoked all of them before they join.
   const Partitions owned = IdsOf(*event->image, wants->owned);
   epochs.Advance(event, member, std::move(said), members.size() != members_before, &owned);
   members.KeepAlive(*event, member);
@@ -192,7 +192,7 @@ bool AdoptClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event
     has.epoch = has.previous_epoch = epoch;
     Partitions target;
     for (const PartitionId& partition : IdsOf(*event->image, ReadAssignment(old.assignment))) {
-      if (!members.IsFree(partition)) continue;  // members may assign what they like
+      if (!members.IsFree(partition)) continue;  // a client-side assignor may assign a partition twice
       has.assigned.push_back({.id = partition, .epoch = epoch});
       target.push_back(partition);
     }

@@ -1,9 +1,9 @@
 // File: groups/mixed_group.h
 //
-// Members that speak the classic protocol in a group of KIP-848, so that a group can be updated one member after the
-// other (K-G9). The broker assigns for them, too. They hear of it as they are used to: their heartbeat says that there
-// is a rebalance, they join again, say what they still read, and fetch their assignment. There is no leader, and nobody
-// waits for the others.
+// Members on the classic protocol in a KIP-848 group, so that a group can be upgraded one member at a time (K-G9). The
+// broker assigns their partitions, too. They follow the usual steps: a heartbeat response announces a rebalance, they
+// rejoin with their owned partitions, and they fetch their assignment. There is no leader, and no member waits for the
+// others.
 //
 // One thread at a time.
 #ifndef QUORATE_GROUPS_MIXED_GROUP_H_
@@ -27,11 +27,11 @@ int16_t BeatClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* eve
 wire::LeaveGroupResponse LeaveClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
                                       const Caller& caller, const wire::LeaveGroupRequest& request);
 
-// Kafka's error unless this is a member of the classic protocol in its present epoch.
+// Returns an error code unless this is a classic-protocol member in its current epoch.
 [[nodiscard]] int16_t CheckClassic(const ConsumerMembers& members, const std::string& member_id,
                                    const std::optional<std::string>& instance_id, int32_t generation);
 
-// A new group goes on with the members of a classic one. False: that can't be, and nothing has happened.
+// Imports the members of a classic group into a new group. False: that is impossible, and nothing has changed.
 bool AdoptClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event, const GroupValue& classic);
 
 }  // namespace quorate::groups

@@ -6,8 +6,8 @@
 //   void Describe(wire::Fields& f, GroupKey& m) { f("group", m.group); }
 //   std::string key = EncodeKey(RecordType::kGroup, GroupKey{id});
 //
-// A key is a number that says what the record is about, and fields that never change. A value is its version, and
-// fields. Both have no tags until a version of the value is "flexible" (KIP-482).
+// A key is a record type followed by fields that never change. A value is its version followed by fields. Keys have no
+// tagged fields; values have them only in "flexible" versions (KIP-482).
 //
 // Pure functions; any thread.
 #ifndef QUORATE_GROUPS_RECORD_CODEC_H_

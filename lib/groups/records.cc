@@ -70,7 +70,7 @@ bool IsOffsetKey(absl::string_view key) {
 
 std::string EncodeOffsetKey(const OffsetKey& key) { return EncodeKey(RecordType::kOffset, key); }
 
-// Only version 1 has a time of its own at which the offset expires; clients haven't asked for one since 2018.
+// Only version 1 has an explicit expiry time; clients haven't requested one since 2018.
 std::string EncodeOffsetValue(const OffsetValue& value) {
   return EncodeValue(value, value.expire_ms >= 0 ? 1 : 4, kOffsetVersions);
 }

@@ -1,9 +1,9 @@
 // File: groups/records.h
 //
-// The records of __consumer_offsets in Kafka's format, so that its tools read them: what a group has committed for a
-// partition, and who is in a classic group. The records of KIP-848 are in consumer_records.h.
+// The records of __consumer_offsets in Kafka's format, so that its tools can read them: committed offsets, and the
+// members of classic groups. The records of KIP-848 are in consumer_records.h.
 //
-// Written are the versions that Kafka 4.4 writes; read is every version that there was.
+// The encoders write the same versions as Kafka 4.4. The decoders read all versions.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_GROUPS_RECORDS_H_
@@ -40,10 +40,10 @@ struct RecordHead {
   std::string group;
 };
 absl::StatusOr<RecordHead> ReadRecordHead(absl::string_view key);
-// Most are: an offset's key, without looking at the rest.
+// Whether this is an offset's key, as most keys are. Reads only the type.
 bool IsOffsetKey(absl::string_view key);
 
-// Texts in records have a length of two bytes.
+// Strings in records have a two-byte length.
 inline constexpr size_t kRecordTextMax = INT16_MAX;
 
 struct OffsetKey {
@@ -58,8 +58,8 @@ struct OffsetValue {
   int32_t leader_epoch = -1;
   std::string metadata;
   int64_t commit_ms = -1;
-  int64_t expire_ms = -1;  // -1: when the group no longer needs it
-  Uuid topic_id;           // zero: written by somebody who didn't know it
+  int64_t expire_ms = -1;  // -1: it expires when the group no longer needs it
+  Uuid topic_id;           // zero: the writer didn't know the id
   friend bool operator==(const OffsetValue&, const OffsetValue&) = default;
 };
 

@@ -28,7 +28,7 @@ wire::OffsetCommitResponse RefuseCommit(const wire::OffsetCommitRequest& request
   return response;
 }
 
-// Versions 0 and 1 have room for an error only in each partition, 2 to 7 at the top, later ones in each group.
+// Versions 0 and 1 have an error code only in each partition, 2 to 7 at the top level, and later ones in each group.
 OffsetFetchResponse RefuseFetch(const OffsetFetchRequest& request, int16_t version, int16_t error) {
   OffsetFetchResponse response;
   if (version >= 8) {

@@ -1,7 +1,7 @@
 // File: groups/requests.h
 //
-// What a coordinator is asked and what it answers: Kafka's messages as they are, each about one group. Whoever has a
-// request about several groups asks for each of them, and puts the answers together.
+// A coordinator's requests and responses: Kafka's own messages, each about one group. The caller splits a request about
+// several groups, and merges the responses.
 //
 // Plain values.
 #ifndef QUORATE_GROUPS_REQUESTS_H_
@@ -30,19 +30,20 @@ using Response =
                  wire::ListGroupsResponse, wire::DescribeGroupsResponse, wire::DeleteGroupsResponse,
                  wire::ConsumerGroupHeartbeatResponse, wire::ConsumerGroupDescribeResponse>;
 
-// Who asks.
+// The client that sent a request.
 struct Caller {
   int16_t version = 0;  // of the request
   std::string client_id;
   std::string host;  // "/127.0.0.1", as Kafka writes it
 };
 
-// The group that a request is about, which tells the partition of __consumer_offsets. OffsetFetch, DescribeGroups,
-// DeleteGroups and ConsumerGroupDescribe name only one here. ListGroups is about none: every partition is asked.
+// The group that a request is about, which determines the partition of __consumer_offsets. Here OffsetFetch,
+// DescribeGroups, DeleteGroups and ConsumerGroupDescribe name only one. ListGroups names none, and goes to every
+// partition.
 const std::string& GroupOf(const Request& request);
 
-// The answer that says nothing but `error`, in the place where this request's version has it: for each partition that
-// an OffsetCommit names, say.
+// A response that carries only `error`, wherever this version of the request expects it: for OffsetCommit, for example,
+// in each partition.
 Response Refuse(const Request& request, int16_t version, int16_t error);
 
 }  // namespace quorate::groups

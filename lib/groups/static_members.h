@@ -1,7 +1,7 @@
 // File: groups/static_members.h
 //
-// The members of a group that have an instance id (KIP-345). The instance id outlives a restart of its client; the
-// member id changes, which fences the former life.
+// The static members of a group (KIP-345). An instance id survives a restart of its client. The member id changes,
+// which fences the previous incarnation.
 //
 // Values; one thread at a time.
 #ifndef QUORATE_GROUPS_STATIC_MEMBERS_H_
@@ -18,7 +18,7 @@ namespace quorate::groups {
 
 class StaticMembers {
  public:
-  using InstanceId = std::optional<std::string>;  // none: the member isn't static, and nothing is noted
+  using InstanceId = std::optional<std::string>;  // none: the member isn't static, and isn't tracked
 
   void Set(const InstanceId& instance_id, const std::string& member_id) {
     if (instance_id.has_value()) member_ids_[*instance_id] = member_id;
@@ -36,7 +36,7 @@ class StaticMembers {
     const std::string* const owner = MemberOf(instance_id);
     return member_id.empty() && owner != nullptr ? *owner : member_id;
   }
-  // Kafka's error for a request that names both.
+  // Returns the error code for a request that names this member id and instance id.
   [[nodiscard]] int16_t Check(const std::string& member_id, const InstanceId& instance_id) const {
     if (!instance_id.has_value()) return wire::kNone;
     const std::string* const owner = MemberOf(instance_id);

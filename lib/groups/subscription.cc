@@ -11,9 +11,9 @@
 namespace quorate::groups {
 namespace {
 
-// Of a compiled expression with all that RE2 keeps for it. A list of a thousand topics fits.
+// RE2's memory limit for one compiled regex. An alternation of a thousand topics fits.
 constexpr int64_t kMemoryMax = 1 << 20;
-// Instructions times letters in one slice: some 20 ms for expressions made to be slow, 1 ms for all others.
+// Instructions times characters per slice: about 20 ms for a regex built to be slow, 1 ms for all others.
 constexpr int kStepsMax = 10'000'000;
 constexpr int kNameMax = 249;
 
