@@ -1,4 +1,4 @@
-// The admin client: what is asked and answered. How is in requests/server_calls.h.
+// The admin client's requests and responses. requests/server_calls.h sends them and retries.
 #include "quorate/admin_client.h"
 
 #include <algorithm>
@@ -63,7 +63,7 @@ class RpcAdminClient final : public AdminClient {
       absl::StatusOr<requests::TopicNamesPage> page = Decoded(
           Ask(requests::kListTopics, requests::EncodeListTopics(call), Effect::kNone), &requests::DecodeTopicNames);
       if (!page.ok()) {
-        // A server of the first releases knows no pages, and has the rest of them, too.
+        // A server of the first releases doesn't paginate. Start over, and request all names at once.
         if (!call.in_pages || ReasonOf(page.status()) != Reason::kInvalidArgument) return page.status();
         call = {};
         all = {};
@@ -103,7 +103,7 @@ class RpcAdminClient final : public AdminClient {
 
   absl::StatusOr<std::vector<ResourceDescription>> DescribeConfigs(std::vector<ConfigResource> resources) override {
     std::vector<ResourceDescription> all(resources.size());
-    std::map<std::string, std::vector<size_t>> by_broker;  // "": any node knows
+    std::map<std::string, std::vector<size_t>> by_broker;  // "": any node can describe these
     for (size_t i = 0; i < resources.size(); ++i) {
       all[i].resource = resources[i];
       by_broker[resources[i].type == ConfigResource::Type::kBroker ? resources[i].name : ""].push_back(i);
@@ -118,7 +118,7 @@ class RpcAdminClient final : public AdminClient {
       const absl::StatusOr<std::vector<Endpoint>> there = EndpointsOf(broker, *cluster);
       const absl::Status described = there.ok() ? DescribeAt(*there, places, &all) : there.status();
       if (described.ok()) continue;
-      for (const size_t place : places) all[place].status = described;  // the others' are there all the same
+      for (const size_t place : places) all[place].status = described;  // the other brokers' results are still returned
     }
     return all;
   }
@@ -138,7 +138,7 @@ class RpcAdminClient final : public AdminClient {
       return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                        "leadership can't be transferred as a dry run; leave dry_run out");
     }
-    // "To the best" twice would move it twice.
+    // A transfer without a target isn't idempotent: a retry would move the leadership again.
     return Change(requests::kTransferLeadership, requests::EncodeTransferLeadership({to}), options,
                   to.has_value() ? Effect::kIdempotent : Effect::kOnce);
   }
@@ -161,7 +161,7 @@ class RpcAdminClient final : public AdminClient {
     return requests::ToResults(*response);
   }
 
-  // Where a broker can be asked itself.
+  // The endpoints at which a broker can be reached directly.
   static absl::StatusOr<std::vector<Endpoint>> EndpointsOf(const std::string& broker,
                                                            const ClusterDescription& cluster) {
     for (const BrokerDescription& known : cluster.brokers) {
@@ -173,7 +173,7 @@ class RpcAdminClient final : public AdminClient {
     return MakeKafkaError(kafka_errors::kInvalidRequest, absl::StrCat("there is no broker '", broker, "'"));
   }
 
-  // Fills these places, in as many calls as their answers need.
+  // Fills these elements of `all`, in as many calls as the size of the responses requires.
   absl::Status DescribeAt(const std::vector<Endpoint>& servers, const std::vector<size_t>& places,
                           std::vector<ResourceDescription>* all) {
     for (size_t begin = 0; begin < places.size(); begin += requests::kResourcesPerDescription) {

@@ -1,7 +1,7 @@
 // File: requests/admin_codec.h
 //
-// The admin service's messages (proto/quorate/v1/admin.proto), to bytes and back. Servers and the admin client
-// both use it, so that what one writes the other reads. Decoders of requests check counts and lengths (limits.h).
+// Encodes and decodes the admin service's messages (proto/quorate/v1/admin.proto). Servers and the admin client share
+// it, so both sides agree. Decoders of requests check counts and lengths (limits.h).
 //
 // Pure functions; any thread.
 #ifndef QUORATE_REQUESTS_ADMIN_CODEC_H_
@@ -32,7 +32,7 @@ bool HasConfigs(const controller::CreateTopicsRequest& request);
 
 std::string EncodeDeleteTopics(const controller::DeleteTopicsRequest& request);
 absl::StatusOr<controller::DeleteTopicsRequest> DecodeDeleteTopics(absl::string_view bytes, bool* forwarded);
-bool HasIds(const controller::DeleteTopicsRequest& request);  // of topics, instead of names
+bool HasIds(const controller::DeleteTopicsRequest& request);  // whether it names topics by id
 
 std::string EncodeCreatePartitions(const controller::CreatePartitionsRequest& request);
 absl::StatusOr<controller::CreatePartitionsRequest> DecodeCreatePartitions(absl::string_view bytes, bool* forwarded);
@@ -50,7 +50,7 @@ std::string EncodeDescribeTopics(const DescribeTopicsCall& call);
 absl::StatusOr<DescribeTopicsCall> DecodeDescribeTopics(absl::string_view bytes);
 
 struct ListTopicsCall {
-  bool in_pages = false;  // false: all names in one answer, as the first releases ask
+  bool in_pages = false;  // false: all names in one response, as the first releases request them
   std::string after = {};
 };
 std::string EncodeListTopics(const ListTopicsCall& call);
@@ -67,9 +67,9 @@ absl::StatusOr<RemoveControllerRequest> DecodeRemoveController(absl::string_view
 std::string EncodeTransferLeadership(const TransferLeadershipRequest& request);
 absl::StatusOr<TransferLeadershipRequest> DecodeTransferLeadership(absl::string_view bytes, bool* forwarded);
 
-// ---- Answers ---------------------------------------------------------------------------------------
+// ---- Responses -------------------------------------------------------------------------------------
 
-// An answer may repeat what was asked.
+// A response may repeat parts of its request.
 std::string EncodeCreated(const controller::CreateTopicsResponse& response,
                           const controller::CreateTopicsRequest& asked);
 absl::StatusOr<controller::CreateTopicsResponse> DecodeCreated(absl::string_view bytes);
@@ -90,8 +90,7 @@ struct TopicNamesPage : TopicList {
 };
 absl::StatusOr<TopicNamesPage> DecodeTopicNames(absl::string_view bytes);
 
-// As many topics as fit into one answer.
-// `shared`: values that aren't the default, for topics that have none of their own.
+// Encodes as many topics as fit into one response. `shared`: non-default values that apply to topics without their own.
 std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& call, bool stale,
                          const config::Values& shared = {});
 struct TopicsPage {
@@ -106,7 +105,7 @@ absl::StatusOr<ClusterDescription> DecodeCluster(absl::string_view bytes);
 std::string EncodeQuorum(const QuorumDescription& quorum);
 absl::StatusOr<QuorumDescription> DecodeQuorum(absl::string_view bytes);
 
-// Of the three changes of the quorum: they have no answer but their status.
+// For the three quorum changes, whose response is only a status.
 absl::StatusOr<Nothing> DecodeNothing(absl::string_view bytes);
 
 }  // namespace quorate::requests

@@ -1,4 +1,4 @@
-// Further partitions, and their leaders.
+// The encoding of CreatePartitions and ElectLeaders.
 #include <cstdint>
 #include <optional>
 #include <utility>

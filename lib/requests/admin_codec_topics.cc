@@ -15,7 +15,7 @@
 namespace quorate::requests {
 namespace {
 
-// A partition of three replicas takes about so many bytes, so such an answer stays far below kRpcMessageBytesMax.
+// A partition with three replicas takes about this many bytes, so a response stays far below kRpcMessageBytesMax.
 constexpr size_t kPartitionBytes = 30;
 constexpr size_t kPartitionsPerAnswer = 50'000;
 constexpr size_t kNameBytesPerAnswer = 1u << 20;
@@ -82,7 +82,7 @@ absl::StatusOr<DescribeTopicsCall> DecodeDescribeTopics(absl::string_view bytes)
     std::set<absl::string_view> seen;
     for (const std::string& name : in.names()) {
       if (absl::Status bad = CheckName(name); !bad.ok()) return bad;
-      // Each once: pages are found again by the name that came last.
+      // Drop duplicates, because the next page is located by the last name of the previous one.
       if (seen.insert(name).second) call.names->push_back(name);
     }
   }
@@ -91,7 +91,7 @@ absl::StatusOr<DescribeTopicsCall> DecodeDescribeTopics(absl::string_view bytes)
 
 namespace {
 
-// `shared`: what topics go by that have no value of their own, where that isn't the default. The bytes that it takes.
+// Returns the encoded size. `shared`: non-default values that apply to topics without their own.
 size_t ConfigsToWire(const ConfigMap& own, const config::Values& shared, v1::TopicState* out) {
   size_t bytes = 0;
   const auto add = [&](const std::string& key, const std::string& value) {
@@ -134,7 +134,7 @@ std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& c
   out.set_stale(stale);
   out.set_has_elr(call.with_elr && image.quorate_version() >= kQuorateVersionElr);
   size_t partitions = 0;
-  // A topic is never cut in two. One is always taken, so that the asker gets on.
+  // A topic is never split between pages. A page has at least one topic, so that the client makes progress.
   const auto has_room = [&](const TopicInfo& topic) {
     return out.topics_size() == 0 || partitions + static_cast<size_t>(topic.partition_count) <= kPartitionsPerAnswer;
   };
@@ -156,7 +156,7 @@ std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& c
     });
     return out.SerializeAsString();
   }
-  // Asked for by name: `after` is then the last of the names that was answered.
+  // For topics requested by name, `after` is the last name of the previous page.
   auto begin = call.names->begin();
   if (!call.after.empty()) {
     const auto last = std::find(call.names->begin(), call.names->end(), call.after);

@@ -90,7 +90,7 @@ DescribeConfigsRequest ToRequest(const std::vector<ConfigResource>& resources) {
   return request;
 }
 
-// ---- From answers --------------------------------------------------------------------------------------
+// ---- From responses ------------------------------------------------------------------------------------
 
 std::vector<TopicResult> ToResults(const controller::CreateTopicsResponse& response) {
   std::vector<TopicResult> results;

@@ -1,6 +1,6 @@
 // File: requests/admin_types.h
 //
-// The public structs of AdminClient and Node, to requests and from answers.
+// Converts the public structs of AdminClient and Node to requests, and from responses.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_REQUESTS_ADMIN_TYPES_H_

@@ -20,7 +20,7 @@ absl::Status FromWire(const v1::ErrorInfo& error) {
   return status.ok() ? MakeError(Reason::kCorruption, Outcome::kUnknown, error.message()) : status;
 }
 
-// A topic name as long as it may be, and more than that for the answer that says so.
+// Lets moderately overlong names pass, so that the response can refuse them individually.
 absl::Status CheckName(const std::string& name, absl::string_view what) {
   constexpr size_t kMax = limits::kTopicNameBytesMax * 4;
   if (name.size() <= kMax) return absl::OkStatus();

@@ -1,6 +1,6 @@
 // File: requests/broker_codec.h
 //
-// What brokers and the active controller say to each other (proto/quorate/v1/broker.proto), to bytes and back.
+// Encodes and decodes the messages between brokers and the active controller (proto/quorate/v1/broker.proto).
 //
 // Decoders check everything that can be checked without knowing the cluster: presence, ranges, lengths, counts
 // (limits.h). kInvalidArgument says what is wrong.

@@ -26,7 +26,7 @@ ConfigResource FromWire(const v1::ConfigResource& resource) {
   return {static_cast<ConfigResourceType>(resource.type()), resource.name()};
 }
 
-// Who decides says whether there is such a resource; here only what no resource can be.
+// Rejects only malformed resources. The node that decides checks whether the resource exists.
 absl::Status CheckResource(const v1::ConfigResource& resource) {
   if (resource.type() < 0 || resource.type() > INT8_MAX) {
     return Invalid(absl::StrCat("there is no type of resource ", resource.type(), "; 2 is a topic, 4 a broker"));
@@ -34,13 +34,13 @@ absl::Status CheckResource(const v1::ConfigResource& resource) {
   return CheckName(resource.name(), "a resource's name");
 }
 
-// Settings of all resources of one request.
+// `count`: the settings of all resources in one request.
 absl::Status CheckCount(size_t count) {
   if (count <= limits::kRecordsPerOperationMax) return absl::OkStatus();
   return Invalid(absl::StrCat("one request has at most ", limits::kRecordsPerOperationMax, " settings, not ", count));
 }
 
-// The default, if it isn't known here.
+// An unknown source is read as the default.
 config::Source SourceFromWire(int32_t source) {
   const bool known = source >= static_cast<int32_t>(config::Source::kTopic) &&
                      source <= static_cast<int32_t>(config::Source::kDefault);
@@ -116,7 +116,7 @@ absl::StatusOr<controller::AlterConfigsResponse> DecodeConfigOutcomes(absl::stri
   return response;
 }
 
-// ---- What is in force ----------------------------------------------------------------------------------
+// ---- Effective configuration ---------------------------------------------------------------------------
 
 std::string EncodeDescribeConfigs(const DescribeConfigsRequest& request) {
   v1::DescribeConfigsRequest out;

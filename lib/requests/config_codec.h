@@ -1,7 +1,7 @@
 // File: requests/config_codec.h
 //
-// Messages about configurations (proto/quorate/v1/admin.proto), to bytes and back: what is to be changed, and what is
-// in force. As in admin_codec.h, decoders of requests check counts and lengths.
+// Encodes and decodes AlterConfigs and DescribeConfigs (proto/quorate/v1/admin.proto). As in admin_codec.h, decoders of
+// requests check counts and lengths.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_REQUESTS_CONFIG_CODEC_H_
@@ -21,7 +21,7 @@ absl::StatusOr<controller::AlterConfigsRequest> DecodeAlterConfigs(absl::string_
 std::string EncodeConfigOutcomes(const controller::AlterConfigsResponse& response);
 absl::StatusOr<controller::AlterConfigsResponse> DecodeConfigOutcomes(absl::string_view bytes);
 
-// All that is in force for a topic takes about 10 KB, so the answer stays far below kRpcMessageBytesMax.
+// A topic's effective configuration takes about 10 KB, so the response stays far below kRpcMessageBytesMax.
 inline constexpr size_t kResourcesPerDescription = 500;
 std::string EncodeDescribeConfigs(const DescribeConfigsRequest& request);
 absl::StatusOr<DescribeConfigsRequest> DecodeDescribeConfigs(absl::string_view bytes, bool* forwarded);

@@ -34,7 +34,7 @@ std::optional<metadata::BuiltImage> DecidedImages::Take(const MetadataImagePtr& 
   delta.base = base;
   for (; !decisions_.empty() && decisions_.front().begin < end.end; decisions_.pop_front()) {
     Decision& next = decisions_.front();
-    if (next.begin != built.image->provenance().end) continue;  // behind a gap, as all that follow
+    if (next.begin != built.image->provenance().end) continue;  // it lies after a gap, as do all later ones
     built.image = std::move(next.image);
     std::move(next.topics_created.begin(), next.topics_created.end(), std::back_inserter(delta.topics_created));
     delta.partitions.insert(delta.partitions.end(), next.partitions.begin(), next.partitions.end());

@@ -1,8 +1,8 @@
 // File: requests/decided_images.h
 //
-// The images that the active controller made when it decided, kept until their records are committed: its own node
-// takes them as they are, and doesn't decode and apply the same records again. Only decisions that create topics and
-// change partitions are kept, which are those that come by the million.
+// Keeps the images that the active controller built for its decisions until their records are committed. Its own node
+// reuses them instead of decoding and applying the same records again. Only decisions that create topics or change
+// partitions are kept, because only those come by the million.
 //
 // Bounded by the proposals that aren't committed yet. Belongs to the strand.
 #ifndef QUORATE_REQUESTS_DECIDED_IMAGES_H_
@@ -23,9 +23,10 @@ class DecidedImages {
  public:
   // `records` went into the log, and `image` ends with them.
   void Add(absl::Span<const metadata::Record> records, MetadataImagePtr image);
-  // What the log makes of `base` up to `end`, if all of that was kept. Whatever begins below `end` is forgotten.
+  // Returns the result of applying the log to `base` up to `end`, if all of those decisions were kept. Drops the
+  // decisions that begin below `end`.
   std::optional<metadata::BuiltImage> Take(const MetadataImagePtr& base, MetadataProvenance end);
-  // The log may have other records in their places.
+  // Call when the log may have replaced the decisions' records with others.
   void Clear() { decisions_.clear(); }
 
  private:

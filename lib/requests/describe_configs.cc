@@ -17,7 +17,7 @@ bool IsWanted(const std::vector<std::string>& keys, absl::string_view name) {
   return keys.empty() || std::find(keys.begin(), keys.end(), name) != keys.end();
 }
 
-// `settings`: all that are there, the one that counts first.
+// `settings`: the values from all sources, highest precedence first.
 ConfigState StateOf(const config::Key& key, std::optional<std::string> value, std::vector<config::Setting> settings) {
   ConfigState state;
   state.key = std::string(key.name);
@@ -45,8 +45,7 @@ std::vector<ConfigState> OfTopic(const std::vector<std::string>& keys, const con
   return configs;
 }
 
-// The names under which brokers know the same thing as `name`, from there on: log.retention.ms, log.retention.minutes,
-// log.retention.hours.
+// `name` and its broker synonyms of lower precedence: log.retention.ms, log.retention.minutes, log.retention.hours.
 std::vector<absl::string_view> NamesFrom(absl::string_view name) {
   std::vector<absl::string_view> names;
   for (const config::Key& key : config::Keys(config::Resource::kTopic)) {
@@ -77,7 +76,7 @@ std::vector<ConfigState> OfBroker(const std::vector<std::string>& keys, const co
         settings.push_back({std::string(name), std::string(*known->value), config::Source::kDefault});
       }
     }
-    // Another name's value has another unit: it isn't this key's.
+    // A synonym's value has another unit, so it isn't this key's value.
     std::optional<std::string> value;
     if (!settings.empty() && settings.front().name == key.name) value = settings.front().value;
     configs.push_back(StateOf(key, std::move(value), std::move(settings)));
@@ -85,12 +84,12 @@ std::vector<ConfigState> OfBroker(const std::vector<std::string>& keys, const co
   return configs;
 }
 
-// What was set for all brokers while they run.
+// The dynamic defaults for all brokers.
 std::vector<ConfigState> OfAllBrokers(const std::vector<std::string>& keys, const config::Values& cluster) {
   std::vector<ConfigState> configs;
   for (const auto& [name, value] : cluster) {
     const config::Key* const key = config::FindKey(config::Resource::kBroker, name);
-    if (key == nullptr || !IsWanted(keys, name)) continue;  // null: of another version
+    if (key == nullptr || !IsWanted(keys, name)) continue;  // null: a key of another release
     configs.push_back(StateOf(*key, value, {{name, value, config::Source::kCluster}}));
   }
   return configs;

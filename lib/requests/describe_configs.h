@@ -1,7 +1,7 @@
 // File: requests/describe_configs.h
 //
-// What is in force for topics and brokers, and where each value comes from: Kafka's DescribeConfigs. The node that is
-// asked answers from its image and its own file, so that only broker 1 can tell what broker 1 goes by.
+// The effective configuration of topics and brokers, with the source of each value: Kafka's DescribeConfigs. A node
+// responds from its image and its own static configuration, so only broker 1 can describe broker 1.
 //
 // Plain values and a pure function; any thread.
 #ifndef QUORATE_REQUESTS_DESCRIBE_CONFIGS_H_
@@ -23,7 +23,7 @@ struct DescribeConfigsRequest {
   struct Resource {
     metadata::ConfigResource resource;
     std::vector<std::string> keys = {};  // none: all
-    // Of a topic, in process only: as if these were its settings. So it needn't exist (yet).
+    // For a topic, in process only: describe it as if it had these settings. The topic needn't exist yet.
     std::optional<config::Values> as_if = {};
   };
   std::vector<Resource> resources;
@@ -37,24 +37,24 @@ struct ConfigState {
   bool sensitive = false;
   config::KeyType type = config::KeyType::kString;
   std::string documentation;
-  std::vector<config::Setting> synonyms;  // all places where it has a value, the one that counts first
+  std::vector<config::Setting> synonyms;  // the values from all sources, highest precedence first
 };
 
 struct DescribeConfigsResponse {
   struct Resource {
     metadata::ConfigResource resource;
     absl::Status status;
-    std::vector<ConfigState> configs;  // by key; a key that doesn't exist has none
+    std::vector<ConfigState> configs;  // by key; unknown keys are left out
   };
-  std::vector<Resource> resources;  // one for each of the request, in its order
+  std::vector<Resource> resources;  // one for each requested resource, in request order
   bool stale = false;               // as FreshImage's
 };
 
-// `self`: whose file `file` is, by brokers' keys.
+// `file` is the static configuration of node `self`, with broker keys.
 DescribeConfigsResponse DescribeConfigs(const DescribeConfigsRequest& request, const MetadataImage& image, NodeId self,
                                         const config::Values& file);
 
-// What a topic without values of its own goes by on this node, as far as that isn't the default; by topics' keys.
+// The non-default values that apply on this node to a topic without its own, with topic keys.
 config::Values SharedTopicConfigs(const MetadataImage& image, NodeId self, const config::Values& file);
 
 }  // namespace quorate::requests

@@ -25,7 +25,7 @@ class RpcMaintenanceClient final : public MaintenanceClient {
         request.partitions->push_back({std::move(partition.topic), partition.partition});
       }
     }
-    // Who leads already is elected again without a change.
+    // Safe to retry: electing the current leader again changes nothing.
     const absl::StatusOr<std::string> bytes =
         calls_.Ask(requests::kElectLeaders, requests::EncodeElectLeaders(request), requests::Effect::kIdempotent);
     if (!bytes.ok()) return bytes.status();

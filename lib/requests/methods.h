@@ -8,8 +8,8 @@
 
 namespace quorate::requests {
 
-// Marks a serialized request of the admin service as passed on: `bool forwarded = 15` set to true. Fields that follow a
-// serialized message are merged into it, so that the mark needs no decoding of what it is put on.
+// Marks a serialized admin request as forwarded, by appending `bool forwarded = 15` set to true. Protobuf merges
+// appended fields into the message, so the request needn't be decoded.
 inline void MarkForwarded(std::string* payload) { payload->append("\x78\x01", 2); }
 
 inline constexpr char kCreateTopics[] = "/quorate.v1.Admin/CreateTopics";

@@ -1,5 +1,5 @@
-// The quorum's own requests (quorum_requests.h), served for a QuorumNode that is no part of a Node. They are the same
-// rows as a Node's, so that every client that speaks to one speaks to the other.
+// The quorum's own requests (quorum_requests.h), served for a QuorumNode that isn't part of a Node. They use the same
+// rows as a Node, so the same clients work with both.
 #include "quorate/quorum_admin.h"
 
 #include <algorithm>
@@ -29,7 +29,7 @@ using requests::TransferLeadershipRequest;
 
 absl::Status Stopped() { return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this member is stopping"); }
 
-// What is left for the work, so that its own answer comes before the caller's deadline.
+// The time left for the work, shortened so that its response arrives before the caller's deadline.
 absl::Duration BeforeTheDeadline(absl::Duration timeout) {
   return timeout - std::min(timeout / 10, absl::Milliseconds(200));
 }
@@ -62,7 +62,7 @@ class Core {
   }
 
   void Stop() {
-    std::unique_ptr<RpcClient> rpc;  // waits for its calls, whose answers need no lock of ours
+    std::unique_ptr<RpcClient> rpc;  // its destructor waits for its calls, whose callbacks don't take our locks
     const std::lock_guard<std::mutex> one_at_a_time(stopping_);
     {
       const std::lock_guard<std::mutex> lock(mutex_);
@@ -77,7 +77,7 @@ class Core {
       const Nothing nothing;
       status.ok() ? std::move(reply)(row.encode_answer(&nothing, request.get())) : std::move(reply)(std::move(status));
     };
-    std::unique_lock<std::mutex> lock(mutex_);  // none of the calls answers before it returns
+    std::unique_lock<std::mutex> lock(mutex_);  // none of the calls below completes before it returns
     if (node_ == nullptr) {
       lock.unlock();
       return done(Stopped());

@@ -1,7 +1,7 @@
 // File: requests/quorum_requests.h
 //
-// What the leader of the quorum is asked (KIP-853): its state, and changes of who votes and who leads. The answers but
-// that of DescribeQuorum have no fields.
+// Requests to the quorum's leader (KIP-853): its state, changes of the voter set, and leadership transfer. Only the
+// response to DescribeQuorum has fields.
 //
 // Plain values.
 #ifndef QUORATE_REQUESTS_QUORUM_REQUESTS_H_
@@ -17,7 +17,7 @@ namespace quorate::requests {
 
 struct Nothing {};
 
-struct DescribeQuorumRequest {};  // QuorumDescription
+struct DescribeQuorumRequest {};  // the response is a QuorumDescription
 
 struct AddControllerRequest {
   Voter voter;           // its key and endpoints

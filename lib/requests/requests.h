@@ -1,9 +1,9 @@
 // File: requests/requests.h
 //
-// How a protocol's handler gets a request answered: it fills the request's struct, and calls. Where the answer comes
-// from (this node, the active controller, the quorum's leader), what happens while nobody leads, and whether the
-// request may be sent again is in the request's row (requests/rows.cc), the same for Kafka's protocol, gRPC and calls
-// in process.
+// The interface through which a protocol handler executes a request: it fills the request's struct and passes it to
+// Call. The request's row (requests/rows.cc) says which node handles it (this one, the active controller or the
+// quorum's leader), what happens while there is no leader, and whether it may be retried. Kafka's protocol, gRPC and
+// in-process calls share the rows.
 //
 //   controller::CreateTopicsRequest request = …;
 //   requests->Call(std::move(request), context, [](absl::StatusOr<controller::CreateTopicsResponse> answer) {
@@ -12,8 +12,8 @@
 //
 //   requests->FreshImage(context, [](absl::StatusOr<requests::FreshImage> now) { … now->image->FindTopic(name) … });
 //
-// Requests are controller/requests.h's, and the quorum's own in requests/quorum_requests.h. Which exist is the list
-// below; to call one that isn't in it doesn't compile.
+// The requests are those of controller/requests.h, and the quorum's own in requests/quorum_requests.h. A call with a
+// request that isn't listed below doesn't compile.
 //
 // Thread-safe. `done` runs exactly once, by the deadline of the context (30 s if that has none), on any thread, perhaps
 // inside the call, and never with a lock held. It must not block: it may run where the quorum does its work.
@@ -38,7 +38,7 @@ namespace quorate::requests {
 template <typename Response>
 using Done = absl::AnyInvocable<void(absl::StatusOr<Response>) &&>;
 
-// ---- Which request has which answer ------------------------------------------------------------------------
+// ---- The response type of each request ---------------------------------------------------------------------
 
 template <typename Request>
 struct AnswerTo;
@@ -71,7 +71,7 @@ template <>
 struct AnswerTo<controller::BrokerGoneRequest> : Is<controller::BrokerGoneResponse> {};
 template <>
 struct AnswerTo<controller::ReportLogsRequest> : Is<controller::ReportLogsResponse> {};
-// Answered by this node, from what it knows.
+// Handled by this node, from its own state.
 template <>
 struct AnswerTo<DescribeConfigsRequest> : Is<DescribeConfigsResponse> {};
 // Decided by the leader of the quorum.
@@ -96,8 +96,8 @@ const void* TagOf() {
 
 // ---- Calls --------------------------------------------------------------------------------------------------
 
-// Has everything that was committed when it was asked for. `stale`: the quorum could not confirm that in time, and this
-// is what the node knows.
+// An image with everything that was committed when it was requested. `stale`: the quorum couldn't confirm that in time,
+// and this is the node's current image.
 struct FreshImage {
   MetadataImagePtr image;
   bool stale = false;
@@ -120,15 +120,16 @@ class Requests {
          });
   }
 
-  // What this node knows by now. Enough for what may lag a little, as Kafka's Metadata may.
+  // This node's current image. It suffices for responses that may lag a little, such as Kafka's Metadata.
   [[nodiscard]] virtual MetadataImagePtr Image() const = 0;
-  // For who must see what others were told is done. An error: the node stops, stopped itself, or knows nothing yet.
+  // For callers that must see every acknowledged change. Fails if the node is stopping, has halted, or has no metadata
+  // yet.
   virtual void FreshImage(const CallContext& context, Done<requests::FreshImage> done) = 0;
-  // Who leads the quorum, as far as this node knows.
+  // The quorum's leader, as far as this node knows.
   [[nodiscard]] virtual Leadership leadership() const = 0;
 
  protected:
-  // A request and its answer without their types. The answer is the caller's alone.
+  // The type-erased form of Call. The caller is the only owner of the response.
   virtual void Send(const void* tag, std::shared_ptr<const void> request, const CallContext& context,
                     Done<std::shared_ptr<void>> done) = 0;
 };

@@ -16,7 +16,7 @@ namespace {
 
 using controller::Controller;
 
-// ---- How a row is written -------------------------------------------------------------------------------
+// ---- Row builders ---------------------------------------------------------------------------------------
 
 template <typename Request>
 struct Codec {
@@ -26,7 +26,7 @@ struct Codec {
   absl::StatusOr<ResponseTo<Request>> (*decode_answer)(absl::string_view);
 };
 
-// All but who answers it.
+// Fills in everything except the handler.
 template <typename Request>
 Row Begin(const char* method, const Codec<Request>& codec) {
   using Response = ResponseTo<Request>;
@@ -75,7 +75,7 @@ Row Make(const char* method, const Codec<Request>& codec, Decide<Request> decide
   return row;
 }
 
-// Answered by the node that is asked.
+// Handled by the node that receives the request.
 template <typename Request>
 Row ByAnyNode(const char* method, const Codec<Request>& codec,
               ResponseTo<Request> (*answer)(const ImageView&, const Request&)) {
@@ -99,14 +99,14 @@ Row ByController(const char* method, const Codec<Request>& codec,
       });
 }
 
-// Brokers repeat what they say: the same incarnation may register twice, a heartbeat says what is, and a change of an
-// ISR names its epochs.
+// Brokers' requests are idempotent: the same incarnation may register twice, a heartbeat reports current state, and an
+// ISR change names its epochs.
 Row OfBrokers(Row row) {
   row.of_brokers = true;
   row.repeatable = [](const void*) { return true; };
   return row;
 }
-// The decoder knows what is wrong. For requests that are rare and small.
+// Validates a request by encoding and decoding it. For requests that are rare and small.
 Row Checked(Row row) {
   row.check = [encode = row.encode, decode = row.decode](const void* request) {
     bool forwarded = false;
@@ -131,13 +131,13 @@ Row Repeatable(Row row) {
 
 // ---- Adapters -------------------------------------------------------------------------------------------
 
-// Brokers' requests are never passed on, and have no mark of it.
+// Brokers' requests are never forwarded, and have no `forwarded` field.
 template <typename Request, absl::StatusOr<Request> (*kDecode)(absl::string_view)>
 absl::StatusOr<Request> Unmarked(absl::string_view bytes, bool* forwarded) {
   *forwarded = false;
   return kDecode(bytes);
 }
-// Most answers are written without a look at the request.
+// Most responses are encoded without their request.
 template <typename Request, std::string (*kEncode)(const ResponseTo<Request>&)>
 std::string Alone(const ResponseTo<Request>& answer, const Request&) {
   return kEncode(answer);
@@ -151,7 +151,7 @@ std::string Empty(const Nothing&, const Request&) {
   return std::string();
 }
 
-// What has to be done before a call's deadline, so that its own answer comes and not "nobody answered in time".
+// Shortens the timeout, so that the caller gets the work's own response instead of a timeout.
 absl::Duration BeforeDeadline(absl::Duration timeout) {
   return timeout - std::min(timeout / 10, absl::Milliseconds(200));
 }
@@ -237,7 +237,7 @@ std::vector<Row> ConfigRows() {
                                          &Alone<Features, &EncodeFeaturesUpdated>, &DecodeFeaturesUpdated},
                                         &Controller::UpdateFeatures)),
   };
-  // What is appended twice is there once, but what somebody else took out in between would come back.
+  // An append to a list isn't safe to retry: it could restore a value that another client removed in between.
   rows[0].repeatable = [](const void* request) {
     for (const Alter::Resource& resource : static_cast<const Alter*>(request)->resources) {
       for (const Alter::Change& change : resource.changes) {
@@ -248,7 +248,7 @@ std::vector<Row> ConfigRows() {
   };
   rows[1] = Repeatable(std::move(rows[1]));
   for (Row& row : rows) row = Checked(std::move(row));
-  // In process there is no limit to what may be asked.
+  // Not Checked: an in-process request may name any number of resources.
   rows.push_back(ByAnyNode<DescribeConfigsRequest>(
       kDescribeConfigs,
       {&EncodeDescribeConfigs, &DecodeDescribeConfigs, &Alone<DescribeConfigsRequest, &EncodeConfigs>, &DecodeConfigs},
@@ -256,7 +256,7 @@ std::vector<Row> ConfigRows() {
   return rows;
 }
 
-// Refused when it is done already, so that it isn't sent twice.
+// Not retried, because a second attempt would fail after a successful first one.
 Row UnregisterRow() {
   using Unregister = controller::UnregisterBrokerRequest;
   return Checked(FromLevel1(ByController<Unregister>(
@@ -285,7 +285,7 @@ std::vector<Row> BrokerRows() {
                                         {&EncodeIsrChanges, &Unmarked<IsrChange, &DecodeIsrChanges>,
                                          &Alone<IsrChange, &EncodeIsrOutcomes>, &DecodeIsrOutcomes},
                                         &Controller::AlterPartition)),
-      // Asked twice, the first block is lost; there are enough.
+      // A retry wastes the first block of ids, which is harmless.
       FromLevel1(OfBrokers(ByController<Allocation>(kAllocateProducerIds,
                                                     {&EncodeAllocateIds, &Unmarked<Allocation, &DecodeAllocateIds>,
                                                      &Alone<Allocation, &EncodeAllocatedIds>, &DecodeAllocatedIds},
@@ -299,7 +299,7 @@ std::vector<Row> BrokerRows() {
                                                &Alone<Gone, &EncodeBrokerFenced>, &DecodeBrokerFenced},
                                               &Controller::BrokerGone))),
   };
-  rows.back().repeatable = [](const void*) { return false; };  // a late copy is an old rumour
+  rows.back().repeatable = [](const void*) { return false; };  // a late retry would report stale evidence
   return rows;
 }
 
@@ -321,7 +321,7 @@ std::vector<Row> QuorumRows() {
           {&EncodeTransferLeadership, &DecodeTransferLeadership, &Empty<TransferLeadershipRequest>, &DecodeNothing},
           &Transfer)),
   };
-  // "To whoever is best" twice moves it twice.
+  // A transfer without a target isn't idempotent: a retry would move the leadership again.
   rows.back().repeatable = [](const void* request) {
     return static_cast<const TransferLeadershipRequest*>(request)->to.has_value();
   };
@@ -337,7 +337,7 @@ std::vector<Row> AllRows() {
   return all;
 }
 
-// ---- What every node answers ------------------------------------------------------------------------------
+// ---- Requests that every node serves ----------------------------------------------------------------------
 
 using FromImage = absl::StatusOr<std::function<std::string(const ImageView&)>>;
 

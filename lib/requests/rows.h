@@ -1,8 +1,8 @@
 // File: requests/rows.h
 //
-// One row for each request that somebody else than this node may have to answer: its name between nodes, how it becomes
-// bytes and back, who decides it, and whether it may be sent again. Whoever brings a request (gRPC, Kafka's protocol,
-// the node itself) goes by its row (service.h). docs/extending.md says how to add one.
+// One row for each request that another node may have to handle: its RPC name, its encoding, which node decides it, and
+// whether it may be retried. Every source of requests (gRPC, Kafka's protocol, the node itself) uses these rows
+// (service.h). docs/extending.md says how to add one.
 //
 // Constants; any thread.
 #ifndef QUORATE_REQUESTS_ROWS_H_
@@ -27,20 +27,20 @@ namespace quorate::requests {
 using AnyRequest = std::shared_ptr<const void>;
 using AnyAnswer = std::shared_ptr<void>;
 
-// Who decides, on the node that leads.
+// The components that decide requests on the leader.
 struct Deciders {
   ActiveController* controller = nullptr;
   quorum::Engine* engine = nullptr;
 };
 
-// What a node answers by itself.
+// The state from which a node serves requests locally.
 struct ImageView {
   const MetadataImage& image;
   ClusterId cluster_id;
   NodeId controller;  // as far as this node knows
   bool stale = false;
   NodeId self;
-  const config::Values& file;  // this node's, by brokers' keys
+  const config::Values& file;  // this node's static configuration, with broker keys
 };
 
 struct Row {
@@ -48,24 +48,24 @@ struct Row {
   const void* tag = nullptr;  // TagOf the request's type
   // Brokers' own requests: served on controllers' listeners only. Brokers find the active controller themselves.
   bool of_brokers = false;
-  // What can be told without knowing the cluster, so that nonsense is refused where it comes in.
+  // The checks that need no cluster state, so that the receiving node refuses invalid requests.
   std::function<absl::Status(const void* request)> check;
   // The level of quorate.version that all nodes must have reached.
   std::function<int16_t(const void* request)> level;
-  // Doing it twice is doing it once, so that it may be sent again when its answer was lost.
+  // Whether the request is idempotent, and so may be retried after a lost response.
   std::function<bool(const void* request)> repeatable;
 
   std::function<std::string(const void* request)> encode;
-  // `forwarded`: it is marked as passed on by another node.
+  // Sets `forwarded` if another node has forwarded the request.
   std::function<absl::StatusOr<AnyRequest>(absl::string_view bytes, bool* forwarded)> decode;
   std::function<std::string(const void* answer, const void* request)> encode_answer;
   std::function<absl::StatusOr<AnyAnswer>(absl::string_view bytes)> decode_answer;
 
-  // One of both. On the node that leads, or thinks so: the decider has the last word. `timeout` is what is left for the
-  // work.
+  // Either `decide` or `answer` is set. `decide` runs on the node that believes it leads; the decider checks that.
+  // `timeout` is the time that remains.
   std::function<void(const Deciders& deciders, const AnyRequest& request, absl::Duration timeout, Done<AnyAnswer> done)>
       decide;
-  // On the node that is asked, from what it knows.
+  // Runs on the node that received the request, from its own state.
   std::function<AnyAnswer(const ImageView& view, const void* request)> answer;
 };
 
@@ -74,10 +74,11 @@ absl::Span<const Row> Rows();
 const Row* FindRow(const void* tag);
 const Row* FindMethod(absl::string_view method);
 
-// What every node answers from its image, to gRPC's clients alone: long answers, made without a struct.
+// A request that every node serves from its image, to gRPC clients only. Its response is large, and is encoded without
+// an intermediate struct.
 struct ImageRow {
   absl::string_view method;
-  // The request's bytes to what makes its answer.
+  // Decodes the request, and returns the function that builds its response.
   absl::StatusOr<std::function<std::string(const ImageView&)>> (*read)(absl::string_view bytes);
 };
 absl::Span<const ImageRow> ImageRows();

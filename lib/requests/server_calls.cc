@@ -20,18 +20,18 @@ namespace quorate::requests {
 namespace {
 
 constexpr absl::Duration kRetryPause = absl::Milliseconds(100);
-constexpr absl::Duration kRetryPauseMax = absl::Seconds(2);  // however late a server wants us back
+constexpr absl::Duration kRetryPauseMax = absl::Seconds(2);  // even if a server suggests a longer backoff
 constexpr absl::Duration kProgressInterval = absl::Milliseconds(500);
-// With less than this left (or a quarter of the timeout), who has heard a reason doesn't ask again: the answer would
-// only be that the time is over.
+// With less than this left (or a quarter of the timeout), a caller that already has an error doesn't retry, because the
+// retry would only time out.
 constexpr absl::Duration kLastTryMin = absl::Seconds(1);
 
 bool MayRepeat(const absl::Status& error, Effect effect) {
   if (MayTryAgain(error, effect != Effect::kOnce, {Cure::kPlace, Cure::kOther, Cure::kRoom})) return true;
-  // Who only asks whether something could be done now wants to hear what it would have to wait for.
+  // A dry run reports the obstacle instead of waiting for it to clear.
   if (effect == Effect::kNone) return false;
   if (MayTryAgain(error, effect == Effect::kIdempotent, {Cure::kTurn})) return true;
-  // Of one call; a change may take longer than the longest call.
+  // Only one attempt timed out; a change may take longer than the longest attempt.
   return effect == Effect::kIdempotent && CureOf(error) == Cure::kTime;
 }
 
@@ -43,7 +43,7 @@ absl::Status Explain(const Endpoint& server, const absl::Status& error) {
   return MakeError(detail, absl::StrCat(server.Address(), ": ", error.message()));
 }
 
-// Everything that was heard, the most telling reason first: a node that says why beats one that is down.
+// Combines all errors, the most informative first: a node's own refusal ranks above a node that is down.
 absl::Status Failure(const std::vector<absl::Status>& errors, absl::Duration timeout) {
   std::vector<absl::Status> heard;
   for (const absl::Status& error : errors) {
@@ -63,12 +63,12 @@ absl::Status Failure(const std::vector<absl::Status>& errors, absl::Duration tim
 
 }  // namespace
 
-// A call that is on its way; shared with its callbacks, which may come late.
+// A call in flight; shared with its callbacks, which may run late.
 struct ServerCalls::Flight {
   std::mutex mutex;
   std::condition_variable changed;
   std::optional<absl::StatusOr<std::string>> answer;
-  bool asking = false;  // for the progress
+  bool asking = false;  // a progress request is in flight
   std::optional<PendingVoterChange> progress;
 };
 
@@ -94,12 +94,12 @@ ServerCalls::ServerCalls(AdminClientOptions options)
       timeout_(options.timeout),
       rpc_(options.rpc != nullptr ? std::move(options.rpc) : NewGrpcRpcClient()) {}
 
-// One server after the other, round and round, until one answers or the time is over.
+// Tries the servers round-robin until one responds or the timeout passes.
 absl::StatusOr<std::string> ServerCalls::AskUntil(const std::vector<Endpoint>& servers, const char* method,
                                                   const std::string& payload, Effect effect, absl::Duration timeout,
                                                   const Progress& on_progress) const {
   const Instant deadline = SystemClock()->Now() + timeout;
-  std::vector<absl::Status> errors(servers.size());  // the last of each server
+  std::vector<absl::Status> errors(servers.size());  // each server's last error
   absl::Duration pause = kRetryPause;
   for (size_t attempt = 0;; ++attempt) {
     const size_t index = attempt % servers.size();
@@ -120,7 +120,7 @@ absl::StatusOr<std::string> ServerCalls::AskUntil(const std::vector<Endpoint>& s
       pause = std::clamp(detail->retry_after, pause, kRetryPauseMax);
     }
     errors[index] = Explain(server, answer.status());
-    // A pause after each round: all were asked, and something has to change first.
+    // Back off after each round: all servers were tried, and something has to change first.
     if (index + 1 == servers.size()) {
       const absl::Duration rest = std::min(std::exchange(pause, kRetryPause), deadline - SystemClock()->Now());
       if (rest <= absl::ZeroDuration()) return Failure(errors, timeout);

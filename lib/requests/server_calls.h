@@ -1,8 +1,7 @@
 // File: requests/server_calls.h
 //
-// How the tools' clients (admin_client.cc, maintenance_client.cc) ask: one blocking call after another over RpcClient,
-// to whichever of the servers answers, until the time is over. What is worth another try, and what could then be done
-// twice, is decided here.
+// Blocking RPCs for the tools' clients (admin_client.cc, maintenance_client.cc). Tries the servers in turn over
+// RpcClient until one responds or the timeout passes. This class decides which failures are safe to retry.
 //
 // Thread-safe.
 #ifndef QUORATE_REQUESTS_SERVER_CALLS_H_
@@ -22,11 +21,11 @@
 
 namespace quorate::requests {
 
-// What a call does, and so when it may be sent again without doing anything twice.
+// The effect of a call, which determines when it can be retried safely.
 enum class Effect {
-  kNone,        // asks
-  kOnce,        // changes something: again only after a certain "not applied"
-  kIdempotent,  // changes something, and what is so already is no error
+  kNone,        // read-only
+  kOnce,        // a change; retried only if it was certainly not applied
+  kIdempotent,  // a change that succeeds if it is already in effect
 };
 
 class ServerCalls {
@@ -34,12 +33,12 @@ class ServerCalls {
   using Progress = std::function<void(const PendingVoterChange&)>;
 
   static absl::Status Check(const AdminClientOptions& options);
-  explicit ServerCalls(AdminClientOptions options);  // checked
+  explicit ServerCalls(AdminClientOptions options);  // `options` must have passed Check
 
   absl::StatusOr<std::string> Ask(const char* method, const std::string& payload, Effect effect) const {
     return AskUntil(servers_, method, payload, effect, timeout_, nullptr);
   }
-  // `on_progress`: of a change of the quorum, which may take its time; null for all others.
+  // `on_progress` reports on a quorum change, which may take long. Null for all other calls.
   absl::StatusOr<std::string> AskUntil(const std::vector<Endpoint>& servers, const char* method,
                                        const std::string& payload, Effect effect, absl::Duration timeout,
                                        const Progress& on_progress) const;

@@ -9,20 +9,20 @@
 namespace quorate::requests {
 namespace {
 
-// How long an answer from the image waits for the quorum to confirm that it is fresh: longer than an election.
+// How long a metadata read waits for the quorum to confirm that the image is fresh: longer than an election.
 constexpr absl::Duration kFreshnessWaitMax = absl::Seconds(2);
-// Of a caller that names no deadline.
+// For a caller without a deadline.
 constexpr absl::Duration kTimeoutDefault = absl::Seconds(30);
 
-// What a caller's deadline leaves for the work: the answer has to travel, too, and "no leader is known" must come
-// before the caller's own clock says nothing but "too late, outcome unknown".
+// The part of a caller's timeout that is left for the work. The response has to travel back, and "no leader is known"
+// must arrive before the caller times out with an unknown outcome.
 absl::Duration WithoutWayBack(absl::Duration timeout) {
   return timeout - std::min(timeout / 10, absl::Milliseconds(200));
 }
 
-// Whether an image may be shown after the quorum was asked about it. Without a quorum it may, as a stale one; not if
-// this node stopped itself, stops, or can't cope, as others are better asked then; nor if nothing is in it yet, because
-// "there are no topics" would be untrue.
+// Whether an image may be served after the read barrier returned `read`. Without a quorum it may, marked stale. It may
+// not if this node has halted, is stopping or is overloaded, because another node is then a better choice; nor if the
+// image is still empty, because "there are no topics" would be untrue.
 absl::Status WhyNot(const absl::Status& read, const MetadataImage& image) {
   if (read.ok()) return absl::OkStatus();
   if (ReasonOf(read) != Reason::kDeadlineExceeded) return read;
@@ -46,7 +46,7 @@ void Service::OnLeadership(const Leadership& leadership, bool active_here) {
   forwarder_->OnLeadership(leadership, active_here);
 }
 
-// ---- Requests that somebody decides ------------------------------------------------------------------------
+// ---- Requests that a leader decides ------------------------------------------------------------------------
 
 void Service::Send(const void* tag, AnyRequest request, const CallContext& context, Done<AnyAnswer> done) {
   const Row& row = *FindRow(tag);
@@ -173,7 +173,7 @@ void Service::Serve(RpcServer* server, const Row& row) {
   });
 }
 
-// ---- What every node knows ---------------------------------------------------------------------------------
+// ---- Reads from this node's image --------------------------------------------------------------------------
 
 void Service::FreshImage(const CallContext& context, Done<requests::FreshImage> done) {
   ReadFresh(context.deadline == Instant::Infinite() ? kTimeoutDefault : context.deadline - parts_.clock->Now(),

@@ -1,16 +1,16 @@
 // File: requests/service.h
 //
-// The one way of all requests, whoever brings them: a gRPC port, Kafka's protocol, the broker on this node, the host.
+// The single path of all requests, from a gRPC port, Kafka's protocol, this node's broker or the application.
 //
-//   bytes or struct -> row (rows.h) -> forwarder -> here: the decider      -> answer as a struct
-//                                                -> there: bytes over RPC  -> answer in bytes
+//   bytes or struct -> row (rows.h) -> forwarder -> local:  the decider     -> response as a struct
+//                                                -> remote: bytes over RPC  -> response in bytes
 //
-// What is answered from metadata is answered by the node that is asked, after it has caught up with everything that was
-// committed when the request came (thesis 6.4), so that who creates a topic through one node finds it through another.
-// Kafka's brokers answer from whatever they have; here that is only the fallback while there is no quorum, and the
-// answer says so ("stale").
+// The receiving node serves metadata reads itself, once it has caught up with everything that was committed when the
+// request arrived (thesis 6.4). So a client that creates a topic through one node finds it through another. Kafka's
+// brokers respond from whatever they have. Here that is only the fallback while there is no quorum, and the response is
+// then marked "stale".
 //
-// Thread-safe but for Attach. It blocks for nothing.
+// Thread-safe, except Attach. It never blocks.
 #ifndef QUORATE_REQUESTS_SERVICE_H_
 #define QUORATE_REQUESTS_SERVICE_H_
 
@@ -28,19 +28,19 @@
 
 namespace quorate::requests {
 
-// What it stands on; pointers outlive it and its last answer.
+// The service's dependencies. Pointers outlive the service and its last response.
 struct ServiceParts {
   NodeId self = kNoNode;
   ClusterId cluster_id;
   Clock* clock = nullptr;
-  // Encodes what is read from images, which may take longer than the strand may be kept; runs retries and deadlines.
+  // Encodes responses from images, which may take too long for the strand. Also runs retries and deadlines.
   Executor* executor = nullptr;
   RpcClient* client = nullptr;
   ActiveController* controller = nullptr;
   size_t waiting_max = 0;  // requests that wait for a leader
   std::function<MetadataImagePtr()> image;
   std::function<Leadership()> leadership;
-  config::Values file;  // what this node's file, or its host, has set; by brokers' keys
+  config::Values file;  // this node's static configuration, with broker keys
 };
 
 class Service final : public Requests {
@@ -49,7 +49,7 @@ class Service final : public Requests {
 
   // Before the engine starts.
   void Attach(quorum::Engine* engine) { engine_ = engine; }
-  // What a port answers: the admin service on all of them, the brokers' requests on controllers' ones.
+  // Register the methods of a port: the admin service on every port, and the brokers' requests on controller ports.
   void ServeAdmin(RpcServer* server);
   void ServeBrokers(RpcServer* server);
 
@@ -63,7 +63,7 @@ class Service final : public Requests {
   [[nodiscard]] Leadership leadership() const override { return parts_.leadership(); }
   void FreshImage(const CallContext& context, Done<requests::FreshImage> done) override;
 
-  // As Call, by a timeout.
+  // Like Call, with a timeout instead of a context.
   template <typename Request>
   void CallWithin(absl::Duration timeout, Request request, Done<ResponseTo<Request>> done) {
     const Row& row = *FindRow(TagOf<Request>());

@@ -1,8 +1,8 @@
 // File: requests/strict_parse.h
 //
-// Protobuf's parser accepts what it doesn't know. In a request that is an error here: a field that we would silently
-// not honour is worse than a refusal (fault F-P12). In an answer it is none: a later version may say more than we ask
-// for. Release 0.1 is strict with answers, too, so that what it asks gets no new field (docs/upgrading.md).
+// Protobuf's parser accepts unknown fields. In a request they are an error here, because silently ignoring a field is
+// worse than a refusal (fault F-P12). In a response they are ignored, because a later version may send more. Release
+// 0.1 is strict with responses, too, so the responses to its requests get no new fields (docs/upgrading.md).
 //
 // Only for .cc files: it brings protobuf along. Pure functions; any thread.
 #ifndef QUORATE_REQUESTS_STRICT_PARSE_H_
@@ -16,7 +16,7 @@
 
 namespace quorate::requests {
 
-// What is wrong with a request that was parsed.
+// The error for a request that parsed but is invalid.
 inline absl::Status Invalid(absl::string_view message) {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, message);
 }

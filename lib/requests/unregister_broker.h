@@ -1,7 +1,7 @@
 // File: requests/unregister_broker.h
 //
-// The request that takes a broker out of the cluster's books: its answer, and how both become bytes. Decided by the
-// active controller, like those of requests/requests.h.
+// The request that unregisters a broker: its response type, and the encoding of both. The active controller decides it,
+// like the requests in requests/requests.h.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_REQUESTS_UNREGISTER_BROKER_H_
