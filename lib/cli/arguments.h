@@ -11,7 +11,7 @@ class App;
 
 namespace quorate::cli {
 
-// Gives such options their second dash. `app` has all commands; `args` are what was typed behind the program's name.
+// Gives such options their second dash. `app` has all commands; `args` are the arguments after the program's name.
 void CompleteDashes(const CLI::App& app, std::vector<std::string>* args);
 
 }  // namespace quorate::cli

@@ -1,5 +1,5 @@
-// Groups for which the broker assigns (KIP-848). librdkafka 2.0 takes them for dead ones, so they are asked for in a
-// way of our own.
+// Describes groups on the consumer protocol (KIP-848). librdkafka 2.0 reports them as dead, so quorate's own client
+// queries them.
 #ifndef QUORATE_CLI_ASSIGNED_GROUPS_H_
 #define QUORATE_CLI_ASSIGNED_GROUPS_H_
 
@@ -11,7 +11,7 @@
 
 namespace quorate::cli {
 
-// Fills in those of `groups` that are such. Where nobody can be asked in plain text, all stay as they are.
+// Fills in those of `groups` that use the consumer protocol. Without a plaintext listener, all stay unchanged.
 void FillInAssignedGroups(const std::string& bootstrap_server, absl::Duration timeout,
                           std::vector<GroupDescription>* groups);
 

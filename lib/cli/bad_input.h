@@ -1,6 +1,6 @@
 // File: cli/bad_input.h
 //
-// What is wrong with what somebody typed, or with a file that they named: the program says it and does nothing.
+// The error for an invalid argument or input file. The program prints it and does nothing else.
 #ifndef QUORATE_CLI_BAD_INPUT_H_
 #define QUORATE_CLI_BAD_INPUT_H_
 

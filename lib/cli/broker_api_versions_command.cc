@@ -1,5 +1,5 @@
-// quorate broker-api-versions: kafka-broker-api-versions.sh. Which versions of which requests each broker knows; and,
-// since it asks every one of them, whether they serve.
+// quorate broker-api-versions: kafka-broker-api-versions.sh. Lists each broker's APIs and versions. Since it queries
+// every broker, it also shows whether they serve clients.
 #include <CLI/CLI.hpp>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -90,7 +90,7 @@ void AddBrokerApiVersionsCommand(CLI::App* app, Context* context) {
                           "Show which requests each broker knows, and that it serves (kafka-broker-api-versions.sh)");
   auto args = std::make_shared<VersionsArgs>();
   AddConnectionOptions(command, &args->connection);
-  // A controller's port has no clients that would ask it for brokers.
+  // A controller's port doesn't list brokers.
   command->remove_option(command->get_option("--bootstrap-controller"));
   AddOutputOption(command, &args->format);
   command->callback([args, context] { context->exit_code = Run(*args, *context); });

@@ -1,5 +1,5 @@
-// quorate brokers: who is in the cluster, and what they are doing. No tool of Kafka's; kafka-cluster.sh list-endpoints
-// and kafka-broker-api-versions.sh say parts of it.
+// quorate brokers: lists the cluster's brokers and their load. Kafka has no such tool; kafka-cluster.sh list-endpoints
+// and kafka-broker-api-versions.sh show parts of it.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <map>
@@ -29,7 +29,7 @@ struct BrokersArgs {
 struct Work {
   int leads = 0;
   int follows = 0;
-  int behind = 0;  // replicas of it that aren't in sync
+  int behind = 0;  // its replicas that aren't in sync
 };
 
 std::string StateOf(const BrokerDescription& broker) {

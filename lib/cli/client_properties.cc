@@ -27,7 +27,7 @@ absl::string_view SkipBlanks(absl::string_view text) {
   return first == absl::string_view::npos ? absl::string_view() : text.substr(first);
 }
 
-// The text until one of `ends`, or all of it, with its escapes replaced; `text` is what follows.
+// Takes the text up to one of `ends`, or all of it, and replaces its escapes. `text` keeps the rest.
 std::string TakeUnescaped(absl::string_view ends, absl::string_view* text) {
   std::string taken;
   while (!text->empty() && ends.find(text->front()) == absl::string_view::npos) {
@@ -67,7 +67,7 @@ std::vector<ClientProperty> ParseClientProperties(absl::string_view text, const 
     property.key = TakeUnescaped("=: \t\f", &rest);
     rest = SkipBlanks(rest);
     if (!rest.empty() && (rest.front() == '=' || rest.front() == ':')) rest = SkipBlanks(rest.substr(1));
-    // Blanks at the end count in Java, and are never meant; who means one writes \t.
+    // Java keeps trailing blanks, but they are never intended; a user who wants one writes \t.
     rest = absl::StripTrailingAsciiWhitespace(rest);
     property.value = TakeUnescaped("", &rest);
     property.where = absl::StrCat(file, ", line ", first);

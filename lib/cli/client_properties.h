@@ -1,7 +1,7 @@
 // File: cli/client_properties.h
 //
-// The properties of a Kafka client, as Kafka's tools take them: a file of them (--command-config), and single ones
-// (--command-property KEY=VALUE). Every one knows where it was written, for errors.
+// The properties of a Kafka client, as Kafka's tools take them: from a file (--command-config) or singly
+// (--command-property KEY=VALUE). Each records its origin, for error messages.
 #ifndef QUORATE_CLI_CLIENT_PROPERTIES_H_
 #define QUORATE_CLI_CLIENT_PROPERTIES_H_
 

@@ -1,4 +1,4 @@
-// quorate cluster: kafka-cluster.sh. The cluster's id, where its brokers are, and brokers that won't come back.
+// quorate cluster: kafka-cluster.sh. Shows the cluster id and the brokers' endpoints, and unregisters brokers.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdint>

@@ -10,7 +10,7 @@
 namespace quorate::cli {
 
 std::string ClusterText(const std::vector<Endpoint>& servers, const ClusterId& id) {
-  constexpr absl::Duration kPatience = absl::Seconds(2);  // it is only a name
+  constexpr absl::Duration kPatience = absl::Seconds(2);  // short, because the name is only for display
   if (!IsMadeFromText(id)) return id.ToString();
   const absl::StatusOr<std::unique_ptr<InspectionClient>> client =
       InspectionClient::Create({.servers = servers, .timeout = kPatience});

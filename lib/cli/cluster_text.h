@@ -1,4 +1,4 @@
-// A cluster's id as people write it, when only the 128 bits that messages carry are known.
+// Finds the cluster id as the operator typed it, given the 128-bit id that messages carry.
 #ifndef QUORATE_CLI_CLUSTER_TEXT_H_
 #define QUORATE_CLI_CLUSTER_TEXT_H_
 
@@ -9,7 +9,7 @@
 
 namespace quorate::cli {
 
-// Asks these nodes, but only about an id that was made from a text. The id's own text if nobody answers.
+// Queries these nodes, but only for an id that was derived from a text. Returns the id as text if none responds.
 std::string ClusterText(const std::vector<Endpoint>& servers, const ClusterId& id);
 
 }  // namespace quorate::cli

@@ -38,7 +38,7 @@ int FailConfigs(const Context& context, const absl::Status& status) {
   return kExitFailure;
 }
 
-// What can be wrong with the arguments among themselves; empty when all is well.
+// Describes a conflict between the arguments; empty if there is none.
 std::string Misuse(const ConfigsArgs& args) {
   if (args.describe == args.alter) return "Command must include exactly one action: --describe or --alter";
   const int types = (args.type ? 1 : 0) + (args.topic ? 1 : 0) + (args.broker ? 1 : 0) + (args.broker_defaults ? 1 : 0);
@@ -109,7 +109,7 @@ int Describe(const ConfigsArgs& args, AdminClient& admin, const Context& context
     } else if (KafkaErrorOf(resource.status) != kafka_errors::kUnknownTopicOrPartition) {
       failures.push_back(OfRead(resource.status));
     } else if (ResourceOf(args).has_value()) {
-      // In Kafka's tool that is an answer, and no error. A program that reads JSON shouldn't find it there.
+      // Kafka's tool prints this as a result, not an error. With JSON output it must stay out of stdout.
       (args.format == OutputFormat::kJson ? *context.err : *context.out)
           << "The topic '" << resource.resource.name << "' doesn't exist and doesn't have dynamic config.\n";
       if (args.format != OutputFormat::kJson) return kExitOk;

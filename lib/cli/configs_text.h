@@ -1,4 +1,4 @@
-// What `quorate configs` reads and prints, in the forms of Kafka's kafka-configs.sh.
+// Parses and prints the text of `quorate configs`, in the formats of Kafka's kafka-configs.sh.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_CLI_CONFIGS_TEXT_H_
@@ -27,7 +27,7 @@ std::vector<ConfigChange> ParseDeletedConfigs(absl::string_view text);
 // "topic orders", "broker 1"; for all brokers "" .
 std::string ShownResource(const ConfigResource& resource);
 
-// `all`: also what wasn't set for the resource itself.
+// `all`: also print the values that the resource inherits.
 void PrintConfigs(std::ostream& out, OutputFormat format, const std::vector<ResourceDescription>& resources, bool all);
 
 }  // namespace quorate::cli

@@ -23,7 +23,7 @@ namespace quorate::cli {
 
 namespace {
 
-constexpr size_t kOutputBytes = 64 << 10;  // written at once
+constexpr size_t kOutputBytes = 64 << 10;  // written in one call
 
 struct ConsumerArgs {
   KafkaArgs kafka;
@@ -40,7 +40,7 @@ struct ConsumerArgs {
   bool skip_on_error = false;
 };
 
-// What can be wrong with the arguments among themselves, in Kafka's words; empty when all is well.
+// Describes a conflict between the arguments, in Kafka's words; empty if there is none.
 std::string Misuse(const ConsumerArgs& args) {
   if (args.topic.empty() == args.include.empty()) {
     return "Exactly one of the following arguments is required: [topic], [include]";
@@ -121,7 +121,7 @@ OutputRecord RecordOf(const rd_kafka_message_t& message) {
   return record;
 }
 
-// Prints until there were enough, nothing comes any more, nobody reads, or a signal. The exit code.
+// Prints records until the message limit, the timeout, a closed output or a signal. Run returns the exit code.
 class Printer {
  public:
   Printer(const ConsumerArgs& args, const Context& context, const RecordFormat& format)
@@ -131,7 +131,7 @@ class Printer {
     Instant last = context_.clock->Now();
     Instant glance = last + kGlance;
     while (!args_.max_messages || count_ < *args_.max_messages) {
-      // What is there is written in one go; when nothing is left, at once.
+      // Output is buffered while records are available, and flushed as soon as there are none.
       RdOwned<rd_kafka_message_t> message = source->Next(absl::ZeroDuration());
       if (message == nullptr) {
         if (!Write()) return kExitFailure;
@@ -173,7 +173,7 @@ class Printer {
     return true;
   }
 
-  // Each trouble is told once: librdkafka goes on trying, and the next records may come after all.
+  // Each error is reported once, because librdkafka keeps retrying and may still deliver records.
   void Complain(const rd_kafka_message_t& message) {
     if (message.err == RD_KAFKA_RESP_ERR__PARTITION_EOF || !told_.insert(message.err).second) return;
     Warn(context_, rd_kafka_message_errstr(&message));

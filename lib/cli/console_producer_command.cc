@@ -24,7 +24,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr absl::Duration kCreation = absl::Seconds(3);  // a broker may create the topic when it is asked for it
+constexpr absl::Duration kCreation = absl::Seconds(3);  // the time for a broker to auto-create the topic
 constexpr int kPollMs = 10;
 constexpr int64_t kLinesPerGlance = 4096;
 constexpr size_t kReasonsMax = 5;
@@ -39,7 +39,7 @@ struct ProducerArgs {
   bool sync = false;
 };
 
-// What became of the records. Filled by librdkafka's callback, on the thread that polls: this command's.
+// The outcomes of the records. librdkafka's callback fills it in on the polling thread, which is this command's.
 struct Deliveries {
   struct Span {
     int64_t first = -1, last = -1, records = 0;
@@ -59,7 +59,7 @@ struct Deliveries {
     ++self->written;
     Span& span = self->partitions[message->partition];
     ++span.records;
-    if (message->offset < 0) return;  // acks=0: nobody says where it is
+    if (message->offset < 0) return;  // with acks=0 the offset is unknown
     span.first = span.first < 0 ? message->offset : std::min(span.first, message->offset);
     span.last = std::max(span.last, message->offset);
   }
@@ -87,7 +87,7 @@ absl::StatusOr<RecordReader> MakeReader(const ProducerArgs& args, const Context&
   return reader;
 }
 
-// Until the topic is there, and has partitions: a broker may create it because it is asked for.
+// Waits until the topic exists and has partitions, since the metadata request may auto-create it.
 absl::Status AwaitTopic(const ProducerArgs& args, const Context& context, KafkaClient* client) {
   const Instant limit = context.clock->Now() + kCreation;
   while (true) {
@@ -135,14 +135,14 @@ void Send(const InputRecord& record, const std::string& topic, int64_t line, rd_
   }
 }
 
-// Until each record was written or has failed. A signal ends the wait.
+// Waits until each record was written or has failed. A signal ends the wait.
 void Flush(rd_kafka_t* client, Signals* signals) {
   while (rd_kafka_flush(client, static_cast<int>(absl::ToInt64Milliseconds(kGlance))) != RD_KAFKA_RESP_ERR_NO_ERROR) {
     if (signals->Wait(absl::ZeroDuration()) == Signals::Event::kStop) return;
   }
 }
 
-// Reads to the end of the input, or to what can't be read, or to a signal.
+// Sends lines until the end of the input, a line that can't be parsed, or a signal.
 absl::Status SendAll(const ProducerArgs& args, const RecordReader& reader, const Context& context, KafkaClient* client,
                      Signals* signals, Deliveries* done) {
   LineReader lines(context.read_input);

@@ -1,7 +1,7 @@
 // File: cli/consumer_groups.h
 //
-// The parts of `quorate consumer-groups`: its flags as values, and one function for each thing that it does. Each
-// returns the exit code.
+// The parts of `quorate consumer-groups`: its parsed flags, and one function for each action. Each returns the exit
+// code.
 #ifndef QUORATE_CLI_CONSUMER_GROUPS_H_
 #define QUORATE_CLI_CONSUMER_GROUPS_H_
 
@@ -26,10 +26,10 @@ struct GroupsArgs {
   bool members = false, offsets = false, verbose = false;
   bool state = false;
   std::string states;  // --list --state stable,empty
-  // What --delete-offsets and --reset-offsets are about.
+  // The scope of --delete-offsets and --reset-offsets.
   std::vector<std::string> topics;
   bool all_topics = false;
-  // Where to, one of these.
+  // The target of a reset: one of these.
   bool to_earliest = false, to_latest = false, to_current = false;
   std::optional<int64_t> to_offset, shift_by;
   std::string to_datetime, by_duration, from_file;
@@ -37,13 +37,13 @@ struct GroupsArgs {
   int64_t timeout_ms = 30'000;
 };
 
-// What can be wrong with the arguments among themselves; empty when all is well.
+// Describes a conflict between the arguments; empty if there is none.
 std::string GroupsMisuse(const GroupsArgs& args);
 
-// The groups that are meant: those named, or all.
+// The groups that the arguments select: those named, or all.
 absl::StatusOr<std::vector<std::string>> SelectGroups(const GroupsArgs& args, GroupClient* client);
 
-// "mail" or "mail:0,2", each with all its partitions or these. The error names what doesn't exist.
+// Resolves "mail" to all its partitions, and "mail:0,2" to these. The error names a missing topic or partition.
 absl::StatusOr<std::vector<TopicPartition>> SelectPartitions(const std::vector<std::string>& topics,
                                                              GroupClient* client);
 

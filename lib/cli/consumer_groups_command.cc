@@ -1,4 +1,4 @@
-// quorate consumer-groups: kafka-consumer-groups.sh. Shows groups and how far they are, deletes them, resets their
+// quorate consumer-groups: kafka-consumer-groups.sh. Shows groups and their lag, deletes them, and resets their
 // offsets.
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -72,7 +72,7 @@ int List(const GroupsArgs& args, const Context& context, GroupClient* client) {
   return kExitOk;
 }
 
-// What each group has committed or is assigned, with the ends of these logs.
+// The partitions that a group has committed offsets for or is assigned, with their log end offsets.
 absl::StatusOr<std::vector<GroupPosition>> PositionsOf(const GroupDescription& group, GroupClient* client) {
   absl::StatusOr<Offsets> committed = client->Committed(group.group);
   if (!committed.ok()) return committed.status();
@@ -102,7 +102,7 @@ int DescribeOne(const GroupsArgs& args, const Context& context, GroupClient* cli
   absl::StatusOr<std::vector<GroupPosition>> positions{std::vector<GroupPosition>()};
   if (offsets) positions = PositionsOf(group, client);
   if (!positions.ok()) return Fail(context, positions.status());
-  // A group that only keeps offsets is there, though the coordinator has never seen a member of it.
+  // A group that only stores offsets exists, even though it never had a member.
   if (!group.status.ok() || (group.state == "Dead" && positions->empty())) {
     return Fail(context, absl::StrCat("Consumer group '", group.group, "' does not exist."));
   }

@@ -1,4 +1,4 @@
-// quorate delete-records: kafka-delete-records.sh. Partitions begin at a later offset from then on.
+// quorate delete-records: kafka-delete-records.sh. Advances the log start offset of partitions.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>
@@ -30,14 +30,14 @@ struct RequestDeleter {
   void operator()(rd_kafka_DeleteRecords_t* request) const { rd_kafka_DeleteRecords_destroy(request); }
 };
 
-// What became of one partition: where it begins now, or why nothing was done.
+// The outcome for one partition: its new log start offset, or the error.
 struct Deletion {
   TopicPartition partition;
   int64_t low_watermark = -1;
   std::string error = {};
 };
 
-// Asks for those partitions that exist. librdkafka refuses all when it can't find one of them.
+// Sends only the partitions that exist, because librdkafka refuses all of them if one is missing.
 absl::StatusOr<std::vector<Deletion>> Delete(KafkaClient* client, const std::vector<PartitionEntry>& entries) {
   std::set<std::string> names;
   for (const PartitionEntry& entry : entries) names.insert(entry.topic);

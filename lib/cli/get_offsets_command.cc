@@ -1,4 +1,5 @@
-// quorate get-offsets: kafka-get-offsets.sh. Where the logs of partitions begin and end, and where a time lies in them.
+// quorate get-offsets: kafka-get-offsets.sh. Shows the earliest and latest offsets of partitions, or the offset of a
+// timestamp.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <array>
@@ -55,7 +56,7 @@ absl::StatusOr<std::vector<PartitionRange>> RangesOf(const OffsetsArgs& args) {
   return ParseTopicPartitions(args.topic_partitions, "--topic-partitions");
 }
 
-// The partitions that exist and are meant.
+// The existing partitions that the ranges select.
 absl::StatusOr<std::vector<TopicPartition>> Select(const std::vector<PartitionRange>& ranges, const KafkaTopics& topics,
                                                    bool exclude_internal) {
   std::vector<std::string> names;
@@ -84,7 +85,7 @@ int RunGetOffsets(const OffsetsArgs& args, const Context& context) {
   if (!time.ok()) return Fail(context, time.status());
   const absl::StatusOr<std::vector<PartitionRange>> ranges = RangesOf(args);
   if (!ranges.ok()) return Fail(context, ranges.status());
-  // The end of a log is behind all records, also those of open transactions.
+  // The log end offset includes the records of open transactions.
   auto client = KafkaClient::Create(context, args.kafka, RD_KAFKA_CONSUMER, {{"isolation.level", "read_uncommitted"}});
   if (!client.ok()) return Fail(context, client.status());
   const auto topics = (*client)->Topics(std::nullopt, kKafkaPatience);

@@ -22,7 +22,7 @@ absl::Status StatusOf(const rd_kafka_error_t* error) {
                   : MakeError(Reason::kUnspecified, Outcome::kUnknown, text);
 }
 
-// The answer about the one group that was asked about.
+// The result for the single group of the request.
 absl::Status ResultOf(const rd_kafka_group_result_t** groups, size_t count, PartitionResults* results) {
   if (count != 1) return MakeError(Reason::kUnspecified, Outcome::kUnknown, "the answer doesn't match the question");
   if (absl::Status status = StatusOf(rd_kafka_group_result_error(groups[0])); !status.ok()) return status;
@@ -63,7 +63,7 @@ absl::StatusOr<std::vector<GroupListing>> GroupClient::List() {
   const rd_kafka_ListConsumerGroups_result_t* result = rd_kafka_event_ListConsumerGroups_result(event->get());
   size_t count = 0;
   const rd_kafka_error_t** errors = rd_kafka_ListConsumerGroups_result_errors(result, &count);
-  // Each broker has its own groups: a list without those of one broker would pass for the whole.
+  // Each broker lists its own groups, and a list that lacks one broker's would look complete.
   if (count > 0) {
     const absl::Status why = StatusOf(errors[0]);
     return MakeError(DetailOf(why).value_or(StatusDetail()),

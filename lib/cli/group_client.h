@@ -1,7 +1,7 @@
 // File: cli/group_client.h
 //
-// What consumer-groups asks and changes, as values: which groups there are, who is in them, and what they have
-// committed. Errors of single groups and partitions are in the answers.
+// The requests of consumer-groups, with plain values as results: the groups, their members and their committed offsets.
+// Errors of single groups and partitions are in the results.
 //
 // For one thread.
 #ifndef QUORATE_CLI_GROUP_CLIENT_H_
@@ -31,7 +31,7 @@ struct GroupMember {
   std::string client_id;
   std::string host;
   std::vector<TopicPartition> partitions;
-  // Where the broker assigns: the member's epoch, and what it is to have.
+  // On the consumer protocol (KIP-848): the member's epoch and target assignment.
   std::string epoch = {};
   std::vector<TopicPartition> target = {};
 };
@@ -43,7 +43,7 @@ struct GroupDescription {
   std::string assignor;
   std::string coordinator;  // "localhost:9092 (1)"
   std::vector<GroupMember> members;
-  // Where the broker assigns.
+  // On the consumer protocol (KIP-848) only.
   std::string epoch = {};
   std::string assignment_epoch = {};
 };
@@ -57,7 +57,7 @@ class GroupClient {
 
   // All groups, by name.
   absl::StatusOr<std::vector<GroupListing>> List();
-  // In the order of `groups`. One that doesn't exist is dead.
+  // In the order of `groups`. A group that doesn't exist has the state Dead.
   absl::StatusOr<std::vector<GroupDescription>> Describe(const std::vector<std::string>& groups);
   absl::StatusOr<std::map<std::string, absl::Status>> Delete(const std::vector<std::string>& groups);
 

@@ -1,4 +1,4 @@
-// The part of `quorate consumer-groups` that changes what groups have read: --reset-offsets and --delete-offsets.
+// The part of `quorate consumer-groups` that changes committed offsets: --reset-offsets and --delete-offsets.
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -17,7 +17,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 using Found = std::map<TopicPartition, FoundOffset>;
 
-// Offsets that are known of every partition, or the first error.
+// The offsets of all partitions, or the first error.
 absl::StatusOr<Offsets> Known(const absl::StatusOr<Found>& found, const Offsets* otherwise) {
   if (!found.ok()) return found.status();
   Offsets offsets;
@@ -32,7 +32,7 @@ absl::StatusOr<Offsets> Known(const absl::StatusOr<Found>& found, const Offsets*
   return offsets;
 }
 
-// Where `partitions` of one group shall be, before that is compared with what is in their logs.
+// The requested offsets of one group's `partitions`, before they are clamped to the logs' ranges.
 absl::StatusOr<Offsets> Wanted(const GroupsArgs& args, const Context& context, GroupClient* client,
                                const std::vector<TopicPartition>& partitions, const Offsets& committed,
                                const Offsets& earliest, const Offsets& latest) {
@@ -67,11 +67,11 @@ absl::StatusOr<Offsets> Wanted(const GroupsArgs& args, const Context& context, G
   }
   if (!time.ok()) return time.status();
   const int64_t millis = std::max<int64_t>(0, absl::ToUnixMillis(*time));
-  // Behind the newest record there is no offset for a time: then it is the end.
+  // A time after the newest record has no offset, and maps to the log end offset.
   return Known(FindOffsets(client->client(), partitions, millis, client->timeout()), &latest);
 }
 
-// What the group shall have committed: only offsets that its logs have, as Kafka's tool does it.
+// The offsets to commit for the group, clamped to the logs' ranges as Kafka's tool does.
 absl::StatusOr<Offsets> Plan(const GroupsArgs& args, const Context& context, GroupClient* client,
                              const std::string& group, const GroupOffsets& file) {
   const absl::StatusOr<Offsets> committed = client->Committed(group);

@@ -20,7 +20,7 @@ using Json = nlohmann::ordered_json;
 constexpr size_t kColumnWidth = 15;
 constexpr int kBarWidth = 10;
 
-// Columns on a terminal: a continuation byte of UTF-8 takes no room.
+// Columns on a terminal: a UTF-8 continuation byte takes none.
 size_t WidthOf(const std::string& text) {
   return static_cast<size_t>(
       std::count_if(text.begin(), text.end(), [](char c) { return (static_cast<uint8_t>(c) & 0xc0) != 0x80; }));
@@ -29,7 +29,7 @@ size_t WidthOf(const std::string& text) {
 std::string OrDash(const std::string& text) { return text.empty() ? "-" : text; }
 std::string OrDash(const std::optional<int64_t>& number) { return number ? absl::StrCat(*number) : "-"; }
 
-// "a:0,1 b:2", as Kafka's tool writes what a member has.
+// "a:0,1 b:2", as Kafka's tool writes a member's assignment.
 std::string AssignmentText(const std::vector<TopicPartition>& partitions) {
   std::map<std::string, std::vector<int32_t>> topics;
   for (const auto& [topic, partition] : partitions) topics[topic].push_back(partition);
@@ -98,7 +98,7 @@ void PrintPositions(std::ostream& out, const std::string& group, const std::vect
   for (const GroupPosition& position : positions) {
     std::vector<std::string>& row = rows.emplace_back();
     row = {group, position.partition.first, absl::StrCat(position.partition.second)};
-    if (verbose) row.emplace_back("-");  // librdkafka 2.0 doesn't say it
+    if (verbose) row.emplace_back("-");  // librdkafka 2.0 doesn't report it
     row.push_back(OrDash(position.committed));
     row.push_back(OrDash(position.end));
     std::string lag = OrDash(position.lag());

@@ -1,7 +1,7 @@
 // File: cli/groups_text.h
 //
-// Consumer groups as text: the tables of Kafka's tool, and JSON with the same in it. Where somebody looks at a
-// terminal, each lag has a bar beside it, so that the partition that falls behind is seen at once.
+// Prints consumer groups as the tables of Kafka's tool, or as JSON with the same content. On a terminal each lag has a
+// bar beside it, so that a partition that falls behind stands out.
 //
 // Pure functions.
 #ifndef QUORATE_CLI_GROUPS_TEXT_H_
@@ -26,14 +26,14 @@ struct GroupPosition {
   TopicPartition partition;
   std::optional<int64_t> committed = {};
   std::optional<int64_t> end = {};
-  const GroupMember* member = nullptr;  // null: nobody reads it
+  const GroupMember* member = nullptr;  // null: unassigned
 
-  // How many records are still to be read; nullopt when one of both isn't known.
+  // The number of unread records; nullopt if either offset is unknown.
   [[nodiscard]] std::optional<int64_t> lag() const;
 };
 
 enum class Bars { kNone, kAscii, kBlocks };
-// A bar for `value`, where `most` has the full `width`. What isn't nothing is seen.
+// A bar for `value`, where `most` has the full `width`. Any nonzero value is visible.
 std::string Bar(int64_t value, int64_t most, int width, Bars bars);
 
 void PrintPositions(std::ostream& out, const std::string& group, const std::vector<GroupPosition>& positions,
@@ -41,10 +41,10 @@ void PrintPositions(std::ostream& out, const std::string& group, const std::vect
 void PrintMembers(std::ostream& out, const GroupDescription& group, bool verbose);
 void PrintState(std::ostream& out, const GroupDescription& group, bool verbose);
 
-// All that is known of a group, as JSON; `positions` is null when they weren't asked for.
+// A group's whole description as JSON; `positions` is null if they weren't requested.
 std::string GroupAsJson(const GroupDescription& group, const std::vector<GroupPosition>* positions);
 
-// What Kafka's tool says about a group beside its table; empty for one that is at work.
+// The remark that Kafka's tool prints beside a group's table; empty for a stable group.
 std::string StateRemark(const GroupDescription& group);
 
 }  // namespace quorate::cli

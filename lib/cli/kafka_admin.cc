@@ -10,7 +10,7 @@ namespace quorate::cli {
 
 namespace {
 
-// One question for each partition's leader; `times` has a time for each partition.
+// Sends one request to each partition's leader; `times` has a timestamp for each partition.
 absl::StatusOr<std::map<TopicPartition, FoundOffset>> AskOffsets(KafkaClient* client,
                                                                  const std::map<TopicPartition, int64_t>& times,
                                                                  absl::Duration timeout) {
@@ -35,15 +35,15 @@ absl::StatusOr<std::map<TopicPartition, FoundOffset>> AskOffsets(KafkaClient* cl
   return found;
 }
 
-// The record with the newest timestamp. Brokers can be asked for it, but not by librdkafka 2.0; so it is searched for
-// among the times: the newest one that has a record at or behind it. That takes at most twice as many questions as a
-// time has bits, for all partitions at once; a millisecond's work on the same machine.
+// Finds the record with the newest timestamp. Brokers support this query, but librdkafka 2.0 doesn't, so this searches
+// for the largest timestamp that has a record at or after it. That takes at most two requests per bit of a timestamp,
+// for all partitions at once: about a millisecond on the same machine.
 absl::StatusOr<std::map<TopicPartition, FoundOffset>> FindNewest(KafkaClient* client,
                                                                  const std::vector<TopicPartition>& partitions,
                                                                  absl::Duration timeout) {
   struct Range {
-    int64_t low = 0;           // a record has this time or a later one
-    int64_t high = INT64_MAX;  // none has
+    int64_t low = 0;           // a record has this timestamp or a later one
+    int64_t high = INT64_MAX;  // no record has this timestamp or a later one
   };
   std::map<TopicPartition, Range> ranges;
   std::map<TopicPartition, int64_t> questions;
@@ -53,7 +53,7 @@ absl::StatusOr<std::map<TopicPartition, FoundOffset>> FindNewest(KafkaClient* cl
   for (const auto& [partition, offset] : *found) {
     if (offset.ok() && offset->has_value()) ranges[partition];
   }
-  constexpr int64_t kFirstGuess = int64_t{1} << 41;  // in 2039: few records are younger
+  constexpr int64_t kFirstGuess = int64_t{1} << 41;  // in 2039: few records are newer
   while (!ranges.empty()) {
     questions.clear();
     for (auto& [partition, range] : ranges) {
@@ -86,7 +86,7 @@ absl::StatusOr<RdOwned<rd_kafka_event_t>> AskAdmin(KafkaClient* client, rd_kafka
   }
   const RdOwned<rd_kafka_queue_t> queue(rd_kafka_queue_new(client->handle()));
   submit(options.get(), queue.get());
-  // librdkafka ends the request itself; a second more, so that its own word is heard.
+  // librdkafka times the request out itself. Wait a second longer, to get its own error.
   RdOwned<rd_kafka_event_t> event(rd_kafka_queue_poll(queue.get(), Millis(timeout + absl::Seconds(1))));
   if (event == nullptr) return client->Unreachable();
   const rd_kafka_resp_err_t error = rd_kafka_event_error(event.get());

@@ -1,6 +1,6 @@
 // File: cli/kafka_admin.h
 //
-// What commands ask through librdkafka's admin interface and its offset questions, as calls that end by themselves.
+// Blocking wrappers, with timeouts, for librdkafka's admin requests and offset queries.
 #ifndef QUORATE_CLI_KAFKA_ADMIN_H_
 #define QUORATE_CLI_KAFKA_ADMIN_H_
 
@@ -23,20 +23,22 @@ using TopicPartition = std::pair<std::string, int32_t>;
 // "mail-0"
 std::string ToText(const TopicPartition& partition);
 
-// `submit` sends the request with these options, and its answer into the queue. The answer as a whole has no error.
+// `submit` sends the request with these options, and directs its response to the queue. AskAdmin returns a response
+// only if it has no top-level error.
 using SubmitAdmin = absl::FunctionRef<void(const rd_kafka_AdminOptions_t* options, rd_kafka_queue_t* queue)>;
 absl::StatusOr<RdOwned<rd_kafka_event_t>> AskAdmin(KafkaClient* client, rd_kafka_admin_op_t operation,
                                                    absl::Duration timeout, SubmitAdmin submit);
 
-// Places in a log that have no number: Kafka's names for them, in the place of a timestamp.
+// Kafka's special timestamps, which name positions in a log.
 inline constexpr int64_t kLatest = -1;
 inline constexpr int64_t kEarliest = -2;
 inline constexpr int64_t kMaxTimestamp = -3;
 
-// An offset, or why there is none. nullopt: no record is that young.
+// An offset, or an error. nullopt: no record is that new.
 using FoundOffset = absl::StatusOr<std::optional<int64_t>>;
 
-// The first offset whose record was written at `time` (milliseconds since 1970) or later, or one of the places above.
+// The first offset whose record has the timestamp `time` (milliseconds since 1970) or a later one. `time` may also be
+// one of the special timestamps above.
 absl::StatusOr<std::map<TopicPartition, FoundOffset>> FindOffsets(KafkaClient* client,
                                                                   const std::vector<TopicPartition>& partitions,
                                                                   int64_t time, absl::Duration timeout);

@@ -20,11 +20,11 @@ namespace {
 
 constexpr int kPauseMs = 20;
 
-// A client whose request was given up isn't taken apart: librdkafka 2.0 may then wait for itself for ever (seen while a
-// group had no coordinator). The command has failed, and the end of the process takes what is left.
+// A client with an abandoned request isn't destroyed, because librdkafka 2.0 may then deadlock (seen while a group had
+// no coordinator). The command has failed, and the process's exit frees the client.
 std::atomic<bool> given_up = false;
 
-// For a life of milliseconds.
+// Defaults for a client that lives for milliseconds.
 const KafkaDefaults& ShortLife() {
   static const auto* const defaults = new KafkaDefaults{
       {"socket.nagle.disable", "true"},    {"reconnect.backoff.ms", "10"},
@@ -41,7 +41,7 @@ absl::Status Set(rd_kafka_conf_t* conf, const KafkaSetting& setting, const Conte
     case RD_KAFKA_CONF_OK:
       return absl::OkStatus();
     case RD_KAFKA_CONF_UNKNOWN:
-      // Files of properties are shared by programs that know different ones; Kafka's tools warn, too.
+      // Programs that know different properties share these files; Kafka's tools only warn, too.
       Warn(context, absl::StrCat(setting.where, ": '", setting.key, "' isn't known, and has no effect"));
       return absl::OkStatus();
     default: {
@@ -52,7 +52,7 @@ absl::Status Set(rd_kafka_conf_t* conf, const KafkaSetting& setting, const Conte
   }
 }
 
-// Everything that the user said, in the order in which it counts.
+// All of the user's settings, lowest precedence first.
 absl::StatusOr<std::vector<KafkaSetting>> SettingsOf(const Context& context, const KafkaArgs& args) {
   std::vector<ClientProperty> properties;
   for (const std::string& path : args.config_files) {
@@ -68,7 +68,7 @@ absl::StatusOr<std::vector<KafkaSetting>> SettingsOf(const Context& context, con
   properties.insert(properties.end(), args.flags.begin(), args.flags.end());
   std::vector<KafkaSetting> settings;
   for (const ClientProperty& property : properties) {
-    if (property.key == "bootstrap.servers") continue;  // --bootstrap-server is the word that counts
+    if (property.key == "bootstrap.servers") continue;  // --bootstrap-server takes precedence
     absl::StatusOr<std::vector<KafkaSetting>> known = ToLibrdkafka(property);
     if (!known.ok()) return known.status();
     settings.insert(settings.end(), known->begin(), known->end());
@@ -98,7 +98,7 @@ void AddKafkaOptions(CLI::App* command, KafkaArgs* args, const std::string& role
                    absl::StrCat("A property of the ", role, ", over those of --command-config; once for each"))
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false);
-  // As these were called until Kafka 4.2.
+  // The names of these flags until Kafka 4.2.
   command->add_option(absl::StrCat("--", role, ".config"), args->config_files, "The same as --command-config")
       ->type_name("FILE")
       ->allow_extra_args(false);
@@ -150,13 +150,13 @@ absl::StatusOr<std::unique_ptr<KafkaClient>> KafkaClient::Create(const Context& 
     debug = debug || setting.key == "debug";
   }
   rd_kafka_conf_set_opaque(conf.get(), client.get());
-  // Who asks for librdkafka's own log lines gets them as they are.
+  // With librdkafka's debug setting, its log lines go out unfiltered.
   if (!debug) rd_kafka_conf_set_log_cb(conf.get(), &KafkaClient::OnLog);
   if (prepare) prepare(conf.get());
   std::array<char, 512> why{};
   client->client_ = rd_kafka_new(type, conf.get(), why.data(), why.size());
   if (client->client_ == nullptr) return Bad(why.data());
-  (void)conf.release();  // the client's now
+  (void)conf.release();  // the client owns it now
   if (type == RD_KAFKA_CONSUMER) rd_kafka_poll_set_consumer(client->client_);
   return client;
 }
@@ -164,14 +164,14 @@ absl::StatusOr<std::unique_ptr<KafkaClient>> KafkaClient::Create(const Context& 
 KafkaClient::~KafkaClient() {
   if (client_ == nullptr) return;
   if (given_up) {
-    rd_kafka_set_log_level(client_, 0);  // its lines would come to an object that is gone
+    rd_kafka_set_log_level(client_, 0);  // its log callback would use a destroyed object
     return;
   }
-  // Who has joined a group leaves it itself, before.
+  // A consumer that joined a group has already left it.
   rd_kafka_destroy_flags(client_, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
 }
 
-// On librdkafka's threads, and the only way to learn why a connection fails while nobody polls.
+// Runs on librdkafka's threads. It is the only way to learn why a connection fails while no thread polls.
 void KafkaClient::OnLog(const rd_kafka_t* client, int, const char* facility, const char* text) {
   if (absl::string_view(facility) != "FAIL") return;
   absl::string_view line = text;  // "localhost:1/bootstrap: Connect to ipv4#… failed: Connection refused (after 0ms …"
@@ -199,7 +199,7 @@ absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> KafkaClient::Metadata(const s
     only.reset(rd_kafka_topic_new(client_, topic->c_str(), nullptr));
     if (only == nullptr) return RdError(rd_kafka_last_error(), absl::StrCat("topic '", *topic, "'"));
   }
-  // In pieces, so that somebody who waits is told why.
+  // Wait in steps, so that the user learns the reason for the delay.
   const Instant deadline = context_.clock->Now() + patience;
   absl::Duration piece = absl::Seconds(1);
   for (bool told = false;; told = true) {
@@ -221,7 +221,7 @@ absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> KafkaClient::Metadata(const s
 
 absl::StatusOr<KafkaTopics> KafkaClient::Topics(const std::optional<std::vector<std::string>>& names,
                                                 absl::Duration patience) {
-  // One is asked for by its name; for several, one question for all is the shortest way.
+  // A single topic is requested by name. For several, one request for all topics is the quickest.
   const bool one = names && names->size() == 1;
   absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> metadata =
       Metadata(one ? std::optional<std::string>(names->front()) : std::nullopt, patience);

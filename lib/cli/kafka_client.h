@@ -1,15 +1,15 @@
 // File: cli/kafka_client.h
 //
-// The commands about records and groups are ordinary Kafka clients (librdkafka), so that they work with any broker that
-// speaks Kafka's protocol. This is what they share: the flags that lead to a cluster, a client that is set up for a
-// short life, and errors in sentences.
+// The commands for records and groups are ordinary Kafka clients (librdkafka), so they work with any broker that speaks
+// Kafka's protocol. This file has their shared parts: the connection flags, a client tuned for short runs, and readable
+// error messages.
 //
 //   KafkaArgs args;                                       // filled by AddKafkaOptions
 //   auto client = KafkaClient::Create(context, args, RD_KAFKA_PRODUCER, {{"linger.ms", "0"}});
 //   auto topics = (*client)->Topics({{"email.send"}}, kKafkaPatience);
 //
-// librdkafka is made for programs that run for months: it waits between its attempts, and gathers records. Here it asks
-// at once, so that a command which reads or writes one record ends after some milliseconds.
+// librdkafka is tuned for programs that run for months: it backs off between attempts, and batches records. Here it
+// sends at once, so that a command that reads or writes one record ends within milliseconds.
 #ifndef QUORATE_CLI_KAFKA_CLIENT_H_
 #define QUORATE_CLI_KAFKA_CLIENT_H_
 
@@ -41,13 +41,13 @@ namespace quorate::cli {
 // Durations as librdkafka takes them.
 inline int Millis(absl::Duration duration) { return static_cast<int>(absl::ToInt64Milliseconds(duration)); }
 
-inline constexpr absl::Duration kGlance = absl::Milliseconds(100);  // between two looks for signals and answers
+inline constexpr absl::Duration kGlance = absl::Milliseconds(100);  // between two checks for signals and responses
 
 struct KafkaArgs {
   std::string bootstrap_server;
   std::vector<std::string> config_files;
   std::vector<std::string> properties;
-  std::vector<ClientProperty> flags;  // properties that have a flag of their own; they count most
+  std::vector<ClientProperty> flags;  // properties that have their own flag; highest precedence
 };
 
 // --bootstrap-server and --command-config.
@@ -73,7 +73,7 @@ struct RdDeleter {
 template <typename T>
 using RdOwned = std::unique_ptr<T, RdDeleter>;
 
-// An error of librdkafka, which says in `what` what was tried. Its number is Kafka's if a broker gave it.
+// Converts a librdkafka error; `what` names the attempted action. An error from a broker keeps its Kafka code.
 absl::Status RdError(rd_kafka_resp_err_t error, absl::string_view what);
 
 using KafkaDefaults = std::vector<std::pair<std::string, std::string>>;
@@ -88,8 +88,8 @@ class KafkaClient {
  public:
   using Prepare = std::function<void(rd_kafka_conf_t*)>;
 
-  // `defaults`, by librdkafka's keys, hold unless the user's properties say something else. `prepare`: sets callbacks;
-  // their opaque is this client, which has an `owner` for them. Nothing is sent yet.
+  // `defaults`, with librdkafka's keys, apply unless the user's properties override them. `prepare` sets callbacks;
+  // their opaque pointer is this client, whose `owner` they may use. Nothing is sent yet.
   static absl::StatusOr<std::unique_ptr<KafkaClient>> Create(const Context& context, const KafkaArgs& args,
                                                              rd_kafka_type_t type, const KafkaDefaults& defaults,
                                                              const Prepare& prepare = nullptr);
@@ -100,8 +100,8 @@ class KafkaClient {
   [[nodiscard]] rd_kafka_t* handle() const { return client_; }
   void* owner = nullptr;
 
-  // The topics of these names, or all that there are. Tries to reach the cluster for `patience`, and says on the error
-  // stream why it takes time.
+  // Describes the named topics, or all topics. Tries to reach the cluster for `patience`, and reports the reason for a
+  // delay on the error stream.
   absl::StatusOr<KafkaTopics> Topics(const std::optional<std::vector<std::string>>& names, absl::Duration patience);
 
   // Why the cluster can't be reached, as far as that is known: "can't reach localhost:9092: Connection refused".
@@ -117,10 +117,10 @@ class KafkaClient {
   std::string servers_;
   rd_kafka_t* client_ = nullptr;
   mutable std::mutex mutex_;
-  std::string trouble_;  // the newest with a connection
+  std::string trouble_;  // the latest connection error
 };
 
-// How long a command tries to reach a cluster, unless somebody says something else.
+// How long a command tries to reach a cluster by default.
 inline constexpr absl::Duration kKafkaPatience = absl::Seconds(15);
 
 }  // namespace quorate::cli

@@ -1,4 +1,5 @@
-// What Kafka's tools have and these don't have yet. Who types it is told that, and not that he made a mistake.
+// Kafka's tools and options that quorate doesn't have yet. A user who types one is told so, instead of getting a usage
+// error.
 #ifndef QUORATE_CLI_KAFKA_OPTIONS_H_
 #define QUORATE_CLI_KAFKA_OPTIONS_H_
 

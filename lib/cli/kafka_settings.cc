@@ -17,7 +17,7 @@ namespace quorate::cli {
 
 namespace {
 
-// The same thing under another name.
+// Java properties that librdkafka has under another name.
 const std::map<std::string, std::string>& Renamed() {
   static const auto* const renamed = new std::map<std::string, std::string>{
       {"max.request.size", "message.max.bytes"},
@@ -31,7 +31,7 @@ const std::map<std::string, std::string>& Renamed() {
   return *renamed;
 }
 
-// Classes and habits of the Java client.
+// Properties that only concern the Java client.
 constexpr std::array<absl::string_view, 26> kOfJava = {
     "key.serializer",
     "value.serializer",
@@ -119,7 +119,7 @@ absl::StatusOr<std::vector<KafkaSetting>> FromStore(const ClientProperty& proper
 absl::StatusOr<std::vector<KafkaSetting>> ToLibrdkafka(const ClientProperty& property) {
   const std::string& key = property.key;
   if (std::find(kOfJava.begin(), kOfJava.end(), key) != kOfJava.end()) return std::vector<KafkaSetting>{};
-  // PEM or not is seen by the file.
+  // The file itself shows whether it is PEM.
   if (key == "ssl.truststore.type" || key == "ssl.keystore.type") return std::vector<KafkaSetting>{};
   if (key == "ssl.truststore.location" || key == "ssl.keystore.location") return FromStore(property);
   if (key == "sasl.jaas.config") return FromLogin(property);

@@ -1,11 +1,11 @@
 // File: cli/kafka_settings.h
 //
-// A Kafka client's properties are written for the Java client; the client here is librdkafka, which calls some of them
-// differently and has no use for others. This says which is which, so that the files that people have go on working:
+// Users' client properties are written for the Java client. The client here is librdkafka, which names some of them
+// differently and has no use for others. This file translates them, so that existing property files keep working:
 //
 //   ToLibrdkafka({"max.request.size", "2000000", …})  →  {{"message.max.bytes", "2000000"}}
 //
-// What isn't known here is passed on as it is: most keys are the same, and librdkafka's own may be used, too.
+// Other keys are passed on unchanged: most are the same in both clients, and librdkafka's own keys work, too.
 //
 // Pure functions.
 #ifndef QUORATE_CLI_KAFKA_SETTINGS_H_

@@ -1,4 +1,4 @@
-// quorate leader-election: kafka-leader-election.sh. Back to the preferred leaders, or to any leader at all.
+// quorate leader-election: kafka-leader-election.sh. Starts preferred and unclean elections.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>

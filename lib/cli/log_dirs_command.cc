@@ -1,4 +1,4 @@
-// quorate log-dirs: kafka-log-dirs.sh. How much the brokers have on their disks, partition by partition.
+// quorate log-dirs: kafka-log-dirs.sh. Shows the brokers' disk usage by partition.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>
@@ -45,7 +45,7 @@ absl::StatusOr<std::optional<std::vector<NodeId>>> Brokers(const std::string& te
   return std::optional<std::vector<NodeId>>(std::move(ids));
 }
 
-// As Kafka's tool has it, and the size of the disk beside it.
+// The format of Kafka's tool, plus the size of the disk.
 Json DirectoryAsJson(const LogDirDescription& directory, const std::vector<std::string>& topics) {
   Json partitions = Json::array();
   for (const ReplicaOnDisk& replica : directory.replicas) {

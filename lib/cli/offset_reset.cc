@@ -67,7 +67,7 @@ absl::StatusOr<absl::Duration> ParseIsoDuration(const std::string& text, const s
   absl::string_view rest = upper;
   if (!absl::ConsumePrefix(&rest, "P") || rest.empty()) return wrong;
   absl::Duration total;
-  absl::string_view units = "D";  // those that may still come
+  absl::string_view units = "D";  // the units that may still follow
   while (!rest.empty()) {
     if (absl::ConsumePrefix(&rest, "T")) {
       if (units.size() > 1 || rest.empty()) return wrong;

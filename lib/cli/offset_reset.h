@@ -1,6 +1,6 @@
 // File: cli/offset_reset.h
 //
-// What is typed to reset a group's offsets: a time, a span of time, or a file of offsets as --export writes it.
+// Parses the targets of an offset reset: a time, a duration, or a file of offsets as --export writes it.
 //
 // Pure functions.
 #ifndef QUORATE_CLI_OFFSET_RESET_H_

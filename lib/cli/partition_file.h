@@ -22,7 +22,7 @@ struct PartitionEntry {
   int64_t offset = -1;
 };
 
-// `text`: what is in the file. With `offsets` each entry must have one. The error names the file and what is wrong.
+// `text` is the file's content. With `offsets` each entry must have one. The error names the file and the problem.
 absl::StatusOr<std::vector<PartitionEntry>> ParsePartitionFile(const std::string& text, const std::string& path,
                                                                bool offsets);
 

@@ -1,6 +1,6 @@
 // File: cli/partition_list.h
 //
-// Which partitions a command is about, as they are typed: `--topic-partitions mail:0,log.*:2-5,other`, or `--topic` and
+// Parses the partitions that a command selects: `--topic-partitions mail:0,log.*:2-5,other`, or `--topic` and
 // `--partitions 0,3`.
 //
 // Pure functions.
@@ -15,17 +15,17 @@
 
 namespace quorate::cli {
 
-// Partitions of the topics that an expression matches: from `first` on, before `end`.
+// The partitions from `first` up to, but excluding, `end` of the topics that match a regular expression.
 struct PartitionRange {
-  std::string topics = {};  // a name or an expression; empty: any topic
+  std::string topics = {};  // a name or a regular expression; empty: any topic
   int32_t first = 0;
   int32_t end = INT32_MAX;
 };
 
-// "TOPIC", "TOPIC:N", "TOPIC:N-M" (without M), "TOPIC:N-", "TOPIC:-M", by commas.
+// A comma-separated list of "TOPIC", "TOPIC:N", "TOPIC:N-M" (excluding M), "TOPIC:N-" and "TOPIC:-M".
 absl::StatusOr<std::vector<PartitionRange>> ParseTopicPartitions(const std::string& text, const std::string& option);
 
-// "0,3": the same for all topics that `topics` stands for.
+// "0,3": the same partitions of all topics that match `topics`.
 absl::StatusOr<std::vector<PartitionRange>> ParsePartitions(const std::string& topics, const std::string& text,
                                                             const std::string& option);
 

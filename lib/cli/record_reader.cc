@@ -18,7 +18,7 @@ absl::Status Missing(absl::string_view what, int64_t number, absl::string_view l
   return Bad(absl::StrCat("No ", what, " found on line number ", number, ": '", line, "'"));
 }
 
-// The part of `line` from `*at` until `separator`, and `*at` behind it.
+// Returns the part of `line` from `*at` up to `separator`, and moves `*at` past the separator.
 absl::StatusOr<std::optional<std::string>> Take(const RecordReader& reader, const std::string& line, int64_t number,
                                                 const std::string& separator, absl::string_view name, size_t* at) {
   const size_t end = line.find(separator, *at);

@@ -1,7 +1,6 @@
 // File: cli/record_reader.h
 //
-// What a line that is fed to console-producer says: a value, or with parse.key and parse.headers also a key and
-// headers.
+// Parses an input line of console-producer: a value and, with parse.key and parse.headers, also a key and headers.
 //
 //   h1:v1,h2:v2 <tab> key <tab> value
 //
@@ -41,11 +40,11 @@ struct RecordReader {
   std::string headers_delimiter = "\t";  // between the headers and what follows them
   std::string headers_separator = ",";
   std::string headers_key_separator = ":";
-  std::optional<std::string> null_marker = {};  // a key, header or value that is written so is null
+  std::optional<std::string> null_marker = {};  // a key, header or value with this text is null
 
   // Later properties win.
   absl::Status Set(const std::vector<ClientProperty>& properties);
-  // `number`: of the line, from 1, for the error.
+  // `number` is the line number, from 1, for error messages.
   [[nodiscard]] absl::StatusOr<InputRecord> Read(const std::string& line, int64_t number) const;
 };
 

@@ -12,7 +12,7 @@ namespace quorate::cli {
 
 namespace {
 
-constexpr absl::Duration kSoon = absl::Milliseconds(200);  // while a topic is waited for
+constexpr absl::Duration kSoon = absl::Milliseconds(200);  // while waiting for a topic
 constexpr absl::Duration kNowAndThen = absl::Seconds(30);  // for new partitions
 
 }  // namespace
@@ -35,7 +35,7 @@ RecordSource::~RecordSource() {
 }
 
 absl::Status RecordSource::Subscribe() {
-  // Only to say early that nobody is there; members wait for topics by themselves.
+  // This only reports an unreachable cluster early; group members wait for topics by themselves.
   const auto topics = client_->Topics({{question_.topic}}, question_.patience);
   if (!topics.ok()) return topics.status();
   const RdOwned<rd_kafka_topic_partition_list_t> wanted(rd_kafka_topic_partition_list_new(1));
@@ -47,7 +47,7 @@ absl::Status RecordSource::Subscribe() {
                                              : RdError(error, absl::StrCat("can't join group '", question_.group, "'"));
 }
 
-// Begins to read what is there and isn't read yet.
+// Starts reading the existing partitions that aren't being read yet.
 absl::Status RecordSource::Look(bool first) {
   const bool named = question_.include.empty();
   auto topics = client_->Topics(named ? std::optional<std::vector<std::string>>({question_.topic}) : std::nullopt,
@@ -89,7 +89,7 @@ absl::Status RecordSource::Start(const std::string& name, int32_t partitions, bo
   if (topic.handle == nullptr) topic.handle.reset(rd_kafka_topic_new(client_->handle(), name.c_str(), nullptr));
   for (; topic.started < partitions; ++topic.started) {
     if (question_.partition && *question_.partition != topic.started) continue;
-    // What came into being while somebody listens is heard from its first record on.
+    // A partition that is created while the consumer runs is read from its first record.
     const int64_t offset = first || question_.partition ? question_.offset : int64_t{RD_KAFKA_OFFSET_BEGINNING};
     if (rd_kafka_consume_start_queue(topic.handle.get(), topic.started, offset, queue_.get()) != 0) {
       return RdError(rd_kafka_last_error(), absl::StrCat("can't read ", name, "-", topic.started));

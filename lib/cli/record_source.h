@@ -1,8 +1,8 @@
 // File: cli/record_source.h
 //
-// Where console-consumer's records come from. Without a group: all partitions that were asked for, each read from its
-// place; topics and partitions that appear later are read from their beginning. Nothing is remembered in the cluster,
-// and no coordinator is asked. With a group: what the group assigns, and what was read is committed.
+// The source of console-consumer's records. Without a group it reads all requested partitions from the requested
+// offset, and partitions that appear later from their beginning; it commits nothing and contacts no coordinator. With a
+// group it reads the assigned partitions and commits its offsets.
 //
 // For one thread.
 #ifndef QUORATE_CLI_RECORD_SOURCE_H_
@@ -24,16 +24,16 @@ namespace quorate::cli {
 
 struct RecordQuestion {
   std::string topic = {};
-  std::string include = {};  // instead: names and regular expressions, by commas
+  std::string include = {};  // instead of `topic`: comma-separated names and regular expressions
   std::optional<int32_t> partition = {};
-  int64_t offset = RD_KAFKA_OFFSET_END;  // of the first record, or one of librdkafka's names for a place
+  int64_t offset = RD_KAFKA_OFFSET_END;  // the first offset, or one of librdkafka's logical offsets
   std::string group = {};
   absl::Duration patience = kKafkaPatience;  // to reach the cluster
 };
 
 class RecordSource {
  public:
-  // Reaches the cluster, and begins to read. A topic that isn't there is waited for.
+  // Connects to the cluster and starts reading. Waits for a topic that doesn't exist yet.
   static absl::StatusOr<std::unique_ptr<RecordSource>> Open(const Context& context, KafkaClient* client,
                                                             RecordQuestion question);
   ~RecordSource();
@@ -52,7 +52,7 @@ class RecordSource {
 
   struct Topic {
     RdOwned<rd_kafka_topic_t> handle;
-    int32_t started = 0;  // partitions 0 to here are read
+    int32_t started = 0;  // the partitions below this index are being read
   };
 
   const Context& context_;

@@ -60,14 +60,14 @@ std::string FloatText(absl::string_view bytes) {
   const Bits bits = static_cast<Bits>(BigEndian(bytes));
   Float number;
   std::memcpy(&number, &bits, sizeof(number));
-  // The shortest text that means this number, as Java writes it, but for its exponents.
+  // The shortest text that round-trips, as Java writes it except for exponents.
   std::array<char, 64> text;
   const auto end = std::to_chars(text.data(), text.data() + text.size(), number).ptr;
   const absl::string_view digits(text.data(), static_cast<size_t>(end - text.data()));
   return absl::StrCat(digits, digits.find_first_of(".en") == absl::string_view::npos ? ".0" : "");
 }
 
-// What `bytes` mean; nullopt: they aren't of that type.
+// Formats `bytes` as the deserializer's type; nullopt if they aren't of that type.
 std::optional<std::string> Text(Deserializer deserializer, absl::string_view bytes) {
   constexpr std::array<size_t, 8> kSizes = {0, 2, 4, 8, 4, 8, 1, 0};  // 0: any
   const size_t size = kSizes[static_cast<size_t>(deserializer)];
@@ -104,7 +104,7 @@ void PutBytes(absl::string_view name, const std::optional<std::string>& bytes, J
     return;
   }
   try {
-    const std::string checked = Json(*bytes).dump();  // throws for what isn't UTF-8
+    const std::string checked = Json(*bytes).dump();  // throws for invalid UTF-8
     (*json)[key] = *bytes;
   } catch (const Json::exception&) {
     (*json)[key + "Base64"] = absl::Base64Escape(*bytes);
@@ -171,7 +171,7 @@ absl::Status AppendRecord(const RecordFormat& format, const OutputRecord& record
   }
   if (format.print_partition) add(absl::StrCat("Partition:", record.partition));
   if (format.print_offset) add(absl::StrCat("Offset:", record.offset));
-  if (format.print_epoch) add("Epoch:NOT_PRESENT");  // librdkafka 2.0 doesn't say it
+  if (format.print_epoch) add("Epoch:NOT_PRESENT");  // librdkafka 2.0 doesn't report it
   if (format.print_headers) {
     std::string headers;
     for (const auto& [name, value] : record.headers) {

@@ -34,7 +34,7 @@ struct OutputRecord {
   std::optional<absl::string_view> value = {};
 };
 
-// What bytes stand for: the deserializers of Kafka that print something sensible.
+// The Kafka deserializers whose output is printable.
 enum class Deserializer { kString, kShort, kInteger, kLong, kFloat, kDouble, kBoolean, kUuid };
 
 struct RecordFormat {
@@ -60,7 +60,7 @@ struct RecordFormat {
 // The error names the record whose bytes aren't what the deserializer expects; nothing is appended then.
 absl::Status AppendRecord(const RecordFormat& format, const OutputRecord& record, std::string* out);
 
-// One line of JSON with all there is. Bytes that are no UTF-8 are in keyBase64 and valueBase64.
+// One line of JSON with all fields. Bytes that aren't UTF-8 go into keyBase64 and valueBase64.
 absl::Status AppendRecordAsJson(const RecordFormat& format, const OutputRecord& record, std::string* out);
 
 }  // namespace quorate::cli

@@ -35,7 +35,7 @@ struct Feature {
 constexpr Feature kFeatures[] = {{kMetadataVersionFeature, kMetadataVersionMin, kMetadataVersionMax},
                                  {kKraftVersion, 0, 1},
                                  {kQuorateVersionFeature, kQuorateVersionMin, kQuorateVersionMax}};
-// What these switch on in Kafka is always on here, or not there at all.
+// The behaviour that these features enable in Kafka is either always on in quorate, or absent.
 constexpr absl::string_view kOnlyKafkas[] = {"eligible.leader.replicas.version", "group.version", "share.version",
                                              "streams.version", "transaction.version"};
 

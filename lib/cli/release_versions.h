@@ -1,7 +1,7 @@
-// The features of a cluster as Kafka's storage tool speaks of them: releases, levels, and what a new cluster gets.
+// A cluster's features in the terms of Kafka's storage tool: releases, levels, and the levels of a new cluster.
 //
-// quorate has one metadata.version, with all of the rules that it knows, whatever release is named. Scripts name some,
-// so a release of Kafka's is no mistake: format takes it, and says what the cluster has got.
+// quorate has one metadata.version, with all the rules that it knows, whichever release is named. Scripts do name
+// releases, so `format` accepts any of Kafka's, and prints the version that the cluster got.
 #ifndef QUORATE_CLI_RELEASE_VERSIONS_H_
 #define QUORATE_CLI_RELEASE_VERSIONS_H_
 
@@ -23,7 +23,7 @@ int RunVersionMapping(const std::string& release, const Context& context);
 // storage feature-dependencies: of each "feature=level".
 int RunFeatureDependencies(const std::vector<std::string>& features, const Context& context);
 
-// What `storage format` was asked for. Warns of what has no effect.
+// The versions requested from `storage format`. Those without an effect cause a warning.
 struct WantedVersions {
   std::string release;
   std::vector<std::string> features;

@@ -1,4 +1,4 @@
-// What somebody typed, or called a group or a client, is text wherever it is printed: control characters in it neither
+// Escapes control characters in user-supplied text, such as arguments, group ids and client ids, so that they neither
 // move a terminal's cursor nor break a table's lines. They are written as in C: "\x1b[31m", "\n".
 #ifndef QUORATE_CLI_SHOWN_TEXT_H_
 #define QUORATE_CLI_SHOWN_TEXT_H_
@@ -14,7 +14,7 @@ inline std::string ShownText(absl::string_view text) {
   std::string shown;
   for (size_t i = 0; i < text.size(); ++i) {
     const auto c = static_cast<unsigned char>(text[i]);
-    // UTF-8 has 32 more of them, from U+0080 on.
+    // Unicode has 32 more control characters, from U+0080 on.
     const bool second = c == 0xc2 && i + 1 < text.size() && (static_cast<unsigned char>(text[i + 1]) & 0xe0) == 0x80;
     if (c == '\n') {
       shown += "\\n";

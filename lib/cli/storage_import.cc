@@ -14,7 +14,7 @@ namespace {
 constexpr uint64_t kMegabyte = 1'000'000;
 constexpr uint64_t kPercentPerLine = 5;
 
-// Progress is no result, and a line for each twentieth is enough for any size.
+// Progress goes to the error stream, since it isn't a result. One line per twentieth suffices for any size.
 std::function<void(uint64_t, uint64_t)> ProgressOn(std::ostream* err) {
   return [err, told = uint64_t{0}](uint64_t bytes, uint64_t all) mutable {
     const uint64_t percent = all == 0 ? 100 : bytes * 100 / all;

@@ -1,4 +1,4 @@
-// quorate storage import-partition: a partition's records, as a Kafka broker left them, become a partition's here.
+// quorate storage import-partition: imports the records of a Kafka broker's partition into a local one.
 #ifndef QUORATE_CLI_STORAGE_IMPORT_H_
 #define QUORATE_CLI_STORAGE_IMPORT_H_
 

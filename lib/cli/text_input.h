@@ -1,8 +1,7 @@
 // File: cli/text_input.h
 //
-// Text as people have it: with the line ends of Windows, with the mark that editors put at the beginning of a file, or
-// in the UTF-16 that PowerShell writes into a file or a pipe. All of it is read as the text that was meant. Bytes in
-// any other encoding are passed on as they are.
+// Reads text with Windows line ends, with a byte order mark, or in the UTF-16 that PowerShell writes into files and
+// pipes. Bytes in any other encoding are passed on unchanged.
 //
 //   LineReader lines(context.read_input);
 //   while (true) {
@@ -24,11 +23,11 @@
 
 namespace quorate::cli {
 
-// Takes a byte order mark away, and makes UTF-8 out of UTF-16 that begins with one. The bytes may come in any pieces.
+// Strips a byte order mark, and converts UTF-16 that begins with one to UTF-8. The input may be split anywhere.
 class TextDecoder {
  public:
   void Add(absl::string_view bytes, std::string* text);
-  // What is left when nothing more comes.
+  // Flushes the remaining bytes at the end of the input.
   void End(std::string* text);
 
  private:
@@ -36,7 +35,7 @@ class TextDecoder {
   void AddUnit(uint16_t unit, std::string* text);
 
   Encoding encoding_ = Encoding::kUnknown;
-  std::string waiting_;          // bytes that don't say yet what they are
+  std::string waiting_;          // bytes that can't be decoded until more arrive
   uint32_t high_surrogate_ = 0;  // the first half of a character; 0: none
 };
 
@@ -59,7 +58,7 @@ class LineReader {
 
   explicit LineReader(ReadInput read) : read_(std::move(read)) {}
 
-  // The next line, waited for no longer than `timeout`. What follows the last line end is a line if it isn't empty.
+  // Returns the next line, waiting at most `timeout`. Text after the last line end counts as a line if it isn't empty.
   absl::StatusOr<Line> Next(absl::Duration timeout);
 
  private:
@@ -67,7 +66,7 @@ class LineReader {
 
   const ReadInput read_;
   TextDecoder decoder_;
-  std::string text_;  // read, and not handed out from `begin_` on
+  std::string text_;  // decoded input; from `begin_` on not yet returned
   size_t begin_ = 0;
   size_t searched_ = 0;  // there is no line end before
   bool ended_ = false;

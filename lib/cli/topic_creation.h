@@ -1,5 +1,6 @@
-// Creating a topic so that the answer says what is so: a first try whose answer was lost, with the node that was asked
-// or with the controllers' leader, may have made the topic, and the second one must not take that for somebody else's.
+// Creates a topic and reports the true outcome. A first attempt may have created the topic although its response was
+// lost, together with the contacted node or the controllers' leader. The retry must not report that topic as another
+// client's.
 #ifndef QUORATE_CLI_TOPIC_CREATION_H_
 #define QUORATE_CLI_TOPIC_CREATION_H_
 
@@ -10,8 +11,8 @@
 
 namespace quorate::cli {
 
-// Within the connection's time limit. When a topic is there after a lost answer, and is as it was asked for, that is
-// success, with a warning.
+// Keeps to the connection's time limit. If the topic exists after a lost response and matches the request, that counts
+// as success, with a warning.
 absl::StatusOr<TopicResult> CreateTopic(const NewTopic& topic, const ConnectionArgs& connection, AdminClient& admin,
                                         const Context& context);
 
