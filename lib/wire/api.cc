@@ -83,7 +83,7 @@ constexpr Api kApis[] = {
 
 constexpr size_t kKeys = 1 + static_cast<size_t>(std::end(kApis)[-1].key);
 
-// Where each key's row is; -1 where there is none.
+// The index of each key's row; -1 where there is none.
 constexpr std::array<int8_t, kKeys> kRowOf = [] {
   std::array<int8_t, kKeys> row_of{};
   row_of.fill(-1);

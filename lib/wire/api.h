@@ -1,7 +1,7 @@
 // File: wire/api.h
 //
-// Kafka's APIs: their numbers, and which versions of each this library reads and writes. What a listener offers is
-// chosen from these by who serves it: an API that is offered but fails is worse for clients than one that is missing.
+// Kafka's APIs: their keys, and the versions of each that this library reads and writes. A listener offers only those
+// that it serves, because an advertised API that fails is worse for clients than a missing one.
 //
 // Constants; any thread.
 #ifndef QUORATE_WIRE_API_H_
@@ -91,8 +91,8 @@ struct Api {
   int16_t min_version;
   int16_t max_version;
   int16_t flexible_since;  // from this version on: compact lengths, and tagged fields at the end of each struct
-  // Versions below are offered in ApiVersions but close the connection. librdkafka 2.0 compresses only if the broker
-  // names Produce 0, which nobody sends any more.
+  // Older versions are offered in ApiVersions but close the connection. librdkafka 2.0 compresses only if the broker
+  // advertises Produce 0, which no client sends any more.
   int16_t served_since = min_version;
 
   [[nodiscard]] constexpr bool Serves(int16_t version) const {

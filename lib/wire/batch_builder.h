@@ -45,10 +45,10 @@ class BatchBuilder {
   // The records' offsets follow one another.
   void Add(const NewRecord& record);
   [[nodiscard]] int32_t count() const { return header_.records_count; }
-  // Of the batch, if its records aren't compressed.
+  // The size of the batch if its records aren't compressed.
   [[nodiscard]] size_t size() const { return kBatchHeaderBytes + records_.size(); }
 
-  // The whole batch. The builder is spent.
+  // Returns the whole batch. The builder can't be used afterwards.
   std::string Build();
 
  private:

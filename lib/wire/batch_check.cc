@@ -18,7 +18,7 @@ constexpr int16_t kProduceVersionWithZstd = 7;
 constexpr int32_t kBatchLengthMin = 14;  // of any magic; Kafka looks at the length before the magic
 constexpr size_t kMagicEnd = 17;
 constexpr int16_t kProducerBits = kCompressionBits | kLogAppendTimeBit | kTransactionalBit;
-constexpr size_t kRecordErrorsMax = 100;  // in an answer; a batch can have a million bad records
+constexpr size_t kRecordErrorsMax = 100;  // per response; a batch can have a million bad records
 
 BatchError Error(int16_t code, std::string message) { return {code, std::move(message), {}}; }
 
@@ -30,7 +30,7 @@ size_t WholeBatchBytes(absl::string_view bytes) {
   return kBatchLengthEnd + static_cast<size_t>(length);
 }
 
-// What the header says, before the records are looked at (K-L3 to K-L6).
+// Validates the header, before the records are read (K-L3 to K-L6).
 BatchError CheckHeader(const Batch& batch, const BatchRules& rules) {
   const BatchHeader& header = batch.header;
   if (header.base_offset != 0) return Error(kInvalidRecord, "the batch doesn't begin at offset 0");
@@ -53,7 +53,7 @@ BatchError CheckHeader(const Batch& batch, const BatchRules& rules) {
   return {};
 }
 
-// What is found while the records are read.
+// The results of scanning the records.
 struct Findings {
   int64_t max_timestamp = -1;
   std::vector<BatchError::Record> bad;
@@ -80,7 +80,7 @@ void CheckRecord(const RecordView& record, int64_t timestamp, const BatchRules& 
                                                   now_ms, " (message.timestamp.after.max.ms, before.max.ms)"));
 }
 
-// All records parse, there are as many as the header says, and nothing is behind them (K-L7 to K-L9).
+// Checks that all records parse, that their count matches the header, and that nothing follows them (K-L7 to K-L9).
 BatchError CheckRecords(const BatchHeader& header, absl::string_view records, const BatchRules& rules, int64_t now_ms,
                         Findings* findings) {
   RecordReader reader(records);
@@ -150,7 +150,7 @@ BatchError CheckBatch(const Batch& batch, const BatchRules& rules, int64_t now_m
   Findings findings;
   if (BatchError error = CheckRecords(batch.header, plain, rules, now_ms, &findings); !error.ok()) return error;
 
-  // What is stored: other times (K-L13) or another codec (K-L14) than were sent, if the topic says so.
+  // The stored batch gets other timestamps (K-L13) or another codec (K-L14) if the topic's settings require it.
   accepted->header = batch.header;
   accepted->records = batch.records();
   BatchHeader& header = accepted->header;
@@ -172,7 +172,7 @@ BatchError CheckBatch(const Batch& batch, const BatchRules& rules, int64_t now_m
   accepted->as_sent =
       !recompress && header.attributes == batch.header.attributes && header.max_timestamp == batch.header.max_timestamp;
   if (!accepted->as_sent) header.crc = CrcOf(header, accepted->records);
-  // The other side of the checks above: what is stored is as long as it says, and has an offset for each record.
+  // The checks above guarantee that the stored batch has its declared length, and an offset for each record.
   QUORATE_INVARIANT(header.size() == kBatchHeaderBytes + accepted->records.size(), "says=", header.size(),
                     " records=", accepted->records.size());
   QUORATE_INVARIANT(header.last_offset_delta == header.records_count - 1, "last_delta=", header.last_offset_delta,

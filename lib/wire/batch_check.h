@@ -1,7 +1,7 @@
 // File: wire/batch_check.h
 //
-// What a producer may send as a partition's records, and what of it is stored. Stricter than Kafka where Kafka stores
-// what it can't mean (K-L12): a consumer would have to cope with it for as long as the log lives.
+// Validates a producer's records for one partition, and prepares them for storage. It is stricter than Kafka where
+// Kafka stores nonsensical batches (K-L12), which consumers would have to cope with for as long as the log lives.
 //
 //   Batch batch;
 //   BatchError error = TakeProducedBatch(records, api_version, &batch);       // before the topic is looked at
@@ -47,21 +47,21 @@ struct BatchError {
     std::string message;
   };
   int16_t code = kNone;
-  std::string message;          // for people
+  std::string message;          // human-readable
   std::vector<Record> records;  // for RecordErrors
   [[nodiscard]] bool ok() const { return code == kNone; }
 };
 
-// What is to be stored: a header of kBatchHeaderBytes, and the records behind it. Base offset and leader epoch are
-// still the leader's to set; the CRC is right whatever they are.
+// The batch to store: a header of kBatchHeaderBytes, followed by the records. The leader still has to set the base
+// offset and the leader epoch, which the CRC doesn't cover.
 struct AcceptedBatch {
   BatchHeader header;
-  absl::string_view records;  // of the request, or of `repacked`
+  absl::string_view records;  // points into the request, or into `repacked`
   bool as_sent = true;        // false: the header isn't the one that was sent
   std::shared_ptr<const std::string> repacked;
 };
 
-// The one batch that a partition's records have to be (K-L2). `version` is that of the Produce request.
+// Extracts the single batch that a partition's records must consist of (K-L2). `version` is the Produce request's.
 BatchError TakeProducedBatch(std::optional<absl::string_view> records, int16_t version, Batch* batch);
 
 // `now_ms`: milliseconds since 1970, for LogAppendTime and the limits on timestamps.

@@ -13,7 +13,7 @@ absl::StatusOr<absl::string_view> UnpackRecords(const Batch& batch, std::string*
   const auto codec = static_cast<Compression>(batch.header.codec());
   const absl::string_view packed = batch.records();
   if (codec == Compression::kNone) return packed;
-  // A stored batch has passed the limits of its time, which may have been higher than today's.
+  // A stored batch passed the limits that applied when it was written, which may have been higher than today's.
   absl::StatusOr<std::string> records = Decompress(codec, packed, INT32_MAX);
   if (!records.ok()) return records.status();
   *memory = *std::move(records);
@@ -39,7 +39,7 @@ std::optional<std::string> MakePortable(const Batch& batch) {
 std::optional<bool> CommitsTransaction(const Batch& control) {
   RecordReader reader(control.records());
   const std::optional<RecordView> record = reader.Next();
-  // Its key has a version and a type, both i16: 0 aborts, 1 commits.
+  // The key has a version and a type, both i16: type 0 aborts, 1 commits.
   if (!record.has_value() || !record->key.has_value() || record->key->size() < 4) return std::nullopt;
   const auto type = ReadBigEndian<int16_t>(record->key->data() + 2);
   if (type != 0 && type != 1) return std::nullopt;

@@ -1,6 +1,6 @@
 // File: wire/batch_records.h
 //
-// What is in a stored batch, packed or not, for whoever reads logs: consumers, compaction, the groups' coordinator.
+// Reads the records of a stored batch, compressed or not, for consumers, compaction and the group coordinator.
 //
 //   std::string memory;
 //   const absl::StatusOr<absl::string_view> records = UnpackRecords(*batch, &memory);
@@ -20,14 +20,15 @@
 
 namespace quorate::wire {
 
-// As a RecordReader takes them. They lie in the batch, or in `*memory` if they were packed; else that stays empty.
+// Returns the records for a RecordReader. They point into the batch, or into `*memory` if they were compressed;
+// otherwise `*memory` stays empty.
 absl::StatusOr<absl::string_view> UnpackRecords(const Batch& batch, std::string* memory);
 
 // The batch compressed anew, if Kafka's Java client can't read it (IsPortable). None: it can, or the batch is damaged.
 std::optional<std::string> MakePortable(const Batch& batch);
 
-// How a control batch ends its producer's transaction: true commits it, false aborts it (K-T1). None: it says something
-// else.
+// Whether a control batch commits (true) or aborts (false) its producer's transaction (K-T1). None: it isn't a
+// transaction marker.
 std::optional<bool> CommitsTransaction(const Batch& control);
 
 // A key, a value or a header's value, as records have them: a length, -1 for null, and so many bytes.

@@ -1,7 +1,6 @@
 // File: wire/big_endian.h
 //
-// Fixed-width integers in big-endian byte order, as all of Kafka's formats use them. Readers are given memory that was
-// measured before: bounds are the caller's.
+// Fixed-width integers in big-endian byte order, as all of Kafka's formats use them. The caller checks the bounds.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_WIRE_BIG_ENDIAN_H_

@@ -1,7 +1,7 @@
 // File: wire/codec.h
 //
-// A message's body to bytes and back, in each version that its API has (wire/api.h). Works for each struct of
-// wire/messages/; their .cc files describe them. Headers of frames: wire/frame.h.
+// Encodes and decodes a message's body, in each version of its API (wire/api.h). Works for each struct of
+// wire/messages/; their .cc files describe them. Frame headers are in wire/frame.h.
 //
 //   absl::StatusOr<MetadataRequest> request = Decode<MetadataRequest>(frame->body, frame->header.api_version);
 //
@@ -24,7 +24,7 @@
 
 namespace quorate::wire {
 
-// A message with its description, which stands in its .cc file (QUORATE_WIRE_MESSAGE).
+// A message with its description, which is in its .cc file (QUORATE_WIRE_MESSAGE).
 template <typename Message>
 Value MessageValue(const Message& message);
 
@@ -32,9 +32,9 @@ Value MessageValue(const Message& message);
 absl::Status DecodeInto(Value message, ApiKey key, absl::string_view body, int16_t version,
                         std::shared_ptr<const void> owner);
 
-// InvalidArgument says which field ends early or can't be; the connection that brought it has to be closed. Bytes
-// behind a complete message are ignored, as Kafka does (K-B3). Fields that the version lacks keep their defaults.
-// Records aren't copied: they point into `body`, which `owner` keeps alive, or else the caller.
+// InvalidArgument names the field that is truncated or invalid; the connection must then be closed. Bytes after a
+// complete message are ignored, as in Kafka (K-B3). Fields that the version lacks keep their defaults. Records aren't
+// copied: they point into `body`, which `owner` or else the caller keeps alive.
 template <typename Message>
 absl::StatusOr<Message> Decode(absl::string_view body, int16_t version, std::shared_ptr<const void> owner = nullptr) {
   absl::StatusOr<Message> message(absl::in_place);  // filled where it is returned

@@ -25,7 +25,7 @@ absl::Status TooLarge(size_t max) {
   return absl::ResourceExhaustedError(absl::StrCat("the records unpack to more than ", max, " bytes"));
 }
 
-// Memory for what is unpacked: it doubles as it fills, up to the limit and one byte that tells that there is more.
+// The decompression buffer. It doubles as it fills, up to the limit plus one byte, which detects an overflow.
 class Output {
  public:
   Output(size_t packed, size_t max) : max_(max) { bytes_.resize(std::min(max + 1, packed * 4 + 64)); }
@@ -69,7 +69,7 @@ absl::StatusOr<std::string> GzipUnpack(absl::string_view packed, size_t max) {
       if (stream.avail_in == 0) return out.Take();
       if (inflateReset(&stream) != Z_OK) return Broken(Compression::kGzip);  // a further member (RFC 1952)
     } else if (result != Z_OK) {
-      return Broken(Compression::kGzip);  // Z_BUF_ERROR is a stream that ends early: there is always room
+      return Broken(Compression::kGzip);  // Z_BUF_ERROR means a truncated stream, since the output always has space
     }
   }
 }
@@ -88,10 +88,10 @@ std::string GzipPack(absl::string_view bytes, int level) {
   return packed;
 }
 
-// What Java's snappy library writes: this, two versions, then blocks with their lengths before them.
+// The framing of Java's snappy library: this magic, two versions, then length-prefixed blocks.
 constexpr absl::string_view kSnappyMagic("\x82SNAPPY\0", 8);
 constexpr size_t kSnappyFrameHeader = 16;
-// A block never holds more than this for each of its bytes, so that a length that lies costs nothing.
+// A block never expands by more than this ratio, so a false length is rejected before memory is allocated.
 constexpr size_t kSnappyRatioMax = 64;
 
 absl::Status AppendSnappyBlock(absl::string_view block, size_t max, std::string* out) {
@@ -150,7 +150,7 @@ absl::StatusOr<std::string> Lz4Unpack(absl::string_view packed, size_t max) {
     packed.remove_prefix(read);
     if (!out.Advance(written)) return TooLarge(max);
     if (packed.empty() && wanted == 0) return out.Take();
-    if (read == 0 && written == 0) return Broken(Compression::kLz4);  // it ends early
+    if (read == 0 && written == 0) return Broken(Compression::kLz4);  // truncated
   }
 }
 
@@ -204,7 +204,7 @@ absl::StatusOr<std::string> ZstdUnpack(absl::string_view packed, size_t max) {
     if (ZSTD_isError(wanted)) return Broken(Compression::kZstd);
     if (!out.Advance(piece.pos)) return TooLarge(max);
     if (in.pos == in.size && wanted == 0) return out.Take();
-    if (in.pos == read_before && piece.pos == 0) return Broken(Compression::kZstd);  // it ends early
+    if (in.pos == read_before && piece.pos == 0) return Broken(Compression::kZstd);  // truncated
   }
 }
 

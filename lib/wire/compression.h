@@ -1,9 +1,10 @@
 // File: wire/compression.h
 //
-// The four codecs of record batches, packed and unpacked as one block, as Kafka's clients do it: gzip, snappy (Java's
-// framing and librdkafka's bare block are both read), lz4 frames, zstd frames.
+// The four codecs of record batches, compressed and decompressed as one block, as Kafka's clients do: gzip, snappy
+// (Java's framing and librdkafka's bare block are both read), lz4 frames and zstd frames.
 //
-// A few bytes can claim to hold gigabytes. Unpacking stops at a limit, and takes memory only as data really come.
+// A few bytes can claim to hold gigabytes. Decompression stops at a limit, and allocates memory only as output is
+// produced.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_WIRE_COMPRESSION_H_
@@ -20,12 +21,12 @@ namespace quorate::wire {
 
 inline constexpr int32_t kDecompressionRatioDefault = 200;
 
-// What `packed` bytes may unpack to: `ratio_max` times as many, or 16 MiB if that is more, and never more than
-// `configured_max`. Text packs to a tenth, and logs that repeat themselves to a hundredth.
+// The limit on the decompressed size of `packed` bytes: `ratio_max` times as many, or 16 MiB if that is more, and never
+// more than `configured_max`. Text compresses to a tenth, and repetitive logs to a hundredth.
 size_t UnpackedBytesMax(size_t packed, int64_t configured_max, int32_t ratio_max = kDecompressionRatioDefault);
 
-// kResourceExhausted when more than `max` bytes come out; kInvalidArgument when the data are no such block, or when
-// something is left behind them. kNone gives the bytes themselves.
+// kResourceExhausted if the output exceeds `max` bytes; kInvalidArgument if the block is malformed or has trailing
+// bytes. kNone returns the bytes unchanged.
 absl::StatusOr<std::string> Decompress(Compression compression, absl::string_view packed, size_t max);
 
 // compression.*.level, with Kafka's defaults.

@@ -8,9 +8,9 @@
 //   }
 //   QUORATE_WIRE_MESSAGE(MetadataRequest)
 //
-// Fields stand in the order and with the names of Kafka's schema. The member's type decides the type on the wire:
-// std::optional is nullable, std::string is text unless the rule says kBytes, absl::string_view and Records are record
-// batches. A field that only some versions have says so; tagged fields stand in the order of their tags.
+// Fields have the order and the names of Kafka's schema. The member's type decides the type on the wire: std::optional
+// is nullable, std::string is text unless the rule says kBytes, absl::string_view and Records are record batches. A
+// field's rule names its versions if only some have it. Tagged fields are in the order of their tags.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_WIRE_DESCRIBE_H_

@@ -1,6 +1,6 @@
 // File: wire/errors.h
 //
-// The numbers of Kafka's errors (quorate/kafka_errors.h), as a part of the protocol: wire::kNotLeaderOrFollower.
+// Kafka's error codes (quorate/kafka_errors.h), as a part of the protocol: wire::kNotLeaderOrFollower.
 //
 // Constants; any thread.
 #ifndef QUORATE_WIRE_ERRORS_H_

@@ -33,7 +33,7 @@ std::string QuotedBytes(absl::string_view bytes) {
   return absl::StrCat("\"hex:", absl::BytesToHexString(bytes), "\"");
 }
 
-// As a pass it prints the fields that stand in their place or, behind them, the tagged ones: the order on the wire.
+// One pass prints the regular fields, and a second one the tagged fields: their order on the wire.
 class FieldPrinter final : public Fields {
  public:
   FieldPrinter(int16_t version, std::string* text) : Fields(version), text_(*text) {}

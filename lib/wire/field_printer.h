@@ -13,7 +13,7 @@
 
 namespace quorate::wire {
 
-// Fields stand in the order that they have on the wire. Bytes are text if they are printable, else "hex:00ff".
+// Fields are in wire order. Bytes appear as text if they are printable, else as "hex:00ff".
 std::string PrintFields(Value of_struct, int16_t version);
 
 }  // namespace quorate::wire

@@ -8,7 +8,7 @@ namespace {
 
 using Kind = Type::Kind;
 
-// As a pass it reads the fields that stand in their place, one after the other.
+// A pass reads the regular (untagged) fields in order.
 class FieldReader final : public Fields {
  public:
   FieldReader(Reader* in, int16_t version, bool flexible) : Fields(version), in_(*in), flexible_(flexible) {}
@@ -103,7 +103,7 @@ class FieldReader final : public Fields {
     }
   }
 
-  // Before flexible versions text has two bytes of length, and anything else four. Negative: null.
+  // Before flexible versions a string has a two-byte length, and anything else a four-byte one. Negative: null.
   int64_t Length(const Type& type, Rule rule) {
     if (flexible_) return static_cast<int64_t>(in_.Uvarint()) - 1;
     return type.kind == Kind::kString && !rule.bytes ? in_.Int<int16_t>() : in_.Int<int32_t>();
@@ -135,7 +135,7 @@ class FieldReader final : public Fields {
   }
 
   void FillArray(Value array, size_t count) {
-    // Each element has a byte at least, so a count that lies is found before memory is taken for it.
+    // Each element takes at least a byte, so a false count is detected before memory is allocated for it.
     if (count > in_.rest().size()) return in_.Fail();
     if (!in_.TakeMemory(count * array.type->element->size)) return;
     void* const first = array.type->reset(array.address, count);

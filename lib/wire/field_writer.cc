@@ -8,7 +8,7 @@ namespace {
 
 using Kind = Type::Kind;
 
-// Writes one struct. As a pass it writes the fields that stand in their place, and counts the tagged ones to be sent.
+// Writes one struct. A pass writes the regular fields, and counts the tagged ones that must be sent.
 class FieldWriter final : public Fields {
  public:
   FieldWriter(Writer* out, int16_t version, bool flexible) : Fields(version), out_(*out), flexible_(flexible) {}

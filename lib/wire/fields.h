@@ -1,10 +1,10 @@
 // File: wire/fields.h
 //
-// How a description (wire/describe.h) hands the fields of a struct to the reader, the writer and the printer: each
-// field as its address and a constant that tells its type. So these three are ordinary functions, compiled once for all
-// messages, and a message adds little more than one call for each of its fields.
+// Passes the fields of a struct from its description (wire/describe.h) to the reader, the writer and the printer, each
+// field as an address and a type constant. So these three are ordinary functions, compiled once for all messages, and a
+// message adds little more than one call per field.
 //
-// Why not templates all the way down: six passes for each of 330 structs make half a megabyte of code, and the longest
+// Templates throughout would instantiate six passes for each of 330 structs: half a megabyte of code, and the longest
 // step of the build.
 //
 // Constants and plain values; any thread.

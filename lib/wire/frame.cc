@@ -7,7 +7,8 @@
 namespace quorate::wire {
 namespace {
 
-// Answers to ApiVersions never have tagged fields in their header: the client doesn't know yet what the server speaks.
+// An ApiVersions response never has tagged fields in its header, because the client doesn't know the server's versions
+// yet.
 bool HasTagsInResponseHeader(const Api& api, int16_t version) {
   return api.key != ApiKey::kApiVersions && api.IsFlexible(version);
 }

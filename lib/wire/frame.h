@@ -1,7 +1,7 @@
 // File: wire/frame.h
 //
-// What stands around a message's body: four bytes of length, and a header that names the API and its version or, in an
-// answer, only the request that it belongs to.
+// The framing around a message's body: a four-byte length, and a header. A request's header names the API and its
+// version; a response's names only the request that it belongs to.
 //
 //   absl::StatusOr<RequestFrame> frame = DecodeRequestFrame(bytes);           // a server
 //   std::vector<Piece> answer = EncodeResponseFrame(frame->header, response);
@@ -28,7 +28,7 @@ namespace quorate::wire {
 inline constexpr size_t kFrameLengthBytes = 4;
 
 struct RequestHeader {
-  const Api* api = nullptr;  // never null in what DecodeRequestFrame returns
+  const Api* api = nullptr;  // never null in a result of DecodeRequestFrame
   int16_t api_version = 0;   // may be one that the API doesn't serve
   int32_t correlation_id = 0;
   std::optional<std::string> client_id;

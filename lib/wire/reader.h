@@ -3,8 +3,8 @@
 // Takes Kafka's primitive types off the front of a frame. After the first value that doesn't fit, `ok` stays false and
 // all further values are zero or empty: check once, at the end.
 //
-// A frame may claim anything about the lengths of what is in it. So a length counts only if as many bytes are left, and
-// whoever makes an array asks TakeMemory first: a message never takes more than a small multiple of its frame.
+// The lengths in a frame are untrusted. A length is accepted only if that many bytes are left, and the caller must call
+// TakeMemory before it allocates an array. So a message never takes more than a small multiple of its frame.
 //
 // Not thread-safe; the frame must outlive the reader.
 #ifndef QUORATE_WIRE_READER_H_
@@ -20,8 +20,8 @@
 
 namespace quorate::wire {
 
-// What the arrays of one message may take. The smallest elements have four bytes in the frame and 72 in memory, which
-// a small frame is granted; nobody sends megabytes of them.
+// The memory limit for the arrays of one message. The smallest elements take four bytes in the frame and 72 in memory.
+// A small frame is allowed that ratio; no client sends megabytes of them.
 constexpr size_t ArrayMemoryMax(size_t frame_bytes) {
   return std::min<size_t>(frame_bytes * 40, frame_bytes * 4 + (size_t{16} << 20));
 }

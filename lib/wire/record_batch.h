@@ -1,12 +1,11 @@
 // File: wire/record_batch.h
 //
-// The header of a record batch (magic 2), read and changed where it lies. A log, a Produce and a Fetch hold the same
-// bytes: batches, one behind the other. What is in them: wire/records.h; whether a producer may send them:
-// wire/batch_check.h.
+// The header of a record batch (magic 2), read and changed in place. A log, a Produce and a Fetch hold the same bytes:
+// consecutive batches. wire/records.h reads their records, and wire/batch_check.h validates a producer's batches.
 //
 //   for (absl::string_view rest = bytes; std::optional<Batch> batch = TakeBatch(&rest);) …
 //
-// Base offset and leader epoch are the broker's to write and not covered by the CRC; all else is.
+// The broker writes the base offset and the leader epoch, which the CRC doesn't cover. It covers everything else.
 //
 // Pure functions and plain values; any thread.
 #ifndef QUORATE_WIRE_RECORD_BATCH_H_
@@ -24,7 +23,7 @@ enum class Compression : int8_t { kNone = 0, kGzip = 1, kSnappy = 2, kLz4 = 3, k
 absl::string_view ToString(Compression compression);  // "gzip", as compression.type spells it
 
 inline constexpr size_t kBatchHeaderBytes = 61;
-inline constexpr size_t kBatchLengthEnd = 12;  // the field batch_length counts what is behind itself
+inline constexpr size_t kBatchLengthEnd = 12;  // batch_length counts the bytes after this position
 inline constexpr size_t kBatchCrcStart = 21;   // the CRC covers the attributes and all behind them
 inline constexpr int8_t kBatchMagic = 2;
 
@@ -44,7 +43,7 @@ struct BatchHeader {
   int32_t last_offset_delta = -1;  // stays when compaction drops records
   int64_t base_timestamp = -1;     // milliseconds since 1970; -1: none
   int64_t max_timestamp = -1;
-  int64_t producer_id = -1;  // -1: not idempotent; then epoch and sequence say nothing
+  int64_t producer_id = -1;  // -1: not idempotent; epoch and sequence are then meaningless
   int16_t producer_epoch = -1;
   int32_t base_sequence = -1;
   int32_t records_count = 0;
@@ -71,8 +70,8 @@ struct Batch {
   [[nodiscard]] absl::string_view records() const { return bytes.substr(kBatchHeaderBytes); }  // perhaps compressed
 };
 
-// Takes the first batch off `bytes`. None if they don't begin with a whole batch of magic 2: at the end, and where the
-// rest was cut off. The CRC isn't looked at.
+// Takes the first batch off `bytes`. None if they don't begin with a whole batch of magic 2: at the end, or if the rest
+// is truncated. The CRC isn't checked.
 std::optional<Batch> TakeBatch(absl::string_view* bytes);
 
 bool HasRightCrc(absl::string_view batch);

@@ -1,10 +1,10 @@
 // File: wire/records.h
 //
-// The records inside a batch, once they are unpacked (wire/compression.h).
+// The records inside a batch, once they are decompressed (wire/compression.h).
 //
 //   RecordReader reader(batch->records());
 //   while (std::optional<RecordView> record = reader.Next()) …
-//   if (!reader.ok()) …  // a record that can't be
+//   if (!reader.ok()) …  // a malformed record
 //
 // Not thread-safe.
 #ifndef QUORATE_WIRE_RECORDS_H_
@@ -32,7 +32,7 @@ class RecordReader {
  public:
   explicit RecordReader(absl::string_view records) : in_(records) {}
 
-  // None at the end, and when the next record isn't whole or says two things at once.
+  // None at the end, and if the next record is truncated or inconsistent.
   std::optional<RecordView> Next();
   [[nodiscard]] bool ok() const { return in_.ok(); }
   [[nodiscard]] absl::string_view rest() const { return in_.rest(); }

@@ -44,8 +44,8 @@ constexpr Rule Until(int version) { return Rule().Until(version); }
 constexpr Rule NullableSince(int version) { return Rule().NullableSince(version); }
 inline constexpr Rule kBytes{.bytes = true};
 
-// A field that stands at the end of its struct, under a number, and only when it isn't at its default. A type of its
-// own, so that no code for tags is compiled for the other fields.
+// A tagged field: it is written at the end of its struct, and only if it differs from its default. Tag is a separate
+// type, so that no code for tags is compiled for the other fields.
 struct Tag {
   constexpr explicit Tag(uint32_t tag, int first_version = 0, int64_t of_number = 0)
       : number(tag), since(first_version), default_value(of_number) {}

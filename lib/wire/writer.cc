@@ -7,7 +7,7 @@ namespace {
 
 // Up to here a copy costs less than one more entry in the system's list of buffers.
 constexpr size_t kCopiedBytesMax = 512;
-// Room that a writer takes ahead. Most answers fit into it, and so need one allocation.
+// Extra capacity that a writer reserves. Most responses fit into it, and so need one allocation.
 constexpr size_t kSpareBytes = 128;
 
 }  // namespace

@@ -1,7 +1,7 @@
 // File: wire/writer.h
 //
-// Puts Kafka's primitive types together to what a socket writes: a list of pieces. Small things are copied into one
-// piece of memory; record batches that others own stay where they are, in memory or in a file, as pieces between.
+// Encodes Kafka's primitive types into a list of buffer slices for a socket. Small values are copied into one buffer.
+// Record batches that others own stay where they are, in memory or in a file, as slices in between.
 //
 // Not thread-safe.
 #ifndef QUORATE_WIRE_WRITER_H_
@@ -31,9 +31,9 @@ class Writer {
   void Append(const Piece& piece);
 
   [[nodiscard]] size_t size() const { return used_ + foreign_bytes_; }
-  // The bytes that were copied, without the foreign pieces. Valid until the next write.
+  // The bytes that were copied, without the foreign slices. Valid until the next write.
   [[nodiscard]] absl::string_view own() const { return {own_.data(), used_}; }
-  // Overwrites four bytes that were written before any foreign piece.
+  // Overwrites four bytes that were written before any foreign slice.
   void PatchInt32(size_t position, int32_t value) { WriteBigEndian(value, own_.data() + position); }
 
   // All of it, in order. The writer is empty afterwards.
@@ -45,7 +45,7 @@ class Writer {
     Piece piece;
   };
 
-  // Room for the next `bytes`. Appending to a string instead costs two calls for each number.
+  // Reserves the next `bytes`. Appending to a string instead costs two calls for each number.
   char* Extend(size_t bytes) {
     if (used_ + bytes > own_.size()) Grow(bytes);
     return own_.data() + std::exchange(used_, used_ + bytes);
@@ -62,7 +62,7 @@ class Writer {
   size_t foreign_bytes_ = 0;
 };
 
-// The bytes of pieces that all lie in memory.
+// Concatenates slices that are all in memory.
 std::string Join(const std::vector<Piece>& pieces);
 
 }  // namespace quorate::wire

@@ -1,6 +1,6 @@
 // File: wire/messages/acls.h
 //
-// Who may do what.
+// Access control lists (ACLs).
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_ACLS_H_

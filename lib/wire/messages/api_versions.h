@@ -1,7 +1,7 @@
 // File: wire/messages/api_versions.h
 //
-// Which APIs, versions and features a server has: mostly the first question on a connection. An unknown version of it
-// is answered in version 0 (K-B2).
+// Lists a server's APIs, versions and features; usually the first request on a connection. A request of an unknown
+// version gets a version 0 response (K-B2).
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_API_VERSIONS_H_

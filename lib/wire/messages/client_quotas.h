@@ -1,6 +1,6 @@
 // File: wire/messages/client_quotas.h
 //
-// How much a user or client id may ask for.
+// Quotas of users and client ids.
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_CLIENT_QUOTAS_H_

@@ -1,7 +1,7 @@
 // File: wire/messages/configs.h
 //
-// The configurations of topics, brokers, groups and so on, read and changed. AlterConfigs replaces all that a resource
-// has, which is why IncrementalAlterConfigs exists (KIP-339).
+// Reads and changes the configurations of topics, brokers, groups and so on. AlterConfigs replaces a resource's whole
+// configuration, which is why IncrementalAlterConfigs exists (KIP-339).
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_CONFIGS_H_

@@ -1,6 +1,6 @@
 // File: wire/messages/consumer_groups.h
 //
-// Groups whose assignment the broker makes (KIP-848): one request does it all.
+// Groups on the consumer protocol (KIP-848), whose members need only the heartbeat request.
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_CONSUMER_GROUPS_H_

@@ -1,6 +1,6 @@
 // File: wire/messages/controller.h
 //
-// What brokers and controllers tell the active controller.
+// Requests from brokers and controllers to the active controller.
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_CONTROLLER_H_

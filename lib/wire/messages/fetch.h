@@ -1,6 +1,6 @@
 // File: wire/messages/fetch.h
 //
-// Records from partitions, for consumers and followers. The batches of an answer are passed on without being copied.
+// Records from partitions, for consumers and followers. A response's batches are passed on without being copied.
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_FETCH_H_

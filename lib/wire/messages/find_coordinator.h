@@ -1,6 +1,6 @@
 // File: wire/messages/find_coordinator.h
 //
-// Which broker coordinates a group or a transactional id.
+// Finds the broker that coordinates a group or a transactional id.
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_FIND_COORDINATOR_H_

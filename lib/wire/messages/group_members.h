@@ -1,6 +1,6 @@
 // File: wire/messages/group_members.h
 //
-// Members of a classic group: they join, hand out the assignment, stay and leave.
+// The requests of a classic group's members: JoinGroup, SyncGroup, Heartbeat and LeaveGroup.
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_GROUP_MEMBERS_H_

@@ -1,6 +1,6 @@
 // File: wire/messages/group_offsets.h
 //
-// How far a group has read.
+// Commits, fetches and deletes a group's offsets.
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_GROUP_OFFSETS_H_

@@ -14,7 +14,7 @@
 
 namespace quorate::wire {
 
-// Times that no record has: they ask for the ends of a log.
+// Special timestamps that request the two ends of a log.
 inline constexpr int64_t kLatestTimestamp = -1;
 inline constexpr int64_t kEarliestTimestamp = -2;
 

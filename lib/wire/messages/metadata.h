@@ -1,6 +1,6 @@
 // File: wire/messages/metadata.h
 //
-// Brokers, topics and who leads each partition, as every client asks before all else.
+// Brokers, topics and partition leaders, which every client requests first.
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_METADATA_H_

@@ -1,7 +1,7 @@
 // File: wire/messages/produce.h
 //
-// Records for partitions, one batch each. The batches of a request point into its frame. There is no answer at all when
-// acks is 0 (K-P1).
+// Records for partitions, one batch each. The batches of a request point into its frame. With acks=0 there is no
+// response (K-P1).
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_PRODUCE_H_

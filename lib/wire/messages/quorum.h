@@ -1,6 +1,6 @@
 // File: wire/messages/quorum.h
 //
-// The controllers, who of them votes, the features of the cluster, and brokers that are gone for good.
+// Administration of the quorum and its voters, feature updates, and the unregistration of brokers.
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_QUORUM_H_

@@ -1,6 +1,6 @@
 // File: wire/messages/raft.h
 //
-// What the voters of the metadata quorum say to each other (KIP-595, KIP-630). Its records are fetched with Fetch.
+// Messages between the voters of the metadata quorum (KIP-595, KIP-630). Its records are fetched with Fetch.
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_RAFT_H_

@@ -1,6 +1,6 @@
 // File: wire/messages/replicas.h
 //
-// Where the replicas of partitions are and shall be, who leads them, and what they take on disk.
+// Leader elections, partition reassignments and log directories.
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_REPLICAS_H_

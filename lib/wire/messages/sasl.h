@@ -1,6 +1,6 @@
 // File: wire/messages/sasl.h
 //
-// A client says who it is.
+// SASL authentication.
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_SASL_H_

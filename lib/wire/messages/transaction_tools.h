@@ -1,6 +1,6 @@
 // File: wire/messages/transaction_tools.h
 //
-// What tools look at when a transaction hangs (KIP-664).
+// Requests with which tools investigate a hanging transaction (KIP-664).
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_TRANSACTION_TOOLS_H_
