@@ -1,6 +1,6 @@
 // File: base/call_context.h
 //
-// What a request's handler knows beside the request itself, whichever protocol brought it.
+// The context of a request for its handler, independent of the protocol that brought it.
 //
 // Plain values.
 #ifndef QUORATE_BASE_CALL_CONTEXT_H_
@@ -13,12 +13,12 @@
 namespace quorate {
 
 struct CallContext {
-  Instant deadline = Instant::Infinite();    // the answer is worth nothing afterwards
-  std::string listener;                      // the name of the listener that was asked
-  std::string client_id;                     // as the client calls itself; empty: it didn't
+  Instant deadline = Instant::Infinite();    // a later response is useless
+  std::string listener;                      // the listener that received the request
+  std::string client_id;                     // as the client sent it; may be empty
   std::string client_address;                // "127.0.0.1:54321", for logs
   std::string principal = "User:ANONYMOUS";  // on whose behalf
-  bool forwarded = false;                    // another node passed it on: decide here or refuse
+  bool forwarded = false;                    // another node forwarded it: decide here or refuse
 };
 
 }  // namespace quorate

@@ -17,7 +17,7 @@ namespace {
 class Leftovers {
  public:
   Leftovers() {
-    // What the destroyed objects use is made before this, and so outlives it.
+    // Create the singletons that the destroyed objects use first, so that they outlive this one.
     (void)PosixFileSystem();
     (void)SystemClock();
     (void)SystemRandom();
@@ -25,13 +25,13 @@ class Leftovers {
   }
   ~Leftovers() {
     std::unique_lock<std::mutex> lock(mutex_);
-    // Not for ever: a host's code that never returns must not keep the process from its end.
+    // The wait is bounded: application code that never returns must not keep the process from exiting.
     changed_.wait_for(lock, std::chrono::seconds(10), [this] { return count_ == 0; });
   }
 
   void Run(Task destroy) {
     const std::lock_guard<std::mutex> lock(mutex_);
-    // Held by pointer: if there is no thread, what it refers to must not be destroyed here after all.
+    // Held by raw pointer: if the thread can't be started, the task's captures must not be destroyed here.
     auto* const task = new Task(std::move(destroy));
     try {
       StartThread("quorate-end", [this, task] {

@@ -1,8 +1,8 @@
 // File: base/destroy_elsewhere.h
 //
-// For an object whose destructor waits for the very thread that destroys it: a host may drop the last reference to a
-// node in one of the node's own callbacks. It is destroyed on a thread made for that, which the process waits for
-// before it ends.
+// Destroys an object whose destructor would wait for the calling thread, as when an application drops the last
+// reference to a node in one of the node's own callbacks. A new thread destroys it, and the process waits for that
+// thread before it exits.
 //
 // Thread-safe.
 #ifndef QUORATE_BASE_DESTROY_ELSEWHERE_H_
@@ -12,7 +12,7 @@
 
 namespace quorate {
 
-// Runs `destroy` on another thread, or, when the system has none to give, never: then the object is left as it is.
+// Runs `destroy` on another thread. If no thread can be started, it never runs and the object leaks.
 void DestroyElsewhere(Task destroy);
 
 }  // namespace quorate

@@ -1,14 +1,14 @@
 // File: base/host_handle.h
 //
-// What a host holds of an object that calls it back, and whose destructor waits for those callbacks. The host may let
-// go of it anywhere: in a callback, for whose end the destructor would wait for ever, and while a call of another
-// thread is under way, because that call's own callback may come before it returns.
+// The application's handle to an object that calls it back, and whose destructor waits for those callbacks. The
+// application may release the handle anywhere: inside a callback, which the destructor would wait for in vain, and
+// while another thread's call is in flight, because that call's own callback may run before it returns.
 //
 //   HostHandle<Engine> engine(std::make_unique<Engine>(…));
 //   engine->Run();   // counted until it returns
 //
-// `T::IsCalling()` says whether the present thread is inside of a callback, `T::Abandon()` that the host has let go of
-// it there; then the object is destroyed elsewhere.
+// `T::IsCalling()` returns whether the current thread is inside a callback. `T::Abandon()` notifies the object that the
+// application has released it there; it is then destroyed on another thread.
 //
 // As thread-safe as T.
 #ifndef QUORATE_BASE_HOST_HANDLE_H_
@@ -37,7 +37,7 @@ class HostHandle {
     std::unique_ptr<T> object;
     std::mutex mutex;
     std::condition_variable left;
-    int calls = 0;  // under way; guarded by mutex
+    int calls = 0;  // in flight; guarded by mutex
   };
 
   // Lives for as long as the call.

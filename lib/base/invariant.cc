@@ -5,7 +5,7 @@
 namespace quorate {
 namespace {
 
-// "raft/leader.cc": where the sources lay when they were compiled is nobody's business.
+// "raft/leader.cc": strips the build machine's source directory.
 absl::string_view ShortName(absl::string_view file) {
   constexpr absl::string_view kRooms = "lib/";
   const size_t rooms = file.rfind(kRooms);

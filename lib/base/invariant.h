@@ -1,25 +1,25 @@
 // File: base/invariant.h
 //
-// QUORATE_INVARIANT says what holds whatever users, networks and disks do. A broken one is a bug of quorate's own. It
-// stops the node that has it, and never the process, which is the host's.
+// QUORATE_INVARIANT states a condition that holds whatever users, networks and disks do. A broken one is a bug in
+// quorate. It stops the affected node, and never the process, which belongs to the application.
 //
 //   QUORATE_INVARIANT(durable_end <= log_end, "durable_end=", durable_end.value(), " log_end=", log_end.value());
 //   if (!QUORATE_INVARIANT(found != calls.end(), "id=", id)) return;   // where going on would be undefined
 //
-// The arguments after the condition are put together by absl::StrCat, and only when it is broken. The value is whether
-// it holds. Input is never an invariant: what peers, files, options and the host's calls say is checked and refused.
+// The arguments after the condition go to absl::StrCat, and only if it is broken. The macro's value is whether it
+// holds. Input is never an invariant: data from peers, files, options and the application is checked and refused.
 //
 // These are always on, so a condition costs a few instructions at most. One that walks over a whole list is a
-// QUORATE_COSTLY_INVARIANT, which only builds without NDEBUG look at.
+// QUORATE_COSTLY_INVARIANT, which only builds without NDEBUG evaluate.
 //
-// How a node stops: whoever drives a core makes an InvariantScope around its events, and turns what is broken into a
-// halt before anything leaves that the event brought about. Strands have a scope already (quorum/strand.h).
+// To stop the node, the code that drives a core puts an InvariantScope around its events, and halts on a broken
+// invariant before any output of the event leaves. Strands have a scope already (quorum/strand.h).
 //
 //   InvariantScope invariants;
 //   partition.Step(event);
 //   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) return Halt(std::move(broken));
 //
-// Outside of any scope the value is all there is. In tests the first broken one ends the program
+// Outside any scope the macro only returns its value. In tests the first broken invariant ends the program
 // (tests/support/catch_main.cc installs the hook).
 //
 // Threads: a scope belongs to the thread that made it. SetInvariantHook from any.
@@ -36,7 +36,7 @@
 
 namespace quorate {
 
-// Scopes nest: the innermost one of the thread takes what breaks.
+// Scopes nest: the thread's innermost one records a broken invariant.
 class InvariantScope {
  public:
   InvariantScope() : outer_(innermost_) { innermost_ = this; }
@@ -58,15 +58,17 @@ class InvariantScope {
   absl::Status broken_;
 };
 
-// Called with each broken invariant's text before anything else happens; null: nobody is. Returns the one before.
+// Called with each broken invariant's text before anything else happens; may be null. The setter returns the previous
+// hook.
 using InvariantHook = void (*)(const char* text);
 inline std::atomic<InvariantHook> invariant_hook{nullptr};
 inline InvariantHook SetInvariantHook(InvariantHook hook) { return invariant_hook.exchange(hook); }
 
-// Keeps it for the scope. False, always. Cold: the compiler keeps what leads here out of the way of the rest.
+// Records the failure in the current scope, and always returns false. Marked cold, so that the compiler moves the
+// calling code off the hot path.
 [[gnu::cold]] bool InvariantBroken(const char* file, int line, const char* condition, const std::string& context);
 
-// The text is put together out of line, so that a function with invariants needs no room for it.
+// The text is built out of line, so that a function with invariants needs no stack space for it.
 template <typename... Parts>
 [[gnu::cold, gnu::noinline]] bool InvariantBrokenWith(const char* file, int line, const char* condition,
                                                       Parts... parts) {

@@ -9,12 +9,12 @@
 namespace quorate {
 namespace {
 
-constexpr uint32_t kReplacement = 0xFFFD;  // for half of a pair
+constexpr uint32_t kReplacement = 0xFFFD;  // for an unpaired surrogate
 
 bool IsFirstOfPair(uint32_t unit) { return unit >= 0xD800 && unit < 0xDC00; }
 bool IsSecondOfPair(uint32_t unit) { return unit >= 0xDC00 && unit < 0xE000; }
 
-// Four hexadecimal digits; `text` goes on behind them.
+// Takes four hexadecimal digits off the front of `text`.
 bool TakeUnit(absl::string_view* text, uint32_t* unit) {
   if (text->size() < 4) return false;
   *unit = 0;
@@ -27,7 +27,7 @@ bool TakeUnit(absl::string_view* text, uint32_t* unit) {
   return true;
 }
 
-// What follows a \u.
+// Decodes the text after a \u.
 bool TakeCharacter(absl::string_view* text, std::string* out) {
   uint32_t unit = 0;
   if (!TakeUnit(text, &unit)) return false;

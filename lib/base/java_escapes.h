@@ -13,10 +13,10 @@
 
 namespace quorate {
 
-// Appends what `text` stands for. False for a \u that isn't followed by four hexadecimal digits.
+// Appends the unescaped `text`. False for a \u that isn't followed by four hexadecimal digits.
 bool UnescapeJava(absl::string_view text, std::string* out);
 
-// UTF-8 as a value that every reader of such files takes for the same text: in ASCII, and without blanks at its ends.
+// Escapes UTF-8 so that every reader of such files gets the same value: pure ASCII, without blanks at its ends.
 std::string EscapeJavaValue(absl::string_view text);
 
 }  // namespace quorate

@@ -1,16 +1,16 @@
 // File: base/lasting.h
 //
-// How a condition that lasts is told in the log: one line when it begins, one when it ends, and one a minute in
-// between, which says for how long it has lasted and how often it was met. What is said five times a second for a night
-// hides everything else, costs a disk, and tells nobody more than the first line did.
+// Rate-limits the log lines of a persistent condition: one line when it begins, one when it ends, and one a minute in
+// between, with its duration and count. A line repeated five times a second for a night hides everything else, fills a
+// disk, and adds no information.
 //
 //   LastingCondition no_leader_;
 //   no_leader_.Holds(clock->Now(), [&](absl::string_view lasts) { Log("event=no_leader epoch=7", lasts); });
 //   no_leader_.Ends(clock->Now(), [&](absl::string_view lasts) { Log("event=leader_found", lasts); });
 //
-// Call Holds whenever the condition is met, however often; what the line says is only put together when it is to be
-// written. Call it with 0 times for a look that finds it unchanged. A condition that comes and goes is one that lasts:
-// it is told again when a minute has passed since it was told last, and its end only if its beginning was.
+// Call Holds whenever the condition is met, however often; the line is built only if it will be written. Pass 0 as
+// `times` for a check that finds the condition unchanged. A flapping condition counts as persistent: it is logged again
+// a minute after its last line, and its end is logged only if its beginning was.
 //
 // No clock, no sink: the caller has both. One thread at a time.
 #ifndef QUORATE_BASE_LASTING_H_
@@ -30,7 +30,7 @@ namespace quorate {
 class LastingCondition {
  public:
   static constexpr absl::Duration kInterval = absl::Minutes(1);
-  // Gets " lasts=63s times=180", to be put behind the line; empty when there is nothing to add to it.
+  // Receives " lasts=63s times=180" to append to the line; empty when there is nothing to add.
   using Say = absl::FunctionRef<void(absl::string_view lasts)>;
 
   void Holds(Instant now, Say say, int64_t times = 1);
@@ -41,7 +41,7 @@ class LastingCondition {
   [[nodiscard]] std::string Lasts(Instant now) const;
 
   bool holds_ = false;
-  bool told_ = false;  // that it holds
+  bool told_ = false;  // the current occurrence was logged
   Instant since_;
   std::optional<Instant> ended_;
   std::optional<Instant> last_told_;

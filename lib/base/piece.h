@@ -1,8 +1,8 @@
 // File: base/piece.h
 //
-// Bytes that several own and nobody changes: record batches on their way from a socket to the journal, to followers and
-// to consumers are passed on as pieces and never copied. A piece lies in memory, or is a range of a file that the
-// system can send by itself.
+// A buffer slice: shared, immutable bytes. Record batches pass from a socket to the journal, to followers and to
+// consumers as slices, without being copied. A slice is in memory, or is a range of a file that the kernel can send
+// directly.
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_BASE_PIECE_H_

@@ -1,11 +1,10 @@
 // File: base/retry.h
 //
-// Which errors let a call be sent again: the one rule for all that repeat calls by themselves, and for IsRetriable.
+// Decides which errors allow a retry: the single rule for all code that retries calls, and for IsRetriable.
 //
-// There are two questions. May the call happen twice? Yes if it is made so, or if the error says "not applied". And can
-// sending it again help? Each error has one cure (the tables below), and each caller names those that it can bring
-// about: who looks for the leader himself takes kPlace, who only asks whether something could be done now doesn't wait
-// for kTurn.
+// A retry needs two things. First, it must be safe: the call is idempotent, or the error says "not applied". Second, it
+// must be able to help. Each error has one cure (the tables below), and each caller lists the cures that it can bring
+// about. A caller that finds the leader itself accepts kPlace; a dry run doesn't wait for kTurn.
 //
 //   if (MayTryAgain(error, call.idempotent, {Cure::kPlace, Cure::kOther})) …
 //
@@ -23,17 +22,17 @@
 
 namespace quorate {
 
-// What has to change before the same call can succeed.
+// The change that is needed before the same call can succeed.
 enum class Cure : uint8_t {
-  kNone,        // the call itself
-  kPlace,       // whom it is sent to: another one decides now, or the same one after an election
-  kOther,       // likewise, but here and in this epoch it never will
-  kRoom,        // a queue that is full
-  kTurn,        // something that is under way has to end first; it does so by itself
-  kTime,        // it has to be given more
-  kNews,        // who was asked may not have heard yet of what it is about
-  kPerson,      // somebody has to do something: start a node, make room on a disk
-  kConnection,  // nobody answered: the error is the connection's own
+  kNone,        // the call itself must change
+  kPlace,       // the target: another node decides now, or the same one after an election
+  kOther,       // likewise, but this node will never accept it in this epoch
+  kRoom,        // space in a full queue
+  kTurn,        // an operation in flight must end first, and does so by itself
+  kTime,        // a longer timeout
+  kNews,        // fresher metadata on the node that received the call
+  kPerson,      // an operator must act: start a node, free disk space
+  kConnection,  // there was no response: the connection itself failed
 };
 
 constexpr Cure CureOf(Reason reason) {
@@ -78,7 +77,7 @@ constexpr Cure CureOf(Reason reason) {
   return Cure::kNone;
 }
 
-// The same for Kafka's numbers, as partitions and coordinators answer them.
+// The same for the Kafka error codes that partitions and coordinators return.
 constexpr Cure CureOfKafkaError(int16_t error) {
   switch (error) {
     case kafka_errors::kLeaderNotAvailable:
@@ -99,15 +98,15 @@ constexpr Cure CureOfKafkaError(int16_t error) {
     case kafka_errors::kRequestTimedOut:
       return Cure::kTime;
     case kafka_errors::kUnknownTopicOrPartition:
-    case kafka_errors::kUnsupportedVersion:  // brokers of the last release, who keep no records, are being updated
+    case kafka_errors::kUnsupportedVersion:  // brokers of an older release, which store no records, are being upgraded
       return Cure::kNews;
     default:
       return Cure::kNone;
   }
 }
 
-// The node that was asked couldn't be connected to. A leader that can't reach a controller which is to be added has the
-// same reason, but it has decided something, and so Kafka's number of it is there.
+// Whether the caller couldn't connect to the node. A leader that can't reach a controller that is to be added returns
+// the same reason, but that is a decision, and so it carries a Kafka error code.
 inline bool WasNotReached(const absl::Status& error) {
   return ReasonOf(error) == Reason::kUnreachable && KafkaErrorOf(error) == 0;
 }

@@ -1,11 +1,10 @@
 // File: base/same_address.h
 //
-// Whether two endpoints lead to the same place: the one rule for all that connect, or decide whom to connect to.
+// Whether two endpoints are the same address: the single rule for all code that connects or chooses a peer.
 //
-// What counts is host and port. The listener's name says what is spoken there and who offers it; it comes from
-// different sources, and some of them don't know it: a voter set that an operator wrote as `1@host:9093` names none,
-// while the node itself advertises `CONTROLLER://host:9093`. If one of two parties took these for two places, it would
-// hang up to connect to where it was connected already, at every change of leader.
+// Only host and port count. The listener name comes from several sources, and some don't know it: a voter set that an
+// operator wrote as `1@host:9093` has none, while the node itself advertises `CONTROLLER://host:9093`. A node that
+// treated these as two addresses would drop its connection and reconnect to the same place at every change of leader.
 #ifndef QUORATE_BASE_SAME_ADDRESS_H_
 #define QUORATE_BASE_SAME_ADDRESS_H_
 

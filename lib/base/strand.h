@@ -2,21 +2,20 @@
 //
 // A strand: tasks that never run at the same time, without a thread of their own.
 //
-// The thread that brings a task runs it in place when the strand is idle; otherwise it leaves it with
-// whoever is running, and goes its way. Waking a sleeping thread costs about 40 µs, a sixth of an fsync,
-// so a message is handled - and its answer written - on the transport thread that read it, and an
-// fsync's completion sends its acknowledgement from the thread that did the fsync. A mutex around the state would
-// do that too, but would make every bringer wait for the one inside; here nobody waits.
+// The thread that submits a task runs it in place if the strand is idle. Otherwise it queues the task for the current
+// runner, and returns. Waking a sleeping thread costs about 40 µs, a sixth of an fsync. So the transport thread that
+// reads a message also handles it and writes the response, and the thread that did an fsync sends the acknowledgement.
+// A mutex around the state would do that too, but would block every other submitter; here none waits.
 //
-// After the queue ran empty the `flush` hook runs once, still inside the strand: what several events left
-// behind is handled together (one write, one message), which is where batching under load comes from.
+// When the queue runs empty the `flush` hook runs once, still inside the strand. It handles the output of several
+// events together (one write, one message), which produces batching under load.
 //
-// So that a caller's thread isn't kept for ever by other people's tasks, the strand moves to the `relief`
-// executor after kRoundsMax rounds. Whoever waits in RunAndWait meanwhile takes it over instead: the relief may be
-// busy for long, and the one who waits may even be what it is busy with.
+// So that other threads' tasks can't occupy a caller's thread for ever, the strand moves to the fallback executor
+// `relief` after kRoundsMax rounds. A thread that is waiting in RunAndWait takes it over instead, because the fallback
+// executor may be busy for long, possibly with that very caller.
 //
-// Whatever holds a strand may go while the strand is still busy with its last task. `owner` keeps it until then: on the
-// relief executor, and whoever calls Run holds it, too, until the call returns.
+// A strand's owner may be released while the strand still runs its last task. `owner` keeps it alive until then on the
+// fallback executor, and a caller of Run must hold it until the call returns.
 //
 // Thread-safe. Tasks must not block.
 #ifndef QUORATE_BASE_STRAND_H_
@@ -37,7 +36,7 @@ namespace quorate {
 
 class Strand {
  public:
-  // What was posted to `relief` is to have run before the strand is destroyed. `flush` may be empty. `on_turn`, which
+  // All tasks posted to `relief` must have run before the strand is destroyed. `flush` may be empty. `on_turn`, which
   // may be empty too, is called before (true) and after each task and each flush.
   Strand(Executor* relief, absl::AnyInvocable<void()> flush, absl::AnyInvocable<void(bool)> on_turn = nullptr,
          absl::AnyInvocable<std::shared_ptr<const void>()> owner = nullptr)
@@ -46,7 +45,7 @@ class Strand {
   // Runs `task` before returning if the strand is idle, else soon, on another thread or later on this one.
   void Run(Task task);
 
-  // The same for any function object, which needs no memory of its own while the strand is idle.
+  // The same for any function object, without an allocation if the strand is idle.
   template <typename F>
   void Enter(F task) {
     if (BeginIfIdle()) {
@@ -71,7 +70,7 @@ class Strand {
   // Runs `first`, if it isn't null, and then what is queued.
   void Drain(const absl::FunctionRef<void()>* first);
   void RunTurn(absl::FunctionRef<void()> task);
-  // Runs the strand on, unless somebody else took it over.
+  // Continues running the strand, unless another thread has taken it over.
   void Resume();
 
   Executor* const relief_;
@@ -79,10 +78,10 @@ class Strand {
   absl::AnyInvocable<void(bool)> on_turn_;                   // likewise
   absl::AnyInvocable<std::shared_ptr<const void>()> owner_;  // likewise
   std::mutex mutex_;
-  std::vector<Task> queue_;          // guarded by mutex_
-  bool running_ = false;             // guarded by mutex_; true: queue_ will be looked at again
-  bool parked_ = false;              // guarded by mutex_; running_, but by nobody: who unsets this is to go on
-  std::condition_variable changed_;  // parked_, or a task that is waited for has run
+  std::vector<Task> queue_;  // guarded by mutex_
+  bool running_ = false;     // guarded by mutex_; true: queue_ will be checked again
+  bool parked_ = false;      // guarded by mutex_; running_, but no runner: the thread that clears this continues
+  std::condition_variable changed_;  // signals parked_, or that an awaited task has run
   std::vector<Task> round_;          // the runner's; kept to reuse its memory
   std::atomic<std::thread::id> runner_{};
 };

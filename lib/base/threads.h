@@ -1,14 +1,13 @@
 // File: base/threads.h
 //
-// The one way to make a thread in this library. Signals are the host's: a thread of ours blocks them all, so that the
-// kernel gives each to a thread that the host made, whenever the host decides to block or to handle it. Only what a
-// thread does wrong itself (a bad address, an illegal instruction) isn't blocked: there the host's handlers, which
-// write crash reports, run in the thread that has the stack.
+// The only way to start a thread in this library. Signals belong to the application: our threads block them all, so
+// that the kernel delivers each to an application thread, whenever the application blocks or handles it. Only a
+// thread's own faults (a bad address, an illegal instruction) aren't blocked, so that the application's crash handlers
+// run in the thread that has the stack.
 //
 //   thread_ = StartThread("quorate-dial", [this] { Run(); });
 //
-// Libraries that make threads of their own are to be called under a SignalsBlocked: a thread inherits the mask of
-// whoever makes it.
+// Call libraries that start their own threads under a SignalsBlocked, because a thread inherits its creator's mask.
 //
 // Thread-safe.
 #ifndef QUORATE_BASE_THREADS_H_
@@ -25,7 +24,7 @@
 
 namespace quorate {
 
-// The calling thread hears no signal for the life of this object.
+// Blocks signals on the calling thread while this object lives.
 class SignalsBlocked {
  public:
   SignalsBlocked() {

@@ -7,7 +7,7 @@
 namespace quorate {
 namespace {
 
-// The first number that takes so many bytes: a shorter one in a longer form is no UTF-8.
+// The smallest code point of each encoded length. An overlong encoding isn't valid UTF-8.
 constexpr uint32_t kFirstOfLength[] = {0, 0, 0x80, 0x800, 0x10000};
 constexpr uint32_t kCodesEnd = 0x110000;
 

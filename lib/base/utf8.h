@@ -14,15 +14,15 @@
 
 namespace quorate {
 
-// The bytes of the character that `text` begins with; 0: it begins with none.
+// The length of the character that `text` begins with; 0 if that isn't valid UTF-8.
 size_t Utf8CharacterBytes(absl::string_view text);
 bool IsUtf8(absl::string_view text);
 
-// `code` is a character's number, below 0x110000.
+// `code` is a code point, below 0x110000.
 void AppendUtf8(uint32_t code, std::string* out);
 std::string Utf8FromLatin1(absl::string_view text);
 
-// As text in a message: what can be read stays, control characters and bytes that are no text become \x0a.
+// Escapes text for a message: printable characters stay; control characters and invalid bytes become escapes like \x0a.
 std::string ReadableText(absl::string_view text);
 // The same between quotes, as one value of a log line.
 std::string QuotedText(absl::string_view text);

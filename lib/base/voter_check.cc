@@ -15,13 +15,13 @@ bool ConsistsOf(absl::string_view text, absl::string_view characters) {
   return !text.empty() && text.find_first_not_of(characters) == absl::string_view::npos;
 }
 
-// What an IPv4 address that came by way of IPv6 is without that.
+// Strips the prefix of an IPv4-mapped IPv6 address.
 absl::string_view WithoutMapping(absl::string_view host) {
   constexpr absl::string_view kMapped = "::ffff:";
   return absl::StartsWithIgnoreCase(host, kMapped) ? host.substr(kMapped.size()) : host;
 }
 
-// A name that no resolver takes, or that ends an address where it is written down.
+// A character that no resolver accepts, or that delimits addresses in text.
 bool IsStrange(char c) {
   return !absl::ascii_isgraph(static_cast<unsigned char>(c)) || c == '/' || c == '@' || c == ',';
 }

@@ -1,14 +1,14 @@
 // File: base/voter_check.h
 //
-// What a voter, and an address that others are told, have to look like: the one rule for all that take them, be it from
-// a host's options, a command line, a configuration file or a request.
+// Validates voters and advertised addresses: the single rule for an application's options, command lines, configuration
+// files and requests.
 //
 // A wrong address in a voter set can keep a quorum from ever electing again (fault F-N15). Some wrong ones look right
-// on the machine where they were typed: "0.0.0.0" and "localhost" lead whoever uses them to himself. They are good as
+// on the machine where they were typed: "0.0.0.0" and "localhost" lead every caller to its own machine. They work as
 // long as all voters run on one machine.
 //
-// Findings are the rest of a sentence, to be put behind the name of what was given ("voter 3 " + …); empty: nothing is
-// wrong. What was stored or comes from a peer is only measured against limits.h: it was accepted once, and may stay.
+// A finding is the rest of a sentence, to append to the name of the input ("voter 3 " + …); empty if nothing is wrong.
+// Stored values and values from peers are only checked against limits.h, because they were accepted once.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_BASE_VOTER_CHECK_H_
@@ -23,16 +23,17 @@
 
 namespace quorate {
 
-// "0.0.0.0" and "::", however they are spelled: good for binding, and leads who calls it to his own machine.
+// "0.0.0.0" and "::", however they are spelled: valid for binding, but a connection to them reaches the caller's own
+// machine.
 bool IsAnyAddress(absl::string_view host);
-// Leads whoever calls it to his own machine: an any-address, or a name or address of the loopback interface.
+// Whether a connection reaches the caller's own machine: an any-address, or a loopback name or address.
 bool IsOwnMachine(absl::string_view host);
 
 // An address that others connect to: "has no host", "has the port 0, to which nobody can connect" …
 std::string FindAddressFault(const Endpoint& endpoint);
-// A voter by itself, its endpoints included. Whether it needs any is for others to say.
+// Checks one voter, including its endpoints. The caller decides whether it needs any.
 std::string FindVoterFault(const Voter& voter);
-// A voter set by itself: its size, ids that are there twice, and each voter. All that is wrong.
+// Checks a voter set: its size, duplicate ids, and each voter. Returns all findings.
 std::vector<std::string> FindVoterFaults(absl::Span<const Voter> voters);
 // A voter that `reader` (kNoNode: any of them) may not reach, because its address is only good on its own machine while
 // another voter's is not: "has voter 1 at localhost, …". The reader's own entry doesn't count. This is a reason to
