@@ -13,7 +13,7 @@ constexpr int64_t kIntMax = INT32_MAX;
 constexpr absl::string_view kNoTransactions = "there are no transactions yet";
 
 constexpr Key kBrokerRows[] = {
-    // ---- Who and where ----
+    // ---- Identity and listeners ----
     List("process.roles", kNone, "broker, controller", "What this process is: broker, controller, or both."),
     Int("node.id", kNone, AtLeast(0), "This node's number, unique in the cluster."),
     Int("broker.id", kNone, AtLeast(-1), "The older name of node.id; -1: not set."),

@@ -1,7 +1,7 @@
 // File: config/fields.h
 //
-// Which field of NodeOptions holds which key, for all keys that are one plain value. Reading a file, checking what a
-// host filled in, and telling clients what is in force all go by this list, and by the table of keys for what is right.
+// Maps each key that is one plain value to its field of NodeOptions. The file reader, the check of an application's
+// options and DescribeConfigs all use this list, and the table of keys for the valid values.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_CONFIG_FIELDS_H_
@@ -29,14 +29,14 @@ struct Field {
 // They point into `options`.
 std::vector<Field> FieldsOf(NodeOptions& options);
 
-// An error of CheckValue; the field is as it was then.
+// Fails with CheckValue's error, and leaves the field unchanged then.
 absl::Status SetField(const Field& field, absl::string_view text);
 std::string TextOf(const Field& field);
 
-// What a node's file, or its host, has set: for Layers::file, and for telling clients.
+// The values that a node's file or its application has set: for Layers::file, and for DescribeConfigs.
 Values FileValues(const NodeOptions& options);
 
-// What such values, or else the table, say about a broker's key that is a number, or true (1) or false (0).
+// The value of a numeric or boolean (1 or 0) broker key: from `values`, or else the table's default.
 int64_t BrokerNumber(const Values& values, absl::string_view key);
 
 }  // namespace quorate::config

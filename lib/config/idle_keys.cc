@@ -1,4 +1,4 @@
-// Kafka's keys that have no effect here, by what is right for them: those with a number or a switch.
+// Kafka's numeric and boolean keys that have no effect here, grouped by their valid values.
 #include <algorithm>
 #include <vector>
 

@@ -1,9 +1,9 @@
 // File: config/kafka_keys.h
 //
-// What to say about a key that a file has: nothing if it is in the table of keys and has an effect. A server.properties
-// that Kafka takes works as it is, and such files are full of keys of others: of Kafka's that have no effect here, of
-// plugins, of whoever made the file. They are named in warnings. A key that is nearly one of the table is an error,
-// with the one that was meant: a slip of the pen that only warns runs a cluster on defaults for years.
+// Classifies a key in a configuration file. A key that is in the table of keys and has an effect needs no remark. A
+// server.properties that Kafka accepts works unchanged, and such files are full of foreign keys: Kafka's that have no
+// effect here, plugins' and the author's own. Those cause warnings. A near miss of a known key is an error that
+// suggests the intended key, because a typo that only warns leaves a cluster on defaults for years.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_CONFIG_KAFKA_KEYS_H_
@@ -19,12 +19,12 @@ namespace quorate::config {
 struct KeyVerdict {
   bool tolerated = false;
   std::string remark = {};  // half a sentence to follow the key: "is not known; did you mean 'listeners'?"; empty: none
-  bool foreign = false;     // tolerated, without an effect, and there is nothing to say about it alone
+  bool foreign = false;     // tolerated and without effect; it needs no remark of its own
 };
 KeyVerdict Judge(absl::string_view key);
 
-// A key of Kafka's that isn't in the table, because it has no effect here; null: it is none with a number or a switch.
-// Only type and bounds are known of it: a file whose `num.io.threads` is `eight` has a mistake, wherever it is read.
+// Finds a numeric or boolean Kafka key that isn't in the table because it has no effect here; null for any other name.
+// Only its type and bounds are known, so that `num.io.threads=eight` is still an error.
 const Key* FindIdleKey(absl::string_view name);
 
 }  // namespace quorate::config

@@ -1,7 +1,7 @@
 // File: config/key_rows.h
 //
-// The rows of the table of keys as they are written down. keys.cc makes the table of them: each key that brokers have
-// as the default of a topic's key is a row of the topic's table only.
+// The source rows of the table of keys, from which keys.cc builds it. A broker key that is the default of a topic key
+// appears only in the topic's row.
 //
 // Constants.
 #ifndef QUORATE_CONFIG_KEY_ROWS_H_
@@ -14,20 +14,20 @@ namespace quorate::config {
 
 struct TopicRow {
   Key key;
-  // The broker's key for topics without a value; empty: none. One that has no row of its own has all that the topic's
-  // key has.
+  // The broker key that supplies the default; empty: none. If it has no row of its own, it shares the topic key's type,
+  // bounds and default.
   absl::string_view broker_key;
-  // Older names of the same in larger units, the smaller one first.
+  // Older synonyms in larger units, the smaller unit first.
   BrokerKey coarser[2] = {};
 };
 
 absl::Span<const TopicRow> TopicRows();
 absl::Span<const Key> BrokerRows();
 
-// ---- A row in few words: name, default, what is right, a sentence -------------------------------------------
+// ---- Row builders: name, default, valid values, description -------------------------------------------------
 
 inline constexpr std::nullopt_t kNone = std::nullopt;  // no default
-inline constexpr absl::string_view kAnything;          // every text is right
+inline constexpr absl::string_view kAnything;          // any text is valid
 
 // Milliseconds.
 inline constexpr int64_t kMinute = 60'000;

@@ -81,7 +81,7 @@ absl::string_view NearestKey(Resource resource, absl::string_view name) {
   constexpr size_t kNameBytesMax = 128;
   if (name.size() > kNameBytesMax) return {};
   absl::string_view nearest;
-  size_t nearest_distance = 3;  // further away is another word, not a slip
+  size_t nearest_distance = 3;  // a larger distance is another word, not a typo
   for (const Key& key : Keys(resource)) {
     if (const size_t distance = EditDistance(name, key.name); distance < nearest_distance) {
       nearest = key.name;

@@ -1,13 +1,12 @@
 // File: config/keys.h
 //
-// The one table of configuration keys: what each is called, which values it takes, its default, and who may change it
-// while the cluster runs. Readers of files, the controller, the answers to DescribeConfigs and docs/configuration.md
-// all go by it. Names, types, bounds, defaults and the texts of errors are Kafka's; where a default differs, the
-// documentation says why.
+// The single table of configuration keys: each one's name, valid values and default, and whether it can change at run
+// time. The file readers, the controller, DescribeConfigs and docs/configuration.md all use it. Names, types, bounds,
+// defaults and error messages are Kafka's; where a default differs, the documentation says why.
 //
 //   const config::Key* key = config::FindKey(config::Resource::kTopic, "retention.ms");
 //   if (absl::Status bad = config::CheckValue(*key, "abc"); !bad.ok()) …
-//       // 40 INVALID_CONFIG: "Invalid value abc for configuration retention.ms: Not a number of type LONG"
+//       // INVALID_CONFIG: "Invalid value abc for configuration retention.ms: Not a number of type LONG"
 //
 // A new key is one row of topic_keys.cc or broker_keys.cc.
 //
@@ -28,7 +27,7 @@
 
 namespace quorate::config {
 
-// The numbers are those of ConfigType in the answer to DescribeConfigs.
+// The numbers are those of ConfigType in the DescribeConfigs response.
 enum class KeyType : int8_t {
   kBoolean = 1,
   kString = 2,
@@ -41,7 +40,7 @@ enum class KeyType : int8_t {
   kPassword = 9,
 };
 
-// Whose configuration a key is in. The numbers are Kafka's types of resources.
+// The resource that a key configures. The numbers are Kafka's resource types.
 enum class Resource : int8_t { kTopic = 2, kBroker = 4 };
 
 // How a broker's key changes. Topics' keys are always kClusterWide.
@@ -57,51 +56,52 @@ struct Key {
   std::optional<absl::string_view> value = {};  // the default; nullopt: none
   int64_t min = INT64_MIN;                      // of numbers
   int64_t max = INT64_MAX;
-  std::optional<int64_t> or_value = {};  // is right, too, though out of these bounds
-  absl::string_view allowed = {};  // the only right texts, or pieces of a list, with ", " between them; empty: any
-  bool replicas = false;           // a list of partition:broker, or *
+  std::optional<int64_t> or_value = {};  // also valid, though outside the bounds
+  absl::string_view allowed = {};        // the valid texts or list items, separated by ", "; empty: any
+  bool replicas = false;                 // a list of partition:broker, or *
   absl::string_view documentation = {};  // a sentence
   Update update = Update::kReadOnly;
-  absl::string_view idle = {};  // why it has no effect here, though it may be set; empty: it has
+  absl::string_view idle = {};  // why it has no effect here, though it may be set; empty: it has one
 };
 
-// Values of one resource, by key. Only what was set.
+// The explicitly set values of one resource, by key.
 using Values = std::map<std::string, std::string, std::less<>>;
 
 // All keys of a resource, by name.
 absl::Span<const Key> Keys(Resource resource);
 const Key* FindKey(Resource resource, absl::string_view name);  // null: there is none
-// The key that was probably meant; empty when none is near enough to be a slip of the pen.
+// The key that was probably meant; empty when none is near enough to be a typo.
 absl::string_view NearestKey(Resource resource, absl::string_view name);
 
-// The broker's keys that a topic goes by when it has no value of its own, the first one that is set counts:
-// log.retention.ms, log.retention.minutes, log.retention.hours. Empty: the default counts.
+// The broker keys that apply to a topic without its own value. The first one that is set wins: log.retention.ms,
+// log.retention.minutes, log.retention.hours. Empty: the default applies.
 struct BrokerKey {
   absl::string_view name = {};
-  int64_t unit = 1;  // one of it is so much of the topic's key
+  int64_t unit = 1;  // the factor that converts it to the topic key's unit
 };
 absl::Span<const BrokerKey> BrokerKeysOf(absl::string_view topic_key);
 
-// Sensitive values are never shown. As in Kafka, what isn't known may be a secret.
+// Sensitive values are never shown. As in Kafka, an unknown key counts as sensitive.
 [[nodiscard]] bool IsSensitive(const Key* key);
 
 // ---- Values ----------------------------------------------------------------------------------------------
-// Errors have Kafka's number 40, INVALID_CONFIG, and Kafka's text. Blanks around a value don't count.
+// Errors are INVALID_CONFIG, with Kafka's message. Blanks around a value are ignored.
 
 absl::Status CheckValue(const Key& key, absl::string_view value);
-// What is right, to follow "must be": "a whole number from 1 to 100000", "true or false".
+// Describes the valid values, to follow "must be": "a whole number from 1 to 100000", "true or false".
 std::string RightValues(const Key& key);
 // For a key of a type that is a number, or kBoolean (0 or 1).
 absl::StatusOr<int64_t> ParseNumber(const Key& key, absl::string_view value);
 absl::StatusOr<double> ParseDouble(const Key& key, absl::string_view value);
-// The pieces between commas, each once.
+// The comma-separated items, without duplicates.
 absl::StatusOr<std::vector<std::string>> ParseList(const Key& key, absl::string_view value);
 
-// Whether a topic may have these values for itself: known keys, right values, and no contradiction between them.
+// Whether a topic may have these values: known keys, valid values, and no contradiction between them.
 absl::Status CheckTopicConfigs(const Values& values);
 // The broker's key that gives all topics a retention of 0, which Kafka refuses; empty: none does.
 absl::string_view KeyOfZeroRetention(const Values& values);
-// Whether they may be set while brokers run, for one of them or (`for_all`) for all. Here Kafka says 42.
+// Whether these values may be set at run time, for one broker or (`for_all`) for all. As in Kafka, the error is
+// INVALID_REQUEST.
 absl::Status CheckBrokerConfigs(const Values& values, bool for_all);
 
 }  // namespace quorate::config

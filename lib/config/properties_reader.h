@@ -1,7 +1,7 @@
 // File: config/properties_reader.h
 //
-// One server.properties, and what is wrong with it: each value with its line, problems collected so that all are told
-// at once, and what the key table says about keys that nobody read. Which key means what is in server_properties.cc.
+// Reads one server.properties. It keeps each value's line, collects problems so that all are reported at once, and
+// checks unread keys against the key table. server_properties.cc gives the keys their meaning.
 //
 // Not thread-safe.
 #ifndef QUORATE_CONFIG_PROPERTIES_READER_H_
@@ -23,7 +23,7 @@
 
 namespace quorate::config {
 
-// A value as it may stand in messages and logs: it can't forge lines there (fault F-X08), and isn't endless.
+// A value made safe for messages and logs: it can't forge lines there (fault F-X08), and its length is bounded.
 std::string Shown(absl::string_view value);
 
 class PropertiesReader {
@@ -37,7 +37,7 @@ class PropertiesReader {
   [[nodiscard]] bool Has(const std::string& key) const { return properties_.count(key) > 0; }
   // Null: it isn't there.
   const Property* Find(const std::string& key);
-  // What was set for keys of the table.
+  // The values that were set for keys of the table.
   [[nodiscard]] Values Known() const;
 
   // A whole number within the bounds of the table.
@@ -45,14 +45,14 @@ class PropertiesReader {
   void Text(const std::string& key, std::string* out);
   // Of any type.
   void Into(const Field& field);
-  // The pieces between commas, without blanks around them. An empty value is an empty list.
+  // The comma-separated items, without blanks around them. An empty value is an empty list.
   void List(const std::string& key, absl::FunctionRef<void(const Property&, absl::string_view)> each);
 
   void Refuse(const Property& property, absl::string_view what);
   // A broken rule between keys; left out when one of them is wrong already.
   void Refuse(const OptionProblem& problem);
   void Warn(const OptionProblem& problem);
-  // Tells of keys that nobody knows, and of those that have no effect.
+  // Reports unknown keys, and those that have no effect.
   void JudgeTheRest();
   // OK, or all problems in the order of their lines.
   absl::Status Verdict();

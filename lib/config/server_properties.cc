@@ -1,5 +1,5 @@
-// ParseServerProperties: from Kafka's keys to NodeOptions. Plain values go by the list of fields (fields.h); here are
-// the keys that say more than one thing, or depend on each other.
+// ParseServerProperties: from Kafka's keys to NodeOptions. Plain values use the list of fields (fields.h). This file
+// handles the keys that are structured or depend on each other.
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -127,11 +127,11 @@ void ReadData(PropertiesReader& reader, NodeOptions& options) {
 // All keys that are one plain value each.
 void ReadFields(PropertiesReader& reader, NodeOptions& options) {
   for (const Field& field : FieldsOf(options)) reader.Into(field);
-  // Who makes the fetch timeout short means that the leader shall be given up sooner still.
+  // A short fetch timeout also caps the silence after which a follower gives up on the leader.
   if (!reader.Has("quorate.quorum.silence.min.ms")) {
     options.timeouts.silence_min = std::min(options.timeouts.silence_min, options.timeouts.fetch);
   }
-  // Here 0 is what limits.h says.
+  // In these options 0 means the default of limits.h.
   reader.Integer("max.connections", [&](int64_t value) { options.connections_max = static_cast<int>(value); });
   reader.Integer("max.connections.per.ip",
                  [&](int64_t value) { options.connections_per_address_max = static_cast<int>(value); });

@@ -19,7 +19,7 @@ constexpr std::pair<absl::string_view, CompressionType> kCompressionTypes[] = {
     {"zstd", CompressionType::kZstd},
 };
 
-// What `name` is set to in one place; null: it isn't, or not to anything that can be read.
+// The value of `name` in one layer; null if it is unset or invalid.
 const std::string* ValueIn(const Values* values, Resource resource, absl::string_view name) {
   if (values == nullptr) return nullptr;
   const auto found = values->find(name);
@@ -28,7 +28,7 @@ const std::string* ValueIn(const Values* values, Resource resource, absl::string
   return key != nullptr && CheckValue(*key, found->second).ok() ? &found->second : nullptr;
 }
 
-// Calls back for each place where the key has a value, by precedence, until that returns true.
+// Calls `visit` for each layer in which the key has a value, by precedence, until it returns true.
 void ForEachSetting(absl::string_view topic_key, const Layers& layers,
                     absl::FunctionRef<bool(const BrokerKey& key, const std::string& value, Source source)> visit) {
   if (const std::string* value = ValueIn(layers.topic, Resource::kTopic, topic_key)) {
@@ -52,7 +52,7 @@ std::string Written(const Key& key, const std::string& value, int64_t unit) {
     case KeyType::kInt:
     case KeyType::kShort:
     case KeyType::kLong: {
-      // An hour's bounds aren't those of its milliseconds.
+      // Parse without bounds, because the topic key's bounds are in another unit.
       const int64_t number = ParseNumber(Key{.type = KeyType::kLong}, value).value_or(0);
       return absl::StrCat(unit == 1 ? number : std::max<int64_t>(number * unit, -1));
     }

@@ -1,13 +1,13 @@
 // File: config/topic_settings.h
 //
-// What is in force for a topic, as typed values. A value is looked for in the topic's own configuration, then in what
-// was set for this broker while it runs, then for all brokers, then in this node's file, and last in the table:
+// A topic's effective configuration, as typed values. A value comes from the topic's own configuration, else this
+// broker's dynamic one, else the dynamic default for all brokers, else this node's file, else the table:
 //
 //   const config::TopicSettings now = config::Resolve({&topic_values, &broker_values, &cluster_values, &file_values});
 //   if (now.retention_ms >= 0 && age_ms > now.retention_ms) …
 //
-// Brokers call retention.ms log.retention.ms, log.retention.minutes or log.retention.hours; of several in one place the
-// finest counts.
+// Brokers call retention.ms log.retention.ms, log.retention.minutes or log.retention.hours. Within one layer the finest
+// unit wins.
 //
 // Plain values and pure functions; any thread.
 #ifndef QUORATE_CONFIG_TOPIC_SETTINGS_H_
@@ -73,20 +73,21 @@ struct TopicSettings {
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
 };
 
-// A value that can't be read counts as not set: it was checked when it was set, by rules that another version may have
-// changed, and a broker that can't start for it helps nobody.
+// An invalid value counts as unset. It was checked when it was set, by rules that another version may have changed, and
+// it must not keep a broker from starting.
 TopicSettings Resolve(const Layers& layers);
 
 // One value that is set for a key of a topic, and where. The numbers are those of ConfigSource in DescribeConfigs.
 enum class Source : int8_t { kTopic = 1, kBroker = 2, kCluster = 3, kFile = 4, kDefault = 5 };
 struct Setting {
-  std::string name;  // of the key as it is called there
+  std::string name;  // the key's name in that source
   std::string value;
   Source source = Source::kDefault;
 };
-// All that are set for the key, by precedence; the first one counts, by its own unit. Last comes the default.
+// All values that are set for the key, by precedence, each in its own unit. The first one applies; the default comes
+// last.
 std::vector<Setting> SettingsOf(absl::string_view topic_key, const Layers& layers);
-// The value in force, in the unit of the topic's key.
+// The effective value, in the unit of the topic's key.
 std::string ValueOf(absl::string_view topic_key, const Layers& layers);
 
 }  // namespace quorate::config

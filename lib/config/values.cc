@@ -35,7 +35,7 @@ absl::string_view TypeName(KeyType type) {
   }
 }
 
-// What the type itself can hold.
+// The range that the type itself can hold.
 struct Range {
   int64_t min = INT64_MIN;
   int64_t max = INT64_MAX;
