@@ -6,7 +6,7 @@ namespace quorate::net {
 
 bool ByteBudget::EnterOrWait(const void* reader, bool in_frame, Task again) {
   const std::lock_guard<std::mutex> lock(mutex_);
-  // Before the look at used_: whoever releases looks here afterwards, so that one of the two sees the other.
+  // Set before reading used_. Release reads the flag after changing used_, so one of the two sees the other.
   anybody_ = true;
   if (HasRoom() || above_ == reader) return true;
   if (in_frame && above_ == nullptr) {
@@ -37,14 +37,14 @@ void ByteBudget::Leave(const void* reader) {
 }
 
 void ByteBudget::Release(size_t bytes, bool was_above) {
-  // Below zero it would have room for ever, and all memory would go to whoever sends most.
+  // An underflow would corrupt the budget for good.
   const size_t used = used_.fetch_sub(bytes);
   QUORATE_INVARIANT(used >= bytes, "released=", bytes, " of=", used);
   if (was_above) {
     const std::lock_guard<std::mutex> lock(mutex_);
     above_ = nullptr;
   }
-  // Even if there is still no room, another one may go beyond the limit now.
+  // Even if the budget is still full, another reader may exceed the limit now.
   if (was_above || (anybody_ && HasRoom())) Wake();
 }
 

@@ -1,10 +1,10 @@
 // File: net/byte_budget.h
 //
-// How much memory the requests of all connections may hold together. Beyond that their sockets aren't read, so that
-// clients feel it as a slow server and not as a lost one.
+// Bounds the memory that the requests of all connections hold together. Over the limit their sockets aren't read, so
+// clients see a slow server instead of a lost one.
 //
-// If nothing but frames that are half there held the memory, nobody could go on. So one of them may go beyond the limit
-// at a time, and the next one once that one's request is done with: never more than one frame above it.
+// If partial frames held all the memory, no reader could finish. So one reader at a time may exceed the limit, and the
+// next one only after that reader's request is done: never more than one frame above the limit.
 //
 // Thread-safe.
 #ifndef QUORATE_NET_BYTE_BUDGET_H_
@@ -27,9 +27,9 @@ class ByteBudget {
   explicit ByteBudget(size_t limit) : limit_(limit) {}
 
   [[nodiscard]] bool HasRoom() const { return used_.load() < limit_; }
-  // For when there is no room. True: `reader` may read on all the same, because it has a part of a frame and nobody
-  // else is beyond the limit, or because there is room again. False: `again` runs once there is, on the thread that
-  // made it.
+  // Call when the budget is full. True: `reader` may continue, because space is available again, or because it has a
+  // partial frame and no other reader exceeds the limit. False: `again` runs once there is space, on the thread that
+  // released it.
   bool EnterOrWait(const void* reader, bool in_frame, Task again);
   // A frame of `reader` is complete, and its memory is in `share` from now on.
   void EndFrame(const void* reader, BudgetShare* share);
@@ -47,9 +47,9 @@ class ByteBudget {
 
   const size_t limit_;
   std::atomic<size_t> used_{0};
-  std::atomic<bool> anybody_{false};  // somebody waits or is above the limit: else the lock isn't needed
+  std::atomic<bool> anybody_{false};  // a reader waits or exceeds the limit; otherwise no lock is needed
   std::mutex mutex_;                  // guards what follows
-  const void* above_ = nullptr;       // who may go beyond the limit; this object: a share that did
+  const void* above_ = nullptr;       // the reader that may exceed the limit; `this`: a share that did
   std::vector<Task> waiting_;
 };
 

@@ -27,8 +27,8 @@ class DescriptorBudget {
   [[nodiscard]] int cluster_connections() const { return Part(16); }
   // gRPC connections of quorum members, brokers and tools, for each listener of a node.
   [[nodiscard]] int rpc_connections() const { return Part(16); }
-  // Connections over the clients' limit that may still prove to be no clients: for each listener until the protocol is
-  // known, and once more until the first request is read.
+  // Connections over the client limit that may still turn out not to be clients: this many per listener until the
+  // protocol is known, and as many again until the first request is read.
   [[nodiscard]] int unidentified_connections() const { return Part(64); }
 
  private:

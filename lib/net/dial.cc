@@ -25,7 +25,7 @@ namespace {
 
 using asio::ip::tcp;
 
-// An answer that is later than this isn't waited for, if an older one is known.
+// A lookup that takes longer than this isn't awaited if earlier addresses are cached.
 constexpr absl::Duration kNamePatience = absl::Milliseconds(250);
 
 // Runs on its I/O thread.
@@ -54,7 +54,7 @@ class DialImpl final : public Dial, public std::enable_shared_from_this<DialImpl
   void TryNext();
   void OnConnected(int attempt);
   void Failed(int error);
-  // The one that is tried.
+  // The address of the current attempt.
   [[nodiscard]] std::string Address() const { return addresses_[next_ - 1].address().to_string(); }
   void End(int socket, absl::string_view problem);
 
@@ -140,8 +140,8 @@ void DialImpl::TryNext() {
                       [self = shared_from_this(), attempt](std::error_code) { self->OnConnected(attempt); });
 }
 
-// On loopback the kernel may give a caller the very port that it calls, when nobody listens there: it is then connected
-// with itself.
+// On loopback, if nothing listens on a port, the kernel may pick that same port as the source. The socket is then
+// connected to itself.
 bool IsConnectedWithItself(int socket) {
   sockaddr_storage here{};
   sockaddr_storage there{};

@@ -1,8 +1,8 @@
 // File: net/dial.h
 //
-// Connects to a name or an address by a deadline. Each address that a name has is tried, one after the other, with an
-// equal share of the time that is left, the one that was connected to last before the others. What a name has is asked
-// of Names, so that a look-up which takes longer than one attempt is there for the next.
+// Connects to a name or an address by a deadline. It tries each address of a name in turn, with an equal share of the
+// remaining time, starting with the one that worked last. Names resolves the name, so a lookup that outlasts one
+// attempt is ready for the next.
 //
 // Thread-safe.
 #ifndef QUORATE_NET_DIAL_H_
@@ -22,7 +22,7 @@ namespace quorate::net {
 struct Dialled {
   absl::Status status;   // kUnreachable, with the last address's reason
   int socket = -1;       // non-blocking; the receiver owns it
-  bool refused = false;  // every address is there and says that nobody listens: whoever did is gone
+  bool refused = false;  // every address refused the connection: the listening process is gone
 };
 
 class Dial {

@@ -12,7 +12,7 @@ namespace quorate::net {
 namespace {
 
 constexpr int kLengthBytes = 4;
-// What a frame gets before more of it has come, and by how much its memory grows then.
+// A frame's initial buffer size, and the factor by which it grows as more bytes arrive.
 constexpr size_t kFirstBytes = 64u << 10;
 constexpr size_t kGrowth = 4;
 
@@ -76,7 +76,7 @@ absl::StatusOr<std::optional<Frame>> FrameReader::Next(absl::string_view* bytes)
     Fill(n);
   }
   if (arrived_ < length_) return std::nullopt;
-  // More than the frame's memory holds: whatever lies behind it isn't what it was.
+  // More bytes than the buffer holds would have corrupted the memory after it.
   if (!QUORATE_INVARIANT(arrived_ == length_, "arrived=", arrived_, " length=", length_)) {
     return absl::InternalError("a frame was longer than it said");
   }

@@ -1,10 +1,11 @@
 // File: net/frame_reader.h
 //
-// Cuts a stream of bytes into frames that begin with four bytes of length. A length is checked before memory is taken
-// for it, and memory grows with what has come: who announces a gigabyte and sends nothing costs nothing.
+// Splits a byte stream into frames that begin with a four-byte length. A length is checked before memory is allocated
+// for it, and the buffer grows only as bytes arrive, so a peer that announces a gigabyte and sends nothing costs
+// nothing.
 //
-// Each frame has memory of its own, which whoever keeps a part of it (record batches on their way to the log) shares. A
-// small frame is copied there once; of a large one only the beginning is, the rest is read to where it belongs:
+// Each frame has its own buffer, which is shared with any code that keeps a part of it (record batches on their way to
+// the log). A small frame is copied there once. Of a large one only the beginning is copied; the rest is read in place:
 //
 //   read into reader.Space() and, behind it, into some buffer; then
 //   reader.Fill(n) and, while bytes are left in the buffer, reader.Next(&bytes)
@@ -33,17 +34,17 @@ class FrameReader {
  public:
   explicit FrameReader(size_t frame_bytes_max) : frame_bytes_max_(frame_bytes_max) {}
 
-  // Where the rest of the frame under way, or the next part of it, is read to. Empty between frames, and when there is
-  // no memory, which Next says then.
+  // The buffer into which to read the rest of the current frame, or its next part. Empty between frames, and when
+  // allocation has failed, which Next then reports.
   absl::Span<char> Space();
   // `n` bytes have come into Space().
   void Fill(size_t n) { arrived_ += n; }
-  // The next whole frame, taken from what was filled and from the front of `bytes`. Nullopt when all of `bytes` is
-  // taken and there is none. InvalidArgument for a length that is negative or above the limit, ResourceExhausted when
-  // there is no memory: nothing that follows makes sense.
+  // Returns the next whole frame, from the filled bytes and the front of `bytes`. Nullopt if `bytes` is used up without
+  // completing one. InvalidArgument for a length that is negative or above the limit, ResourceExhausted when there is
+  // no memory; the stream is unusable after either.
   absl::StatusOr<std::optional<Frame>> Next(absl::string_view* bytes);
 
-  // Of the frame under way: whether there is one, and how much memory it holds.
+  // Whether a frame is partly read, and how much memory it holds.
   [[nodiscard]] bool in_frame() const { return buffer_ != nullptr || length_bytes_ > 0; }
   [[nodiscard]] size_t memory() const { return capacity_; }
 
@@ -53,7 +54,7 @@ class FrameReader {
 
   const size_t frame_bytes_max_;
   uint32_t length_ = 0;
-  int length_bytes_ = 0;  // how much of it has come; 0 between frames
+  int length_bytes_ = 0;  // bytes of the length received so far; 0 between frames
   std::shared_ptr<char[]> buffer_;
   size_t capacity_ = 0;
   size_t arrived_ = 0;

@@ -24,9 +24,9 @@ namespace {
 
 // Other connections get their turn after so many reads.
 constexpr int kReadsPerTurn = 8;
-// By so much a frame under way has to grow in each period.
+// A partly received frame must grow by this much in each period.
 constexpr uint64_t kFrameBytesPerPeriod = 64u << 10;
-// So long the last answers may take to arrive before a connection is closed, and so often it is looked.
+// How long the last responses may take to arrive before a connection is closed, and how often that is checked.
 constexpr absl::Duration kHangUpMax = absl::Seconds(1);
 constexpr absl::Duration kHangUpPoll = absl::Milliseconds(5);
 
@@ -85,7 +85,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   void ReadTurn();
   // Whether to read on now; else the socket was empty, or the connection is over.
   bool ReadOnce();
-  // Hands over the frames that have come. False: no more now.
+  // Delivers the complete frames. False: reading must stop for now.
   bool Deliver();
   bool OutputIsInTheWay();
   bool HasBudget();
@@ -113,8 +113,8 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   // The I/O thread's alone.
   std::shared_ptr<FrameReceiver> receiver_;
   FrameReader reader_;
-  BudgetShare partial_;     // of the frame under way
-  absl::string_view rest_;  // came behind that, in the thread's scratch memory or in backlog_
+  BudgetShare partial_;     // of the partly received frame
+  absl::string_view rest_;  // unparsed bytes, in the thread's scratch memory or in backlog_
   std::string backlog_;
   Stop stopped_ = Stop::kNone;
   uint64_t frames_ = 0;
@@ -123,18 +123,18 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   Executor::TimerId frame_timer_ = Executor::kNoTimer;
   Executor::TimerId output_timer_ = Executor::kNoTimer;  // set while this is a holder of the response budget
   absl::Status not_watched_;
-  std::optional<absl::Status> ended_early_;  // before there was a receiver to tell
+  std::optional<absl::Status> ended_early_;  // the cause of a close before there was a receiver to notify
 
   std::atomic<int64_t> last_activity_{0};
   std::atomic<int64_t> last_write_{0};
 
   mutable std::mutex mutex_;  // guards what follows; the socket is closed under it
-  // Gone once the connection is closed: an answer that comes late may find that the I/O thread is gone, too.
+  // Reset when the connection closes, because a late response may outlive the I/O thread.
   std::optional<asio::posix::stream_descriptor> socket_;
   OutputQueue output_;
   ResponseBudget::Charge charge_;  // its budget is set and read on the I/O thread
   bool waits_writable_ = false;
-  bool closing_ = false;  // nothing more is handed to the receiver, or taken from others
+  bool closing_ = false;  // no more frames are delivered or accepted for sending
   bool closed_ = false;
   std::optional<absl::Status> close_when_sent_;
 };
@@ -246,8 +246,8 @@ void StreamImpl::HangUpLocked() {
   PostLocked([self = Self(), why = *close_when_sent_] { self->HangUp(why, MonotonicNow() + kHangUpMax); });
 }
 
-// Closing with unread input sends a reset, which may overtake the last answers. So the rest is read, and the answers
-// get a moment to arrive.
+// Closing with unread input sends a reset, which may overtake the last responses. So read the remaining input, and give
+// the responses a moment to arrive.
 void StreamImpl::HangUp(const absl::Status& why, Instant latest) {
   if (receiver_ == nullptr) return;
   stopped_ = Stop::kForGood;
@@ -265,7 +265,7 @@ void StreamImpl::HangUp(const absl::Status& why, Instant latest) {
 }
 
 void StreamImpl::Finish(absl::Status why) {
-  OutputQueue unsent;  // what it keeps alive is let go without the lock
+  OutputQueue unsent;  // its buffers are released without the lock
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (closed_) return;
@@ -276,7 +276,7 @@ void StreamImpl::Finish(absl::Status why) {
     socket_->close(ignored);
     socket_.reset();
   }
-  // A wait that was over before may still be reported.
+  // A wait that has already completed may still call back.
   stopped_ = Stop::kForGood;
   thread_->Cancel(idle_timer_);
   thread_->Cancel(frame_timer_);
@@ -293,7 +293,7 @@ void StreamImpl::Finish(absl::Status why) {
 // ---- Reading -------------------------------------------------------------------------------------------------
 
 void StreamImpl::Begin(std::shared_ptr<FrameReceiver> receiver, std::string first_bytes) {
-  // Another thread's Close may overtake a Start on this one: what a task posts is queued when the task is through.
+  // Another thread's Close may overtake a Start on this one, because a task's posts are queued only when it ends.
   if (ended_early_.has_value()) return receiver->OnClosed(*std::exchange(ended_early_, std::nullopt));
   receiver_ = std::move(receiver);
   if (!not_watched_.ok()) return Finish(not_watched_);
@@ -307,7 +307,7 @@ void StreamImpl::Begin(std::shared_ptr<FrameReceiver> receiver, std::string firs
 void StreamImpl::Continue(Stop stopped_by) {
   if (stopped_ != stopped_by || receiver_ == nullptr) return;
   stopped_ = Stop::kNone;
-  // The socket is most often empty. Waiting for it tells that for less than a read does.
+  // The socket is usually empty, and waiting for it detects that more cheaply than a read.
   if (Deliver()) WaitReadable();
 }
 
@@ -323,7 +323,7 @@ void StreamImpl::ReadTurn() {
   for (int i = 0; i < kReadsPerTurn; ++i) {
     if (OutputIsInTheWay() || !HasBudget()) return;
     if (!ReadOnce()) return;
-    // More may have come while this was worked on, but there are others.
+    // More may have arrived meanwhile, but other connections need their turn.
     if (reader_.memory() == 0) break;
   }
   WaitReadable();
@@ -381,7 +381,7 @@ bool StreamImpl::Deliver() {
 
 void StreamImpl::StopReading(Stop why) {
   stopped_ = why;
-  // The scratch memory is about to be used for others.
+  // Other connections are about to reuse the scratch memory.
   const bool in_backlog = rest_.data() >= backlog_.data() && rest_.data() < backlog_.data() + backlog_.size();
   if (rest_.empty() || in_backlog) return;
   backlog_ = std::string(rest_);
@@ -409,7 +409,7 @@ bool StreamImpl::HasBudget() {
   return false;
 }
 
-// ---- Who says nothing, or never ends -------------------------------------------------------------------------
+// ---- Idle connections and stalled frames ---------------------------------------------------------------------
 
 void StreamImpl::CheckIdle() {
   if (options_.idle_max == absl::InfiniteDuration()) return;

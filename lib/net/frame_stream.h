@@ -1,11 +1,11 @@
 // File: net/frame_stream.h
 //
-// A connection that carries frames with four bytes of length, both ways. It belongs to one I/O thread, which reads it
-// and hands whole frames to a receiver. Whoever has something to send writes it, from any thread, with one system call;
-// only what the socket doesn't take at once is left to the I/O thread.
+// A connection that carries frames with a four-byte length, both ways. It belongs to one I/O thread, which reads it and
+// passes whole frames to a receiver. The sender writes directly, from any thread, with one system call. Only the bytes
+// that the socket doesn't accept at once are left to the I/O thread.
 //
-// A slow or silent other side costs a descriptor and what it was sent, no thread: it is closed when nothing moved for
-// `idle_max`, or when a frame that has begun doesn't get on.
+// A slow or silent peer costs a descriptor and its unsent output, but no thread. The connection is closed after
+// `idle_max` without traffic, or when a partly received frame stalls.
 //
 // Threads: Send, Resume and Close from any, also from inside the receiver. Send never runs the receiver, so it may be
 // called with a lock held that the receiver takes.
@@ -29,10 +29,10 @@ namespace quorate::net {
 struct FrameStreamOptions {
   size_t frame_bytes_max = 100u << 20;
   absl::Duration idle_max = absl::InfiniteDuration();
-  // In each of these periods a frame that has begun has to end, or to grow by 64 KiB.
+  // In each such period, a partly received frame must complete or grow by 64 KiB.
   absl::Duration frame_period = absl::Seconds(30);
-  // A server takes no further request while the answers before it aren't through. A client must: its server may wait
-  // for it in the same way.
+  // A server reads no further request until its earlier responses are written. A client must keep reading, because its
+  // server may be waiting in the same way.
   bool waits_for_output = false;
   ByteBudget* budget = nullptr;  // outlives the stream; null: none
   // Output that the socket doesn't take for this long is stalled: see SetResponseBudget.
@@ -54,22 +54,22 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   static std::shared_ptr<FrameStream> Make(IoThread* thread, int socket, FrameStreamOptions options);
   virtual ~FrameStream() = default;
 
-  // `first_bytes`: what was read from the socket already. The receiver is kept until OnClosed.
+  // `first_bytes` were already read from the socket. The receiver is kept until OnClosed.
   virtual void Start(std::shared_ptr<FrameReceiver> receiver, std::string first_bytes) = 0;
   // Whole frames, length included. In the order of the calls. No-op once the connection is closed.
   virtual void Send(std::vector<Piece> pieces) = 0;
-  // Frames are wanted again, after OnFrame returned false.
+  // Resumes delivery after OnFrame returned false.
   virtual void Resume() = 0;
-  // At once; `why` reaches OnClosed. What was sent and isn't written is dropped.
+  // Closes at once; `why` reaches OnClosed. Unwritten output is dropped.
   virtual void Close(absl::Status why) = 0;
-  // After what was sent is written.
+  // Closes after all output is written.
   virtual void CloseWhenSent(absl::Status why) = 0;
 
   // Unsent output counts against `budget` from now on. The stream closes with ResourceExhausted when the budget evicts
   // it, or when it is stalled while the budget is under pressure. On the I/O thread, before the first Send.
   virtual void SetResponseBudget(std::shared_ptr<ResponseBudget> budget) = 0;
 
-  // What was sent and isn't written yet.
+  // The bytes passed to Send that aren't written yet.
   [[nodiscard]] virtual uint64_t unsent_bytes() const = 0;
 };
 

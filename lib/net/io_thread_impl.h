@@ -1,6 +1,6 @@
 // File: net/io_thread_impl.h
 //
-// Only for .cc files of this room: what an I/O thread is made of, with Asio.
+// Only for .cc files of this module: the Asio internals of an I/O thread.
 //
 // `context` may be used from any thread, the rest as it says.
 #ifndef QUORATE_NET_IO_THREAD_IMPL_H_
@@ -23,7 +23,7 @@ struct IoThread::Impl {
   // One thread runs it: Asio saves some locking and wake-ups when it knows that.
   asio::io_context context{1};
   asio::executor_work_guard<asio::io_context::executor_type> work{context.get_executor()};
-  // Where the streams of this thread read to before it is known whose frame it is. The thread's alone.
+  // This thread's streams read into this buffer before the frame boundaries are known. Only this thread uses it.
   static constexpr size_t kScratchBytes = 64u << 10;
   const std::unique_ptr<char[]> scratch{new char[kScratchBytes]};
 

@@ -24,7 +24,7 @@ void IoThread::Impl::SetAlarm() {
     if (timers.empty()) return;
     earliest = timers.begin()->first.first;
   }
-  // Setting it forgets the wait before. Timers may be set to never, which the clock has no time for.
+  // Setting the alarm cancels the previous wait. The cap handles infinite deadlines, which the clock can't represent.
   alarm.expires_at(ToTimePoint(std::min(earliest, MonotonicNow() + kAlarmMax)));
   alarm.async_wait([this](std::error_code error) {
     if (!error) RunDueTimers();

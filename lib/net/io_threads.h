@@ -1,12 +1,12 @@
 // File: net/io_threads.h
 //
 // The few threads that wait for the sockets of clients and other brokers. Each connection belongs to one of them for
-// its whole life, so what concerns its reading needs no lock. All signals are blocked on them.
+// its whole lifetime, so its read path needs no lock. All signals are blocked on them.
 //
 // An IoThread is an Executor whose tasks and timers run on that thread, one after the other. They must not block: some
 // hundred other connections wait behind them.
 //
-// Thread-safe. What was made on a thread ends before the IoThreads do.
+// Thread-safe. Objects that use a thread must be destroyed before the IoThreads.
 #ifndef QUORATE_NET_IO_THREADS_H_
 #define QUORATE_NET_IO_THREADS_H_
 
@@ -21,10 +21,10 @@ namespace quorate::net {
 
 class IoThread final : public Executor {
  public:
-  struct Impl;  // lib/net/io_thread_impl.h: Asio stays inside this room
+  struct Impl;  // lib/net/io_thread_impl.h: Asio stays inside this module
 
   static absl::StatusOr<std::unique_ptr<IoThread>> Start();
-  // Runs what was posted, forgets timers, and joins the thread.
+  // Runs the posted tasks, drops the timers, and joins the thread.
   ~IoThread() override;
 
   void Post(Task task) override;
@@ -41,10 +41,10 @@ class IoThread final : public Executor {
 
 class IoThreads {
  public:
-  // `count` 0: the smaller of two and the processors. ResourceExhausted when the system has none left.
+  // `count` 0: one per processor, at most two. ResourceExhausted if a thread can't be started.
   static absl::StatusOr<std::unique_ptr<IoThreads>> Start(int count = 0);
 
-  // They take turns.
+  // Returns the threads round-robin.
   IoThread* Next() { return threads_[next_.fetch_add(1, std::memory_order_relaxed) % threads_.size()].get(); }
   [[nodiscard]] size_t size() const { return threads_.size(); }
 

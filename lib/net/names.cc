@@ -18,7 +18,7 @@
 namespace quorate::net {
 namespace {
 
-// Beyond it, names that nobody asks for at the moment are forgotten.
+// Above this size, names without a lookup in flight are evicted.
 constexpr size_t kNamesMax = 1024;
 
 absl::Status Unresolved(const std::string& host, absl::string_view why) {
@@ -53,7 +53,7 @@ struct Names::State {
   };
   struct Entry {
     Addresses addresses;    // as they were last found
-    std::string preferred;  // where somebody connected to
+    std::string preferred;  // the address that last accepted a connection
     bool asking = false;
     std::vector<Waiting> waiting;
 

@@ -1,12 +1,12 @@
 // File: net/names.h
 //
-// Which addresses a name has. While a name server is silent, the system's resolver takes many seconds, which is longer
-// than anybody waits for a connection. If a look-up ended with the attempt that needs it, and the next attempt began
-// with a new one, such a name would never be resolved. So a look-up belongs to nobody who waits: it goes on when they
-// give up, who asks meanwhile joins it, and what it found stays known for the next time that an answer is late.
+// Resolves names to addresses. While a name server is silent, the system's resolver takes many seconds, longer than any
+// connection attempt waits. If each attempt started its own lookup and cancelled it on timeout, such a name would never
+// be resolved. So a lookup is independent of its callers: it continues when they give up, later callers join it, and
+// its result is cached for the next time that the resolver is slow.
 //
-// The resolver can't be interrupted. Each look-up has a thread of its own, at most kLookUpsMax at once, and nobody
-// waits for such a thread to end, not even at the end of the process.
+// The resolver can't be interrupted. Each lookup has its own thread, at most kLookUpsMax at once. These threads are
+// never joined, not even at the end of the process.
 //
 // Thread-safe.
 #ifndef QUORATE_NET_NAMES_H_
@@ -31,23 +31,22 @@ class Names {
   static constexpr size_t kLookUpsMax = 64;
 
   explicit Names(LookUp look_up);
-  // What the system knows; one for the whole process, and never destroyed.
+  // The instance that uses the system's resolver; one for the whole process, and never destroyed.
   static Names* System();
 
-  // Looks `host` up, or joins a look-up that is under way. `done` runs once, perhaps before this returns, and with a
-  // lock held: it passes the answer on, and calls nothing here. Returns what is known from before, which may be
-  // nothing.
+  // Looks `host` up, or joins a lookup in flight. `done` runs once, perhaps before this returns, and with a lock held:
+  // it must only pass the result on, and not call this class. Returns the cached addresses, which may be empty.
   Addresses Ask(const void* asker, const std::string& host, Done done);
-  // When it returned, nothing runs any more that `asker` asked for.
+  // After it returns, no callback of `asker` runs any more.
   void Forget(const void* asker);
-  // Somebody connected to this address of `host`: from now on it is the first.
+  // Records a successful connection to this address of `host`, which is tried first from now on.
   void Prefer(const std::string& host, const std::string& address);
-  // That address doesn't answer any more.
+  // Records that this address no longer responds.
   void Doubt(const std::string& host, const std::string& address);
   // Where `host` was reached last; empty: not known, or in doubt.
   [[nodiscard]] std::string Preferred(const std::string& host) const;
 
-  // Whether `host` is an address by itself.
+  // Whether `host` is a literal IP address.
   static bool IsAddress(const std::string& host);
 
  private:

@@ -106,7 +106,7 @@ absl::StatusOr<uint64_t> OutputQueue::WriteMemory(int socket) {
   msghdr message{};
   message.msg_iov = parts.data();
   message.msg_iovlen = count;
-  // With more behind it the last packet waits to be filled.
+  // With MSG_MORE the kernel holds back the last packet until it is full.
   const int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (count < pieces_.size() ? MSG_MORE : 0);
   while (true) {
     const ssize_t n = ::sendmsg(socket, &message, flags);
@@ -120,7 +120,7 @@ absl::StatusOr<uint64_t> OutputQueue::SendFile(int socket) {
   Piece& piece = pieces_.front();
   const int file = piece.file->descriptor();
   if (file < 0) {
-    // A file of a host's own: the next part of it becomes a piece in memory.
+    // An application's own File has no descriptor, so its next part is read into memory.
     const auto bytes = std::make_shared<std::string>();
     const absl::Status read = piece.file->ReadAt(piece.position, std::min(piece.length, kReadBytes), bytes.get());
     if (!read.ok()) return read;

@@ -1,7 +1,7 @@
 // File: net/output_queue.h
 //
-// What is still to be written to a socket, as pieces: bytes in memory go out many at a time in one call, ranges of
-// files are sent by the system without passing through this process.
+// A socket's unwritten output, as buffer slices. Slices in memory are written many per call; the kernel sends ranges of
+// files without passing them through this process.
 //
 // One thread at a time.
 #ifndef QUORATE_NET_OUTPUT_QUEUE_H_
@@ -27,8 +27,8 @@ class OutputQueue {
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
   // The part of bytes() that lies in memory.
   [[nodiscard]] uint64_t memory_bytes() const { return memory_bytes_; }
-  // Copies the pieces that lie in memory. A piece keeps the whole buffer alive of which it is a slice; afterwards the
-  // queue holds no more than memory_bytes().
+  // Copies the slices that are in memory. A slice keeps its whole buffer alive; afterwards the queue holds no more than
+  // memory_bytes().
   void Detach();
   void Clear();
 

@@ -1,7 +1,7 @@
 // File: net/refusals.h
 //
-// What a client hears that speaks another protocol than the port, in its own protocol, so that its user learns the
-// reason and not just of a connection that broke.
+// Refusals for a client that speaks another protocol than the port. Each is in the client's own protocol, so that its
+// user sees the reason instead of a broken connection.
 #ifndef QUORATE_NET_REFUSALS_H_
 #define QUORATE_NET_REFUSALS_H_
 
@@ -15,8 +15,8 @@ inline constexpr absl::string_view kHttp1Refusal =
     "This is the gRPC port of a quorate node; it doesn't speak HTTP/1. Use the quorate command-line tools, a gRPC "
     "client or, where the node is a broker, a Kafka client.\n";
 
-// A fatal alert, handshake_failure (RFC 8446, section 6). Kafka's clients report that at once; a connection that just
-// breaks they try again and again.
+// A fatal alert, handshake_failure (RFC 8446, section 6). Kafka's clients report that at once, whereas they keep
+// retrying a connection that just breaks.
 inline constexpr absl::string_view kTlsRefusal("\x15\x03\x01\x00\x02\x02\x28", 7);
 
 }  // namespace quorate::net

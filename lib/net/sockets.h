@@ -24,15 +24,15 @@ absl::StatusOr<int> Bind(const Endpoint& bind);
 absl::Status Listen(int fd, const Endpoint& bind);
 absl::StatusOr<uint16_t> LocalPort(int fd);
 
-// For a connection whose other side answers to small requests, or vanishes without a word: nothing waits for more to
-// send, and after two silent minutes the kernel asks whether anybody is there.
+// Sets TCP_NODELAY, because requests are small, and TCP keepalive after two idle minutes, because a peer may vanish
+// silently.
 void PrepareConnection(int fd);
 
 // `connections`, or less: half of the descriptors that this process may have are for the log, snapshots and our own
 // calls.
 int CapByDescriptors(int connections);
 
-// "127.0.0.1", "2001:db8::1"; an IPv4 address in IPv6 clothing is shown as IPv4.
+// "127.0.0.1", "2001:db8::1"; an IPv4-mapped IPv6 address is shown as IPv4.
 std::string AddressOf(const struct sockaddr* address);
 uint16_t PortOf(const struct sockaddr* address);
 

@@ -1,7 +1,7 @@
 // File: net/thread.h
 //
-// How threads of this library that wait for sockets begin: with a name, and with all signals blocked, so that a
-// signal of the host's process is never handled on a thread that the host doesn't know.
+// Starts this library's socket threads with a name and with all signals blocked, so that the application's signals are
+// never handled on a thread that it doesn't know.
 //
 // Any thread.
 #ifndef QUORATE_NET_THREAD_H_
