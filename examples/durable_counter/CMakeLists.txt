@@ -1,0 +1,11 @@
+if(NOT TARGET quorate_service)
+  return()
+endif()
+add_executable(durable_counter durable_counter.cc)
+target_link_libraries(durable_counter PRIVATE quorate::service quorate_build_flags)
+if(QUORATE_BUILD_TESTS)
+  add_test(NAME example_durable_counter COMMAND ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:durable_counter>
+    -DDIRECTORY=${CMAKE_CURRENT_BINARY_DIR}/data -P ${CMAKE_CURRENT_SOURCE_DIR}/run_twice.cmake)
+  set_tests_properties(example_durable_counter PROPERTIES LABELS cluster)
+  quorate_timeout(example_durable_counter 120)
+endif()
