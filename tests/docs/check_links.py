@@ -1,0 +1,64 @@
+"""Checks the links and anchors of all pages, the index, and the paths of pages that the code names."""
+
+import re
+from collections.abc import Iterator
+from pathlib import Path
+
+from pages import FOLDERS, ROOT, all_pages, finish, prose
+
+LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)\s]*))?\)")
+PAGE_PATH = re.compile(r"\b(?:docs|bench|tests)/[\w/-]+\.md\b")
+FROZEN = ROOT / "tests/release/0.1"  # copies of a release's files
+
+
+def anchors(page: Path) -> set[str]:
+    """The anchors that GitHub gives to the headings."""
+    found: set[str] = set()
+    for heading in re.findall(r"^#+ (.*)", prose(page), re.MULTILINE):
+        anchor = first = re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
+        repeats = 0
+        while anchor in found:
+            repeats += 1
+            anchor = f"{first}-{repeats}"
+        found.add(anchor)
+    return found
+
+
+def links(page: Path) -> Iterator[tuple[Path, str]]:
+    for target, anchor in LINK.findall(prose(page)):
+        if "://" not in target:
+            yield (page.parent / target).resolve() if target else page, anchor
+
+
+def broken_links() -> Iterator[str]:
+    for page in all_pages():
+        for target, anchor in links(page):
+            if not target.exists():
+                yield f"{page.relative_to(ROOT)} links to {target}, which doesn't exist"
+            elif anchor and target.suffix == ".md" and anchor not in anchors(target):
+                yield f"{page.relative_to(ROOT)} links to #{anchor}, which {target.relative_to(ROOT)} lacks"
+
+
+def unlisted_pages() -> Iterator[str]:
+    index = ROOT / "docs/README.md"
+    listed = {index} | {target for target, _ in links(index)}
+    for page in sorted((ROOT / "docs").rglob("*.md")):
+        if page not in listed and page.parent not in listed:
+            yield f"docs/README.md doesn't list {page.relative_to(ROOT)}"
+
+
+def stale_paths() -> Iterator[str]:
+    for folder in FOLDERS:
+        for file in sorted((ROOT / folder).rglob("*")):
+            if not file.is_file() or FROZEN in file.parents:
+                continue
+            content = file.read_bytes()
+            if b".md" not in content:
+                continue
+            for path in sorted(set(PAGE_PATH.findall(content.decode(errors="replace")))):
+                if not (ROOT / path).exists():
+                    yield f"{file.relative_to(ROOT)} names {path}, which doesn't exist"
+
+
+if __name__ == "__main__":
+    finish([*broken_links(), *unlisted_pages(), *stale_paths()])

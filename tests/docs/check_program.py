@@ -1,0 +1,90 @@
+"""Compares the manual with the program: the Kafka APIs that a running node advertises, and the flags of each command.
+
+    check_program.py PROGRAM
+"""
+
+import re
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+from pages import MANUAL, ROOT, differences, finish, read, rows
+
+TIMEOUT_S = 60
+API_VERSIONS = 18
+# These commands are left out of a build without librdkafka.
+OPTIONAL_COMMANDS = {"console-producer", "console-consumer", "consumer-groups", "get-offsets", "delete-records"}
+
+
+def advertised(port: int) -> dict[int, str]:
+    """Sends ApiVersions in version 0, and returns the versions of each API key."""
+    with socket.create_connection(("127.0.0.1", port), TIMEOUT_S) as connection:
+        request = struct.pack(">hhih", API_VERSIONS, 0, 1, -1)
+        connection.sendall(struct.pack(">i", len(request)) + request)
+        with connection.makefile("rb") as stream:
+            response = stream.read(struct.unpack(">i", stream.read(4))[0])
+    _, error, count = struct.unpack_from(">ihi", response)
+    if error != 0:
+        sys.exit(f"ApiVersions failed with error {error}")
+    ranges = struct.iter_unpack(">hhh", response[10:10 + 6 * count])
+    return {key: str(oldest) if oldest == newest else f"{oldest}-{newest}" for key, oldest, newest in ranges}
+
+
+def advertised_by_node(program: str, directory: Path) -> list[dict[int, str]]:
+    """The APIs of a node's broker listener and of its controller listener."""
+    with socket.create_server(("127.0.0.1", 0)) as first, socket.create_server(("127.0.0.1", 0)) as second:
+        broker, controller = first.getsockname()[1], second.getsockname()[1]
+    properties, log = directory / "server.properties", directory / "log"
+    properties.write_text(f"process.roles=broker,controller\nnode.id=1\nlog.dirs={directory}/data\n"
+                          f"listeners=PLAINTEXT://127.0.0.1:{broker},CONTROLLER://127.0.0.1:{controller}\n"
+                          f"controller.listener.names=CONTROLLER\ncontroller.quorum.voters=1@127.0.0.1:{controller}\n")
+    subprocess.run([program, "storage", "format", "-c", properties, "-t", "manual"], check=True)
+    with log.open("w") as output, subprocess.Popen([program, "server", properties], stderr=output) as node:
+        try:
+            deadline = time.monotonic() + TIMEOUT_S
+            while "ready after" not in read(log):
+                if node.poll() is not None or time.monotonic() > deadline:
+                    sys.exit(f"the node didn't become ready:\n{read(log)}")
+                time.sleep(0.02)
+            return [advertised(broker), advertised(controller)]
+        finally:
+            node.terminate()
+
+
+def check_apis(program: str) -> Iterator[str]:
+    with tempfile.TemporaryDirectory(prefix="quorate-manual-") as directory:
+        broker, controller = advertised_by_node(program, Path(directory))
+    table = rows(MANUAL / "kafka-compatibility.md", "key", "API", "versions", "controller")
+    yield from differences("APIs of a broker", {int(key): versions for key, _, versions, _ in table}, broker)
+    yield from differences("APIs of a controller", {int(key): versions for key, _, versions, mark in table if mark},
+                           controller)
+    keys = dict(re.findall(r"\bk(\w+) = (\d+),", read(ROOT / "lib/wire/api.h")))
+    yield from (f"API key {key} isn't {name}" for key, name, *_ in table if keys.get(name) != key)
+
+
+def check_flags(program: str) -> Iterator[str]:
+    def help_of(*command: str) -> str:
+        return subprocess.run([program, *command, "--help"], capture_output=True, encoding="utf-8", check=False).stdout
+
+    overview = help_of()
+    for command, synopsis in re.findall(r"^quorate (\S+)(.*(?:\n    .*)*)", read(MANUAL / "cli.md"), re.MULTILINE):
+        if command not in overview:
+            if command not in OPTIONAL_COMMANDS:
+                yield f"the program has no command {command}"
+            continue
+        text = help_of(command)
+        for word in re.findall(r"(?<= )[a-z][a-z-]+\b", synopsis):
+            if re.search(rf"^  {word}\b", text, re.MULTILINE):
+                text += help_of(command, word)
+        for flag in re.findall(r"--[a-z-]+", synopsis):
+            if not re.search(rf"{flag}(?![a-z-])", text):
+                yield f"quorate {command} has no flag {flag}"
+
+
+if __name__ == "__main__":
+    finish([*check_apis(sys.argv[1]), *check_flags(sys.argv[1])])
