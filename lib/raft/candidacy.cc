@@ -7,8 +7,8 @@ namespace quorate::raft {
 uint8_t Candidacy::Priority() const { return apply_stalled_ ? kPriorityNever : state_.config.priority; }
 
 bool Candidacy::MayLead() const {
-  // M-12: an observer never stands, whoever asks it to. A voter with priority 0, or one that can't apply, leaves it to
-  // the others (IsLastResort); alone it stands at once: there is nobody to leave it to.
+  // M-12: an observer never campaigns, even on request. A voter with priority 0, or one that can't apply, defers to the
+  // others (IsLastResort). A sole voter campaigns at once, since there are no others.
   const bool willing = Priority() != kPriorityNever || state_.voters_in_force().IsSoleVoter(state_.config.self);
   const bool may = state_.config.may_vote && willing && CountsInQuorum();
   return may && !state_.shutting_down;
@@ -16,8 +16,8 @@ bool Candidacy::MayLead() const {
 
 bool Candidacy::CountsInQuorum() const {
   if (state_.is_voter()) return true;
-  // A replica that isn't in its latest set, but was in the one before, may be needed to get the latest committed: it
-  // may be the only one that has it (thesis section 4.2.2). It stands, and may lead, but doesn't count itself (M-07).
+  // A replica that isn't in its latest voter set, but was in the previous one, may be needed to commit the latest: it
+  // may be the only one that has it (thesis section 4.2.2). It campaigns and may lead, but doesn't count itself (M-07).
   const VoterSet* before = state_.log.voters_before(state_.high_watermark);
   return before != nullptr && before->Contains(state_.config.self);
 }

@@ -1,24 +1,23 @@
 // File: raft/candidacy.h
 //
-// Whether this replica may stand for election, and how soon.
+// Decides whether this replica may become a candidate, and how soon.
 //
-// Replicas that would rather not lead: voters with priority 0, and, for as long as it lasts, a replica whose state
-// machine is stuck (F-H02). The latter replicates like any other, and is of no use as a leader, because nobody gets an
-// answer to what it commits. docs/elections.md tells the story.
+// Two kinds of replicas avoid leading: voters with priority 0, and a replica whose state machine is currently stuck
+// (F-H02). The latter replicates like any other, but is useless as a leader, because callers get no result for the
+// records that it commits. docs/elections.md has the details.
 //
-// While it is stuck it behaves as a voter with priority 0: it votes and stores, stands for election only as the last
-// resort, isn't named as a successor, and isn't transferred to. Its leader learns that with the priority in its
-// fetches. A leader hands over as on request (transfer.cc): to a voter that isn't stuck and has, or soon has,
-// everything that is committed. It doesn't just resign: a successor that lacks records can't win, and if none can
-// stand there is no leader at all, where before there was one that at least committed. For the same reason it leads on
-// while there is nobody to hand over to: a record that gets every state machine stuck must not cost the quorum its
-// leader as well.
+// A stuck replica behaves as a voter with priority 0: it votes and stores, campaigns only as the last resort, isn't
+// named as a successor, and isn't a transfer target. Its leader learns that from the priority in its fetches. A stuck
+// leader hands over as on request (transfer.cc), to a voter that isn't stuck and has, or soon has, all committed
+// records. It doesn't just resign: a successor that lacks records can't win, and if none can campaign, the quorum loses
+// a leader that at least committed. For the same reason it keeps leading while it has no successor: a record that
+// blocks every state machine must not cost the quorum its leader as well.
 //
-// Nor does it go at once. A record that gets state machines stuck gets all of them stuck, the leader's a moment before
-// the others'; to hand over to one that is about to find out the same could leave everybody unwilling. So the leader
-// first waits until the others have had time to say so.
+// A stuck leader doesn't hand over at once. A record that blocks one state machine blocks all of them, the leader's a
+// moment earlier. Handing over to a replica that is about to get stuck could leave no willing leader. So the leader
+// first gives the others time to report their state.
 //
-// So leadership doesn't go back and forth: a replica that was found stuck takes it again only when it applies again.
+// To keep leadership from flapping, a replica that was found stuck leads again only once it applies again.
 #ifndef QUORATE_RAFT_CANDIDACY_H_
 #define QUORATE_RAFT_CANDIDACY_H_
 
@@ -30,28 +29,28 @@
 
 namespace quorate::raft {
 
-// The elections that this replica has taken part in, over roles and epochs.
+// The history of this replica's elections, across roles and epochs.
 struct PastRounds {
   absl::Duration round_trip;  // of the last pre-votes that were won
-  absl::Duration stored_for;  // the last epoch or vote took so long
+  absl::Duration stored_for;  // how long storing the last epoch or vote took
   FutileTerms futile;
   int failed = 0;  // in a row
 };
 
 // For StandAtLast.
 inline constexpr int kInAMoment = 0;
-inline constexpr int kOthersFirst = 4;  // those that like to lead have several rounds before
+inline constexpr int kOthersFirst = 4;  // gives willing voters several rounds first
 
 class Candidacy {
  public:
   explicit Candidacy(CoreState& state) : state_(state) {}
 
-  uint8_t Priority() const;  // that holds at present
-  bool MayLead() const;      // may stand for election
-  // Would rather not lead, but may have to: it can be the only one that has the last committed record.
+  uint8_t Priority() const;  // the effective priority
+  bool MayLead() const;      // may become a candidate
+  // Whether this replica avoids leading but may have to, as the only one with the last committed record.
   bool IsLastResort() const;
-  // A last resort asks for pre-votes after so many election timeouts, unless it hears a leader first. A time set
-  // before stays if it comes sooner.
+  // Schedules a last resort's pre-vote after this many election timeouts, unless it hears from a leader first. An
+  // earlier deadline is kept.
   void StandAtLast(int timeouts);
   void CancelLastResort() { last_resort_at_ = Instant::Infinite(); }
   Instant last_resort_at() const { return last_resort_at_; }
@@ -61,14 +60,14 @@ class Candidacy {
   PastRounds& past_rounds() { return past_rounds_; }
 
  private:
-  bool CountsInQuorum() const;  // a voter of the set in force, or of the one before while that isn't committed
+  bool CountsInQuorum() const;  // a current voter, or a previous one while the current set is uncommitted
 
   CoreState& state_;
 
   bool apply_stalled_ = false;
   PastRounds past_rounds_;
-  // Unattached, Follower: when a last resort stands. It runs on when hearsay makes this node follow a leader that is
-  // dead.
+  // Unattached, Follower: when a last resort campaigns. The timer keeps running if a stale hint makes this node follow
+  // a dead leader.
   Instant last_resort_at_ = Instant::Infinite();
 };
 

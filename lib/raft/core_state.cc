@@ -58,23 +58,23 @@ void CoreState::StoreElection() {
   effects.store = StoreElectionState{ElectionState{epoch, voted_for, leader.id()}, sequence};
 }
 
-// The leader is addressed by its id alone: this replica's voter set may be so old that it names a disk which that node
-// no longer has (F-D16), and to refuse to be served by its successor would keep the set old for ever. Only a vote, and
-// what a leader says of itself, is meant for one disk (F-N10).
+// The leader is addressed by its id alone. This replica's voter set may be so old that it names a disk that the leader
+// no longer has (F-D16), and refusing the new disk would keep the set old for ever. Only a vote, and a leader's
+// announcement of itself, is bound to one disk (F-N10).
 void CoreState::AskLeader(uint64_t request_id, MessageBody body) {
   outbox.Ask(ReplicaKey{leader.id(), DirectoryId()}, request_id, std::move(body));
 }
 
 const LeaderInfo& CoreState::LeaderForPeers() const {
   static const auto* const nobody = new LeaderInfo();
-  // A Prospective node remembers a leader that it can't hear, a Resigned one remembers itself: neither is news. Nor is
-  // the leader whom a follower goes back to because it found nobody else, until it speaks again.
+  // A Prospective node remembers a leader that it can't hear, and a Resigned one remembers itself; neither is worth
+  // reporting. Nor is the leader that a follower returns to for lack of another, until that leader speaks again.
   const bool known = As<Leader>() != nullptr || (As<Follower>() != nullptr && leader.MayBeNamed());
   return known ? leader.info() : *nobody;
 }
 
 std::vector<Endpoint> CoreState::EndpointsOf(NodeId id) const {
-  // Where we are we know better than a record does that was written when we were elsewhere.
+  // This node's own configuration is more current than a record that may predate its move.
   if (id == config.self.id && !config.advertised_endpoints.empty()) return config.advertised_endpoints;
   const Voter* voter = voters_in_force().FindById(id);
   return voter == nullptr ? std::vector<Endpoint>() : voter->endpoints;
@@ -82,7 +82,7 @@ std::vector<Endpoint> CoreState::EndpointsOf(NodeId id) const {
 
 PeerError CoreState::WhyNotLeaderOf(Epoch asked) const {
   if (asked < epoch) return PeerError::kFencedEpoch;
-  // A fetcher's epoch isn't adopted: it proves nothing that an election would not tell us (KIP-595).
+  // A fetcher's epoch isn't adopted: it proves nothing that an election wouldn't reveal (KIP-595).
   if (asked > epoch) return PeerError::kUnknownEpoch;
   return shutting_down && As<Resigned>() != nullptr ? PeerError::kShuttingDown : PeerError::kNotLeader;
 }

@@ -4,8 +4,8 @@
 // effects of the present event. State that one part alone needs is private to that part.
 //
 // The role is data (role_state.h), and a function that only a leader may run takes the Leader as its argument. A
-// transition (roles.h) ends the role that it leaves: code that may have brought one about returns, or asks for the role
-// anew (As).
+// transition (roles.h) destroys the previous role, so code that may have caused one must return, or look the role up
+// again (As).
 #ifndef QUORATE_RAFT_CORE_STATE_H_
 #define QUORATE_RAFT_CORE_STATE_H_
 
@@ -39,7 +39,7 @@ struct CoreState {
   CoreState(CoreConfig core_config, const RecoveredState& recovered, Random* random);
 
   // ---- The role ----
-  // The present role if it is this one, or null. A halted replica has none.
+  // Returns the present role if it is an R, or null. A halted replica has none.
   template <typename R>
   R* As() {
     return life == Life::kHalted ? nullptr : std::get_if<R>(&role);
@@ -48,7 +48,7 @@ struct CoreState {
   const R* As() const {
     return life == Life::kHalted ? nullptr : std::get_if<R>(&role);
   }
-  // This replica as the leader of that epoch, for requests that only that leader serves; null: it isn't.
+  // The leader state if this replica leads epoch `asked`, for requests that only that leader serves; otherwise null.
   Leader* LeaderOf(Epoch asked) { return asked == epoch ? As<Leader>() : nullptr; }
   PeerError WhyNotLeaderOf(Epoch asked) const;
   absl::Status NotLeaderError() const;
@@ -57,7 +57,7 @@ struct CoreState {
   // When the wait for the next step of an election ends; null: the present role waits for none.
   Instant* ElectionDeadline();
   void StoreElection();
-  // While an epoch or a vote is being stored nothing new can be said, and the clock of an election stands still.
+  // While an epoch or a vote is being stored, no new message can be sent, and the election timer is suspended.
   bool SaysNothingNew() const { return disk_wait.storing_since().has_value(); }
 
   // ---- The voters ----
@@ -67,15 +67,15 @@ struct CoreState {
   std::vector<ReplicaKey> OtherVoters() const;
   std::vector<Endpoint> EndpointsOf(NodeId id) const;
   bool FetchedLately(const Leader& leading, const ReplicaKey& key) const;
-  // The largest value that a majority of the voters in force has reached, and nobody else counts (M-07, I-16): `own` is
-  // this replica's, `none` that of a voter of whom nothing is known.
+  // The largest value that a majority of the current voters has reached; other replicas don't count (M-07, I-16). `own`
+  // is this replica's value, and `none` that of a voter without known progress.
   template <typename T, typename ValueOf>
   T MajorityReached(const Leader& leading, T own, T none, ValueOf value_of) const;
 
   // ---- Messages ----
   void AskLeader(uint64_t request_id, MessageBody body);
   const LeaderInfo& LeaderForPeers() const;
-  // The beginning of all responses: the outcome, this replica's epoch, and who leads it.
+  // Fills in the fields that all responses share: the outcome, this replica's epoch, and its leader.
   template <typename T>
   T Response(PeerError error) const {
     T response;
@@ -104,7 +104,7 @@ struct CoreState {
   DiskWait disk_wait;
 
   Role role;
-  LeaderWatch leader;  // of `epoch`; a Prospective replica remembers here whom it followed
+  LeaderWatch leader;  // of `epoch`; a Prospective replica remembers its last leader here
   Peers peers;
 };
 

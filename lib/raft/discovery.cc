@@ -12,9 +12,9 @@ void Discovery::BeginSearch(Unattached& role) {
   leaderless_->Record(state_.config.self, true);
 }
 
-// A node that has just been started need not wait for the silence of a leader of whom a majority knows nothing: the
-// quorum is new, or was started as a whole. It stands after a moment, in which the others may do so. Only a pre-vote
-// depends on it, which disturbs nobody should there be a leader after all (M-08).
+// A freshly started node needn't wait for a leader's timeout if a majority knows no leader: the quorum is new, or was
+// restarted as a whole. It campaigns after a short stagger. This only triggers a pre-vote, which disturbs no leader
+// that exists after all (M-08).
 void Discovery::HeardOfNoLeader(Unattached& role, const ReplicaKey& from) {
   if (!leaderless_.has_value()) return;
   leaderless_->Record(from, true);
@@ -40,7 +40,8 @@ void Discovery::Discover(Unattached& role) {
   ++role.asked;
   role.ask_at = state_.now + state_.timing.Discovery(rounds);
   const uint64_t id = state_.outbox.NewRequestId();
-  // Without credit: should this be the leader, we first become its follower and then ask for data.
+  // The fetch has no credit: if the target is the leader, this replica first becomes its follower and then requests
+  // data.
   state_.outbox.Ask(target, id, link_.FetchFrom(id));
 }
 

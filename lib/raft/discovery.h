@@ -31,7 +31,7 @@ class Discovery {
   LeaderLink& link_;
 
   NodeId leader_hint_ = kNoNode;  // led when this node stopped
-  // From this node's start until it follows somebody, votes, or stands: the voters that know no leader either.
+  // The voters that know no leader either, counted from this node's start until it follows, votes or campaigns.
   std::optional<VoteTally> leaderless_;
 };
 

@@ -1,7 +1,7 @@
 // File: raft/election.h
 //
-// Elections: rounds of pre-votes (KIP-996) and votes (Raft section 5.2), and leaving (KIP-595, EndQuorumEpoch).
-// docs/elections.md tells the story.
+// Elections: rounds of pre-votes (KIP-996) and votes (Raft section 5.2), and resignation (KIP-595, EndQuorumEpoch).
+// docs/elections.md has the details.
 #ifndef QUORATE_RAFT_ELECTION_H_
 #define QUORATE_RAFT_ELECTION_H_
 
@@ -41,7 +41,7 @@ class Elections {
   void SendEndEpoch(Resigned& role);
   void On(const Message& message, const EndEpochResponse& response);
   void On(const Message& message, const EndEpochRequest& request);
-  // The state machine got stuck, or goes on.
+  // The state machine got stuck, or recovered.
   void PriorityChanged();
 
  private:

@@ -36,9 +36,9 @@ class Following {
 
  private:
   void OnSessionPush(Follower& role, const FetchResponse& response);
-  // False: something in `batches` is not what a leader of this epoch would send; the rest was dropped.
+  // False: `batches` has something that no leader of this epoch would send; the rest was dropped.
   bool AppendFetched(Follower& role, const FetchResponse& response);
-  // Stops the node when what was fetched can never be appended.
+  // Halts the node when the fetched records can never be appended.
   void RefuseFetched(const absl::Status& why);
   bool ConflictsBelowHighWatermark(const Batch& batch);
   void RaiseHighWatermark(Offset leader_high_watermark);

@@ -2,9 +2,9 @@
 //
 // A voter that is elected again and again while nothing is committed lets the others go first for a while.
 //
-// A leader that nobody can fetch from resigns and names a successor (M-09). But two such voters can depose each other
-// before either gets that far, for ever: their own first records give them the best logs, and their priority may be the
-// highest. It takes five voters for two of them to be a minority, so smaller quorums never wait.
+// A leader that no follower can fetch from resigns and names a successor (M-09). But two such voters can depose each
+// other for ever before either gets that far: their own first records give them the best logs, and their priority may
+// be the highest. It takes five voters for two of them to be a minority, so smaller quorums never wait.
 //
 // Single-threaded, like everything here.
 #ifndef QUORATE_RAFT_FUTILE_TERMS_H_
@@ -20,12 +20,12 @@ namespace quorate::raft {
 
 class FutileTerms {
  public:
-  // `term`: how long a leader lasts that nobody fetches from, with its election.
+  // `term`: how long a leader lasts without fetches, including its election.
   void Elected(Instant now, Offset high_watermark, size_t voters, absl::Duration term) {
     const size_t minority = (voters - 1) / 2;
     const bool again = high_watermark == elected_at_;
     elected_at_ = high_watermark;
-    // A term for each of the minority, and one for the others to elect in.
+    // One term for each voter of the minority, and one for the others' election.
     yields_until_ = again && minority > 1 ? now + term * (minority + 1) : Instant();
   }
   [[nodiscard]] bool MustYield(Instant now, Offset high_watermark) const {

@@ -1,10 +1,10 @@
 // File: raft/joining.h
 //
-// The wishes of a replica for itself: to be found at its present address (KIP-853, UpdateRaftVoter), to be let in
-// (KIP-1186), to take the place of the disk that it lost. The leader decides; see membership.cc.
+// The changes that a replica requests for itself: to update its address (KIP-853, UpdateRaftVoter), to become a voter
+// (KIP-1186), or to replace the disk that it lost. The leader decides; see membership.cc.
 //
-// A replica that was removed wants nothing (M-36): else it would come back as soon as it is gone (KAFKA-19850). It
-// knows of its removal from the voters record, and the leader knows, too.
+// A removed replica requests nothing (M-36), or it would rejoin at once (KAFKA-19850). It learns of its removal from
+// the voters record, and the leader knows of it, too.
 #ifndef QUORATE_RAFT_JOINING_H_
 #define QUORATE_RAFT_JOINING_H_
 
@@ -19,7 +19,7 @@ namespace quorate::raft {
 struct Wish {
   std::optional<VoterChange> change;
   Instant ask_at = Instant::Infinite();
-  uint64_t request_id = 0;  // of the request that runs; 0: none
+  uint64_t request_id = 0;  // of the request in flight; 0: none
 };
 
 class Joining {

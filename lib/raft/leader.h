@@ -1,7 +1,7 @@
 // File: raft/leader.h
 //
-// The leader: appends, serves fetch sessions, counts what is durable, and notices when nobody listens any more.
-// docs/replication.md tells the story.
+// The leader: appends, serves fetch sessions, advances the high watermark, and detects the loss of its majority.
+// docs/replication.md has the details.
 #ifndef QUORATE_RAFT_LEADER_H_
 #define QUORATE_RAFT_LEADER_H_
 
@@ -41,7 +41,7 @@ class Leading {
 
  private:
   void OpenFetch(Leader& role, const Message& message, const FetchRequest& request, Progress& replica);
-  // Asks a new life of a replica to show that it came after the one that we know.
+  // Asks a replica's new incarnation to prove that it is newer than the known one.
   void AskForProof(Leader& role, const Message& message, const FetchRequest& request, const Progress& replica);
   std::optional<FetchResponse> CheckPosition(const FetchRequest& request) const;
   void PushTo(Leader& role, const ReplicaKey& key, Progress& replica);
@@ -49,7 +49,7 @@ class Leading {
   FetchResponse FetchAnswer(PeerError error, uint64_t session) const;
   FetchResponse PushMessage(const Leader& role, const Progress& replica) const;
   void SendPush(const ReplicaKey& key, Progress& replica, FetchResponse response);
-  // A majority of the voters fetched, and heard this leader, until then (M-09).
+  // The latest time at which a majority of the voters had fetched from this leader and heard it (M-09).
   Instant MajorityContact(const Leader& role) const;
   bool DiskHangs(const Leader& role) const;
 

@@ -5,13 +5,13 @@
 namespace quorate::raft {
 
 void LeaderLink::OpenSession(Follower& role) {
-  // Acknowledgements of the last session that haven't left yet may be about records that are cut by now.
+  // Unsent acknowledgements of the previous session may cover records that have since been truncated.
   state_.outbox.WithdrawFetches();
   role.session = FetchSession{.id = state_.outbox.NewRequestId(), .last_sent = state_.now, .reopen_at = std::nullopt};
   SendFetch(role);
 }
 
-// Where this replica's log ends, and what it has.
+// Builds a fetch with this replica's log end and durable end.
 FetchRequest LeaderLink::FetchFrom(uint64_t session) const {
   return {.epoch = state_.epoch,
           .session = session,

@@ -1,6 +1,6 @@
 // File: raft/leader_link.h
 //
-// A follower's line to its leader: the fetch session, and the signs of the leader's life and death.
+// A follower's link to its leader: the fetch session, and the detection of the leader's failure.
 #ifndef QUORATE_RAFT_LEADER_LINK_H_
 #define QUORATE_RAFT_LEADER_LINK_H_
 
@@ -21,7 +21,7 @@ class LeaderLink {
   FetchRequest FetchFrom(uint64_t session) const;
   void SendFetch(Follower& role);
   void HeardLeader(Follower& role);
-  // The leader is certainly gone, or doesn't lead: stand for election, or look for another.
+  // The leader is certainly dead or no longer leads: campaign, or search for another.
   void LeaderIsGone();
   // Sends a fetch now, unless the session is closed or waits to be opened again.
   void FetchIfOpen(Follower& role);

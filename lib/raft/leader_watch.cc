@@ -22,7 +22,7 @@ void LeaderWatch::Spoke(Instant now, NodeId peer, const IncarnationId& life) {
   if (peer == silent_) silent_ = kNoNode;
   if (peer == info_.id) life_ = life;
   if (!given_up_.has_value() || given_up_->id != peer) return;
-  // In another life of its process it had not paused, it had died.
+  // A new incarnation means that the leader had died, not paused.
   if (life == given_up_->life) silence_.GaveUpTooSoon(now, now - given_up_->heard);
   given_up_.reset();
 }
@@ -43,7 +43,7 @@ bool LeaderWatch::IsInDoubt(Instant now) const {
 }
 
 void LeaderWatch::NoteGivenUp(Instant now) {
-  // A goodbye is no silence, nor is a connection that broke.
+  // A resignation or a broken connection doesn't count as silence.
   const bool silent = heard_.has_value() && now - *heard_ >= silence_.Timeout() / 2;
   const bool followed = info_.id != kNoNode && info_.id != self_;
   if (followed && silent && !gone_ && !deposed_) given_up_ = GivenUp{info_.id, life_, *heard_};

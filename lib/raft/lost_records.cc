@@ -11,7 +11,7 @@ LostRecords::LostRecords(const RecoveredState& recovered)
     : lost_end_(recovered.lost_end),
       blank_(recovered.log.end.end == Offset(0)),
       ran_before_(recovered.election.has_value() && recovered.election->epoch > Epoch(0)) {
-  // An empty log gives no vote before it may.
+  // A replica with an empty log votes only when that is safe, so a stored vote shows that it was.
   const std::optional<ElectionState>& election = recovered.election;
   if (blank_ && election.has_value() && election->voted_for.id != kNoNode) there_since_ = election->epoch;
 }
@@ -52,7 +52,7 @@ bool LostRecords::OthersHaveNoMore(const VoteTally& tally, const LogPosition& lo
   return all;
 }
 
-// A leader says what is committed only when that includes something of its own epoch (M-15); before, it may not know.
+// A leader's high watermark is reliable only once it covers a record of the leader's own epoch (M-15).
 void LostRecords::Followed(const ReplicaLog& log, Epoch epoch, Offset high_watermark) {
   if (!blank_ || high_watermark <= Offset(0) || log.end_offset() < high_watermark) return;
   if (log.epochs().EpochAt(high_watermark - 1) == epoch) blank_ = false;

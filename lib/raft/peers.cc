@@ -9,7 +9,7 @@ void Peers::Want(Addresses wanted, std::vector<PeerAddress>* changes) {
     const auto known = addresses_.find(id);
     if (known != addresses_.end() && SameAddress(known->second, endpoint)) continue;
     changes->push_back({id, endpoint});
-    // A peer that moves isn't a peer that is lost: the end of the old connection must not cost its leadership.
+    // A peer that moves isn't lost: the end of the old connection must not cost it its leadership.
     unreachable_.erase(id);
     if (connected_.erase(id) > 0) moved_.insert(id);
   }

@@ -1,8 +1,8 @@
-// The other replicas that this one has to reach, and how the connections to them stand.
+// The other replicas that this one has to reach, and the state of the connections to them.
 //
-// The core says whom it has to reach, and where; the driver connects, and tells what stands and what broke. A broken
-// connection is the quickest sign of a dead process, so it must not be misread. One that never stood says nothing about
-// its other end, and one that this replica closed itself, because its peer has moved, is no news at all.
+// The core names the peers and their addresses; the driver connects, and reports established and broken connections. A
+// broken connection is the quickest sign of a dead process, so it must not be misread. A failed attempt says nothing
+// about the peer, and neither does a connection that this replica closed because the peer has moved.
 //
 // Single-threaded, like everything here.
 #ifndef QUORATE_RAFT_PEERS_H_
@@ -22,8 +22,8 @@ class Peers {
  public:
   using Addresses = std::map<NodeId, Endpoint>;
 
-  // ---- Whom to reach. ---------------------------------------------------------------------------------
-  // Something happened that may change who has to be reached, or where.
+  // ---- The peers to reach. ----------------------------------------------------------------------------
+  // Call after an event that may change the set of peers or their addresses.
   void Recheck() { recheck_ = true; }
   [[nodiscard]] bool TakeRecheck() { return std::exchange(recheck_, false); }
   // Exactly these have to be reached from now on. Peers to connect or to drop are added to `changes`.
@@ -31,7 +31,7 @@ class Peers {
   [[nodiscard]] const Addresses& addresses() const { return addresses_; }
 
   // ---- Connections. -----------------------------------------------------------------------------------
-  // `matters`: the end of this connection would be news. Others are forgotten.
+  // `matters`: the loss of this connection would be significant. Other connections aren't tracked.
   void Connected(NodeId peer, bool matters);
   enum class Break {
     kOurDoing,    // the peer has moved, and is being connected anew
@@ -39,15 +39,15 @@ class Peers {
     kStood,
   };
   Break Disconnected(NodeId peer);
-  // The connection broke, or could not be made, and none has stood since.
+  // Peers whose connection broke or failed, and hasn't been established since.
   [[nodiscard]] const std::set<NodeId>& unreachable() const { return unreachable_; }
 
  private:
-  Addresses addresses_;  // as the driver was told
+  Addresses addresses_;  // as last sent to the driver
   bool recheck_ = true;
   std::set<NodeId> connected_;
   std::set<NodeId> unreachable_;
-  std::set<NodeId> moved_;  // whose old connection is still to end
+  std::set<NodeId> moved_;  // peers whose old connection has yet to close
 };
 
 }  // namespace quorate::raft

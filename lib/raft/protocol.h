@@ -1,7 +1,7 @@
 // File: raft/protocol.h
 //
 // The parts of the Raft protocol, put together. Each keeps its own state, shares the rest (core_state.h), and calls
-// only parts that stand before it in this list, and the transitions (roles.h).
+// only the parts that precede it in this list, and the transitions (roles.h).
 //
 // Things that can be reasoned about without a role are smaller classes below these, and are tested alone: VoteTally,
 // Progress, ReplicaLog, Outbox, Peers, LeaderWatch, LostRecords, ReadQueue, the rankings and majorities.

@@ -1,6 +1,6 @@
 // File: raft/reads.h
 //
-// Linearizable reads without log entries (thesis section 6.4): a read may be answered from the high watermark of its
+// Linearizable reads without log entries (thesis section 6.4): a read may be served at the high watermark of its
 // arrival, once a majority has confirmed *after* its arrival that this node still leads.
 #ifndef QUORATE_RAFT_READS_H_
 #define QUORATE_RAFT_READS_H_

@@ -11,7 +11,7 @@ using Phase = PendingVoterChange::Phase;
 bool RunningChange::Join(const VoterChange& same, ChangeAsker asker) {
   change.automatic = change.automatic && same.automatic;
   if (asker.peer.has_value()) {
-    // A replica that repeats itself waits once, and not longer for it: else its change would never be given up.
+    // A repeated request replaces the earlier one but keeps its deadline; otherwise the change would never time out.
     std::erase_if(askers, [&](const ChangeAsker& other) {
       const bool repeats = other.peer.has_value() && other.peer->key == asker.peer->key;
       if (repeats) asker.deadline = other.deadline;

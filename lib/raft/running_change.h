@@ -1,9 +1,8 @@
-// The one change of the voter set that a leader works on, and who waits for it.
+// The single change of the voter set that a leader works on, and the callers that wait for it.
 //
-// A change has up to three phases (quorate/voter_change.h): its endpoint is probed, the newcomer catches up, the new
-// set is committed. Each asker waits until a deadline of its own; one who asks for the same change again joins the
-// others. Before the record is in the log a change that nobody waits for any more is given up; afterwards it goes on,
-// and only the waiting ends.
+// A change has up to three phases (quorate/voter_change.h): its endpoint is probed, the new voter catches up, and the
+// new set is committed. Each caller waits until its own deadline; a request for the same change joins the others. Until
+// the record is in the log, a change without waiting callers is abandoned. Afterwards it continues without them.
 //
 // membership_rules.cc decides what is allowed, and membership.cc what is done next. Single-threaded.
 #ifndef QUORATE_RAFT_RUNNING_CHANGE_H_
@@ -40,11 +39,11 @@ struct RunningChange {
   explicit RunningChange(VoterChange wanted) : change(std::move(wanted)) {}
 
   [[nodiscard]] bool in_log() const { return phase == PendingVoterChange::Phase::kCommitting; }
-  // One more asker of the same change. False: too many wait already.
+  // Adds a caller of the same change. False: too many are waiting already.
   bool Join(const VoterChange& same, ChangeAsker asker);
-  // The askers whose deadline has passed wait no more.
+  // Removes and returns the callers whose deadline has passed.
   std::vector<ChangeAsker> TakeExpired(Instant now);
-  // When there is something to do, unless something happens before.
+  // The time of the next timer-driven step.
   [[nodiscard]] Instant Deadline() const;
 
   VoterChange change;

@@ -1,13 +1,13 @@
 // File: raft/snapshot_fetch.h
 //
-// Loading a snapshot from the leader, and putting it in the place of the log. docs/snapshots.md tells the story.
+// Downloads a snapshot from the leader, and replaces the log with it. docs/snapshots.md has the details.
 //
-// The fetch session stays open meanwhile, as far as this side is concerned: its keep-alives are answered with the name
-// of the snapshot that is to be had. So a long write or verification doesn't look like silence, to either side, and a
-// dead leader is noticed as always.
+// The follower keeps its fetch session open meanwhile, and the leader responds to its keep-alives with the id of the
+// available snapshot. So a long write or verification doesn't look like silence to either side, and a dead leader is
+// detected as usual.
 //
-// The part that is on disk, and the driver's work on it, outlive roles: a download goes on with the next leader. Only
-// the question for the next piece belongs to one leader, and ends with the role.
+// The partial file, and the driver's work on it, outlive roles: a download continues with the next leader. Only the
+// request for the next chunk belongs to one leader, and ends with the role.
 #ifndef QUORATE_RAFT_SNAPSHOT_FETCH_H_
 #define QUORATE_RAFT_SNAPSHOT_FETCH_H_
 
@@ -25,14 +25,14 @@
 namespace quorate::raft {
 
 struct PieceQuestion {
-  uint64_t request_id = 0;               // 0: none runs
-  Instant ask_at = Instant::Infinite();  // when to ask, or to ask again
+  uint64_t request_id = 0;               // 0: none in flight
+  Instant ask_at = Instant::Infinite();  // when to send or resend the request
 };
 
 struct RunningDownload {
   SnapshotDownload file;
   PieceQuestion question = {};
-  uint64_t work_id = 0;  // of the write or verification that runs; 0: none
+  uint64_t work_id = 0;  // of the write or verification in flight; 0: none
   size_t writing = 0;    // bytes of the write
   bool verifying = false;
 };
@@ -47,18 +47,18 @@ class SnapshotFetch {
   SnapshotFetch(CoreState& state, Roles& roles, LeaderLink& link, Snapshots& snapshots)
       : state_(state), roles_(roles), link_(link), snapshots_(snapshots) {}
 
-  // A part of this snapshot was received in an earlier life.
+  // An earlier incarnation received a part of this snapshot.
   void Resume(const SnapshotInfo& info, uint64_t bytes);
   void AbandonIfCommitted();
-  // The role ends.
+  // Called when the role ends.
   void ForgetQuestion();
-  // The leader of our session says that our position is only to be had as a snapshot.
+  // The leader of our session reports that our position is only available as a snapshot.
   void OnSnapshotOffered(Follower& role, LogPosition id);
   void AskForPiece();
   void On(const Message& message, const SnapshotResponse& response);
   void SnapshotChunkWritten(uint64_t id, absl::Status written);
   void SnapshotVerified(uint64_t id, absl::StatusOr<RecoveredState::VotersAt> voters);
-  // The leader sends us its log: nobody waits for a snapshot.
+  // The leader is sending its log, so no snapshot is needed.
   void ForgetDownload();
   // When AskForPiece is due.
   Instant ask_at() const { return download_.has_value() ? download_->question.ask_at : Instant::Infinite(); }
@@ -68,9 +68,9 @@ class SnapshotFetch {
   void OnOtherFile();
   void WritePiece(Bytes data);
   void VerifyDownload();
-  // The part that was received is of no use.
+  // Discards the part that was received.
   void AbandonDownload();
-  // ... and the same will not be tried again at once.
+  // The same, and backs off before the next attempt.
   void DownloadFailed();
   void InstallVerified(Follower& role);
 
@@ -80,8 +80,8 @@ class SnapshotFetch {
   Snapshots& snapshots_;
 
   std::optional<RunningDownload> download_;
-  std::optional<VerifiedSnapshot> verified_;  // while this replica neither follows nor leads it isn't installed
-  Instant not_before_;                        // downloads that fail are begun anew after ever longer waits
+  std::optional<VerifiedSnapshot> verified_;  // not installed until this replica follows or leads
+  Instant not_before_;                        // failed downloads restart after a growing backoff
   int failed_ = 0;                            // in a row
 };
 

@@ -1,7 +1,7 @@
 // File: raft/snapshots.h
 //
-// Snapshots on the side of those that have them: taken by this node, trimmed behind, handed out to followers (KIP-630).
-// docs/snapshots.md tells the story.
+// This node's own snapshots: it takes them, trims the log below them, and serves them to followers (KIP-630).
+// docs/snapshots.md has the details.
 #ifndef QUORATE_RAFT_SNAPSHOTS_H_
 #define QUORATE_RAFT_SNAPSHOTS_H_
 
@@ -20,18 +20,18 @@ class Snapshots {
   Snapshots(CoreState& state, Roles& roles)
       : state_(state), roles_(roles), snapshot_budget_(state.config.snapshot_bytes_per_second) {}
 
-  // False, and halted: log and snapshot as they were recovered don't fit together.
+  // Halts and returns false if the recovered log and snapshot don't fit together.
   bool CheckRecovered();
   LogPosition snapshot() const;
   void SnapshotTaken(const SnapshotInfo& info, LogPosition trim_to);
   void SnapshotDamaged(LogPosition id);
-  // The leader's log doesn't reach back to this position, or can't tell whether it is its own.
+  // Whether the leader's log doesn't reach back to the follower's position, or can't verify that position.
   bool NeedsSnapshot(const FetchRequest& request) const;
   void On(const Message& message, const SnapshotRequest& request);
   // Begins the reads that may begin now.
   void ReadSnapshots(Leader& role);
   void SnapshotChunkRead(uint64_t id, absl::StatusOr<SnapshotChunk> chunk);
-  // The log goes on from this one, which was recovered or came from the leader.
+  // The log continues from this snapshot, which was recovered or came from the leader.
   void ReplaceAll(const SnapshotInfo& info) { kept_ = {info}; }
 
  private:
@@ -43,7 +43,7 @@ class Snapshots {
   Roles& roles_;
 
   std::vector<SnapshotInfo> kept_;  // the newest first; at most two: a follower may be loading the one before
-  SendBudget snapshot_budget_;      // what was sent is still on its way, whoever leads
+  SendBudget snapshot_budget_;      // outlives a leadership, because sent chunks are still in flight
 };
 
 }  // namespace quorate::raft

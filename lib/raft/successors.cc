@@ -11,7 +11,7 @@ std::vector<ReplicaKey> RankSuccessors(std::vector<Successor> successors, Handov
   const auto chosen = std::count_if(successors.begin(), successors.end(), [](const Successor& s) { return s.chosen; });
   QUORATE_INVARIANT(chosen <= 1, "chosen=", chosen);
   std::erase_if(successors, [](const Successor& successor) { return successor.priority == kPriorityNever; });
-  // How much of its log tells for a successor, before its priority does.
+  // The part of a successor's log that counts in the ranking, ahead of its priority.
   const auto log = [&](const Successor& successor) {
     switch (handover) {
       case Handover::kAtOnce:

@@ -1,10 +1,10 @@
-// The successors of a leader that hands over: one ranking, for a goodbye, for a transfer on request, and for a
-// leader that only leads because nobody better could.
+// Ranks the successors of a leader that hands over: for a resignation, for a transfer on request, and for a leader that
+// only leads because no better replica could.
 //
-// An operator's wish, the priority, decides between replicas that could do it equally well. How much of the log a
-// successor must have for that depends on how long it is waited for. A leader that leaves at once names those with the
-// longest logs first: whoever lacks records can't win. A transfer waits until its target has everything, so that the
-// log says nothing about who should be it.
+// The operator's priority decides between equally suitable replicas. How much of the log a successor needs depends on
+// how long the leader waits for it. A leader that leaves at once names those with the longest logs first, because a
+// replica that lacks records can't win. A transfer waits until its target has everything, so the log doesn't affect the
+// choice.
 //
 // Pure.
 #ifndef QUORATE_RAFT_SUCCESSORS_H_
@@ -20,15 +20,15 @@ namespace quorate::raft {
 
 struct Successor {
   ReplicaKey key;
-  uint8_t priority = kPriorityDefault;  // kPriorityNever: it isn't one
+  uint8_t priority = kPriorityDefault;  // kPriorityNever: not eligible
   Offset durable_end = kNoOffset;
   bool chosen = false;  // leadership is being transferred to it
 };
 
 enum class Handover {
-  kAtOnce,         // the successor stands with the log that it has
-  kOnceCommitted,  // it is waited for; one that has everything committed saves the waiting
-  kOnceCaughtUp,   // it is waited for
+  kAtOnce,         // the successor campaigns with the log that it has
+  kOnceCommitted,  // the leader waits, but prefers one that has everything committed
+  kOnceCaughtUp,   // the leader waits for it
 };
 
 // The best first; of equals, the one that came first. `committed`: the leader's high watermark.

@@ -2,16 +2,16 @@
 //
 // Handing leadership over on request (Raft thesis, section 3.10).
 //
-// A leader that is to hand over waits until its successor is almost there, takes no more proposals until it has
-// everything on disk, and then leaves, naming that one first: a named successor asks for real votes at once
-// (election.cc), so the gap in service is two syncs and two round trips. Without the waiting the successor could lose
-// against another voter, or win and be asked to fetch from nobody what the old leader had promised. If the successor
-// stops fetching, or the deadline passes first, nothing has happened and this node leads on.
+// A leader that is to hand over waits until its successor has nearly caught up, holds back proposals until the
+// successor has everything on disk, and then resigns, naming that one first. A named successor skips the pre-vote
+// (election.cc), so the gap in service is two syncs and two round trips. Without the wait the successor could lose
+// against another voter, or win without records that the old leader had promised. If the successor stops fetching, or
+// the deadline passes first, nothing has changed and this node keeps leading.
 //
-// A successor is almost there when it has what is committed, or has caught up as a new voter must (raft/catch_up.h).
-// Until then proposals are taken as always: a successor that loads a snapshot first must not stop the writes for that
-// long. And for no longer than an election timeout may the log stand still, which is what a failover costs (thesis,
-// 3.10).
+// A successor has nearly caught up when it has the committed records, or meets the criterion for a new voter
+// (raft/catch_up.h). Until then proposals are accepted as usual, so that a successor that first loads a snapshot
+// doesn't stop writes for that long. The log may be frozen for at most an election timeout, the cost of a failover
+// (thesis, 3.10).
 #ifndef QUORATE_RAFT_TRANSFER_H_
 #define QUORATE_RAFT_TRANSFER_H_
 
@@ -30,18 +30,18 @@
 
 namespace quorate::raft {
 
-// A transfer of leadership that is under way. It outlives the leadership that it gives away: the caller hears of its
-// end when somebody else leads.
+// A leadership transfer in progress. It outlives the leadership that it gives away, because the call completes when
+// another replica leads.
 struct RunningTransfer {
-  static constexpr uint64_t kNobodyAsked = 0;  // the leader's own idea; ids of drivers are others
+  static constexpr uint64_t kNobodyAsked = 0;  // the leader started it itself; drivers use other ids
 
   uint64_t id = 0;
   ReplicaKey target;
-  bool named = false;  // the caller asked for this one
+  bool named = false;  // the caller chose this target
   Instant deadline;
-  Epoch epoch;  // that is given away
+  Epoch epoch;  // the epoch whose leadership is given away
   CatchUp catch_up;
-  // From when on the log stands still, so that the target can have all of it; and how long that may last.
+  // Whether the log is frozen so that the target can get all of it, and until when at most.
   bool stands_still = false;
   Instant stands_still_until;
   bool handed_over = false;
@@ -57,7 +57,7 @@ class Transfers {
   void StepTransfer();
   Instant TransferDeadline() const;
   void SeekRelief(Leader& role);
-  // The other voters, as they would lead after this replica.
+  // The other voters, as candidates to succeed this replica.
   std::vector<Successor> Successors(const Leader& role, bool only_fetching) const;
   void FailTransfer(Reason reason, absl::string_view why);
   // While transferring.
