@@ -13,7 +13,7 @@ namespace quorate::quorum {
 namespace {
 
 constexpr size_t kRecordFramingBytes = sizeof(uint32_t);
-// Calls that end together, of each kind, before other events have their turn.
+// How many calls of each kind complete in one turn, before other events get theirs.
 constexpr size_t kEndsPerTurn = 256;
 
 absl::Status CheckTimeout(absl::Duration timeout) {
@@ -155,13 +155,13 @@ void Calls::TransferLeadership(std::optional<NodeId> to, absl::Duration timeout,
 
 // ---- Passing them on to the core ----
 
-// While leadership is being handed over nothing is appended: what is queued waits, and either goes on here, should the
-// transfer fail, or is sent to the successor by its caller (LeadershipLost answers it).
+// During a leadership transfer nothing is appended. Queued proposals wait: they continue here if the transfer fails,
+// and otherwise LeadershipLost fails them, so that their callers send them to the successor.
 bool Calls::MayAppend() const {
   return context_.fault.ok() && context_.core->role() == ReplicaRole::kLeader && !context_.core->transferring();
 }
 
-// Appends what is queued, as one batch. True if there is something to perform now.
+// Appends the queued proposals as one batch. True if there are effects to perform now.
 bool Calls::AppendProposals() {
   if (!proposals_.has_queued() || !MayAppend()) return false;
   if (log_.appends_in_flight() > 0 && proposals_.queued_bytes() < context_.options.batch_bytes_max) return false;
@@ -175,7 +175,7 @@ bool Calls::AppendProposals() {
   Offset next = base;
   for (ProposalWaiterPtr& waiter : taken) {
     if (waiter->epoch != context_.core->epoch() || (waiter->offset_promised && waiter->base_offset != next)) {
-      // Promised a place that the log gave to somebody else, or taken in an earlier epoch of ours.
+      // Its promised offset went to another record, or it was accepted in an earlier epoch of this node.
       waiter->Complete(MakeError(
           Reason::kEpochMismatch, Outcome::kNotApplied,
           absl::StrCat("the leadership in epoch ", waiter->epoch.value(), " ended before the proposal was appended")));
@@ -206,7 +206,7 @@ void Calls::AskForReads() {
     context_.core->RequestRead(context_.Now(), reads_.BeginProbe());
 }
 
-// ---- Ending them ----
+// ---- Completing them ----
 
 void Calls::Complete(raft::Effects& effects) {
   for (raft::ReadOutcome& outcome : effects.reads) FinishRead(std::move(outcome));
@@ -224,7 +224,7 @@ void Calls::FinishRead(raft::ReadOutcome outcome) {
   }
 }
 
-// After the effects: what the core says of the same deadline is better than what can be said here.
+// Runs after the effects, because the core's own error for the same deadline is more precise.
 void Calls::ExpireCalls() {
   if (voter_changes_.empty() && transfers_.empty()) return;
   const absl::Status late =
@@ -238,7 +238,7 @@ void Calls::EndCalls(Offset applied_end) {
   bool more = proposals_.FinishSome(kEndsPerTurn);
   more |= reads_.FinishSome(kEndsPerTurn);
   more |= reads_.CompleteUpTo(applied_end, kEndsPerTurn);
-  if (more) context_.strand.Run([] {});  // behind what came meanwhile
+  if (more) context_.strand.Run([] {});  // continue after the events that arrived meanwhile
 }
 
 absl::Status Calls::UnknownFate(Reason reason, absl::string_view why) const {
@@ -256,7 +256,7 @@ absl::Status Calls::UnknownFate(Reason reason, absl::string_view why) const {
 }
 
 void Calls::LeadershipLost() {
-  // M-31: what is in the log has an open fate; what is queued certainly has none.
+  // M-31: proposals in the log have an unknown outcome; queued ones were certainly not applied.
   absl::Status refusal = Refusal();
   if (refusal.ok()) {
     refusal =

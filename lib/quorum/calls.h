@@ -1,9 +1,9 @@
 // File: quorum/calls.h
 //
-// The host's calls, from their checks to their answers: proposals, read barriers, changes of voters, transfers.
+// The application's calls, from validation to completion: proposals, read barriers, voter changes and transfers.
 //
-// Group commit: a proposal is appended at once when no append of ours is being written, else it waits
-// for that one and goes into the next batch together with whatever else arrived meanwhile. No timer, no linger.
+// Group commit: a proposal is appended at once if no append is being written. Otherwise it waits for that append, and
+// goes into the next batch with all proposals that arrived meanwhile. No timer, no linger.
 //
 // On the strand.
 #ifndef QUORATE_QUORUM_CALLS_H_
@@ -32,10 +32,10 @@ class Calls {
   Calls(EngineContext& context, PeerLinks& peers, Health& health, LogDriver& log)
       : context_(context), peers_(peers), health_(health), log_(log) {}
 
-  [[nodiscard]] absl::Status Refusal() const;  // why a leader's call isn't taken now; OK when it is
+  [[nodiscard]] absl::Status Refusal() const;  // why a call for the leader is refused now; OK if it isn't
   void Propose(Proposal&& proposal, ProposalDone&& done);
-  // As Propose, in the present epoch; returns the base offset that the records will have. Should that not
-  // come true (the epoch ends first), `done` gets an error. An error returned here means `done` never runs.
+  // Like Propose, in the present epoch; returns the base offset that the records will have. If the epoch ends first,
+  // `done` gets an error. An error returned here means that `done` never runs.
   absl::StatusOr<Offset> ProposeOnStrand(std::vector<std::string> records, absl::Duration timeout, ProposalDone done);
   // The offset that the first record of the next ProposeOnStrand gets.
   [[nodiscard]] Offset NextOffset() const;
@@ -45,13 +45,13 @@ class Calls {
   [[nodiscard]] bool MayAppend() const;
   bool AppendProposals();
   void AskForReads();
-  // The outcomes among these effects.
+  // Completes the calls whose outcomes are among these effects.
   void Complete(raft::Effects& effects);
   void ExpireCalls();
-  // Answers what can be answered by now, or failed; some of it, should it be much.
+  // Completes a bounded number of the calls that have succeeded or failed by now.
   void EndCalls(Offset applied_end);
   void LeadershipLost();
-  // The node stops. Calls that may still take effect hear `why`, the others the refusal.
+  // The node is stopping. Calls that may still take effect fail with `why`, the others with `refusal`.
   void FailCalls(const absl::Status& refusal, absl::string_view why);
   void OnTime(Instant now);
   [[nodiscard]] Instant NextDeadline() const;

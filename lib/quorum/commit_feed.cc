@@ -61,14 +61,14 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
   context_.sink->Commit(std::move(chunk));
 }
 
-// After a restart, or with a slow state machine: what memory no longer has.
+// Reads the batches that are no longer in memory: after a restart, or with a slow state machine.
 void CommitFeed::ReadCommittedFromLog() {
   reading_committed_ = true;
-  // Batches beyond this offset may be cut, and replaced by committed ones, before the answer is here.
+  // Batches beyond this offset may be truncated, and replaced by committed ones, before the read completes.
   const Offset committed = context_.core->high_watermark();
   auto read = [this, committed, generation = feed_generation_](absl::StatusOr<std::vector<Batch>> batches) {
     context_.RunUnlessStopped([this, committed, generation, batches = std::move(batches)]() mutable {
-      // A snapshot was installed meanwhile: these are below it, or, from a log that is gone, an error (M-22).
+      // A snapshot was installed meanwhile, so these batches are obsolete, or the read failed with the old log (M-22).
       if (generation != feed_generation_) return;
       reading_committed_ = false;
       batches.ok() ? HandOut(*std::move(batches), committed) : context_.halt(batches.status());
@@ -89,7 +89,7 @@ void CommitFeed::Applied(Offset end) {
   if (context_.dependencies.observer != nullptr) context_.dependencies.observer->OnApplied(end, /*loaded=*/false);
 }
 
-// ---- A sink that doesn't come back (F-H02) -----------------------------------------------------------
+// ---- A stuck sink (F-H02) ----------------------------------------------------------------------------
 
 absl::Duration CommitFeed::ApplyAge() const {
   return Applying() ? context_.Now() - apply_moved_at_ : absl::ZeroDuration();
@@ -107,7 +107,7 @@ void CommitFeed::WatchApply() {
   if (stalled == apply_stalled_) return;
   apply_stalled_ = stalled;
   context_.sink->ApplyStalled(stalled);
-  // A node that stopped itself applies nothing any more, and only ends calls.
+  // A halted node applies nothing any more, and only completes calls.
   if (!context_.fault.ok()) return;
   if (stalled) {
     context_.Log(LogLevel::kError, "quorum",
@@ -121,7 +121,7 @@ void CommitFeed::WatchApply() {
   context_.core->ApplyStalled(context_.Now(), stalled);
 }
 
-// ---- Going on from a snapshot ----
+// ---- Continuing from a snapshot ----
 
 void CommitFeed::Install(LogPosition snapshot) {
   ++feed_generation_;
@@ -134,7 +134,7 @@ void CommitFeed::Install(LogPosition snapshot) {
   if (!loading_) LoadNewest();
 }
 
-// One at a time; should a newer one come meanwhile, what is being loaded is finished first.
+// Loads one snapshot at a time. A newer one waits until the current load has finished.
 void CommitFeed::LoadNewest() {
   apply_moved_at_ = context_.Now();
   loading_ = true;
@@ -154,7 +154,7 @@ void CommitFeed::LoadNewest() {
 
 void CommitFeed::Loaded(LogPosition position) {
   if (context_.stopped) return;
-  // I-23: a snapshot takes the state forward. Back would be to show readers the past.
+  // I-23: a snapshot moves the state forward. Moving it back would show readers stale state.
   if (!QUORATE_INVARIANT(position.end >= applied_end_, "loaded=", position.end.value(),
                          " applied=", applied_end_.value())) {
     return;

@@ -1,7 +1,7 @@
 // File: quorum/commit_feed.h
 //
-// Hands committed batches to the sink, a few chunks at a time, and snapshots where the log begins with one. Notices a
-// sink that doesn't come back.
+// Passes committed batches to the sink, a few chunks at a time, and a snapshot where the log begins with one. Detects a
+// stuck sink.
 //
 // On the strand.
 #ifndef QUORATE_QUORUM_COMMIT_FEED_H_
@@ -39,7 +39,7 @@ class CommitFeed {
   [[nodiscard]] bool apply_stalled() const { return apply_stalled_; }
 
  private:
-  // Those that end at or below `committed`, as it was when the batches were read or asked for.
+  // Passes on the batches that end at or below `committed`, the high watermark when they were requested.
   void HandOut(std::vector<Batch> batches, Offset committed);
   void ReadCommittedFromLog();
   void LoadNewest();
@@ -49,16 +49,16 @@ class CommitFeed {
   Calls& calls_;
 
   Offset handed_out_;  // everything below went to the sink
-  // A high watermark within a batch, which no sane leader tells: that batch isn't committed yet (F-N17).
+  // A high watermark within a batch, which no correct leader sends: that batch isn't committed yet (F-N17).
   Offset high_watermark_in_batch_ = kNoOffset;
   Offset applied_end_;
   int chunks_in_flight_ = 0;
-  Instant apply_moved_at_;      // the sink began with what it is at, or ended with what came before
-  bool apply_stalled_ = false;  // as the core and the sink were told
+  Instant apply_moved_at_;      // when the sink last started or finished a piece of work
+  bool apply_stalled_ = false;  // as last reported to the core and the sink
   bool reading_committed_ = false;
-  uint64_t feed_generation_ = 0;     // counts installs: what was read from the log before is dropped
-  bool loading_ = false;             // the sink is at it
-  std::optional<LogPosition> load_;  // what it has to load next
+  uint64_t feed_generation_ = 0;     // counts installs; reads from an earlier generation are dropped
+  bool loading_ = false;             // the sink is loading a snapshot
+  std::optional<LogPosition> load_;  // the snapshot to load next
 };
 
 }  // namespace quorate::quorum

@@ -1,6 +1,6 @@
 // File: quorum/commit_sink.h
 //
-// The taker of the records that an engine commits (engine.h), and the values that the two exchange.
+// The consumer of the records that an engine commits (engine.h), and the values that the two exchange.
 #ifndef QUORATE_QUORUM_COMMIT_SINK_H_
 #define QUORATE_QUORUM_COMMIT_SINK_H_
 
@@ -28,41 +28,41 @@ struct CommittedChunk {
   [[nodiscard]] Offset end() const { return batches.back().end_offset(); }
 };
 
-// A sink's state at a moment between two batches, to be written down while the sink goes on.
+// A sink's state at a moment between two batches, to be written out while the sink continues.
 struct CapturedState {
-  LogPosition position;                    // stands for everything below; {0, 0}: nothing was applied yet
+  LogPosition position;                    // covers everything below; {0, 0}: nothing was applied yet
   int64_t append_time_ms = 0;              // of the last batch in it
   std::unique_ptr<SnapshotSource> source;  // null: the sink takes no snapshots
 };
 using CaptureDone = absl::AnyInvocable<void(absl::StatusOr<CapturedState>) &&>;
 
-// A verified snapshot to go on from. The records are read by one thread at a time, any; reading blocks.
+// A verified snapshot to continue from. The records may be read on any thread, one at a time; reading blocks.
 struct SnapshotToLoad {
   LogPosition position;
   int64_t append_time_ms = 0;  // of the last batch in it
   std::unique_ptr<SnapshotFileReader> records;
 };
 
-// Takes what the engine commits. Called on the strand; must not block.
+// Receives the engine's commits. Called on the strand; must not block.
 class CommitSink {
  public:
   virtual ~CommitSink() = default;
   // Applies the chunk now or later; calls Engine::Applied(chunk.end()) when it is done, in order. Only
   // a few chunks are handed out before that.
   virtual void Commit(CommittedChunk chunk) = 0;
-  // Captures what is applied by now, or a little later; `done` runs once, on any thread. An error is tried again.
+  // Captures the state as applied now, or a little later; `done` runs once, on any thread. A failure is retried.
   virtual void Capture(CaptureDone done) { std::move(done)(CapturedState()); }
-  // Until then it applies something urgent, and a snapshot that the policy asks for waits, within bounds.
+  // Until this time the sink applies something urgent, and a scheduled snapshot waits, within bounds.
   [[nodiscard]] virtual Instant busy_until() const { return {}; }
-  // Begins to replace everything by a snapshot, after all chunks handed out before; calls Engine::Loaded when it is
-  // done, or Halt. No chunk comes before that, and the next one begins at the snapshot's end (I-23). An error: it
-  // can't.
+  // Starts replacing the state with a snapshot, after all earlier chunks; calls Engine::Loaded when it is done, or
+  // Halt. No chunk comes before that, and the next one begins at the snapshot's end (I-23). Fails if the sink can't
+  // load snapshots.
   virtual absl::Status Load(SnapshotToLoad snapshot) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      absl::StrCat("the log begins with a snapshot up to offset ", snapshot.position.end.value(),
                                   ", which nobody here knows how to load"));
   }
-  // It has been at one chunk, or at a load, for longer than apply_stall; or it goes on.
+  // The sink has spent longer than apply_stall on one chunk or load (true), or has recovered (false).
   virtual void ApplyStalled(bool stalled) { (void)stalled; }
   // The newest leadership, after all chunks handed out before. `is_self` only once applied.
   virtual void LeadershipChanged(const Leadership& leadership) = 0;

@@ -17,7 +17,7 @@ void DescribeReplicas(const EngineContext& context, QuorumDescription* out) {
   for (const Voter& voter : context.core->voters()) {
     out->voters.push_back({voter.key, kNoOffset, absl::InfinitePast(), absl::InfinitePast(), voter.endpoints});
   }
-  if (context.core->role() == ReplicaRole::kLeader) {  // its own row is as new as can be
+  if (context.core->role() == ReplicaRole::kLeader) {  // the leader's own row is always current
     for (ReplicaStatus& voter : out->voters) {
       if (voter.key.Matches(context.options.self)) {
         voter = {voter.key, out->log_end, wall, wall, std::move(voter.endpoints)};

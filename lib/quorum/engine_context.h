@@ -1,7 +1,7 @@
 // File: quorum/engine_context.h
 //
-// The things that all parts of an engine share (engine.h): the host's options and adapters, the strand, the core, and
-// whether the node still runs.
+// The state that all parts of an engine share (engine.h): the application's options and adapters, the strand, the core,
+// and whether the node still runs.
 //
 // Threads: Now, Log and RunUnlessStopped on any; everything that changes, on the strand.
 #ifndef QUORATE_QUORUM_ENGINE_CONTEXT_H_
@@ -21,7 +21,7 @@
 
 namespace quorate::quorum {
 
-// Where a leader is said to be, to those who ask for one address.
+// The leader's endpoint for callers that want a single address.
 inline Endpoint DefaultEndpoint(const LeaderInfo& leader) {
   return leader.endpoints.empty() ? Endpoint{} : leader.endpoints.front();
 }
@@ -43,13 +43,13 @@ struct EngineContext {
   QuorumDependencies dependencies;
   CommitSink* const sink;
   absl::AnyInvocable<void(absl::Status)> halt;  // stops this node for good
-  std::unique_ptr<Executor> timer;              // timers, relief and fault callback; outlives the strand's use
+  std::unique_ptr<Executor> timer;              // timers, fallback executor, fault callback; outlives the strand's use
   Strand strand;
   std::unique_ptr<raft::Core> core;           // null before Start
   std::unique_ptr<SnapshotWorker> snapshots;  // null: no store for them
 
   absl::Status fault;
-  bool stopping = false;  // ShutdownAsync was called: nothing new is taken
+  bool stopping = false;  // ShutdownAsync was called: no new calls are accepted
   bool stopped = false;   // every call is completed; late callbacks are ignored
 };
 

@@ -48,7 +48,7 @@ void Health::WatchLeaderless(const Leadership& before) {
   leaderless_.Holds(context_.Now(), say, news ? 1 : 0);
 }
 
-// A disk that is at one write for longer than a leader would be allowed to. Whether it matters depends on the others'.
+// Reports a write that takes longer than a leader is allowed. Whether that matters depends on the other nodes' disks.
 void Health::WatchDisk() {
   const std::optional<Instant> since = context_.core->disk_waits_since();
   if (!since.has_value() && !slow_disk_.holds()) return;
@@ -67,7 +67,7 @@ void Health::WatchVoters() {
   const std::vector<Voter>& voters = context_.core->voters();
   const bool at_start = std::exchange(voters_told_, voters.size()) == 0;
   std::string advice;
-  // Operators expect a second voter to make the quorum safer. It makes it need both.
+  // Operators expect a second voter to make the quorum safer, but a quorum of two needs both.
   if (voters.size() == 2)
     advice = "both must be alive from now on; a third one lets the quorum survive the loss of any";
   if (const std::string local = FindLocalAddress(voters, context_.options.self.id); !local.empty()) {

@@ -1,7 +1,7 @@
 // File: quorum/health.h
 //
-// Tells operators about trouble that lasts: no leader, a slow disk, a fragile set of voters, a refused replica. It
-// decides nothing.
+// Logs persistent trouble for operators: no leader, a slow disk, a fragile voter set, a refused replica. It decides
+// nothing.
 //
 // On the strand.
 #ifndef QUORATE_QUORUM_HEALTH_H_
@@ -19,13 +19,13 @@ class Health {
  public:
   Health(EngineContext& context, PeerLinks& peers) : context_(context), peers_(peers) {}
 
-  // Why nobody leads, in words: "no leader is known: …".
+  // Explains why there is no leader: "no leader is known: …".
   [[nodiscard]] std::string NoLeaderText() const;
-  // `before`: as the sink was last told.
+  // `before`: the leadership as last reported to the sink.
   void WatchLeaderless(const Leadership& before);
   void WatchDisk();
   void LogRefusedLife(const raft::RefusedLife& life);
-  // The engine's own line about the leadership says that the trouble is over.
+  // Ends the condition without a log line, since the engine logs the new leadership itself.
   void LeaderIsKnown();
   void AfterEvents();
 
@@ -36,7 +36,7 @@ class Health {
   EngineContext& context_;
   PeerLinks& peers_;
 
-  size_t voters_told_ = 0;  // how many there are, as the log was told
+  size_t voters_told_ = 0;  // the number of voters as last logged
   LastingCondition leaderless_;
   LastingCondition slow_disk_;
   LastingCondition refused_lives_;

@@ -1,8 +1,8 @@
 // File: quorum/host_code.h
 //
-// Runs the code of a node's host, and knows which of it runs where. What it throws ends here, as a status (F-H01). What
-// waits for all of it to return, as Shutdown does, asks first whether it would wait for itself; and whoever waits in
-// vain can say for what.
+// Runs application code, and tracks which of it runs on which thread. An exception from it becomes a status (F-H01). A
+// caller that waits for all of it to return, as Shutdown does, can first check whether it would wait for itself, and
+// after a timeout can report what is still running.
 //
 // Thread-safe.
 #ifndef QUORATE_QUORUM_HOST_CODE_H_
@@ -26,7 +26,7 @@ namespace quorate::quorum {
 
 class HostCode {
  public:
-  // `call` returns a status. `what` says, when it is needed, whose code that is: "a read's completion".
+  // `call` returns a status. `what` lazily names the code: "a read's completion".
   absl::Status Run(absl::FunctionRef<std::string()> what, absl::FunctionRef<absl::Status()> call,
                    Reason reason = Reason::kHalted) {
     const Running running(this, what);
@@ -35,14 +35,14 @@ class HostCode {
     return MakeError(reason, Outcome::kUnknown, absl::StrCat(what(), " failed", status.message()));
   }
 
-  // Whether the calling thread is inside of it.
+  // Whether the calling thread is inside application code.
   [[nodiscard]] bool RunsHere() const {
     const std::lock_guard<std::mutex> lock(mutex_);
     return std::any_of(running_.begin(), running_.end(),
                        [](const Running* each) { return each->thread == std::this_thread::get_id(); });
   }
 
-  // Returns when none of it runs on another thread, or, with false, when that took longer than `patience`.
+  // Waits until no other thread runs application code. False if that takes longer than `patience`.
   bool AwaitOthers(absl::Duration patience) {
     std::unique_lock<std::mutex> lock(mutex_);
     const auto alone = [this] {

@@ -58,7 +58,7 @@ void LogDriver::ResetLog(LogPosition start, uint64_t generation) {
     context_.RunUnlessStopped([this, start, generation, reset = std::move(reset)] {
       if (!reset.ok()) return context_.halt(reset);
       context_.core->LogDurable(context_.Now(), start.end, generation);
-      // nothing needs them any more now that the log begins behind them.
+      // older snapshots are obsolete now that the log starts after them.
       if (context_.snapshots != nullptr) context_.snapshots->RemoveOlderThan(start);
     });
   });
@@ -66,7 +66,7 @@ void LogDriver::ResetLog(LogPosition start, uint64_t generation) {
 
 void LogDriver::AppendToLog(std::vector<Batch> batches, uint64_t generation) {
   ++appends_in_flight_;
-  // M-14: what is only on its way to the disk counts for nothing.
+  // M-14: a write in flight doesn't count until it is durable.
   context_.dependencies.log->Append(std::move(batches), [this, generation](absl::StatusOr<Offset> durable_end) {
     context_.RunUnlessStopped([this, generation, durable_end = std::move(durable_end)]() mutable {
       --appends_in_flight_;

@@ -1,7 +1,7 @@
 // File: quorum/log_driver.h
 //
-// Carries out the core's effects on the log and on the election state, and tells the core how they went. A store that
-// fails halts the node.
+// Carries out the core's effects on the log and on the election state, and reports their results to the core. A store
+// that fails halts the node.
 //
 // On the strand.
 #ifndef QUORATE_QUORUM_LOG_DRIVER_H_

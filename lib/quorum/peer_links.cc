@@ -9,7 +9,7 @@
 namespace quorate::quorum {
 
 void PeerLinks::OnMessage(Message message) {
-  // The most frequent event: on an idle strand it needs no memory.
+  // The most frequent event: on an idle strand it needs no allocation.
   context_.strand.Enter([this, message = std::move(message)] {
     if (context_.runs()) context_.core->Receive(context_.Now(), message);
   });
@@ -27,7 +27,7 @@ void PeerLinks::OnPeerConnected(NodeId peer) {
 
 void PeerLinks::OnPeerDisconnected(NodeId peer) {
   context_.RunUnlessStopped([this, peer] {
-    // Said once per loss; a peer that stays away is not worth a line for each attempt.
+    // Log once per loss, not for each attempt to reach a peer that stays away.
     if (connected_.erase(peer) > 0) {
       lost_peers_[peer].Holds(context_.Now(),
                               [&](absl::string_view lasts) { LogPeer("peer_disconnected", peer, lasts); });

@@ -30,7 +30,7 @@ class PeerLinks final : public PeerHandler {
  public:
   explicit PeerLinks(EngineContext& context) : context_(context) {}
 
-  // The addresses and the messages among these effects.
+  // Carries out the address changes and the messages among these effects.
   void Send(raft::Effects& effects);
   [[nodiscard]] HostVersion FindLowestHostVersion() const;
   [[nodiscard]] absl::Status CheckReaders(int32_t host_version) const;

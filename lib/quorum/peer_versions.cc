@@ -10,7 +10,7 @@ absl::Status PeerVersions::Introduce(const PeerIntroduction& who) {
   const NodeId peer = who.peer.id;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    // Who comes when all places are taken counts as one that knows nothing new.
+    // If the table is full, a new peer counts as supporting no new version.
     if (known_.size() < limits::kVotersMax + limits::kObserversMax || known_.contains(peer)) {
       known_[peer] = {who.quorate_version, who.host_version};
     }

@@ -1,11 +1,11 @@
 // File: quorum/peer_versions.h
 //
-// What each peer can read, as it said when it introduced itself: which level of the feature quorate.version, and which
-// version of its host's own records (quorate/host_version.h).
+// The versions that each peer can read, from its introduction: the level of the feature quorate.version, and the
+// version of the application's own records (quorate/host_version.h).
 //
-// A level of quorate.version may be raised when all know it; from then on a member that doesn't is refused: it would
-// stop itself at the first record that it can't read (fault F-P12). Host versions are only kept: what they mean is
-// the hosts' affair.
+// A level of quorate.version may be raised when all members support it. From then on a member that doesn't is refused,
+// because it would halt at the first record that it can't read (fault F-P12). Host versions are only stored; the
+// application gives them their meaning.
 //
 // Thread-safe.
 #ifndef QUORATE_QUORUM_PEER_VERSIONS_H_
@@ -25,17 +25,17 @@ namespace quorate::quorum {
 
 class PeerVersions {
  public:
-  // What this node knows. Before the transport starts.
+  // The level that this node supports. Set it before the transport starts.
   void set_own(int16_t version) { own_ = version; }
   [[nodiscard]] int16_t own() const { return own_; }
   // The cluster is at this level.
   void Require(int16_t level) { required_.store(level, std::memory_order_relaxed); }
 
-  // Notes what the peer knows. An error: it can't be a member of this cluster any more.
+  // Records the peer's versions. An error means that it can no longer be a member of this cluster.
   absl::Status Introduce(const PeerIntroduction& who);
-  // 0 for who didn't introduce itself yet.
+  // 0 for a peer that hasn't introduced itself yet.
   [[nodiscard]] int16_t Of(NodeId peer) const;
-  // nullopt for who didn't introduce itself yet.
+  // nullopt for a peer that hasn't introduced itself yet.
   [[nodiscard]] std::optional<int32_t> HostVersionOf(NodeId peer) const;
 
  private:

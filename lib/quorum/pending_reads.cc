@@ -15,12 +15,12 @@ void PendingReads::Add(Instant deadline, ReadDone done) {
                   absl::StrCat("the queue of reads is full (limit ", limits::kPendingReadsMax, ")")));
   }
   const uint64_t id = ++last_id_;
-  // The newest read is the last, and mostly its deadline, too.
+  // The newest read has the highest id, and usually the latest deadline.
   by_deadline_.emplace_hint(by_deadline_.end(), deadline, id);
   reads_.emplace_hint(reads_.end(), id, Read{deadline, std::move(done)});
 }
 
-// ---- Asking -----------------------------------------------------------------------------------------
+// ---- Probing ----------------------------------------------------------------------------------------
 
 bool PendingReads::MayProbe() const {
   if (reads_.empty() || probes_.size() >= kProbesMax) return false;
@@ -41,7 +41,7 @@ void PendingReads::Confirmed(uint64_t probe, Offset offset) {
   const uint64_t up_to = found->up_to;
   last_refusal_ = absl::OkStatus();
   probes_.erase(found);
-  // What was confirmed earlier is confirmed anew, and needs no more than this.
+  // This confirmation also covers earlier reads, which need no higher offset than this.
   while (!confirmed_.empty() && (confirmed_.back().offset >= offset || confirmed_.size() >= kConfirmedMax)) {
     confirmed_.pop_back();
   }
@@ -54,10 +54,10 @@ void PendingReads::Refused(uint64_t probe, Instant when, absl::Status why) {
   last_refusal_ = std::move(why);
 }
 
-// ---- Ending -----------------------------------------------------------------------------------------
+// ---- Completing -------------------------------------------------------------------------------------
 
 void PendingReads::CompleteFirst(const absl::StatusOr<Offset>& result) {
-  // Taken first, completed after: a callback may come back in.
+  // Remove the read before completing it, because the callback may re-enter.
   const auto first = reads_.begin();
   by_deadline_.erase({first->second.deadline, first->first});
   ReadDone done = std::move(first->second.done);

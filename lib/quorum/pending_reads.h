@@ -1,15 +1,15 @@
-// Linearizable reads that wait until they may be answered: first for the quorum's word, then for the state machine.
+// Linearizable reads that wait first for the quorum's confirmation, and then for the state machine.
 //
-// However many there are, the core is asked for all of them together. What it is asked for is a *probe*: it stands for
-// every read that had come when it was sent (M-28), and so for all reads up to the newest of them. So what the core
-// says, yes or no, is one number here, and nothing that it says costs more the more callers wait. Few probes are under
-// way at a time; who comes when all are waits for one to end.
+// All waiting reads share one request to the core, called a *probe*. A probe covers every read that had arrived when it
+// was sent (M-28), that is, all reads up to the newest of them. So the core's response is one number here, and its cost
+// doesn't grow with the number of callers. Few probes are in flight at a time; at the limit, new reads wait for one to
+// end.
 //
-// A probe that was refused, because nobody leads, is followed by one other, retry_backoff later: ten thousand readers
-// that wait out an election ask as often as one does.
+// A probe that is refused for lack of a leader is followed by a single retry after retry_backoff, so ten thousand
+// readers that wait out an election cost as many probes as one.
 //
-// Each read completes exactly once, whichever comes first: the offset, its deadline, or the node's end. Those that end
-// together end a few at a time, so that the strand, on which this node also votes, is never held up by them.
+// Each read completes exactly once, with whichever comes first: the offset, its deadline, or the node's stop. Reads
+// that are due together complete a few at a time, so that they never hold up the strand, on which this node also votes.
 //
 // The table belongs to the engine's strand.
 #ifndef QUORATE_QUORUM_PENDING_READS_H_
@@ -37,27 +37,27 @@ class PendingReads {
   // Takes `done`; runs it at once, with kOverloaded, when there are too many.
   void Add(Instant deadline, ReadDone done);
 
-  // ---- Asking. ---------------------------------------------------------------------------------------
-  // A read waits that no probe stands for, and there is room for one.
+  // ---- Probing. --------------------------------------------------------------------------------------
+  // Whether a read is waiting that no probe covers, and another probe is allowed.
   [[nodiscard]] bool MayProbe() const;
-  // ... and its time has come.
+  // The same, and the backoff has passed.
   [[nodiscard]] bool WantsProbe(Instant now) const { return MayProbe() && now >= retry_at_; }
-  // Another one, for all reads there are. Returns its id for the core.
+  // Starts a probe for all current reads. Returns its id for the core.
   uint64_t BeginProbe();
 
   // The quorum confirmed it: its reads complete once everything below `offset` is applied.
   void Confirmed(uint64_t probe, Offset offset);
-  // The quorum could not confirm it now: ask again from `when` on.
+  // The quorum couldn't confirm it now: retry from `when` on.
   void Refused(uint64_t probe, Instant when, absl::Status why);
-  // What made the last probe fail may be over.
+  // Cancels the backoff, because the cause of the last failure may be gone.
   void RetryNow() { retry_at_ = Instant(); }
 
-  // ---- Ending. `most` reads at a time; true: there are more to end. ------------------------------------
-  // Those that are confirmed and covered by `applied_end`.
+  // ---- Completing. At most `most` reads per call; true: more remain. -----------------------------------
+  // Completes the reads that are confirmed and covered by `applied_end`.
   bool CompleteUpTo(Offset applied_end, size_t most = SIZE_MAX);
-  // What is overdue, with the reason that the last probe met.
+  // Fails the overdue reads, with the error of the last probe.
   void Expire(Instant now, size_t most = SIZE_MAX);
-  // All that are here now fail; FinishSome completes them.
+  // Marks all current reads as failed; FinishSome completes them.
   void FailAll(const absl::Status& why);
   bool FinishSome(size_t most);
 
@@ -65,7 +65,7 @@ class PendingReads {
 
  private:
   static constexpr size_t kProbesMax = 32;
-  // Confirmations that wait for the state machine. More of them are merged, which costs a read some time and no more.
+  // The limit on confirmations that wait for the state machine. Further ones are merged, which only delays some reads.
   static constexpr size_t kConfirmedMax = 1024;
 
   struct Read {
@@ -74,13 +74,13 @@ class PendingReads {
   };
   struct Probe {
     uint64_t id;
-    uint64_t up_to;  // the newest read that it stands for
+    uint64_t up_to;  // the newest read that it covers
   };
   struct Confirmation {
     uint64_t up_to;
     Offset offset;
   };
-  // Ends the oldest read.
+  // Completes the oldest read.
   void CompleteFirst(const absl::StatusOr<Offset>& result);
 
   uint64_t last_id_ = 0;

@@ -12,19 +12,19 @@
 namespace quorate::quorum {
 namespace {
 
-constexpr int kServingFetches = 5;  // fetch timeouts for which a follower that asked for a piece counts
+constexpr int kServingFetches = 5;  // fetch timeouts for which a follower counts as downloading after a request
 
 }  // namespace
 
 // ---- Taking one --------------------------------------------------------------------------------------
 
 bool SnapshotDriver::MayTakeSnapshot() const {
-  // While a newer one is on its way into the state machine, the old state isn't worth writing down.
+  // While a newer snapshot is being loaded into the state machine, the old state isn't worth writing.
   return !feed_.loading() && !context_.stopping && context_.fault.ok();
 }
 
 void SnapshotDriver::AdvanceSnapshots() {
-  // Between two questions a follower writes a piece, which its disk may hold up for a while.
+  // Between two requests a follower writes a chunk, which its disk may delay for a while.
   const std::optional<Instant> asked_at = context_.core->snapshot_asked_at();
   const Instant serving =
       asked_at.has_value() ? *asked_at + kServingFetches * context_.options.timeouts.fetch : Instant();
@@ -45,14 +45,14 @@ void SnapshotDriver::OnCaptured(absl::StatusOr<CapturedState> captured) {
         MakeError(Reason::kRefused, Outcome::kNotApplied, "the state machine of this node takes no snapshots"));
     return;
   }
-  // Nothing was applied since the newest, or one was installed meanwhile.
+  // Nothing was applied since the newest snapshot, or one was installed meanwhile.
   if (captured->position.end <= context_.core->snapshot().end)
     return snapshot_schedule_.Succeed(context_.Now(), context_.core->snapshot());
   const absl::Status sane = CheckCaptured(*captured);
   if (!sane.ok()) return OnSnapshotWritten(sane);
   capture_end_ = captured->position.end;
   SnapshotHead head{captured->position, captured->append_time_ms, {}};
-  // M-40: who votes as of this position, and not who votes now.
+  // M-40: the voters as of this position, not the current ones.
   head.voters = context_.core->VotersAsOf(head.position.end);
   context_.snapshots->Write(std::move(head), std::move(captured->source), [this](absl::StatusOr<SnapshotInfo> written) {
     context_.RunUnlessStopped([this, written = std::move(written)] { OnSnapshotWritten(written); });
@@ -88,12 +88,12 @@ void SnapshotDriver::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
     });
     return;
   }
-  failing_snapshots_.Ends(context_.Now(), [](absl::string_view) {});  // the line below says so
+  failing_snapshots_.Ends(context_.Now(), [](absl::string_view) {});  // the next log line reports the recovery
   context_.Log(LogLevel::kInfo, "snapshot",
                absl::StrCat("event=snapshot_taken end=", written->id.end.value(), " epoch=", written->id.epoch.value(),
                             " bytes=", written->bytes));
-  // The log stays as far back as the snapshot before this one reaches: should this one turn out bad, that one and the
-  // log say the same (F-D03).
+  // Keep the log back to the previous snapshot. If this one turns out corrupt, that one and the log give the same state
+  // (F-D03).
   const LogPosition previous = context_.core->snapshot();
   context_.core->SnapshotTaken(context_.Now(), *written, previous);
   if (previous.end > Offset()) log_.TrimLog(previous);
@@ -101,7 +101,7 @@ void SnapshotDriver::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
   snapshot_schedule_.Succeed(context_.Now(), written->id);
 }
 
-// ---- Handing them out, receiving them ----------------------------------------------------------------
+// ---- Serving and receiving them ----------------------------------------------------------------------
 
 void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
   if (effects.overtaken_download.has_value()) LogOvertaken(*effects.overtaken_download);
@@ -156,7 +156,7 @@ void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
   }
 }
 
-// A follower that had all of it asks for the beginning again. It may have been its disk; it may be ours (F-D03).
+// A follower that had the whole snapshot requests its beginning again. The fault may be in its disk or in ours (F-D03).
 void SnapshotDriver::CheckSnapshot(LogPosition id) {
   context_.snapshots->Check(id, [this, id](absl::Status found) {
     context_.RunUnlessStopped([this, id, found = std::move(found)] {

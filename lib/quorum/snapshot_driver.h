@@ -39,7 +39,7 @@ class SnapshotDriver {
   LogDriver& log_;
   CommitFeed& feed_;
 
-  Offset capture_end_;  // of the snapshot that is being taken; unknown yet: the greatest of all
+  Offset capture_end_;  // of the snapshot being taken; the maximum while it is unknown
   LastingCondition failing_snapshots_;
   LastingCondition refused_snapshots_;
   LastingCondition overtaken_downloads_;
