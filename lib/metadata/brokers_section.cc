@@ -39,8 +39,8 @@ void BrokersSection::Erase(NodeId id, Changes* changes) {
   }
 }
 
-// The same epoch again amends a registration (new endpoints of the same incarnation); a smaller one would
-// bring back a former life (fault F-B01).
+// The same epoch again amends a registration (new endpoints of the same incarnation). A smaller one would bring back an
+// earlier incarnation (fault F-B01).
 absl::Status BrokersSection::Apply(const RegisterBrokerRecord& record, const ImageState&, Changes* changes) {
   const auto* registered = registrations_.Find(record.broker.id);
   if (registered != nullptr && record.broker.epoch < (*registered)->epoch) {

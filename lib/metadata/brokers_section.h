@@ -1,6 +1,6 @@
 // File: metadata/brokers_section.h
 //
-// Which brokers are registered, and whether each is in service (KIP-631).
+// The registered brokers, and whether each is fenced (KIP-631).
 //
 // Thread contract: section.h.
 #ifndef QUORATE_METADATA_BROKERS_SECTION_H_
@@ -47,7 +47,7 @@ class BrokersSection {
   [[nodiscard]] const MetadataDigest& digest() const { return digest_; }
 
  private:
-  // The registration that a record refers to, if it is the one in force.
+  // The registration that a record refers to, if it is the current one.
   [[nodiscard]] absl::StatusOr<BrokerInfo> InForce(NodeId broker, BrokerEpoch epoch) const;
   void Put(BrokerInfo broker, Changes* changes);
   void Erase(NodeId id, Changes* changes);

@@ -1,8 +1,8 @@
 // File: metadata/configs_section.h
 //
-// What was set for single topics, for single brokers, and for all brokers (KIP-226). Only what was set: defaults, and
-// what a setting means, are no part of the metadata. The configs of a topic go with it; those of a broker stay when it
-// is unregistered, as in Kafka, for its next registration.
+// The dynamic configurations of topics, of single brokers, and of all brokers (KIP-226). It holds only explicit values;
+// defaults and meanings aren't part of the metadata. A topic's configs are deleted with it. As in Kafka, a broker's
+// configs survive its unregistration, for its next registration.
 //
 // A resource has few settings, so they lie in one small map, which is copied when a new image changes it. Topics are
 // known by their ids here: a later topic of the same name starts without configs.
@@ -37,7 +37,7 @@ class ConfigsSection {
     void Describe(const ImageState& after, MetadataDelta* delta) const;
   };
 
-  // Topics by id, then what is set for all brokers, then brokers by id; each by key.
+  // Topics by id, then the defaults for all brokers, then brokers by id; each by key.
   class Cursor {
    public:
     std::optional<Record> Next(const ImageState& image);
@@ -45,7 +45,7 @@ class ConfigsSection {
    private:
     void NextResource(const ImageState& image);
 
-    TopicId topic_;                   // the last one that was given; at first one that is below all
+    TopicId topic_;                   // the last one returned; initially below all ids
     NodeId broker_{-2};               // the same
     std::vector<ConfigRecord> rest_;  // of that resource, the last one first
   };
@@ -58,7 +58,7 @@ class ConfigsSection {
   [[nodiscard]] const ConfigMap& OfBroker(NodeId broker) const { return Of(brokers_, broker); }  // kNoNode: of all
   [[nodiscard]] const MetadataDigest& digest() const { return digest_; }
 
-  // visit(id, const ConfigMap&) -> false to stop; for ids from `first` on. Who has no settings is left out.
+  // visit(id, const ConfigMap&) -> false to stop; for ids from `first` on. Resources without settings are skipped.
   template <typename F>
   void ForEachTopicFrom(const TopicId& first, F&& visit) const {
     topics_.ForEachFrom(first,

@@ -1,6 +1,6 @@
 // File: metadata/features_section.h
 //
-// Which features are finalized, at which level (KIP-584).
+// The finalized features and their levels (KIP-584).
 //
 // Thread contract: section.h.
 #ifndef QUORATE_METADATA_FEATURES_SECTION_H_

@@ -97,7 +97,7 @@ class Writer {
     Varint(ids->empty() ? 0 : 1 + (size < 0x80 ? 1 : 2) + size);
     List(kIds, *ids);
   }
-  // With what stands in front of the fields.
+  // Returns the record, including the frame header before its fields.
   [[nodiscard]] absl::string_view Take(uint8_t type) {
     const size_t length = size_ - kHeadBytes;
     const bool is_short = length < 0x80;
@@ -146,8 +146,8 @@ absl::string_view Encode(const PartitionChangeRecord& record, Writer& out) {
   return out.Take(kPartitionChange);
 }
 
-// Takes fields in the order in which they are written. What is wrong in a way that it doesn't see comes out differently
-// when it is written again.
+// Reads fields in the order in which the writer emits them. Any irregularity that it misses shows up when the record is
+// encoded again and compared.
 class Reader {
  public:
   explicit Reader(absl::string_view bytes) : rest_(bytes) {}

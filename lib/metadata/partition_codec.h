@@ -1,8 +1,8 @@
 // File: metadata/partition_codec.h
 //
-// The two records that a large log mostly consists of, written and read without a protobuf object in between, which
-// costs ten times as much. The bytes are those that protobuf would write (docs/formats/records.md): whatever these
-// functions don't take, the general way in record_codec.cc decides about, and names what is wrong with it.
+// Encodes and decodes the two records that dominate a large log, without a protobuf object in between, which costs ten
+// times as much. The bytes are those that protobuf would write (docs/formats/records.md). Input that these functions
+// decline goes to the general path in record_codec.cc, which reports any error.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_METADATA_PARTITION_CODEC_H_
@@ -16,10 +16,10 @@
 
 namespace quorate::metadata {
 
-// Frame version included. Empty: not one of the two, or with more replicas than there may be.
+// Includes the frame version. Empty if the record is neither of the two, or has too many replicas.
 std::string EncodePartitionRecord(const Record& record);
 
-// nullopt: not one of the two, or not exactly what is written for one.
+// nullopt if the record is neither of the two, or isn't in exactly the form that the encoder writes.
 std::optional<Record> DecodePartitionRecord(absl::string_view bytes);
 
 }  // namespace quorate::metadata

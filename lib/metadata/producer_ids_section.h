@@ -1,6 +1,6 @@
 // File: metadata/producer_ids_section.h
 //
-// Which producer ids were given away: brokers take them in blocks (KIP-730), and each block once.
+// Tracks the allocated producer ids. Brokers take them in blocks (KIP-730), and each block is allocated once.
 //
 // Thread contract: section.h.
 #ifndef QUORATE_METADATA_PRODUCER_IDS_SECTION_H_
@@ -36,7 +36,7 @@ class ProducerIdsSection {
 
   absl::Status Apply(const ProducerIdsRecord& record, const ImageState& image, Changes* changes);
 
-  [[nodiscard]] int64_t next() const { return next_; }  // 0: none was given away
+  [[nodiscard]] int64_t next() const { return next_; }  // 0: none was allocated
   [[nodiscard]] MetadataDigest digest() const;
 
  private:

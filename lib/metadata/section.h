@@ -1,15 +1,15 @@
 // File: metadata/section.h
 //
-// The contents of an image fall into sections: features, brokers, topics, configs, producer ids. A section has all that
-// belongs to its records in one place:
+// The contents of an image fall into sections: features, brokers, topics, configs, producer ids. A section keeps all
+// the logic for its records in one place:
 //
-//   apply     Apply(record, image, changes) for each type in `Applied`; another one is an error of the compiler
-//   records   `Written`, the types that a snapshot has of it, and a Cursor that gives them one by one
+//   apply     Apply(record, image, changes) for each type in `Applied`; any other type is a compile error
+//   records   `Written`, the types that a snapshot holds of it, and a Cursor that returns them one by one
 //   digest    the sum of the hashes of its entries, kept up to date
-//   delta     Changes: what Apply noted, and what that means to a publisher
+//   delta     Changes: the changes that Apply recorded, and their description for publishers
 //
-// image_state.h lists the sections, and refuses to compile when a type of record has none. So whoever adds a record
-// can't forget what snapshots, digests or publishers need of it.
+// image_state.h lists the sections, and fails to compile if a record type has none. So the author of a new record can't
+// forget its snapshot, digest or delta.
 //
 // A section reads others through the image that it is part of, and writes only itself. A record may concern several:
 // the deletion of a topic is applied by its partitions' section and by that of its configs.
@@ -48,7 +48,7 @@ inline constexpr bool kAppliesAll = false;
 template <typename S, typename... Rs>
 inline constexpr bool kAppliesAll<S, RecordTypes<Rs...>> = (Applies<S, Rs> && ...);
 
-// Apply: `changes` is null when nobody wants to know. An error leaves the section as it was.
+// Apply: `changes` is null when the caller needs no delta. An error leaves the section unchanged.
 template <typename S>
 concept Section = kAppliesAll<S, typename S::Applied> &&
     requires(const S& section, const ImageState& image, typename S::Cursor& cursor, typename S::Changes& changes,
@@ -59,7 +59,7 @@ concept Section = kAppliesAll<S, typename S::Applied> &&
   { changes.Describe(image, delta) } -> std::same_as<void>;
 };
 
-// The record can't follow what is there: this node and the log disagree.
+// The error for a record that can't apply to the current state: this node and the log disagree.
 inline absl::Status Contradiction(absl::string_view what) {
   return MakeError(Reason::kCorruption, Outcome::kUnknown,
                    absl::StrCat("The metadata log contradicts itself: ", what, "."));

@@ -29,7 +29,7 @@ PartitionInfo Changed(PartitionInfo partition, const PartitionChangeRecord& chan
 void SortUnique(std::vector<PartitionId>& partitions) {
   const auto out_of_order = [](const PartitionId& one, const PartitionId& next) { return !(one < next); };
   if (std::adjacent_find(partitions.begin(), partitions.end(), out_of_order) == partitions.end()) return;
-  // The partitions of a topic mostly come in a row and in order: then sorting the rows is all that it takes.
+  // A topic's partitions are usually consecutive and in order. Then it suffices to sort those runs.
   std::vector<absl::Span<const PartitionId>> rows;
   for (size_t begin = 0, end = 0; begin < partitions.size(); begin = end) {
     while (end < partitions.size() && partitions[end].topic == partitions[begin].topic) ++end;
@@ -46,7 +46,7 @@ void SortUnique(std::vector<PartitionId>& partitions) {
 
 void TopicsSection::Changes::Describe(const ImageState& after, MetadataDelta* delta) {
   SortUnique(partitions);
-  // There are thousands, of few topics.
+  // There are thousands of partitions but few topics, so each topic is looked up once.
   TopicId topic;
   bool exists = false;
   std::erase_if(partitions, [&](const PartitionId& id) {

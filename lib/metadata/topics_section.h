@@ -1,7 +1,6 @@
 // File: metadata/topics_section.h
 //
-// Which topics and partitions there are, who leads each and which replicas are in sync. The data are those of
-// TopicsState; what records do to them is here.
+// The topics and partitions, with their leaders and ISRs. TopicsState holds the data; this class applies records to it.
 //
 // Thread contract: section.h.
 #ifndef QUORATE_METADATA_TOPICS_SECTION_H_
@@ -19,7 +18,7 @@
 
 namespace quorate::metadata {
 
-// Makes the list what MetadataDelta::partitions promises: in order, each once.
+// Sorts the list and removes duplicates, as MetadataDelta::partitions promises.
 void SortUnique(std::vector<PartitionId>& partitions);
 
 class TopicsSection final : public TopicsState {
@@ -34,16 +33,16 @@ class TopicsSection final : public TopicsState {
     void Describe(const ImageState& after, MetadataDelta* delta);  // moves its lists out
   };
 
-  // By name, each topic followed by its partitions. Between two records it holds nothing but a place.
+  // By name, each topic followed by its partitions. Between two records it holds only a position.
   class Cursor {
    public:
     std::optional<Record> Next(const ImageState& image);
-    // The same into a record that is used again. False: the next record isn't a partition's.
+    // The same, into a reused record. False: the next record isn't a partition's.
     bool NextPartition(const ImageState& image, PartitionRecord& record);
 
    private:
-    std::optional<Slot> topic_;  // given last
-    int32_t partition_ = 0;      // of it, to come next
+    std::optional<Slot> topic_;  // the last one returned
+    int32_t partition_ = 0;      // its next partition
   };
 
   absl::Status Apply(const TopicRecord& record, const ImageState& image, Changes* changes);
@@ -54,7 +53,7 @@ class TopicsSection final : public TopicsState {
   [[nodiscard]] const MetadataDigest& digest() const { return digest_sum; }
 
  private:
-  // Records of one topic come in a row.
+  // Caches the last result, because the records of one topic are consecutive.
   std::optional<Slot> SlotOf(const TopicId& id);
 
   TopicId last_topic_;  // zero: none

@@ -21,7 +21,7 @@ absl::Status TooMany(absl::string_view what, size_t limit) {
                    absl::StrCat("There is no room for another ", what, ": ", limit, " is the limit."));
 }
 
-// The first half of a partition's hash, which a change of leader or ISR leaves as it is; and the rest.
+// The first half of a partition's hash, which a change of leader or ISR doesn't affect. HashLeadership adds the rest.
 EntryHash HashReplicas(const PartitionId& id, const PartitionState& partition) {
   EntryHash hash(EntryKind::kPartition);
   hash.Add(id.topic.value()).Add(static_cast<uint64_t>(id.partition)).Add(partition.replica_count());
@@ -137,7 +137,7 @@ absl::Status TopicsState::RemoveTopic(const TopicId& id) {
   return absl::OkStatus();
 }
 
-// The slot right behind the topic's last one if that is free, so that the topic stays in one piece; else
+// Takes the slot right after the topic's last one if that is free, so that the topic stays contiguous. Otherwise takes
 // the lowest free one, which starts a new extent.
 absl::StatusOr<Slot> TopicsState::TakePartitionSlot(TopicState& topic) {
   const Slot end = static_cast<Slot>(partitions.size());

@@ -1,7 +1,7 @@
 // File: metadata/topics_state.h
 //
 // All topics and partitions of an image, their indexes, and the operations that change them. Copying costs a few
-// reference counts; changing the copy costs what is changed.
+// reference counts; changing the copy costs time in proportion to the change.
 //
 // Layout. Topics and partitions live in two vectors; their places there, the slots, are 4-byte names
 // that the indexes use. A topic's partitions lie side by side, in one extent if they were created at
@@ -9,10 +9,9 @@
 // with equal contents may number them differently, and nothing that is decided, listed or digested
 // depends on them.
 //
-// One index per broker, "replicates", serves three questions. A broker's ISR memberships and
-// leaderships are subsets of what it replicates, and each PartitionState tells them in nanoseconds, so
-// three indexes would cost three times the memory to save a factor that fencing doesn't feel. How many
-// there are is counted, because a heartbeat asks for it every few seconds.
+// One index per broker, "replicates", serves three queries. A broker's ISR memberships and leaderships are subsets of
+// its replicas, and each PartitionState reveals them in nanoseconds, so three indexes would triple the memory for a
+// speed-up that fencing doesn't notice. Their counts are kept, because a heartbeat needs them every few seconds.
 //
 // Thread contract: a value; const methods from any thread.
 #ifndef QUORATE_METADATA_TOPICS_STATE_H_
@@ -48,7 +47,7 @@ struct TopicState {
   int32_t partition_count = 0;
   Slot home = 0;             // where partition 0 lies
   std::vector<Extent> more;  // further extents; hardly ever any
-  MetadataDigest digest;     // the sum of its partitions' hashes, which goes with it as a whole
+  MetadataDigest digest;     // the sum of its partitions' hashes, subtracted at once on deletion
 
   [[nodiscard]] Slot SlotOf(int32_t partition) const;  // 0 <= partition < partition_count
 };
@@ -96,7 +95,7 @@ struct TopicsState {
   absl::Status RemoveTopic(const TopicId& id);
   absl::Status AddPartition(Slot topic, const PartitionId& id, const PartitionInfo& info);
   absl::Status ChangePartition(const PartitionId& id, const PartitionInfo& info);
-  // With the same replicas. `now` is of this slot.
+  // Replaces a partition's state, keeping its replicas. `now` must be for this slot.
   void ReplacePartition(Slot slot, const PartitionState& now);
 
  private:
@@ -108,7 +107,7 @@ struct TopicsState {
   void RemovePartitions(Slot first, Slot end);  // of one topic, side by side
   void Count(Slot slot, const PartitionState& partition);
   void Discount(Slot slot, const PartitionState& partition);
-  // The hash of one of the topic's partitions.
+  // Replaces the hash of one of the topic's partitions.
   void Rehash(Slot topic, const MetadataDigest& old, const MetadataDigest& now);
 };
 
@@ -116,7 +115,7 @@ struct TopicsState {
 std::string CollisionKey(absl::string_view name);
 
 MetadataDigest HashTopic(const TopicId& id, absl::string_view name);
-// The same value from either form; the packed one is hashed where it lies.
+// Both forms give the same value; the packed one is hashed in place.
 MetadataDigest HashPartition(const PartitionId& id, const PartitionInfo& info);
 MetadataDigest HashPartition(const PartitionId& id, const PartitionState& partition);
 

@@ -1,10 +1,10 @@
 // File: metadata/version_gate.h
 //
-// What a cluster can't do yet because some of its nodes may run the last release. Whoever makes records, sends messages
-// or serves requests that the last release doesn't know asks here first:
+// Gates features that a cluster can't use while some of its nodes may run the previous release. Code that writes
+// records, sends messages or serves requests unknown to that release checks here first:
 //
-//   if (absl::Status status = metadata::RequireQuorateVersion(image, 1, "changing configs"); !status.ok()) return
-//   status;
+//   absl::Status status = metadata::RequireQuorateVersion(image, 1, "changing configs");
+//   if (!status.ok()) return status;
 //
 // Pure function; any thread.
 #ifndef QUORATE_METADATA_VERSION_GATE_H_
@@ -18,8 +18,8 @@
 
 namespace quorate::metadata {
 
-// OK when the cluster is at `level` of quorate.version or above; else UNSUPPORTED_VERSION (35) with a sentence that
-// says what to do. `what` begins the sentence: "changing configs".
+// OK when the cluster is at `level` of quorate.version or above; else UNSUPPORTED_VERSION, with a message that says
+// what to do. `what` begins the message: "changing configs".
 absl::Status RequireQuorateVersion(const MetadataImage& image, int16_t level, absl::string_view what);
 
 }  // namespace quorate::metadata
