@@ -1,8 +1,8 @@
 // File: storage/directory_hold.h
 //
-// The right to a data directory, shared by the DataDirectory and all stores that were made from it. The lock is given
-// back with the last of them: whoever still may write is still protected from the next process, in whatever order a
-// host destroys them.
+// The lock on a data directory, shared by the DataDirectory and all stores that were made from it. It is released with
+// the last of them, so any store that can still write is protected from the next process, in whatever order the
+// application destroys them.
 //
 // Thread-safe, as its ledger is.
 #ifndef QUORATE_STORAGE_DIRECTORY_HOLD_H_

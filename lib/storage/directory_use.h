@@ -17,7 +17,7 @@ namespace quorate::storage {
 
 // Takes the lock, which is held while the file is open, and writes the holder into it. kInUse names another holder.
 absl::StatusOr<std::unique_ptr<File>> LockDirectory(FileSystem* files, const std::string& directory, Clock* clock);
-// Whether some segment of the metadata log was ever written to: then the directory is no half-finished format.
+// Whether any segment of the metadata log was ever written to. If so, the directory isn't a half-finished format.
 absl::StatusOr<bool> HoldsLog(FileSystem* files, const std::string& directory);
 
 }  // namespace quorate::storage

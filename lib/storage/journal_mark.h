@@ -1,8 +1,8 @@
 // File: storage/journal_mark.h
 //
-// Whether a data directory has ever had a journal of records (lib/journal). A line in meta.properties says so, because
-// what is gone can't: without it a directory of an earlier release, which is to get its first journal, couldn't be told
-// from one that lost it and must not begin anew (F-D15).
+// Whether a data directory has ever had a journal of records (lib/journal). A line in meta.properties records that.
+// Without it, a directory of an earlier release, which needs its first journal, would look like one that lost its
+// journal and must not start afresh (F-D15).
 //
 // One thread at a time; before the journal is opened, and after it was made.
 #ifndef QUORATE_STORAGE_JOURNAL_MARK_H_

@@ -11,7 +11,7 @@
 namespace quorate::storage {
 namespace {
 
-// Where a batch has its sum, and what that covers, and where it says what its records are (batch.h).
+// Positions in a batch's header: the checksum, the start of the range that it covers, and two fields (batch.h).
 constexpr size_t kSumAt = 8;
 constexpr size_t kCoveredFrom = 12;
 constexpr size_t kEpochAt = 24;
@@ -20,7 +20,8 @@ constexpr size_t kRecordCountAt = 28;
 constexpr uint32_t kMagic = 0x31445251;  // "QRD1"
 constexpr size_t kFileBytes = 36;
 
-// What a wrong byte does to the CRC-32C behind it, and the byte that does it, by the highest byte of that.
+// `effect`: the change that a wrong byte causes in the CRC-32C. `cause`: the inverse, indexed by that change's top
+// byte.
 struct CrcTables {
   constexpr CrcTables() {
     for (uint32_t byte = 0; byte < 256; ++byte) {
@@ -35,11 +36,11 @@ struct CrcTables {
 };
 constexpr CrcTables kCrc;
 
-// By chance some byte explains any sum of a batch that is long enough.
+// In a longer batch, some byte explains any checksum mismatch by chance.
 constexpr size_t kBytesForAWrongByte = 64 << 10;
 
-// Whether the sector of this byte shows that it was written. Of a batch that reaches only a few bytes into one, the
-// loss of that sector looks like a rotten byte.
+// Whether the sector of this byte shows that it was written. If a batch reaches only a few bytes into a sector, the
+// loss of that sector looks like a corrupt byte.
 bool SectorIsThere(absl::string_view file, uint64_t begin, uint64_t end, uint64_t at) {
   constexpr uint64_t kSectorBytes = 512;
   constexpr uint64_t kFewBytes = 8;
@@ -49,15 +50,15 @@ bool SectorIsThere(absl::string_view file, uint64_t begin, uint64_t end, uint64_
   return part.size() >= kFewBytes && std::any_of(part.begin(), part.end(), [](char byte) { return byte != '\0'; });
 }
 
-// The batch at [begin, end) as it was before one byte of it rotted; nullopt: more than that is wrong.
+// The batch at [begin, end) with its single corrupt byte repaired; nullopt if more than that is wrong.
 std::optional<std::string> Restored(absl::string_view file, uint64_t begin, uint64_t end) {
   const absl::string_view batch = file.substr(begin, end - begin);
   std::string whole(batch);
   uint32_t difference = Crc32c(batch.substr(kCoveredFrom)) ^ ReadLittleEndian<uint32_t>(batch.data() + kSumAt);
   for (const uint32_t byte : {0xffU, 0xff00U, 0xff0000U, 0xff000000U}) {
-    if ((difference & ~byte) == 0) return whole;  // in the sum itself, or in what it doesn't cover
+    if ((difference & ~byte) == 0) return whole;  // the damage is in the checksum, or outside its range
   }
-  // Back from the end: which byte, had it been the last one, would explain what is left?
+  // Walk back from the end, unwinding the CRC, until one wrong byte explains the remaining difference.
   for (size_t at = batch.size(); at-- > kCoveredFrom;) {
     const uint8_t wrong = kCrc.cause[difference >> 24];
     const uint32_t rest = difference ^ kCrc.effect[wrong];
@@ -72,8 +73,8 @@ std::optional<std::string> Restored(absl::string_view file, uint64_t begin, uint
   return std::nullopt;
 }
 
-// How many bits of a frame's header aren't as they must be in front of `batch`; but for its mark and its sum, of which
-// nobody else knows.
+// Counts the bits of a frame header that differ from those expected before `batch`. Its mark and checksum are ignored,
+// because nothing else determines them.
 int WrongBits(absl::string_view header, const Batch& batch, const ChainEnd& chain) {
   const auto wrong = [header](size_t at, auto right) {
     return std::popcount(ReadLittleEndian<decltype(right)>(header.data() + at) ^ right);
@@ -102,7 +103,7 @@ std::optional<LogPosition> FindLostBatch(const Bytes& contents, const FrameCodec
   if (at + Batch::kHeaderBytes > file.size()) return std::nullopt;
   const absl::StatusOr<FrameHeader> header = codec.Parse(file.substr(position), position);
   if (!header.ok()) {
-    // The batch is whole, and what lies before it is nearly what it has to be: that has rotted, too.
+    // If the batch is intact and the frame header nearly right, the header is corrupt rather than torn.
     const absl::StatusOr<Batch> batch = Batch::Parse(contents.Slice(at, file.size() - at));
     const bool next = batch.ok() && batch->base_offset() == chain.position.end &&
                       batch->epoch() >= chain.position.epoch && WrongBits(file.substr(position), *batch, chain) <= 8;

@@ -1,18 +1,17 @@
 // File: storage/lost_tail.h
 //
-// The last batch of a log, when it has rotted before anything else on the disk said that it had been durable.
+// Detects a log's last batch that became corrupt before anything else on the disk recorded that it was durable.
 //
-// Recovery takes a bad frame at the very end for a write that a crash cut short, and cuts it: it was never acknowledged
-// . For the last second of a log there is no mark that could say otherwise. But what a power cut leaves of a
-// write lacks whole sectors, or has some that are made up. A batch in which a single byte is wrong was there as a
-// whole, and has rotted; and it may well have been acknowledged. The sum tells: a CRC says not only that something is
-// wrong, but also which byte would explain it, if one does.
+// Recovery treats a bad frame at the very end as a torn write, and truncates it, since it was never acknowledged
+// . The last second of a log has no mark that could say otherwise. But a write torn by a power cut lacks whole
+// sectors, or has garbage in them. A batch with a single wrong byte was written completely and corrupted later, and it
+// may well have been acknowledged. The CRC distinguishes the two: it shows not only that something is wrong, but also
+// which single byte would explain it, if any.
 //
-// It is cut all the same: this log can't hold it any more, and the others may have it. What must not be forgotten is
-// that it was there. So before it is cut, a small file remembers where the log had ended, and as long as the log is
-// shorter than that, this replica neither stands for election nor votes for who has less (R-05, raft/lost_records.cc).
-// Should the guess be wrong, and nothing have been acknowledged, that costs a vote until the others are there to say
-// so.
+// The batch is truncated anyway, and other replicas may have it. But the replica must remember that it existed. So
+// before the truncation a small file records where the log had ended. While the log is shorter than that, this replica
+// neither campaigns nor votes for a candidate with less (R-05, raft/lost_records.cc). If the guess is wrong and nothing
+// was acknowledged, the cost is one withheld vote until the other voters can confirm that.
 #ifndef QUORATE_STORAGE_LOST_TAIL_H_
 #define QUORATE_STORAGE_LOST_TAIL_H_
 
@@ -28,11 +27,12 @@
 
 namespace quorate::storage {
 
-// `chain` ends before `position`, and what lies there isn't its next frame. Where the log had ended if it was once.
+// `chain` ends before `position`, and the bytes there aren't a valid next frame. If they once were, returns where the
+// log had ended.
 std::optional<LogPosition> FindLostBatch(const Bytes& contents, const FrameCodec& codec, uint64_t position,
                                          const ChainEnd& chain);
 
-// What a former start remembered; nullopt: nothing. kCorruption when the file can't be read.
+// The lost end that an earlier start recorded, or nullopt. kCorruption when the file can't be read.
 absl::StatusOr<std::optional<LogPosition>> LoadLostEnd(FileSystem* files, const std::string& directory,
                                                        DirectoryId directory_id);
 // Durable when it returns OK.

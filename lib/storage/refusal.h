@@ -1,7 +1,6 @@
 // File: storage/refusal.h
 //
-// What a caller hears who asks a store for something that makes no sense: the same from those in memory as from those
-// on disk, and nothing has changed.
+// The errors for invalid calls to a store. In-memory and on-disk stores return the same ones, and change nothing.
 #ifndef QUORATE_STORAGE_REFUSAL_H_
 #define QUORATE_STORAGE_REFUSAL_H_
 
