@@ -16,7 +16,7 @@ void CommitChecks::CheckHighWatermark(Replica* replica, const raft::Core& core) 
                              high.value(), ", its log ends at ", core.log_end().end.value()));
   }
   replica->high_watermark = high;
-  // A leader that commits its own removal is one no more when the step is over (M-35).
+  // A leader that commits its own removal has stepped down by the end of the step (M-35).
   const bool led = replica->role == ReplicaRole::kLeader && core.epoch() == replica->leads;
   if (core.role() == ReplicaRole::kLeader || led) {
     CheckBacking(*replica, high);
@@ -39,7 +39,8 @@ void CommitChecks::CheckHighWatermark(Replica* replica, const raft::Core& core) 
   if (core.role() == ReplicaRole::kLeader && evidence_.on_moment) evidence_.on_moment(replica->node, Moment::kCommits);
 }
 
-// I-08, I-09, I-16: on the disks of a majority of the voters in force, by a record of the leader's own epoch.
+// I-08, I-09, I-16: a commit is on the disks of a majority of the current voters, through a record of the leader's
+// epoch.
 void CommitChecks::CheckBacking(const Replica& replica, Offset high) {
   const LogEntry* last = replica.log.Covering(high - 1);
   // A log that begins at the high watermark, after a snapshot, commits nothing new.

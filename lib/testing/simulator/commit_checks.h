@@ -1,6 +1,6 @@
 // File: testing/simulator/commit_checks.h
 //
-// The referee on commits: I-07 to I-10.
+// The invariant checks on commits: I-07 to I-10.
 #ifndef QUORATE_TESTING_SIMULATOR_COMMIT_CHECKS_H_
 #define QUORATE_TESTING_SIMULATOR_COMMIT_CHECKS_H_
 
@@ -15,10 +15,10 @@ class CommitChecks {
   explicit CommitChecks(Evidence& evidence) : evidence_(evidence) {}
 
   void CheckHighWatermark(Replica* replica, const raft::Core& core);
-  // Entries of `replica`'s log that are committed and durable there, as far as the referee knows, up to which offset?
+  // Whether `replica` durably holds everything that was committed, as far as the checker knows.
   [[nodiscard]] bool HoldsCommitted(const Replica& replica) const;
-  // Whether a majority of the voters holds everything that was committed, without the replicas `without`; by whatever
-  // set any of the others that hold it has in force.
+  // Whether a majority of the voters holds everything that was committed, not counting the replicas `without`. This
+  // must hold for the current voter set of every other replica that has all committed records.
   [[nodiscard]] bool CommittedIsSafeWithout(const std::set<ReplicaKey>& without) const;
 
  private:

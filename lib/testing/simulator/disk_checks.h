@@ -1,6 +1,6 @@
 // File: testing/simulator/disk_checks.h
 //
-// The referee on what disks turn out to hold: I-03, I-05, I-11, I-12.
+// The invariant checks on the contents of disks: I-03, I-05, I-11, I-12.
 #ifndef QUORATE_TESTING_SIMULATOR_DISK_CHECKS_H_
 #define QUORATE_TESTING_SIMULATOR_DISK_CHECKS_H_
 
@@ -17,7 +17,7 @@ class DiskChecks {
 
   // The log was opened and holds this.
   void LogOpened(int node, const LogBounds& bounds, const std::vector<Batch>& batches);
-  // This is what is synced on the disk of a node that runs.
+  // Reports the synced contents of a running node's disk.
   void Audited(int node, const std::optional<ElectionState>& vote, const LogBounds& bounds,
                const std::vector<Batch>& batches);
   void ElectionStateLoaded(int node, const std::optional<ElectionState>& state);

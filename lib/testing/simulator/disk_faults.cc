@@ -66,7 +66,7 @@ bool DiskFaults::DoToDisk(const FaultAction& fault, int index) {
   }
 }
 
-// Whether the cluster can do without what this disk holds, for ever.
+// Whether the cluster can permanently lose this disk's contents.
 bool DiskFaults::MayLose(int index) {
   Referee& referee = target_.cluster->referee();
   if (!referee.Has(index) || lost_ >= (target_.plan.config.voters - 1) / 2) return false;
@@ -76,7 +76,7 @@ bool DiskFaults::MayLose(int index) {
     return false;
   }
   const Replica& replica = referee.At(index);
-  // Nothing may be counted on it that isn't committed yet, or the leader would have to know of the loss in time.
+  // The leader must not be counting uncommitted records on it, because it wouldn't learn of the loss in time.
   return replica.durable <= referee.history().committed_end() && referee.CommittedIsSafeWithout({replica.key});
 }
 
@@ -84,7 +84,7 @@ void DiskFaults::OnBurial(int index) {
   const Damage damage = std::exchange(damages_[static_cast<size_t>(index)], {});
   if (!damage.kind.has_value() || target_.ended) return;
   Cluster::Node& node = target_.cluster->At(index);
-  // Its owner will put back what was there: nothing may happen to that meanwhile.
+  // Its lost files will be restored, so the disk must not be damaged meanwhile.
   if (node.lost_files.has_value()) return;
   Xoshiro lots(damage.lot);
   switch (*damage.kind) {
@@ -108,7 +108,7 @@ void DiskFaults::OnBurial(int index) {
     case FaultKind::kRollBack: {
       std::optional<SimDisk>& old = old_disks_[static_cast<size_t>(index)];
       Referee& referee = target_.cluster->referee();
-      // A vote must not be forgotten: nobody could notice that.
+      // A rollback must not lose a vote, because no node could detect that.
       if (!old.has_value() || !MayLose(index) ||
           referee.At(index).persisted != old_votes_[static_cast<size_t>(index)]) {
         return;

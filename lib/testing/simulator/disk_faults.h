@@ -1,10 +1,10 @@
 // File: testing/simulator/disk_faults.h
 //
-// Faults of disks: they stall, fail, fill up, rot, go back in time, or are replaced.
+// Disk faults: disks stall, fail, fill up, corrupt data, roll back, or are replaced.
 //
-// Damage is kept within what the library promises to survive (an atlas of faults, as TigerBeetle calls it): rot only
-// where it can be told from a torn write, a disk is rolled back or replaced only while a majority of the voters
-// holds everything that was committed without it. A fault that nobody could survive is a test of nothing.
+// Damage stays within the faults that the library promises to survive (a fault atlas, as TigerBeetle calls it). Data is
+// corrupted only where that can be told from a torn write. A disk is rolled back or replaced only while a majority of
+// the voters holds everything committed without it. A fault that no system could survive tests nothing.
 #ifndef QUORATE_TESTING_SIMULATOR_DISK_FAULTS_H_
 #define QUORATE_TESTING_SIMULATOR_DISK_FAULTS_H_
 
@@ -25,7 +25,7 @@ class DiskFaults {
   }
 
   bool DoToDisk(const FaultAction& fault, int index);
-  // `node`'s process is buried; its disk lies open.
+  // The node's process has been destroyed, so its disk can be damaged.
   void OnBurial(int index);
 
  private:
@@ -34,7 +34,7 @@ class DiskFaults {
 
   FaultTarget& target_;
 
-  struct Damage {  // for a machine that is about to be buried
+  struct Damage {  // to apply once the machine's process is destroyed
     std::optional<FaultKind> kind;
     uint64_t lot = 0;
   };

@@ -30,7 +30,7 @@ void ElectionChecks::CheckNewLeader(Replica* replica, const raft::Core& core) {
   replica->heard.clear();
   replica->overdue_since.reset();
   replica->lost_acknowledged.clear();
-  // A candidate that slept over its own election leads an epoch that others have left behind.
+  // A candidate that was paused during its election may lead an epoch that others have left behind.
   const LogEntry* last = evidence_.history.LastCommittedBefore(epoch);
   if (last != nullptr && replica->log.start() <= last->end && replica->log.ChainAt(last->end) != last->chain) {
     evidence_.Fail("I-06", absl::StrCat("node ", replica->node, " leads epoch ", epoch.value(),
@@ -115,8 +115,7 @@ void ElectionChecks::Sends(int node, const Message& message) {
   CheckNamedLeader(replica, message);
   replica.incarnation = message.from_incarnation;
   if (const auto* vote = std::get_if<VoteResponse>(&message.body)) {
-    // A vote that was given before is given again, whatever the log has become since (M-04): also when only the disk
-    // remembers it.
+    // A vote is granted again whatever the log has become since (M-04), even if only the disk remembers it.
     const bool repeated =
         !vote->pre_vote && (replica.votes.contains(vote->epoch) || replica.epoch_at_start == vote->epoch);
     if (vote->granted && !vote->pre_vote) NoteVote(&replica, vote->epoch, message.to);

@@ -1,6 +1,6 @@
 // File: testing/simulator/election_checks.h
 //
-// The referee on votes, epochs and what is said: I-01, I-02, I-03, I-06, I-12, I-16, I-29.
+// The invariant checks on votes, epochs and messages: I-01, I-02, I-03, I-06, I-12, I-16, I-29.
 #ifndef QUORATE_TESTING_SIMULATOR_ELECTION_CHECKS_H_
 #define QUORATE_TESTING_SIMULATOR_ELECTION_CHECKS_H_
 

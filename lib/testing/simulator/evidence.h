@@ -1,7 +1,7 @@
 // File: testing/simulator/evidence.h
 //
-// All that the referee has seen of replicas, leaders and commits, and the first violation. Its checks share it
-// (referee.h).
+// Everything that the invariant checker has seen of replicas, leaders and commits, and the first violation. Its checks
+// share it (referee.h).
 //
 // One thread.
 #ifndef QUORATE_TESTING_SIMULATOR_EVIDENCE_H_
@@ -33,20 +33,20 @@ struct Violation {
   Instant when;
 };
 
-// The referee's record of one replica: one disk, over all lives of the processes that ran on it.
+// The checker's record of one replica: one disk, across all incarnations of the processes that ran on it.
 struct Replica {
   ReplicaKey key;
   int node = 0;
   ShadowLog log;
   Offset durable;   // of that log, as its store said
-  Offset on_disk;   // what lies there: a truncation that was asked for has not happened yet
-  Offset reset_to;  // a snapshot up to there stands for the log, whatever the crash left of that
+  Offset on_disk;   // the end on disk, where a requested truncation hasn't happened yet
+  Offset reset_to;  // a snapshot up to here replaces the log, whatever a crash left of it
   std::optional<ElectionState> persisted;
   std::map<Epoch, ReplicaKey> votes;  // granted, each sent at least once
   Epoch epoch;                        // the highest that it showed
   std::vector<std::pair<Offset, raft::VoterSet>> voter_records;
   raft::VoterSet initial_voters;
-  // The present life.
+  // The current incarnation.
   bool alive = false;
   Epoch epoch_at_start;
   ReplicaRole role = ReplicaRole::kUnattached;
@@ -58,13 +58,13 @@ struct Replica {
   uint64_t session = 0;              // of its latest fetch
   const raft::Core* core = nullptr;  // null until its first step, and after its end
   absl::Duration fetch_timeout;
-  std::pair<Epoch, NodeId> followed{Epoch(-1), kNoNode};  // as last looked at
+  std::pair<Epoch, NodeId> followed{Epoch(-1), kNoNode};  // at the last check
   std::map<uint64_t, LogPosition> asked_votes;            // by request, the latest
   // As leader.
   Instant leads_since;
   std::map<ReplicaKey, Instant> heard;             // the latest fetch that reached it
   std::optional<Instant> overdue_since;            // without a majority's fetches for too long
-  std::map<ReplicaKey, Offset> lost_acknowledged;  // what a disk that went back had told this leader
+  std::map<ReplicaKey, Offset> lost_acknowledged;  // offsets that rolled-back disks had acknowledged to this leader
 
   [[nodiscard]] const raft::VoterSet& voters() const {
     return voter_records.empty() ? initial_voters : voter_records.back().second;
@@ -95,7 +95,7 @@ struct Evidence {
   std::optional<Violation> violation;
   History history;
   std::map<ReplicaKey, std::unique_ptr<Replica>> replicas;
-  std::map<int, Replica*> nodes;        // whose disk is in which machine
+  std::map<int, Replica*> nodes;        // the disk in each machine
   std::map<Epoch, ReplicaKey> leaders;  // I-01
 };
 

@@ -1,7 +1,7 @@
 // File: testing/simulator/fault_target.h
 //
-// The cluster as all kinds of faults see it (nemesis.h): one source of chance, and work for later that is dropped once
-// the faults have ended.
+// The cluster as all kinds of faults see it (nemesis.h): one random source, and scheduled work that is dropped once the
+// faults have ended.
 //
 // One thread.
 #ifndef QUORATE_TESTING_SIMULATOR_FAULT_TARGET_H_

@@ -5,7 +5,7 @@ namespace quorate::testing::simulator {
 std::vector<int> LastingTrouble::Dispensable() {
   std::vector<int> nodes;
   const int leader = cluster_->Leader();
-  // Whose loss the others can do without is up to the set in force, and that must not be about to change.
+  // The current voter set decides which nodes are dispensable, so it must not be about to change.
   if (leader < 0 || cluster_->At(leader).process == nullptr ||
       cluster_->At(leader).process->Describe().voter_change.has_value()) {
     return nodes;
@@ -48,7 +48,7 @@ void LastingTrouble::Begin() {
   if (plan_.config.event_us != 0) kinds_.insert("the processors are slow");
 }
 
-// One way each: what goes the other way still arrives, and each end draws its own conclusions.
+// Each link is cut in one direction only, so its two ends draw different conclusions.
 void LastingTrouble::CutSomeLinks() {
   SimNetwork& network = cluster_->network();
   for (const int index : Dispensable()) {

@@ -1,12 +1,12 @@
 // File: testing/simulator/lasting_trouble.h
 //
-// What isn't mended. When the faults of a run are over, everything is as it should be again, and only then is the
-// quorum asked whether it lives. A quorum that can live only then is of little use: disks are slow for weeks, a machine
-// never comes back, a link loses what it carries one way until somebody looks at the switch. So some runs keep such
-// trouble, as much of it as a healthy majority must be able to live with, and ask the same questions nevertheless.
+// Faults that are never repaired. Normally a run repairs everything before it checks that the quorum is live. A quorum
+// that is live only then is of little use: disks stay slow for weeks, a machine never comes back, a link drops one
+// direction until an operator checks the switch. So some runs keep as many such faults as a healthy majority must
+// tolerate, and make the same liveness checks.
 //
-// What stays is a majority of the voters in which everybody hears everybody, with one speed of disks. Who isn't heard
-// by the leader, or doesn't hear it, is excused from knowing it and from answering; not from leaving it in peace.
+// A fully connected majority of the voters always remains, with equally fast disks. A node that can't exchange messages
+// with the leader needn't know it or serve calls, but must still not disrupt it.
 //
 // One thread.
 #ifndef QUORATE_TESTING_SIMULATOR_LASTING_TROUBLE_H_
@@ -29,16 +29,16 @@ class LastingTrouble {
   LastingTrouble(Cluster* cluster, const SimulationPlan& plan)
       : cluster_(cluster), plan_(plan), random_(plan.seed * 31 + 6) {}
 
-  // While the nemesis still rages: some machines are gone for good.
+  // While faults are still being injected, removes some machines for good.
   void BuryAMinority();
-  // When everything else has been mended.
+  // Call when all other faults have been repaired.
   void Begin();
 
-  // Whether this node has to know `leader`, and to serve: it is there, it hears it and is heard.
+  // Whether this node must know `leader` and serve calls: it is up, and connected to the leader in both directions.
   [[nodiscard]] bool TakesPart(int node, int leader) const;
   // How much longer everything takes.
   [[nodiscard]] absl::Duration Delay() const;
-  // What there was of it, by name.
+  // The names of the lasting faults in this run.
   [[nodiscard]] const std::set<std::string>& kinds() const { return kinds_; }
 
  private:

@@ -1,6 +1,6 @@
 // File: testing/simulator/leader_checks.h
 //
-// The referee on those who lead, and on whom others take for their leader: I-01, I-12, I-16, I-26.
+// The invariant checks on leaders, and on the leaders that other replicas follow: I-01, I-12, I-16, I-26.
 #ifndef QUORATE_TESTING_SIMULATOR_LEADER_CHECKS_H_
 #define QUORATE_TESTING_SIMULATOR_LEADER_CHECKS_H_
 

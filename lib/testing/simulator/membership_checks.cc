@@ -7,7 +7,7 @@
 
 namespace quorate::testing::simulator {
 
-// I-14, at the leader, who decides.
+// I-14, checked at the leader, which makes the decision.
 void MembershipChecks::NoteVoters(Replica* replica, const raft::Core& core, const Batch& batch) {
   auto sets = raft::VoterSetsIn(batch);
   if (!sets.ok()) return evidence_.Fail("I-14", absl::StrCat("an unreadable control batch: ", sets.status().message()));
@@ -43,7 +43,7 @@ void MembershipChecks::NoteVoters(Replica* replica, const raft::Core& core, cons
     evidence_.on_moment(replica->node, Moment::kChangesVoters);
 }
 
-// I-14: who is let in has caught up (M-34), and wants it, or an operator does (M-36).
+// I-14: a new voter has caught up (M-34), and either it or an operator requested the change (M-36).
 void MembershipChecks::CheckNewVoters(const Replica& leader, const raft::Core& core, const raft::VoterSet& before,
                                       const raft::VoterSet& after) {
   for (const Voter& voter : after.voters()) {
@@ -60,8 +60,8 @@ void MembershipChecks::CheckNewVoters(const Replica& leader, const raft::Core& c
   }
 }
 
-// I-15. A node can only decide if it could lead, and only one that has all that is committed can. Of those, any two
-// configurations in force must share a voter in all their majorities.
+// I-15. Only a node that could lead can decide, and that requires all committed records. The current configurations of
+// any two such nodes must share a voter in all their majorities.
 void MembershipChecks::CheckMajoritiesIntersect() {
   std::vector<const Replica*> able;
   for (const auto& [key, replica] : evidence_.replicas) {
@@ -86,7 +86,7 @@ void MembershipChecks::CheckMajoritiesIntersect() {
   }
 }
 
-// I-14: the set in force is the latest in the log.
+// I-14: the effective voter set is the latest in the log.
 void MembershipChecks::CheckVotersInForce(const Replica& replica, const raft::Core& core) {
   const std::vector<Voter>& used = core.voters();
   const std::vector<Voter>& right = replica.voters().voters();

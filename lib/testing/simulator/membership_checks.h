@@ -1,6 +1,6 @@
 // File: testing/simulator/membership_checks.h
 //
-// The referee on who votes: I-14, I-15.
+// The invariant checks on membership: I-14, I-15.
 #ifndef QUORATE_TESTING_SIMULATOR_MEMBERSHIP_CHECKS_H_
 #define QUORATE_TESTING_SIMULATOR_MEMBERSHIP_CHECKS_H_
 
@@ -26,7 +26,7 @@ class MembershipChecks {
 
   Evidence& evidence_;
 
-  std::set<ReplicaKey> asked_;  // to vote, by an operator
+  std::set<ReplicaKey> asked_;  // replicas that an operator asked to add as voters
 };
 
 }  // namespace quorate::testing::simulator

@@ -1,7 +1,7 @@
 // File: testing/simulator/plots.h
 //
-// Plots: several blows that only together bring about what is rare. Each is something that happens to real clusters;
-// left to single faults it would take thousands of seeds.
+// Plots: combinations of faults that only together produce a rare situation. Each happens to real clusters; with
+// independent faults it would take thousands of seeds.
 #ifndef QUORATE_TESTING_SIMULATOR_PLOTS_H_
 #define QUORATE_TESTING_SIMULATOR_PLOTS_H_
 
@@ -14,7 +14,7 @@
 
 namespace quorate::testing::simulator {
 
-// So many proposals of clients are made at this node now.
+// Makes this many client proposals at the node now.
 using Flood = std::function<void(int node, int64_t calls)>;
 
 class Plots {
@@ -37,7 +37,7 @@ class Plots {
   struct LastWord {
     int leader = 0;
     uint64_t life = 0;
-    Offset record;  // of the voters that it let in
+    Offset record;  // the voters record that it appended
   };
 
   Flood flood_;

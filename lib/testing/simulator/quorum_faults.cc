@@ -10,7 +10,7 @@ namespace quorate::testing::simulator {
 
 bool QuorumFaults::DoToQuorum(const FaultAction& fault, int index) {
   Cluster::Node& node = target_.cluster->At(index);
-  // Nobody calls a process that is stopped: whoever would is a thread of it.
+  // A paused process gets no calls, because the caller would be one of its threads.
   if (!node.up || node.process == nullptr || node.machine.paused()) return false;
   switch (fault.kind) {
     case FaultKind::kSnapshot:
@@ -38,7 +38,7 @@ bool QuorumFaults::DoToQuorum(const FaultAction& fault, int index) {
   }
 }
 
-// F-N17, M-25: a second leader in its epoch can't be; a node that is told of one stops.
+// F-N17, M-25: an epoch can't have a second leader; a node that is told of one halts.
 bool QuorumFaults::ClaimLeadership(int index) {
   Cluster::Node& node = target_.cluster->At(index);
   const QuorumDescription now = node.process->Describe();
@@ -64,7 +64,7 @@ bool QuorumFaults::ClaimLeadership(int index) {
 bool QuorumFaults::LetAStrangerCome(const FaultAction& fault) {
   if (stranger_ != nullptr) return false;
   stranger_ = std::make_unique<Stranger>(target_.cluster, target_.plan.seed);
-  // So late that any log here would lose against its log.
+  // An epoch so high that any log in this cluster would lose against the stranger's.
   const Epoch epoch = target_.cluster->referee().newest_epoch() + static_cast<int32_t>(1 + target_.random.Below(50));
   if (!stranger_->Start(epoch)) {
     target_.cluster->referee().Fail("I-28", "the node of another cluster can't be started on a disk of its own");
@@ -82,8 +82,8 @@ bool QuorumFaults::LetAStrangerCome(const FaultAction& fault) {
   return true;
 }
 
-// Whether those that would be left include a majority whose disks are still what they were. The leader looks at who
-// fetches; that a machine which is down will never come back it can't know, but its operator does.
+// Whether the remaining voters would include a majority with intact disks. The leader only sees which replicas fetch;
+// unlike the operator, it can't know that a machine that is down will never come back.
 bool QuorumFaults::CanDoWithout(int index, int leader) {
   size_t left = 0;
   size_t sound = 0;
@@ -97,7 +97,7 @@ bool QuorumFaults::CanDoWithout(int index, int leader) {
 }
 
 bool QuorumFaults::ChangeVoters(FaultKind kind, int index) {
-  // The node that acts as leader, also before it may: it has to refuse then (M-32).
+  // Use the acting leader even before it may change voters: it has to refuse then (M-32).
   const int leader = target_.cluster->ActingLeader();
   if (leader < 0 || target_.plan.config.dynamic_voters == 0 || target_.cluster->At(leader).process == nullptr ||
       target_.cluster->At(leader).machine.paused()) {
@@ -110,10 +110,10 @@ bool QuorumFaults::ChangeVoters(FaultKind kind, int index) {
     target_.cluster->referee().Asked(node.key);
     target_.cluster->At(leader).process->AddVoter({node.key, {node.endpoint}, 0, 1}, options, [](absl::Status) {});
   } else if (removals_ == 0 && CanDoWithout(index, leader)) {
-    // As the set has it: its disk may be another one by now.
+    // Take the key from the voter set, because the node may have another disk by now.
     for (const Voter& voter : target_.cluster->referee().At(leader).voters().voters()) {
       if (voter.key.id != node.key.id) continue;
-      // One at a time: whether the rest can do without two was not asked.
+      // One at a time: CanDoWithout didn't check the loss of two voters.
       ++removals_;
       target_.cluster->At(leader).process->RemoveVoter(voter.key, options, [this](absl::Status) { --removals_; });
     }

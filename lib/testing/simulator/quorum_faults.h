@@ -28,7 +28,7 @@ class QuorumFaults {
   FaultTarget& target_;
 
   std::unique_ptr<Stranger> stranger_;
-  int removals_ = 0;  // that are not answered yet
+  int removals_ = 0;  // in flight
 };
 
 }  // namespace quorate::testing::simulator

@@ -1,9 +1,9 @@
-// The state of the host's state machine after each record, of everybody who applied it: which record parted two states,
-// and in what they differ.
+// The state of the application's state machine after each record, on every node that applied it. It shows at which
+// record two states diverged, and how they differ.
 //
-// A run compares states now and then, which is cheap and tells that two differ, a while after they parted. So a run
-// that failed is done once more with this table, in which each state is taken after each record. What a snapshot
-// forgets doesn't show in it; that shows in the answers of a copy (machine_watch.h).
+// A run compares states periodically, which is cheap but detects a divergence late. So a failed run is repeated with
+// this table, which captures each state after each record. State that a snapshot omits doesn't show here; it shows in
+// the results of a copy (machine_watch.h).
 //
 // One thread.
 #ifndef QUORATE_TESTING_SIMULATOR_STATE_TABLE_H_
@@ -22,12 +22,12 @@ namespace quorate::testing::simulator {
 
 class StateTable {
  public:
-  // The state of `whose` up to `end`, as the records of its snapshot; `last` brought it there, null: a snapshot did.
-  // False: another one's was different there.
+  // Records the state of `whose` at `end`, as the records of its snapshot. `last` is the record that produced it; null
+  // for a loaded snapshot. False: another node had a different state at that offset.
   bool Note(Offset end, const CommittedRecord* last, const std::string& whose, std::vector<std::string> state);
-  // False once it has seen too much: a big state after each of many records takes for ever.
+  // False once it has seen too much: capturing a big state after each of many records takes too long.
   [[nodiscard]] bool looks() const { return difference_.empty() && seen_bytes_ < kSeenBytesMax; }
-  // Of the first two that differed, for people; empty: none did.
+  // A readable description of the first difference; empty if there was none.
   [[nodiscard]] const std::string& difference() const { return difference_; }
 
  private:
@@ -37,7 +37,7 @@ class StateTable {
   struct Known {
     uint64_t digest = 0;
     std::string whose;
-    std::vector<std::string> state;  // empty as well if there was no room
+    std::vector<std::string> state;  // also empty if the memory limit was reached
   };
   std::map<Offset, Known> known_;  // by the end
   size_t seen_bytes_ = 0;
