@@ -1,9 +1,9 @@
 // The addresses of one peer, which are tried one after the other, in rounds.
 //
-// A name may have an address that leads nowhere: a firewall swallows what is sent there, or the machine has IPv6 and
-// its network doesn't. Then nothing says so, and only patience decides when the next one has its turn. It is short in
-// the first round, so that the good address is found soon, and doubles from round to round, up to the whole connect
-// timeout: a way that is merely slow is found as well. An only address has the whole timeout at once.
+// A name may have an address that leads nowhere: a firewall drops its packets, or the machine has IPv6 and its network
+// doesn't. No error reports that, so only a timeout moves on to the next address. The timeout is short in the first
+// round, to find the good address soon. It doubles each round, up to the whole connect timeout, so that a slow path is
+// found as well. A single address gets the whole timeout at once.
 //
 // Pure; not thread-safe.
 #ifndef QUORATE_LIB_TRANSPORT_ADDRESS_ROUNDS_H_
@@ -28,7 +28,7 @@ class AddressRounds {
     absl::Duration patience;
   };
 
-  // A new round, with what the name has now.
+  // Starts a round with the name's current addresses.
   void Begin(std::vector<std::string> addresses) {
     addresses_ = std::move(addresses);
     next_ = 0;
@@ -40,7 +40,7 @@ class AddressRounds {
     const absl::Duration patience = addresses_.size() == 1 ? connect_timeout : std::min(patience_, connect_timeout);
     return {addresses_[next_++], patience};
   }
-  // Connected, or somebody else is meant from now on: the next attempt begins anew.
+  // Call after a connection succeeds or the endpoint changes. The next attempt starts from the first round.
   void Reset() {
     addresses_.clear();
     next_ = 0;

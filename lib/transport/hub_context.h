@@ -1,7 +1,7 @@
 // File: transport/hub_context.h
 //
-// The things that both directions of the gRPC transport share (peer_hub.h, peer_dialer.h): who we are, who hears of
-// messages, the log, and the counters.
+// The state that both directions of the gRPC transport share (peer_hub.h, peer_dialer.h): this node's identity, the
+// message handler, the log, and the counters.
 //
 // Thread-safe once the transport has been started.
 #ifndef QUORATE_TRANSPORT_HUB_CONTEXT_H_

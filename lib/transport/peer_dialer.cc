@@ -14,16 +14,16 @@
 namespace quorate::transport {
 namespace {
 
-// A refusal isn't cured by asking again soon; an operator has to act.
+// A quick retry doesn't cure a refusal; an operator has to act.
 constexpr absl::Duration kRefusalBackoff = absl::Seconds(2);
 // A bootstrap list usually names the node itself, too; that is no mistake, and won't change.
 constexpr absl::Duration kOurselvesBackoff = absl::Seconds(30);
-// An answer for a name that is later than this isn't waited for, if an older one is known.
+// A name lookup that takes longer than this isn't awaited if earlier addresses are cached.
 constexpr absl::Duration kNamePatience = absl::Milliseconds(250);
-// A stream that stood this long was a good one: its loss is worth an attempt at once.
+// A stream that lasted this long was healthy, so its loss triggers an immediate reconnect.
 constexpr absl::Duration kProvenAfter = absl::Milliseconds(100);
 
-// Spreads attempts of several nodes without asking for randomness: a share of 80 to 120 %.
+// Jitters the attempts of several nodes without a random source: a factor of 80 to 120 %.
 double Spread(NodeId a, NodeId b, uint32_t attempt) {
   uint32_t mix =
       static_cast<uint32_t>(a.value()) * 2654435761u ^ static_cast<uint32_t>(b.value()) * 40503u ^ attempt * 97u;
@@ -64,7 +64,7 @@ void PeerDialer::SetPeer(NodeId peer, const Endpoint& endpoint) {
     link.next_attempt = net::MonotonicNow();
     link.unreachable = false;
     link.loss_reported = false;
-    if (std::exchange(link.detour, false)) TellLost(peer, &link);  // as the end of a stream of its own would
+    if (std::exchange(link.detour, false)) TellLost(peer, &link);  // as if its own stream had ended
     old = link.stream;                                             // its end schedules the next attempt
     Wake();
   }
@@ -107,7 +107,7 @@ void PeerDialer::BeginStop() {
     stopping_ = true;
     Wake();
   }
-  // After this nobody opens streams any more.
+  // After this, no new streams are opened.
   if (thread_.joinable()) thread_.join();
   names_->Forget(this);
   std::vector<std::shared_ptr<OutboundStream>> outbound;
@@ -206,7 +206,7 @@ Instant PeerDialer::AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* w
   return link->attempt_deadline;
 }
 
-// A fresh answer is the best: whoever moved has another address now. One that is late is replaced by the last.
+// Prefers a fresh lookup, because a peer that moved has another address. If the lookup is slow, uses the cached one.
 Instant PeerDialer::BeginRound(NodeId peer, Link* link, Instant now, Work* work) {
   using Question = Link::Question;
   link->refusal_backoff = absl::InfiniteDuration();
@@ -284,7 +284,7 @@ PeerDialer::Link* PeerDialer::FindDetour(NodeId peer) {
   return nullptr;
 }
 
-// Not as soon as a link breaks: when a process dies, its other connections are about to break, too.
+// A detour isn't taken as soon as a link breaks, because a dead process's other connections are about to break, too.
 void PeerDialer::UpdateDetours() {
   for (auto& [id, link] : links_) {
     const bool wanted = id > kNoNode && !link.up && link.unreachable && FindDetour(id) != nullptr;
@@ -308,7 +308,7 @@ bool PeerDialer::TellLost(NodeId peer, Link* link) {
 
 void PeerDialer::DeliverReports() {
   std::unique_lock<std::mutex> lock(mutex_);
-  if (reporting_) return;  // whoever is at it tells this as well
+  if (reporting_) return;  // the thread that is delivering will deliver this report, too
   reporting_ = true;
   while (!reports_.empty()) {
     const Report report = reports_.front();

@@ -1,25 +1,24 @@
 // File: transport/peer_dialer.h
 //
-// The links that we open: when to dial, how long to wait, what to report.
+// The outbound links: when to dial, how long to wait, and what to report.
 //
 // Outbound links are a small state machine each, stepped by one thread ("quorate-dial"):
 //
 //   waiting --(time to try, address known)--> dialing --(hello answered)--> up --(stream ends)--> reported --> waiting
 //
-// A name's addresses have their turns one after the other (lib/transport/address_rounds.h), and a look-up goes on while
-// attempts come and go (lib/net/names.h). Only when all were tried is the peer unreachable.
+// A name's addresses are tried in turn (lib/transport/address_rounds.h), and a lookup continues across attempts
+// (lib/net/names.h). The peer is unreachable only when all addresses have failed.
 //
-// Peers move: a quorum that comes back under other addresses finds in its log where everybody was, and in its list of
-// bootstrap servers where everybody is. So a link whose own address leads nowhere takes a detour: the stream of any
-// other link at whose end that very node introduced itself.
+// Peers move. A quorum that restarts at other addresses has the old ones in its log, and the new ones in its bootstrap
+// servers. So a link whose own address fails takes a detour: it uses the stream of any other link whose remote end
+// introduced itself as that node.
 //
-// Each attempt makes a new channel, hence a new connection without inherited backoff, and the old one is destroyed
-// on this thread, where it is safe (lib/transport/grpc_channel.h). The first attempt after the loss of a stream that
-// had stood for a while is made at once; later ones back off up to the cap. A hello that arrives from a peer is
-// proof that it lives, so a link that waits for that peer tries at once: two nodes find each other again within
-// milliseconds after one of them came back, whatever the backoff.
+// Each attempt makes a new channel, hence a new connection without inherited backoff, and the old one is destroyed on
+// this thread, where it is safe (lib/transport/grpc_channel.h). The first attempt after the loss of a long-lived stream
+// is made at once; later ones back off up to the cap. A hello from a peer proves that it is alive, so a link that waits
+// for that peer retries at once. Two nodes thus reconnect within milliseconds of a restart, whatever the backoff.
 //
-// Reports to the handler go through a queue, so that it hears of ups and downs in the order in which they came.
+// Reports to the handler go through a queue, so that it sees connects and disconnects in order.
 //
 // Thread-safe. The lock is held for look-ups only, never while writing or calling the handler.
 #ifndef QUORATE_TRANSPORT_PEER_DIALER_H_
@@ -61,7 +60,7 @@ class PeerDialer {
   void Start();
   void SetPeer(NodeId peer, const Endpoint& endpoint);
   void ForgetPeer(NodeId peer);
-  // The peer has called us: a link that waits for it tries at once.
+  // The peer has connected to us, so a link that waits for it retries at once.
   void OnSignOfLife(NodeId peer);
   // Null: no link leads there at present.
   std::shared_ptr<OutboundStream> StreamTo(NodeId peer);
@@ -78,15 +77,15 @@ class PeerDialer {
   struct Link {
     Endpoint endpoint;
     AddressRounds addresses;  // of endpoint.host
-    // The question for them, while a round waits to begin.
+    // The state of the name lookup, while a round waits to begin.
     enum class Question : uint8_t { kNone, kAsked, kAnswered } question = Question::kNone;
     Instant asked_at;
-    net::Names::Addresses remembered;  // from earlier questions
+    net::Names::Addresses remembered;  // from earlier lookups
     absl::StatusOr<net::Names::Addresses> answer;
 
     std::shared_ptr<OutboundStream> stream;  // null while waiting
     bool up = false;
-    NodeId leads_to = kNoNode;  // who answered there, while up
+    NodeId leads_to = kNoNode;  // the node at the remote end, while up
     bool unreachable = false;   // the last round ended without a connection
     bool detour = false;        // the peer is reached by the stream of another link
     bool loss_reported = false;
@@ -94,7 +93,7 @@ class PeerDialer {
     Instant attempt_deadline;  // while dialing
     Instant up_since;
     absl::Duration backoff;
-    absl::Duration refusal_backoff;  // the least that this round's failures call for
+    absl::Duration refusal_backoff;  // the minimum that this round's failures require
     uint32_t attempts = 0;
   };
   struct Report {
@@ -121,7 +120,7 @@ class PeerDialer {
   void DialLoop();
   void Do(const Work& work);
   void OnNameAnswered(NodeId peer, const std::string& host, const absl::StatusOr<net::Names::Addresses>& answer);
-  // The next five: with mutex_ held. The first three return when to look again.
+  // The next five: with mutex_ held. The first three return the time of the next check.
   Instant CollectWork(Instant now, Work* work);
   Instant AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* work);
   Instant BeginRound(NodeId peer, Link* link, Instant now, Work* work);
@@ -130,9 +129,9 @@ class PeerDialer {
 
   // Reports for the handler. The next three: with mutex_ held.
   void Tell(NodeId peer, bool connected) { reports_.push_back({peer, connected}); }
-  bool TellLost(NodeId peer, Link* link);  // false: it knows, or the peer isn't lost
+  bool TellLost(NodeId peer, Link* link);  // false: already reported, or the peer isn't lost
   void UpdateDetours();
-  // Tells it. On a thread for which Stop waits.
+  // Passes the queued reports to the handler. Runs on a thread for which Stop waits.
   void DeliverReports();
   void LogFailure(NodeId peer, const Endpoint& endpoint, const absl::Status& why, bool was_up);
 
@@ -145,7 +144,7 @@ class PeerDialer {
   }
 
   HubContext& context_;
-  net::Names* const names_;  // never called with mutex_ held: it answers with a lock of its own held
+  net::Names* const names_;  // never called with mutex_ held: it calls back under its own lock
   MakeStream make_stream_;
   std::thread thread_;
 

@@ -76,7 +76,7 @@ std::shared_ptr<PeerHub> PeerDoor::HubFor(const Hello& hello) const {
     const TransportIdentity& who = hub->identity();
     int fit = 0;
     if (who.cluster_id == hello.who.cluster_id) {
-      // Two members of one cluster behind one port: whoever looks for just anybody doesn't mean itself.
+      // With two members of one cluster behind one port, a peer that names no target doesn't mean itself.
       const bool meant = hello.intended > kNoNode ? who.self.id == hello.intended : who.self.id != hello.who.self.id;
       fit = meant ? 2 : 1;
     }

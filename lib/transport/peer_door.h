@@ -1,6 +1,6 @@
-// Where peers knock at a port. Many groups may share one: for whom a stream is shows only in its first message, which
-// names the cluster and, mostly, the node. Until that is read, a stream is the door's, and then the hub's that it asks
-// for. Whoever says nothing is turned away after a while (F-X03).
+// Routes a port's inbound peer streams. Many quorums may share a port, and only a stream's first message names its
+// cluster and, usually, its node. The door owns the stream until then, and passes it to the matching hub. A stream that
+// sends nothing is closed after a timeout (F-X03).
 //
 // Thread-safe.
 #ifndef QUORATE_LIB_TRANSPORT_PEER_DOOR_H_
@@ -30,13 +30,14 @@ class PeerDoor : public std::enable_shared_from_this<PeerDoor> {
 
   // The reactor of a new stream; null: too many wait, or the listener stops.
   InboundStream* NewStream(grpc::GenericCallbackServerContext* context);
-  // Turns away who hasn't introduced himself in time.
+  // Closes the streams that haven't sent their hello in time.
   void EndOverdue(Instant now);
   // The listener stops: ends all streams that came through here.
   void Close();
 
   // -- For the streams --
-  // Who serves it; null: nobody does now. Where no cluster fits, anybody: he says what differs.
+  // The hub that serves this hello; null if there is none now. If no cluster matches, any hub, so that it can report
+  // the mismatch.
   [[nodiscard]] std::shared_ptr<PeerHub> HubFor(const Hello& hello) const;
   // The stream isn't the door's any more.
   std::shared_ptr<InboundStream> Release(InboundStream* stream);
