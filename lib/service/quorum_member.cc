@@ -33,7 +33,7 @@ class QuorumMemberImpl final : public QuorumMember {
 
   absl::Status Shutdown(absl::Duration deadline) override {
     const absl::Status stopped = node_ == nullptr ? absl::OkStatus() : node_->Shutdown(deadline);
-    // Refused within a callback of the node's: it goes on.
+    // Shutdown is refused inside one of the node's callbacks, and the node keeps running.
     if (ReasonOf(stopped) == Reason::kRefused) return stopped;
     if (listener_ != nullptr) listener_->Stop(absl::ZeroDuration());
     return stopped;
@@ -81,7 +81,7 @@ class QuorumMemberImpl final : public QuorumMember {
     return absl::OkStatus();
   }
 
-  // In the order in which one stands on the other.
+  // In dependency order.
   std::unique_ptr<DataDirectory> directory_;
   std::unique_ptr<GrpcListener> listener_;
   std::unique_ptr<QuorumNode> node_;
