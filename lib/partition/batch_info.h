@@ -1,6 +1,6 @@
 // File: partition/batch_info.h
 //
-// What a replica needs to know of a record batch: its offsets, and who produced it. The bytes stay where they are.
+// The parts of a record batch that a replica needs: its offsets and its producer. The bytes stay where they are.
 //
 // Plain values.
 #ifndef QUORATE_PARTITION_BATCH_INFO_H_

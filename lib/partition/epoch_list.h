@@ -1,7 +1,7 @@
 // File: partition/epoch_list.h
 //
-// Which leader epoch begins where in a log. Two logs agree up to the end of the last epoch that both know with the same
-// beginning: that is how a follower finds out what it has to cut off (KIP-101, KIP-279).
+// The start offset of each leader epoch in a log. Two logs agree up to the end of the last epoch that both know with
+// the same start, which tells a follower where to truncate (KIP-101, KIP-279).
 //
 // A value; one thread at a time.
 #ifndef QUORATE_PARTITION_EPOCH_LIST_H_
@@ -34,10 +34,10 @@ class EpochList {
   // Both numbers rise from entry to entry, as a log store gives them.
   explicit EpochList(std::vector<EpochStart> entries);
 
-  // The records from `start` on are of `epoch`, which is later than all others. An epoch that began there, or behind,
-  // is forgotten: it has no record (K-L27).
+  // The records from `start` on belong to `epoch`, which is later than all others. An epoch that began at or after
+  // `start` is dropped, because it has no record (K-L27).
   void Begin(int32_t epoch, Offset start);
-  // The log begins at `start` now: the epoch in which that lies begins there.
+  // Advances the log start offset. The epoch that contains `start` now begins there.
   void RaiseStart(Offset start);
 
   [[nodiscard]] int32_t last_epoch() const { return entries_.empty() ? -1 : entries_.back().epoch; }

@@ -37,7 +37,7 @@ struct OffsetRange {
   friend bool operator==(const OffsetRange&, const OffsetRange&) = default;
 };
 
-// A decision that the operator has to hear of. Each is reported at most once per role.
+// A decision that must be logged for the operator. Each is reported at most once per role.
 struct Incident {
   enum class Kind : uint8_t {
     kTruncationRefused,  // leader `peer` lacks committed records from `offset` on, and this follower keeps them
@@ -63,7 +63,7 @@ struct LogChange {
     kStartEpoch,  // `epoch` begins at `offset`. Report with OnEpochDurable
     kRaiseStart,  // the log begins at `offset`. Report with OnStartDurable
     kReset,       // the log is empty and goes on at `offset`. Report with OnDurable
-    kTruncate,    // nothing at or above `offset` stays. Then read the log anew and report with OnOpened
+    kTruncate,    // drop everything from `offset` on. Then reload the log and report with OnOpened
   };
   Kind kind = Kind::kStartEpoch;
   int32_t epoch = -1;
@@ -75,10 +75,10 @@ struct LogChange {
 struct Effects {
   std::vector<LogChange> log;
   std::vector<Finished> finished;  // writes and deletions of records
-  std::vector<uint64_t> wake;      // readers that should look again
+  std::vector<uint64_t> wake;      // readers that should check again
   std::vector<Incident> incidents;
   bool fetch = false;  // NextFetch may have changed
-  bool isr = false;    // ProposeIsr may have something
+  bool isr = false;    // ProposeIsr may have a proposal
 
   void clear() {
     log.clear();
@@ -97,7 +97,7 @@ struct StoredLog {
   Offset end;
   EpochList epochs;
   Producers producers;
-  uint64_t replayed_bytes = 0;            // of the batches behind the producer snapshot
+  uint64_t replayed_bytes = 0;            // of the batches after the producer snapshot
   std::vector<OffsetRange> damaged = {};  // offsets whose records are lost, in order
 };
 
@@ -105,8 +105,8 @@ struct Write {
   uint64_t token = 0;
   int16_t acks = -1;  // 0 and 1: this replica alone has to have it
   Instant deadline = Instant::Infinite();
-  int16_t refused = 0;  // what the batch's contents are refused with; matters only if this replica leads (K-P8)
-  int64_t wall_ms = 0;  // by which producers expire
+  int16_t refused = 0;  // the error from validating the batch; matters only if this replica leads (K-P8)
+  int64_t wall_ms = 0;  // the time for producer expiry
   // Replaces an earlier `deadline` if the write waits for no follower: a client's timeout bounds only replication.
   Instant flush_deadline = {};
   bool follows_refusal = false;  // this broker may just have refused an earlier batch of the producer (K-I5)
@@ -115,13 +115,13 @@ struct Write {
 
 struct Admission {
   int16_t error = 0;
-  Offset base = kNoOffset;  // where the batch goes, or where the same one went before
+  Offset base = kNoOffset;  // the batch's base offset; for a duplicate, the original one
   bool append = false;      // write it; `token` is finished later unless acks is 0
 };
 
 struct IsrMember {
   NodeId id = kNoNode;
-  BrokerEpoch epoch = kNoBrokerEpoch;  // of the broker that said what it has; unknown before its first fetch
+  BrokerEpoch epoch = kNoBrokerEpoch;  // the broker epoch of its last fetch; unknown before its first
 };
 
 struct IsrProposal {
@@ -132,18 +132,18 @@ struct IsrProposal {
 
 struct ReadPlan {
   int16_t error = 0;
-  std::optional<EpochEnd> diverging = std::nullopt;  // the reader has another history from there on
+  std::optional<EpochEnd> diverging = std::nullopt;  // the reader's log diverges from there on
   Offset limit = kNoOffset;                          // read below it
   Offset high_watermark = kNoOffset;
   Offset last_stable = kNoOffset;
   Offset start = kNoOffset;
-  Offset skip_to = kNoOffset;  // if set, the reader stands in a damaged range, and reads from here instead
+  Offset skip_to = kNoOffset;  // if set, the fetch offset is in a damaged range; read from here instead
 };
 
 struct ClientRead {
   Offset from;
   int32_t leader_epoch = -1;  // the one that the client knows
-  int32_t last_epoch = -1;    // of what it read last
+  int32_t last_epoch = -1;    // of the last record that it read
   bool stable_only = false;   // read_committed
   bool from_follower = true;  // Fetch from version 11 on
 };
@@ -155,7 +155,7 @@ struct FollowerFetch {
   Offset start = kNoOffset;  // kNoOffset: the follower only checks the leader's log, and must not join the ISR
   int32_t leader_epoch = -1;
   int32_t last_epoch = -1;
-  Offset high_watermark = kNoOffset;  // the follower's, if it says
+  Offset high_watermark = kNoOffset;  // the follower's, if it sends one
 };
 
 struct FetchPosition {
@@ -164,7 +164,7 @@ struct FetchPosition {
   int32_t last_epoch = -1;
   Offset from;
   Offset start;
-  bool ask_offsets = false;  // first ask the leader where its log begins and ends (K-R32)
+  bool ask_offsets = false;  // first request the leader's start and end offsets (K-R32)
   bool in_isr = true;        // a change makes the follower name the partition again, so that it rejoins without traffic
   friend bool operator==(const FetchPosition&, const FetchPosition&) = default;
 };

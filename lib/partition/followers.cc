@@ -43,13 +43,13 @@ void Followers::OnFetch(Instant now, NodeId id, BrokerEpoch epoch, Offset from, 
   const auto found =
       std::find_if(followers_.begin(), followers_.end(), [id](const Follower& follower) { return follower.id == id; });
   if (found == followers_.end()) return;
-  // Whoever asks for more than there is has another history, and was told so.
+  // A follower that fetches beyond the end has diverged, and got a diverging epoch instead.
   QUORATE_INVARIANT(from >= Offset(0) && from <= leader_end, "follower=", id.value(), " from=", from.value(),
                     " leader_end=", leader_end.value());
   Follower& follower = *found;
   if (from < follower.end) {
-    // It lost what it had acknowledged: an old disk, or one that doesn't keep its promises. It has to earn its place
-    // anew.
+    // The follower lost records that it had acknowledged: an old disk, or one that ignores fsync. It has to catch up
+    // again.
     follower.caught_up.reset();
   } else if (from >= leader_end) {
     follower.caught_up = now;

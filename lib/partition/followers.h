@@ -1,6 +1,6 @@
 // File: partition/followers.h
 //
-// What a leader knows of its followers: up to where each is durable, and when it last had everything.
+// A leader's view of its followers: how far each is durable, and when it was last caught up.
 //
 // Values; one thread at a time.
 #ifndef QUORATE_PARTITION_FOLLOWERS_H_
@@ -31,10 +31,10 @@ struct Peer {
 struct Follower {
   NodeId id = kNoNode;
   Offset end = kNoOffset;              // it is durable below; unknown until its first fetch in this leader epoch
-  Offset start = kNoOffset;            // where its log begins
+  Offset start = kNoOffset;            // its log start offset
   BrokerEpoch epoch = kNoBrokerEpoch;  // of the broker that fetched
-  // When it last had all that the leader had. A follower that is always one record behind is in sync, too: what counts
-  // is that it reached the end that the log had at the fetch before (K-R12).
+  // When it was last caught up. A follower that is always one record behind is in sync, too: it only has to reach the
+  // end that the log had at its previous fetch (K-R12).
   std::optional<Instant> caught_up;
   Offset leader_end_at_last_fetch = kNoOffset;
   Instant last_fetch;
@@ -55,8 +55,8 @@ class Followers {
   // Replicas may come and go within a leader epoch.
   void SetReplicas(const PartitionInfo& partition, NodeId self, Offset leader_end);
   void OnFetch(Instant now, NodeId id, BrokerEpoch epoch, Offset from, Offset start, Offset leader_end);
-  // The log goes on behind `end`: until now, whoever had all below it had everything. One that has nothing to fetch
-  // doesn't say so again and again.
+  // The log grows past `end`. A follower that had reached `end` was caught up until now, even though an idle follower
+  // doesn't keep fetching to show it.
   void OnAppend(Instant now, Offset end);
   // The follower has lost records that it had acknowledged.
   void MarkBehind(NodeId id);

@@ -28,7 +28,7 @@ std::optional<FetchPosition> Following::NextFetch(Instant now) const {
                          .start = log_.durable_start(),
                          .ask_offsets = ask_offsets_,
                          .in_isr = Contains(assignment_.isr, options_.self)};
-  // The leader doesn't admit a follower without a start to the ISR, so this log may still shrink.
+  // The leader doesn't admit a follower that sends no log start offset to the ISR, so this log may still shrink.
   if (IsVerifying() || MayHideRecords()) position.start = kNoOffset;
   if (IsVerifying() && history_matches_) {
     position.from = VerifyFrom();
@@ -37,7 +37,7 @@ std::optional<FetchPosition> Following::NextFetch(Instant now) const {
   return position;
 }
 
-// Whether an answer to `asked` still fits: a new leader, say, may have come since.
+// Whether a response to `asked` still applies. The leader may have changed since, for example.
 bool Following::IsCurrent(Instant now, const FetchPosition& asked) const {
   const std::optional<FetchPosition> next = NextFetch(now);
   return next.has_value() && next->leader_epoch == asked.leader_epoch && next->from == asked.from &&
@@ -62,8 +62,8 @@ size_t Following::OnFetched(Instant now, const FetchPosition& asked, const Fetch
   }
   if (answer.diverging.has_value()) {
     const EpochEnd ours = log_.epochs().EndOf(answer.diverging->epoch, log_.end());
-    // Without records of that epoch, ours end before it: what the leader has there we learn with the next fetch
-    // (KIP-279).
+    // If this log has no records of that epoch, keep only the earlier epochs. The next fetch checks those against the
+    // leader (KIP-279).
     Offset common = std::min(ours.epoch < 0 ? answer.diverging->end : ours.end, log_.end());
     if (ours.epoch == answer.diverging->epoch) common = std::min(common, answer.diverging->end);
     Discard(now, common, answer.start, out);
@@ -80,7 +80,7 @@ size_t Following::OnFetched(Instant now, const FetchPosition& asked, const Fetch
   return 0;
 }
 
-// A log without epochs can't diverge, so nothing else tells that its start lies above records of an unclean leader.
+// A log without epochs can't diverge, so nothing else reveals that its start lies above records of an unclean leader.
 bool Following::MayHideRecords() const {
   const bool is_blank = log_.epochs().last_epoch() < 0 && log_.start() == log_.end();
   return !history_matches_ && is_blank && log_.start() > Offset(0) && !Contains(assignment_.isr, options_.self) &&
@@ -93,7 +93,7 @@ size_t Following::AppendBatches(Instant now, const Fetched& answer, int64_t wall
   for (const BatchInfo& batch : answer.batches) {
     if (batch.leader_epoch > assignment_.leader_epoch) break;  // not written by this leader (K-R34)
     if (batch.base < log_.end()) {
-      // The leader's log begins inside a batch, and so does ours, which is empty: then the whole batch comes.
+      // A batch may begin below our end only if our log is empty and starts inside it. Then take the whole batch.
       if (taken > 0 || log_.start() != log_.end() || batch.end() <= log_.end()) {
         Pause(now + kPause);
         break;
@@ -110,7 +110,7 @@ size_t Following::AppendBatches(Instant now, const Fetched& answer, int64_t wall
 }
 
 void Following::AdoptStart(Offset leader_start, Effects* out) {
-  // All below the leader's start is committed.
+  // Everything below the leader's log start offset is committed.
   if (leader_start > log_.high_watermark() && leader_start <= log_.end()) log_.SetWatermark(leader_start, out);
   log_.RaiseStart(leader_start, out);
 }
@@ -126,7 +126,7 @@ void Following::Discard(Instant now, Offset offset, Offset leader_start, Effects
   history_matches_ = false;
   verified_ = {};
   if (offset >= log_.start()) return log_.Truncate(offset, out);
-  // The logs part below this one's start, at an offset that the remaining epochs can't tell.
+  // The logs diverge below this one's start, at an offset that the remaining epochs don't show.
   log_.Reset(std::max(leader_start, Offset(0)), out);
 }
 
@@ -142,7 +142,7 @@ void Following::OnLeaderOffsets(Instant now, const FetchPosition& asked, Offset 
     history_matches_ = true;
   } else {
     if (history_matches_) AdoptStart(leader_start, out);  // the leader may have deleted the range that is verified
-    Pause(now + kPause);                                  // it was in range after all, or will be
+    Pause(now + kPause);                                  // the offset was in range after all, or will be
   }
 }
 
@@ -156,8 +156,8 @@ Offset Following::VerifyFrom() const {
 }
 
 void Following::Verify(Instant now, const Fetched& answer, Effects* out) {
-  // The controller relies on the members of the ISR and the ELR to hold every committed record. This fetch from behind
-  // takes the follower out of the ISR, and its broker's report of the damage out of the ELR.
+  // The controller relies on the members of the ISR and the ELR to hold every committed record. Fetching from an
+  // earlier offset takes the follower out of the ISR, and its broker's damage report takes it out of the ELR.
   if (Contains(assignment_.isr, options_.self) || Contains(assignment_.elr, options_.self)) return Pause(now + kPause);
   const Offset first_damaged = log_.damaged().front().begin;
   Offset reached = VerifyFrom();

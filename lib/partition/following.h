@@ -1,14 +1,13 @@
 // File: partition/following.h
 //
-// A replica while it follows the leader of one leader epoch: it says where to fetch from, appends the batches that
-// come, and cuts off records that the leader never had. Only a follower cuts its log: a leader's is the truth.
+// A replica while it follows the leader of one leader epoch. It chooses the fetch offset, appends the fetched batches,
+// and truncates records that the leader never had. Only a follower truncates; the leader's log is authoritative.
 //
 // A follower never gives up what may be the last copy of a committed record:
 //   - It refuses to truncate below its own high watermark, unless a lossy election came after its last epoch.
 //   - With a damaged log it first leaves ISR and ELR, and reads the leader's log from the first damaged offset to its
-//   own
-//     end without storing it. Only if the leader has all of that does it truncate and copy the range again. Otherwise
-//     it keeps its log, and follows as usual for the rest of the leader epoch.
+//     own end without storing it. Only if the leader has all of that does it truncate and copy the range again.
+//     Otherwise it keeps its log, and follows as usual for the rest of the leader epoch.
 //
 // replica.h documents the events. One thread at a time.
 #ifndef QUORATE_PARTITION_FOLLOWING_H_
@@ -58,7 +57,7 @@ class Following {
   bool history_matches_ = false;  // the leader has accepted this log's end and last epoch
   bool refusal_reported_ = false;
   bool repair_impossible_ = false;  // a leader's log regains nothing within its epoch
-  OffsetRange verified_;            // the leader has what this log holds in the range
+  OffsetRange verified_;            // the range in which the leader has all of this log's records
   bool ask_offsets_ = false;
   bool stands_still_ = false;  // until the next leader epoch (K-R36)
   Instant paused_until_;

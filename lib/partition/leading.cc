@@ -10,7 +10,7 @@
 namespace quorate::partition {
 namespace {
 
-// A producer has several batches on their way. This is longer than they take from the client to here.
+// A producer has several batches in flight. This is longer than they take to arrive here.
 constexpr absl::Duration kSuccessorsWait = absl::Seconds(5);
 
 }  // namespace
@@ -22,12 +22,12 @@ int16_t LastRefusal::Note(Instant now, int16_t refused_with) {
 }
 
 bool Leading::MayBegin(const LogState& log, const PartitionInfo& assignment) {
-  // A broker that starts reads its metadata from the past on, and for a moment it may believe in a leadership that
-  // ended long ago. Its log knows better: records of the old epoch behind those of a later one would break the history
-  // by which replicas find out what they have in common.
+  // A starting broker replays old metadata, and may briefly believe in a leadership that ended long ago. Its log shows
+  // otherwise. Records of an old epoch after those of a later one would break the epoch history that replicas use to
+  // find their common prefix.
   if (log.epochs().last_epoch() > assignment.leader_epoch) return false;
   const bool led_before = log.epochs().StartOf(assignment.leader_epoch).has_value();
-  // Alone it may go on: nobody else has the records that it lost.
+  // A sole replica may resume its epoch, because no other replica has the records that it lost.
   return !led_before || assignment.replicas.size() <= 1;
 }
 
@@ -45,7 +45,7 @@ void Leading::Begin(Instant now, std::optional<IsrProposal> inherited, Effects* 
     epoch_durable_ = false;
     out->log.push_back(
         {.kind = LogChange::Kind::kStartEpoch, .epoch = assignment_.leader_epoch, .offset = epoch_start_});
-    // Batches that came under the leader before were refused, perhaps by this very broker.
+    // Batches that arrived under the previous leader were refused, perhaps by this very broker.
     if (assignment_.leader_epoch > 0) refusal_.Note(now, wire::kNotLeaderOrFollower);
   }
   AdvanceWatermark(now, out);
@@ -53,7 +53,7 @@ void Leading::Begin(Instant now, std::optional<IsrProposal> inherited, Effects* 
 }
 
 void Leading::OnPlacement(Instant now, Effects* out) {
-  // Metadata newer than those on which a proposal was based have taken it in, or made it void.
+  // Metadata newer than a proposal's base has either applied the proposal or made it void.
   if (proposal_.has_value() && assignment_.partition_epoch > proposal_->partition_epoch) proposal_.reset();
   followers_.SetReplicas(assignment_, options_.self, log_.end());
   AdvanceWatermark(now, out);
@@ -61,7 +61,7 @@ void Leading::OnPlacement(Instant now, Effects* out) {
   out->isr = true;
 }
 
-// A written batch may still be committed by the next leader: its place in the log goes with the error (K-P4).
+// The next leader may still commit a written batch, so the error carries the batch's offset (K-P4).
 void Leading::End(int16_t error, Effects* out) {
   committed_writes_.FailAll(error, &out->finished);
   durable_writes_.FailAll(error, &out->finished);
@@ -117,9 +117,9 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
   if (write.refused != 0) return {.error = write.refused};
   QUORATE_INVARIANT(batch.last_delta >= 0, "last_delta=", batch.last_delta, " producer=", batch.producer_id);
   const Producers::Verdict verdict = log_.producers().Check(batch, write.producers_max);
-  // The batch before this one was refused a moment ago, and will come again. Told that its sequence is wrong, a client
-  // might take that for lost records, and give up; and if a new producer's second batch were taken here, the first
-  // would be lost, because it came too late (K-I5).
+  // The previous batch was refused a moment ago, and will be retried. A client that got OUT_OF_ORDER_SEQUENCE_NUMBER
+  // now might assume lost records and give up. And if a new producer's second batch were accepted here, the first would
+  // be lost, because it would arrive too late (K-I5).
   const bool is_early = verdict.error == wire::kOutOfOrderSequenceNumber || verdict.begins_late;
   if (is_early && now < refusal_.successors_until) return {.error = refusal_.error};
   if (is_early && write.follows_refusal) return {.error = wire::kNotLeaderOrFollower};
@@ -130,7 +130,7 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
   if (verdict.duplicate_of.has_value()) {
     admission.base = *verdict.duplicate_of;
     end = verdict.duplicate_end;
-    // A batch that was cut off isn't remembered, or its producer would hear that it is there.
+    // A truncated batch must not count as a duplicate, or its producer would be told that it is stored.
     QUORATE_INVARIANT(end <= log_.end(), "duplicate=", admission.base.value(), " ends_at=", end.value(),
                       " log_end=", log_.end().value());
     if (!round_.has_value() && end > log_.high_watermark()) {
@@ -177,14 +177,14 @@ void Leading::OnEpochDurable(Instant now, int32_t epoch, Effects* out) {
 }
 
 bool Leading::CountsForWatermark(const Follower& follower, Instant now) const {
-  // A member that is being taken in or out counts until the controller has spoken (K-R22).
+  // A member that is being added or removed counts until the controller has decided (K-R22).
   if (Contains(assignment_.isr, follower.id)) return true;
   if (proposal_.has_value()) {
     for (const IsrMember& member : proposal_->isr) {
       if (member.id == follower.id) return true;
     }
   }
-  // A follower that is about to join is waited for: under a steady load the watermark would always be ahead of it.
+  // Wait for a follower that is about to join. Otherwise, under steady load, it would never reach the high watermark.
   return IsJoining(follower, now);
 }
 
@@ -200,18 +200,18 @@ void Leading::AdvanceWatermark(Instant now, Effects* out) {
   committed_writes_.Reach(everywhere, &out->finished);
 }
 
-// ---- Followers, and the replicas in sync ----
+// ---- Followers and the ISR ----
 
-// Followers aren't shown records of an epoch whose beginning this leader might forget.
+// Followers get no records of an epoch until its start is durable on this leader.
 Offset Leading::FollowerLimit() const { return epoch_durable_ ? log_.end() : epoch_start_; }
 
 ReadPlan Leading::PlanFollowerRead(const FollowerFetch& fetch) const {
   if (followers_.Find(fetch.replica) == nullptr) {
-    // It may know newer metadata than we do (K-R10).
+    // The follower may have newer metadata than this leader (K-R10).
     return {.error = fetch.leader_epoch >= 0 ? wire::kUnknownLeaderEpoch : wire::kNotLeaderOrFollower};
   }
   for (const Peer& peer : peers_) {
-    // A request of the broker's former life: what it said to have may be gone (KIP-903).
+    // The fetch is from the broker's previous incarnation, whose records may be gone (KIP-903).
     if (peer.id == fetch.replica && peer.active && fetch.epoch != kNoBrokerEpoch && fetch.epoch < peer.epoch) {
       return {.error = wire::kNotLeaderOrFollower};
     }
@@ -244,15 +244,14 @@ void Leading::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* 
   }
 }
 
-// A follower outside the ISR may join once it has all that consumers may have seen: up to the high watermark, and up to
-// where this leader began, because below that there may be records that are committed without the leader knowing
-// (K-R21).
+// A follower may join the ISR once it has all records that consumers may have seen: up to the high watermark, and up to
+// the start of this leader's epoch, because records below that may be committed without the leader knowing (K-R21).
 bool Leading::MayJoinIsr(const Follower& follower) const {
   const auto peer =
       std::find_if(peers_.begin(), peers_.end(), [&](const Peer& other) { return other.id == follower.id; });
   const bool is_eligible =
       peer != peers_.end() && peer->active && (follower.epoch == kNoBrokerEpoch || follower.epoch == peer->epoch);
-  // As a leader it mustn't show what was deleted.
+  // If it becomes the leader, it must not expose deleted records.
   return is_eligible && follower.end >= epoch_start_ && follower.start >= log_.durable_start();
 }
 
@@ -323,7 +322,7 @@ std::optional<IsrProposal> Leading::ProposeIsr(Instant now, bool resigns, Effect
   const bool same = wanted.size() == assignment_.isr.size() &&
                     std::all_of(wanted.begin(), wanted.end(),
                                 [&](const IsrMember& member) { return Contains(assignment_.isr, member.id); });
-  // A leader from outside the ISR says when it has recovered (KIP-704): its log is open.
+  // A leader elected from outside the ISR reports that it has recovered once its log is open (KIP-704).
   if (same && assignment_.recovery == LeaderRecoveryState::kRecovered) return std::nullopt;
   QUORATE_INVARIANT(!wanted.empty() && std::any_of(wanted.begin(), wanted.end(),
                                                    [this](const IsrMember& one) { return one.id == options_.self; }),
@@ -336,9 +335,10 @@ std::optional<IsrProposal> Leading::ProposeIsr(Instant now, bool resigns, Effect
 void Leading::OnIsrAnswer(Instant now, const IsrProposal& proposal, int16_t error, Effects* out) {
   const bool current = proposal_.has_value() && proposal_->leader_epoch == proposal.leader_epoch &&
                        proposal_->partition_epoch == proposal.partition_epoch;
-  // These two say for certain that nothing was changed. After all others, 0 too, the metadata will tell (K-R23).
+  // These two errors guarantee that nothing changed. After any other result, success included, the metadata shows the
+  // outcome (K-R23).
   const bool is_refused = error == wire::kIneligibleReplica || error == wire::kOperationNotAttempted;
-  // A controller of release 0.2 takes no resignation.
+  // A controller of release 0.2 doesn't accept a resignation.
   const bool is_too_new = error == wire::kInvalidRequest &&
                           std::none_of(proposal.isr.begin(), proposal.isr.end(),
                                        [this](const IsrMember& member) { return member.id == options_.self; });
@@ -367,7 +367,7 @@ ReplicaList Leading::FollowersToWake() const {
 
 size_t Leading::EarlyIsrFloor() const { return static_cast<size_t>(std::max(options_.min_insync_replicas, 2)); }
 
-// A follower can't be blamed for records that the leader doesn't show yet.
+// A follower can't be blamed for records that the leader doesn't serve yet.
 bool Leading::HasRound(const Follower& follower) const {
   return follower.end >= std::min(round_->end, FollowerLimit());
 }
@@ -411,7 +411,7 @@ void Leading::TrackRound(Instant now) {
       timeout_.Observe(now, now - round_->began);
     }
     if (progress.leader_lags || progress.follower_lags) return;
-    // The slowest replica buys itself only a little time, or one that keeps getting slower would never be dropped.
+    // The slowest replica extends the timeout only a little, or one that keeps getting slower would never be dropped.
     if (!round_->found_stall) timeout_.Observe(now, std::min(now - round_->began, options_.silence.min / 2));
     const bool has_more = log_.end() > round_->end;
     round_.reset();
@@ -432,7 +432,7 @@ void Leading::CheckRound(Instant now, Effects* out) {
   const RoundProgress progress = ProgressOfRound(now);
   const bool is_early_allowed = progress.members_done >= EarlyIsrFloor();
   if (progress.leader_lags && !disk_stalled_ && progress.members_done > 0) {
-    // Below the floor a leader gets as long as Kafka gives a follower.
+    // Below EarlyIsrFloor, a leader gets as much time as Kafka gives a follower.
     disk_stalled_ = (is_early_allowed && round_->waited >= timeout) || now - round_->began > options_.lag_time_max;
     out->isr = out->isr || disk_stalled_;
   }

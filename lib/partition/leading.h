@@ -1,15 +1,15 @@
 // File: partition/leading.h
 //
-// A replica while it leads one leader epoch: it gives batches their offsets, acknowledges them, moves the high
-// watermark, and says which followers are in sync.
+// A replica while it leads one leader epoch: it assigns offsets to batches, acknowledges them, advances the high
+// watermark, and decides which followers are in sync.
 //
-// Followers are sent the records below the end; the leader counts itself, like everybody else, only as far as it is
-// durable. So the records that consumers see are on the disks of all replicas in sync (K-R24).
+// Followers get all records below the log end. The leader counts itself, like every replica, only up to its durable
+// end. So the records that consumers see are on the disks of all in-sync replicas (K-R24).
 //
-// A leader leads a leader epoch in one life only. Records that it sent to followers before its own disk had them may be
-// missing after a crash, and offsets that were used twice in one epoch could never be told apart. So a replica that
-// finds the epoch in its log waits for the next one (K-R6). For the same reason followers get nothing of an epoch
-// before it is durable that the epoch began.
+// A leader epoch is led by one incarnation only. Records that the leader sent to followers before its own disk had them
+// may be missing after a crash, and offsets that were used twice in one epoch could never be told apart. So a replica
+// that finds the epoch in its log waits for the next one (K-R6). For the same reason followers get no records of an
+// epoch until its start is durable.
 //
 // A replica that holds up the others leaves the ISR early, the leader included.
 //
@@ -26,8 +26,8 @@
 
 namespace quorate::partition {
 
-// The last batch that was refused with an error after which its producer tries again. The batches that the producer had
-// sent behind it get the same error, also when the replica leads by then.
+// The last batch that was refused with a retriable error. The batches that the producer had sent after it get the same
+// error, even if the replica leads by then.
 struct LastRefusal {
   int16_t error = 0;
   Instant successors_until;
@@ -111,7 +111,7 @@ class Leading {
 
   Followers followers_;
   Offset epoch_start_;         // the end when this leader epoch began
-  bool epoch_durable_ = true;  // that it began
+  bool epoch_durable_ = true;  // whether the epoch's start is on disk
   std::optional<IsrProposal> proposal_;
   WaitingWrites committed_writes_;  // acks=all
   WaitingWrites durable_writes_;    // acks=1

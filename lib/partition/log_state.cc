@@ -18,7 +18,7 @@ void LogState::Open(StoredLog log, Effects* out) {
   durable_ = log.end;
   epochs_ = std::move(log.epochs);
   producers_ = std::move(log.producers);
-  // The stored watermark is a lower bound; after a truncation we may know better.
+  // The stored high watermark is a lower bound; after a truncation the one in memory may be higher.
   high_watermark_ = std::min(std::max({high_watermark_, log.high_watermark, start_}), end_);
   producers_.OnHighWatermark(high_watermark_);
   SetDamage(std::move(log.damaged));
@@ -35,7 +35,7 @@ void LogState::Append(const BatchInfo& batch, int64_t wall_ms) {
 }
 
 void LogState::SetWatermark(Offset offset, Effects* out) {
-  // Consumers have seen the records below: the watermark falls only when the log is cut.
+  // Consumers have seen the records below it, so the high watermark falls only when the log is truncated.
   QUORATE_INVARIANT(offset > high_watermark_, "from=", high_watermark_.value(), " to=", offset.value());
   QUORATE_INVARIANT(offset <= end_, "to=", offset.value(), " end=", end_.value());
   high_watermark_ = offset;
@@ -53,10 +53,10 @@ void LogState::RaiseStart(Offset offset, Effects* out) {
 }
 
 void LogState::OnStartDurable(Offset start) {
-  // A log that was reset meanwhile may begin below: what was true of the old one isn't of this one.
+  // A log that was reset meanwhile may start lower, and the old log's start doesn't apply to it.
   durable_start_ = std::max(durable_start_, std::min(start, start_));
-  // Not before others are told of the start: the epochs that are forgotten here would make a follower's records below
-  // it look like ours, and for a moment it would show them.
+  // Drop epochs only once the start is reported to others. Without those epochs, a follower's records below the start
+  // would look like ours, and it would briefly serve them.
   epochs_.RaiseStart(durable_start_);
 }
 
@@ -65,7 +65,7 @@ void LogState::Truncate(Offset offset, Effects* out) {
   QUORATE_INVARIANT(offset >= start_ && offset <= end_, "offset=", offset.value(), " start=", start_.value(),
                     " end=", end_.value());
   open_ = false;
-  // Until we know where the log ends now.
+  // A bound until the log is reopened and its new end is known.
   high_watermark_ = std::min(high_watermark_, offset);
   out->log.push_back({.kind = LogChange::Kind::kTruncate, .offset = offset});
 }
@@ -111,8 +111,8 @@ std::optional<ReadPlan> LogState::CheckHistory(Offset from, int32_t last_epoch) 
   return std::nullopt;
 }
 
-// A log whose offsets are in disorder loses records, or gives two of them one place, and nobody notices for days: it is
-// better that the broker stops.
+// A log with inconsistent offsets loses records or gives two of them one offset, unnoticed for days. Stopping the
+// broker is better.
 void LogState::CheckInvariants() const {
   QUORATE_INVARIANT(start_ <= high_watermark_, "start=", start_.value(), " high_watermark=", high_watermark_.value());
   QUORATE_INVARIANT(high_watermark_ <= end_, "high_watermark=", high_watermark_.value(), " end=", end_.value());

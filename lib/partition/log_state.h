@@ -5,7 +5,7 @@
 //
 // start <= last stable <= high watermark <= end, and `durable` <= end: up to there this replica's own log is on disk.
 //
-// While the log is cut (Truncate) or not read yet, it is closed: Open brings the rest of it.
+// The log is closed until it is first read, and during a truncation (Truncate). Open supplies its state.
 //
 // One thread at a time.
 #ifndef QUORATE_PARTITION_LOG_STATE_H_
@@ -41,7 +41,8 @@ class LogState {
   // The first offset from `offset` on that lies in no damaged range.
   [[nodiscard]] Offset SkipDamage(Offset offset) const;
 
-  // The answer to a reader whose history isn't ours up to `from`; `last_epoch` is that of the record before (K-R11).
+  // The response for a reader whose log diverges from this one before `from`, if it does. `last_epoch` is that of the
+  // reader's previous record (K-R11).
   [[nodiscard]] std::optional<ReadPlan> CheckHistory(Offset from, int32_t last_epoch) const;
   void CheckInvariants() const;
 
@@ -60,7 +61,7 @@ class LogState {
  private:
   bool open_ = false;
   Offset start_;
-  Offset durable_start_;  // others are told this one, so that no deleted record comes back
+  Offset durable_start_;  // the start that is reported to others, so that no deleted record comes back
   Offset high_watermark_;
   Offset durable_;
   Offset end_;

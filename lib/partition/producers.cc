@@ -95,7 +95,7 @@ void Producers::ObserveMarker(const BatchInfo& batch, Producer& producer) {
   if (producer.transaction == kNoOffset) return;
   ended_.push_back({producer.transaction, batch.base});
   if (batch.marker == Marker::kAbort) aborted_.push_back({batch.producer_id, producer.transaction, batch.base});
-  // One that stays open for ever would hide all that comes behind it from those who read only what is committed.
+  // A transaction that stayed open for ever would hide all later records from read_committed consumers.
   const size_t closed = open_.erase({producer.transaction, batch.producer_id});
   QUORATE_INVARIANT(closed == 1, "producer=", batch.producer_id, " began_at=", producer.transaction.value());
   producer.transaction = kNoOffset;
@@ -110,7 +110,7 @@ void Producers::Expire(int64_t now_ms, int64_t after_ms, size_t producers_max) {
   });
 }
 
-// Only a replica that copies or replays a log gets here. No leader knew more than the newest kProducersMax.
+// Only a replica that copies or replays a log gets here. No leader knew more than the newest kProducersMax producers.
 void Producers::ForgetOldest() {
   std::vector<std::pair<Offset, int64_t>> by_age;
   by_age.reserve(producers_.size());

@@ -1,12 +1,11 @@
 // File: partition/producers.h
 //
-// What a partition remembers of its idempotent and transactional producers (KIP-98), so that a batch that is sent again
-// is written once, and so that readers know which transactions are open or were aborted.
+// A partition's state of its idempotent and transactional producers (KIP-98). It deduplicates retried batches, and
+// tells readers which transactions are open or were aborted.
 //
-// Each producer has its epoch and the last five of its batches: as many as a client has in flight. All five survive a
-// restart and a change of the leader, because each replica learns them from the log (Observe) and keeps them in a note
-// beside it (Encode). The table is bounded: a leader refuses new producers at its limit, and forgets none before
-// it expires.
+// Each producer has its epoch and its last five batches: as many as a client has in flight. All five survive a restart
+// and a leader change, because each replica learns them from the log (Observe) and keeps them in a producer snapshot
+// (Encode). The table is bounded: a leader refuses new producers at its limit, and forgets none before it expires.
 //
 // A value; one thread at a time.
 #ifndef QUORATE_PARTITION_PRODUCERS_H_
@@ -34,24 +33,26 @@ class Producers {
   static constexpr size_t kBatchesKept = 5;
 
   struct Verdict {
-    int16_t error = 0;                                  // Kafka's number: 44 (too many producers), 45, 47 or 48
+    // POLICY_VIOLATION (too many producers), OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH or INVALID_TXN_STATE.
+    int16_t error = 0;
     std::optional<Offset> duplicate_of = std::nullopt;  // the base offset that the same batch got before
     Offset duplicate_end = kNoOffset;
-    // Taken, though others of this producer must have come before it, which this partition doesn't know.
+    // The batch is accepted, although this partition hasn't seen the producer's earlier batches.
     bool begins_late = false;
   };
   // Whether a leader that keeps at most `producers_max` producers may append `batch`.
   [[nodiscard]] Verdict Check(const BatchInfo& batch, size_t producers_max) const;
 
-  // `batch` is in the log. Followers take what their leader took. `now_ms` is the time by which producers expire.
+  // Records that `batch` is in the log. Followers accept whatever their leader accepted. `now_ms` is the time for
+  // producer expiry.
   void Observe(const BatchInfo& batch, int64_t now_ms);
 
   // Batches are missing before the next one: they were deleted, compacted or damaged. Any known producer may have
   // written some of them, so its next batch may skip sequence numbers.
   void OnGap() { ++gaps_; }
 
-  // Forgets producers that were silent for `after_ms` and have no open transaction. A replica that copies an old log
-  // sees all its producers at once, so a table that is half full also goes by the batches' timestamps, as Kafka does.
+  // Forgets producers that were idle for `after_ms` and have no open transaction. A replica that copies an old log sees
+  // all its producers at once, so a table that is half full uses the batches' timestamps, as Kafka does.
   void Expire(int64_t now_ms, int64_t after_ms, size_t producers_max = kProducersMax);
 
   // ---- Transactions ----
@@ -61,7 +62,8 @@ class Producers {
     Offset last;  // of the marker
     friend bool operator==(const Aborted&, const Aborted&) = default;
   };
-  // Where the oldest transaction begins that is open, or whose marker isn't below `high_watermark` (K-T2); or that.
+  // The first offset of the oldest transaction that is open, or whose marker isn't below `high_watermark` (K-T2). If
+  // there is none, `high_watermark`.
   [[nodiscard]] Offset LastStable(Offset high_watermark) const;
   void OnHighWatermark(Offset high_watermark);
   // Those that overlap [from, to).
@@ -70,9 +72,8 @@ class Producers {
 
   [[nodiscard]] size_t size() const { return producers_.size(); }
 
-  // As the note beside the log (docs/formats/producer-note.md), and back; an error when it isn't one.
-  // Uses the first form that fits into `bytes_max`: fixed fields, varints, varints with each producer's last batch
-  // only.
+  // Convert to and from a producer snapshot (docs/formats/producer-note.md); Decode fails on invalid bytes. Encode uses
+  // the first form that fits into `bytes_max`: fixed fields, varints, varints with each producer's last batch only.
   [[nodiscard]] std::string Encode(size_t bytes_max) const;
   static absl::StatusOr<Producers> Decode(absl::string_view note);
 
@@ -84,7 +85,7 @@ class Producers {
   };
   struct Producer {
     int16_t epoch = -1;
-    uint8_t batches = 0;  // how many of `sent` count; the newest is the last of them
+    uint8_t batches = 0;  // the valid entries of `sent`, the newest last
     int32_t coordinator_epoch = -1;
     int64_t last_seen_ms = 0;
     int64_t timestamp_ms = 0;        // of its last batch, at most last_seen_ms

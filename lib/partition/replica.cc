@@ -36,7 +36,7 @@ void Replica::OnOpened(Instant now, StoredLog log, Effects* out) {
   if (closed_with_ != 0) return;
   failed_ = false;
   log_.Open(std::move(log), out);
-  // A truncation closes the log for a moment, and the follower goes on with what it knows.
+  // A truncation closes the log for a moment, and the follower keeps its role state.
   if (following() == nullptr) BeginRole(now, out);
   out->fetch = out->fetch || following() != nullptr;
   HandOverIfDamaged(now, out);
@@ -190,7 +190,7 @@ void Replica::DeleteRecords(Instant now, Offset offset, uint64_t token, Instant 
 void Replica::OnStartDurable(Instant /*now*/, Offset start, Effects* out) {
   const Offset before = log_.durable_start();
   log_.OnStartDurable(start);
-  // A quiet partition has no other traffic that would carry the new start to the followers, and theirs back.
+  // An idle partition has no other traffic that would carry the new start to the followers, and theirs back.
   if (log_.durable_start() != before && assignment().replicas.size() > 1) {
     log_.readers().WakeAll(&out->wake);
     out->fetch = true;
@@ -199,7 +199,7 @@ void Replica::OnStartDurable(Instant /*now*/, Offset start, Effects* out) {
   CheckInvariants();
 }
 
-// ---- The replicas in sync ----
+// ---- The ISR ----
 
 void Replica::Resign(Instant /*now*/, Effects* out) {
   if (assignment().leader != options_.self) return;
@@ -227,7 +227,7 @@ void Replica::OnIsrAnswer(Instant now, const IsrProposal& proposal, int16_t erro
   if (leading() != nullptr) leading()->OnIsrAnswer(now, proposal, error, out);
   // A closed replica gets no metadata, so only the response ends its resignation.
   const bool is_over = error == wire::kFencedLeaderEpoch || error == wire::kUnknownTopicId;
-  // A controller of release 0.2 takes no resignation. Repeating it would keep the leader from changing its ISR.
+  // A controller of release 0.2 doesn't accept a resignation. Retrying would keep the leader from changing its ISR.
   const bool is_refused = error == wire::kInvalidRequest && leading() != nullptr;
   if ((is_over || is_refused) && resigns_from_ == proposal.leader_epoch) resigns_from_.reset();
 }
@@ -256,12 +256,12 @@ ReadPlan Replica::PlanRead(const ClientRead& read) const {
   if (!may_serve) return {.error = wire::kNotLeaderOrFollower};
   ReadPlan plan{.high_watermark = log_.high_watermark(), .last_stable = log_.last_stable(), .start = log_.start()};
   if (!log_.open()) {
-    // The log is being cut: there is something to read again in a moment.
+    // The log is being truncated, and is readable again in a moment.
     plan.limit = read.from;
     return plan;
   }
-  // Only the leader knows that an offset doesn't exist. A consumer that heard so from a follower that is behind would
-  // reset its position, and skip or repeat records (K-F20).
+  // Only the leader knows that an offset doesn't exist. A consumer that got OFFSET_OUT_OF_RANGE from a lagging follower
+  // would reset its position, and skip or repeat records (K-F20).
   if (role() == Role::kFollower && read.from > log_.end()) return {.error = wire::kNotLeaderOrFollower};
   if (const std::optional<ReadPlan> other = log_.CheckHistory(read.from, read.last_epoch)) return *other;
   plan.limit = std::max(read.from, read.stable_only ? plan.last_stable : plan.high_watermark);

@@ -1,9 +1,9 @@
 // File: partition/replica.h
 //
-// One replica of a partition, as a function of its inputs: events and the time go in, effects come out. It decides
-// which batch gets which offset, what is acknowledged and when, what readers may see, who is in sync, and what a
-// follower takes from its leader or cuts off. It has no bytes, no files, no sockets, no clock: whoever holds it carries
-// out the effects, in their order, and reports how they went.
+// One replica of a partition, as a function of its inputs: events and the time go in, effects come out. It assigns
+// offsets, decides when writes are acknowledged, what readers may see and which replicas are in sync, and what a
+// follower appends or truncates. It has no bytes, files, sockets or clock: its owner carries out the effects in order,
+// and reports the results.
 //
 //   Effects effects;
 //   Admission admission = replica.Append(now, batch, …, &effects);
@@ -37,9 +37,9 @@ class Replica {
   Replica(const Replica&) = delete;
   Replica& operator=(const Replica&) = delete;
 
-  // ---- Life ----
+  // ---- Lifecycle ----
   void OnOpened(Instant now, StoredLog log, Effects* out);
-  // `peers`: the brokers of the other replicas, as far as they are registered. Older news are ignored (K-R1).
+  // `peers`: the brokers of the other replicas, as far as they are registered. Older updates are ignored (K-R1).
   void OnAssignment(Instant now, const PartitionInfo& partition, std::vector<Peer> peers, Effects* out);
   void SetMinInsyncReplicas(Instant now, int32_t min, Effects* out);
   void SetCompacted(bool compacted) { options_.compacted = compacted; }
@@ -53,11 +53,11 @@ class Replica {
   // Resigns if another member of the ISR exists, unless it did so a moment ago: replicas with the same fault, such as
   // a full disk, would pass the leadership around without end.
   void HandOver(Instant now, Effects* out);
-  // The topic is gone, or this replica: whatever waits ends with `error`. So does what comes later.
+  // The topic or this replica was deleted. Pending and later requests fail with `error`.
   void Close(int16_t error, Effects* out);
-  // Drops all that it knows, without effects: it is as if it had just been made with these options.
+  // Resets all state, without effects, as if the replica had just been constructed with these options.
   void Forget(ReplicaOptions options);
-  // Ends waits that are over.
+  // Ends the waits whose deadline has passed.
   void OnTime(Instant now, Effects* out);
   [[nodiscard]] Instant next_deadline() const;
 
@@ -66,32 +66,34 @@ class Replica {
   void OnDurable(Instant now, Offset end, Effects* out);
   void OnEpochDurable(Instant now, int32_t epoch, Effects* out);
 
-  // Records below `offset` (-1: the high watermark) go. `token` is finished when all live replicas know (K-L32).
+  // Deletes the records below `offset` (-1: the high watermark). `token` is finished when all live replicas have the
+  // new log start offset (K-L32).
   void DeleteRecords(Instant now, Offset offset, uint64_t token, Instant deadline, Effects* out);
-  // Retention: the same without anybody who waits.
+  // The same for retention, without a waiting caller.
   void RaiseStart(Offset offset, Effects* out) { log_.RaiseStart(offset, out); }
   void OnStartDurable(Instant now, Offset start, Effects* out);
 
-  // ---- The replicas in sync ----
-  // The change to ask of the controller; it counts from now on (K-R22). The same again until it is answered or
-  // overtaken; one request at a time: when one is answered, none before it may still be under way.
+  // ---- The ISR ----
+  // Returns the change to request from the controller; it counts from now on (K-R22). Returns the same one until it
+  // gets a response or is superseded. Send one request at a time: when a response arrives, no earlier request may still
+  // be in flight.
   std::optional<IsrProposal> ProposeIsr(Instant now, Effects* out);
-  // `error` is Kafka's number for this partition.
+  // `error` is the Kafka error code for this partition.
   void OnIsrAnswer(Instant now, const IsrProposal& proposal, int16_t error, Effects* out);
   // This replica can't serve. For the rest of this leader epoch it proposes an ISR without itself whenever another
   // member can take over. Needs no open log; does nothing unless the metadata name it the leader. Forget undoes it.
   void Resign(Instant now, Effects* out);
   // Before the log is open: this was proposed while the partition was dormant, and counts like the replica's own.
   void InheritProposal(IsrProposal proposal) { inherited_ = std::move(proposal); }
-  // Followers in service that may not know that the partition is in use: they haven't fetched from this leader in their
-  // present life, and nothing proves that they have records. Changes for the worse come with Effects::isr.
+  // Unfenced followers that may not know that the partition is in use: their current incarnation hasn't fetched from
+  // this leader, and nothing proves that they have records. Effects::isr is set when the list grows.
   [[nodiscard]] ReplicaList FollowersToWake() const;
 
   // ---- Reading ----
   [[nodiscard]] ReadPlan PlanRead(const ClientRead& read) const;
 
   [[nodiscard]] ReadPlan PlanFollowerRead(const FollowerFetch& fetch) const;
-  // The fetch offset says up to where that replica is durable. Once for each fetch, before the answer to it is made.
+  // The fetch offset says how far that replica is durable. Call once per fetch, before its response is built.
   void OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* out);
 
   // The leader's view of a follower; null if this replica doesn't lead.
@@ -102,19 +104,18 @@ class Replica {
   void WaitForData(uint64_t token, ReadLimit limit, Offset after) { log_.readers().Add(token, limit, after); }
   void StopWaiting(uint64_t token) { log_.readers().Remove(token); }
 
-  // The error of a request that only the leader answers, made by somebody who knows `leader_epoch` (-1: he doesn't
-  // say).
+  // The error code for a request that only the leader serves. `leader_epoch` is the client's; -1 if it sent none.
   [[nodiscard]] int16_t CheckLeader(int32_t leader_epoch) const;
-  // Whether the high watermark is what consumers were shown before; until then "latest" has no answer.
+  // Whether the high watermark has reached the one that consumers saw before. Until then the latest offset is unknown.
   [[nodiscard]] bool KnowsLatest() const;
 
   // ---- Following ----
-  // Where to fetch from; nothing while something is being written, or during a pause.
+  // The position to fetch from; nullopt while a write is in flight, or during a backoff.
   [[nodiscard]] std::optional<FetchPosition> NextFetch(Instant now) const;
   [[nodiscard]] Instant paused_until() const;
   [[nodiscard]] bool stands_still() const;
 
-  // How many of the batches are to be appended, after the effects. `asked` is what NextFetch said.
+  // Returns how many of the batches to append, after the effects. `asked` is the result of NextFetch.
   size_t OnFetched(Instant now, const FetchPosition& asked, const Fetched& answer, int64_t wall_ms, Effects* out);
   void OnLeaderOffsets(Instant now, const FetchPosition& asked, Offset leader_start, Offset leader_end, Effects* out);
   // A follower fetches nothing before `until`.
@@ -143,7 +144,7 @@ class Replica {
 
   void BeginRole(Instant now, Effects* out);
   void EndRole(int16_t error, Effects* out);
-  // Why no request is served; 0 if they are.
+  // The error with which all requests fail; NONE if they are served.
   [[nodiscard]] int16_t CheckAvailable() const;
   [[nodiscard]] Instant NextHandOver() const;
   [[nodiscard]] bool IsDamagedLeader() const { return leading() != nullptr && !log_.damaged().empty(); }
@@ -159,7 +160,7 @@ class Replica {
   LogState log_;
   bool failed_ = false;                     // until the log is open again
   std::optional<int32_t> resumable_epoch_;  // the leader epoch that a failure of the log interrupted
-  Instant hand_over_at_;                    // not before
+  Instant hand_over_at_;                    // the earliest time for the next hand-over
   int hand_overs_ = 0;                      // recent ones; each doubles the backoff
   int16_t closed_with_ = 0;
   LastRefusal refusal_;

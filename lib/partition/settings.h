@@ -1,7 +1,7 @@
 // File: partition/settings.h
 //
-// What a topic's configuration says about its partitions, as typed values: whoever knows Kafka's keys
-// (compression.type, min.insync.replicas, retention.ms …) makes one of these for each topic. The defaults are Kafka's.
+// A topic's settings for its partitions, as typed values. The code that knows Kafka's keys (compression.type,
+// min.insync.replicas, retention.ms …) builds one for each topic. The defaults are Kafka's.
 //
 // Plain values.
 #ifndef QUORATE_PARTITION_SETTINGS_H_
@@ -15,7 +15,7 @@
 namespace quorate::partition {
 
 struct Settings {
-  int32_t min_insync_replicas = 1;  // min.insync.replicas; no more than there are replicas counts
+  int32_t min_insync_replicas = 1;  // min.insync.replicas; capped at the number of replicas
 
   int32_t max_message_bytes = 1'048'588;                // max.message.bytes: a whole batch, as it was sent
   int64_t max_decompressed_message_bytes = 2147483639;  // max.decompressed.message.bytes
@@ -43,7 +43,7 @@ struct Settings {
   int32_t producers_max = 50'000;         // quorate.partition.producers.max
   int32_t decompression_ratio_max = 200;  // quorate.decompression.ratio.max
 
-  // Which all topics of a broker share; none: as the broker began.
+  // Shared by all topics of a broker; none: the value from the broker's start.
   std::optional<absl::Duration> producer_id_expiration;  // producer.id.expiration.ms
   std::optional<absl::Duration> compaction_interval;     // log.cleaner.backoff.ms
 

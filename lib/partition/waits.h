@@ -1,7 +1,7 @@
 // File: partition/waits.h
 //
-// What waits at a partition until an offset is reached: writes for their acknowledgement, readers for something to
-// read. Each is known by a token that the caller chose; nobody polls.
+// The operations that wait at a partition until an offset is reached: writes for their acknowledgement, readers for
+// data. Each has a token that the caller chose; nothing polls.
 //
 // Values; one thread at a time.
 #ifndef QUORATE_PARTITION_WAITS_H_
@@ -15,17 +15,17 @@
 
 namespace quorate::partition {
 
-// The end of a write, or of a deletion of records.
+// The result of a write, or of a deletion of records.
 struct Finished {
   uint64_t token = 0;
-  int16_t error = 0;  // Kafka's number
+  int16_t error = 0;  // a Kafka error code
   Offset offset;      // a write's base offset, also with an error; after a deletion the log's new start
   friend bool operator==(const Finished&, const Finished&) = default;
 };
 
 class WaitingWrites {
  public:
-  // Finishes when `needed` is reached: by its end, or with error 7 at `deadline`.
+  // Finishes when `needed` is reached, or with REQUEST_TIMED_OUT at `deadline`.
   void Add(uint64_t token, Offset needed, Offset answer, Instant deadline);
   void Reach(Offset reached, std::vector<Finished>* out);
   void Expire(Instant now, std::vector<Finished>* out);
@@ -48,7 +48,7 @@ class WaitingWrites {
   Instant next_deadline_ = Instant::Infinite();
 };
 
-// What a reader may see: followers everything, consumers what is committed, or also stable.
+// How far a reader may read: followers to the log end, consumers to the high watermark or the last stable offset.
 enum class ReadLimit : uint8_t { kEnd, kHighWatermark, kLastStable };
 
 class WaitingReaders {
