@@ -1,8 +1,8 @@
 // File: controller/admin_requests.h
 //
-// What people and their tools ask of topics that exist, of configs and of features, and what the controller answers.
-// As in controller/requests.h these are Kafka's requests of the same names. AlterConfigs stands for
-// IncrementalAlterConfigs, too.
+// Admin requests about existing topics, configs and features, and the controller's responses. As in
+// controller/requests.h these are Kafka's requests of the same names. AlterConfigs stands for IncrementalAlterConfigs,
+// too.
 //
 // Plain values.
 #ifndef QUORATE_CONTROLLER_ADMIN_REQUESTS_H_
@@ -22,7 +22,7 @@ namespace quorate::controller {
 struct CreatePartitionsRequest {
   struct Topic {
     std::string name;
-    int32_t count = -1;  // that the topic shall have, those that it has included
+    int32_t count = -1;  // the new total, including the existing partitions
     // Absent: the controller chooses. Else the replicas of each new partition.
     std::optional<std::vector<ReplicaList>> assignments = {};
   };
@@ -34,7 +34,7 @@ struct CreatePartitionsResponse {
     std::string name;
     absl::Status status;
   };
-  std::vector<Topic> topics;  // one for each of the request, in its order
+  std::vector<Topic> topics;  // one for each requested topic, in request order
 };
 
 // Kafka's numbers.
@@ -56,7 +56,7 @@ struct AlterConfigsRequest {
     std::vector<Change> changes = {};
   };
   std::vector<Resource> resources;
-  bool replace = false;  // AlterConfigs: what isn't named is deleted
+  bool replace = false;  // AlterConfigs: keys that aren't named are deleted
   bool validate_only = false;
 };
 struct AlterConfigsResponse {
@@ -64,7 +64,7 @@ struct AlterConfigsResponse {
     metadata::ConfigResource resource;
     absl::Status status;
   };
-  std::vector<Resource> resources;  // one for each of the request, in its order
+  std::vector<Resource> resources;  // one for each requested resource, in request order
 };
 
 struct ElectLeadersRequest {
@@ -72,7 +72,7 @@ struct ElectLeadersRequest {
     std::string topic;
     int32_t partition = -1;
   };
-  // False: the first replica of each shall lead. True: somebody shall, even if records are lost.
+  // False: elect each partition's first replica. True: elect any replica, even if records are lost.
   bool unclean = false;
   std::optional<std::vector<Partition>> partitions = {};  // absent: all
 };
@@ -82,7 +82,7 @@ struct ElectLeadersResponse {
     int32_t partition = -1;
     absl::Status status;
   };
-  // One for each of the request, in its order. When all were asked for: those that there was something to do for.
+  // One for each requested partition, in request order. For a request of all partitions: those that needed an election.
   std::vector<Partition> partitions;
 };
 

@@ -1,7 +1,7 @@
 // File: controller/broker_epoch.h
 //
-// Whether a broker that asks for something is still registered as it believes: a process that was replaced, or
-// that the cluster forgot, changes nothing any more (KIP-631, fault F-B01).
+// Checks that the broker that sent a request still has the registration that it names. A process that was replaced or
+// unregistered can no longer change anything (KIP-631, fault F-B01).
 //
 // Pure function.
 #ifndef QUORATE_CONTROLLER_BROKER_EPOCH_H_

@@ -14,7 +14,7 @@
 namespace quorate::controller {
 namespace {
 
-// A fruitless scan of a suspect's partitions is followed by this pause for each of them.
+// After a fruitless scan of a suspect's partitions, the next one waits this long per partition.
 constexpr absl::Duration kScanBackoffPerReplica = absl::Microseconds(10);
 
 bool IsCertainlyDead(const BrokerInfo& broker, const ControllerConfig& config, const MetadataImage& image, Instant now,
@@ -27,7 +27,7 @@ bool IsCertainlyDead(const BrokerInfo& broker, const ControllerConfig& config, c
   if (sessions.OutlivedReport(broker.id, broker.epoch) && !misses_heartbeat(broker.id)) return false;
   const std::optional<Instant> heard = sessions.LastHeard(broker.id);
   bool is_refused = false;
-  bool is_refused_elsewhere = false;  // than on this node
+  bool is_refused_elsewhere = false;  // from a node other than this one
   bool has_abstainers = false;        // dead themselves, or they can't tell a refusal from silence
   bool has_objectors = false;
   image.ForEachBroker([&](const BrokerInfo& other) {

@@ -43,7 +43,7 @@ absl::Status CheckLengths(const ConfigMap& values) {
   return absl::OkStatus();
 }
 
-// Whether there can be a resource of that name, and its present settings. One that doesn't exist has none.
+// Validates the resource's name, and returns its current settings. A resource that doesn't exist has none.
 absl::StatusOr<ConfigMap> PresentConfigs(const ConfigResource& resource, const MetadataImage& image) {
   if (resource.type == ConfigResourceType::kTopic) {
     if (resource.name.empty()) return InvalidRequest("Default topic resources are not allowed.");
@@ -54,7 +54,7 @@ absl::StatusOr<ConfigMap> PresentConfigs(const ConfigResource& resource, const M
   return *broker == kNoNode ? image.ClusterConfigs() : image.BrokerConfigs(*broker);
 }
 
-// Comes last, as in Kafka: what is wrong with the change is said even if it is for nothing that exists.
+// Checked last, as in Kafka: an invalid change is reported even if its resource doesn't exist.
 absl::Status CheckExists(const ConfigResource& resource, const MetadataImage& image) {
   if (resource.type == ConfigResourceType::kTopic) {
     if (image.FindTopic(resource.name).has_value()) return absl::OkStatus();
@@ -73,7 +73,7 @@ std::vector<std::string> Pieces(absl::string_view list) {
   return pieces;
 }
 
-// KIP-339: a list that isn't set is changed from its default on.
+// KIP-339: a change of an unset list starts from its default.
 absl::Status ChangeList(const Change& change, config::Resource kind, ConfigMap& values) {
   const bool append = change.operation == ConfigOperation::kAppend;
   const config::Key* key = config::FindKey(kind, change.key);
@@ -127,7 +127,7 @@ absl::Status CheckValues(const ConfigResource& resource, const ConfigMap& values
                                                      : config::CheckBrokerConfigs(values, resource.name.empty());
 }
 
-// Keeps eligible leader replicas true to min.insync.replicas.
+// Keeps the eligible leader replicas consistent with min.insync.replicas.
 absl::Status PrepareMinIsr(const ConfigResource& resource, const ConfigMap& present, const ConfigMap& values,
                            Draft& draft) {
   const auto value_in = [](const ConfigMap& map) {

@@ -1,8 +1,7 @@
 // File: controller/configs.h
 //
-// Settings of topics and brokers while the cluster runs (KIP-226, KIP-339). What may be set is in the table of keys
-// (config/keys.h); here is what becomes of a change: each resource of a request succeeds or fails by itself, and all
-// that succeed are one atomic change.
+// Dynamic configuration of topics and brokers (KIP-226, KIP-339). The table of keys (config/keys.h) says which values
+// are valid. Each resource of a request succeeds or fails on its own, and all that succeed form one atomic change.
 //
 // Stateless; works on a Draft.
 #ifndef QUORATE_CONTROLLER_CONFIGS_H_
@@ -18,8 +17,8 @@
 
 namespace quorate::controller {
 
-// What a new topic is given. INVALID_CONFIG if it can't have that; UNSUPPORTED_VERSION while nodes of the first release
-// may be in the cluster. Of a key that is given twice the last value counts.
+// The configuration of a new topic. INVALID_CONFIG if it is invalid; UNSUPPORTED_VERSION while nodes of the first
+// release may be in the cluster. If a key is given twice, the last value wins.
 absl::StatusOr<ConfigMap> ConfigsOfNewTopic(const CreateTopicsRequest::Topic& topic, const MetadataImage& image);
 
 // An error refuses the whole request: UNSUPPORTED_VERSION, as above; POLICY_VIOLATION: too many changes. Adds the

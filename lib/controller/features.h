@@ -1,7 +1,7 @@
 // File: controller/features.h
 //
-// Levels of features that an operator asks for (KIP-584): kafka-features upgrade and downgrade. All of a request are
-// updated or none.
+// Feature levels that an operator requests (KIP-584): kafka-features upgrade and downgrade. All features of a request
+// are updated or none.
 //
 // Stateless; works on a Draft.
 #ifndef QUORATE_CONTROLLER_FEATURES_H_
@@ -13,7 +13,7 @@
 
 namespace quorate::controller {
 
-// INVALID_UPDATE_VERSION, with a sentence that says why, if one of them can't have that level.
+// INVALID_UPDATE_VERSION, with a message that says why, if a feature can't have the requested level.
 absl::StatusOr<UpdateFeaturesResponse> UpdateFeatures(const UpdateFeaturesRequest& request, Draft& draft);
 
 }  // namespace quorate::controller

@@ -10,11 +10,11 @@
 namespace quorate::controller {
 namespace {
 
-// Of one slice. A topic is looked at as a whole unless it has more to move.
+// Limits of one slice. A topic is scanned as a whole unless it needs more elections than that.
 constexpr size_t kElectionsMax = 500;
 constexpr size_t kLookedAtMax = 10'000;
 
-// Where they lie: hardly any partition has something to move.
+// Checks the packed state in place, because hardly any partition needs an election.
 bool MayLead(const MetadataImage& image, const metadata::PartitionState& partition) {
   const NodeId preferred = partition.replica(0);
   return partition.leader() != preferred && partition.in_isr(0) && IsActive(image, preferred);
@@ -68,7 +68,7 @@ void LeaderBalance::OnTime(Instant now, const Suspicions& suspicions, Draft& dra
     }
     return true;
   });
-  // Looked at once more, in case the log doesn't take these records.
+  // Schedule another pass, in case the log doesn't accept these records.
   if (draft.size() > before) changed_ = true;
   at_ = std::move(next);
   due_ = at_.has_value() ? now : now + interval_;

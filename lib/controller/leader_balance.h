@@ -1,12 +1,11 @@
 // File: controller/leader_balance.h
 //
-// Leaderships go back to the preferred replicas by themselves (auto.leader.rebalance.enable). Without that the broker
-// that was restarted last leads nothing after a rolling restart, and the others do its work.
+// Moves leaderships back to the preferred replicas automatically (auto.leader.rebalance.enable). Without that, the
+// broker that was restarted last leads nothing after a rolling restart, and the others do its work.
 //
-// From time to time all partitions are looked at, unless nothing has changed since they were last found in order; a
-// slice at a time, so that heartbeats in between are heard. A leadership moves only to a preferred replica that is in
-// service and in sync. The pause between two passes is what keeps a broker that comes and goes from taking its
-// partitions along each time.
+// All partitions are scanned periodically, unless nothing has changed since the last clean pass. A scan runs in slices,
+// so that heartbeats are handled in between. A leadership moves only to a preferred replica that is unfenced and in
+// sync. The interval between passes keeps a flapping broker from taking its partitions back each time.
 //
 // Not thread-safe; no clock of its own.
 #ifndef QUORATE_CONTROLLER_LEADER_BALANCE_H_
@@ -27,20 +26,21 @@ class LeaderBalance {
   // Infinite: leaderships stay where they are.
   explicit LeaderBalance(absl::Duration interval) : interval_(interval) {}
 
-  // This controller has become the active one: those who were cut off with the last one have time to come back.
+  // This controller has become active. The first pass waits, so that brokers that were cut off with the previous
+  // controller can come back.
   void Begin(Instant now);
-  // Partitions or brokers did.
+  // Partitions or brokers have changed.
   void OnChanged() { changed_ = true; }
 
   [[nodiscard]] Instant next_deadline() const { return due_; }
-  // At that time, or later: one slice. The next one is due at once, if there is more to look at.
+  // Runs one slice, at or after the deadline. The next one is due at once if the pass isn't complete.
   void OnTime(Instant now, const Suspicions& suspicions, Draft& draft);
 
  private:
   const absl::Duration interval_;
   Instant due_ = Instant::Infinite();
   bool changed_ = true;
-  std::optional<std::string> at_;  // during a pass: the topic where it goes on
+  std::optional<std::string> at_;  // during a pass: the topic at which it resumes
 };
 
 }  // namespace quorate::controller

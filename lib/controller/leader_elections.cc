@@ -17,7 +17,7 @@
 namespace quorate::controller {
 namespace {
 
-// For Portion: a place among all partitions is a topic's slot, and in these lowest bits a partition of it.
+// A Portion's position among all partitions is a topic's slot, with the partition index in this many low bits.
 constexpr int kPartitionBits = 20;
 static_assert(limits::kPartitionsPerTopicMax < (1 << kPartitionBits));
 
@@ -92,12 +92,12 @@ ElectLeadersResponse ElectAll(bool unclean, const ControllerConfig& config, cons
 ElectLeadersResponse ElectListed(const ElectLeadersRequest& request, const ControllerConfig& config,
                                  const LogReports& reports, Portion& portion, Draft& draft) {
   const auto& all = *request.partitions;
-  // What may be too much as a whole is decided as a whole.
+  // A request that may exceed the limit is decided in one piece, so that it can be refused as a whole.
   const size_t most = all.size() <= limits::kRecordsPerOperationMax ? config.slice_records : all.size();
   ElectLeadersResponse response;
   absl::btree_set<std::pair<absl::string_view, int32_t>> seen;
   for (size_t i = 0; i < all.size(); ++i) {
-    // Named twice: the first one did it.
+    // A partition that is named twice is elected only the first time.
     const bool first = seen.emplace(all[i].topic, all[i].partition).second;
     if (i < portion.from) continue;
     if (i - portion.from >= most) {

@@ -1,7 +1,7 @@
 // File: controller/leader_elections.h
 //
-// Elections that somebody asks for (KIP-183, KIP-460): back to the preferred replicas once the brokers are all there
-// again, or to anybody at all, at the price of records.
+// Elections on request (KIP-183, KIP-460): of the preferred replicas once their brokers are back, or of any replica at
+// the price of lost records.
 //
 // Stateless; works on a Draft.
 #ifndef QUORATE_CONTROLLER_LEADER_ELECTIONS_H_

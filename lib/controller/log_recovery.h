@@ -4,7 +4,8 @@
 // under its current broker epoch, the highest last epoch leads, then the highest undamaged end. Length alone would let
 // the uncommitted tail of a deposed leader win.
 //
-// Reports are in no record. Brokers repeat them while a partition has no leader, so a new controller gets them again.
+// Reports aren't stored in the log. Brokers repeat them while a partition has no leader, so a new controller gets them
+// again.
 //
 // Not thread-safe; owned by the controller.
 #ifndef QUORATE_CONTROLLER_LOG_RECOVERY_H_

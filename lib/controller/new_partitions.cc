@@ -64,7 +64,7 @@ namespace {
 
 using AskedGrowth = CreatePartitionsRequest::Topic;
 
-// How many to add to the topic.
+// Returns the number of partitions to add.
 absl::StatusOr<int32_t> CheckCount(const AskedGrowth& asked, int32_t present) {
   if (asked.count == present) {
     return MakeKafkaError(kInvalidPartitions, absl::StrCat("Topic already has ", present, " partition(s)."));

@@ -1,7 +1,6 @@
 // File: controller/new_partitions.h
 //
-// How a partition begins: where its replicas are, who is in sync, who leads. For new topics, and for topics that get
-// more partitions.
+// Chooses the replicas, ISR and leader of a new partition: for new topics, and for topics that get more partitions.
 //
 // Stateless.
 #ifndef QUORATE_CONTROLLER_NEW_PARTITIONS_H_
@@ -22,11 +21,11 @@ namespace quorate::controller {
 
 // INVALID_REPLICA_ASSIGNMENT: "The manual assignment of partition 3 <what>."
 absl::Status BadAssignment(int32_t partition, absl::string_view what);
-// Whether these brokers can get the replicas of a partition whose topic has so many of each.
+// Checks that these brokers are a valid replica set for a partition with this replication factor.
 absl::Status CheckAssignment(int32_t partition, const ReplicaList& brokers, size_t replication_factor,
                              const MetadataImage& image);
 
-// All replicas in service are in sync, and the first of them leads. An error if there is none.
+// All active replicas are in sync, and the first of them leads. An error if there is none.
 absl::StatusOr<PartitionInfo> NewPartition(ReplicaList replicas, const MetadataImage& image);
 
 // More partitions for topics that exist; each topic of the request succeeds or fails by itself. An error refuses the

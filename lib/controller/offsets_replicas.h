@@ -1,7 +1,7 @@
 // File: controller/offsets_replicas.h
 //
-// Adds replicas to __consumer_offsets as brokers come into service, up to offsets.topic.replication.factor. The topic
-// is created with the brokers that exist when the first consumer arrives, which may be a single one.
+// Adds replicas to __consumer_offsets as brokers are unfenced, up to offsets.topic.replication.factor. The topic is
+// created with the brokers that exist when the first consumer arrives, which may be a single one.
 //
 // Stateless; works on a Draft.
 #ifndef QUORATE_CONTROLLER_OFFSETS_REPLICAS_H_

@@ -1,8 +1,8 @@
 // File: controller/producer_ids.h
 //
-// Ids for idempotent producers. A broker gets them in blocks of a thousand, and only once the record that gives the
-// block away is committed, so that no id is ever given to two producers, whoever is the controller (KIP-730). What a
-// broker had left when it stopped is lost: there are 2^63 of them.
+// Ids for idempotent producers. A broker gets them in blocks of a thousand, and only after the block's record is
+// committed, so no id goes to two producers even across controller failovers (KIP-730). The ids that a broker had left
+// when it stopped are lost; there are 2^63 of them.
 //
 // Stateless; works on a Draft.
 #ifndef QUORATE_CONTROLLER_PRODUCER_IDS_H_

@@ -1,11 +1,11 @@
 // File: controller/slice.h
 //
-// How much is decided at once. A decision is made, encoded and replayed in one turn of the strand on which Raft lives,
-// and a leader whose turn takes longer than the others' patience isn't the leader any more. So whatever may concern
-// more partitions than fit into a slice is done in several decisions, with other events in between:
+// Bounds the size of one decision. A decision is made, encoded and replayed in one turn of Raft's strand, and a leader
+// whose turn outlasts its followers' timeout loses its leadership. So work that may affect more partitions than fit
+// into a slice is split into several decisions, with other events in between:
 //
-//   * a broker comes, goes, or is removed: upkeep.h;
-//   * a request with a long list: it is decided up to some element, and asked again from there (Portion).
+//   * a broker is unfenced, fenced or removed: upkeep.h;
+//   * a request with a long list: it is decided up to some element, and resubmitted from there (Portion).
 //
 // Constants and values.
 #ifndef QUORATE_CONTROLLER_SLICE_H_
@@ -16,7 +16,7 @@
 
 namespace quorate::controller {
 
-// Partitions that may be looked at for each that may be changed: a look costs a hundredth.
+// How many partitions may be scanned for each that may be changed: a check costs a hundredth of a change.
 inline constexpr size_t kLooksPerRecord = 100;
 
 // The part of a request's list that one decision is about.

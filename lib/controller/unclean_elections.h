@@ -3,8 +3,8 @@
 // Whether a partition may get a leader from outside its ISR when nobody in it can lead: what is set for its topic
 // counts, then what is set for all brokers, then the controller's own file (unclean.leader.election.enable).
 //
-// Asked for one partition after the other; those of a topic mostly come in a row, and are looked up once. Lives during
-// one decision; not thread-safe.
+// Called for one partition after another. Those of a topic are usually consecutive, so its setting is looked up once.
+// Lives for one decision; not thread-safe.
 #ifndef QUORATE_CONTROLLER_UNCLEAN_ELECTIONS_H_
 #define QUORATE_CONTROLLER_UNCLEAN_ELECTIONS_H_
 
@@ -26,7 +26,7 @@ class UncleanElections {
 
  private:
   const MetadataImage& image_;
-  const bool by_default_;  // of topics without a word of their own
+  const bool by_default_;  // for topics without their own setting
   TopicId last_;
   bool last_allowed_ = false;
 };

@@ -45,7 +45,7 @@ bool DropFitsOneSlice(const ControllerConfig& config, const MetadataImage& image
   return changes <= config.slice_records;
 }
 
-// Looks at partitions where they lie: most of them need nothing.
+// Scans the packed partitions in place, because most of them need no change.
 class Upkeep::Look {
  public:
   Look(const ControllerConfig& config, const LogReports& reports, const MetadataImage& image)
@@ -58,7 +58,7 @@ class Upkeep::Look {
   }
 
   // take(slot, record) -> false to stop, for each partition from sweep.next on that needs a record. Returns where it
-  // stopped; nullopt: that was all.
+  // stopped; nullopt if it reached the end.
   std::optional<Slot> Walk(const Sweep& sweep, absl::FunctionRef<bool(Slot, PartitionChangeRecord)> take) {
     std::optional<Slot> stopped;
     const SlotSet* slots = SlotsOf(sweep);
@@ -117,7 +117,7 @@ class Upkeep::Look {
   const TopicsState& topics_;
   UncleanElections unclean_;
   absl::flat_hash_set<NodeId> active_;
-  size_t left_ = 0;  // looks
+  size_t left_ = 0;  // checks left in this slice
   // Of the partition at hand. Members, so that their lists are allocated once.
   PartitionInfo current_;
   PartitionTarget target_;
@@ -161,7 +161,7 @@ bool Upkeep::Drop(const MetadataImage& image, NodeId broker) {
   return false;
 }
 
-// One that is under way is only begun again where its former places may need something again.
+// A running sweep restarts only if the partitions that it has passed may need a change again.
 void Upkeep::Add(Kind kind, NodeId broker) {
   const auto same = [&](const Sweep& sweep) { return sweep.kind == kind && sweep.broker == broker; };
   const auto known = std::find_if(sweeps_.begin(), sweeps_.end(), same);
@@ -182,7 +182,7 @@ bool Upkeep::IsLeaving(NodeId broker) const {
   return std::any_of(sweeps_.begin(), sweeps_.end(), [&](const Sweep& sweep) { return sweep.broker == broker; });
 }
 
-// Of one sweep only: the next one may concern the same partitions.
+// Decides one sweep only, because the next one may concern the same partitions.
 void Upkeep::Decide(Draft& draft) const {
   if (sweeps_.empty() || !QUORATE_INVARIANT(draft.is_settled(), "records=", draft.size())) return;
   const size_t end = draft.size() + config_.slice_records;

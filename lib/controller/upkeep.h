@@ -1,13 +1,13 @@
 // File: controller/upkeep.h
 //
-// The changes that partitions need once a broker came into service, went out of it, or was removed, a slice at a
-// time. The record that says so of the broker comes first, and takes effect for all its partitions: it gets into no
-// ISR and leads nothing new. Its partitions follow, those that it leads first.
+// Makes the partition changes that follow when a broker is unfenced, fenced or removed, a slice at a time. The broker's
+// own record comes first, and takes effect for all its partitions: a fenced broker joins no ISR and gains no
+// leadership. The partitions' records follow, starting with those that it leads.
 //
-// The image says by itself what is left: a leader or a member of an ISR that is out of service, a partition without a
-// leader that could have one. So a new controller goes on where the former one ended, whatever that one had in mind,
-// and a slice that the log refused is decided again. All that is kept here are places up to which nothing is left, so
-// that nobody walks from the beginning each time.
+// The image itself shows the remaining work: a fenced leader or ISR member, or a leaderless partition that could have a
+// leader. So a new controller resumes where the previous one stopped, and a slice that the log refused is decided
+// again. This class keeps only the positions up to which the work is done, so that a scan needn't start from the
+// beginning each time.
 //
 // When few partitions are concerned there is nothing to do here: registry.h changes them in the decision itself.
 //
@@ -41,23 +41,23 @@ class Upkeep {
   Upkeep(const ControllerConfig& config, const LogReports& reports) : config_(config), reports_(reports) {}
 
   void Clear();
-  // Whatever a former controller left.
+  // Picks up the work that a previous controller left.
   void Begin(const MetadataImage& image);
   // This broker registered, was removed, or changed its state.
   void Note(const MetadataImage& image, NodeId broker);
   // The rules for electing leaders may have changed.
   void NoteRules(const MetadataImage& image);
 
-  // Takes a broker that is out of service, and may have lost what it acknowledged, out of every ISR and
-  // ELR. False: it isn't done yet; ask again.
+  // Removes a fenced broker, which may have lost acknowledged records, from every ISR and ELR. False: not done yet;
+  // call again.
   bool Drop(const MetadataImage& image, NodeId broker);
 
   // Adds the records of the next slice. The draft must be settled.
   void Decide(Draft& draft) const;
-  // Forgets what is done. After each change of the image; costs what there is to look at, up to a slice.
+  // Advances past the finished work. Call after each change of the image; it scans at most one slice.
   void Advance(const MetadataImage& image);
   [[nodiscard]] bool pending() const { return !sweeps_.empty(); }
-  // Whether partitions wait that this broker shall leave.
+  // Whether this broker still has to be removed from some partitions.
   [[nodiscard]] bool IsLeaving(NodeId broker) const;
 
  private:
@@ -71,7 +71,7 @@ class Upkeep {
   struct Sweep {
     Kind kind = Kind::kLeads;
     NodeId broker = kNoNode;
-    metadata::Slot next = 0;  // nothing is left below
+    metadata::Slot next = 0;  // the slots below are done
   };
   class Look;
 
