@@ -23,8 +23,8 @@ constexpr absl::Duration kPauseMin = absl::Milliseconds(5);
 constexpr absl::Duration kPauseMax = absl::Milliseconds(100);  // retry.backoff.ms
 constexpr absl::Duration kAnswerLateMax = absl::Seconds(5);    // beyond its deadline
 
-// The leader remembers this producer otherwise than we do. So it doesn't have the batch, whatever became of earlier
-// tries at other leaders.
+// The leader's state for this producer differs from ours. So it doesn't have the batch, whatever became of earlier
+// attempts at other leaders.
 bool IsOutOfStep(int16_t error) {
   return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
          error == wire::kUnknownProducerId;
@@ -53,7 +53,7 @@ void BatchSender::Clear() {
 }
 
 BatchSender::Turn BatchSender::Begin(const PartitionPtr& partition) {
-  ++partition->turn;  // also without a next batch: a late answer for the last one must find its turn over
+  ++partition->turn;  // even without a next batch, so that a late response for the last one is ignored
   if (partition->waiting.empty()) return {};
   partition->under_way = std::move(partition->waiting.front());
   partition->waiting.pop_front();
@@ -109,7 +109,7 @@ void BatchSender::Append(const RecordAccess::Parts& node, const Turn& turn, cons
   request.timeout_ms = static_cast<int32_t>(absl::ToInt64Milliseconds(left));
   request.topic_data.resize(1);
   request.topic_data[0].name = turn.partition->topic;
-  request.topic_data[0].topic_id = topic.value();  // by which a newer version names it
+  request.topic_data[0].topic_id = topic.value();  // newer versions name the topic by id
   request.topic_data[0].partition_data.push_back({turn.partition->index, *bytes});
   if (leader != node.self) return Forward(node, turn, batch, leader, std::move(request), bytes);
   CallContext context;
@@ -124,9 +124,9 @@ void BatchSender::Forward(const RecordAccess::Parts& node, const Turn& turn, con
                           wire::ProduceRequest request, std::shared_ptr<const void> bytes) {
   struct Sent {
     wire::ProduceRequest request;
-    std::shared_ptr<const void> bytes;  // that it points into
+    std::shared_ptr<const void> bytes;  // the request points into them
   };
-  if (request.acks == 0) request.acks = 1;  // else there is no answer, and nobody would know when it is over
+  if (request.acks == 0) request.acks = 1;  // with acks=0 no response would complete the call
   const absl::Duration timeout = absl::Milliseconds(request.timeout_ms) + kAnswerLateMax;
   const auto sent = std::make_shared<const Sent>(Sent{std::move(request), std::move(bytes)});
   using Answer = absl::StatusOr<broker::Received<wire::ProduceResponse>>;
@@ -204,7 +204,7 @@ void BatchSender::OnAnswer(const Turn& turn, const wire::ProduceResponse& respon
 
 void BatchSender::OnError(const Turn& turn, OutgoingBatch* batch,
                           const wire::ProduceResponse::PartitionProduceResponse& slot) {
-  // An error with an offset came after the batch was appended: another leader may have got it in time, or not.
+  // An error with an offset came after the batch was appended, so the next leader may have it.
   batch->may_be_stored |= slot.base_offset >= 0;
   if (IsOutOfStep(slot.error_code) && state_->options.idempotence) {
     batch->may_be_stored = false;
@@ -227,7 +227,7 @@ void BatchSender::OnError(const Turn& turn, OutgoingBatch* batch,
   Finish(turn, RecordError(slot.error_code, batch->may_be_stored ? Outcome::kUnknown : Outcome::kNotApplied, message));
 }
 
-// The topic takes smaller batches than ours.
+// The topic's size limit is below the size of this batch.
 void BatchSender::Split(const Turn& turn) {
   Turn next;
   {
@@ -255,7 +255,7 @@ void BatchSender::Finish(const Turn& turn, const absl::StatusOr<Offset>& result)
     int32_t index = 0;
     for (Producer::Done& done : batch->done()) {
       if (result.ok()) {
-        // Nobody says where a batch went that was sent to no one in particular.
+        // If the response has no offset, neither do the records.
         const Offset offset = *result < Offset(0) ? kNoOffset : *result + index++;
         state_->calls->Put({std::move(done), RecordPosition{partition.index, offset}});
       } else {
@@ -274,7 +274,7 @@ void BatchSender::Finish(const Turn& turn, const absl::StatusOr<Offset>& result)
   if (next.partition != nullptr) state_->access->Post([self = shared_from_this(), next] { self->Try(next); });
 }
 
-// An answer comes by the batch's deadline, unless the disk hangs. Then nobody waits for it any longer.
+// A response arrives by the batch's deadline unless the disk hangs. This timer fails the batch in that case.
 void BatchSender::Watch(Instant deadline) {
   if (std::exchange(watched_, true)) return;
   state_->access->PostAt(deadline + kAnswerLateMax, [weak = weak_from_this()] {

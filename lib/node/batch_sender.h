@@ -1,13 +1,13 @@
 // File: node/batch_sender.h
 //
-// How a producer's batches get into their partitions, one of each partition at a time, with as many tries as it takes.
+// Sends a producer's batches to their partitions, one batch per partition at a time, and retries as often as needed.
 //
-// A retry carries the same producer id, epoch and sequence, by which a leader knows what it has. After a batch whose
-// fate stays unknown, and when a leader's memory doesn't fit, the partition gets the next epoch, whose sequences begin
-// at 0 (KIP-360).
+// A retry carries the same producer id, epoch and sequence, by which the leader detects duplicates. After a batch with
+// an unknown outcome, or when the leader's producer state doesn't match, the partition gets the next epoch, whose
+// sequences begin at 0 (KIP-360).
 //
-// Thread-safe. A batch's bytes belong to the thread that has its turn, the rest is under the lock; the host and the
-// replicas are called without it.
+// Thread-safe. A batch's bytes belong to the thread that has its turn, and the lock guards the rest. The application
+// and the replicas are called without the lock.
 #ifndef QUORATE_NODE_BATCH_SENDER_H_
 #define QUORATE_NODE_BATCH_SENDER_H_
 
@@ -32,7 +32,7 @@ namespace quorate::node {
 
 // Shared by a producer and its sender.
 struct ProducerState {
-  // A callback of the host, and what it is told.
+  // An application's callback, and its result.
   struct Told {
     Producer::Done done;
     absl::StatusOr<RecordPosition> result;
@@ -49,7 +49,7 @@ struct ProducerState {
   const std::shared_ptr<HostCalls<Told>> calls;
 
   std::mutex mutex;    // guards what follows, and the members of both
-  absl::Status ended;  // OK while it lives
+  absl::Status ended;  // OK until the producer ends
   size_t buffered = 0;
 };
 
@@ -60,17 +60,17 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   struct Partition {
     std::string topic;
     int32_t index = 0;
-    std::deque<BatchPtr> waiting;  // the last one takes records, if it has room
+    std::deque<BatchPtr> waiting;  // the last one accepts records while it has space
     BatchPtr under_way;
-    uint64_t turn = 0;           // which batch that is: an answer for another one comes too late
+    uint64_t turn = 0;           // counts batches, so that a late response is recognized
     ProducerStamp stamp;         // for its first record; no id: it gets one before its first batch
-    size_t batch_bytes_max = 0;  // halved when that is too much for the topic
+    size_t batch_bytes_max = 0;  // halved when the topic refuses a batch as too large
   };
   using PartitionPtr = std::shared_ptr<Partition>;
 
-  // A batch that somebody is to try.
+  // A batch that the caller must pass to Try.
   struct Turn {
-    PartitionPtr partition;  // null: nobody needs to
+    PartitionPtr partition;  // null: nothing to send
     uint64_t number = 0;
   };
 
@@ -78,7 +78,7 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
 
   // ---- With the lock held ----
   PartitionPtr AddPartition(absl::string_view topic, int32_t index);
-  // The next batch of a partition that has none under way.
+  // Starts the next batch of a partition that has none in flight.
   Turn Begin(const PartitionPtr& partition);
   // The producer has ended.
   void Clear();
@@ -99,7 +99,7 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   void OnError(const Turn& turn, OutgoingBatch* batch, const wire::ProduceResponse::PartitionProduceResponse& slot);
   void Split(const Turn& turn);
   void BeginEpoch(Partition* partition);
-  // The batch is over, and the next one's turn comes.
+  // Completes the batch, and starts the next one.
   void Finish(const Turn& turn, const absl::StatusOr<Offset>& result);
   void Watch(Instant deadline);
   void FinishLate();
@@ -109,7 +109,7 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   int64_t producer_id_ = -1;  // for partitions that have none
   bool asks_for_id_ = false;
   std::vector<Turn> without_id_;
-  bool watched_ = false;  // a timer looks for batches that are never answered
+  bool watched_ = false;  // a timer checks for batches that never get a response
 };
 
 }  // namespace quorate::node

@@ -10,7 +10,7 @@
 namespace quorate::node {
 namespace {
 
-// Each broker has as many observers: two witnesses remain when two of them fail with it.
+// Each broker is probed by as many others, so two witnesses remain when two of them fail with it.
 constexpr size_t kProbeTargetsMax = 4;
 // A report may be on its way to a controller that hangs itself.
 constexpr absl::Duration kSilenceReportTimeout = absl::Milliseconds(500);
@@ -134,7 +134,7 @@ void BrokerProbes::OnProbed(NodeId broker, Instant sent_at, bool responded) {
   target.probing = false;
   if (!responded) return;
   const Instant now = parts_.clock->Now();
-  // A broker that responds late each time stays suspected, and buys itself no more time.
+  // A broker that always responds late stays suspected, and doesn't extend its timeout.
   if (target.suspected && now - sent_at > target.timeout.Get(now, parts_.bounds)) return;
   target.timeout.Observe(now, std::min(now - sent_at, parts_.bounds.min / 2));
   target.silence = absl::ZeroDuration();

@@ -54,8 +54,8 @@ void BrokerRole::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& 
   if (std::exchange(noted_version_, image->quorate_version()) != image->quorate_version()) {
     parts_.executor->Post([this] { TellWhoKeepsIsrs(); });
   }
-  // The controller lets a broker go when all others have seen it leave (KIP-500). Waiting for their next
-  // heartbeats, as Kafka does, would cost every orderly stop up to one interval.
+  // The controller lets a broker shut down when all others have seen its controlled shutdown (KIP-500). Waiting for
+  // their next heartbeats, as Kafka does, would cost every graceful shutdown up to one interval.
   const auto others_wait = [this](const BrokerInfo& broker) {
     return broker.id != options_.id && broker.in_controlled_shutdown && !broker.fenced;
   };
@@ -104,8 +104,8 @@ void BrokerRole::LeaveBecause(absl::Status cause) {
       [this, cause = std::move(cause)](const absl::Status& /*result*/) mutable { parts_.halt(std::move(cause)); });
 }
 
-// Before level 1 some brokers may be of a release without records: their replicas follow nobody, and each live one is
-// in sync. From then on a replica has to have the records.
+// Before level 1 some brokers may run a release that stores no records. Their replicas fetch nothing, and each live one
+// counts as in sync. From level 1 on a replica must have the records.
 void BrokerRole::TellWhoKeepsIsrs() {
   const bool has_records = parts_.image->Load()->quorate_version() >= 1;
   isr_keeper_->SetBrokerEpoch(has_records ? kNoBrokerEpoch : leading_epoch_);

@@ -1,7 +1,7 @@
 // File: node/broker_role.h
 //
-// The part of a node that makes it a broker: it joins the broker's life (broker/lifecycle.h) with the data plane, tells
-// both of new metadata and controllers, and leaves when the disk has failed.
+// The part of a node that makes it a broker. It connects the broker's lifecycle (broker/lifecycle.h) with the data
+// plane, notifies both of new metadata and controllers, and shuts the broker down when the disk has failed.
 //
 // Threads: OnMetadata and OnControllerChanged on the engine's strand, LeaveBecause on the executor, the others on any.
 #ifndef QUORATE_NODE_BROKER_ROLE_H_

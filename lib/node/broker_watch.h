@@ -1,18 +1,17 @@
 // File: node/broker_watch.h
 //
-// Notices at once when another broker dies: its connections break, and a new one is refused. Whoever notices tells the
-// active controller, so that what the dead one led has a new leader within milliseconds, and no ISR waits for it until
-// its session ends. This node holds a connection to each broker in service, because most of the time it fetches from a
-// few of them only. A broker that is silent, but not refused, is the business of
-// broker_probes.h.
+// Detects at once when another broker dies: its connections break, and a new one is refused. This node then reports it
+// to the active controller, so that its partitions get new leaders within milliseconds, and no ISR waits for its
+// session to expire. This node keeps a connection to each unfenced broker, because it usually fetches from only a few
+// of them. broker_probes.h handles a broker that is silent but doesn't refuse connections.
 //
-// The controller may know better, or be sure that it does: then this looks again after a third of a session, for as
-// long as the broker is in service and can't be reached. A report without an answer, perhaps because the dead one was
-// the active controller itself, is repeated within moments.
+// If the controller doesn't fence the broker, this class probes again after a third of a session, for as long as the
+// broker is unfenced and unreachable. A report without a response, perhaps because the dead broker was the active
+// controller itself, is repeated within moments.
 //
-// After a power cut nobody is left to notice who stays away, and whoever comes back isn't let in before it is known
-// (F-B06). So a broker that is refused because of its own former life looks at the others, and reports in that life's
-// name.
+// After a power cut no broker is left to notice which ones stay down, and a restarted broker isn't admitted until that
+// is known (F-B06). So a broker that is refused because of its previous incarnation probes the others, and reports in
+// that incarnation's name.
 //
 // Thread-safe.
 #ifndef QUORATE_NODE_BROKER_WATCH_H_
@@ -32,18 +31,18 @@ namespace quorate::node {
 
 class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
  public:
-  // Pointers outlive the last answer to a request.
+  // Pointers outlive the last response.
   static std::shared_ptr<BrokerWatch> Make(NodeId self, absl::Duration session_timeout, Clock* clock,
                                            requests::Requests* requests);
 
-  // Whose connections to use. Null: it ends, and nothing uses the former one any more.
+  // Sets the client whose connections are used. Null: stops watching, and the previous client is no longer used.
   void SetClient(kafka::ReplicaClient* client);
   // Of our registration.
   void SetBrokerEpoch(BrokerEpoch epoch) { epoch_ = epoch.value(); }
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
-  // This broker can't register: its former process counts as alive, and perhaps others that ended with it.
+  // This broker can't register, because its previous process still counts as alive, as may others that died with it.
   void OnFormerLifeInTheWay();
-  // Its port refuses connections.
+  // Called when the broker's port refuses connections.
   void OnGone(NodeId broker);
 
  private:

@@ -1,4 +1,4 @@
-// What the host holds of a consumer.
+// The application's handle to a consumer.
 #include "quorate/consumer.h"
 
 #include <utility>

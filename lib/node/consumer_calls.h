@@ -1,7 +1,7 @@
 // File: node/consumer_calls.h
 //
-// A consumer's calls whose callbacks haven't run. Each ends once: with its answer, when its time is up, or with the
-// consumer. Their number is bounded, and the callbacks run where the host's code does.
+// A consumer's pending calls. Each completes once: with its result, at its timeout, or when the consumer ends. Their
+// number is bounded, and the callbacks run on the thread for application code.
 //
 // Thread-safe.
 #ifndef QUORATE_NODE_CONSUMER_CALLS_H_
@@ -24,14 +24,14 @@ class ConsumerCalls : public std::enable_shared_from_this<ConsumerCalls> {
   explicit ConsumerCalls(std::shared_ptr<RecordAccess> access)
       : access_(std::move(access)), calls_(std::make_shared<HostCalls<Task>>(access_)) {}
 
-  // Begins a call that ends by `patience` from now; 0: it is over, and `fail` is told why.
+  // Registers a call that times out after `patience`. Returns 0 if it is refused; `fail` then gets the reason.
   uint64_t Expect(absl::Duration patience, absl::AnyInvocable<void(absl::Status) &&> fail);
-  // `call` tells the host how it ended, unless that was told before.
+  // Runs `call`, which gives the application the result, unless the call has already completed.
   void Finish(uint64_t id, Task call);
   // For a call that never began.
   void Refuse(Task call) { calls_->Add(std::move(call)); }
   [[nodiscard]] bool IsUnderWay(uint64_t id);
-  // All calls fail, also those that come later.
+  // Fails all current and later calls.
   void End(const absl::Status& why);
   // After End: no callback runs from here on.
   void Close() { calls_->Finish(); }
@@ -41,7 +41,7 @@ class ConsumerCalls : public std::enable_shared_from_this<ConsumerCalls> {
  private:
   struct Pending {
     absl::AnyInvocable<void(absl::Status) &&> fail;
-    Instant late;  // when nobody waits any longer, because a disk hangs
+    Instant late;  // when the call is given up, because a disk hangs
   };
 
   void Watch(Instant late);
@@ -51,10 +51,10 @@ class ConsumerCalls : public std::enable_shared_from_this<ConsumerCalls> {
   const std::shared_ptr<HostCalls<Task>> calls_;
 
   std::mutex mutex_;    // guards what follows
-  absl::Status ended_;  // OK while it lives
+  absl::Status ended_;  // OK until the consumer ends
   std::map<uint64_t, Pending> calls_under_way_;
   uint64_t last_call_ = 0;
-  bool watched_ = false;  // a timer looks for calls that are never answered
+  bool watched_ = false;  // a timer checks for calls that never complete
 };
 
 }  // namespace quorate::node

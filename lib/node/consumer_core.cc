@@ -14,8 +14,8 @@ namespace quorate::node {
 namespace {
 
 constexpr absl::Duration kLateReadMax =
-    absl::Seconds(35);                                  // beyond a read's wait: what it has to ask for may take a while
-constexpr absl::Duration kPollWait = absl::Seconds(5);  // of one read for Poll: it is asked again
+    absl::Seconds(35);                                  // beyond a read's wait, because its lookups may take a while
+constexpr absl::Duration kPollWait = absl::Seconds(5);  // of one read for Poll, which is then repeated
 constexpr absl::Duration kShortPause = absl::Milliseconds(50);
 constexpr absl::Duration kErrorPause = absl::Seconds(1);
 
@@ -150,7 +150,7 @@ absl::StatusOr<ConsumerCore::AssignedMap> ConsumerCore::Take(Instant until) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "Poll needs partitions: call Assign first");
   }
   if (ended_.ok() && std::none_of(assigned_.begin(), assigned_.end(), is_ready)) {
-    // Whoever isn't asked has a pause, or has just been given another position.
+    // A partition without a read in flight is backing off, or has just been given another position.
     const bool all_asked = std::all_of(assigned_.begin(), assigned_.end(),
                                        [](const AssignedMap::value_type& entry) { return entry.second.asked; });
     const absl::Duration left = std::max(until - SystemClock()->Now(), absl::ZeroDuration());
@@ -160,7 +160,7 @@ absl::StatusOr<ConsumerCore::AssignedMap> ConsumerCore::Take(Instant until) {
   for (auto& [partition, assigned] : assigned_) {
     if (assigned.ready.has_value() && assigned.ready->ok()) {
       taken.emplace(partition, assigned);
-      assigned.ready.reset();  // still asked, so that nobody asks again before the position is known
+      assigned.ready.reset();  // `asked` stays set, so that no read starts before the position is known
     }
   }
   if (!taken.empty()) return taken;
@@ -170,7 +170,7 @@ absl::StatusOr<ConsumerCore::AssignedMap> ConsumerCore::Take(Instant until) {
 }
 
 absl::StatusOr<Consumer::Polled> ConsumerCore::Poll(absl::Duration timeout) {
-  // Whoever blocks does so in real time.
+  // A blocking call waits in real time.
   const Instant until = SystemClock()->Now() + std::clamp(timeout, absl::ZeroDuration(), absl::Hours(24));
   Consumer::Polled polled;
   absl::Status failed;
@@ -191,7 +191,7 @@ absl::StatusOr<Consumer::Polled> ConsumerCore::Poll(absl::Duration timeout) {
       if (!records->records.empty()) polled.emplace_back(partition, *std::move(records));
     }
     if (!polled.empty()) break;
-    // What can't be read is told when there is nothing else to tell.
+    // An error is returned only when there are no records to return.
     if (!failed.ok()) return failed;
     if (SystemClock()->Now() >= until) break;
   }

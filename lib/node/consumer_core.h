@@ -1,8 +1,8 @@
 // File: node/consumer_core.h
 //
-// What a Consumer does. Read is a PartitionRead whose answer is unpacked where the host's code runs. For Poll, each
-// assigned partition is read ahead, one answer at a time: the next read begins when the last one is taken, so that it
-// runs while the host works, and is unpacked by the thread that polls.
+// The implementation of a Consumer. Read is a PartitionRead whose response is decoded on the thread for application
+// code. For Poll, each assigned partition is prefetched, one response at a time. The next read begins when the previous
+// one is taken, so it runs while the application works. The polling thread decodes the records.
 //
 //   asked → ready → taken → asked …
 //
@@ -44,16 +44,16 @@ class ConsumerCore final : public RecordAccess::User, public std::enable_shared_
   // A partition that Poll reads.
   struct Assigned {
     ReadFrom from = ReadFrom::Beginning();  // the next read
-    uint64_t round = 0;                     // since the last Assign or Seek; earlier answers are nobody's any more
-    bool asked = false;                     // until the answer is taken
-    std::optional<absl::StatusOr<RawRecords>> ready;  // an error: for the host
+    uint64_t round = 0;                     // changes with Assign and Seek; responses of earlier rounds are dropped
+    bool asked = false;                     // until the response is taken
+    std::optional<absl::StatusOr<RawRecords>> ready;  // an error is passed to the application
     Instant paused_until;
   };
   using AssignedMap = std::map<TopicPartition, Assigned>;
 
   void ReadAhead();
   void OnReady(const TopicPartition& partition, uint64_t round, absl::StatusOr<RawRecords> raw);
-  // Waits until there is something, and takes it: records, or else one error. `until` is real time.
+  // Waits for results and takes them: records, or else one error. `until` is real time.
   absl::StatusOr<AssignedMap> Take(Instant until);
   void GoOn(const TopicPartition& partition, uint64_t round, ReadFrom from, absl::Duration pause);
 
@@ -64,7 +64,7 @@ class ConsumerCore final : public RecordAccess::User, public std::enable_shared_
 
   std::mutex mutex_;                 // guards what follows
   std::condition_variable changed_;  // something is ready, or it ended
-  absl::Status ended_;               // OK while it lives
+  absl::Status ended_;               // OK until the consumer ends
   AssignedMap assigned_;
   uint64_t last_round_ = 0;
 };

@@ -11,7 +11,7 @@ namespace {
 
 constexpr absl::Duration kLateMax = absl::Seconds(15);  // beyond the deadline: the last try may take a while
 
-// The partitions of each topic, by the place that they have in the host's list.
+// The partitions of each topic, as indexes into the application's list.
 using Places = std::map<std::string, std::vector<size_t>>;
 
 Places PlacesOf(const std::vector<TopicPartition>& partitions) {
@@ -20,7 +20,7 @@ Places PlacesOf(const std::vector<TopicPartition>& partitions) {
   return places;
 }
 
-// By which newer versions name it; zero for a topic that isn't there.
+// The topic id, which newer versions use; zero for an unknown topic.
 Uuid IdOf(const MetadataImage& image, const std::string& topic) {
   const std::optional<TopicInfo> info = image.FindTopic(topic);
   return info.has_value() ? info->id.value() : Uuid();
@@ -34,7 +34,7 @@ absl::Status GroupError(const std::string& group, int16_t error) {
           error == wire::kUnknownMemberId ? " refuses: it has members, who commit for themselves" : " refuses"));
 }
 
-// An answer has the topics and partitions in the order of the request. A topic that is gone has no positions (100).
+// The response has the topics and partitions in request order. A deleted topic (UNKNOWN_TOPIC_ID) has no positions.
 absl::StatusOr<Positions> TakePositions(const std::string& group, const std::vector<TopicPartition>& partitions,
                                         const Places& places, const wire::OffsetFetchResponse& response) {
   if (response.groups.size() != 1 || response.groups[0].error_code != 0) {
@@ -121,7 +121,7 @@ void ConsumerOffsets::BeginNextCommit() {
   QueuedCommit next;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    // Those that took too long, or whose consumer has ended, were told so.
+    // Skip the commits that have already failed, by timeout or because the consumer ended.
     while (!commits_.empty() && !calls_->IsUnderWay(commits_.front().id)) commits_.pop_front();
     if (commits_.empty() || std::exchange(commits_now_, true)) return;
     next = std::move(commits_.front());

@@ -1,7 +1,7 @@
 // File: node/consumer_offsets.h
 //
-// Where a consumer's group goes on, as its coordinator keeps it. Commits are carried out one after the other: one that
-// had to be repeated never overtakes a later one.
+// Commits and fetches the offsets of a consumer's group at its coordinator. Commits run one at a time, so a retried one
+// never overtakes a later one.
 //
 // Thread-safe.
 #ifndef QUORATE_NODE_CONSUMER_OFFSETS_H_

@@ -19,7 +19,7 @@ constexpr int16_t kVersion = 10;
 constexpr absl::Duration kPause = absl::Milliseconds(10);
 constexpr absl::Duration kCoordinatorTryMax = absl::Seconds(10);
 
-// Another try, perhaps at another broker, may well succeed. A topic that isn't known is no news for a group.
+// Whether a retry, perhaps at another broker, may succeed. For a group, an unknown topic is a final error.
 bool IsForNow(int16_t error) {
   const Cure cure = CureOfKafkaError(error);
   return cure != Cure::kNone && cure != Cure::kNews;
@@ -59,7 +59,7 @@ void CoordinatorCall::Look() {
           RecordError(wire::kCoordinatorNotAvailable, Outcome::kNotApplied, "this broker isn't in service yet"));
     }
     if (!topic.has_value()) {
-      // Whatever became of it: another broker may have been faster, or this one is about to hear of it.
+      // Retry whatever the outcome: another broker may have been faster, or this one may soon learn of the topic.
       return node.create_groups_topic([self = shared_from_this()] {
         self->LookLater(RecordError(wire::kCoordinatorNotAvailable, Outcome::kNotApplied,
                                     absl::StrCat(broker::kGroupsTopic, " couldn't be created")));
@@ -101,7 +101,7 @@ void CoordinatorCall::Ask(const RecordAccess::Parts& node, int32_t partition, No
   node.consumers->Committed(coordinator, {self, &std::get<wire::OffsetFetchRequest>(request_)}, timeout, take);
 }
 
-// Whether a coordinator that doesn't is about to hear of them.
+// Whether this node knows all topics of the commit. Then a coordinator that doesn't will soon learn of them.
 bool CoordinatorCall::KnowsTopics() const {
   const auto* commit = std::get_if<wire::OffsetCommitRequest>(&request_);
   bool all = commit != nullptr;

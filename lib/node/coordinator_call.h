@@ -1,8 +1,8 @@
 // File: node/coordinator_call.h
 //
-// One request of a consumer in this process to its group's coordinator: the leader of the group's partition of
-// __consumer_offsets (K-M7), here or on another broker. What passes by is sat out up to a deadline: that there is no
-// such topic yet, in which case it is created, no leader, or one that still reads what the groups have.
+// One request of an in-process consumer to its group's coordinator: the leader of the group's partition of
+// __consumer_offsets (K-M7), here or on another broker. Transient errors are retried until a deadline: the topic
+// doesn't exist yet (it is then created), the partition has no leader, or the coordinator is still loading.
 #ifndef QUORATE_NODE_COORDINATOR_CALL_H_
 #define QUORATE_NODE_COORDINATOR_CALL_H_
 
@@ -19,9 +19,9 @@ class CoordinatorCall : public std::enable_shared_from_this<CoordinatorCall> {
  public:
   using Done = absl::AnyInvocable<void(absl::StatusOr<groups::Response>) &&>;
 
-  // `request`: OffsetCommit or OffsetFetch, with names and ids of its topics. `done` runs on any thread, perhaps inside
-  // of the call, and must not block. It runs once, unless the node ends before. An error in the answer is for the
-  // caller, unless it is one that passes by.
+  // `request`: OffsetCommit or OffsetFetch, with the names and ids of its topics. `done` runs on any thread, perhaps
+  // inside the call, and must not block. It runs once, unless the node ends first. An error in the response goes to the
+  // caller unless it is transient.
   static void Begin(std::shared_ptr<RecordAccess> access, groups::Request request, Instant deadline, Done done);
 
   CoordinatorCall(std::shared_ptr<RecordAccess> access, groups::Request request, Instant deadline, Done done)
@@ -40,7 +40,7 @@ class CoordinatorCall : public std::enable_shared_from_this<CoordinatorCall> {
   Done done_;
 };
 
-// The first error in an answer to either request; 0: none.
+// The first error in a response to either request; 0: none.
 int16_t ErrorIn(const groups::Response& response);
 
 }  // namespace quorate::node

@@ -25,16 +25,16 @@
 namespace quorate::node {
 namespace {
 
-// Each step of a stop gets so much of what is left of its time.
+// Each step of a stop gets the remaining time divided by this.
 constexpr int kSteps = 3;
 
-// Calls `begin` with a function for it to call when it is through, and waits for that, at most for `limit`.
+// Calls `begin` with a completion callback, and waits at most `limit` for that callback.
 template <typename Begin>
 void WaitFor(absl::Duration limit, Begin begin) {
   auto through = std::make_shared<std::promise<void>>();
   std::future<void> future = through->get_future();
   begin([through] { through->set_value(); });
-  // A host may give its node any time, and the clock's type doesn't hold an infinite one.
+  // An application may pass any timeout, and the clock's type can't hold an infinite one.
   future.wait_for(absl::ToChronoMilliseconds(std::min(limit, absl::Hours(24))));
 }
 
@@ -63,7 +63,7 @@ class DataPlane::ProducerIds final : public broker::ProducerIdSource {
 
 namespace {
 
-// What the node's file says, and what its cluster is called.
+// The node's static configuration, plus its cluster's name.
 config::Values PropertiesOf(const DataPlaneDependencies& given) {
   config::Values properties = config::FileValues(*given.options);
   if (!IsMadeFromText(given.cluster_id)) return properties;
@@ -154,7 +154,7 @@ void DataPlane::MakeReplicas() {
   replicas.response_budget = response_budget_;
   replicas.replica_lag_time_max = options.broker.replica_lag_time_max;
   replicas.silence = SilenceBoundsOf(options);
-  // A leader answers a fetch for no bytes, or with no wait, at once: an idle follower would spin.
+  // A leader responds at once to a fetch with no minimum or no wait, so an idle follower would spin.
   replicas.fetch_wait_max = std::max(options.broker.replica_fetch_wait_max, absl::Milliseconds(10));
   replicas.fetch_backoff = options.broker.replica_fetch_backoff;
   replicas.fetch_min_bytes = std::max<int32_t>(options.broker.replica_fetch_bytes_min, 1);
@@ -262,7 +262,7 @@ kafka::LogDir DataPlane::DescribeDirectory() const {
     directory.partitions.push_back({known.topic, known.key.partition, static_cast<int64_t>(known.bytes), 0});
     listed.insert({TopicId(known.key.topic), known.key.partition});
   }
-  // The journal hears of a partition with its first record.
+  // The journal learns of a partition only with its first record.
   const MetadataImagePtr image = given_.requests->Image();
   image->ForEachReplicaOf(given_.options->id, [&](const PartitionId& id, const PartitionInfo&) {
     const std::optional<TopicInfo> topic = image->FindTopic(id.topic);

@@ -1,9 +1,8 @@
 // File: node/data_plane.h
 //
-// The part of a node that has to do with records and with Kafka's clients, put together: the journal in the data
-// directory, the replicas on top of it, Kafka's protocol on the node's ports, and the connections to other brokers from
-// which followers fetch. A node that is only a controller has just the ports. NodeImpl owns it and tells it what it
-// hears.
+// Assembles the part of a node that handles records and Kafka's clients: the journal in the data directory, the
+// replicas on top of it, Kafka's protocol on the node's ports, and the followers' connections to other brokers. A node
+// that is only a controller has just the ports. NodeImpl owns it and passes events to it.
 //
 //   Open          reads the journal; nothing is reachable yet
 //   Serve         each port, before it is started
@@ -54,7 +53,7 @@ struct DataPlaneDependencies {
   bool has_sockets = false;     // there is a port that can speak Kafka's protocol
   RpcClient* client = nullptr;  // how followers reach their leaders otherwise
   std::vector<FeatureRange> features;
-  // The disk failed, or an invariant broke, and no record will be taken until the next start. Called once, on any
+  // The disk failed, or an invariant broke, and no record will be accepted until the next start. Called once, on any
   // thread; must not block.
   std::function<void(absl::Status)> on_disk_failed;
 };
@@ -68,7 +67,7 @@ class DataPlane {
   // Kafka's protocol on this port, if its network can carry it.
   absl::Status Serve(NodeListener* listener, const std::string& name, bool is_controller);
 
-  // Where records are: one of log.dirs.
+  // The directory that holds the records: one of log.dirs.
   [[nodiscard]] DirectoryId directory() const { return directory_; }
   // The last registration of this broker, if its directory has everything that it acknowledged since (K-R6).
   [[nodiscard]] BrokerEpoch proven_epoch() const { return proven_epoch_; }
@@ -81,14 +80,14 @@ class DataPlane {
   void OnFormerLifeInTheWay() {
     if (watch_ != nullptr) watch_->OnFormerLifeInTheWay();
   }
-  // This broker has caught up with the metadata, and is in service: clients are served from now on.
+  // This broker has caught up with the metadata and is unfenced. Clients are served from now on.
   void OnInService();
-  // Under which registration this broker may lead and propose ISRs; kNoBrokerEpoch: it may not.
+  // Sets the registration under which this broker may lead and propose ISRs; kNoBrokerEpoch: it may not.
   void SetLeadingEpoch(BrokerEpoch epoch);
   void OnControllerChanged();
 
-  // Answers what waits, brings everything to disk, ends connections, within `limit`. 0: without waiting for anything.
-  // Only the first call counts; others return when it is through.
+  // Completes pending requests, flushes everything to disk and closes connections, within `limit`. 0: without waiting
+  // for anything. Only the first call acts; others return when it has finished.
   void Stop(absl::Duration limit);
 
   // Null: this node is no broker.
@@ -119,9 +118,8 @@ class DataPlane {
 
   const DataPlaneDependencies given_;
   const config::Values properties_;
-  const std::shared_ptr<ResponseBudget>
-      response_budget_;  // what the node's file says, or would, had its options come from one
-  std::string path_;     // of the directory for records
+  const std::shared_ptr<ResponseBudget> response_budget_;  // bounds the memory and files of unsent responses
+  std::string path_;                                       // of the directory for records
   DirectoryId directory_;
   BrokerEpoch proven_epoch_ = kNoBrokerEpoch;
   std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};  // of our registration

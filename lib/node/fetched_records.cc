@@ -18,7 +18,8 @@ namespace {
 
 using AbortedTransaction = wire::FetchResponse::AbortedTransaction;
 
-// Knows of each batch whether its transaction was aborted. The list names where each begins; its marker ends it.
+// Determines for each batch whether its transaction was aborted. The response lists where each aborted transaction
+// begins; its marker ends it.
 class AbortedOnes {
  public:
   explicit AbortedOnes(const wire::FetchResponse::PartitionData& data) {
@@ -47,7 +48,7 @@ absl::Time TimeOf(const wire::BatchHeader& header, const wire::RecordView& recor
   return time < 0 ? absl::InfinitePast() : absl::FromUnixMillis(time);
 }
 
-// False: the batch can't be.
+// False: the batch is corrupt.
 bool TakeRecords(const wire::Batch& batch, Offset from, FetchedRecords* out) {
   if (!wire::HasRightCrc(batch.bytes)) return false;
   const auto memory = std::make_shared<std::string>();

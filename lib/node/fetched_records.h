@@ -1,9 +1,9 @@
 // File: node/fetched_records.h
 //
-// What a partition gave to a reader, and what of it is for consumers: batches are checked and unpacked, markers and the
-// records of aborted transactions left out (K-T6).
+// Turns a partition's fetch response into records for consumers: batches are checked and decompressed, and markers and
+// the records of aborted transactions are left out (K-T6).
 //
-// Pure functions and plain values, but for the reading of what lies in files.
+// Pure functions and plain values, except that slices in files are read.
 #ifndef QUORATE_NODE_FETCHED_RECORDS_H_
 #define QUORATE_NODE_FETCHED_RECORDS_H_
 
@@ -13,13 +13,13 @@
 
 namespace quorate::node {
 
-// As it came. Costs nothing to keep: the bytes are the journal's.
+// The response as it came. It is cheap to keep, because the bytes are the journal's.
 struct RawRecords {
-  Offset from;  // what was asked for; the first batch may begin before it
+  Offset from;  // the requested offset; the first batch may begin before it
   wire::FetchResponse::PartitionData data;
 };
 
-// kCorruption: the first batch that isn't shown yet can't be read. Up to there everything comes first.
+// kCorruption if the first new batch can't be read. The records before a corrupt batch are returned first.
 absl::StatusOr<FetchedRecords> Unpack(const RawRecords& raw);
 
 }  // namespace quorate::node

@@ -1,6 +1,6 @@
 // File: node/group_options.h
 //
-// What the node's configuration says about consumer groups.
+// Derives the options of consumer groups from the node's configuration.
 //
 // Pure function.
 #ifndef QUORATE_NODE_GROUP_OPTIONS_H_

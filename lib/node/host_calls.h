@@ -1,9 +1,10 @@
 // File: node/host_calls.h
 //
-// Calls of the host that are due: they run one after the other where all of the host's code runs. The one who made them
-// may be destroyed before their turn comes, and what they refer to with it: then Finish runs them at once.
+// A queue of application callbacks that are due. They run one after the other, on the thread for application code.
+// Their owner may be destroyed before their turn comes, together with the objects that they refer to; Finish then runs
+// them at once.
 //
-//   struct Told { void operator()() &&; };   // movable; runs the host's function
+//   struct Told { void operator()() &&; };   // movable; runs the application's function
 //   auto calls = std::make_shared<HostCalls<Told>>(access);
 //   calls->Add(std::move(told));
 //   calls->Finish();                         // none runs from here on
@@ -31,12 +32,12 @@ class HostCalls : public std::enable_shared_from_this<HostCalls<Call>> {
  public:
   explicit HostCalls(std::shared_ptr<RecordAccess> access) : access_(std::move(access)) {}
 
-  // Its turn comes after those that were put in before, once somebody calls Start.
+  // Queues a callback. It runs after the earlier ones, once Start is called.
   void Put(Call call) {
     const std::lock_guard<std::mutex> lock(mutex_);
     due_.push_back(std::move(call));
   }
-  // Without a lock held: after the node's end the calls run inside of this.
+  // Call without a lock held: after the node's end, the callbacks run inside this call.
   void Start() {
     {
       const std::lock_guard<std::mutex> lock(mutex_);
@@ -49,14 +50,14 @@ class HostCalls : public std::enable_shared_from_this<HostCalls<Call>> {
     Start();
   }
 
-  // Runs here what hasn't run, and returns when none runs on another thread.
+  // Runs the remaining callbacks here, and returns when none runs on another thread.
   void Finish() {
     Run();
     while (!host_.AwaitOthers(absl::Hours(1))) {
     }
   }
 
-  // Whether the calling thread is inside of one.
+  // Whether the calling thread is inside one of the callbacks.
   [[nodiscard]] bool RunsHere() const { return host_.RunsHere(); }
 
  private:
@@ -65,7 +66,7 @@ class HostCalls : public std::enable_shared_from_this<HostCalls<Call>> {
     const absl::Status status = host_.Run(what, [this] {
       absl::Status failed;
       while (std::optional<Call> call = Next()) {
-        // One that throws doesn't cost the others their turn.
+        // A callback that throws doesn't keep the others from running.
         const absl::Status called = quorum::Guarded("", [&] {
           std::move (*call)();
           return absl::OkStatus();

@@ -33,7 +33,8 @@ absl::StatusOr<std::vector<std::string>> NamesIn(FileSystem* files, const std::s
   return files->List(path);
 }
 
-// Kafka's meta.properties is like ours, so its other files tell. We write some of them too, but never without our own.
+// Kafka's meta.properties is like ours, so its other files identify its directory. We write some of them too, but never
+// without our own.
 absl::Status CheckNotKafkas(FileSystem* files, const std::string& path) {
   const absl::StatusOr<std::vector<std::string>> names = NamesIn(files, path);
   if (!names.ok()) return names.status();
@@ -111,7 +112,7 @@ absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluste
     }
     absl::StatusOr<DirectoryId> id = metadata_directory;
     if (*place != *metadata_place) {
-      // The check comes first, so that a directory of others gets no lock file.
+      // Check first, so that a foreign directory gets no lock file.
       id = CheckLogDir(files, path, cluster, options.id);
       if (!id.ok()) return id.status();
       absl::StatusOr<std::unique_ptr<File>> lock = storage::LockDirectory(files, *place, clock);
@@ -151,7 +152,7 @@ absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, Fi
   if (used->empty()) return named;
   const absl::StatusOr<std::optional<DirectoryIdentity>> identity = ReadDirectoryIdentity(files, named);
   if (!identity.ok()) return identity.status();
-  if (!identity->has_value()) return named;  // opening it says that it isn't formatted
+  if (!identity->has_value()) return named;  // opening it reports that it isn't formatted
   if (options.metadata_log_dir.empty()) {
     if (used->size() == 1) return used->front();
     return node::RefuseDirectory(Reason::kInvalidArgument, "several of log.dirs have a metadata log (",

@@ -1,6 +1,7 @@
 // File: node/node_handle.h
 //
-// What the host holds of a node. Destroyed by one of its own callbacks, a node shows its publishers nothing any more.
+// The application's handle to a node. A node that is destroyed in one of its own callbacks stops calling its
+// publishers.
 #ifndef QUORATE_NODE_NODE_HANDLE_H_
 #define QUORATE_NODE_NODE_HANDLE_H_
 

@@ -1,6 +1,6 @@
 // File: node/node_ports.h
 //
-// The ports of a node: where each listener is bound, and the address that others are told for it.
+// The ports of a node: each listener's bound address and advertised address.
 //
 // Not thread-safe: the node guards it.
 #ifndef QUORATE_NODE_NODE_PORTS_H_
@@ -20,7 +20,7 @@ struct BoundListener {
 };
 
 struct NodePorts {
-  // Takes every port before anything else is begun, so that a port in use costs nothing.
+  // Binds every port before anything else starts, so that a port in use fails without side effects.
   static absl::StatusOr<NodePorts> Bind(const NodeOptions& options, NodeNetwork* network);
 
   // The quorum lives on the first controller listener; a node without one only calls out.

@@ -34,7 +34,7 @@ std::shared_ptr<std::string> OutgoingBatch::ForTry(const ProducerStamp& stamp) {
     header_.base_sequence = stamp.sequence;
     header_.crc = wire::CrcOf(header_, absl::string_view(*packed_).substr(wire::kBatchHeaderBytes));
   }
-  // All of it: a broker may have changed more than offset and epoch.
+  // Rewrite the whole header, because a broker may have changed more than offset and epoch.
   wire::WriteBatchHeader(header_, packed_->data());
   return packed_;
 }
@@ -42,7 +42,7 @@ std::shared_ptr<std::string> OutgoingBatch::ForTry(const ProducerStamp& stamp) {
 std::vector<std::shared_ptr<OutgoingBatch>> OutgoingBatch::Split(size_t size) {
   std::vector<std::shared_ptr<OutgoingBatch>> parts;
   std::string records = packed_->substr(wire::kBatchHeaderBytes);
-  // Our own, and no larger than it was.
+  // This can't fail: we compressed these records ourselves, and know their size.
   if (compression_ != wire::Compression::kNone) records = *wire::Decompress(compression_, records, size_);
   wire::RecordReader reader(records);
   for (size_t i = 0; i < done_.size(); ++i) {

@@ -1,7 +1,7 @@
 // File: node/outgoing_batch.h
 //
-// Records of one partition that a producer sends together: encoded as they come, packed once, and sent as often as it
-// takes. What a broker was given is the broker's, since it stores a batch where it lies; each further try gets a copy.
+// Records of one partition that a producer sends together: encoded as they come, compressed once, and sent as often as
+// needed. The broker keeps the buffer that it is given, since it stores a batch in place, so each retry gets a copy.
 //
 // One thread at a time.
 #ifndef QUORATE_NODE_OUTGOING_BATCH_H_
@@ -19,7 +19,7 @@
 
 namespace quorate::node {
 
-// As whom a producer writes to a partition (KIP-98). Without an id: not idempotent.
+// The identity under which a producer writes to a partition (KIP-98). Without an id: not idempotent.
 struct ProducerStamp {
   int64_t id = -1;
   int16_t epoch = -1;
@@ -30,7 +30,7 @@ class OutgoingBatch {
  public:
   OutgoingBatch(wire::Compression compression, Instant deadline);
 
-  // `bytes`: what counts of it towards the producer's memory.
+  // `bytes`: the record's charge against the producer's memory limit.
   void Add(const wire::NewRecord& record, size_t bytes, Producer::Done done);
 
   [[nodiscard]] int32_t count() const { return static_cast<int32_t>(done_.size()); }
@@ -40,7 +40,8 @@ class OutgoingBatch {
 
   // The batch for one try. Nothing can be added any more.
   std::shared_ptr<std::string> ForTry(const ProducerStamp& stamp);
-  // The same records in batches of about `size` bytes, at least two if there are two records. This one is spent.
+  // The same records in batches of about `size` bytes, at least two if there are two records. This batch can't be used
+  // afterwards.
   std::vector<std::shared_ptr<OutgoingBatch>> Split(size_t size);
   // The records' callbacks, in their order. Once.
   std::vector<Producer::Done>& done() { return done_; }

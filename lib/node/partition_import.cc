@@ -70,7 +70,7 @@ class Import {
   ImportedPartition result_;
 };
 
-// Its lock tells whether the node runs.
+// The directory's lock shows whether the node is running.
 absl::Status Import::OpenDirectory() {
   if (!options_.is_broker) return Bad("a node without the role broker holds no records: see process.roles");
   const absl::StatusOr<std::string> found = FindMetadataDirectory(options_, import_.files);
@@ -182,11 +182,11 @@ absl::Status Import::CopyAndAdopt() {
     journal::RemoveCopy(import_.files, records_.path).IgnoreError();
     return status;
   }
-  // Idempotent producers that were at work a moment ago may go on here.
+  // Idempotent producers that were active a moment ago may continue here.
   producers.Expire(absl::ToUnixMillis(SystemClock()->WallNow()),
                    absl::ToInt64Milliseconds(options_.broker.producer_id_expiration));
   const std::string note = producers.Encode(journal::kNoteBytesMax);
-  if (note.size() <= journal::kNoteBytesMax) {  // without a longer one the first use reads the log instead
+  if (note.size() <= journal::kNoteBytesMax) {  // if it is too large, the first use replays the log instead
     status = Wait([&](auto done) { journal->SaveNote(key_, copy->end, note, std::move(done)); });
     if (!status.ok()) return status;
   }

@@ -19,7 +19,7 @@ constexpr int64_t kEarliest = -2;
 constexpr absl::Duration kWaitMax = absl::Minutes(5);
 constexpr absl::Duration kReadPause = absl::Milliseconds(10);
 constexpr absl::Duration kAskMax = absl::Seconds(5);
-constexpr absl::Duration kTurnMax = absl::Seconds(1);  // only so many reads may wait at another broker
+constexpr absl::Duration kTurnMax = absl::Seconds(1);  // only a limited number of reads may wait at another broker
 
 int64_t TimestampOf(const ReadFrom& from) {
   switch (from.kind()) {
@@ -64,7 +64,7 @@ void PartitionRead::Look() {
         self->offset_ = found;
         return self->Look();
       }
-      // No record is as young: what comes next is.
+      // No record is that new, so start at the log end.
       self->access_->Enter([&](const RecordAccess::Parts& node) {
         self->FindOffset(node, kLatest, [self](Offset end) {
           self->offset_ = end;
@@ -84,7 +84,7 @@ void PartitionRead::LookLater(absl::Status why) {
   });
 }
 
-// It may be dead, and have a successor soon.
+// The leader may be dead, and have a successor soon.
 void PartitionRead::OnUnreachable(const absl::Status& why) {
   Fail(wire::kNetworkException,
        absl::StrCat("its leader, broker ", leader_.value(), ", can't be asked: ", why.message()));
@@ -186,7 +186,7 @@ bool PartitionRead::GoesOnWaiting() {
   return early;
 }
 
-// A follower may not have yet what the leader told us of.
+// A follower may not yet have an offset that the leader has.
 void PartitionRead::AskLeaderForRange() {
   const auto refuse = [](PartitionRead& self) {
     self.Fail(wire::kOffsetOutOfRange, absl::StrCat("there is no offset ", self.offset_.value()));

@@ -1,8 +1,8 @@
 // File: node/partition_read.h
 //
-// One read of a partition: from the replica on this node, or else from the leader. Where it begins may have to be asked
-// for first: of the leader, since only that one knows. What passes by, such as an election, is sat out as long as the
-// reader would wait for records anyway.
+// One read of a partition, from the replica on this node or else from the leader. The start offset may first have to be
+// requested from the leader, since only the leader knows it. Transient errors, such as an election, are retried for as
+// long as the reader would wait for records anyway.
 #ifndef QUORATE_NODE_PARTITION_READ_H_
 #define QUORATE_NODE_PARTITION_READ_H_
 
@@ -30,8 +30,8 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
   };
   using Done = absl::AnyInvocable<void(absl::StatusOr<RawRecords>) &&>;
 
-  // `done` runs on any thread, perhaps inside of the call, and must not block. It runs once, unless the node ends
-  // before; and should the disk hang, late.
+  // `done` runs on any thread, perhaps inside the call, and must not block. It runs once, unless the node ends first.
+  // If the disk hangs, it runs late.
   static void Begin(std::shared_ptr<RecordAccess> access, Question question, Done done);
 
   PartitionRead(std::shared_ptr<RecordAccess> access, Question question, Done done)
@@ -46,7 +46,7 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
   void FetchFromLeader(const RecordAccess::Parts& node);
   [[nodiscard]] wire::FetchRequest MakeFetch(absl::Duration wait) const;
   void OnFetched(wire::FetchResponse response);
-  // Nothing came, though the reader would wait longer.
+  // No records came. Reads again and returns true if the reader still has time to wait.
   bool GoesOnWaiting();
   void AskLeaderForRange();
   void OnUnreachable(const absl::Status& why);
@@ -55,7 +55,7 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
   const std::shared_ptr<RecordAccess> access_;
   const Question question_;
   Done done_;
-  Instant deadline_ = Instant::Infinite();  // unknown before the first look
+  Instant deadline_ = Instant::Infinite();  // unknown before the first lookup
   Offset offset_ = kNoOffset;               // where reading begins; none: to be found out
   TopicId topic_;
   NodeId leader_ = kNoNode;

@@ -41,7 +41,7 @@ int32_t PartitionOfKey(absl::string_view key, int32_t partitions) {
 
 int32_t Spread::Next(const MetadataImage& image, const TopicInfo& topic, size_t bytes, Random* random) {
   if (partition_ < 0 || partition_ >= topic.partition_count || bytes_ >= kTurnBytes) {
-    // Those that can take something now, if there are any.
+    // Prefer partitions that have a leader.
     std::vector<int32_t> led;
     image.ForEachPartition(topic.id, [&](const PartitionId& id, const PartitionInfo& info) {
       if (info.leader != kNoNode) led.push_back(id.partition);

@@ -1,7 +1,7 @@
 // File: node/partitioner.h
 //
-// Which partition a record goes to, if its producer doesn't say: as Kafka's clients choose, so that records with one
-// key meet in one partition, whoever sent them.
+// Chooses the partition of a record that names none. It chooses as Kafka's clients do, so that records with one key
+// meet in one partition, whichever client sent them.
 //
 // Pure functions and plain values.
 #ifndef QUORATE_NODE_PARTITIONER_H_
@@ -20,7 +20,7 @@ namespace quorate::node {
 uint32_t Murmur2(absl::string_view bytes);
 int32_t PartitionOfKey(absl::string_view key, int32_t partitions);
 
-// Records without a key: some go to one partition, so that they travel together, then some to another (KIP-794).
+// Records without a key stick to one partition for a while, so that they share a batch, then move to another (KIP-794).
 class Spread {
  public:
   // `bytes`: of the record.
@@ -28,7 +28,7 @@ class Spread {
 
  private:
   int32_t partition_ = -1;
-  size_t bytes_ = 0;  // that it got in this turn
+  size_t bytes_ = 0;  // sent to the current partition so far
 };
 
 }  // namespace quorate::node

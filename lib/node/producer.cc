@@ -1,4 +1,4 @@
-// What the host holds of a producer.
+// The application's handle to a producer.
 #include "quorate/producer.h"
 
 #include <utility>

@@ -16,11 +16,11 @@
 namespace quorate::node {
 namespace {
 
-// How long a topic that the metadata don't have, and that nobody creates, may take to turn up: it may have been created
-// a moment ago, at another node.
+// How long to wait for a topic that the metadata lacks and that isn't auto-created. It may have been created a moment
+// ago, through another node.
 constexpr absl::Duration kUnknownMax = absl::Seconds(5);
 constexpr absl::Duration kLookInterval = absl::Milliseconds(10);
-// Of a record, beside its bytes: lengths and deltas, its callback, and what keeps both.
+// The charge per record besides its bytes: lengths, deltas, its callback, and their bookkeeping.
 constexpr size_t kRecordOverhead = 96;
 
 size_t SizeOf(const std::optional<absl::string_view>& bytes) { return bytes.has_value() ? bytes->size() : 0; }
@@ -90,7 +90,7 @@ void ProducerCore::Send(const ProducerRecord& record, Producer::Done done) {
                               {}};
       for (const RecordHeader& header : record.headers) encoded.headers.emplace_back(header.key, header.value);
       const auto known = topics_.find(record.topic);
-      // Behind those that came before.
+      // If earlier records of the topic are held, this one must queue behind them.
       if (known == topics_.end() || known->second.held.empty()) {
         turn = Put(now, record.topic, record.partition, encoded, bytes, now.time + state_->options.delivery_timeout,
                    &done);
@@ -179,7 +179,7 @@ void ProducerCore::LookAgain(const std::string& topic) {
   for (const Turn& turn : turns) sender_->Try(turn);
 }
 
-// OK while there is hope. `create`: the controller is to be asked for the topic.
+// OK while the records should keep waiting. Sets `create` if the caller must ask the controller to create the topic.
 absl::Status ProducerCore::WhyHeld(const Now& now, const std::string& topic, Topic* state, bool* create) {
   const std::optional<TopicInfo> info = now.image->FindTopic(topic);
   const bool knows_cluster = now.image->provenance().end > Offset(0);
@@ -212,7 +212,7 @@ void ProducerCore::Create(const std::string& topic) {
       if (status.ok() || KafkaErrorOf(status) == wire::kTopicAlreadyExists) {
         state.unknown_until = now.time + kUnknownMax;
       } else if (IsRetriable(status)) {
-        state.unknown_until.reset();  // asked again
+        state.unknown_until.reset();  // the creation is retried
       } else {
         lost.swap(state.held);
         state.unknown_until.reset();
@@ -242,7 +242,7 @@ absl::Status ProducerCore::Flush(absl::Duration timeout) {
     return MakeError(Reason::kRefused, Outcome::kNotApplied,
                      "Flush was called by a callback, and would wait for that to return");
   }
-  // Kept by the last callbacks that run before Flush may return; whoever lets go of it last wakes us.
+  // The last callbacks that Flush waits for share a token. Releasing its last reference wakes this thread.
   auto over = std::make_shared<std::promise<void>>();
   std::future<void> future = over->get_future();
   std::shared_ptr<void> token(nullptr, [over](void*) { over->set_value(); });
@@ -256,7 +256,7 @@ absl::Status ProducerCore::Flush(absl::Duration timeout) {
     for (auto& [name, topic] : topics_) {
       for (Held& held : topic.held) keep(&held.done);
       for (auto& [index, partition] : topic.partitions) {
-        // Those of a partition are called in their order.
+        // A partition's callbacks run in order, so its last one is enough.
         const BatchPtr& last = partition->waiting.empty() ? partition->under_way : partition->waiting.back();
         if (last != nullptr && !last->done().empty()) keep(&last->done().back());
       }
@@ -264,7 +264,7 @@ absl::Status ProducerCore::Flush(absl::Duration timeout) {
   }
   Producer::Done mark;
   keep(&mark);
-  state_->calls->Add(Told{std::move(mark), RecordPosition()});  // behind those that are due
+  state_->calls->Add(Told{std::move(mark), RecordPosition()});  // after the callbacks that are already due
   token.reset();
   if (future.wait_for(absl::ToChronoMilliseconds(std::clamp(timeout, absl::ZeroDuration(), absl::Hours(24)))) ==
       std::future_status::ready) {

@@ -1,15 +1,15 @@
 // File: node/producer_core.h
 //
-// A Producer's inside: records are encoded into the newest batch of their partition, and one batch of each partition
-// is on its way at a time. So they keep their order whatever has to be repeated, and whatever comes meanwhile travels
-// together without anybody waiting for it.
+// The implementation of a Producer. Records are encoded into the newest batch of their partition, and each partition
+// has one batch in flight at a time. So retries keep the order, and records that arrive meanwhile are batched without
+// any linger.
 //
-//   Send → held (the topic isn't known yet) → waiting (in a batch) → under way → its callback
+//   Send → held (the topic isn't known yet) → waiting (in a batch) → in flight → its callback
 //
-// The thread that sends the first record packs and appends it. Later batches are packed by the worker, since answers
-// come on the journal's thread, which has better things to do.
+// The thread that sends the first record compresses and appends it. The worker compresses later batches, because
+// responses arrive on the journal's thread, which must stay free.
 //
-// Thread-safe; batch_sender.h has the lock, and the way of a batch.
+// Thread-safe. batch_sender.h has the lock, and sends the batches.
 #ifndef QUORATE_NODE_PRODUCER_CORE_H_
 #define QUORATE_NODE_PRODUCER_CORE_H_
 
@@ -47,7 +47,7 @@ class ProducerCore final : public RecordAccess::User, public std::enable_shared_
   using Turn = BatchSender::Turn;
   using Told = ProducerState::Told;
 
-  // A record whose partition can't be told yet.
+  // A record whose partition can't be chosen yet.
   struct Held {
     std::optional<int32_t> partition;
     std::optional<std::string> key;
@@ -62,7 +62,7 @@ class ProducerCore final : public RecordAccess::User, public std::enable_shared_
     Spread spread;
     std::map<int32_t, PartitionPtr> partitions;
     std::deque<Held> held;
-    // For these: until when the topic, or the partition, may turn up; nullopt: nobody has looked.
+    // How long the held records wait for their topic or partition; nullopt before the first check.
     std::optional<Instant> unknown_until;
   };
 
@@ -76,7 +76,7 @@ class ProducerCore final : public RecordAccess::User, public std::enable_shared_
   // False: the node has ended.
   bool Look(Now* now);
 
-  // Nullopt: the metadata don't have it yet.
+  // Nullopt: the metadata doesn't have the partition yet.
   std::optional<Turn> Put(const Now& now, absl::string_view topic, std::optional<int32_t> partition,
                           const wire::NewRecord& record, size_t bytes, Instant deadline, Producer::Done* done);
   void Hold(const Now& now, const ProducerRecord& record, size_t bytes, Producer::Done done);

@@ -32,7 +32,7 @@ void RecordAccess::Close(const absl::Status& why) {
     changed_.wait(lock, [this] { return inside_ == 0; });
     worker = std::move(worker_);
   }
-  worker.reset();  // runs what was posted, which finds the door closed
+  worker.reset();  // runs the posted tasks, whose Enter now fails
 }
 
 absl::Status RecordAccess::Join(const std::shared_ptr<User>& user) {
@@ -40,7 +40,7 @@ absl::Status RecordAccess::Join(const std::shared_ptr<User>& user) {
   if (!why_.ok()) return why_;
   std::erase_if(users_, [](const std::weak_ptr<User>& other) { return other.expired(); });
   users_.push_back(user);
-  // A node whose host neither produces nor consumes has no thread for it.
+  // A node whose application neither produces nor consumes doesn't need this thread.
   if (worker_ == nullptr) {
     worker_ = parts_.executors->MakeSerial("quorate-records");
     parts_.worker = worker_.get();

@@ -1,13 +1,12 @@
 // File: node/record_access.h
 //
-// What producers and consumers in the node's own process reach of it, and how they survive it. The host may keep them
-// for longer than the node: so they hold this object and never the node, and enter the node's parts only while those
-// are sure to live.
+// The access of in-process producers and consumers to their node. The application may keep them longer than the node,
+// so they hold this object instead of the node, and use the node's parts only while those are certainly alive.
 //
 //   access->Enter([&](const RecordAccess::Parts& node) { node.replicas->Fetch(…); });   // false: the node has ended
 //
-// At its end the node calls Close: everybody who joined ends what is pending, whose callbacks still run where all of
-// the host's code runs; then nobody enters any more.
+// When it stops, the node calls Close. All users fail their pending calls, whose callbacks still run on the thread for
+// application code. After that, Enter fails.
 //
 // Thread-safe.
 #ifndef QUORATE_NODE_RECORD_ACCESS_H_
@@ -41,22 +40,22 @@ class RecordAccess {
     Random* random = nullptr;
     ExecutorFactory* executors = nullptr;
     std::function<MetadataImagePtr()> image;
-    // Runs a task beside all other code of the host, and says whether the calling thread is inside of that.
+    // Run a task on the thread for application code, and check whether the calling thread is inside such code.
     std::function<void(Task)> run_on_apply;
     std::function<bool()> is_in_host;
-    // What the host's code threw.
+    // Receives the exceptions that application code throws.
     std::function<void(absl::Status)> on_exception;
-    // As Kafka's clients have it done when they name a topic that doesn't exist. Null: this node doesn't do that.
+    // Auto-creates a topic, as for a Kafka client that names a missing one. Null: auto-creation is disabled.
     std::function<void(std::string topic, absl::AnyInvocable<void(absl::Status) &&> done)> create_topic;
 
-    // Has the topic created that keeps the groups' offsets, and calls back when that is over, however it went.
+    // Creates the offsets topic, and calls back when the attempt has ended, whatever its outcome.
     std::function<void(Task done)> create_groups_topic;
 
     // ---- Null before Open ----
     broker::Replicas* replicas = nullptr;
     broker::ReplicaChannel* channel = nullptr;
     broker::ConsumerChannel* consumers = nullptr;
-    // For work that neither the host's thread nor the journal's should do, and for timers.
+    // For work that neither the application's thread nor the journal's should do, and for timers.
     Executor* worker = nullptr;  // never null
   };
 
@@ -64,7 +63,7 @@ class RecordAccess {
   class User {
    public:
     virtual ~User() = default;
-    // Ends what is pending with `why`, and all that comes later.
+    // Fails all pending and later calls with `why`.
     virtual void End(const absl::Status& why) = 0;
   };
 
@@ -72,32 +71,32 @@ class RecordAccess {
 
   // ---- For the node ----
   void Open(broker::Replicas* replicas, broker::ReplicaChannel* channel, broker::ConsumerChannel* consumers);
-  // Returns when nobody is inside. Only the first call counts.
+  // Returns when no thread is inside Enter. Only the first call acts.
   void Close(const absl::Status& why);
 
   // ---- For producers and consumers ----
-  // An error: it has ended, and `user` hears nothing.
+  // Fails if the node has ended; `user` is then never called.
   absl::Status Join(const std::shared_ptr<User>& user);
-  // For draws of its own; 0 once the node has ended.
+  // A seed for the user's own random generator; 0 once the node has ended.
   uint64_t DrawSeed();
-  // Runs `use` while the parts are sure to live. It must not block, nor call the host.
+  // Runs `use` while the parts are certainly alive. It must not block, or call the application.
   bool Enter(absl::FunctionRef<void(const Parts&)> use);
   // On the worker, soon or at a time; never, if the node ends before.
   void Post(Task task);
   void PostAt(Instant when, Task task);
   void PostAfter(absl::Duration delay, Task task);
-  // Runs the host's code where it belongs; here, once the node has ended.
+  // Runs application code on its thread, or in place once the node has ended.
   void CallHost(Task call);
   void ReportException(const absl::Status& status);
   [[nodiscard]] bool IsInHost();
 
  private:
   std::mutex mutex_;                 // guards what follows
-  std::condition_variable changed_;  // inside_
-  Parts parts_;                      // changes only while nobody is inside
+  std::condition_variable changed_;  // signals changes of inside_
+  Parts parts_;                      // changes only while no thread is inside Enter
   std::unique_ptr<Executor> worker_;
   std::vector<std::weak_ptr<User>> users_;
-  absl::Status why_;  // it ends; OK while it doesn't
+  absl::Status why_;  // why the node is ending; OK until then
   bool closed_ = false;
   int inside_ = 0;
 };

@@ -1,6 +1,6 @@
 // File: node/record_errors.h
 //
-// What producers and consumers in the node's process are told when a partition says no.
+// Converts a partition's error code into a status for in-process producers and consumers.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_NODE_RECORD_ERRORS_H_
@@ -14,7 +14,7 @@
 
 namespace quorate::node {
 
-// `text`: about what, and what is known beyond the number.
+// `text`: the subject of the error, and any detail beyond the code.
 absl::Status RecordError(int16_t kafka_error, Outcome outcome, absl::string_view text);
 
 }  // namespace quorate::node

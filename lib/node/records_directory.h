@@ -1,8 +1,9 @@
 // File: node/records_directory.h
 //
-// Where a broker keeps records: one of log.dirs, which may be the one of the metadata, and the journal in it.
+// Opens the directory in which a broker keeps records, and the journal in it. It is one of log.dirs, and may also hold
+// the metadata.
 //
-// Blocking; once per life, with the metadata directory's lock held.
+// Blocking; once per incarnation, with the metadata directory's lock held.
 #ifndef QUORATE_NODE_RECORDS_DIRECTORY_H_
 #define QUORATE_NODE_RECORDS_DIRECTORY_H_
 

@@ -1,8 +1,8 @@
 // File: node/rpc_kafka.h
 //
-// Kafka's protocol over the node's own calls, for networks whose ports carry no streams: the in-process one, and those
-// that hosts bring. Each call has one request frame, and its answer one response frame, both without their length. So
-// producers, consumers and groups run under virtual time, too.
+// Kafka's protocol over the node's own RPCs, for networks whose ports carry no streams: the in-process one, and those
+// that applications supply. Each call has one request frame, and its reply one response frame, both without their
+// length. So producers, consumers and groups run under virtual time, too.
 //
 // Thread-safe.
 #ifndef QUORATE_NODE_RPC_KAFKA_H_
@@ -19,8 +19,8 @@ namespace quorate::node {
 
 inline constexpr char kKafkaCall[] = "/quorate.v1.Kafka/Ask";
 
-// `listener`: the port's name. A request that would close its connection is answered with an error; one that expects no
-// answer with nothing.
+// `listener`: the port's name. A request that would close its connection gets an error; one that expects no response
+// gets an empty reply.
 void ServeKafkaCalls(RpcServer* server, std::shared_ptr<const kafka::ApiTable> table, std::string listener,
                      Clock* clock);
 

@@ -34,7 +34,7 @@ absl::StatusOr<std::string> ToBytes(const Message& message, int16_t version) {
   return ReadPieces(out.Finish());
 }
 
-// `serve` answers a decoded request.
+// `serve` handles a decoded request.
 template <typename Request, typename Response, typename Serve>
 void Handle(RpcServer* server, const char* method, int16_t version, Serve serve) {
   server->Handle(method, [version, serve](RpcRequest call, RpcReply reply) {
@@ -155,7 +155,7 @@ void RpcReplicaChannel::Produce(NodeId leader, std::shared_ptr<const wire::Produ
 
 void ServeReplicas(RpcServer* server, broker::Replicas* replicas) {
   server->Handle(kProduce, [replicas](RpcRequest call, RpcReply reply) {
-    // Records are stored where they lie.
+    // The records are stored in place, so the frame must stay alive.
     const auto frame = std::make_shared<const std::string>(std::move(call.payload));
     absl::StatusOr<wire::ProduceRequest> request = wire::Decode<wire::ProduceRequest>(*frame, kProduceVersion, frame);
     if (!request.ok()) return std::move(reply)(request.status());

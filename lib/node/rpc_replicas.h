@@ -1,7 +1,8 @@
 // File: node/rpc_replicas.h
 //
-// Replication over the node's own calls, for networks whose ports don't carry Kafka's protocol: the in-process one, and
-// those that hosts bring. Followers and leaders say the same as over sockets: Kafka's messages, in one fixed version.
+// Replication over the node's own RPCs, for networks whose ports don't carry Kafka's protocol: the in-process one, and
+// those that applications supply. Followers and leaders exchange the same Kafka messages as over sockets, each in one
+// fixed version.
 //
 // Thread-safe.
 #ifndef QUORATE_NODE_RPC_REPLICAS_H_
@@ -67,10 +68,10 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
   std::condition_variable client_unused_;
 };
 
-// All bytes of some pieces, also those that lie in files.
+// Concatenates buffer slices, including those in files.
 absl::StatusOr<std::string> ReadPieces(const std::vector<Piece>& pieces);
 
-// The leader's end. `replicas` outlives the server.
+// The leader's side. `replicas` outlives the server.
 void ServeReplicas(RpcServer* server, broker::Replicas* replicas);
 
 }  // namespace quorate::node

@@ -1,6 +1,6 @@
 // File: node/status_board.h
 //
-// A node's status as its parts report it, and the threads of the host that wait for it to change.
+// A node's status as its parts report it, and the application's threads that wait for it to change.
 //
 // Thread-safe.
 #ifndef QUORATE_NODE_STATUS_BOARD_H_
@@ -28,14 +28,14 @@ class StatusBoard {
 
   [[nodiscard]] NodeStatus Get() const;
   absl::Status WaitUntilBrokerRunning(absl::Duration timeout);
-  // `why_no_leader` is asked when the time is over, without the lock.
+  // `why_no_leader` is called on timeout, without the lock.
   absl::Status WaitUntilQuorumUsable(absl::Duration timeout, absl::FunctionRef<std::string()> why_no_leader);
 
  private:
   mutable std::mutex mutex_;  // guards the three below
   NodeStatus state_;
   Epoch metadata_epoch_;
-  bool ends_ = false;  // nobody needs to wait for anything any more
+  bool ends_ = false;  // the node is shutting down, so all waits end
   std::condition_variable changed_;
 };
 

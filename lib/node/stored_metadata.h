@@ -1,7 +1,7 @@
 // File: node/stored_metadata.h
 //
-// What a node that doesn't run knows of its cluster: the newest snapshot on its disk, and the log behind it. The last
-// records of that log may not be committed; the next start will show. Whoever goes by them must be able to bear that.
+// Reads the metadata of a stopped node: the newest snapshot on its disk, and the log after it. The last records of that
+// log may be uncommitted, and the caller must tolerate that.
 //
 // Blocking.
 #ifndef QUORATE_NODE_STORED_METADATA_H_
@@ -17,8 +17,7 @@
 
 namespace quorate::node {
 
-// The records of a batch take effect in `builder`, until its work is above `work_max`. kCorruption: one can't be
-// applied.
+// Applies a batch's records to `builder`, until its work exceeds `work_max`. kCorruption: a record can't be applied.
 absl::Status ReplayBatch(const Batch& batch, metadata::ImageBuilder* builder, size_t work_max = SIZE_MAX);
 
 // `directory` is open, and no store has been made of it yet.

@@ -37,8 +37,8 @@ void RemoveAll(FileSystem* files, const std::string& path) {
   files->Remove(path).IgnoreError();
 }
 
-// The ports of a node are taken before it exists, because the others have to be told; each is handed out once. After a
-// crash the node asks for the same one again.
+// A node's ports are bound before it exists, because the other nodes need their numbers. Each is handed out once; after
+// a crash the node binds the same port again.
 class HeldPorts final : public NodeNetwork {
  public:
   explicit HeldPorts(std::shared_ptr<NodeNetwork> network) : network_(std::move(network)) {}
@@ -118,7 +118,7 @@ class Cluster final : public TestCluster {
  public:
   explicit Cluster(TestClusterOptions options) : given_(std::move(options)), files_(PosixFileSystem()) {}
   ~Cluster() override {
-    // All at once: none of them notices that the others leave.
+    // Stop all at once, so that none of them reacts to the others leaving.
     for (Member& member : members_) member.node.reset();
     if (!directory_.empty()) RemoveAll(&files_, directory_);
   }
@@ -185,7 +185,7 @@ absl::Status Cluster::Prepare() {
     options.broker.transaction_log_replication_factor = replicas;
     options.broker.group_initial_rebalance_delay = absl::ZeroDuration();
     options.metadata_segment_bytes = 8u << 20;
-    // A broker that comes back at once is let in when the others have been heard again.
+    // A broker that restarts at once is admitted only after the others' next heartbeats.
     options.broker_heartbeat_interval = absl::Milliseconds(100);
     DirectoryIdentity identity;
     identity.cluster_id = cluster;
@@ -218,7 +218,7 @@ absl::Status Cluster::Launch(int id) {
 absl::Status Cluster::AwaitService(int id) {
   Node* started = node(id);
   if (absl::Status running = started->WaitUntilBrokerRunning(given_.start_timeout); !running.ok()) return running;
-  // Records are taken once all nodes are known to keep them.
+  // Records are accepted once all nodes are known to store them.
   const auto takes_records = [](const MetadataImage& image) { return image.quorate_version() >= 1; };
   if (Watcher::Wait(started, takes_records, given_.start_timeout)) return absl::OkStatus();
   return TookTooLong("the cluster doesn't take records", given_.start_timeout);

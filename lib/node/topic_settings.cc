@@ -16,7 +16,7 @@ absl::Duration Millis(int64_t value) {
   return value < 0 || value == INT64_MAX ? absl::InfiniteDuration() : absl::Milliseconds(value);
 }
 
-// What was set while brokers run, for this one or for all. What the file says they know since their start.
+// The dynamic value for this broker or for all brokers. The replicas have had the file's value since their start.
 std::optional<absl::Duration> TimeSetSince(absl::string_view key, std::initializer_list<const config::Values*> layers) {
   for (const config::Values* values : layers) {
     const auto set = values->find(key);

@@ -1,7 +1,7 @@
 // File: node/topic_settings.h
 //
-// What is in force for a topic, as its replicas know it: the values of its own configuration, of the cluster's, and of
-// this node's file, looked up in that order (config/topic_settings.h).
+// A topic's effective settings for its replicas: the values of its own configuration, of the cluster's, and of this
+// node's file, looked up in that order (config/topic_settings.h).
 //
 // Pure functions; any thread.
 #ifndef QUORATE_NODE_TOPIC_SETTINGS_H_

@@ -1,7 +1,7 @@
 // File: node/unsynced_files.h
 //
-// Real files, never synced: for data that needn't survive the machine, only the process. They are begun without being
-// filled with zeros, too.
+// Real files that are never synced, for data that must survive the process but not the machine. New files aren't filled
+// with zeros either.
 //
 // Thread-safe.
 #ifndef QUORATE_NODE_UNSYNCED_FILES_H_
@@ -17,7 +17,7 @@ namespace quorate::node {
 
 class UnsyncedFiles final : public FileSystem {
  public:
-  // `files` outlives it, and it what was opened.
+  // `files` outlives this object, which outlives the files that it opens.
   explicit UnsyncedFiles(FileSystem* files) : files_(files) {}
 
   absl::StatusOr<std::string> AbsolutePath(const std::string& path) override { return files_->AbsolutePath(path); }
