@@ -98,7 +98,7 @@ def check_lists() -> Iterator[str]:
 
     documented = [name for row in rows(MANUAL / "install.md", "package") for name in code_words(row[0])]
     for packages in re.findall(r"^SETUP_PACKAGES_\w+=\(([^)]*)\)", read(ROOT / "cmake/setup.sh"), re.MULTILINE):
-        yield from (f"install.md doesn't list the package {name}" for name in packages.split() if name not in documented)
+        yield from (f"install.md lacks the package {name}" for name in packages.split() if name not in documented)
 
 
 if __name__ == "__main__":
