@@ -1,8 +1,8 @@
 // File: broker/consumer_channel.h
 //
-// What a consumer in this process asks of other brokers: records of partitions that have no replica here, and the
-// positions of its group, which that group's coordinator keeps. An interface for the same reasons as
-// broker/replica_channel.h, and with the same promises.
+// The requests of an in-process consumer to other brokers: records of partitions that have no replica here, and its
+// group's offsets at the coordinator. It is an interface for the same reasons as broker/replica_channel.h, with the
+// same guarantees.
 //
 // Implementations are thread-safe. `done` runs exactly once, on any thread, also inside the call.
 #ifndef QUORATE_BROKER_CONSUMER_CHANNEL_H_
@@ -26,11 +26,11 @@ namespace quorate::broker {
 class ConsumerChannel {
  public:
   virtual ~ConsumerChannel() = default;
-  // May wait at the leader as the request says, and holds nobody else up meanwhile; kOverloaded: too many do. Topics
-  // are named by id.
+  // May be parked at the leader as the request allows, without holding up other calls. kOverloaded: too many are
+  // parked. Topics are named by id.
   virtual void Read(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
                     ReplicaChannel::Done<wire::FetchResponse> done) = 0;
-  // Both about one group, in version 9 or 10, of which the first names topics by name and the other by id.
+  // Both are about one group, in version 9 (topics by name) or 10 (topics by id).
   virtual void Commit(NodeId coordinator, std::shared_ptr<const wire::OffsetCommitRequest> request,
                       absl::Duration timeout, ReplicaChannel::Done<wire::OffsetCommitResponse> done) = 0;
   virtual void Committed(NodeId coordinator, std::shared_ptr<const wire::OffsetFetchRequest> request,

@@ -1,12 +1,12 @@
 // File: broker/dormant_isrs.h
 //
-// The ISRs of dormant partitions that this broker leads (docs/partitions.md). Their logs are empty, so each replica in
-// service has everything, and is proposed without a fetch: a broker that comes back opens none of them.
+// The ISRs of dormant partitions that this broker leads (docs/partitions.md). Their logs are empty, so each active
+// replica is in sync, and is proposed without a fetch. A broker that comes back opens none of them.
 //
-// A partition may wake while its proposal is on the way, and from then on the proposed members have to count (K-R22).
-// So each proposal is kept until the metadata have overtaken it, and the replica inherits it.
+// A partition may wake while its proposal is in flight, and from then on the proposed members have to count (K-R22). So
+// each proposal is kept until newer metadata supersedes it, and the replica inherits it.
 //
-// Not thread-safe: the partition table guards it with the lock under which it makes hosts.
+// Not thread-safe: the partition table guards it with the lock under which it creates PartitionHosts.
 #ifndef QUORATE_BROKER_DORMANT_ISRS_H_
 #define QUORATE_BROKER_DORMANT_ISRS_H_
 
@@ -32,15 +32,16 @@ class DormantIsrs {
 
   explicit DormantIsrs(NodeId self) : self_(self) {}
 
-  // The partition's ISR may lack a broker in service.
+  // The partition's ISR may lack an active broker.
   void Note(const PartitionId& id) { due_.push_back(id); }
   [[nodiscard]] bool has_due() const { return !due_.empty(); }
-  // The proposals that so many looks find. Each is handed out once, unless Repeat asks for it.
+  // Checks up to `looks` partitions, and returns their proposals. Each is returned once, unless Repeat requests it
+  // again.
   std::vector<Entry> Take(const MetadataImage& image, size_t looks,
                           absl::FunctionRef<bool(const PartitionId&)> is_awake);
-  // The proposal wasn't taken. `is_void`: and never will be, so that another one may be made.
+  // The proposal wasn't accepted. `is_void`: it never will be, so another one may be made.
   void Repeat(const PartitionId& id, bool is_void);
-  // The partition wakes, and its replica takes over what may still be on the way.
+  // The partition wakes, and its replica takes over any proposal that may still be in flight.
   std::optional<Proposal> HandOver(const PartitionId& id);
 
  private:
@@ -55,7 +56,7 @@ class DormantIsrs {
   const NodeId self_;
   std::deque<PartitionId> due_;
   absl::btree_map<PartitionId, Pending> pending_;
-  std::deque<PartitionId> order_;  // of pending_, the oldest first; some are gone from there
+  std::deque<PartitionId> order_;  // keys of pending_, the oldest first; some are already erased there
 };
 
 }  // namespace quorate::broker

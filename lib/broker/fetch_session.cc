@@ -8,13 +8,13 @@
 namespace quorate::broker {
 namespace {
 
-// Whether both ask for the same records. Where the follower's log begins is news for the leader, and no more.
+// Whether both request the same records. The follower's log start offset only informs the leader.
 bool SameRecords(const FetchSession::Position& a, const FetchSession::Position& b) {
   return a.leader_epoch == b.leader_epoch && a.last_epoch == b.last_epoch && a.from == b.from &&
          (a.start == kNoOffset) == (b.start == kNoOffset);
 }
 
-// The entry of a topic at the end of a list that is made in the order of topics.
+// Returns the topic's entry at the end of a list that is built in topic order, adding it if needed.
 template <typename Topic>
 Topic& TopicOf(const PartitionId& id, std::vector<Topic>* topics) {
   if (topics->empty() || topics->back().topic_id != id.topic.value()) {
@@ -94,7 +94,7 @@ FetchSession::Question FetchSession::Next(const Limits& limits) {
 
 FetchSession::Verdict FetchSession::OnAnswer(uint64_t number, int16_t error, int32_t session_id) {
   QUORATE_INVARIANT(number > 0 && number <= last_number_, "answered=", number, " last_asked=", last_number_);
-  // What was asked before everything was named anew is about a session that is gone.
+  // A request from before the last full fetch belongs to a session that is gone.
   const bool is_old = number < opened_by_;
   if (number == opened_by_) opening_ = false;
   switch (error) {
@@ -116,7 +116,7 @@ FetchSession::Verdict FetchSession::OnAnswer(uint64_t number, int16_t error, int
     refused_ = session_id == 0;
     next_epoch_ = refused_ ? 0 : 1;
   } else if (session_id != id_) {
-    // The leader has closed it, because it was empty for a moment.
+    // The leader has closed the session, because it was empty for a moment.
     id_ = 0;
     BeginAnew();
   }

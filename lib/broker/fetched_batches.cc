@@ -17,9 +17,9 @@ partition::BatchInfo InfoOf(const wire::BatchHeader& header, const Piece& batch)
   return ToInfo(header, walk);
 }
 
-// No checksum covers the base offset, and whatever it is, the replica would go on behind it.
+// No checksum covers the base offset, and the replica would continue from any value.
 bool HasOffsets(const wire::BatchHeader& header) {
-  constexpr int64_t kOffsetMax = INT64_MAX - INT32_MAX - 1;  // the next offset is a number, too
+  constexpr int64_t kOffsetMax = INT64_MAX - INT32_MAX - 1;  // so that the next offset doesn't overflow
   return header.base_offset >= 0 && header.base_offset <= kOffsetMax && header.last_offset_delta >= 0;
 }
 

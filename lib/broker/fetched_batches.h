@@ -1,7 +1,7 @@
 // File: broker/fetched_batches.h
 //
-// What a leader sent of one partition, batch by batch: what the replica has to know of each, and the bytes to be
-// stored. The bytes stay where the answer's frame has them.
+// Splits a leader's records for one partition into batches: the metadata that the replica needs, and the bytes to
+// store. The bytes stay in the response's frame.
 //
 // Plain values and pure functions; any thread.
 #ifndef QUORATE_BROKER_FETCHED_BATCHES_H_
@@ -21,11 +21,12 @@ struct FetchedBatches {
   std::vector<Piece> bytes;  // of each
   bool damaged = false;      // a CRC is wrong: nothing from there on is in the lists
 
-  // Those of the first `count` batches; neighbours as one piece.
+  // The bytes of the first `count` batches, with adjacent ones merged into one slice.
   [[nodiscard]] std::vector<Piece> First(size_t count) const;
 };
 
-// A leader of Kafka's cuts by bytes: what is no whole batch at the end is left out (K-F2). `records` lie in memory.
+// A Kafka leader cuts a response by bytes, so a partial batch at the end is dropped (K-F2). `records` must be in
+// memory.
 FetchedBatches ReadFetched(const wire::Records& records);
 
 }  // namespace quorate::broker

@@ -18,7 +18,8 @@ namespace {
 using partition::Effects;
 using partition::Replica;
 
-// Requests to one leader that may wait there. Each further one gathers news for eight times as long before it goes.
+// The limit on requests parked at one leader. Each further one gathers changes for eight times as long before it is
+// sent.
 constexpr int kInFlightMax = 4;
 constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
 
@@ -59,13 +60,13 @@ void Fetchers::SetBrokerEpoch(BrokerEpoch epoch) {
 }
 
 void Fetchers::Stop() {
-  absl::btree_map<PartitionId, Follower> followers;  // their hosts end without the lock
+  absl::btree_map<PartitionId, Follower> followers;  // releases the partitions without the lock
   const std::lock_guard<std::mutex> lock(mutex_);
   stopped_ = true;
   followers.swap(followers_);
 }
 
-// ---- What replicas want ----
+// ---- Changes of replicas ----
 
 Fetchers::Leader& Fetchers::LeaderOf(NodeId id) {
   std::unique_ptr<Leader>& leader = leaders_[id];
@@ -118,7 +119,7 @@ void Fetchers::SetWriting(Follower& follower, bool writing) {
   follower.writing = writing;
   int& count = LeaderOf(follower.leader).writing;
   count += writing ? 1 : -1;
-  // With one too many, nothing would ever be asked of that leader again.
+  // If the count were too high, no request would ever go to that leader again.
   QUORATE_INVARIANT(count >= 0, "leader=", follower.leader.value(), " writing=", count);
 }
 
@@ -130,7 +131,7 @@ void Fetchers::Update(Follower& follower, const PartitionId& id, const Replica& 
   if (follower.leader_epoch != replica.assignment().leader_epoch) {
     follower.leader_epoch = replica.assignment().leader_epoch;
     follower.errors = 0;
-    // Whoever was just elected lives.
+    // A leader that was just elected is alive, so reset the backoff.
     leader.not_before = Instant();
     leader.failures = 0;
   }
@@ -257,7 +258,7 @@ void Fetchers::AskOffsets(NodeId id) {
   std::make_shared<LeaderRangeLookup>(context_, channel_, id, std::move(entries))->Begin(std::move(hooks));
 }
 
-// ---- Answers ----
+// ---- Responses ----
 
 void Fetchers::OnAnswer(NodeId id, uint64_t number, absl::StatusOr<Received<wire::FetchResponse>> answer) {
   const InvariantWatch watch(context_.get(), "fetchers");
@@ -305,11 +306,12 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
       const auto follower = followers_.find(partition);
       if (!asked.has_value() || follower == followers_.end() || follower->second.leader != id) continue;
       Follower& to = follower->second;
-      // Records that the replica can't take, and a divergence that it refuses, come again and again like an error.
+      // Records that the replica can't accept, and a truncation that it refuses, recur like an error, and back off like
+      // one.
       const bool is_quiet = data.error_code == 0 && !HasBytes(data.records) && data.diverging_epoch.end_offset < 0;
       if (std::exchange(to.answered_from, asked->from) != asked->from) to.errors = 0;
       to.errors = is_quiet ? 0 : to.errors + 1;
-      if (HasBytes(data.records)) SetWriting(to, true);  // until the host says what became of it
+      if (HasBytes(data.records)) SetWriting(to, true);  // until the partition reports the outcome
       deliveries.push_back({to.host, *asked, &data, context_->BackoffAfter(std::max(to.errors - 1, 0))});
     }
   }
@@ -333,7 +335,7 @@ void Fetchers::Deliver(Delivery delivery) {
     answer.batches = batches.infos;
     const size_t taken = replica.OnFetched(now, asked, answer, context->WallMs(), out);
     if (taken > 0) host.Store(batches.First(taken), replica.end());
-    // Asked again at once, the leader would send the same again.
+    // Without a backoff the leader would send the same batches again at once.
     const bool in_vain = taken == 0 && !batches.infos.empty() && replica.NextFetch(now) == asked;
     if (in_vain || replica.paused_until() > now) replica.Pause(now + pause);
     out->fetch = true;

@@ -1,25 +1,24 @@
 // File: broker/fetchers.h
 //
-// The followers' side of replication: for each leader one session of Fetch requests, for all partitions of this node
-// that follow it. Replicas decide where to fetch from and what to take of an answer (partition/replica.h); this brings
-// the one to the leader and the other back.
+// The followers' side of replication: one fetch session per leader, for all partitions of this node that follow it.
+// Replicas decide where to fetch from and which batches to accept (partition/replica.h). This class carries their
+// positions to the leader, and the responses back.
 //
 //   auto fetchers = Fetchers::Make(context, channel);
 //   context->on_fetch = …                    // OnChange
-//   fetchers->SetBrokerEpoch(epoch);         // nothing is fetched before the first registration of this life
+//   fetchers->SetBrokerEpoch(epoch);         // nothing is fetched before this incarnation's first registration
 //
-// The leader keeps a request waiting until it has something. What an answer brings is written to the disk before the
-// next request goes, because its fetch offsets acknowledge; all partitions of an answer share the journal's flush. A
-// partition that begins to follow while a request waits doesn't wait with it: the next request names it and takes the
-// other one's place (fetch_session.h).
+// The leader parks a request until it has data. A response's records are written to disk before the next request is
+// sent, because its fetch offsets acknowledge them. All partitions of a response share the journal's flush. A partition
+// that starts following while a request is parked doesn't wait for it: the next request names the partition and
+// supersedes the parked one (fetch_session.h).
 //
-// A request costs what changed since the last one. Answers are bounded in bytes, and while the journal has no room
-// nothing is asked. An error of one partition pauses that one alone, for 2 ms at first, then twice as long each time,
-// up to replica.fetch.backoff.ms (K-R36): after an election the others often need but a moment to know. A leader that
-// can't be reached is asked again in the same rhythm, and at once when the metadata name it as the leader of something
-// new.
+// A request's cost depends on the changes since the last one. Responses are bounded in bytes, and nothing is fetched
+// while the journal is full. An error of one partition backs off only that one: 2 ms at first, doubling up to
+// replica.fetch.backoff.ms (K-R36), because after an election the other brokers often need only a moment to learn of
+// it. An unreachable leader is retried with the same backoff, and at once when the metadata gives it a new leadership.
 //
-// Thread-safe. Hosts and the channel are called without a lock held.
+// Thread-safe. Partitions and the channel are called without a lock held.
 #ifndef QUORATE_BROKER_FETCHERS_H_
 #define QUORATE_BROKER_FETCHERS_H_
 
@@ -40,14 +39,14 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
  public:
   using Position = partition::FetchPosition;
 
-  // `channel` outlives the answers to its calls.
+  // `channel` outlives the responses to its calls.
   static std::shared_ptr<Fetchers> Make(std::shared_ptr<HostContext> context, ReplicaChannel* channel);
 
-  // The replica may have something new to ask its leader. On the host's strand.
+  // The replica's fetch position may have changed. On the partition's strand.
   void OnChange(const std::shared_ptr<PartitionHost>& host, const partition::Replica& replica);
-  // Our registration. kNoBrokerEpoch changes nothing: a broker that leaves goes on following.
+  // Our registration. kNoBrokerEpoch changes nothing: a broker that shuts down keeps following.
   void SetBrokerEpoch(BrokerEpoch epoch);
-  // Sends nothing more, and drops what is answered.
+  // Sends no more requests, and drops later responses.
   void Stop();
 
  private:
@@ -55,7 +54,7 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   struct Follower {
     std::shared_ptr<PartitionHost> host;
     NodeId leader = kNoNode;
-    bool writing = false;  // what the leader sent is on its way to the disk
+    bool writing = false;  // the fetched records are being written to disk
     int32_t leader_epoch = -1;
     Offset answered_from = kNoOffset;  // the fetch offset of the last response
     int errors = 0;                    // responses in a row that left the replica at that offset
@@ -64,21 +63,21 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   struct Leader {
     FetchSession session;
     int in_flight = 0;
-    int writing = 0;       // followers that are
-    bool sending = false;  // somebody is calling the channel
+    int writing = 0;       // followers whose `writing` is set
+    bool sending = false;  // a thread is calling the channel
     Instant last_sent;
     Instant not_before;  // after failures
     int failures = 0;    // in a row
     Instant timer_at = Instant::Infinite();
-    absl::btree_map<PartitionId, Position> lost;  // their replicas ask where the leader's log begins and ends
+    absl::btree_map<PartitionId, Position> lost;  // out of range: they need the leader's start and end offsets
     bool asking_offsets = false;
   };
-  // What an answer says of one partition.
+  // One partition's part of a response.
   struct Delivery {
     std::shared_ptr<PartitionHost> host;
     Position asked;
     const wire::FetchResponse::PartitionData* data = nullptr;
-    absl::Duration pause;  // if it is an error
+    absl::Duration pause;  // the backoff, in case of an error
   };
 
   Fetchers(std::shared_ptr<HostContext> context, ReplicaChannel* channel)
@@ -90,14 +89,14 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   void Leave(Follower& follower, const PartitionId& id);
   void SetWriting(Follower& follower, bool writing);
   void ResumeAt(Instant when, const std::shared_ptr<PartitionHost>& host);
-  // When the next request may go: never, as long as there is no reason for one.
+  // When the next request may be sent; infinite while none is needed.
   [[nodiscard]] Instant NextRequestAt(const Leader& leader) const;
   void ArmTimer(NodeId id, Leader& leader, Instant when);
   void WaitForRoom();
-  // Who is to hear what.
+  // Splits a response into one delivery per partition.
   std::vector<Delivery> Sort(NodeId id, Leader& leader, uint64_t number, const wire::FetchResponse& response);
 
-  // ---- Without ----
+  // ---- Without mutex_ ----
   void SendDue(NodeId id);
   void OnAnswer(NodeId id, uint64_t number, absl::StatusOr<Received<wire::FetchResponse>> answer);
   void Deliver(Delivery delivery);

@@ -30,7 +30,7 @@ NewBatch GroupBatches::Make(const std::vector<groups::Record>& records, int64_t 
 
 void GroupBatches::Placed(Offset base) {
   if (!QUORATE_INVARIANT(placed_ < open_.size(), "base=", base.value(), " open=", open_.size())) return;
-  // Answers go out in the order of what they show.
+  // Responses go out in the order of the batches that they depend on.
   QUORATE_INVARIANT(placed_ == 0 || base >= open_[placed_ - 1].end, "base=", base.value());
   Open& batch = open_[placed_++];
   batch.end = base + batch.records;

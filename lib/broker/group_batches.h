@@ -1,7 +1,7 @@
 // File: broker/group_batches.h
 //
-// The batches that a coordinator appends in one life: it makes them of records, numbers them, and knows which are
-// committed. An answer that shows batch n goes out once committed() is n or more.
+// The batches that one coordinator instance appends. This class builds them from records, numbers them, and tracks
+// which are committed. A response that depends on batch n goes out once committed() is n or more.
 //
 // Not thread-safe.
 #ifndef QUORATE_BROKER_GROUP_BATCHES_H_
@@ -22,11 +22,11 @@ class GroupBatches {
  public:
   // The next batch. It counts as appended from now on.
   NewBatch Make(const std::vector<groups::Record>& records, int64_t now_ms);
-  // The oldest batch that had no place in the log has one from `base` on.
+  // The oldest batch without offsets got the base offset `base`.
   void Placed(Offset base);
   void CommitUpTo(Offset watermark);
 
-  // The watermark that commits the next batch; none: no batch with a place waits.
+  // The high watermark that commits the next batch; none if no placed batch is waiting.
   [[nodiscard]] std::optional<Offset> needed() const;
   [[nodiscard]] uint64_t appended() const { return committed_ + open_.size(); }
   [[nodiscard]] uint64_t committed() const { return committed_; }

@@ -1,13 +1,13 @@
 // File: broker/group_coordinators.h
 //
-// The consumer groups that this broker looks after. Each belongs to a partition of __consumer_offsets, and the leader
-// of that partition is its coordinator (K-M7). Who has a request knows the partition:
+// The consumer groups that this broker coordinates. Each belongs to a partition of __consumer_offsets, whose leader is
+// its coordinator (K-M7). The caller computes the partition:
 //
 //   replicas->groups()->Ask(partition, caller, std::move(request), [](groups::Response response) { … });
 //
-// An answer may take as long as the other members need to join. It is given exactly once: a refusal (14 while the
-// groups are being read, 15, 16) where the request's version has the error, if this broker isn't the coordinator or
-// ceases to be it.
+// A response may take as long as the other members need to join, and is given exactly once. If this broker isn't the
+// coordinator or ceases to be it, the response is COORDINATOR_NOT_AVAILABLE or NOT_COORDINATOR, or
+// COORDINATOR_LOAD_IN_PROGRESS while the groups are loading, wherever the request's version expects the error.
 //
 // Thread-safe, with `answer` as in broker/replicas.h.
 #ifndef QUORATE_BROKER_GROUP_COORDINATORS_H_

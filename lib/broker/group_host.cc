@@ -20,11 +20,11 @@ using partition::Replica;
 constexpr size_t kHeldMax = 10'000;
 constexpr size_t kAskedMax = 100'000;  // members that wait for others
 constexpr size_t kUncommittedBytesMax = 32 << 20;
-constexpr absl::Duration kLoadingWait = absl::Seconds(1);  // then clients hear that they had better ask again
+constexpr absl::Duration kLoadingWait = absl::Seconds(1);  // then clients are told to retry
 constexpr absl::Duration kDropPause = absl::Seconds(1);
 constexpr absl::Duration kTimerStep = absl::Milliseconds(1);
 constexpr absl::Duration kLimitLogInterval = absl::Seconds(30);
-// Of a batch, whatever max.message.bytes says. The least lets a group be deleted.
+// The smallest batch limit, whatever max.message.bytes says. It suffices to delete a group.
 constexpr size_t kGroupBatchBytesMin = 4096;
 
 }  // namespace
@@ -36,7 +36,7 @@ GroupHost::GroupHost(std::shared_ptr<const GroupContext> context, PartitionId id
 
 groups::Now GroupHost::Now() const { return {context_->hosts->clock->Now(), context_->hosts->WallMs()}; }
 
-// ---- News ----
+// ---- Metadata changes ----
 
 void GroupHost::Lead(int32_t leader_epoch) {
   Enter([this, leader_epoch] {
@@ -188,8 +188,8 @@ void GroupHost::BeginLoading() {
   LookAtLog();
 }
 
-// The partition may hear later than we do that it leads. And what it has above the high watermark is committed only
-// when the watermark is there: until then it mustn't be shown.
+// The partition may learn of its leadership later than we do. And its records above the high watermark aren't committed
+// yet, so loading waits until the high watermark reaches the log end.
 void GroupHost::LookAtLog() {
   auto again = InThisLife([](GroupHost& host) { host.LookAtLog(); });
   auto read =
@@ -246,7 +246,7 @@ void GroupHost::OnLoaded(absl::StatusOr<LoadedGroups> loaded) {
 // ---- Appending ----
 
 void GroupHost::Append(const std::vector<groups::Record>& records) {
-  // With acks=0 the answer is where the batch goes. That it is committed says the high watermark.
+  // With acks=0 the result is the batch's offset. The high watermark later shows that it is committed.
   partition::Write write;
   write.acks = 0;
   write.wall_ms = context_->hosts->WallMs();
@@ -290,7 +290,7 @@ void GroupHost::OnWatermark(bool leads, Offset watermark) {
   Watch();
 }
 
-// ---- Ends ----
+// ---- Unloading ----
 
 void GroupHost::Drop(int16_t error) {
   ++life_;
@@ -352,7 +352,7 @@ void GroupHost::OnTime() {
   while (!due_.empty() && due_.front().deadline <= now) {
     const uint64_t token = due_.front().token;
     due_.pop_front();
-    // It is in the log, and may yet count.
+    // The record is in the log, and may still be committed.
     RefuseAsked(token, wire::kCoordinatorNotAvailable);
   }
   if (coordinator_ != nullptr && coordinator_->next_deadline() <= now) {

@@ -1,22 +1,22 @@
 // File: broker/group_host.h
 //
 // One partition of __consumer_offsets that this broker leads: the coordinator of its groups, and a strand that runs it.
-// What the coordinator decides is appended to the partition; answers that show it go out once the replicas in sync have
-// it, in order.
+// The coordinator's decisions are appended to the partition. Responses that depend on them go out in order, once the
+// in-sync replicas have the records.
 //
 //   idle → loading: the log is read, from its start to the end that it had when this broker began to lead
-//        → active: requests, time and news go to the coordinator
-//        → idle, when something couldn't be appended: memory was ahead of the log, so the log is read anew
+//        → active: requests, time and metadata changes go to the coordinator
+//        → idle, when an append fails: memory was ahead of the log, so the log is loaded again
 //
-// A coordinator that breaks an invariant (base/invariant.h) goes the same way. Nothing leaves that its last event
-// brought about, and the log still has the truth. The node goes on: the next coordinator would get the same requests,
-// and one bug would take down broker after broker.
+// A coordinator that breaks an invariant (base/invariant.h) is reloaded in the same way. No output of its last event
+// leaves, and the log is still authoritative. The node keeps running, because the next coordinator would get the same
+// requests, and one bug would take down broker after broker.
 //
-// Requests that come while the log is read wait for a moment. Records are appended even while too few replicas are in
-// sync: they count when there are enough again, and whoever waits for that hears after a while that it takes too long.
-// So the log never lacks what the coordinator knows, and nobody has to read it again because a follower is slow.
+// Requests that arrive during loading wait briefly. Records are appended even while too few replicas are in sync: they
+// commit when there are enough again, and requests that wait for that time out. So the log never lacks the
+// coordinator's state, and a slow follower doesn't force a reload.
 //
-// Thread-safe. Answers run on the strand, and may ask again.
+// Thread-safe. Response callbacks run on the strand, and may send further requests.
 #ifndef QUORATE_BROKER_GROUP_HOST_H_
 #define QUORATE_BROKER_GROUP_HOST_H_
 
@@ -38,7 +38,7 @@
 
 namespace quorate::broker {
 
-// What those of a node share.
+// State shared by all GroupHosts of a node.
 struct GroupContext {
   std::shared_ptr<HostContext> hosts;
   std::shared_ptr<PartitionTable> table;
@@ -49,13 +49,13 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
  public:
   GroupHost(std::shared_ptr<const GroupContext> context, PartitionId id);
 
-  // This broker leads the partition since `leader_epoch`. Epochs that were told already are ignored.
+  // This broker leads the partition since `leader_epoch`. Epochs that were already reported are ignored.
   void Lead(int32_t leader_epoch);
-  // Reads the log unless that is done, so that the first request needn't wait, and what is old is forgotten.
+  // Loads the log unless that is done, so that the first request needn't wait and old offsets expire.
   void Load();
-  // Somebody else leads it, or nobody: whatever waits hears `error`, and so does what comes later.
+  // This broker no longer leads the partition. Pending and later requests fail with `error`.
   void Resign(int16_t error);
-  // Topics came, went or grew.
+  // Topics were created, deleted or extended.
   void OnTopicsChanged();
   void Ask(groups::Caller caller, groups::Request request, Answer<groups::Response> answer);
 
@@ -69,13 +69,13 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
     Answer<groups::Response> answer;
     Instant deadline;
   };
-  // One that it has.
+  // A request that the coordinator is handling.
   struct Asked {
     groups::Request outline;
     int16_t version = 0;
     Answer<groups::Response> answer;
   };
-  // An answer that shows what isn't committed yet.
+  // A response that waits for its batch to be committed.
   struct Due {
     uint64_t batch = 0;
     uint64_t token = 0;
@@ -88,8 +88,8 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
     const std::shared_ptr<GroupHost> self = shared_from_this();
     strand_.Enter(std::move(task));
   }
-  // The same for an answer that was asked for in this life of the coordinator: later ones don't want it. `run` gets the
-  // host, which may be gone by then.
+  // Wraps a callback so that it runs on the strand, and only if the coordinator hasn't been dropped since. `run` gets
+  // this object as an argument, because the callback may outlive it.
   template <typename F>
   auto InThisLife(F run) {
     return [weak = weak_from_this(), life = life_, run = std::move(run)](auto... arguments) mutable {
@@ -123,9 +123,9 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
   void RefuseAsked(uint64_t token, int16_t error);
   static void Refuse(Question question, int16_t error);
   void RefuseHeld(int16_t error);
-  // The coordinator goes, and with it whatever waits for it.
+  // Drops the coordinator, and fails the requests that wait for it.
   void Drop(int16_t error);
-  // The same when something failed: for a moment nobody tries again.
+  // The same after a failure, with a backoff before the next load.
   void Fail(int16_t error, absl::string_view why);
   void OnTime();
   void ArmTimer();
@@ -149,10 +149,10 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
   std::shared_ptr<std::atomic<bool>> cancel_loading_;
   std::unique_ptr<groups::Coordinator> coordinator_;  // while active
   groups::Effects effects_;
-  std::vector<Question> held_;  // until the log is read
+  std::vector<Question> held_;  // until the log is loaded
   uint64_t last_token_ = 0;
   std::map<uint64_t, Asked> asked_;  // by token
-  GroupBatches batches_;             // of this life
+  GroupBatches batches_;             // of the current coordinator
   bool watching_ = false;
   std::deque<Due> due_;  // in the order of their batches, and of their deadlines
   Instant timer_at_ = Instant::Infinite();

@@ -12,11 +12,11 @@ namespace {
 
 constexpr absl::Duration kLoadAllInterval = absl::Minutes(10);
 
-// Whether there is a topic or a partition that wasn't there before, or isn't any more.
+// Whether a topic or a partition was created or deleted.
 bool TopicsChanged(const MetadataDelta& delta) {
   if (delta.everything || !delta.topics_created.empty() || !delta.topics_deleted.empty()) return true;
   if (delta.base == nullptr) return false;
-  // A topic grows at its end, so the last of its changed partitions tells.
+  // A topic grows at its end, so checking its last changed partition is enough.
   TopicId topic;
   return std::any_of(delta.partitions.rbegin(), delta.partitions.rend(), [&](const PartitionId& id) {
     return std::exchange(topic, id.topic) != id.topic && !delta.base->FindPartition(id.topic, id.partition).has_value();

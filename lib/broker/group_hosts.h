@@ -1,11 +1,11 @@
 // File: broker/group_hosts.h
 //
-// The partitions of __consumer_offsets that this broker leads, by the metadata: each has a host of its own, which other
-// partitions don't wait for. Those with followers are read as soon as this broker leads them, since somebody is about
-// to ask; a sole replica's when it is first needed, and all of them sooner or later, because old offsets have to be
-// forgotten though nobody asks for them.
+// The partitions of __consumer_offsets that this broker leads according to the metadata. Each has its own GroupHost, so
+// they don't wait for each other. A partition with followers is loaded as soon as this broker leads it, since clients
+// are about to arrive. A sole replica is loaded when it is first needed. All are loaded eventually, because old offsets
+// must expire even without requests.
 //
-// Thread-safe. Hosts are called without the lock held.
+// Thread-safe. Each GroupHost is called without the lock held.
 #ifndef QUORATE_BROKER_GROUP_HOSTS_H_
 #define QUORATE_BROKER_GROUP_HOSTS_H_
 
@@ -28,11 +28,11 @@ class GroupHosts final : public GroupCoordinators, public std::enable_shared_fro
   [[nodiscard]] std::vector<int32_t> Led() const override;
 
   void Start() { LoadAllLater(); }
-  // After the table has heard of it.
+  // Call after the partition table has received the delta.
   void OnMetadata(const MetadataDelta& delta);
-  // Our registration. Until it is in service, the image may lack topics that groups have offsets of.
+  // Our registration. Until it is unfenced, the image may lack topics that groups have offsets of.
   void SetBrokerEpoch(BrokerEpoch epoch);
-  // Whatever waits hears 16, and so does what comes later.
+  // Pending and later requests fail with NOT_COORDINATOR.
   void Stop();
 
  private:
@@ -52,7 +52,7 @@ class GroupHosts final : public GroupCoordinators, public std::enable_shared_fro
 
   mutable std::mutex mutex_;  // guards what follows
   BrokerEpoch epoch_ = kNoBrokerEpoch;
-  bool complete_ = false;  // the image has been
+  bool complete_ = false;  // IsComplete has held for some image
   TopicId topic_;          // none: there is no such topic
   Hosts hosts_;
   bool stopped_ = false;

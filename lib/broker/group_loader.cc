@@ -26,7 +26,7 @@ struct Load {
   LoadedGroups groups;
   absl::Status status;
   std::shared_ptr<const std::atomic<bool>> cancelled;
-  // The newest of each key, by producer. What is still open at the end counts as little as what was aborted.
+  // The newest record of each key, by producer. Transactions still open at the end are ignored like aborted ones.
   std::map<int64_t, std::map<std::string, HeldRecord, std::less<>>> open;
 
   void ReplayRecord(int64_t offset, std::optional<absl::string_view> key, std::optional<absl::string_view> value);
@@ -36,7 +36,7 @@ struct Load {
 
 void Load::ReplayRecord(int64_t offset, std::optional<absl::string_view> key, std::optional<absl::string_view> value) {
   ++groups.records;
-  // An offset that is committed here counts more than one before it, though that one's transaction ends later.
+  // An offset committed here overrides an earlier one, even if that one's transaction ends later.
   for (auto transaction = open.begin(); key.has_value() && transaction != open.end(); ++transaction) {
     const auto older = transaction->second.find(*key);
     if (older != transaction->second.end() && older->second.offset < offset) transaction->second.erase(older);

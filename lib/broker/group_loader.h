@@ -1,8 +1,8 @@
 // File: broker/group_loader.h
 //
-// Reads what a partition of __consumer_offsets holds into a new coordinator: all records from the log's start to a
-// given end, batch by batch, unpacked; those of transactions once these are committed. Each piece of the log is a task
-// of its own on the journal's reading thread, so that other readers get their turn.
+// Loads a partition of __consumer_offsets into a new coordinator: all records from the log start offset to a given end,
+// batch by batch, and those of transactions once these commit. Each chunk of the log is a separate task on the
+// journal's reading thread, so that other readers get their turn.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_GROUP_LOADER_H_
@@ -24,7 +24,7 @@ namespace quorate::broker {
 struct LoadedGroups {
   std::unique_ptr<groups::Coordinator> coordinator;  // before its Start
   int64_t records = 0;
-  int64_t unreadable = 0;    // of them: left out, so that one bad record doesn't cost all groups their coordinator
+  int64_t unreadable = 0;    // skipped, so that one bad record doesn't cost all groups their coordinator
   std::string first_reason;  // of the first of those
   std::vector<journal::OffsetRange> skipped;  // damaged
 };

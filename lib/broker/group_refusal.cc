@@ -33,7 +33,7 @@ groups::Request OutlineOf(const groups::Request& request) {
 
 groups::Response RefuseGroupRequest(const groups::Request& request, int16_t version, int16_t error) {
   if (error == wire::kCoordinatorLoadInProgress) {
-    // A rebalance that was under way is forgotten: its members have to join again. Others are members still.
+    // A rebalance in progress is forgotten, so its members have to rejoin. Members that send heartbeats stay members.
     if (std::holds_alternative<wire::SyncGroupRequest>(request)) error = wire::kRebalanceInProgress;
     if (std::holds_alternative<wire::HeartbeatRequest>(request)) error = wire::kNone;
   }

@@ -1,7 +1,6 @@
 // File: broker/group_refusal.h
 //
-// What becomes of requests to a group's coordinator when there is none: the answers that make clients do the right
-// thing next.
+// The responses to group requests when there is no coordinator. Each makes the client take the right next step.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_BROKER_GROUP_REFUSAL_H_
@@ -13,14 +12,14 @@
 
 namespace quorate::broker {
 
-// As much of a request as RefuseGroupRequest needs: without what members tell each other, which may be large.
+// The parts of a request that RefuseGroupRequest needs, without the subscriptions and assignments, which may be large.
 groups::Request OutlineOf(const groups::Request& request);
 
-// Like groups::Refuse; while the groups are being read, members hear what Kafka tells them instead of 14, which some
-// clients don't expect there.
+// Like groups::Refuse. While the groups are loading, members get Kafka's substitutes for COORDINATOR_LOAD_IN_PROGRESS,
+// which some clients don't expect there.
 groups::Response RefuseGroupRequest(const groups::Request& request, int16_t version, int16_t error);
 
-// Whether the request does nothing but write. It had better be refused at once while too few replicas are in sync.
+// Whether the request only writes. Such a request is refused at once while too few replicas are in sync.
 bool OnlyWrites(const groups::Request& request);
 
 // Whether the response says that another member has the caller's group.instance.id. Clients end on that.

@@ -21,10 +21,10 @@ constexpr absl::Duration kRequestTimeoutMax = absl::Seconds(5);
 
 absl::Duration PauseAfter(int failures) { return std::min(kPauseMin * (1 << std::min(failures, 5)), kPauseMax); }
 
-// Only these say for certain that nothing was changed.
+// Only these errors guarantee that nothing changed.
 bool IsRefusal(int16_t error) { return error == wire::kIneligibleReplica || error == wire::kOperationNotAttempted; }
 
-// The partition has changed, by this proposal or before it, and the metadata will say how.
+// The partition has changed, by this proposal or before it, and the metadata will show how.
 bool IsOvertaken(int16_t error) {
   return error == wire::kNone || error == wire::kInvalidUpdateVersion || error == wire::kFencedLeaderEpoch ||
          error == wire::kUnknownTopicId;
@@ -50,8 +50,8 @@ struct IsrProposals::Round {
     std::optional<Proposal> proposal;
   };
   std::vector<Entry> entries;
-  std::vector<DormantIsrs::Entry> dormant;  // behind them in the request
-  std::atomic<size_t> unanswered{0};        // by their hosts
+  std::vector<DormantIsrs::Entry> dormant;  // they follow `entries` in the request
+  std::atomic<size_t> unanswered{0};        // entries whose partition hasn't replied yet
   BrokerEpoch epoch;
   Instant sent_at;
 
@@ -101,7 +101,7 @@ void IsrProposals::OnControllerChanged() {
 }
 
 void IsrProposals::Stop() {
-  absl::btree_map<PartitionId, Leader> leaders;  // their hosts end without the lock
+  absl::btree_map<PartitionId, Leader> leaders;  // releases the partitions without the lock
   const std::lock_guard<std::mutex> lock(mutex_);
   stopped_ = true;
   leaders.swap(leaders_);
@@ -143,7 +143,7 @@ void IsrProposals::CheckLag() {
   SendDue();
 }
 
-// ---- A round: leaders say what they want, and the controller decides ----
+// ---- A round: leaders make their proposals, and the controller decides ----
 
 void IsrProposals::SendDue() {
   auto round = std::make_shared<Round>();
@@ -206,7 +206,8 @@ void IsrProposals::Send(const std::shared_ptr<Round>& round) {
     round->sent_at = context_->clock->Now();
     std::erase_if(round->entries, [&](const Round::Entry& entry) {
       const PartitionId& id = entry.host->id();
-      if (!entry.leads && !due_.contains(id)) leaders_.erase(id);  // else it may have begun to lead since it was asked
+      // If it is due again, it may have begun to lead meanwhile.
+      if (!entry.leads && !due_.contains(id)) leaders_.erase(id);
       return !entry.proposal.has_value() || !MayPropose(id, *entry.proposal, round->sent_at);
     });
     if (HasDormantDue(round->sent_at)) round->dormant = table_->TakeDormantIsrs(kChangesPerRequest - round->size());
@@ -294,7 +295,7 @@ void IsrProposals::OnFailure(const Round& round, const absl::Status& why) {
     if (!round.dormant.empty() && OutcomeOf(why) == Outcome::kUnknown) {
       dormant_uncertain_until_ = round.sent_at + 2 * request_timeout_;
     }
-    // Until we are registered again, every proposal would meet the same answer.
+    // Until we are registered again, every proposal would get the same error.
     if (KafkaErrorOf(why) == wire::kStaleBrokerEpoch && epoch_ == round.epoch) epoch_ = kNoBrokerEpoch;
     not_before_ = now + PauseAfter(failures_);
     is_first = ++failures_ == 1;

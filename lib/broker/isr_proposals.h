@@ -1,28 +1,28 @@
 // File: broker/isr_proposals.h
 //
-// Brings to the controller what this node's leaders want their ISRs to be (AlterPartition, KIP-497), and the answers
-// back. Whom a leader wants in, and what a proposal means until it is decided, is the replica's business
-// (partition/replica.h, K-R20 to K-R24).
+// Sends the ISR changes of this node's leaders to the controller (AlterPartition, KIP-497), and returns the results.
+// The replica decides which members to propose, and how a pending proposal counts (partition/replica.h, K-R20 to
+// K-R24).
 //
 //   auto proposals = IsrProposals::Make(context, controller);
 //   context->on_isr = …                       // OnChange
 //   proposals->SetBrokerEpoch(epoch);
 //
-// One request at a time, with at most kChangesPerRequest partitions. What becomes of a proposal:
+// One request is in flight at a time, with at most kChangesPerRequest partitions. The outcomes of a proposal:
 //
-//   0, and what says that we are behind   the metadata will tell; if they don't for a second, it is made again
-//   107, 55   certainly not applied       the leader thinks again, after a pause
-//   77        for the whole request       waits for our new registration
-//   lost, or no controller                again, after a pause that news of a controller ends
+//   success, or an error about stale metadata     wait for the metadata; propose again if it takes a second
+//   INELIGIBLE_REPLICA, OPERATION_NOT_ATTEMPTED   certainly not applied: the leader reconsiders after a backoff
+//   STALE_BROKER_EPOCH, for the whole request     wait for our new registration
+//   lost, or no controller                        retry after a backoff, which a new controller cuts short
 //
-// A request whose answer got lost may still be on its way. Until it can't be any more, a refusal of the same proposal
-// is kept from the leader: it would stop waiting for a follower that the first request may yet take in.
+// A request whose response was lost may still be in flight. Until that is impossible, a refusal of the same proposal is
+// withheld from the leader, which would stop waiting for a follower that the first request may yet add.
 //
-// The room that is left in a request goes to dormant partitions (dormant_isrs.h), by the same rules.
+// The remaining space in a request goes to dormant partitions (dormant_isrs.h), by the same rules.
 //
-// All leaders are asked every half of replica.lag.time.max.ms, too, because a follower that does nothing makes no news.
+// All leaders are also polled every half of replica.lag.time.max.ms, because an inactive follower causes no event.
 //
-// Thread-safe. Hosts and the channel are called without a lock held.
+// Thread-safe. Partitions and the channel are called without a lock held.
 #ifndef QUORATE_BROKER_ISR_PROPOSALS_H_
 #define QUORATE_BROKER_ISR_PROPOSALS_H_
 
@@ -48,7 +48,7 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   using Proposal = partition::IsrProposal;
   static constexpr size_t kChangesPerRequest = 1000;
 
-  // `channel` outlives the answers to its calls. Without a `table` no partition is dormant.
+  // `channel` outlives the responses to its calls. Without a `table` no partition is dormant.
   static std::shared_ptr<IsrProposals> Make(std::shared_ptr<HostContext> context, ControllerChannel* channel,
                                             std::shared_ptr<PartitionTable> table = nullptr);
 
@@ -64,14 +64,14 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
  private:
   struct Leader {
     std::shared_ptr<PartitionHost> host;
-    // The last proposal that was answered, which isn't made again before that time.
+    // The last proposal that got a response. It isn't repeated before `again_at`.
     int32_t leader_epoch = -1;
     int32_t partition_epoch = -1;
     Instant again_at;
     int refusals = 0;         // in a row
-    Instant uncertain_until;  // a request whose answer got lost may be on its way
+    Instant uncertain_until;  // a request whose response was lost may be in flight until then
   };
-  // The leaders that are asked for one request.
+  // The leaders that are polled for one request.
   struct Round;
 
   IsrProposals(std::shared_ptr<HostContext> context, ControllerChannel* channel, std::shared_ptr<PartitionTable> table);
@@ -84,7 +84,7 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   // False if it has to wait.
   bool MayPropose(const PartitionId& id, const Proposal& proposal, Instant now);
 
-  // ---- Without ----
+  // ---- Without mutex_ ----
   void SendDue();
   void OnTimer(Instant when);
   void CheckLag();
@@ -99,7 +99,7 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
 
   std::mutex mutex_;  // guards what follows
   absl::btree_map<PartitionId, Leader> leaders_;
-  absl::btree_set<PartitionId> due_;  // to be asked what they want
+  absl::btree_set<PartitionId> due_;  // leaders to poll for a proposal
   std::set<std::pair<Instant, PartitionId>> later_;
   Instant timer_at_ = Instant::Infinite();
   bool checks_lag_ = false;  // its timer runs
@@ -109,7 +109,7 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   int failures_ = 0;  // in a row
   Instant dormant_not_before_;
   int dormant_refusals_ = 0;         // requests in a row that had some
-  Instant dormant_uncertain_until_;  // as a leader's, and for each of them: it may have inherited its proposal
+  Instant dormant_uncertain_until_;  // as in Leader, and it applies to each: it may have inherited its proposal
   bool stopped_ = false;
 };
 

@@ -1,7 +1,7 @@
 // File: broker/leader_hints.h
 //
-// Who asks the wrong broker, or with an old leader epoch, is told who leads and where that broker listens (KIP-951), so
-// that it needn't ask for the metadata first.
+// A client that contacts the wrong broker, or sends an old leader epoch, gets the current leader and its endpoint in
+// the response (KIP-951), so that it needn't fetch the metadata first.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_LEADER_HINTS_H_
@@ -15,7 +15,7 @@
 
 namespace quorate::broker {
 
-// For each partition whose error is 6 or 74. `listener`: the one that was asked.
+// For each partition whose error is NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH. `listener` received the request.
 void TellLeaders(const PartitionTable& table, const std::string& listener, wire::ProduceResponse* response);
 void TellLeaders(const PartitionTable& table, const std::string& listener, wire::FetchResponse* response);
 

@@ -1,10 +1,10 @@
 // File: broker/leader_range.h
 //
-// Where a leader's logs begin and end, for replicas whose own end lies outside of them (K-R32): one lookup for all
-// partitions that are lost at the same moment. First their ends are asked for, then their starts; then each replica is
-// told, or pauses.
+// Looks up the start and end offsets of a leader's logs, for replicas whose own end is out of that range (K-R32). One
+// lookup serves all partitions that are out of range at the same moment. It requests the ends first, then the starts.
+// Then each replica gets its result, or backs off.
 //
-// Used once. The channel's answers keep it alive.
+// Used once. The channel's callbacks keep it alive.
 #ifndef QUORATE_BROKER_LEADER_RANGE_H_
 #define QUORATE_BROKER_LEADER_RANGE_H_
 
@@ -27,11 +27,11 @@ class LeaderRangeLookup : public std::enable_shared_from_this<LeaderRangeLookup>
     Offset end = kNoOffset;
   };
   struct Hooks {
-    absl::AnyInvocable<bool()> is_stopped;  // then answers are dropped, and the channel isn't used any more
+    absl::AnyInvocable<bool()> is_stopped;  // if true, responses are dropped, and the channel isn't used any more
     Task done;
   };
 
-  // `entries`: those of a topic together.
+  // `entries` are grouped by topic.
   LeaderRangeLookup(std::shared_ptr<HostContext> context, ReplicaChannel* channel, NodeId leader,
                     std::vector<Entry> entries)
       : context_(std::move(context)), channel_(channel), leader_(leader), entries_(std::move(entries)) {}

@@ -1,7 +1,7 @@
 // File: broker/lent_executor.h
 //
-// An executor for objects that may outlive whoever runs it: a partition's host, say, which the journal holds until it
-// has answered. After End nothing runs in the background any more: what is posted runs at once, and timers never.
+// An executor for objects that may outlive its owner, such as a PartitionHost that the journal holds until its callback
+// has run. After End nothing runs in the background: posted tasks run at once, and timers never.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_LENT_EXECUTOR_H_
@@ -35,7 +35,7 @@ class LentExecutor final : public Executor {
     return executor_ != nullptr && executor_->Cancel(id);
   }
 
-  // Returns when what was posted has run. Not from one of its tasks.
+  // Returns when the posted tasks have run. Don't call it from one of them.
   void End() {
     std::unique_ptr<Executor> ended;
     {

@@ -27,7 +27,7 @@ class MetadataLease : public std::enable_shared_from_this<MetadataLease> {
   using Barrier = std::function<void(ChannelDone<Offset>)>;  // as ReplicasDependencies::metadata_barrier
 
   static constexpr absl::Duration kDuration = absl::Seconds(5);
-  // A lease that is younger is not renewed. A failed renewal is repeated after as long.
+  // A lease younger than this isn't renewed. A failed renewal is retried after the same time.
   static constexpr absl::Duration kRenewInterval = absl::Seconds(1);
 
   MetadataLease(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table, Barrier barrier)

@@ -19,7 +19,7 @@ namespace {
 
 std::shared_ptr<LogSink> SinkOrNone(std::shared_ptr<LogSink> sink) { return sink != nullptr ? sink : NullLogSink(); }
 
-// Hosts keep the context, and the parts keep hosts: so the context knows the parts only weakly.
+// Partitions own the context, and the parts own partitions, so the context refers to the parts only weakly.
 template <typename Part, typename... Arguments>
 auto CallWeakly(const std::shared_ptr<Part>& part, void (Part::*method)(Arguments...)) {
   return [weak = std::weak_ptr<Part>(part), method](Arguments... arguments) {
@@ -208,8 +208,8 @@ void NodeReplicas::End() {
 
 void NodeReplicas::Stop(absl::AnyInvocable<void()> done) {
   End();
-  // Changes are answered in order, and once they are on disk: so is all that was called before this one, which changes
-  // nothing.
+  // This call removes nothing. The journal completes changes in order, once they are on disk, so its completion means
+  // that all earlier changes are durable.
   dependencies_.journal->Remove(journal::PartitionKey{},
                                 [done = std::move(done)](const absl::Status& /*status*/) mutable { done(); });
 }

@@ -1,7 +1,7 @@
 // File: broker/node_replicas.h
 //
-// Replicas as a node has them: the parts that do the work, put together. Whoever may be called back after the node has
-// let go of its replicas, by the journal, say, is shared and keeps what it needs.
+// A node's implementation of Replicas: it assembles the parts that do the work. A part that may be called back after
+// the node has released its replicas, by the journal for example, is shared and owns its dependencies.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_NODE_REPLICAS_H_
@@ -54,14 +54,14 @@ class NodeReplicas final : public Replicas {
   void Stop(absl::AnyInvocable<void()> done) override;
 
  private:
-  // The executor goes with the last host.
+  // The executor is destroyed with the last PartitionHost.
   struct Context : HostContext {
     explicit Context(std::unique_ptr<Executor> executor) : lent(std::move(executor)) {}
     LentExecutor lent;
   };
 
   static std::shared_ptr<Context> MakeContext(const ReplicasOptions& options, const ReplicasDependencies& dependencies);
-  // Whatever waits is answered, and nothing is taken any more.
+  // Completes all pending requests, and accepts no more.
   void End();
 
   const ReplicasDependencies dependencies_;
@@ -73,7 +73,7 @@ class NodeReplicas final : public Replicas {
   const std::shared_ptr<MetadataLease> lease_;
   const std::shared_ptr<Strays> strays_;
   const std::shared_ptr<Upkeep> upkeep_;
-  std::shared_ptr<GroupHosts> groups_;           // null: no groups are looked after
+  std::shared_ptr<GroupHosts> groups_;           // null: this node coordinates no groups
   std::shared_ptr<Fetchers> fetchers_;           // null without a channel to other brokers
   std::shared_ptr<Wakeups> wakeups_;             // likewise
   std::shared_ptr<IsrProposals> isr_proposals_;  // null without one to the controller

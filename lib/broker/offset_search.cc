@@ -19,8 +19,8 @@ namespace {
 using Done = absl::AnyInvocable<void(absl::StatusOr<FoundOffset>) &&>;
 using OnSkip = std::function<void(journal::OffsetRange)>;
 
-// The first record of a batch that is at `start` or behind it, and at `time` or later. Records of a batch come in any
-// order of time.
+// The first record of a batch at or after `start` whose timestamp is `time` or later. The timestamps within a batch
+// aren't ordered.
 std::optional<FoundOffset> SearchBatch(const wire::BatchHeader& header, absl::string_view batch, Offset start,
                                        int64_t time) {
   std::string memory;
@@ -36,7 +36,7 @@ std::optional<FoundOffset> SearchBatch(const wire::BatchHeader& header, absl::st
   return std::nullopt;
 }
 
-// Goes through the parts of a log that may have the time, one after the other.
+// Searches the parts of a log that may contain the timestamp, one after the other.
 struct Search {
   journal::Journal* journal;
   journal::PartitionKey key;
@@ -50,7 +50,8 @@ struct Search {
   FoundOffset found = {};
 };
 
-// Those of which something lies between `start` and `limit`. What isn't on disk yet is one more, of any age.
+// The parts that overlap [`start`, `limit`). The records that aren't on disk yet form one more part, with any
+// timestamp.
 std::vector<journal::LogPart> PartsBetween(const journal::Journal& journal, const journal::PartitionKey& key,
                                            Offset start, Offset limit) {
   std::vector<journal::LogPart> parts = journal.Parts(key);

@@ -1,7 +1,8 @@
 // File: broker/offset_search.h
 //
-// Finds a record by its time. The journal knows how young the youngest record of each file is, and where in it to
-// begin; batches say the same of theirs. So a search reads a few headers and one batch, however long the log is.
+// Finds a record by its timestamp. The journal knows each segment's newest timestamp and where in it to begin, and each
+// batch header has the batch's newest timestamp. So a search reads a few headers and one batch, however long the log
+// is.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_OFFSET_SEARCH_H_

@@ -16,7 +16,7 @@ bool HasReplica(const metadata::PartitionState& partition, NodeId broker) {
   return false;
 }
 
-// Looks at partitions of one image where they lie. Neighbours are mostly of one topic, which is looked up once.
+// Checks the partitions of one image in place. Neighbours usually share a topic, which is looked up once.
 class PartitionSieve {
  public:
   PartitionSieve(const MetadataImage& image, NodeId self, const PartitionNews::IsUsed& is_used)
@@ -71,7 +71,7 @@ void PartitionNews::Add(const MetadataImagePtr& before, const MetadataImagePtr& 
   const std::lock_guard<std::mutex> lock(mutex_);
   newest_ = now;
   if (delta.everything) {
-    // Places in the former image say nothing about this one.
+    // Slots of the previous image don't apply to this one.
     sweep_ = {.everything = true};
     again_ = {};
     ++round_;
@@ -90,7 +90,8 @@ bool PartitionNews::empty() const {
 }
 
 void PartitionNews::Take(size_t looks, std::vector<PartitionId>* found) {
-  // One that is looked at is out of its list, so that others may add to it; what is left of it goes back to the front.
+  // The entry being scanned is out of its list, so that other threads may append meanwhile. Its rest returns to the
+  // front.
   const auto go_on = [&](auto& list) {
     std::unique_lock<std::mutex> lock(mutex_);
     if (list.empty()) return false;
@@ -152,7 +153,7 @@ size_t PartitionNews::GoOnWithSweep(size_t looks, std::vector<PartitionId>* foun
   PartitionSieve sieve(*image, self_, is_used_);
   const auto is_concerned = [&](const metadata::PartitionState& partition) {
     if (!sieve.Matters(partition)) return false;
-    // One that nobody shares and nothing is wrong with sleeps until somebody asks for it.
+    // A healthy partition with a single replica stays dormant until a request arrives for it.
     if (sweep.everything)
       return partition.replica_count() > 1 || partition.recovery() != LeaderRecoveryState::kRecovered;
     return std::any_of(sweep.brokers.begin(), sweep.brokers.end(),

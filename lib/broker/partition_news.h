@@ -1,15 +1,15 @@
 // File: broker/partition_news.h
 //
-// Of which partitions of this node the metadata have news, found a few thousand looks at a time. What changes at once
-// in a large cluster is a list of thousands, a broker that came or went concerns all that it shares with this one, and
-// a deleted topic may have had a hundred thousand partitions. So whoever applies metadata only leaves two images here,
-// and the looking is done by whoever acts on it.
+// Finds the local partitions that a metadata change affects, a few thousand checks per call. In a large cluster one
+// change may list thousands of partitions, a broker that comes or goes affects all that it shares with this one, and a
+// deleted topic may have had a hundred thousand. So the thread that applies metadata only leaves two images here, and
+// the thread that acts on the change does the scanning.
 //
-// Partitions that changed come first, because clients may wait for their new leaders; then those of deleted topics;
-// then those of which another replica came or went. A partition may be found more than once.
+// Changed partitions come first, because clients may be waiting for their new leaders; then those of deleted topics;
+// then those with another replica on a broker that came or went. A partition may be found more than once.
 //
-// A topic of which this node has opened nothing is passed over, but for the partitions that can't be left dormant, and
-// those whose ISR this node has to complete. That costs nanoseconds for each.
+// A topic of which this node has opened nothing is skipped, except for partitions that can't stay dormant, and those
+// whose ISR this node has to complete. That costs nanoseconds per partition.
 //
 // Add and empty() from any thread; Take from one at a time.
 #ifndef QUORATE_BROKER_PARTITION_NEWS_H_
@@ -29,26 +29,27 @@
 
 namespace quorate::broker {
 
-// The level of quorate.version from which on leaders wake their followers.
+// The first level of quorate.version at which leaders wake their followers.
 inline constexpr int16_t kDormancyLevel = 2;
 
-// Whether a replica that has no log on this node can stay closed until somebody asks for it.
+// Whether a replica that has no log on this node can stay closed until a request arrives for it.
 inline bool MayBeDormant(int16_t level, size_t replicas, LeaderRecoveryState recovery) {
   return recovery == LeaderRecoveryState::kRecovered && (replicas == 1 || level >= kDormancyLevel);
 }
 
 class PartitionNews {
  public:
-  // Whether this node has a host or a log of any partition of the topic. Asked inside Take, without a lock held.
+  // Whether this node has a PartitionHost or a log for any partition of the topic. Called inside Take, without a lock
+  // held.
   using IsUsed = std::function<bool(const TopicId&)>;
 
   PartitionNews(NodeId self, IsUsed is_used) : self_(self), is_used_(std::move(is_used)) {}
 
-  // `now` follows `before`, and `delta` says how. Costs a copy of what it lists.
+  // `now` follows `before`, and `delta` is the difference. Costs a copy of the delta's lists.
   void Add(const MetadataImagePtr& before, const MetadataImagePtr& now, const MetadataDelta& delta);
-  // Appends to `found` what about so many looks find.
+  // Makes about `looks` checks, and appends the affected partitions to `found`.
   void Take(size_t looks, std::vector<PartitionId>* found);
-  // There is nothing to look at.
+  // Whether nothing is left to scan.
   [[nodiscard]] bool empty() const;
 
  private:
@@ -63,16 +64,16 @@ class PartitionNews {
     TopicId topic;
     int32_t next = 0;
   };
-  // Over all that this node replicates.
+  // A scan of all partitions that this node replicates.
   struct Sweep {
     bool everything = false;
-    absl::btree_set<NodeId> brokers = {};  // that came or went; or
+    absl::btree_set<NodeId> brokers = {};  // or only the partitions shared with these brokers
     bool has_begun = false;
     metadata::Slot next = 0;
     [[nodiscard]] bool is_due() const { return everything || !brokers.empty(); }
   };
 
-  // Each returns how many looks it took.
+  // Each returns how many checks it made.
   size_t LookAt(Changed& changed, size_t looks, std::vector<PartitionId>* found) const;
   size_t LookAt(Gone& gone, size_t looks, std::vector<PartitionId>* found) const;
   size_t GoOnWithSweep(size_t looks, std::vector<PartitionId>* found);
@@ -84,8 +85,8 @@ class PartitionNews {
   std::deque<Gone> gone_;
   MetadataImagePtr newest_;
   Sweep sweep_;
-  Sweep again_;         // what came while it was under way
-  uint64_t round_ = 0;  // counts images after which it began anew
+  Sweep again_;         // changes that arrived during the current sweep
+  uint64_t round_ = 0;  // counts the images that restarted the sweep
 };
 
 }  // namespace quorate::broker

@@ -16,7 +16,7 @@ int64_t ToMs(absl::Duration duration) {
                                               : absl::ToInt64Milliseconds(duration);
 }
 
-// The part of segment.jitter.ms that is this partition's, the same after each start.
+// This partition's share of segment.jitter.ms, the same after each start.
 absl::Duration JitterOf(const PartitionId& id, absl::Duration jitter) {
   const int64_t ms = absl::ToInt64Milliseconds(jitter);
   if (ms <= 0) return absl::ZeroDuration();
@@ -29,7 +29,7 @@ journal::FileLimits LimitsOf(const partition::Settings& settings, const Partitio
   journal::FileLimits limits;
   limits.segment_bytes = static_cast<uint64_t>(settings.segment_bytes);
   limits.index_interval_bytes = static_cast<uint32_t>(settings.index_interval_bytes);
-  // The last file isn't compacted, so records mustn't stay in it for longer than they may wait.
+  // The active segment isn't compacted, so records mustn't stay in it for longer than max.compaction.lag.ms.
   limits.segment_age = settings.compact ? std::min(settings.segment_age, settings.max_compaction_lag)  //
                                         : settings.segment_age;
   limits.segment_age -= JitterOf(id, std::min(settings.segment_jitter, limits.segment_age));
@@ -196,7 +196,7 @@ bool PartitionTable::IsUnaccounted(const journal::PartitionKey& key) const {
          context_->journal->Has(key);
 }
 
-// Two topics of one name share their directories' names, so a new one waits until the stored one has left.
+// Two topics of one name share their directories' names, so a new one waits until the stored one is set aside.
 bool PartitionTable::MustWaitForStrays(const TopicId& id, absl::string_view name) {
   const auto stored = stored_names_.find(name);
   const bool waits = stored != stored_names_.end() && !stored->second.contains(id);
@@ -219,16 +219,15 @@ bool PartitionTable::IsUsed(const TopicId& topic) const {
   return topics_.contains(topic) || stored_topics_.contains(topic);
 }
 
-// A log that others share is opened at once: it may lack records, or have some that they lack.
+// A stored log with other replicas is opened at once: it may lack records, or have some that they lack.
 bool PartitionTable::StaysDormant(const PartitionId& id, const PartitionInfo& info) const {
   if (!MayBeDormant(level_, info.replicas.size(), info.recovery)) return false;
   return info.replicas.size() == 1 || !stored_topics_.contains(id.topic) ||
          !context_->journal->Has({id.topic.value(), id.partition});
 }
 
-// A broker that starts reads its metadata from the past on. A leader epoch through which a partition was dormant has
-// left no trace in its log, so the replica itself would lead it again (K-R6), and acknowledge by an ISR that has grown
-// since.
+// A starting broker replays old metadata. A leader epoch through which a partition was dormant left no trace in its
+// log, so the replica would lead that epoch again (K-R6), and acknowledge writes by an ISR that has grown since.
 bool PartitionTable::MustWaitToLead(const PartitionInfo& info) {
   const bool waits =
       !registered_ && level_ >= kDormancyLevel && info.leader == context_->options.self && info.replicas.size() > 1;
@@ -264,7 +263,7 @@ void PartitionTable::RepeatDormantIsr(const PartitionId& id, bool is_void) {
   dormant_isrs_.Repeat(id, is_void);
 }
 
-// ---- News ----
+// ---- Metadata changes ----
 
 void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) {
   absl::flat_hash_map<std::string, std::shared_ptr<Topic>> former_names;
@@ -278,7 +277,7 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
       names_.swap(former_names);
       look_at_all_hosts_ = true;
     }
-    // Another topic may have the name already: from now on nobody finds the old one.
+    // Another topic may have the name already, so lookups must not find the old one any more.
     for (const MetadataDelta::Topic& gone : delta.topics_deleted) {
       if (stored_topics_.contains(gone.id)) seen_deleted_.insert(gone.id);
       const auto named = names_.find(gone.name);
@@ -288,7 +287,7 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
     NoteRegistration();
     Schedule();
   }
-  // There may be a million.
+  // Destroy the names in the background: there may be a million.
   if (!former_names.empty()) context_->executor->Post([names = std::move(former_names)] {});
 }
 
@@ -356,7 +355,7 @@ bool PartitionTable::UpdateSome() {
   return true;
 }
 
-// What was found before comes first: so the list stays short, and a new leader waits for little else.
+// Partitions found earlier are updated first, so the list stays short and a new leader waits for little else.
 void PartitionTable::TakeNews() {
   bool look_at_all_hosts = false;
   {
@@ -377,7 +376,7 @@ void PartitionTable::TakeNews() {
   to_update_.insert(to_update_.end(), found.begin(), found.end());
 }
 
-// By the newest image, whichever one made us look.
+// Uses the newest image, whichever change caused the update.
 void PartitionTable::Update(const PartitionId& id) {
   std::shared_ptr<PartitionHost> host;
   std::optional<PartitionInfo> info;
@@ -412,7 +411,7 @@ void PartitionTable::Update(const PartitionId& id) {
   std::lock_guard<std::mutex> lock(mutex_);
   Forget(id);
   info = image_->FindPartition(id.topic, id.partition);
-  if (info.has_value() && info->HasReplica(context_->options.self)) return;  // again; another update is on its way
+  if (info.has_value() && info->HasReplica(context_->options.self)) return;  // assigned again; another update follows
   // A deletion is final, since ids aren't reused. A move that is replayed at the start may have been undone since.
   if (info.has_value() && !registered_) return;
   const journal::PartitionKey key{id.topic.value(), id.partition};

@@ -1,15 +1,14 @@
 // File: broker/partition_table.h
 //
-// Which partitions this node holds, by the metadata: whoever has a request finds the host of each here, and what the
-// topic's configuration says.
+// The partitions that this node holds according to the metadata. A request handler looks up each partition's
+// PartitionHost and topic settings here.
 //
-// A partition is dormant, and costs nothing, until somebody asks for it: its host is made by the first request, be that
-// a client's, a follower's fetch or its leader's call (wakeups.h). One that has a log here and other replicas gets its
-// host when the metadata name it, since it has to lead or to follow. That, and what becomes of partitions that are
-// gone, happens in the background in slices; a request never meets a topic that the newest image doesn't have, and
-// always finds one that it has.
+// A partition is dormant, and costs nothing, until its first request creates its PartitionHost: a client's request, a
+// follower's fetch or its leader's wake-up (wakeups.h). A partition that has a log here and other replicas is opened as
+// soon as the metadata names it, since it has to lead or follow. That work, and the removal of deleted partitions, runs
+// in the background in slices. A request always finds exactly the topics of the newest image.
 //
-// Thread-safe. Hosts are called without the lock held.
+// Thread-safe. Partitions are called without the lock held.
 #ifndef QUORATE_BROKER_PARTITION_TABLE_H_
 #define QUORATE_BROKER_PARTITION_TABLE_H_
 
@@ -35,19 +34,19 @@
 
 namespace quorate::broker {
 
-// The level of quorate.version from which on all brokers keep records.
+// The first level of quorate.version at which all brokers store records.
 inline constexpr int16_t kRecordsLevel = 1;
 
-// What goes over all partitions pauses after so many: the executor's time is for timers, too.
+// Work over all partitions yields after this many, so that the executor's timers run, too.
 inline constexpr int kPartitionsPerSlice = 100;
-// Looking whether a partition is concerned costs a hundredth.
+// Checking whether a partition is affected costs a hundredth of an update.
 inline constexpr size_t kLooksPerSlice = 2000;
 
-// What requests have to know of a topic.
+// The settings of a topic that requests need.
 struct TopicRules {
   partition::Settings settings;
-  wire::BatchRules batch;  // the same, as far as it concerns what producers send
-  bool internal = false;   // kept by brokers, for brokers
+  wire::BatchRules batch;  // the settings that validate producers' batches
+  bool internal = false;   // only brokers write to it
 
   static std::shared_ptr<const TopicRules> Make(const partition::Settings& settings, absl::string_view topic);
 };
@@ -58,8 +57,8 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
 
   PartitionTable(std::shared_ptr<HostContext> context, SettingsOf settings);
 
-  // Who has a request for a partition. `error`: 3, or 100 for an id that no topic has. Neither an error nor a host: it
-  // is on other brokers.
+  // The result of a lookup. `error`: UNKNOWN_TOPIC_OR_PARTITION, or UNKNOWN_TOPIC_ID for an unknown id. No error and no
+  // `host` means that other brokers hold the partition.
   struct Found {
     int16_t error = 0;
     std::shared_ptr<PartitionHost> host = nullptr;
@@ -69,9 +68,9 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   Found Find(const TopicId& topic, int32_t partition);
 
   [[nodiscard]] MetadataImagePtr image() const;
-  // Whether all brokers keep records: level 1 of quorate.version (docs/upgrading.md).
+  // Whether all brokers store records: level 1 of quorate.version (docs/upgrading.md).
   [[nodiscard]] bool takes_records() const { return takes_records_.load(std::memory_order_relaxed); }
-  // All that there are now.
+  // All PartitionHosts that exist now.
   [[nodiscard]] std::vector<std::shared_ptr<PartitionHost>> Hosts() const;
   // Those of compacted topics.
   struct Compacted {
@@ -79,7 +78,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
     std::shared_ptr<const TopicRules> rules;
   };
   [[nodiscard]] std::vector<Compacted> CompactedHosts() const;
-  // Null: nobody needed it yet.
+  // Null if the partition hasn't been needed yet.
   [[nodiscard]] std::shared_ptr<PartitionHost> HostIfAny(const PartitionId& id) const {
     std::lock_guard<std::mutex> lock(mutex_);
     return HostOf(id);
@@ -101,12 +100,12 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   std::vector<DormantIsrs::Entry> TakeDormantIsrs(size_t looks);
   void RepeatDormantIsr(const PartitionId& id, bool is_void);
 
-  // On the strand that applies metadata: whatever many partitions cost is left to the background.
+  // Runs on the strand that applies metadata. Work on many partitions is left to the background.
   void OnMetadata(MetadataImagePtr image, const MetadataDelta& delta);
   void OnSettingsChanged();
-  // Our registration: once it is in service, the image has all that the cluster knows.
+  // Our registration. Once it is unfenced, the image is up to date with the cluster.
   void SetBrokerEpoch(BrokerEpoch epoch);
-  // Finds nothing any more (6), and ends whatever waits.
+  // Fails pending requests. Later lookups return NOT_LEADER_OR_FOLLOWER.
   void Close();
 
  private:
@@ -114,7 +113,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
     TopicId id;
     std::string name;
     std::shared_ptr<const TopicRules> rules;
-    std::vector<std::shared_ptr<PartitionHost>> hosts;  // by partition; null: nobody needed it yet
+    std::vector<std::shared_ptr<PartitionHost>> hosts;  // by partition; null: not needed yet
     size_t host_count = 0;                              // those that aren't null
   };
 
@@ -151,7 +150,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   absl::flat_hash_map<std::string, std::shared_ptr<Topic>> names_;
   int16_t level_ = 0;  // of quorate.version, in image_
   DormantIsrs dormant_isrs_;
-  PartitionNews news_;              // what to update, not looked up yet; guards itself
+  PartitionNews news_;              // changes not scanned yet; has its own lock
   bool look_at_all_hosts_ = false;  // their topics may be gone
   bool look_at_all_settings_ = false;
   std::deque<PartitionId> to_update_;
@@ -159,12 +158,12 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   bool scheduled_ = false;
   bool closed_ = false;
   BrokerEpoch epoch_ = kNoBrokerEpoch;
-  bool registered_ = false;      // image_ has had a registration of this life
-  bool waited_to_lead_ = false;  // some partition, for that
+  bool registered_ = false;      // image_ has had a registration of this incarnation
+  bool waited_to_lead_ = false;  // some partition has waited for that registration
   // Until strays are set aside: the names of stored_topics_, and those of them whose deletion was seen.
   absl::flat_hash_map<std::string, absl::flat_hash_set<TopicId>> stored_names_;
   absl::flat_hash_set<TopicId> seen_deleted_;
-  bool waited_for_strays_ = false;  // some partition did
+  bool waited_for_strays_ = false;  // some partition has waited for that
 };
 
 }  // namespace quorate::broker

@@ -1,12 +1,12 @@
 // File: broker/pending_answer.h
 //
-// The answer to a request about several partitions, which waits for the slowest of them:
+// The response to a request about several partitions, which waits for the slowest of them:
 //
 //   auto pending = PendingAnswer<Response>::Make(std::move(answer));
 //   for (…) { pending->Expect(); Ask(…, [pending, slot] { *slot = …; pending->Done(); }); }
 //   pending->Done();   // nothing more is expected
 //
-// Each partition has a place of its own in the response, made before the first one is asked. Thread-safe in that way.
+// Each partition has its own slot in the response, created before the first one starts. That makes it thread-safe.
 #ifndef QUORATE_BROKER_PENDING_ANSWER_H_
 #define QUORATE_BROKER_PENDING_ANSWER_H_
 

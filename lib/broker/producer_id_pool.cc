@@ -54,7 +54,7 @@ void ProducerIdPool::OnBlock(absl::StatusOr<ProducerIdBlock> block) {
     if (has_some) next_ = *block;
     waiting.swap(waiting_);
   }
-  // After a failure nobody asks until the next producer comes.
+  // After a failure, no block is requested until the next producer comes.
   for (Done& done : waiting) {
     if (has_some) {
       Next(std::move(done));

@@ -17,7 +17,7 @@ constexpr uint64_t kSnapshotIntervalBytes = 1 << 20;
 // A large snapshot is saved less often, so that snapshots add at most an eighth to the bytes written.
 constexpr uint64_t kLogBytesPerSnapshotByte = 8;
 
-// Applies the batches behind a snapshot to its producer state.
+// Applies the batches after a snapshot to its producer state.
 class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
  public:
   ProducerReplay(journal::Journal* journal, journal::PartitionKey key, int64_t now_ms, StoredLogDone done)

@@ -33,11 +33,11 @@ class ProducerSnapshots {
 
   journal::Journal* const journal_;
   const journal::PartitionKey key_;
-  uint64_t unsaved_bytes_ = 0;  // of the batches behind the newest snapshot
+  uint64_t unsaved_bytes_ = 0;  // of the batches after the newest snapshot
   size_t snapshot_bytes_ = 0;   // of the newest snapshot
 };
 
-// Reads the journal's state of a log, its newest snapshot, and the batches behind that. `done` runs once.
+// Reads the journal's state of a log, its newest snapshot, and the batches after that. `done` runs once.
 using StoredLogDone = absl::AnyInvocable<void(absl::StatusOr<partition::StoredLog>) &&>;
 void ReadStoredLog(journal::Journal* journal, journal::PartitionKey key, int64_t now_ms, StoredLogDone done);
 

@@ -29,7 +29,7 @@ PartitionData Failure(int32_t partition, int16_t error) {
 
 int16_t ErrorOf(const absl::Status& status) {
   if (ReasonOf(status) == Reason::kCorruption) return wire::kCorruptMessage;
-  // Retention took the beginning away since the replica was asked.
+  // Retention has deleted the start of the range since the replica planned the read.
   if (status.code() == absl::StatusCode::kInvalidArgument) return wire::kOffsetOutOfRange;
   return wire::kKafkaStorageError;
 }
@@ -103,7 +103,7 @@ void ReadEntry::StopWaiting() {
   });
 }
 
-// ---- On the host's strand ----
+// ---- On the partition's strand ----
 
 void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica, partition::Effects* out) {
   const ReadTerms& terms = owner->terms();
@@ -119,8 +119,8 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
     if (asked.high_watermark != INT64_MAX) fetch.high_watermark = Offset(asked.high_watermark);
     if (named) replica.OnFollowerFetch(owner->context().clock->Now(), fetch, out);
     plan = replica.PlanFollowerRead(fetch);
-    // A refused position wasn't counted. If the next request takes the place of this one, the follower never hears of
-    // that.
+    // A refused position wasn't counted, so keep it pending: if the next request supersedes this one, the follower
+    // never sees the error.
     named = named && plan.error != 0;
     if (meets_damage()) {
       fetch.from = gap_end;
@@ -230,7 +230,7 @@ void ReadEntry::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit)
           self->TakePieces(owner->terms(), budget, limit, *std::move(pieces));
           return owner->OnEntryRead();
         }
-        // A gap up to the end: it has to wait after all, unless there is more by now.
+        // The range up to the limit is a gap. Plan the read again: it waits, unless there are more records by now.
         self->nothing_below = limit;
         self->Read(owner, budget);
       });

@@ -1,8 +1,9 @@
 // File: broker/read_entry.h
 //
-// One partition of a reader (reader.h): what is asked of it, what its host gave, and what it waits for there.
+// One partition of a fetch session (reader.h): the requested position, the result of its read, and its registered
+// waits.
 //
-// Threads: it belongs to the reader's strand; from Read until the owner hears of its end, to the host's.
+// Threads: it belongs to the reader's strand, and to the partition's strand from Read until OnEntryRead.
 #ifndef QUORATE_BROKER_READ_ENTRY_H_
 #define QUORATE_BROKER_READ_ENTRY_H_
 
@@ -16,7 +17,7 @@
 
 namespace quorate::broker {
 
-// What a request says of all its partitions.
+// The parameters of a request that apply to all its partitions.
 struct ReadTerms {
   NodeId follower = kNoNode;
   BrokerEpoch follower_epoch = kNoBrokerEpoch;
@@ -42,54 +43,54 @@ class ReadEntry : public std::enable_shared_from_this<ReadEntry> {
   using OwnerPtr = std::shared_ptr<Owner>;
   struct Budget {
     uint64_t bytes = 0;
-    bool first = false;  // a batch is given even if it is larger (K-F2)
+    bool first = false;  // a batch is returned even if it is larger (K-F2)
   };
 
-  // False: this node has no host for it, and the result says why.
+  // Looks up the PartitionHost. False: this node has none, and the result has the error.
   bool FindHost(PartitionTable& table);
-  // After FindHost: fills the result. If the terms say so, it waits at the host for further records.
+  // After FindHost: fills the result. If the terms say so, it waits at the partition for further records.
   void Read(OwnerPtr owner, Budget budget);
   void StopWaiting();
-  // The host may be closed: next time another one is looked for.
+  // Drops the PartitionHost, which may be closed, so that the next read looks it up again.
   void LeaveHost();
 
   std::string topic;
   TopicId topic_id;
-  bool by_id = false;  // that is how clients name it
+  bool by_id = false;  // the client names the topic by id
   wire::FetchRequest::FetchPartition asked;
   int64_t told_watermark = -1;
   int64_t told_start = -1;
-  bool named = false;      // by the question: a follower says up to where it is durable
+  bool named = false;      // the request named it, so a follower's offset is an acknowledgement
   bool queued = false;     // in the reader's queue
-  bool in_answer = false;  // among those that were read for the question
-  bool gone = false;       // taken from the session
+  bool in_answer = false;  // it was read for the current request
+  bool gone = false;       // removed from the session
 
-  // What the host gave for the question.
+  // The result for the current request.
   wire::FetchResponse::PartitionData result;
   uint64_t bytes = 0;      // of the result's records
   uint64_t available = 0;  // counts against min_bytes: `bytes`, or the whole budget if records were left behind
   bool is_full = false;    // records were left behind, so waiting adds nothing; known only if the terms accumulate
-  bool has_more = false;   // there was something to read, and no room for it
-  Offset nothing_below = kNoOffset;  // from the offset asked for up to here there is no batch
+  bool has_more = false;   // there were records, but no space for them
+  Offset nothing_below = kNoOffset;  // there is no batch from the fetch offset up to here
 
   [[nodiscard]] bool HasNewOffsets() const {
     return result.high_watermark != told_watermark || result.log_start_offset != told_start;
   }
-  // What an incremental answer says, and an unchanged partition doesn't.
+  // Whether an incremental response must include this partition.
   [[nodiscard]] bool HasNews() const {
     return bytes > 0 || result.error_code != 0 || result.diverging_epoch.end_offset >= 0 ||
            result.preferred_read_replica >= 0 || HasNewOffsets();
   }
 
  private:
-  // Where an entry waits, and what for; 0: for nothing. The numbers belong to the host's strand.
+  // The entry's partition and its wait tokens there; 0: no wait. The tokens belong to the partition's strand.
   struct Place {
     std::shared_ptr<PartitionHost> host;
     uint64_t data_wait = 0;
     uint64_t watermark_wait = 0;
   };
 
-  // ---- On the host's strand ----
+  // ---- On the partition's strand ----
   void ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica, partition::Effects* out);
   void WaitHere(const OwnerPtr& owner, const partition::ReadPlan& plan);
   void TakePieces(const ReadTerms& terms, Budget budget, Offset limit, std::vector<Piece> pieces);

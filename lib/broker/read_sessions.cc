@@ -9,8 +9,8 @@ namespace quorate::broker {
 namespace {
 
 constexpr int16_t kFetchVersionWithSessions = 7;
-constexpr absl::Duration kIdleMin = absl::Minutes(2);  // before a session makes room for another
-constexpr absl::Duration kWaitMax = absl::Minutes(5);  // who asked may be gone
+constexpr absl::Duration kIdleMin = absl::Minutes(2);  // before a session may be evicted as idle
+constexpr absl::Duration kWaitMax = absl::Minutes(5);  // the client may be gone
 constexpr size_t kSessionPartitionsMax = 100'000;      // in one session
 // A frame holds 2 GiB, and the first batch and the partitions' headers come on top of the limit.
 constexpr int32_t kFetchBytesMax = 1 << 30;

@@ -1,8 +1,8 @@
 // File: broker/read_sessions.h
 //
-// The fetch sessions of this broker (KIP-227): whoever reads many partitions names them once, and then only what
-// changes. A session belongs to no connection. There is room for a limited number of them; who finds none names its
-// partitions each time, which always works.
+// This broker's cache of fetch sessions (KIP-227). A client that reads many partitions names them once, and then only
+// the changes. A session belongs to no connection. The cache is bounded; a client that gets no session sends full
+// fetches, which always works.
 //
 // Thread-safe. Readers are called without the lock held.
 #ifndef QUORATE_BROKER_READ_SESSIONS_H_
@@ -38,7 +38,7 @@ class ReadSessions : public std::enable_shared_from_this<ReadSessions> {
   };
 
   // ---- With mutex_ held ----
-  // The session of an incremental request, or the error.
+  // Finds the session of an incremental request, or returns the error.
   int16_t Continue(int16_t version, const wire::FetchRequest& request, std::shared_ptr<Reader>* reader);
   // 0: there is no room.
   int32_t Begin(bool by_id, NodeId follower, size_t partitions, std::shared_ptr<Reader>* reader);

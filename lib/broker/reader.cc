@@ -13,7 +13,7 @@ constexpr int16_t kFetchVersionFromFollowers = 11;
 constexpr size_t kSpentMax = 100;
 constexpr size_t kQuestionsWaitingMax = 32;  // as many as one connection can bring
 
-// Without partitions: whoever asks again learns the rest then.
+// Responds without partitions. The client's next request gets the data.
 void AnswerNothing(Reader::Question question) {
   wire::FetchResponse response;
   response.session_id = question.session_id;
@@ -32,7 +32,7 @@ Reader::Reader(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTa
           [this] { return shared_from_this(); }),
       charge_(context_->options.response_budget) {}
 
-// ---- Questions ----
+// ---- Requests ----
 
 void Reader::Ask(Question question) {
   Enter([this, question = std::move(question)]() mutable {
@@ -83,8 +83,8 @@ void Reader::Begin(Question question) {
   const bool selects = context_->options.rack_aware_reads && terms_.follower == kNoNode && !request.rack_id.empty();
   terms_.image = selects ? table_->image() : nullptr;
   terms_.client_rack = std::move(request.rack_id);
-  // It may see other things than it waits for. And who has no time gets all that there is, though news may still be on
-  // their way here: a record that was acknowledged a moment ago is read.
+  // Reread every partition. Other read terms make the registered waits wrong, and a request that can't wait must see
+  // records that were just acknowledged, whose wake-up is still queued.
   if (is_other || !has_time) {
     for (const auto& [key, entry] : entries_) Queue(entry);
   }
@@ -106,7 +106,7 @@ void Reader::TakeNames(wire::FetchRequest* request) {
         entry->topic_id = TopicId(topic.topic_id);
         entry->by_id = by_id;
       }
-      // What we told last may have come too late to be taken.
+      // Trust the follower's own values, because it may have dropped our last response.
       if (partition.high_watermark != INT64_MAX) entry->told_watermark = partition.high_watermark;
       if (terms_.follower != kNoNode) entry->told_start = partition.log_start_offset;
       entry->asked = partition;
@@ -137,7 +137,7 @@ void Reader::Turn() {
     }
     if (!entry->in_answer) read_.push_back(entry);
     entry->in_answer = true;
-    // Below zero it would be a budget that lets nothing be read any more.
+    // An underflow would leave a budget that allows no more reads.
     QUORATE_INVARIANT(bytes_ >= entry->bytes, "entry=", entry->bytes, " of=", bytes_);
     DropResult(entry.get());
     if (entry->FindHost(*table_)) {
@@ -145,7 +145,7 @@ void Reader::Turn() {
     } else if (entry->result.error_code == wire::kNotLeaderOrFollower) {
       urgent_ = true;
     } else {
-      ++unknown_;  // that ends nobody's wait for others (K-F3)
+      ++unknown_;  // an unknown partition doesn't end the wait for the others (K-F3)
     }
   }
 }
@@ -190,8 +190,8 @@ void Reader::GiveAnswer() {
   std::move(question.answer)(std::move(response));
 }
 
-// What was read and not answered is there for the next one, and so is what was answered: the reader may not have got
-// it, and then it asks for the same place without naming it.
+// Partitions that had something to report are queued again for the next request, whether or not it was sent. The client
+// may have missed the response, and then fetches from the same offset without naming the partition.
 Reader::Question Reader::EndQuestion() {
   if (timer_ != Executor::kNoTimer) context_->executor->Cancel(std::exchange(timer_, Executor::kNoTimer));
   // Partitions whose records didn't fit go first next time (K-F1).
@@ -279,7 +279,7 @@ void Reader::Read(const EntryPtr& entry) {
     throttled_ = budget.bytes < wanted;
     charge_.Set(bytes_ + budget.bytes);
   }
-  busy_ = entry;  // what one gives, the next may not
+  busy_ = entry;  // one at a time, since the partitions share the byte limit
   entry->Read(shared_from_this(), budget);
 }
 
@@ -296,8 +296,8 @@ void Reader::OnRead(const EntryPtr& entry) {
   if (entry->is_full) ++full_;
   if (response_budget() != nullptr) charge_.Set(bytes_);
   if ((entry->is_full && throttled_) || entry->result.preferred_read_replica >= 0) urgent_ = true;
-  // A follower's consumers wait for the watermark (KIP-392).
-  // Offsets below its own are no news: without a session, it would ask again at once.
+  // A follower's consumers wait for the high watermark (KIP-392). Offsets below the follower's own don't count as a
+  // change; without a session, it would otherwise fetch again at once.
   const bool has_news = terms_.follower != kNoNode && (entry->result.high_watermark > entry->told_watermark ||
                                                        entry->result.log_start_offset > entry->told_start);
   if (has_news || entry->result.error_code != 0 || entry->result.diverging_epoch.end_offset >= 0) urgent_ = true;
@@ -310,7 +310,7 @@ void Reader::OnEntryRead() {
     if (!QUORATE_INVARIANT(entry != nullptr, "question=", number_)) return;
     if (closed_) return entry->StopWaiting();
     OnRead(entry);
-    // Each is begun, though the next one ends it at once: a session is told of a change only once.
+    // Begin each request, even if the next one ends it at once, because a session gets each change only once.
     for (Question& question : std::exchange(next_, {})) Begin(std::move(question));
     Turn();
   });

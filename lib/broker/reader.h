@@ -1,16 +1,16 @@
 // File: broker/reader.h
 //
-// Somebody who reads from partitions of this node, a consumer or a follower: for as long as a fetch session (KIP-227)
-// or, without one, for one request.
+// A consumer or follower that reads from this node's partitions. It lives as long as its fetch session (KIP-227) or,
+// without one, for one request.
 //
-// It costs what there is to do, not what could be read: a partition that has nothing new is looked at once, and then
-// waits at its host until it has. Those with something to say stand in a queue, from which a request takes what fits
-// into its answer; the rest goes with the next one. What was answered goes to the end, so each gets its turn (K-F1).
+// Its cost depends on the activity, not on the number of partitions: an idle partition is checked once, and then waits
+// for a wake-up. Partitions with data or changes are queued. A request takes as many as fit into its response, and the
+// rest goes with the next one. A partition that was served moves to the end of the queue, so each gets its turn (K-F1).
 //
-// A request that finds too little waits, and ends when there is enough, at its deadline, or when the same reader asks
-// again: then with nothing, since the new request was made without knowing the answer.
+// A request that finds too little is parked. It completes when there is enough, at its deadline, or when the same
+// client sends its next request. In that case the response is empty, since the new request was made without it.
 //
-// Threads: a strand. Partitions are asked one after the other, because what one gives is what the next may not.
+// Threads: a strand. Partitions are read one after the other, because they share the response's byte limit.
 #ifndef QUORATE_BROKER_READER_H_
 #define QUORATE_BROKER_READER_H_
 
@@ -33,7 +33,7 @@
 
 namespace quorate::broker {
 
-// Since when requests name topics by their ids, and say who asks in a structure of its own.
+// The first versions that name topics by id, and that identify the follower in ReplicaState.
 inline constexpr int16_t kFetchVersionWithTopicIds = 13;
 inline constexpr int16_t kFetchVersionWithReplicaState = 15;
 
@@ -44,16 +44,16 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
     wire::FetchRequest request;
     std::string listener;
     Instant deadline;          // of the wait
-    int32_t session_id = 0;    // for the answer; 0: the reader ends with it
-    bool incremental = false;  // names what changed, and is answered so
+    int32_t session_id = 0;    // for the response; 0: the reader ends with this request
+    bool incremental = false;  // request and response hold only changes
     Answer<wire::FetchResponse> answer;
   };
 
-  // `on_end`: the last partition was taken from the session, or too many of its questions wait.
+  // `on_end`: the last partition was removed from the session, or too many of its requests are waiting.
   Reader(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table, std::function<void()> on_end);
 
   void Ask(Question question);
-  // Answers what waits, and leaves the partitions.
+  // Completes the pending requests, and cancels the waits at the partitions.
   void Close();
   // How many partitions it reads.
   [[nodiscard]] size_t size() const { return size_.load(std::memory_order_relaxed); }
@@ -69,7 +69,7 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
     strand_.Enter(std::move(task));
   }
 
-  // ---- Questions ----
+  // ---- Requests ----
   void Begin(Question question);
   void TakeNames(wire::FetchRequest* request);
   void Turn();
@@ -82,13 +82,13 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
 
   // ---- Partitions ----
   void Queue(const EntryPtr& entry);
-  // Null: there is none, or no room for what it has.
+  // Null if the queue is empty, or the response is full.
   EntryPtr TakeFromQueue();
   [[nodiscard]] Budget Left() const;
   void Read(const EntryPtr& entry);
   void OnRead(const EntryPtr& entry);
   void DropResult(ReadEntry* entry);
-  // Null for followers, which are few, and whose progress producers wait for.
+  // Null for followers: they are few, and producers wait for their progress.
   [[nodiscard]] ResponseBudget* response_budget() const;
 
   // ---- For the entries ----
@@ -107,22 +107,22 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
   absl::flat_hash_map<Key, EntryPtr> entries_;
   std::vector<EntryPtr> queue_;  // those before `queue_begin_` are spent
   size_t queue_begin_ = 0;
-  std::optional<Question> question_;  // that is being answered
-  std::vector<Question> next_;        // wait only for a partition that is just being read
-  std::vector<EntryPtr> read_;        // for the question, in order
-  uint64_t bytes_ = 0;                // of these
+  std::optional<Question> question_;  // the current request
+  std::vector<Question> next_;        // requests that wait for the read in flight
+  std::vector<EntryPtr> read_;        // the partitions read for the current request, in order
+  uint64_t bytes_ = 0;                // their record bytes
   uint64_t available_ = 0;            // the sum of their ReadEntry::available
-  size_t full_ = 0;                   // of these, partitions that can add nothing more
+  size_t full_ = 0;                   // how many of them can add nothing more
   bool throttled_ = false;            // the response budget granted the current read less than the request allows
   ResponseBudget::Charge charge_;     // for `bytes_` and the current read
-  size_t unknown_ = 0;                // of these, partitions that there aren't
-  bool urgent_ = false;               // there is something to tell at once
-  EntryPtr busy_;                     // a host has it; null: none
+  size_t unknown_ = 0;                // how many of them don't exist
+  bool urgent_ = false;               // the response must go out at once
+  EntryPtr busy_;                     // the partition being read, or null
   bool closed_ = false;
-  uint64_t number_ = 0;           // of the question
-  std::shared_ptr<Reader> self_;  // while there is one: nobody else may hold who waits
+  uint64_t number_ = 0;           // of the current request
+  std::shared_ptr<Reader> self_;  // keeps this object alive while a request is parked
   Executor::TimerId timer_ = Executor::kNoTimer;
-  ReadTerms terms_;  // of the question; change only while no entry is busy
+  ReadTerms terms_;  // of the current request; they change only while no entry is busy
 };
 
 }  // namespace quorate::broker

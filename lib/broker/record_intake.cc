@@ -30,7 +30,7 @@ void Refuse(wire::BatchError error, Slot* slot) {
   }
 }
 
-// What is said of a batch before it matters who leads (K-L2, K-L1, K-P9, K-T9, K-T10).
+// The checks of a batch that come before the leadership check (K-L2, K-L1, K-P9, K-T9, K-T10).
 wire::BatchError CheckRequest(const ProduceRequest& request, int16_t version, const TopicRules& rules,
                               std::optional<absl::string_view> records, wire::Batch* batch) {
   if (wire::BatchError error = wire::TakeProducedBatch(records, version, batch); !error.ok()) return error;
@@ -46,7 +46,8 @@ wire::BatchError CheckRequest(const ProduceRequest& request, int16_t version, co
           {}};
 }
 
-// Not with errors that say nothing of the log, or that Kafka finds before it looks at it.
+// Whether the response includes the log start offset. Kafka omits it with errors that it finds before it looks at the
+// log, or that say nothing about the log.
 bool TellsLogStart(int16_t error) {
   switch (error) {
     case wire::kUnknownTopicOrPartition:
@@ -62,13 +63,13 @@ bool TellsLogStart(int16_t error) {
   }
 }
 
-// A replica on a broker of the last release has no records, and would lose them as a leader.
+// A replica on a broker of the previous release stores no records, and would lose them as a leader.
 wire::BatchError TooEarly(const MetadataImage& image) {
   const absl::Status early = metadata::RequireQuorateVersion(image, kRecordsLevel, "Taking records");
   return {wire::kUnsupportedVersion, std::string(early.message()), {}};
 }
 
-// The batch as it is to be stored. It stays where the request's frame has it, unless the topic wants another codec.
+// The batch as it is to be stored. It stays in the request's frame, unless the topic requires another codec.
 NewBatch ToStore(const wire::Batch& batch, const wire::AcceptedBatch& accepted, std::shared_ptr<const void> frame) {
   NewBatch out;
   out.info = ToInfo(accepted.header);
@@ -79,7 +80,7 @@ NewBatch ToStore(const wire::Batch& batch, const wire::AcceptedBatch& accepted, 
     out.size = bytes->size();
     out.owner = std::move(bytes);
   } else {
-    // Nobody else reads the frame any more: its bytes are ours to change.
+    // Nothing else reads the frame any more, so its bytes may be changed in place.
     out.bytes = const_cast<char*>(batch.bytes.data());
     out.size = batch.bytes.size();
     out.owner = std::move(frame);
@@ -90,7 +91,7 @@ NewBatch ToStore(const wire::Batch& batch, const wire::AcceptedBatch& accepted, 
 
 }  // namespace
 
-// One partition's batch, and its place in the answer.
+// One partition's batch, and its slot in the response.
 struct RecordIntake::Part {
   Pending* pending = nullptr;
   Slot* slot = nullptr;
@@ -99,7 +100,7 @@ struct RecordIntake::Part {
   void Finish(int16_t error, Offset base);
 };
 
-// A request that waits for the slowest of its partitions. One piece of memory for what most requests are: one batch.
+// A request that waits for the slowest of its partitions. The common case of one batch needs a single allocation.
 struct RecordIntake::Pending {
   ProduceResponse response;
   absl::InlinedVector<Part, 1> parts;
@@ -247,7 +248,7 @@ void RecordIntake::TakeBatch(const Call& call, const std::shared_ptr<Pending>& p
     if (rules.batch.log_append_time) slot->log_append_time_ms = write.wall_ms;
     to_store = ToStore(sent, accepted, call.frame);
   } else {
-    // Told only if this broker leads (K-P8).
+    // The client sees this error only if this broker leads (K-P8).
     Refuse(std::move(error), slot);
   }
   pending->expected.fetch_add(1, std::memory_order_relaxed);

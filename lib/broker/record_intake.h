@@ -1,10 +1,10 @@
 // File: broker/record_intake.h
 //
-// Takes records from producers: checks what a batch has to be, and gives it to its partition. The thread that brings
-// the request checks the contents before it enters the partition, so that producers of one partition don't wait for
-// each other's CRCs. A batch is stored where the request's frame has it; only offset and epoch are written into it.
+// Handles Produce requests: validates each batch, and passes it to its partition. The calling thread validates the
+// contents before it enters the partition's strand, so that producers of one partition don't wait for each other's
+// CRCs. A batch is stored from the request's frame; only its offset and leader epoch are written into it.
 //
-// While the disk can't keep up, requests wait here, in order. They are bounded by what connections may have under way.
+// While the disk can't keep up, requests wait here, in order. The connections' limits on requests in flight bound them.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_RECORD_INTAKE_H_
@@ -33,7 +33,7 @@ class RecordIntake : public std::enable_shared_from_this<RecordIntake> {
   // As Replicas::Produce.
   void Produce(const CallContext& context, int16_t version, wire::ProduceRequest request,
                std::shared_ptr<const void> frame, Answer<wire::ProduceResponse> answer);
-  // Nothing waits for the disk any more. The table is closed already, and refuses all.
+  // Releases the requests that wait for the disk. The table is closed already, so all of them are refused.
   void Stop();
 
  private:
@@ -58,7 +58,7 @@ class RecordIntake : public std::enable_shared_from_this<RecordIntake> {
   const std::shared_ptr<PartitionTable> table_;
   RefusedBatches refused_;
 
-  std::atomic<bool> holds_{false};  // there is something in held_, or on its way from there; written with the lock held
+  std::atomic<bool> holds_{false};  // held_ isn't empty, or is being drained; written with the lock held
   std::mutex mutex_;                // guards what follows
   std::deque<Call> held_;
   bool stopped_ = false;

@@ -1,11 +1,11 @@
 // File: broker/replica_channel.h
 //
-// What a follower asks of a partition's leader, as an interface: the broker room decides what to fetch and what an
-// answer means; where that broker listens, connecting, and the bytes are the business of who implements this (the room
-// kafka does, over sockets; tests without).
+// The interface for a follower's requests to a partition's leader. The broker module decides what to fetch and
+// interprets the responses. The implementation finds the leader's endpoint, connects and encodes: the kafka module over
+// sockets, tests without them.
 //
-// A call's error is about the whole request: no connection, none within the timeout, an answer that isn't one. An
-// implementation reports a broken connection at once, so that nobody waits for a broker that is gone.
+// A call's error concerns the whole request: no connection, no response within the timeout, or a malformed response. An
+// implementation reports a broken connection at once, so that no caller waits for a dead broker.
 //
 // Implementations are thread-safe. `done` runs exactly once, on any thread, also inside the call.
 #ifndef QUORATE_BROKER_REPLICA_CHANNEL_H_
@@ -31,7 +31,7 @@ struct ListOffsetsResponse;
 
 namespace quorate::broker {
 
-// An answer together with the bytes that its views point into.
+// A response together with the bytes that its views point into.
 template <typename Response>
 struct Received {
   std::shared_ptr<const Response> response;
@@ -54,8 +54,7 @@ class ReplicaChannel {
                      Done<wire::ListOffsetsResponse> done) {
     ListOffsets(broker, std::move(request), timeout, std::move(done));
   }
-  // Records that a producer in this process has for partitions that `leader` leads. Not with acks=0, which has no
-  // answer.
+  // Sends an in-process producer's records to the partitions' `leader`. Not with acks=0, which has no response.
   virtual void Produce(NodeId /*leader*/, std::shared_ptr<const wire::ProduceRequest> /*request*/,
                        absl::Duration /*timeout*/, Done<wire::ProduceResponse> done) {
     std::move(done)(MakeError(Reason::kUnreachable, Outcome::kNotApplied, "records can't be sent to other brokers"));

@@ -1,21 +1,21 @@
 // File: broker/replicas.h
 //
-// All replicas of partitions that this node holds: the data plane as Kafka's protocol sees it. A handler gives the
-// decoded request and gets the answer, in the order of the request:
+// All partition replicas on this node: the data plane as Kafka's protocol sees it. A handler passes in the decoded
+// request and gets the response, with its partitions in request order:
 //
 //   replicas->Produce(context, version, std::move(request), frame, [](wire::ProduceResponse response) { … });
 //
-// What a handler does itself: permissions (29, 53), quotas, and what concerns the connection: no answer to acks=0,
-// which is closed instead if the answer has an error. Answers carry Kafka's error numbers for each partition, and a
-// sentence where the protocol has room for one.
+// The handler itself is responsible for authorization, quotas and the connection: acks=0 gets no response, and an error
+// closes the connection instead. Responses carry a Kafka error code for each partition, and an error message where the
+// protocol has a field for one.
 //
-// Which partitions there are, who leads them and who is in sync arrives by OnMetadata. A partition is opened when it is
-// first used. Records are durable before they are acknowledged; all partitions share the journal's flush.
+// OnMetadata supplies the partitions, their leaders and their ISRs. A partition is opened when it is first used.
+// Records are durable before they are acknowledged; all partitions share the journal's flush.
 //
-// Threads: every method may be called from any thread. The thread that brings a request does its work, as far as it
-// needn't wait; an answer comes from there or from whichever thread learned of the last thing that it waited for. An
-// `Answer` runs exactly once, perhaps inside the call, without a lock held; it must not block. Calls about one
-// partition take effect in the order in which one thread makes them, so a connection's records stay in order.
+// Threads: every method may be called from any thread. The calling thread does the request's work as far as it needn't
+// wait. The response comes from that thread, or from the one that completes the last wait. An `Answer` runs exactly
+// once, perhaps inside the call, without a lock held; it must not block. One thread's calls about one partition take
+// effect in order, so a connection's records stay in order.
 #ifndef QUORATE_BROKER_REPLICAS_H_
 #define QUORATE_BROKER_REPLICAS_H_
 
@@ -94,7 +94,7 @@ struct ReplicasOptions {
   int32_t fetch_min_bytes = 1;                                   // replica.fetch.min.bytes
   int32_t fetch_response_max_bytes = 10 << 20;                   // replica.fetch.response.max.bytes
   int32_t fetch_partition_max_bytes = 1 << 20;                   // replica.fetch.max.bytes
-  int32_t client_fetch_max_bytes = 55 << 20;                     // fetch.max.bytes: of one answer to a consumer
+  int32_t client_fetch_max_bytes = 55 << 20;                     // fetch.max.bytes: per response to a consumer
   absl::Duration producer_id_expiration = absl::Hours(24);       // producer.id.expiration.ms
   absl::Duration retention_check_interval = absl::Minutes(5);    // log.retention.check.interval.ms
   absl::Duration compaction_check_interval = absl::Seconds(15);  // log.cleaner.backoff.ms
@@ -103,7 +103,7 @@ struct ReplicasOptions {
   absl::Duration stray_delete_delay = absl::InfiniteDuration();  // quorate.stray.delete.delay.ms; infinite: never
 };
 
-// What Replicas stands on. Pointers outlive it.
+// The dependencies of Replicas. Pointers outlive it.
 struct ReplicasDependencies {
   Clock* clock = nullptr;
   Random* random = nullptr;
@@ -117,7 +117,7 @@ struct ReplicasDependencies {
   std::shared_ptr<PeerContact> contact;  // null: there is no failure detector
   // The effective settings of a topic. Thread-safe; called when a topic is first used, and after OnSettingsChanged.
   std::function<partition::Settings(const MetadataImage& image, const TopicInfo& topic)> settings;
-  // An empty coordinator for the groups of one partition. Thread-safe; null: this node looks after no groups.
+  // Creates an empty coordinator for the groups of one partition. Thread-safe; null: this node coordinates no groups.
   std::function<std::unique_ptr<groups::Coordinator>()> make_coordinator;
   // Calls `done` once, on any thread, with an offset that the metadata log had not committed beyond at the time of the
   // call, or with the reason why the quorum can't confirm one. Null: the metadata of OnMetadata are always current.
@@ -135,7 +135,7 @@ class Replicas {
   static std::unique_ptr<Replicas> Make(ReplicasOptions options, ReplicasDependencies dependencies);
   virtual ~Replicas() = default;  // after `done` of Stop
 
-  // ---- What clients and other brokers ask. `version` is the request's: some answers depend on it. ----
+  // ---- Requests from clients and other brokers. `version` is the request's; some responses depend on it. ----
 
   // `frame` owns the bytes that the request's records point into. They are kept, not copied.
   virtual void Produce(const CallContext& context, int16_t version, wire::ProduceRequest request,
@@ -150,24 +150,26 @@ class Replicas {
                                     Answer<wire::OffsetForLeaderEpochResponse> answer) = 0;
   virtual void DeleteRecords(const CallContext& context, int16_t version, wire::DeleteRecordsRequest request,
                              Answer<wire::DeleteRecordsResponse> answer) = 0;
-  // Without a transactional id: ids for idempotent producers. With one: 16 until there is a coordinator.
+  // Without a transactional id: ids for idempotent producers. With one: NOT_COORDINATOR, since there is no transaction
+  // coordinator.
   virtual void InitProducerId(const CallContext& context, int16_t version, wire::InitProducerIdRequest request,
                               Answer<wire::InitProducerIdResponse> answer) = 0;
-  // The consumer groups; null: none are looked after here. They end with Stop.
+  // The consumer groups; null if this node coordinates none. They end with Stop.
   [[nodiscard]] virtual GroupCoordinators* groups() { return nullptr; }
 
-  // ---- What the node tells. ----
+  // ---- Notifications from the node. ----
 
-  // In log order, by one thread at a time. Costs what changed; the work on partitions is done elsewhere.
+  // In log order, by one thread at a time. Its cost depends on the size of the change; partitions are updated
+  // elsewhere.
   virtual void OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) = 0;
-  // Settings of topics changed: they are asked for again.
+  // Topics' settings have changed, and are read again.
   virtual void OnSettingsChanged() = 0;
   // Our registration; kNoBrokerEpoch while there is none, or we are leaving: then no ISR change is proposed.
   virtual void SetBrokerEpoch(BrokerEpoch epoch) = 0;
   virtual void OnControllerChanged() = 0;
 
-  // Call it when the controller has moved our leaderships (Lifecycle::BeginControlledShutdown), until when followers go
-  // on fetching. Answers whatever waits, takes nothing more, and runs `done` once everything is synced.
+  // Call it when the controller has moved our leaderships (Lifecycle::BeginControlledShutdown); until then followers
+  // keep fetching. Completes all pending requests, accepts no more, and runs `done` once everything is synced.
   virtual void Stop(absl::AnyInvocable<void()> done) = 0;
 };
 

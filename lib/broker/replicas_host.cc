@@ -76,7 +76,7 @@ void PartitionHost::Assign(const PartitionInfo& partition, std::vector<partition
   Enter([this, partition, peers = std::move(peers)]() mutable {
     if (closed_) return;
     replica_.SetKnowsLossyElections(context_->knows_lossy_elections);
-    // Nobody waits for a sole replica before it is used.
+    // A sole replica's log isn't needed before its first request.
     if (partition.replicas.size() > 1) OpenLog();
     replica_.OnAssignment(context_->clock->Now(), partition, std::move(peers), &effects_);
     CarryOut();
@@ -104,7 +104,7 @@ void PartitionHost::CarryOut() {
   StoreNow();
   for (const partition::Finished& finished : effects_.finished) {
     auto node = finishes_.extract(finished.token);
-    // Each write is finished once: whoever sent it hears neither nothing nor two things.
+    // Each write finishes exactly once, so its sender gets exactly one result.
     if (!QUORATE_INVARIANT(!node.empty(), "token=", finished.token, " error=", finished.error)) continue;
     std::move(node.mapped())(finished.error, finished.offset);
   }
@@ -130,8 +130,8 @@ void PartitionHost::CarryOut() {
   ArmTimer();
 }
 
-// What the state machine says can't be believed any more: all that it would have done is dropped, and a fresh one,
-// which is closed from the beginning, refuses what comes.
+// After a broken invariant the state machine can't be trusted. Its pending effects are dropped, and a fresh one, which
+// starts out closed, refuses all further requests.
 bool PartitionHost::StopIfBroken() {
   absl::Status broken = InvariantScope::Take();
   if (broken.ok()) return false;
@@ -258,7 +258,7 @@ void PartitionHost::StoreNow() {
   if (to_store_.empty()) return;
   std::vector<Piece> batches = std::exchange(to_store_, {});
   const Offset end = to_store_end_;
-  // What is written is what the state machine counts: a batch more or less would shift all offsets behind it.
+  // The written batches must match the state machine's count. One batch more or less would shift all later offsets.
   QUORATE_INVARIANT(end == replica_.end(), "writes_up_to=", end.value(), " log_end=", replica_.end().value());
   const size_t size = SizeOf(batches);
   QUORATE_INVARIANT(size > 0 && replica_.open(), "size=", size, " open=", replica_.open());
@@ -318,7 +318,7 @@ void PartitionHost::OpenLog() {
   if (state_ != State::kUnopened) return;
   QUORATE_INVARIANT(!replica_.open() && !closed_, "end=", replica_.end().value());
   state_ = State::kOpening;
-  // It may be there already; that costs nothing but this call.
+  // The log may exist already; then this call does nothing.
   context_->journal->Create(key(), topic_, [self = shared_from_this(), life = life_](absl::Status status) {
     if (!status.ok()) self->OnWritten(std::move(status), life, nullptr);
   });

@@ -1,19 +1,19 @@
 // File: broker/replicas_host.h
 //
-// One replica of this node: the state machine of `partition`, a strand that runs it, and the journal that holds its
-// bytes. Whoever has something to ask brings a function, which runs with the state machine; what then has to be
-// written, answered or told is done before the next one runs.
+// One replica of this node: the state machine of the `partition` module, a strand that runs it, and the journal that
+// holds its bytes. A caller passes in a function, which runs with the state machine. Its effects (writes, responses and
+// notifications) are carried out before the next function runs.
 //
-// The log is opened when it is first needed. What comes meanwhile waits, in order.
+// The log is opened when it is first needed. Calls that arrive meanwhile wait, in order.
 //
 // When the log fails, requests get KAFKA_STORAGE_ERROR, a leader hands over, and the log is opened again after a
 // backoff.
 //
-// When an invariant of the state machine breaks (base/invariant.h), nothing leaves that the event brought about:
-// whoever waits hears of an error, the replica is closed for good, and the node hands over what it leads and stops.
+// When an invariant of the state machine breaks (base/invariant.h), no output of the event leaves. Pending requests
+// fail, the replica is closed for good, and the node hands over its leaderships and stops.
 //
-// Thread-safe. Functions and callbacks run on the strand: they must not block, and may call the host again. Close it
-// before the last one lets it go: what waits is never answered by a destructor.
+// Thread-safe. Functions and callbacks run on the strand: they must not block, and may call this object again. Close it
+// before the last reference is released, because the destructor doesn't complete pending requests.
 #ifndef QUORATE_BROKER_REPLICAS_HOST_H_
 #define QUORATE_BROKER_REPLICAS_HOST_H_
 
@@ -38,17 +38,17 @@ namespace quorate::broker {
 
 class PartitionHost;
 
-// What all hosts of a node share.
+// State shared by all PartitionHosts of a node.
 struct HostContext {
   ReplicasOptions options;
   Clock* clock = nullptr;
   Executor* executor = nullptr;
   journal::Journal* journal = nullptr;
   std::shared_ptr<LogSink> log_sink;
-  // A follower may have something new to ask its leader; a leader may have an ISR to propose. On the host's strand.
+  // A follower's fetch position may have changed; a leader may have an ISR to propose. On the partition's strand.
   std::function<void(const std::shared_ptr<PartitionHost>&, const partition::Replica&)> on_fetch;
   std::function<void(const std::shared_ptr<PartitionHost>&)> on_isr;
-  // A leader may have followers to wake. On the host's strand.
+  // A leader may have followers to wake. On the partition's strand.
   std::function<void(const std::shared_ptr<PartitionHost>&, const partition::Replica&)> on_followers;
   // Dormant partitions may have ISRs to propose. On the executor.
   std::function<void()> on_dormant_isrs;
@@ -61,9 +61,9 @@ struct HostContext {
   std::atomic<bool> knows_lossy_elections{false};  // by the level of quorate.version
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
-  // How long to wait before another broker is asked again, after so many tries in vain (K-R36).
+  // The backoff before the next request to another broker, after this many failed attempts (K-R36).
   [[nodiscard]] absl::Duration BackoffAfter(int tries) const;
-  // Whether something broke in this thread's invariant scope; then the node hears of it, and the log says `where`.
+  // Whether an invariant broke in this thread's scope. If so, notifies the node and logs `where`.
   bool StopIfBroken(absl::string_view where) {
     absl::Status broken = InvariantScope::Take();
     if (broken.ok()) return false;
@@ -73,7 +73,7 @@ struct HostContext {
   void OnBroken(absl::string_view where, absl::Status broken);
 };
 
-// Around what runs on no strand: the node stops if an invariant breaks in it.
+// Guards code that runs on no strand: the node stops if an invariant breaks in it.
 class InvariantWatch {
  public:
   InvariantWatch(HostContext* context, absl::string_view where) : context_(context), where_(where) {}
@@ -87,7 +87,7 @@ class InvariantWatch {
   const InvariantScope scope_;
 };
 
-// A batch as it is to be stored, in memory that nobody else reads yet: its offset and leader epoch are still to be set.
+// A batch to be stored, in memory that nothing else reads yet. Its offset and leader epoch are still to be set.
 struct NewBatch {
   std::shared_ptr<const void> owner;
   char* bytes = nullptr;
@@ -109,24 +109,24 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   [[nodiscard]] const std::string& topic() const { return topic_; }
   [[nodiscard]] journal::PartitionKey key() const { return {id_.topic.value(), id_.partition}; }
 
-  // What the metadata say of it, before anybody else has the host: no request finds it without. `proposed`: the
-  // ISR that was asked for while it was dormant.
+  // Sets the partition's metadata before this object is shared, so that no request finds it without. `proposed`: the
+  // ISR that was proposed while the partition was dormant.
   void Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers,
                std::optional<partition::IsrProposal> proposed = std::nullopt);
 
-  // Once the log is open. An action that finds the replica closed hears so from the state machine.
+  // Runs `action` once the log is open. If the replica is closed, the action gets an error from the state machine.
   template <typename F>
   void Do(F action) {
     Enter([this, action = std::move(action)]() mutable {
       MustWait() ? Postpone(Action(std::move(action))) : Run(std::move(action));
     });
   }
-  // Now, open or not: news that the state machine keeps until then.
+  // Runs `action` now, even if the log isn't open: for updates that the state machine keeps until then.
   template <typename F>
   void Tell(F action) {
     Enter([this, action = std::move(action)]() mutable { Run(std::move(action)); });
   }
-  // The metadata have this replica. Opens the log at once if others follow it, or it them.
+  // The metadata assigns this replica to the node. Opens the log at once if the partition has other replicas.
   void Assign(const PartitionInfo& partition, std::vector<partition::Peer> peers);
   void SetMinInsyncReplicas(int32_t min);
   void SetCompacted(bool compacted);
@@ -135,11 +135,11 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   // The disk refused a read. The replica stays open, because the rest of its log may be readable.
   void OnReadFailed(absl::Status why);
 
-  // Writes a batch as this partition's leader. `finish` runs once: with the error and the base offset, once the write
-  // is acknowledged as `write` asks; its token is the host's to choose.
+  // Writes a batch as this partition's leader. `finish` runs once, with the error and the base offset, when the write
+  // is acknowledged as `write` requires. This class chooses the write's token.
   void Append(NewBatch batch, partition::Write write, Finish finish);
-  // Inside an action: whole batches from a leader's answer, which the state machine has taken, up to `end`. They are
-  // written once the action's other effects are carried out.
+  // Inside an action: stores whole batches from a leader's response, which the state machine has accepted, up to `end`.
+  // They are written once the action's other effects are carried out.
   void Store(std::vector<Piece> batches, Offset end);
 
   // Inside an action: `done` gets `error` once the quorum has confirmed this leader, or else NOT_LEADER_OR_FOLLOWER.
@@ -154,16 +154,16 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   // The same from anywhere.
   void StopWaiting(uint64_t token);
 
-  // Where the log begins, as answers tell it. From anywhere.
+  // The log start offset, for responses. From any thread.
   [[nodiscard]] Offset log_start() const { return Offset(log_start_.load(std::memory_order_relaxed)); }
 
-  // Whatever waits ends with `error`, and so does what comes later. `remove`: the log goes, too.
+  // Pending and later requests fail with `error`. `remove`: also delete the log.
   void Close(int16_t error, bool remove);
 
  private:
   enum class State : uint8_t { kUnopened, kOpening, kOpen, kFailed };
 
-  // Runs `task` on the strand. The caller holds the host, and so does whoever runs its tasks: they needn't.
+  // Runs `task` on the strand. The caller and the strand's runner keep this object alive, so tasks needn't.
   template <typename F>
   void Enter(F task) {
     const std::shared_ptr<PartitionHost> self = shared_from_this();
@@ -205,16 +205,16 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   Offset stored_end_;  // of the batches that the journal was given
   int failures_ = 0;   // since the last append that succeeded
   int open_retries_ = 0;
-  Instant report_failure_at_;  // not before
+  Instant report_failure_at_;  // the earliest time for the next log line
   Instant report_damage_at_;   // likewise
   State state_ = State::kUnopened;
   bool closed_ = false;
-  uint64_t life_ = 0;  // of the log: answers of the journal to an earlier one say nothing
+  uint64_t life_ = 0;  // the log's generation; the journal's callbacks for an earlier one are ignored
   std::vector<Action> waiting_to_open_;
   absl::flat_hash_map<uint64_t, Finish> finishes_;
   absl::flat_hash_map<uint64_t, Task> wakes_;
   Instant timer_at_ = Instant::Infinite();
-  Offset told_watermark_;  // to the journal
+  Offset told_watermark_;  // as last reported to the journal
   std::atomic<int64_t> log_start_{0};
   ProducerSnapshots snapshots_{context_->journal, key()};
 };

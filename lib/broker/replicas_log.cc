@@ -24,7 +24,7 @@ absl::Status ReadPiece(const Piece& piece, uint64_t at, size_t length, std::stri
   return piece.file->ReadAt(piece.position + at, length, out);
 }
 
-// Replaces the pieces by one in memory, in which every batch is portable. Leaves them if they can't be read.
+// Replaces the slices by one in memory, in which every batch is portable. Leaves them if they can't be read.
 void RecompressPieces(std::vector<Piece>* pieces) {
   auto all = std::make_shared<std::string>();
   PieceWalk walk(*pieces);
@@ -37,7 +37,7 @@ void RecompressPieces(std::vector<Piece>* pieces) {
   if (!all->empty()) *pieces = {Piece{all, *all}};
 }
 
-// What WalkLog keeps between its steps.
+// The state of WalkLog between its steps.
 struct Walk {
   journal::Journal* journal;
   journal::PartitionKey key;

@@ -1,7 +1,7 @@
 // File: broker/replicas_log.h
 //
-// Goes through a partition's log, batch by batch, reading no more than headers where the bytes lie in files: to learn
-// what is known of producers, and to find an offset by its time.
+// Iterates over a partition's log, batch by batch, and reads only the headers where the bytes are in files. It serves
+// to rebuild the producer state, and to find an offset by timestamp.
 //
 // Thread-safe, except where it says otherwise.
 #ifndef QUORATE_BROKER_REPLICAS_LOG_H_
@@ -19,24 +19,24 @@
 
 namespace quorate::broker {
 
-// The batches in some pieces, one after the other. One thread at a time.
+// Iterates over the batches in a list of buffer slices. One thread at a time.
 class PieceWalk {
  public:
   explicit PieceWalk(const std::vector<Piece>& pieces) : pieces_(pieces) {}
 
   // The next batch's header; false at the end, or when the rest is no whole batch.
   bool Next(wire::BatchHeader* header);
-  // All of the batch that Next gave last.
+  // Reads the whole batch that Next returned last.
   absl::Status ReadBatch(std::string* bytes) const;
   // Whether the batch that Next gave last is an LZ4 frame that Kafka's Java client refuses.
   [[nodiscard]] bool is_linked_lz4() const { return is_linked_lz4_; }
-  // Cuts the pieces before the batch that Next gave last.
+  // Truncates the slices before the batch that Next returned last.
   static void CutBefore(const PieceWalk& at, std::vector<Piece>* pieces);
 
  private:
   const std::vector<Piece>& pieces_;
   size_t piece_ = 0;
-  uint64_t next_ = 0;    // in that piece
+  uint64_t next_ = 0;    // in that slice
   size_t in_piece_ = 0;  // of the last batch
   uint64_t position_ = 0;
   uint64_t size_ = 0;
@@ -44,10 +44,10 @@ class PieceWalk {
 };
 
 partition::BatchInfo ToInfo(const wire::BatchHeader& header);
-// The same, with what a control batch's record says.
+// The same, including the marker of a control batch.
 partition::BatchInfo ToInfo(const wire::BatchHeader& header, const PieceWalk& walk);
 
-// Whole batches that begin below `limit`.
+// Keeps the whole batches that begin below `limit`.
 void CutAt(Offset limit, std::vector<Piece>* pieces);
 // The same for a consumer. Logs of release 0.2.0 may hold LZ4 frames that Kafka's Java client refuses; those are
 // compressed anew, so the result may be a little larger or smaller.

@@ -18,7 +18,7 @@ namespace {
 using partition::Replica;
 using OffsetSlot = wire::ListOffsetsResponse::ListOffsetsPartitionResponse;
 
-// More of Kafka's names for offsets that a time doesn't find, and the first version that knows each (K-O1, O3, O4).
+// More of Kafka's special timestamps; IsKnown has the first version that supports each (K-O1, O3, O4).
 constexpr int64_t kOfLargestTime = -3;
 constexpr int64_t kEarliestLocal = -4;
 constexpr int64_t kLatestTiered = -5;
@@ -57,7 +57,7 @@ struct Question {
   int32_t leader_epoch = -1;
 };
 
-// True: `slot` has the answer; else the log is to be searched up to `*limit`.
+// True: `slot` has the result. False: the log must be searched up to `*limit`.
 bool AnswerFromState(const Question& question, const Replica& replica, OffsetSlot* slot, Offset* limit) {
   slot->error_code = replica.CheckLeader(question.leader_epoch);
   if (slot->error_code != 0) return true;
@@ -69,7 +69,7 @@ bool AnswerFromState(const Question& question, const Replica& replica, OffsetSlo
   };
   switch (question.timestamp) {
     case wire::kLatestTimestamp:
-      // A follower asks where the log ends, whoever has that (K-R32).
+      // A follower gets the log end offset, committed or not (K-R32).
       if (question.from_replica) return answer(replica.end(), replica.epochs().last_epoch());
       if (replica.KnowsLatest()) return answer(*limit, replica.epochs().last_epoch());
       slot->error_code =
@@ -86,7 +86,7 @@ bool AnswerFromState(const Question& question, const Replica& replica, OffsetSlo
   }
 }
 
-// Partitions that are named more than once: they are refused, and answered once (K-B6). The value: it was.
+// Partitions that are named more than once get a single error (K-B6). The value says whether it was added already.
 using Twice = std::map<std::pair<std::string, int32_t>, bool>;
 
 Twice FindTwice(const wire::ListOffsetsRequest& request) {

@@ -1,8 +1,8 @@
 // File: broker/replicas_offsets.h
 //
-// ListOffsets and OffsetForLeaderEpoch: where a time, or a leader epoch, is in a log.
+// ListOffsets and OffsetForLeaderEpoch: the offset of a timestamp, or the end of a leader epoch.
 //
-// Thread-safe. Each answers as the method of Replicas with its name does.
+// Thread-safe. Each behaves like the corresponding method of Replicas.
 #ifndef QUORATE_BROKER_REPLICAS_OFFSETS_H_
 #define QUORATE_BROKER_REPLICAS_OFFSETS_H_
 

@@ -86,7 +86,7 @@ bool Strays::IsDue(const journal::PartitionKey& key, const std::string& path) {
   }
   const Instant now = context_->clock->Now();
   const auto [found, is_new] = found_at_.try_emplace(path, now);
-  // The metadata that know the partition are back, and this may be its last copy.
+  // If the metadata assigns the partition to this broker again, this may be its last copy.
   const absl::Duration delay =
       IsAssigned(*image, key, context_->options.self) ? absl::InfiniteDuration() : context_->options.stray_delete_delay;
   const bool is_kept = delay == absl::InfiniteDuration();

@@ -27,7 +27,7 @@ class Strays : public std::enable_shared_from_this<Strays> {
          std::shared_ptr<MetadataLease> lease)
       : context_(std::move(context)), table_(std::move(table)), lease_(std::move(lease)) {}
 
-  // Call it whenever the broker may have become unfenced. Only the first time that it has counts.
+  // Call it whenever the broker may have become unfenced. It acts only the first time that the broker is.
   void OnMetadata();
 
  private:

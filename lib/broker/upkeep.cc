@@ -7,7 +7,7 @@ namespace quorate::broker {
 namespace {
 
 constexpr absl::Duration kIntervalMin = absl::Milliseconds(10);  // of log.cleaner.backoff.ms=0
-constexpr absl::Duration kLookMax = absl::Seconds(15);           // a shorter interval counts after so long
+constexpr absl::Duration kLookMax = absl::Seconds(15);  // a newly shortened interval takes effect within this time
 
 }  // namespace
 
@@ -56,8 +56,8 @@ void Upkeep::LookAt(const journal::KnownPartition& known, const partition::Setti
   const std::shared_ptr<PartitionHost> host = table_->HostIfAny({TopicId(known.key.topic), known.key.partition});
   if (host != nullptr) ForgetProducers(host.get(), settings);
   if (settings.delete_old) Retain(known.key, settings);
-  // Nobody has opened it, but what came before the start may be due by now. Transactions that are open in it are found
-  // in its files.
+  // The partition hasn't been opened, but records from before the start may be due by now. Compaction finds its open
+  // transactions in the segments.
   if (settings.compact && host == nullptr) Compact(known.key, settings, known.high_watermark);
 }
 
@@ -77,7 +77,7 @@ void Upkeep::Retain(const journal::PartitionKey& key, const partition::Settings&
     const PartitionId id{TopicId(key.topic), key.partition};
     const std::shared_ptr<PartitionHost> host = start.ok() ? self->table_->HostIfAny(id) : nullptr;
     if (host == nullptr) return;
-    // One that is just being opened may have read the old start.
+    // A replica that is just being opened may have read the old start.
     host->Do([start = *start](partition::Replica& replica, partition::Effects* out) {
       if (replica.open()) replica.RaiseStart(start, out);
     });

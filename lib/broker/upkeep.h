@@ -1,9 +1,8 @@
 // File: broker/upkeep.h
 //
-// What a node does for its partitions without being asked: it drops records that are older, or take more room, than the
-// topic's configuration allows (K-L33), keeps of compacted topics the newest record of each key (K-L40), and forgets
-// producers that have been silent for long (K-I6). All of it needs the metadata lease, and uses the
-// settings of the image that the lease covers. A compaction is cancelled when the lease ends or its settings change.
+// Housekeeping for a node's partitions: retention by age and size (K-L33), compaction (K-L40), and the expiry of idle
+// producers (K-I6). All of it needs the metadata lease, and uses the settings of the image that the lease covers. A
+// compaction is cancelled when the lease ends or its settings change.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_UPKEEP_H_
@@ -31,14 +30,14 @@ class Upkeep : public std::enable_shared_from_this<Upkeep> {
  private:
   void After(absl::Duration interval, void (Upkeep::*run)());
 
-  // Each retention_check_interval: all partitions of the journal, also those that nobody has used since the start.
+  // Each retention_check_interval: checks all partitions of the journal, including those unused since the start.
   void LookAtAll();
   void LookAtSome(std::shared_ptr<std::vector<journal::KnownPartition>> partitions);
   void LookAt(const journal::KnownPartition& known, const partition::Settings& settings);
   void ForgetProducers(PartitionHost* host, const partition::Settings& settings);
   void Retain(const journal::PartitionKey& key, const partition::Settings& settings);
 
-  // Each compaction_check_interval, or what has been set instead of it since: those that are in use.
+  // Each compaction_check_interval, or its dynamic override: checks the partitions that are in use.
   void LookAtCompacted();
   void CompactAll();
   void Compact(const journal::PartitionKey& key, const partition::Settings& settings, Offset last_stable);
@@ -52,7 +51,7 @@ class Upkeep : public std::enable_shared_from_this<Upkeep> {
   const std::shared_ptr<PartitionTable> table_;
   const std::shared_ptr<MetadataLease> lease_;
   std::atomic<bool> stopped_{false};
-  std::atomic<int64_t> compactions_{0};  // that the journal hasn't answered
+  std::atomic<int64_t> compactions_{0};  // queued or running in the journal
   std::atomic<bool> keeps_lease_{false};
   Instant compacted_at_;  // of the task that compacts
 };

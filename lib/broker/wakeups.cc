@@ -8,7 +8,7 @@ namespace quorate::broker {
 namespace {
 
 constexpr size_t kWakeupsPerRequest = 1000;
-// A follower that was called for thousands needs this long for each, and calling again only keeps it from its work.
+// A follower needs this long to open each partition. With thousands pending, repeating the call only slows it down.
 constexpr absl::Duration kTimeToWake = absl::Microseconds(100);
 constexpr absl::Duration kTimeToWakeAllMax = absl::Seconds(5);
 
@@ -38,7 +38,7 @@ void Wakeups::Start() {
 }
 
 void Wakeups::Stop() {
-  absl::btree_map<NodeId, Follower> followers;  // their hosts end without the lock
+  absl::btree_map<NodeId, Follower> followers;  // releases the partitions without the lock
   const std::lock_guard<std::mutex> lock(mutex_);
   stopped_ = true;
   followers.swap(followers_);
@@ -66,7 +66,7 @@ void Wakeups::SendDue(NodeId id) {
   }
   channel_->ListOffsets(id, std::move(request), context_->options.request_timeout,
                         [self = shared_from_this(), id, calls = std::move(calls)](const auto& /*answer*/) mutable {
-                          // Posted, because a channel may answer inside the call, and the next request would nest in
+                          // Posted, because a channel may respond inside the call, and the next request would nest in
                           // it.
                           self->context_->executor->Post(
                               [self, id, calls = std::move(calls)]() mutable { self->OnAnswer(id, std::move(calls)); });

@@ -1,14 +1,14 @@
 // File: broker/wakeups.h
 //
-// A leader's calls to followers whose replicas may be dormant (docs/partitions.md). Any request for a partition opens
-// its replica, which then fetches by itself; so the call is an ordinary ListOffsets, the cheapest that there is.
+// A leader's wake-up calls to followers whose replicas may be dormant (docs/partitions.md). Any request for a partition
+// opens its replica, which then fetches by itself. So the call is an ordinary ListOffsets, the cheapest request.
 //
-// The answer proves nothing: the follower may not know the topic yet, or know an older one of that name. Only its fetch
-// does. So a call is repeated until the leader has seen one, after 2 ms at first, then twice as long each time, up to
-// replica.fetch.backoff.ms; later where many are waited for. One request to a broker at a time, for up to a thousand
+// The response proves nothing: the follower may not know the topic yet, or know an older one of that name. Only its
+// fetch is proof. So a call is repeated until the leader has seen a fetch: after 2 ms at first, doubling up to
+// replica.fetch.backoff.ms, and later if many are pending. Each broker has one request in flight, for up to a thousand
 // partitions.
 //
-// Thread-safe. Hosts and the channel are called without a lock held.
+// Thread-safe. Partitions and the channel are called without a lock held.
 #ifndef QUORATE_BROKER_WAKEUPS_H_
 #define QUORATE_BROKER_WAKEUPS_H_
 
@@ -27,13 +27,13 @@ namespace quorate::broker {
 
 class Wakeups : public std::enable_shared_from_this<Wakeups> {
  public:
-  // `channel` outlives the answers to its calls.
+  // `channel` outlives the responses to its calls.
   Wakeups(std::shared_ptr<HostContext> context, ReplicaChannel* channel)
       : context_(std::move(context)), channel_(channel) {}
 
-  // The replica may have followers to wake. On the host's strand.
+  // The replica may have followers to wake. On the partition's strand.
   void OnChange(const std::shared_ptr<PartitionHost>& host, const partition::Replica& replica);
-  // Nothing is sent before: until this broker may lead, the others may be of a release that keeps no records.
+  // Nothing is sent before this call: until this broker may lead, the others may run a release that stores no records.
   void Start();
   void Stop();
 
@@ -44,7 +44,7 @@ class Wakeups : public std::enable_shared_from_this<Wakeups> {
   };
   struct Follower {
     std::deque<Call> due;
-    absl::btree_set<PartitionId> called;  // due, on their way, or to be looked at again
+    absl::btree_set<PartitionId> called;  // due, in flight, or waiting to be rechecked
     bool busy = false;                    // with a request
   };
 
