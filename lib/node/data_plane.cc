@@ -25,7 +25,7 @@
 namespace quorate::node {
 namespace {
 
-// Each step of a stop gets the remaining time divided by this.
+// Each step of a stop may take the stop's time limit divided by this.
 constexpr int kSteps = 3;
 
 // Calls `begin` with a completion callback, and waits at most `limit` for that callback.
