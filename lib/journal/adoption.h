@@ -1,8 +1,8 @@
 // File: journal/adoption.h
 //
-// How a copied log (log_copy.h) gets into the directory of the partition that it is to become. Its files have names
-// there that no catalog knows, as those of a compaction have; one change in the journal then makes them the partition's
-// log. A crash before it leaves an empty partition, and files that are swept away.
+// Moves a copied log (log_copy.h) into the directory of the partition that imports it. Its segments get names there
+// that no catalog knows, like a compaction's output. One change in the journal then makes them the partition's log. A
+// crash before that leaves an empty partition, and files that the sweep removes.
 //
 // Blocking; on the settler's thread.
 #ifndef QUORATE_JOURNAL_ADOPTION_H_
@@ -22,11 +22,11 @@
 namespace quorate::journal {
 
 inline constexpr absl::string_view kCopyDirectoryName = "quorate-import";
-// Stands in their names where a compaction's number would: no compaction has it.
+// Takes the place of a compaction's number in the segments' names. No compaction has this number.
 inline constexpr uint64_t kAdoptionPass = 1;
 inline constexpr Epoch kAdoptionEpoch{0};
 
-// The change to be written. From here on, and until it has taken effect, nothing sweeps the files away.
+// Returns the change to write. From now until it has taken effect, the sweep spares the files.
 absl::StatusOr<Change> PlaceCopy(FileSystem* files, const std::string& path, SharedCatalog* catalog,
                                  const PartitionKey& key, const CopiedLog& log);
 

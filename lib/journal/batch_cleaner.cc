@@ -49,7 +49,7 @@ std::string Assemble(wire::BatchHeader header, absl::string_view records) {
   return batch;
 }
 
-// The batch with these records. A horizon takes the place of the base timestamp (K-L42).
+// Rebuilds the batch with these records. A delete horizon replaces the base timestamp (K-L42).
 std::string Rebuild(wire::BatchHeader header, const std::vector<wire::RecordView>& records,
                     std::optional<int64_t> horizon) {
   const int64_t old_base = header.base_timestamp;
@@ -95,7 +95,7 @@ BatchFate CleanBatch(const wire::Batch& batch, absl::FunctionRef<bool(absl::stri
   std::optional<std::vector<wire::RecordView>> records = ReadRecords(*bytes);
   if (!records.has_value()) return BatchFate::kAsItIs;
   const bool drops_tombstones = IsPast(batch.header, times);
-  // A record without a key came before the topic was compacted, and is in nobody's way to be replaced: Kafka drops it.
+  // A record without a key predates the topic's compaction, and no later record can replace it. Kafka drops it.
   const size_t dropped = std::erase_if(*records, [&](const wire::RecordView& record) {
     if (!record.key.has_value() || (drops_tombstones && !record.value.has_value())) return true;
     return !is_newest(*record.key, batch.header.base_offset + record.offset_delta);

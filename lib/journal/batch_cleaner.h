@@ -1,8 +1,8 @@
 // File: journal/batch_cleaner.h
 //
-// What compaction leaves of one batch (K-L41 to K-L45). Offsets never change: a batch keeps its base offset and its
-// last one, however many records it loses (K-L43). A batch that loses none stays byte for byte as it is,
-// unless Kafka's Java client can't read its compression.
+// Compacts one batch (K-L41 to K-L45). Offsets never change: a batch keeps its base offset and its last one, however
+// many records it loses (K-L43). A batch that loses none stays byte for byte as it is, unless Kafka's Java client can't
+// read its compression.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_JOURNAL_BATCH_CLEANER_H_
@@ -29,11 +29,11 @@ struct CleaningTimes {
 // Calls `visit` with each record and its offset. False: the records can't be read.
 bool VisitRecords(const wire::Batch& batch, absl::FunctionRef<void(const wire::RecordView&, int64_t offset)> visit);
 
-// Drops the records of which `is_newest` says no, and tombstones whose time is up. `keep_empty`: the batch tells of a
-// producer, and stays even without records. One whose records can't be read stays as it is.
+// Drops the records for which `is_newest` is false, and expired tombstones. `keep_empty`: the batch carries producer
+// state, and stays even without records. A batch whose records can't be read stays as it is.
 BatchFate CleanBatch(const wire::Batch& batch, absl::FunctionRef<bool(absl::string_view key, int64_t offset)> is_newest,
                      bool keep_empty, const CleaningTimes& times, std::string* out);
-// The same for a transaction's marker, of whose transaction no record is left.
+// The same for the marker of a transaction that has no records left.
 BatchFate CleanMarker(const wire::Batch& marker, bool keep, const CleaningTimes& times, std::string* out);
 // The batch without records.
 std::string EmptyBatch(const wire::Batch& batch);

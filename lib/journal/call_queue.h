@@ -23,7 +23,7 @@
 
 namespace quorate::journal {
 
-// A `refusal` was decided in the call, and is answered when its turn comes.
+// A `refusal` is decided when the call is made, and delivered in call order.
 struct AppendCall {
   std::vector<PartitionAppend> appends;
   std::vector<BatchesSummary> summaries;
@@ -35,7 +35,7 @@ struct ChangeCall {
   std::optional<Change> change;  // none: there is nothing to do
   Journal::Done done;
   absl::Status refusal;
-  bool adopts = false;  // a log from elsewhere
+  bool adopts = false;  // imports a copied log
 };
 struct TruncateCall {
   PartitionKey key;
@@ -76,11 +76,11 @@ struct CallQueue {
   mutable std::mutex mutex;  // guards all below
   Tail tail;
   std::deque<Call> calls;
-  uint64_t bytes = 0;  // of calls that aren't answered yet
+  uint64_t bytes = 0;  // of calls that haven't completed yet
   uint64_t last_call = 0;
   bool scheduled = false;
   bool stopping = false;
-  std::vector<PartitionKey> risen;  // high watermarks that no frame has told yet
+  std::vector<PartitionKey> risen;  // partitions whose new high watermark is in no frame yet
   std::vector<Task> waiting_for_room;
   absl::Status dead;  // the first error of the disk
 };

@@ -21,7 +21,7 @@ const PartitionLog* Catalog::Find(const PartitionKey& key) const {
 
 PartitionLog* Catalog::FindFor(const FrameHeader& frame) {
   PartitionLog* log = Find(frame.key);
-  // Unknown: it was removed before its entry would have been written, and the frame that says so follows.
+  // An unknown partition was removed before its entry was written; the frame of its removal follows.
   const bool known = log != nullptr && frame.position < log->as_of;
   return known ? nullptr : log;
 }
@@ -153,7 +153,7 @@ void Catalog::QueueAll() {
     unsettled_bytes += log.RunBytes();
     const uint64_t oldest = log.OldestPosition();
     log.queued = oldest != UINT64_MAX || log.sweep;
-    // Not by Queue: keys are in no order of positions, and each would be inserted in the middle.
+    // Not through Queue: the keys aren't in position order, so each would be inserted in the middle.
     if (log.queued) unsettled.push_back({key, std::min(oldest, applied)});
   }
   std::stable_sort(unsettled.begin(), unsettled.end(),
@@ -193,7 +193,7 @@ std::optional<BatchesSummary> Summarize(absl::Span<const absl::string_view> piec
       const std::optional<wire::Batch> batch = wire::TakeBatch(&piece);
       if (!batch.has_value() || batch->header.last_offset_delta < 0) return std::nullopt;
       const wire::BatchHeader& header = batch->header;
-      constexpr int64_t kOffsetMax = INT64_MAX - INT32_MAX - 1;  // the next offset is a number, too
+      constexpr int64_t kOffsetMax = INT64_MAX - INT32_MAX - 1;  // so that the next offset doesn't overflow
       if (header.base_offset <= summary.last.value() || header.base_offset > kOffsetMax) return std::nullopt;
       const Offset base(header.base_offset);
       if (summary.last.value() < 0) summary.first = base;

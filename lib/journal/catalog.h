@@ -1,7 +1,7 @@
 // File: journal/catalog.h
 //
-// What every partition of a directory consists of, as far as it is durable. The writer applies each group to it once
-// the group is on disk, and a start applies the same frames again: there is one way in which a frame takes effect.
+// The manifest: the durable state of every partition of a directory. The writer applies each group to it once the group
+// is on disk, and recovery applies the same frames again, so a frame takes effect in only one way.
 //
 // Not thread-safe: SharedCatalog is.
 #ifndef QUORATE_JOURNAL_CATALOG_H_
@@ -38,7 +38,7 @@ struct Watermark {
 
 class Catalog {
  public:
-  // Waits for the settler: since this position it has something in the journal.
+  // A partition that waits for the settler. It has had data in the journal since this position.
   struct Unsettled {
     PartitionKey key;
     uint64_t position = 0;
@@ -47,15 +47,15 @@ class Catalog {
   [[nodiscard]] PartitionLog* Find(const PartitionKey& key);
   [[nodiscard]] const PartitionLog* Find(const PartitionKey& key) const;
 
-  // Each of these is the effect of a frame that lies at `position`. None if the partition's entry has it already.
+  // Each applies the frame at `position`, unless the partition's entry already includes it.
   void ApplyBatches(const FrameHeader& frame, const BatchesSummary& batches);
   void ApplyChange(const FrameHeader& frame, const Change& change);
   void ApplyNote(const FrameHeader& frame, Offset offset, uint32_t note_bytes);
   void ApplyWatermark(uint64_t position, const Watermark& watermark);
-  // The frame as a start finds it. False if its body makes no sense.
+  // Applies a frame during recovery. False if its body is malformed.
   bool Replay(const FrameHeader& frame, absl::string_view body);
 
-  // After a replay: a new life begins, and all that has something in the journal waits for the settler.
+  // Call after a replay: queues all partitions that have data in the journal for the settler.
   void QueueAll();
   void Queue(const PartitionKey& key, PartitionLog* log, uint64_t position);
   // No queued partition needs the journal below this position.
@@ -66,7 +66,7 @@ class Catalog {
   std::deque<Unsettled> unsettled;  // oldest first
   std::optional<int64_t> broker_epoch;
   uint64_t applied = 0;          // frames below this position have had their effect
-  uint64_t unsettled_bytes = 0;  // of batches in the journal that no file has
+  uint64_t unsettled_bytes = 0;  // of batches in the journal that no segment has yet
 
  private:
   PartitionLog* FindFor(const FrameHeader& frame);
@@ -75,7 +75,7 @@ class Catalog {
   uint64_t generations_ = 0;  // the last that was given to a partition
 };
 
-// The catalog as writer, settler and readers share it. Nobody waits for the disk inside With.
+// The catalog as writer, settler and readers share it. Code inside With must not wait for the disk.
 class SharedCatalog {
  public:
   template <typename F>

@@ -13,10 +13,10 @@
 
 namespace quorate::journal {
 
-// `as_of`: up to where the entry is complete.
+// `as_of`: the journal position up to which the entry is complete.
 void AppendPartition(const PartitionKey& key, const PartitionLog& log, uint64_t as_of, std::string* out);
 void AppendRemoval(const Removal& removal, std::string* out);
-// Adds the entries of one block to `catalog`. False if they make no sense.
+// Adds the entries of one block to `catalog`. False if they are malformed.
 bool ReadEntries(absl::string_view block, Catalog* catalog);
 
 }  // namespace quorate::journal

@@ -18,7 +18,7 @@ constexpr uint32_t kMagic = 0x314b5251;  // "QRK1"
 constexpr uint32_t kVersion = 1;
 constexpr size_t kHeaderSumAt = CatalogHeader::kBytes - sizeof(uint32_t);
 constexpr size_t kBlockHeadBytes = 8;           // u32 length, u32 CRC-32C
-constexpr size_t kBlockTargetBytes = 1u << 20;  // a block ends behind the entry that reaches this
+constexpr size_t kBlockTargetBytes = 1u << 20;  // a block ends after the entry that reaches this
 constexpr size_t kBlockBytesMax = 1u << 28;
 constexpr int kEntriesPerSlice = 256;  // while they are copied, the journal's writer waits
 
@@ -38,7 +38,7 @@ std::string EncodeHeader(const CatalogHeader& header, DirectoryId id) {
   return out;
 }
 
-// Writes blocks one behind the other.
+// Writes consecutive blocks.
 class BlockWriter {
  public:
   explicit BlockWriter(File* file) : file_(file) {}

@@ -1,7 +1,7 @@
 // File: journal/catalog_file.h
 //
-// The catalog on disk (docs/formats/catalog.md): what a start reads before it replays the journal from `replay_from`
-// on. It is written while the journal goes on, a slice at a time, so each entry says up to where it is complete.
+// The catalog on disk (docs/formats/catalog.md). Recovery reads it, and then replays the journal from `replay_from` on.
+// It is written a slice at a time while the journal keeps growing, so each entry records up to where it is complete.
 //
 // Blocking; one thread at a time.
 #ifndef QUORATE_JOURNAL_CATALOG_FILE_H_
@@ -40,13 +40,13 @@ struct WrittenCatalog {
   std::vector<uint64_t> pinned = {};
 };
 
-// Writes the catalog under its name, durably. `durable_end` is asked when all entries are written.
+// Writes the catalog under its name, durably. `durable_end` is called when all entries are written.
 absl::StatusOr<WrittenCatalog> WriteCatalog(FileSystem* files, const std::string& directory, DirectoryId id,
                                             SharedCatalog* catalog, absl::FunctionRef<uint64_t()> durable_end);
 
-// The header of the catalog with this name. kCorruption says what is wrong.
+// The header of the catalog with this name. kCorruption describes any damage.
 absl::StatusOr<CatalogHeader> ReadCatalogHeader(FileSystem* files, const std::string& path, DirectoryId id);
-// The whole of it.
+// Reads the whole catalog.
 absl::StatusOr<CatalogHeader> ReadCatalog(FileSystem* files, const std::string& path, DirectoryId id, Catalog* catalog);
 
 }  // namespace quorate::journal

@@ -1,7 +1,7 @@
 // File: journal/change.h
 //
-// What a frame of kind `change` says: everything that happens to a partition beside batches and notes. One struct for
-// all of them, since a start replays them in the same way as they took effect.
+// The body of a `change` frame: every change of a partition except batches and producer snapshots. One struct serves
+// all types, since recovery replays them in the same way as they took effect.
 //
 // Plain values; any thread.
 #ifndef QUORATE_JOURNAL_CHANGE_H_
@@ -24,10 +24,10 @@ struct Change {
     kRemove = 2,       // topic
     kStartEpoch = 3,   // epoch, offset: the end
     kRaiseStart = 4,   // offset
-    kTruncate = 5,     // offset: the new end; file_base and file_bytes if it lies in a file
+    kTruncate = 5,     // offset: the new end; file_base and file_bytes if it is in a segment
     kReset = 6,        // offset
     kBrokerEpoch = 7,  // offset: the broker's epoch; no partition
-    kReplace = 8,      // file: what the files from its base up to `offset` are now; cleaned_to
+    kReplace = 8,      // file: replaces the segments from its base up to `offset`; cleaned_to
     kAdopt = 9,        // files, start, offset: the end; epoch, of all batches
     kDamage = 10,      // damage. Only a start applies it: the running catalog has had it before.
   };

@@ -101,7 +101,7 @@ void CompactionPass::TakeKeys(const wire::Batch& batch) {
   const Offset base(batch.header.base_offset);
   if (Offset(batch.header.last_offset()) < job_.cleaned_to) return;
   if (keys_.full()) keys_end_ = std::min(keys_end_, base);
-  if (base >= keys_end_) {  // and so are all others
+  if (base >= keys_end_) {  // all later batches are beyond it, too
     next_file_ = files_end_;
     scanner_ = nullptr;
     return;
@@ -154,10 +154,10 @@ BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed)
   const wire::BatchHeader& header = batch.header;
   if (Offset(header.base_offset) >= keys_end_) return BatchFate::kAsItIs;
   CleaningTimes times{job_.now_ms, absl::ToInt64Milliseconds(job_.limits.delete_retention)};
-  // New horizons are the same, but none has passed.
+  // A partial pass sets the same new delete horizons, but treats none as passed.
   if (job_.is_partial) times = {0, times.now_ms + std::min(times.delete_retention_ms, INT64_MAX - times.now_ms)};
   const int64_t since_ms = job_.now_ms - absl::ToInt64Milliseconds(job_.limits.producer_expiration);
-  // The first file behind damage mustn't vanish: its base offset says where the damage ends.
+  // The first segment after damage mustn't vanish: its base offset marks where the damage ends.
   const bool holds_border = job_.is_partial && group_begin_ == 0 && writer_->files().front().bytes == 0;
   const bool keep = holds_border || survey_.IsLastOfProducer(header, since_ms);
   if (header.is_control()) {
@@ -182,7 +182,7 @@ absl::Status CompactionPass::Copy(const wire::Batch& batch) {
 absl::StatusOr<CompactionPass::Progress> CompactionPass::EndGroup() {
   QUORATE_INVARIANT(files_end_ > group_begin_ && files_end_ <= job_.log.size(), "files=", group_begin_, " to ",
                     files_end_, " of=", job_.log.size());
-  // One file takes the place of the others: whatever went into a second one would be lost.
+  // One segment replaces the group, so any records in a second one would be lost.
   const size_t written = writer_->files().size();
   if (!QUORATE_INVARIANT(written == 1, "written=", written)) {
     return MakeError(Reason::kHalted, Outcome::kNotApplied, "a compaction wrote more files than one");
@@ -192,7 +192,7 @@ absl::StatusOr<CompactionPass::Progress> CompactionPass::EndGroup() {
   change_.type = Change::Type::kReplace;
   change_.cleaned_to = std::max(job_.cleaned_to, std::min(end, keys_end_));
   change_.file = LogFile{job_.log[group_begin_].base};
-  change_.offset = change_.file.base;  // no file changes places
+  change_.offset = change_.file.base;  // no segment is replaced
   if (differs_) {
     if (absl::Status status = writer_->Finish(); !status.ok()) return status;
     if (absl::Status status = writer_->MakeIndexes(); !status.ok()) return status;

@@ -1,9 +1,9 @@
 // File: journal/compaction_pass.h
 //
-// One pass over the settled files of a partition: keeps of each key the newest record (K-L40 to K-L46). It reads the
-// files three times: for transactions and producers, for the newest offset of each key, and to copy what stays into new
-// files beside the old ones. Those take the old ones' places group by group, each by one change in the journal that its
-// caller writes; until then nothing has happened.
+// One compaction pass over a partition's settled segments, which keeps the newest record of each key (K-L40 to K-L46).
+// It reads the segments three times: for transactions and producers, for the newest offset of each key, and to copy the
+// retained records into new segments beside the old ones. The new ones replace the old ones group by group, each
+// through one change that the caller writes to the journal. Until then nothing has changed.
 //
 // Not thread-safe. It works in steps of a few milliseconds and blocks only for the disk.
 #ifndef QUORATE_JOURNAL_COMPACTION_PASS_H_
@@ -34,19 +34,19 @@ class CompactionPass {
   struct Job {
     FileSystem* files = nullptr;
     std::string directory;     // of the partition
-    std::vector<LogFile> log;  // oldest first: all that may be compacted
-    Offset end;                // behind the last of them
-    Offset cleaned_to;         // below this no key is there twice
+    std::vector<LogFile> log;  // the segments that may be compacted, oldest first
+    Offset end;                // the end of the last of them
+    Offset cleaned_to;         // below this no key occurs twice
     Offset log_start;
     std::vector<EpochStart> epochs;  // empty: unknown
-    // Earlier files are left out, and may have older values of a key. So no tombstone or marker may go.
+    // Earlier segments are left out, and may have older values of a key. So no tombstone or marker may be dropped.
     bool is_partial = false;
     uint64_t number = 0;  // of the pass; never used twice
     FileLimits file_limits;
     CompactionLimits limits;
     int64_t now_ms = 0;
     size_t keys_bytes_max = 0;
-    std::function<bool(uint64_t bytes)> has_room;  // on the disk, for files beside the old ones
+    std::function<bool(uint64_t bytes)> has_room;  // on the disk, for the new segments beside the old ones
   };
   explicit CompactionPass(Job job);
 
@@ -55,18 +55,18 @@ class CompactionPass {
     kChange,  // write change() into the journal, then go on; or Discard
     kDone,
   };
-  // kDiskFull: there is too little room for the new files. What has changed places by then stays so.
+  // kDiskFull: there is too little space for the new segments. Those that were already replaced stay replaced.
   absl::StatusOr<Progress> Step();
   [[nodiscard]] const Change& change() const { return change_; }
   // The offsets that a kCorruption of Step is about.
   [[nodiscard]] OffsetRange damaged() const { return damaged_; }
-  // Removes the files that were written and didn't take anybody's place.
+  // Removes the segments that were written but replaced nothing.
   void Discard();
 
  private:
   enum class Phase { kSurvey, kKeys, kCopy, kDone };
 
-  // The next batch of the phase's files; nullopt when they have been read.
+  // The next batch of the phase's segments; nullopt at their end.
   absl::StatusOr<std::optional<wire::Batch>> NextBatch();
   absl::Status OpenNext();
   void EndPhase();
@@ -74,7 +74,7 @@ class CompactionPass {
   absl::Status Copy(const wire::Batch& batch);
   [[nodiscard]] BatchFate FateOf(const wire::Batch& batch, std::string* changed);
   [[nodiscard]] Offset EndOf(size_t index) const;
-  [[nodiscard]] size_t GroupEnd(size_t begin) const;  // files that fit into one
+  [[nodiscard]] size_t GroupEnd(size_t begin) const;  // segments that fit into one
   absl::Status BeginGroup();
   absl::StatusOr<Progress> EndGroup();
 
@@ -95,7 +95,7 @@ class CompactionPass {
   size_t group_begin_ = 0;
   std::unique_ptr<LogWriter> writer_;
   bool differs_ = false;                    // something in the group was changed or dropped
-  absl::flat_hash_set<int64_t> open_data_;  // producers of whose transaction something stays
+  absl::flat_hash_set<int64_t> open_data_;  // producers whose current transaction has retained records
   Change change_;
 };
 

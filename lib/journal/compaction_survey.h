@@ -1,7 +1,7 @@
 // File: journal/compaction_survey.h
 //
-// What compaction must know of a log before it drops anything: how each transaction in it ended, and which batch is the
-// last one of each producer. Both are read off the headers and the markers.
+// The facts that compaction needs before it drops anything: how each transaction ended, and which batch is each
+// producer's last. Both are read from the batch headers and the markers.
 //
 // Not thread-safe.
 #ifndef QUORATE_JOURNAL_COMPACTION_SURVEY_H_
@@ -21,15 +21,15 @@ class CompactionSurvey {
  public:
   enum class Ending { kCommitted, kAborted, kUnknown };
 
-  // All batches of the log's part, in their order.
+  // Takes each batch of the compacted range, in order.
   void Add(const wire::Batch& batch);
 
-  // How the transaction ended to which this batch belongs. Batches outside of transactions are committed.
+  // The outcome of this batch's transaction. Batches outside of transactions count as committed.
   [[nodiscard]] Ending EndingOf(const wire::BatchHeader& batch) const;
   // The first offset of a transaction that has no marker here; `end` if there is none.
   [[nodiscard]] Offset FirstUnknown(Offset end) const;
-  // Whether this is all that is known of a producer that wrote since `since_ms` (K-L44): its last batch with data, or
-  // its last marker if there is no data.
+  // Whether this batch holds the state of a producer that wrote since `since_ms` (K-L44): it is the producer's last
+  // data batch, or its last marker if there is no data.
   [[nodiscard]] bool IsLastOfProducer(const wire::BatchHeader& batch, int64_t since_ms) const;
 
  private:
@@ -38,7 +38,7 @@ class CompactionSurvey {
     int64_t last_marker = -1;
     int64_t newest_ms = -1;
     int64_t open_since = -1;               // the first offset of its transaction that hasn't ended
-    std::map<int64_t, bool> endings = {};  // offset of a marker: it commits
+    std::map<int64_t, bool> endings = {};  // offset of a marker → whether it commits
   };
   absl::flat_hash_map<int64_t, Producer> producers_;
 };

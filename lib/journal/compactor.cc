@@ -43,7 +43,7 @@ void Compactor::Step() {
   const Instant begun = options_.clock->Now();
   const absl::StatusOr<CompactionPass::Progress> progress = pass_->Step();
   if (const absl::Status broken = InvariantScope::Take(); !broken.ok()) {
-    // The old files stay, and with them all records.
+    // The old segments stay, and with them all records.
     options_.log_sink->Write(LogLevel::kError, "journal",
                              absl::StrCat("event=compaction_given_up partition=", key_.topic.ToString(), "-",
                                           key_.partition, " cause=\"", broken.message(), "\""));
@@ -61,7 +61,7 @@ void Compactor::Step() {
   Schedule(options_.clock->Now() - begun);  // half of a core at most
 }
 
-// What of the partition can be compacted, if it is worth it.
+// The partition's range that can be compacted, if compacting it is worthwhile.
 std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, const CompactionLimits& limits) const {
   const int64_t now_ms = absl::ToUnixMillis(options_.clock->WallNow());
   const uint64_t catalogs = hooks_.catalogs_written();
@@ -74,10 +74,10 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
     uint64_t bytes = 0;
     uint64_t dirty_bytes = 0;
     bool too_old = false;
-    // The last file still grows.
+    // The last segment is still active.
     for (size_t i = 0; i + 1 < log->files.size() && log->FileEnd(i) <= end; ++i) {
       const LogFile& file = log->files[i];
-      // The files up to the last damage stay as they are: they may be the only copy.
+      // The segments up to the last damage stay as they are: they may be the only copy.
       if (!log->damaged.empty() && file.base < log->damaged.back().end) {
         found.job.is_partial = true;
         continue;
@@ -142,7 +142,7 @@ void Compactor::Begin() {
   pass_ = std::make_unique<CompactionPass>(std::move(best->job));
 }
 
-// A truncation ends it, and so does the loss of a file at the beginning.
+// A truncation cancels the pass, and so does the deletion of a segment at the start.
 bool Compactor::IsCurrent() const {
   return catalog_->With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(key_);
@@ -174,7 +174,7 @@ void Compactor::Finish(const absl::Status& status) {
     log->pass = 0;
     return log->generation;
   });
-  // Files that went away under the pass are no failure.
+  // Segments that were deleted during the pass aren't a failure.
   const absl::Status result = current ? status : absl::OkStatus();
   if (ReasonOf(result) == Reason::kCorruption) hooks_.damaged(key_, generation, damaged, result);
   Answer(key_, result);

@@ -1,8 +1,8 @@
 // File: journal/compactor.h
 //
-// Which partition is compacted next, and how the result takes the old files' place (K-L40, K-L47). Passes run one after
-// the other, the dirtiest log first, in small steps between the settler's. A pass touches only files that both catalogs
-// on disk know: then a start never meets as runs of the journal what a change in it replaces.
+// Chooses the partition to compact next, and replaces the old segments with the result (K-L40, K-L47). Passes run one
+// at a time, the dirtiest log first, in small steps between the settler's. A pass touches only segments that both
+// catalogs on disk know, so that recovery never finds replaced batches as runs in the journal.
 //
 // A pass that fails leaves everything as it was. So does one whose partition is truncated meanwhile.
 //
@@ -28,21 +28,21 @@ namespace quorate::journal {
 class Compactor {
  public:
   struct Hooks {
-    std::function<uint64_t()> catalogs_written;                             // in this life
-    std::function<void()> want_catalogs;                                    // two new ones, soon
-    std::function<FileLimits(const PartitionKey&)> file_limits;             // as the caller said
+    std::function<uint64_t()> catalogs_written;                             // by this incarnation
+    std::function<void()> want_catalogs;                                    // requests two new ones, soon
+    std::function<FileLimits(const PartitionKey&)> file_limits;             // as set by SetFileLimits
     std::function<bool(uint64_t bytes)> has_room;                           // on the disk
     std::function<void(const PartitionKey&, Change, Journal::Done)> write;  // into the journal
     std::function<void(const PartitionKey&, uint64_t generation, OffsetRange, const absl::Status&)> damaged;
   };
 
-  // All that is pointed to outlives it.
+  // The objects that the pointers refer to outlive it.
   Compactor(const JournalOptions& options, SharedCatalog* catalog, Executor* executor, Hooks hooks);
 
   // As Journal::Compact.
   void Compact(const PartitionKey& key, const CompactionLimits& limits, Journal::Done done);
   void Stop() { stopping_ = true; }  // no further step begins
-  // Answers whoever waits. Nothing runs on the executor any more.
+  // Completes all pending requests. Call it when nothing runs on the executor any more.
   void AnswerAll(const absl::Status& status);
 
  private:
@@ -52,8 +52,8 @@ class Compactor {
   };
   struct Candidate {
     CompactionPass::Job job;
-    double dirty = 0;    // of its bytes
-    bool known = false;  // to both catalogs
+    double dirty = 0;    // the dirty share of its bytes
+    bool known = false;  // both catalogs know its segments
   };
 
   void Schedule(absl::Duration delay);
@@ -78,7 +78,7 @@ class Compactor {
   PartitionKey key_;                      // of the pass
   uint64_t number_ = 0;                   // of the pass
   std::function<bool()> permitted_;       // of the pass
-  std::unique_ptr<CompactionPass> pass_;  // null: none is under way
+  std::unique_ptr<CompactionPass> pass_;  // null: no pass is running
 };
 
 }  // namespace quorate::journal

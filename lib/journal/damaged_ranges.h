@@ -22,7 +22,7 @@ const OffsetRange* NextRange(const std::vector<OffsetRange>& ranges, Offset offs
 
 // "[2-3,7-9] description". Only the first ranges are kept, because the field is short; the scrubber finds the others.
 std::string EncodeDamage(const std::vector<OffsetRange>& ranges, absl::string_view description);
-// Returns the description. A text without ranges is one as a whole.
+// Returns the description. A text without ranges is all description.
 std::string DecodeDamage(absl::string_view text, std::vector<OffsetRange>* ranges);
 
 }  // namespace quorate::journal

@@ -22,7 +22,7 @@ namespace quorate::journal {
 namespace {
 
 constexpr uint64_t kJournalSegmentsMin = 8;
-constexpr uint64_t kQueueOverdraft = 4;  // times queue_bytes: who doesn't ask HasRoom is refused there
+constexpr uint64_t kQueueOverdraft = 4;  // times queue_bytes: a caller that ignores HasRoom is refused there
 
 absl::Status UnknownPartition(const PartitionKey& key) {
   return InvalidError(absl::StrCat("the journal has no partition ", key.topic.ToString(), "-", key.partition));
@@ -38,7 +38,7 @@ absl::Status StalledError(const std::string& path) {
                    absl::StrCat("the journal of ", path, " is full, and its records can't be written to segments"));
 }
 
-// nullopt: a broker can't vouch for what this directory has, because something of it is lost or may be.
+// nullopt: the broker can't vouch for this directory's data, because some of it is lost or may be.
 std::optional<int64_t> ProvenEpoch(const Catalog& catalog) {
   const bool damaged = std::any_of(catalog.partitions.begin(), catalog.partitions.end(),
                                    [](const auto& entry) { return !entry.second.damage.empty(); });
@@ -97,7 +97,7 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
       options_, Scrubber::Parts{&catalog_, &damage_, &reader_, settler_.get(), settle_executor_.get()});
   scrubber_->Start();
   settler_->Wake();
-  // Nothing that this life acknowledges is certain to survive it: that has to be on disk before.
+  // Without flushes, this incarnation's acknowledged writes may not survive it. The disk must record that first.
   if (options_.flush == FlushMode::kNone && last_broker_epoch_.has_value()) {
     DiskJournal::SetBrokerEpoch(kNoEpoch, [](const absl::Status&) {});
   }
@@ -112,7 +112,7 @@ DiskJournal::~DiskJournal() {
   compactor_->Stop();
   scrubber_->Stop();
   settle_executor_.reset();
-  executor_.reset();  // works off the queue
+  executor_.reset();  // drains the queue
   read_executor_.reset();
   const absl::Status closing = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the journal is being closed");
   compactor_->AnswerAll(closing);
@@ -231,7 +231,7 @@ void DiskJournal::AppendToTail(const std::vector<PartitionAppend>& appends,
       Offset last = summaries[i].last;
       if (append.batches.size() > 1) {
         const BatchesSummary of_piece = Summarize({piece.memory}).value_or(BatchesSummary());
-        if (of_piece.bytes == 0) continue;  // an empty piece
+        if (of_piece.bytes == 0) continue;  // an empty slice
         first = of_piece.first;
         last = of_piece.last;
       }
@@ -324,7 +324,7 @@ void DiskJournal::SetBrokerEpoch(int64_t broker_epoch, Done done) {
   broker_epoch_ = broker_epoch;
   ChangeCall call{PartitionKey(), Change(), std::move(done), queue_.dead};
   call.change->type = Change::Type::kBrokerEpoch;
-  // Without a flush a crash may lose what was acknowledged: then this directory can't vouch for its broker.
+  // Without a flush a crash may lose acknowledged writes, so this directory can't vouch for its broker.
   call.change->offset = Offset(options_.flush == FlushMode::kNone ? kNoEpoch : broker_epoch);
   loop_.Enqueue(std::move(call), 0);
 }
@@ -355,7 +355,7 @@ void DiskJournal::Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone
       return;
     }
   }
-  // Answered by the destructor, in its turn.
+  // The destructor completes it, in call order.
   const absl::Status closing = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the journal is being closed");
   std::lock_guard<std::mutex> lock(queue_.mutex);
   loop_.Enqueue(
@@ -372,7 +372,7 @@ absl::StatusOr<std::vector<Piece>> DiskJournal::ReadAnywhere(const PartitionKey&
     std::lock_guard<std::mutex> lock(queue_.mutex);
     const Tail::Partition* partition = FindPartition(key);
     if (partition == nullptr) return pieces;
-    // Nothing is on disk from `from` on, unless it left the memory after we looked.
+    // Nothing from `from` on is on disk, unless it was evicted from the tail after the read above.
     if (std::exchange(in_memory_from, partition->known_from) != partition->known_from) continue;
     return queue_.tail.Read(*partition, std::max(from, partition->known_from), max_bytes)
         .value_or(std::vector<Piece>());
@@ -413,7 +413,7 @@ absl::Status DiskJournal::CheckAppendTo(PartitionKey key) const {
 
 void DiskJournal::Settle(absl::Duration limit, Done done) {
   if (options_.flush == FlushMode::kNone) {
-    // All that was acknowledged is flushed with this, and nothing else comes: now the directory has everything.
+    // This flushes all acknowledged writes, and no more follow, so the directory is complete again.
     std::lock_guard<std::mutex> lock(queue_.mutex);
     ChangeCall call{PartitionKey(), Change(), [](const absl::Status&) {}, queue_.dead};
     call.change->type = Change::Type::kBrokerEpoch;
@@ -440,7 +440,7 @@ void DiskJournal::SetAside(std::vector<PartitionKey> keys, Done done) {
       if (moved.ok()) Remove(key, [](const absl::Status& /*status*/) {});
       status.Update(moved);
     }
-    // Changes are answered in order, and this one removes nothing.
+    // This call removes nothing. Changes complete in order, so it waits for the removals above.
     Remove(PartitionKey{}, [status, done = std::move(done)](const absl::Status& removed) mutable {
       std::move(done)(removed.ok() ? status : removed);
     });
@@ -467,7 +467,7 @@ void DiskJournal::SweepStrays(StrayVisitor is_due, Done done) {
   });
 }
 
-// ---- A partition's files ----
+// ---- A partition's segments ----
 
 std::vector<KnownPartition> DiskJournal::Partitions() const {
   return catalog_.With([](const Catalog& catalog) {
@@ -512,7 +512,7 @@ void DiskJournal::SeekTime(PartitionKey key, Offset from, int64_t timestamp, Off
     });
     return;
   }
-  // Answered by the destructor, in its turn.
+  // The destructor completes it, in call order.
   const absl::Status closing = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the journal is being closed");
   Done refuse = [done = std::move(done)](const absl::Status& status) mutable { std::move(done)(status); };
   loop_.Enqueue(ChangeCall{key, std::nullopt, std::move(refuse), closing}, 0);
@@ -542,7 +542,7 @@ void DiskJournal::Adopt(PartitionKey key, const CopiedLog& log, Done done) {
   if (!call.refusal.ok()) return loop_.Enqueue(std::move(call), 0);
   ++partition->changing;
   call.adopts = true;
-  // The partition's directory is swept on the settler's thread, so the files are put into it there.
+  // The partition's directory is swept on the settler's thread, so the segments are moved into it on that thread.
   settle_executor_->Post([this, log, call = std::move(call)]() mutable {
     absl::StatusOr<Change> change = PlaceCopy(options_.files, options_.path, &catalog_, call.key, log);
     const std::lock_guard<std::mutex> lock(queue_.mutex);

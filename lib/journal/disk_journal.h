@@ -2,7 +2,7 @@
 //
 // The journal on a disk. A call is checked here, changes the tail at once, and is queued (call_queue.h) for the thread
 // `quorate-journal` (write_loop.h). Two more threads work on batches that are durable already: `quorate-settle` moves
-// them into Kafka's files, `quorate-read` answers readers that are behind the tail.
+// them into the partitions' segments, and `quorate-read` serves readers that lag behind the tail.
 #ifndef QUORATE_JOURNAL_DISK_JOURNAL_H_
 #define QUORATE_JOURNAL_DISK_JOURNAL_H_
 
@@ -80,7 +80,7 @@ class DiskJournal final : public Journal {
   absl::Status CheckAppends(const std::vector<PartitionAppend>& appends, const std::vector<BatchesSummary>& summaries);
   void AppendToTail(const std::vector<PartitionAppend>& appends, const std::vector<BatchesSummary>& summaries);
 
-  // On the thread `quorate-read`: what is on disk, or else what follows in memory behind a gap.
+  // On the thread `quorate-read`: reads from the disk, or else the batches that follow in memory after a gap.
   absl::StatusOr<std::vector<Piece>> ReadAnywhere(const PartitionKey& key, Offset from, size_t max_bytes);
 
   Compactor::Hooks CompactorHooks();
@@ -94,7 +94,7 @@ class DiskJournal final : public Journal {
   SharedCatalog catalog_;
 
   CallQueue queue_;
-  int64_t broker_epoch_ = kNoEpoch;  // guarded by the queue's lock; as SetBrokerEpoch said
+  int64_t broker_epoch_ = kNoEpoch;  // guarded by the queue's lock; from SetBrokerEpoch
   const std::unique_ptr<FreeSpace> space_;
 
   DamageTracker damage_;

@@ -1,6 +1,6 @@
 // File: journal/errors.h
 //
-// The errors of this room that have a form of their own.
+// Builders for this module's errors.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_JOURNAL_ERRORS_H_
@@ -43,7 +43,7 @@ inline absl::Status InvalidError(absl::string_view message) {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, message);
 }
 
-// Of a removal: a crash may have been through with it.
+// For a removal, which may have completed before a crash.
 inline absl::Status UnlessMissing(absl::Status status) { return absl::IsNotFound(status) ? absl::OkStatus() : status; }
 
 }  // namespace quorate::journal

@@ -60,8 +60,8 @@ absl::StatusOr<std::optional<FrameScanner::Frame>> FrameScanner::Next(uint64_t l
     const bool is_padding = padding->size() == next_group - end_ && IsZero(*padding);
     frame = FrameAt(next_group);
     if (!frame.ok()) return frame.status();
-    // A group says where the one before it ended: if that isn't here, frames were lost in between. And if it is here,
-    // it doesn't matter what the padding has become.
+    // A group records where the previous one ended. If that isn't here, frames were lost in between. If it is, the
+    // contents of the padding don't matter.
     if (!frame->has_value()) return std::nullopt;
     const uint64_t mark = (*frame)->header.synced_through;
     if (mark > end_ || (!is_padding && mark != end_)) return std::nullopt;
@@ -69,7 +69,7 @@ absl::StatusOr<std::optional<FrameScanner::Frame>> FrameScanner::Next(uint64_t l
   }
   if (!frame->has_value()) return std::nullopt;
   const FrameHeader& header = (*frame)->header;
-  if (header.position - header.group_offset != group_) return std::nullopt;  // one before it is missing
+  if (header.position - header.group_offset != group_) return std::nullopt;  // an earlier frame of the group is missing
   end_ = header.end();
   return frame;
 }

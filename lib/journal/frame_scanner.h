@@ -30,13 +30,13 @@ class FrameScanner {
     bool is_corrected = false;  // the disk has a damaged byte in the head of a batch, and `bytes` has the right one
     [[nodiscard]] absl::string_view body() const { return bytes.substr(FrameHeader::kBytes, header.body_bytes); }
   };
-  // The next frame below `limit`, or nullopt: then end() is where a frame should begin and doesn't.
+  // The next frame below `limit`, or nullopt: then end() is where the next frame would have begun.
   absl::StatusOr<std::optional<Frame>> Next(uint64_t limit);
-  // Behind the last frame, without the zeros that follow it.
+  // The end of the last frame, without the zeros that follow it.
   [[nodiscard]] uint64_t end() const { return end_; }
 
-  // The largest `synced_through` of any frame that begins a block, from the end on: what was durable once, although the
-  // walk doesn't get there.
+  // The largest `synced_through` of any frame that begins a block, from end() on. It shows how far the journal was once
+  // durable, even though the walk doesn't get there.
   absl::StatusOr<uint64_t> LargestMarkBehind();
 
  private:

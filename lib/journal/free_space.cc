@@ -12,8 +12,8 @@ namespace quorate::journal {
 namespace {
 
 constexpr absl::Duration kLookInterval = absl::Milliseconds(200);
-constexpr uint64_t kMetadataBytes = 1u << 20;  // what a file system takes for itself
-constexpr uint64_t kCopies = 2;                // a record is written to the journal, and where it settles
+constexpr uint64_t kMetadataBytes = 1u << 20;  // the file system's own overhead
+constexpr uint64_t kCopies = 2;                // a record is written to the journal and to its segment
 // The part of the reserve that is left to the metadata log, the catalog and deletions alone.
 constexpr uint64_t kLastReserveBytesMax = 32u << 20;
 
@@ -24,12 +24,12 @@ void FreeSpace::Refresh() {
   {
     std::lock_guard<std::mutex> lock(mutex_);
     if (now < next_look_) return;
-    next_look_ = now + kLookInterval;  // others go by what is known meanwhile
+    next_look_ = now + kLookInterval;  // other threads use the known values meanwhile
   }
   const absl::StatusOr<uint64_t> free = options_.files->FreeBytes(options_.path);
   const uint64_t unsettled = catalog_->With([](const Catalog& catalog) { return catalog.unsettled_bytes; });
   std::lock_guard<std::mutex> lock(mutex_);
-  if (!free.ok()) return;  // whoever writes will hear of it
+  if (!free.ok()) return;  // a write will report the error
   free_ = *free;
   unsettled_ = unsettled;
   taken_before_ = std::exchange(taken_, 0);
@@ -41,7 +41,7 @@ FreeSpace::State FreeSpace::Look() {
   if (options_.reserve_bytes == 0) return State::kEnough;
   Refresh();
   std::unique_lock<std::mutex> lock(mutex_);
-  // Once it was short, a little more than the reserve has to be free: not every file that goes is room.
+  // Hysteresis: once space was short, a little more than the reserve must be free, so one deleted file isn't enough.
   const uint64_t wanted = options_.reserve_bytes + (state_ == State::kEnough ? 0 : options_.reserve_bytes / 8);
   const uint64_t expected = Expected();
   const State state = free_ < expected + options_.reserve_bytes / 2 ? State::kNone

@@ -1,10 +1,10 @@
 // File: journal/free_space.h
 //
-// Whether the file system has room for records. A full disk isn't a failing one: records are refused while the reserve
-// is still free, so that the metadata log beside them goes on, what lies in the journal can settle, and a deletion can
-// be written down. All goes on by itself once there is more room (F-D10).
+// Tracks whether the file system has space for records. A full disk isn't a failing one. Records are refused while the
+// reserve is still free, so that the metadata log keeps working, the journal can settle, and a deletion can be
+// recorded. Writes resume automatically once there is more space (F-D10).
 //
-// Thread-safe. It asks the file system a few times a second at most, and counts what was taken since.
+// Thread-safe. It queries the file system a few times a second at most, and counts the bytes taken in between.
 #ifndef QUORATE_JOURNAL_FREE_SPACE_H_
 #define QUORATE_JOURNAL_FREE_SPACE_H_
 
@@ -26,13 +26,13 @@ class FreeSpace {
   enum class State {
     kEnough,
     kShort,  // no offsets are given to new batches
-    kNone,   // not even those that have theirs are taken
+    kNone,   // even batches that have their offsets are refused
   };
 
   // `options` and `catalog` outlive it.
   FreeSpace(const JournalOptions& options, const SharedCatalog* catalog) : options_(options), catalog_(catalog) {}
   State Look();
-  // So many bytes of records are on their way to the disk.
+  // Counts bytes of records that are about to be written.
   void Take(uint64_t bytes);
   // Whether so much can be written beside the records, and the reserve stays free.
   bool HasRoomFor(uint64_t bytes);
@@ -43,7 +43,7 @@ class FreeSpace {
 
  private:
   void Refresh();
-  [[nodiscard]] uint64_t Expected() const;  // what will be written, as far as is known
+  [[nodiscard]] uint64_t Expected() const;  // the bytes known to be still unwritten
 
   const JournalOptions& options_;
   const SharedCatalog* const catalog_;
@@ -51,15 +51,15 @@ class FreeSpace {
   Instant next_look_;             // guarded by mutex_
   uint64_t free_ = UINT64_MAX;    // guarded by mutex_
   uint64_t unsettled_ = 0;        // guarded by mutex_
-  uint64_t taken_ = 0;            // guarded by mutex_; since the last look
-  uint64_t taken_before_ = 0;     // guarded by mutex_; between the last two, and perhaps not written then
+  uint64_t taken_ = 0;            // guarded by mutex_; since the last check
+  uint64_t taken_before_ = 0;     // guarded by mutex_; between the last two checks, perhaps unwritten at the last
   State state_ = State::kEnough;  // guarded by mutex_
 
   std::set<PartitionKey> may_use_reserve_;  // guarded by mutex_
 };
 
-// `error` came from a call that wanted `bytes` on the file system of `path`. kDiskFull if blocks, inodes, quota or
-// descriptors have run out, so that waiting helps; else as it is.
+// `error` came from a call that needed `bytes` on the file system of `path`. Returns kDiskFull if blocks, inodes, quota
+// or descriptors have run out, so that waiting helps; otherwise `error` unchanged.
 absl::Status ExplainFull(FileSystem* files, const std::string& path, uint64_t bytes, absl::Status error);
 
 }  // namespace quorate::journal

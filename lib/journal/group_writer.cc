@@ -31,7 +31,7 @@ GroupWriter::GroupWriter(const JournalOptions& options, JournalSegments* segment
       durable_end_(state.durable_end) {}
 
 void GroupWriter::Add(Frame frame, uint64_t body_bytes) {
-  // A longer one would be taken for none by the next start, with all that lies behind it.
+  // Recovery would reject a longer frame, and everything after it.
   QUORATE_INVARIANT(body_bytes <= kFrameBodyBytesMax, "kind=", static_cast<int>(frame.header.kind),
                     " bytes=", body_bytes);
   frame.header.body_bytes = static_cast<uint32_t>(body_bytes);
@@ -86,7 +86,7 @@ bool GroupWriter::Concerns(const PartitionKey& key) const {
 }
 
 absl::Status GroupWriter::BeginSegment() {
-  // What the old one holds is durable before the new one exists: only the last segment can be torn.
+  // Flush the old segment before the new one exists, so that only the last segment can be torn.
   if (absl::Status status = Flush(); !status.ok()) return status;
   if (active_.has_value()) position_ = active_->end();
   QUORATE_INVARIANT(position_ >= written_end_, "position=", position_, " written=", written_end_);
@@ -130,8 +130,8 @@ uint64_t GroupWriter::Encode(uint64_t position) {
   return at;
 }
 
-// The sync of a file that has grown is a commit of the file system, and takes twice as long. So a new segment grows in
-// steps; one that is used again has its blocks.
+// Syncing a file that has grown commits the file system's own journal, and takes twice as long. So a new segment is
+// zero-filled ahead in steps; a recycled one already has its blocks.
 absl::Status GroupWriter::WritePieces(uint64_t from) {
   uint64_t end = from;
   for (absl::string_view piece : pieces_) end += piece.size();
@@ -160,7 +160,8 @@ absl::Status GroupWriter::Write() {
                     " written=", written_end_);
   const uint64_t end = Encode(position_);
   QUORATE_INVARIANT(end > position_ && end <= active_->end(), "end=", end, " segment_end=", active_->end());
-  if (absl::Status broken = InvariantScope::Take(); !broken.ok()) return broken;  // nothing of it reaches the disk
+  // Nothing of the group reaches the disk.
+  if (absl::Status broken = InvariantScope::Take(); !broken.ok()) return broken;
   if (absl::Status status = WritePieces(position_ - active_->position - segment_header_.size()); !status.ok()) {
     return status;
   }

@@ -1,10 +1,10 @@
 // File: journal/group_writer.h
 //
-// Writes the journal. What is added becomes one group: one gathered write, in which the batches go from where they lie,
-// and one sync for all partitions. When that has returned, and not before, the group takes effect in the catalog.
+// Writes the journal. The added frames become one group: one gathered write, which takes the batches from their
+// buffers, and one sync for all partitions. The group takes effect in the catalog only after that sync has returned.
 //
-// Only one group is on its way at a time: what a crash can tear is therefore always the last one. Several that
-// were written without a sync (FlushMode::kNone) count as one in this.
+// Only one group is in flight at a time, so a crash can tear only the last one. Several groups that were written
+// without a sync (FlushMode::kNone) count as one here.
 //
 // One thread at a time; durable_end() from any.
 #ifndef QUORATE_JOURNAL_GROUP_WRITER_H_
@@ -41,16 +41,16 @@ class GroupWriter {
                   BatchesSummary summary);
   void AddChange(const PartitionKey& key, Change change);
   void AddNote(const PartitionKey& key, Offset offset, const std::string& note);
-  void AddWatermarks(std::vector<Watermark> watermarks);  // of none: only says how far the journal is durable
+  void AddWatermarks(std::vector<Watermark> watermarks);  // an empty list only records how far the journal is durable
 
   [[nodiscard]] bool empty() const { return frames_.empty(); }
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
   // Whether something of this partition was added that hasn't taken effect yet.
   [[nodiscard]] bool Concerns(const PartitionKey& key) const;
 
-  // Writes what was added. Nothing of it is durable. kDiskFull: there was no room, and it can be called again.
+  // Writes the added frames, without making them durable. kDiskFull: there was no space, and it can be called again.
   absl::Status Write();
-  // All that was written is durable and in the catalog.
+  // Makes everything written durable, and applies it to the catalog.
   absl::Status Flush();
   [[nodiscard]] uint64_t unflushed_bytes() const { return unflushed_bytes_; }
   [[nodiscard]] uint64_t durable_end() const { return durable_end_.load(std::memory_order_relaxed); }
@@ -87,12 +87,12 @@ class GroupWriter {
   uint64_t unflushed_bytes_ = 0;
 
   std::vector<Frame> frames_;  // to be written
-  uint64_t bytes_ = 0;         // that they take
+  uint64_t bytes_ = 0;         // their size
   std::deque<Frame> written_;  // to be flushed
 
   std::string segment_header_;  // of the active segment, if it isn't written yet
 
-  // Of the write under way; kept for their memory.
+  // Buffers of the current write; kept to reuse their memory.
   std::vector<std::array<char, FrameHeader::kBytes>> headers_;
   std::vector<absl::string_view> pieces_;
   std::vector<absl::string_view> covered_;

@@ -22,7 +22,7 @@ class IndexAudit {
 
   // Takes each batch of the segment, in order.
   void Add(uint64_t position, const wire::BatchHeader& header);
-  // After the last batch: an entry names no batch, or most entries are missing.
+  // Call after the last batch. True if an entry names no batch, or most entries are missing.
   [[nodiscard]] bool NeedsRebuild() const;
   [[nodiscard]] const std::string& index() const { return index_.rebuilt; }
   [[nodiscard]] const std::string& time_index() const { return time_index_.rebuilt; }

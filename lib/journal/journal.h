@@ -1,22 +1,22 @@
 // File: journal/journal.h
 //
 // The bytes of all partitions of one data directory. An append is on disk when the journal's next flush has returned,
-// however many partitions are in it; later the batches settle into Kafka's own files. The journal stores bytes, offsets
-// and epochs: who leads, who is in sync and what a producer may send is up to `partition`.
+// however many partitions are in it; later the batches settle into segments in Kafka's format. The journal stores
+// bytes, offsets and epochs. Leadership, the ISR and the checks of producers are up to the `partition` module.
 //
-//   auto journal = Journal::Open(options);                    // replays what a crash left
+//   auto journal = Journal::Open(options);                    // recovers after a crash
 //   for (const KnownPartition& known : (*journal)->Partitions()) …
-//   (*journal)->Create(key, "orders", [](absl::Status) {});   // once in a partition's life on this directory
+//   (*journal)->Create(key, "orders", [](absl::Status) {});   // once per partition and directory
 //   (*journal)->Append({{key, {batch}, high_watermark}}, [](absl::Status status) { /* on disk */ });
 //   auto pieces = (*journal)->ReadTail(key, Offset(0), 1 << 20);   // at once, before it is on disk
 //
 // Thread-safe. Each callback runs once, never inside a call, and may call the journal again; it should be short,
 // because the next group waits for it. Callbacks of changes (all that take a Done or OffsetDone) run in the order of
-// the calls; those of Open and Read come when the disk has answered, in any order.
+// the calls; those of Open and Read run when their disk reads complete, in any order.
 //
-// Calls for one partition are the business of one strand at a time. Nothing is refused silently: an error with
-// Outcome::kNotApplied left everything as it was. After the first failed write or sync the directory is out of service
-// until the next start, and each call is answered with that error (F-D08, F-D09).
+// Calls for one partition must come from one strand at a time. Nothing is refused silently, and an error with
+// Outcome::kNotApplied has changed nothing. After the first failed write or sync the directory is offline until the
+// next start, and every call fails with that error (F-D08, F-D09).
 #ifndef QUORATE_JOURNAL_JOURNAL_H_
 #define QUORATE_JOURNAL_JOURNAL_H_
 
@@ -42,7 +42,7 @@
 
 namespace quorate::journal {
 
-// A topic that is made anew under its old name has another id: nothing of the old one fits.
+// A topic that is recreated under its old name has another id, so it shares nothing with the old one.
 struct PartitionKey {
   Uuid topic;
   int32_t partition = 0;
@@ -65,7 +65,7 @@ struct PartitionAppend {
   // In memory, each one or more whole record batches of magic 2, checked by the caller, with their final base offsets
   // and leader epochs. The first offset is the end of the partition, or above it (compacted logs have gaps).
   std::vector<Piece> batches;
-  Offset high_watermark;  // as the caller knows it; what is stored is a lower bound
+  Offset high_watermark;  // as the caller knows it; the stored value is a lower bound
   // If set, the append is refused unless the partition ends here: a refused predecessor must not leave a gap.
   Offset previous_end = kNoOffset;
 };
@@ -77,16 +77,16 @@ struct OffsetRange {
   friend bool operator==(const OffsetRange&, const OffsetRange&) = default;
 };
 
-// What is on disk of one partition.
+// The durable state of one partition.
 struct PartitionState {
   Offset start;
   Offset high_watermark;  // start <= high_watermark <= end
   Offset end;
   std::vector<EpochStart> epochs;  // both numbers rise
-  Offset note_offset = kNoOffset;  // kNoOffset: there is no note
+  Offset note_offset = kNoOffset;  // kNoOffset: there is no producer snapshot
   std::string note;
-  // Which file rotted where, if that is known; else empty. All else can be read. A follower had better Reset the
-  // partition and fetch it anew.
+  // Names the corrupt file and position, if known; else empty. Everything else can be read. A follower should Reset the
+  // partition and fetch it again.
   std::string damage;
   // The offsets that can't be read: sorted, disjoint, between start and end. A range goes when its offsets leave the
   // log, or when the scrubber finds them intact again.
@@ -99,13 +99,13 @@ struct KnownPartition {
   Offset start;
   Offset high_watermark;
   Offset end;
-  uint64_t bytes = 0;            // of all batches, in files and in the journal
-  bool damaged = false;          // Open says how
+  uint64_t bytes = 0;            // of all batches, in segments and in the journal
+  bool damaged = false;          // Open has the details
   Offset undamaged_end = {};     // the first damaged offset, or else the end
   Epoch last_epoch = Epoch(-1);  // the leader epoch of the last batch, damaged or not; -1: there is none
 };
 
-// When a file of a partition is rolled, as Kafka's topic configurations say.
+// When a partition's segment is rolled, according to Kafka's topic configuration.
 struct FileLimits {
   uint64_t segment_bytes = 1u << 30;                 // segment.bytes
   absl::Duration segment_age = absl::Hours(7 * 24);  // segment.ms
@@ -117,7 +117,7 @@ struct FileLimits {
 struct LogPart {
   Offset begin;
   Offset end;  // where the next part begins
-  // No record in it is younger; -1: none has a time; INT64_MAX: nobody knows.
+  // An upper bound on its timestamps; -1: no record has one; INT64_MAX: unknown.
   int64_t newest_ms = INT64_MAX;
 };
 
@@ -129,7 +129,7 @@ struct RetentionLimits {
   absl::Duration age = absl::InfiniteDuration();  // retention.ms
 };
 
-// When a partition is compacted, and what that leaves, as Kafka's topic configurations say.
+// When a partition is compacted, and which records stay, according to Kafka's topic configuration.
 struct CompactionLimits {
   Offset last_stable;                                    // nothing from here on is touched
   double min_dirty_ratio = 0.5;                          // min.cleanable.dirty.ratio
@@ -143,22 +143,23 @@ struct CompactionLimits {
 };
 
 enum class FlushMode {
-  kJournal,  // answered when it is on disk
-  kNone,     // answered when it is written; on disk within a second (Kafka's way)
+  kJournal,  // a change completes when it is on disk
+  kNone,     // a change completes when it is written; on disk within a second (Kafka's way)
 };
 
 struct JournalOptions {
   std::string path;          // the data directory; must exist
   DirectoryId directory_id;  // from its meta.properties
   FlushMode flush = FlushMode::kJournal;
-  // True begins a journal if the directory has none: only right after it was formatted, or when it comes from a release
-  // without partitions. False: a missing journal is an error, since it may have held what was acknowledged (F-D15).
+  // True creates a journal if the directory has none: only right after it was formatted, or when it comes from a
+  // release without partitions. False: a missing journal is an error, since it may have held acknowledged records
+  // (F-D15).
   bool create = false;
 
   uint64_t journal_bytes = 1u << 30;   // quorate.data.journal.bytes
-  uint64_t segment_bytes = 64u << 20;  // of the journal, not of a partition's file
+  uint64_t segment_bytes = 64u << 20;  // of the journal's segments, not of a partition's
   uint64_t tail_bytes = 64u << 20;     // quorate.data.tail.bytes: the newest batches, kept in memory
-  uint64_t queue_bytes = 32u << 20;    // what may wait to be written before HasRoom says no
+  uint64_t queue_bytes = 32u << 20;    // queued bytes at which HasRoom returns false
   // quorate.data.reserve.bytes: records are refused while so much is still free on the file system; 0: never.
   uint64_t reserve_bytes = 256u << 20;
   uint64_t compaction_bytes = 64u << 20;  // of keys, in a pass over a partition
@@ -171,7 +172,7 @@ struct JournalOptions {
   ExecutorFactory* executors = nullptr;  // null: ThreadExecutorFactory()
   Clock* clock = nullptr;                // null: SystemClock()
   std::shared_ptr<LogSink> log_sink;     // null: NullLogSink()
-  // The first write or sync failed: the directory is out of service until the next start. Called once, on the journal's
+  // The first write or sync failed: the directory is offline until the next start. Called once, on the journal's
   // thread, without a lock held; must not wait for the journal. May be null.
   std::function<void(absl::Status)> on_out_of_service;
   // A partition's damaged ranges have changed, because damage was found or has turned out to be gone. Called on one of
@@ -186,80 +187,81 @@ class Journal {
   using StateDone = absl::AnyInvocable<void(absl::StatusOr<PartitionState>) &&>;
   using ReadDone = absl::AnyInvocable<void(absl::StatusOr<std::vector<Piece>>) &&>;
 
-  // Blocks while it reads the newest catalog and the journal behind it. kCorruption names file and offset: such a
-  // directory must come back as a new replica.
+  // Blocks while it reads the newest catalog and replays the journal after it. kCorruption names file and offset: such
+  // a directory must come back as a new replica.
   static absl::StatusOr<std::unique_ptr<Journal>> Open(JournalOptions options);
-  // Answers everything that was called, then stops. Pieces that were handed out stay readable.
+  // Completes all calls, then stops. Slices that were handed out stay readable.
   virtual ~Journal() = default;
 
-  // ---- What is there ----
-  // All partitions, by key. At the start this is what the directory holds; later it is what is on disk by now.
+  // ---- Queries ----
+  // All partitions, by key, as they are on disk at the time of the call.
   [[nodiscard]] virtual std::vector<KnownPartition> Partitions() const = 0;
-  // Whether the partition was created and not removed since, be that on disk yet or not.
+  // Whether the partition was created and not removed since, even if that isn't on disk yet.
   [[nodiscard]] virtual bool Has(PartitionKey key) = 0;
   // As PartitionState::damaged. A range is listed before a Read reports it. Empty for unknown partitions.
   [[nodiscard]] virtual std::vector<OffsetRange> DamagedRanges(PartitionKey key) const = 0;
   // The last one that SetBrokerEpoch stored, if this directory has everything that it ever acknowledged; else nullopt.
   [[nodiscard]] virtual std::optional<int64_t> LastBrokerEpoch() const = 0;
 
-  // ---- Changes. On disk once they are answered with OK. ----
-  // An empty partition from offset 0 on. OK if it exists already.
+  // ---- Changes. Each is on disk once it completes with OK. ----
+  // Creates an empty partition that starts at offset 0. OK if it exists already.
   virtual void Create(PartitionKey key, std::string topic, Done done) = 0;
-  // The partition and its files are gone for good. OK if there is none.
+  // Removes the partition and its segments for good. OK if there is none.
   virtual void Remove(PartitionKey key, Done done) = 0;
-  // For any number of partitions, each at most once: all or nothing. The batches are readable from the call on:
-  // followers may have what isn't durable here yet. Not while a Truncate of the same partition runs.
+  // For any number of partitions, each at most once: all or nothing. The batches are readable from the call on, so
+  // followers may have records that aren't durable here yet. Don't call it while a Truncate of the same partition runs.
   virtual void Append(std::vector<PartitionAppend> appends, Done done) = 0;
   // A new leader's epoch begins at the end, before its first batch (K-L27).
   virtual void StartEpoch(PartitionKey key, Epoch epoch, Done done) = 0;
-  // Nothing below `start` comes back; the high watermark rises with it. For retention, DeleteRecords and a leader's
-  // start. Lower than the present start: nothing happens. Above the end: kInvalidArgument, see Reset.
+  // Advances the log start offset; the high watermark rises with it. For retention, DeleteRecords and a leader's start.
+  // Below the present start: nothing happens. Above the end: kInvalidArgument, see Reset.
   virtual void RaiseStart(PartitionKey key, Offset start, Done done) = 0;
-  // Nothing at or above the new end comes back. That end is the answer: `offset`, or the beginning of the batch that
-  // holds it, or of the damaged range. High watermark and epochs go down with it.
+  // Removes everything from the new end on, and returns that end: `offset`, or the beginning of the batch or damaged
+  // range that holds it. High watermark and epochs go down with it.
   virtual void Truncate(PartitionKey key, Offset offset, OffsetDone done) = 0;
-  // The partition is empty: start, high watermark and end are `offset`.
+  // Empties the partition: start, high watermark and end become `offset`.
   virtual void Reset(PartitionKey key, Offset offset, Done done) = 0;
-  // Bytes that Open gives back with the log up to `offset`, at most 1 MiB: the state of `partition` there.
+  // Stores a producer snapshot of the log up to `offset`, at most 1 MiB. Open returns it with the log.
   virtual void SaveNote(PartitionKey key, Offset offset, std::string note, Done done) = 0;
   virtual void SetBrokerEpoch(int64_t broker_epoch, Done done) = 0;
   // Cheap, to be called at each rise. On disk within a second or so, and with the next append anyway.
   virtual void RaiseWatermark(PartitionKey key, Offset high_watermark) = 0;
 
-  // Drops the oldest files that are beyond the limits and below the high watermark (K-L33); the answer is the start.
+  // Drops the oldest segments that are beyond the limits and below the high watermark (K-L33). Returns the log start
+  // offset.
   virtual void Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) = 0;
-  // Keeps of each key the newest record, in files that are complete (K-L40 to K-L47), if enough has come since the last
-  // time. Answered when that is over, in any order; passes run one after the other, beside everything else. OK if there
-  // was nothing to do, or if a truncation ended it. To be called again and again.
+  // Keeps the newest record of each key in the closed segments (K-L40 to K-L47), if the log is dirty enough. Completes
+  // when the pass is over, in any order; passes run one at a time, concurrently with other calls. OK if there was
+  // nothing to do, or if a truncation cancelled it. Call it periodically.
   virtual void Compact(PartitionKey key, CompactionLimits limits, Done done) = 0;
-  // For files that are begun from now on. Not stored: the caller says it after each start, for what isn't the default.
+  // Applies to new segments. Not stored: the caller sets non-default limits again after each start.
   virtual void SetFileLimits(PartitionKey key, FileLimits limits) = 0;
-  // A copy of another broker's files becomes the log of a partition that never had a record, all of it or nothing.
+  // Imports a copy of another broker's segments as the log of a partition that never had a record, all or nothing.
   virtual void Adopt(PartitionKey key, const CopiedLog& log, Done done) = 0;
 
-  // ---- Reading. Whole batches; the first one holds `from`, or is the next one behind a gap. At least one batch, then
-  // as many as fit into `max_bytes`; none at the end. ---- Answers from memory. nullopt: it isn't there any more; ask
-  // Read.
+  // ---- Reading. Whole batches; the first one holds `from`, or is the next one after a gap. At least one batch, then
+  // as many as fit into `max_bytes`; none at the end. ----
+  // Reads from memory. nullopt: the batches are no longer there; use Read.
   virtual std::optional<std::vector<Piece>> ReadTail(PartitionKey key, Offset from, size_t max_bytes) = 0;
-  // What is on disk, also what isn't in memory. Pieces lie in memory, or are ranges of files that have a descriptor().
-  // Below the start or above the end: kInvalidArgument. Every read verifies its batches: it stops before a damaged
-  // range, and inside one it is kCorruption.
+  // Reads from the disk, including batches that aren't in memory. Slices are in memory, or are ranges of files that
+  // have a descriptor(). Below the start or above the end: kInvalidArgument. Every read verifies its batches: it stops
+  // before a damaged range, and inside one it fails with kCorruption.
   virtual void Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone done) = 0;
-  // The state with all that was called before. Unknown partitions: kInvalidArgument.
+  // The partition's state after all earlier calls. Unknown partitions: kInvalidArgument.
   virtual void Open(PartitionKey key, StateDone done) = 0;
 
-  // ---- Looking for a time: which parts may have it, and where to begin in one. Reads a few entries, no records. ----
-  // What is on disk, oldest first. Empty for unknown partitions.
+  // ---- Timestamp search: the parts that may hold a timestamp, and where to begin in one. Reads no records. ----
+  // The parts on disk, oldest first. Empty for unknown partitions.
   [[nodiscard]] virtual std::vector<LogPart> Parts(PartitionKey key) const = 0;
-  // Between `from` and the answer, in the part that holds `from`, no record is as young as `timestamp`.
+  // In the part that holds `from`, all records between `from` and the result are older than `timestamp`.
   virtual void SeekTime(PartitionKey key, Offset from, int64_t timestamp, OffsetDone done) = 0;
 
-  // ---- Room ----
+  // ---- Back pressure ----
   // False: stop reading from producers and leaders; nothing fails meanwhile.
   [[nodiscard]] virtual bool HasRoom() const = 0;
-  // Runs `ready` once there is room again (soon, if there is some).
+  // Runs `ready` once there is space again (soon, if there is some now).
   virtual void WhenRoom(Task ready) = 0;
-  // To be asked before offsets are given to new batches. OK, kDiskFull, or why the directory is out of service.
+  // Call it before offsets are given to new batches. OK, kDiskFull, or why the directory is offline.
   [[nodiscard]] virtual absl::Status CheckAppend() const = 0;
 
   // Appends to this partition go on while others are refused, until the reserve is nearly used up. Not stored.
@@ -275,9 +277,9 @@ class Journal {
   using StrayVisitor = std::function<bool(const PartitionKey& key, const std::string& path)>;
   virtual void SweepStrays(StrayVisitor is_due, Done done) = 0;
 
-  // ---- Stopping in order ----
-  // Settles what it can within `limit`, so that the next start has little to read and Kafka can use the directory. To
-  // be called when no other call comes any more; then destroy the journal.
+  // ---- Graceful shutdown ----
+  // Settles as much as it can within `limit`, so that the next start has little to read and Kafka can use the
+  // directory. Call it after all other calls; then destroy the journal.
   virtual void Settle(absl::Duration limit, Done done) = 0;
 };
 

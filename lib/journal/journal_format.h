@@ -1,8 +1,8 @@
 // File: journal/journal_format.h
 //
-// The bytes of the journal's segments: a header block, then groups of frames (docs/formats/journal.md). A frame knows
-// its position in the endless journal and the directory that it belongs to, so one that is left from an earlier use of
-// the segment, or that the disk put somewhere else, isn't one (F-D06).
+// The format of the journal's segments: a header block, then groups of frames (docs/formats/journal.md). A frame
+// carries its position in the endless journal and is bound to its directory. So a frame that is left from an earlier
+// use of the segment, or that the disk misplaced, is invalid (F-D06).
 //
 // Pure functions and plain values; any thread.
 #ifndef QUORATE_JOURNAL_JOURNAL_FORMAT_H_
@@ -31,7 +31,7 @@ constexpr uint64_t RoundUp(uint64_t value, uint64_t to) { return (value + to - 1
 
 struct SegmentHeader {
   uint64_t position = 0;  // of the segment's first byte
-  // Frames from here up to this segment don't count: a crash left them, and what of them is worth keeping was copied.
+  // Frames from here up to this segment are void: a crash left them, and those worth keeping were copied.
   uint64_t cancels_from = 0;
 };
 std::string EncodeSegmentHeader(DirectoryId directory, const SegmentHeader& header);
@@ -41,8 +41,8 @@ std::optional<SegmentHeader> ParseSegmentHeader(absl::string_view block, Directo
 enum class FrameKind : uint32_t {
   kBatches = 1,     // record batches of one partition
   kChange = 2,      // change.h
-  kNote = 3,        // i64 offset, then the note
-  kWatermarks = 4,  // of any number of partitions, also of none: then it only says how far the journal is durable
+  kNote = 3,        // i64 offset, then the producer snapshot
+  kWatermarks = 4,  // of any number of partitions; with none it only records how far the journal is durable
 };
 
 struct FrameHeader {
@@ -53,7 +53,7 @@ struct FrameHeader {
   PartitionKey key;
   FrameKind kind = FrameKind::kWatermarks;
   Offset high_watermark;
-  uint32_t group_offset = 0;  // from the first byte of the group: a frame that is missing in between is noticed
+  uint32_t group_offset = 0;  // from the first byte of the group, so that a missing frame is detected
 
   [[nodiscard]] uint64_t end() const { return RoundUp(position + kBytes + body_bytes, kFrameAlignment); }
 };
@@ -61,10 +61,10 @@ struct FrameHeader {
 class FrameCodec {
  public:
   explicit FrameCodec(DirectoryId directory);
-  // Writes FrameHeader::kBytes bytes. `covered`: what in the body has no checksum of its own.
+  // Writes FrameHeader::kBytes bytes. `covered`: the parts of the body that have no checksum of their own.
   void Encode(const FrameHeader& header, absl::Span<const absl::string_view> covered, char* out) const;
-  // The header that begins `bytes`, if there is one that was written for `position`. Its checksum isn't looked at: that
-  // takes the body.
+  // The header at the start of `bytes`, if there is one that was written for `position`. Its checksum isn't verified,
+  // because that needs the body.
   [[nodiscard]] static std::optional<FrameHeader> Peek(absl::string_view bytes, uint64_t position);
   // Whether the checksum is right. `frame` has header and body.
   [[nodiscard]] bool IsValid(const FrameHeader& header, absl::string_view frame) const {
@@ -77,7 +77,7 @@ class FrameCodec {
   uint32_t seed_;  // CRC of the directory id
 };
 
-// Adds of each batch the part in front of what its own CRC covers. Fewer if the batches aren't whole.
+// Adds the leading bytes of each batch, which its own CRC doesn't cover. Fewer if the batches aren't whole.
 void AddBatchHeads(absl::string_view batches, std::vector<absl::string_view>* heads);
 
 }  // namespace quorate::journal

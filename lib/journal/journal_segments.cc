@@ -50,7 +50,7 @@ absl::StatusOr<JournalSegment> JournalSegments::Begin(uint64_t position, uint64_
   while (next.file == nullptr) {
     std::optional<JournalSegment> old = TakeFree();
     if (!old.has_value()) break;
-    // Whoever still reads it keeps the file, without a name; and one of another size is of no use.
+    // A file that a reader still holds is unlinked instead of reused. So is a file of another size.
     const bool useless = old->file.use_count() > 1 || old->capacity != next.capacity;
     absl::Status status = absl::OkStatus();
     if (useless) {
@@ -74,7 +74,7 @@ absl::StatusOr<JournalSegment> JournalSegments::Begin(uint64_t position, uint64_
     if (!file.ok()) return ExplainFull(files_, directory_, 0, file.status());
     next.file = *std::move(file);
   }
-  // Before its first use: a frame in a file without a name would be lost.
+  // Sync the name before the first use: a frame in a file whose name isn't durable could be lost.
   if (absl::Status status = files_->SyncDirectory(directory_); !status.ok()) {
     if (!IsOutOfDescriptors(status)) return status;
     AddFree(std::move(next));  // the next attempt takes it
@@ -118,14 +118,14 @@ void JournalSegments::RemoveSurplus() {
     uint64_t bytes = 0;
     for (const JournalSegment& segment : used_) bytes += segment.capacity;
     for (JournalSegment& segment : std::exchange(free_, {})) {
-      // A file behind the used ones has a name that Begin may want. It stays, so that only Begin touches it.
+      // A file beyond the used ones has a name that Begin may want. It stays, so that only Begin touches it.
       const bool is_ahead = used_.empty() || segment.position >= used_.back().end();
       const bool stays = is_ahead || (segment.capacity == segment_bytes_ && bytes + segment.capacity <= journal_bytes_);
       if (stays) bytes += segment.capacity;
       (stays ? free_ : surplus).push_back(std::move(segment));
     }
   }
-  // The next start finds a file that stays behind.
+  // If a removal fails, the next start finds the file.
   for (const JournalSegment& segment : surplus) files_->Remove(segment.path).IgnoreError();
 }
 

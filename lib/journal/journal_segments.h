@@ -1,7 +1,7 @@
 // File: journal/journal_segments.h
 //
-// The journal's files: which part of the endless journal lies where, and which files can be used again. A file takes
-// its next place by one rename. Its old frames carry old positions and count as nothing, so nothing is zeroed.
+// The journal's segment files: where each part of the endless journal is, and which files can be recycled. A file is
+// recycled with one rename. Its old frames carry old positions and are ignored, so nothing is zeroed.
 //
 // Thread-safe. Only one thread may Begin.
 #ifndef QUORATE_JOURNAL_JOURNAL_SEGMENTS_H_
@@ -24,7 +24,7 @@ namespace quorate::journal {
 struct JournalSegment {
   uint64_t position = 0;  // of its first byte
   uint64_t capacity = 0;
-  uint64_t filled = 0;  // so many bytes of the file have their blocks on the disk
+  uint64_t filled = 0;  // bytes of the file whose blocks are allocated
   std::string path;
   std::shared_ptr<File> file;
   [[nodiscard]] uint64_t end() const { return position + capacity; }
@@ -35,12 +35,12 @@ class JournalSegments {
   // `files` outlives it.
   JournalSegments(FileSystem* files, std::string directory, uint64_t segment_bytes, uint64_t journal_bytes);
 
-  // As a start finds them, in the order of their positions.
+  // Add the segments that recovery finds, in the order of their positions.
   void AddUsed(JournalSegment segment);
   void AddFree(JournalSegment segment);
 
-  // A file, known by its new name, for the segment that begins at `position` and holds `bytes` at least. Its contents
-  // are those of whatever it was before. kDiskFull: there is no room, and nothing has happened.
+  // Returns a file, under its new name, for the segment that begins at `position` and holds at least `bytes`. A
+  // recycled file keeps its old contents. kDiskFull: there is no space, and nothing has changed.
   absl::StatusOr<JournalSegment> Begin(uint64_t position, uint64_t bytes);
   // Nothing below `position` is needed any more, by no catalog on disk, except the sorted positions `pinned`.
   void Release(uint64_t position, const std::vector<uint64_t>& pinned);
@@ -50,7 +50,7 @@ class JournalSegments {
   // Removes the free files that can't be used again, or that the journal's limit has no room for.
   void RemoveSurplus();
 
-  // Where `position` lies.
+  // The segment that holds `position`.
   [[nodiscard]] std::optional<JournalSegment> Find(uint64_t position) const;
   [[nodiscard]] uint64_t used_bytes() const;
 

@@ -1,7 +1,8 @@
 // File: journal/kafka_checkpoints.h
 //
-// What Kafka wants to find beside its logs: from where on each partition begins, how far it was committed and synced,
-// and its leader epochs. Written at a stop in order, so that Kafka can use the directory as it is; never read.
+// Writes the checkpoint files that Kafka expects beside its logs: each partition's log start offset, high watermark,
+// recovery point and leader epochs. They are written at a graceful shutdown, so that Kafka can use the directory as it
+// is, and are never read.
 //
 // Blocking.
 #ifndef QUORATE_JOURNAL_KAFKA_CHECKPOINTS_H_

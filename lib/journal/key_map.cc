@@ -6,7 +6,7 @@ namespace quorate::journal {
 namespace {
 
 constexpr size_t kKeyBlockBytes = 64u << 10;
-constexpr size_t kEntryBytes = 40;  // that a key takes in the table
+constexpr size_t kEntryBytes = 40;  // per key in the table
 
 }  // namespace
 

@@ -1,7 +1,7 @@
 // File: journal/key_map.h
 //
-// The newest offset of each key in a part of a log: what compaction goes by. Keys are kept as they are and not as
-// hashes of them: two that are taken for one would cost a record.
+// The newest offset of each key in a part of a log, for compaction. It stores whole keys instead of hashes, because a
+// collision would lose a record.
 //
 // Not thread-safe.
 #ifndef QUORATE_JOURNAL_KEY_MAP_H_
@@ -21,11 +21,11 @@ class KeyMap {
  public:
   explicit KeyMap(size_t bytes_max) : bytes_max_(bytes_max) {}
 
-  // Offsets come in their order.
+  // Offsets must be ascending.
   void Put(absl::string_view key, int64_t offset);
-  // There is no newer record of this key, as far as the map knows.
+  // Whether the map knows no newer record of this key.
   [[nodiscard]] bool IsNewest(absl::string_view key, int64_t offset) const;
-  // It takes more memory than it should: stop soon.
+  // Whether the memory limit is reached, so that the caller should stop soon.
   [[nodiscard]] bool full() const { return bytes_ >= bytes_max_; }
 
  private:

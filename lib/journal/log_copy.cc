@@ -53,8 +53,8 @@ class Copier {
   std::vector<LogFile> sources_;  // base and bytes
   uint64_t all_bytes_ = 0;
   uint64_t told_bytes_ = 0;
-  Offset end_;          // of what was copied
-  int32_t epoch_ = -1;  // theirs, of the last batch
+  Offset end_;          // of the copied batches
+  int32_t epoch_ = -1;  // the source's leader epoch of the last batch
   CopiedLog out_;
 };
 
@@ -86,7 +86,8 @@ absl::Status Copier::FindFiles() {
   return absl::OkStatus();  // the names are sorted, and so are the numbers in them
 }
 
-// Records may have been deleted up to the middle of a file. Kafka keeps that beside the directories of its partitions.
+// The log start offset may lie inside a segment. Kafka keeps it in a checkpoint file beside the partitions'
+// directories.
 absl::Status Copier::FindStart() {
   out_.start = sources_.front().base;
   absl::string_view directory = job_.from;
@@ -164,7 +165,7 @@ absl::Status Copier::CopyFile(const LogFile& source) {
       job_.on_progress(out_.bytes, all_bytes_);
     }
   }
-  if (writer.files().empty()) return absl::OkStatus();  // an empty file says where the log ends
+  if (writer.files().empty()) return absl::OkStatus();  // an empty segment marks where the log ends
   if (absl::Status status = writer.Finish(); !status.ok()) return status;
   if (absl::Status status = writer.MakeIndexes(); !status.ok()) return status;
   if (absl::Status status = writer.SyncFiles(); !status.ok()) return status;

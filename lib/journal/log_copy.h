@@ -1,12 +1,11 @@
 // File: journal/log_copy.h
 //
-// Copies the log of a partition that a Kafka broker wrote and closed, so that it can become one of ours
-// (Journal::Adopt). Every batch is checked: its checksum, its offsets, its leader epoch. The copy has the same batches
-// in the same files, with new indexes, and lies in a directory that no partition has yet; whoever crashes meanwhile
-// begins anew.
+// Copies the log of a partition that a Kafka broker wrote and closed, so that it can be imported (Journal::Adopt).
+// Every batch is checked: its checksum, its offsets, its leader epoch. The copy has the same batches in the same
+// segments, with new indexes, in a directory that belongs to no partition yet. After a crash the copy starts over.
 //
-// Leader epochs are another cluster's, and say nothing here. In the copy all batches have epoch 0, which lies outside
-// of their checksums, so that this cluster's leaders go on above it.
+// The leader epochs are another cluster's, and mean nothing here. In the copy all batches have epoch 0, so that this
+// cluster's leaders continue above it. The checksums don't cover the epoch.
 //
 //   absl::StatusOr<CopiedLog> copy = CopyLog(job);
 //   if (copy.ok()) journal->Adopt(key, *copy, done);
@@ -32,7 +31,7 @@ namespace quorate::journal {
 struct LogCopy {
   FileSystem* files = nullptr;
   std::string from;                                                    // the partition's directory, as Kafka left it
-  std::string data_directory;                                          // of ours
+  std::string data_directory;                                          // this node's
   std::function<void(const wire::Batch& batch)> on_batch = {};         // each, with its new leader epoch
   std::function<void(uint64_t bytes, uint64_t all)> on_progress = {};  // about every 64 MiB, and at the end
 };
@@ -46,9 +45,9 @@ struct CopiedLog {
   uint64_t bytes = 0;
 };
 
-// kInvalidArgument: it isn't such a directory, or wasn't closed in order. kCorruption names file and byte.
+// kInvalidArgument: it isn't a partition's directory, or wasn't shut down cleanly. kCorruption names file and byte.
 absl::StatusOr<CopiedLog> CopyLog(const LogCopy& job);
-// What a copy leaves that wasn't adopted, or was. OK if there is none.
+// Removes the remains of a copy, imported or not. OK if there is none.
 absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory);
 
 }  // namespace quorate::journal

@@ -19,8 +19,8 @@
 namespace quorate::journal {
 namespace {
 
-constexpr int kAttempts = 16;              // what is read may settle, and settle again, meanwhile
-constexpr size_t kResumePointsMax = 1024;  // per file
+constexpr int kAttempts = 16;              // the batches may move several times during a read, as they settle
+constexpr size_t kResumePointsMax = 1024;  // per segment
 constexpr uint64_t kLocateBytes = 8u << 10;
 constexpr size_t kPartBytesMax = 4u << 20;  // read into memory at once, unless one batch is larger
 
@@ -108,7 +108,7 @@ absl::StatusOr<std::vector<Piece>> LogReader::Read(const PartitionKey& key, Offs
     if (!pieces.ok()) return pieces.status();
     if (!pieces->has_value()) continue;
     if (!(*pieces)->empty()) return **std::move(pieces);
-    // All that the file has lies before `from`: the batch is the first one behind it.
+    // The whole source lies before `from`, so continue with the first batch after it.
     const Offset behind =
         source->kind == Source::Kind::kFile ? AfterFile(key, source->segment.file, from) : source->runs.back().last + 1;
     from = std::min(behind, source->readable_end);
@@ -133,7 +133,7 @@ absl::StatusOr<std::optional<std::string>> LogReader::ReadRun(const Run& run, st
   if (!segment.has_value()) return std::nullopt;
   *path = segment->path;
   *position = run.position - segment->position;
-  // The frame's checksum covers what the batches' own leave out.
+  // The frame's checksum covers the bytes that the batches' own checksums leave out.
   const uint64_t frame = run.position - FrameHeader::kBytes;
   std::string bytes;
   const size_t length = FrameHeader::kBytes + run.bytes;
@@ -148,7 +148,7 @@ absl::StatusOr<std::optional<std::string>> LogReader::ReadRun(const Run& run, st
   return bytes.substr(FrameHeader::kBytes);
 }
 
-// How much of a run counts: batches behind the last one were truncated.
+// The valid bytes of a run. Batches after its last offset were truncated.
 size_t LogReader::CountedBytes(const Run& run, absl::string_view bytes) {
   size_t length = 0;
   while (const std::optional<wire::Batch> batch = wire::TakeBatch(&bytes)) {
@@ -229,7 +229,7 @@ absl::StatusOr<std::shared_ptr<OpenLog>> LogReader::OpenFile(const PartitionKey&
   std::string index_path;
   absl::StatusOr<std::unique_ptr<File>> index =
       OpenLogFile(files_, source.directory, source.segment.file, kIndexSuffix, &index_path);
-  // A name may have gone to another file between the look into the catalog and here.
+  // The name may belong to another file since the catalog was read.
   if (!StillThere(key, source)) return std::shared_ptr<OpenLog>();
   if (!file.ok()) return file.status();
   if (IsOutOfDescriptors(index.status())) return index.status();
@@ -330,7 +330,7 @@ Offset LogReader::SeekTime(const PartitionKey& key, Offset from, int64_t timesta
   if (!entry.has_value()) return from;
   const absl::StatusOr<std::shared_ptr<OpenLog>> log = OpenFile(key, *source);
   if (!log.ok() || *log == nullptr) return from;
-  // An index may have rotted: the batch that it names has to be there.
+  // An index may be corrupt, so check that the batch that it names is there.
   const Offset named = source->segment.file.base + entry->relative_offset;
   const absl::StatusOr<std::optional<SegmentScanner::Item>> place = Locate(**log, *source, named);
   if (!place.ok() || !place->has_value() || !(*place)->batch.has_value()) return from;
@@ -353,7 +353,7 @@ absl::StatusOr<Change> LogReader::FindCut(const PartitionKey& key, Offset offset
   if (!bounds.has_value()) return InvalidError("there is no such partition");
   cut.offset = std::min(offset, bounds->second);
   if (offset <= bounds->first || offset >= bounds->second) return cut;
-  // Inside damage the borders of batches are unknown, so all of it goes.
+  // Batch boundaries inside a damaged range are unknown, so the whole range is truncated.
   const auto cut_damage_from = [&](Offset begin) {
     cut.offset = std::clamp(begin, bounds->first, offset);
     return cut;
@@ -428,7 +428,7 @@ absl::StatusOr<PartitionState> LogReader::ReadState(const PartitionKey& key) con
   if (!log.has_value()) return InvalidError(absl::StrCat("there is no partition ", key.topic.ToString()));
   PartitionState state{log->start, log->high_watermark, log->end,    log->epochs, kNoOffset,
                        {},         log->damage,         log->damaged};
-  // A note saves reading: one that can't be had costs time, and an older one less of it.
+  // A producer snapshot only saves reading. If one is unreadable, an older one is better than none.
   for (size_t i = log->notes.size(); i-- > 0 && state.note_offset == kNoOffset;) {
     absl::StatusOr<std::string> note = ReadNote(key, log->topic, log->notes[i]);
     if (!note.ok()) continue;

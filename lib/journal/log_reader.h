@@ -1,7 +1,7 @@
 // File: journal/log_reader.h
 //
-// Reads what is durable, wherever it lies: in the journal, or in a partition's files. Every batch is verified each time
-// it is read; a damaged one is marked in the catalog, and never served.
+// Reads durable batches, from the journal or from a partition's segments. Every batch is verified each time it is read;
+// a damaged one is marked in the catalog, and never served.
 //
 // Blocking. Read belongs to one thread; the others may be called from any.
 #ifndef QUORATE_JOURNAL_LOG_READER_H_
@@ -34,12 +34,12 @@ class LogReader {
   absl::StatusOr<std::vector<Piece>> Read(const PartitionKey& key, Offset from, size_t max_bytes);
   // As Journal::Open.
   absl::StatusOr<PartitionState> ReadState(const PartitionKey& key) const;
-  // As Journal::SeekTime. What can't be read is no hint: then it is `from`.
+  // As Journal::SeekTime. Returns `from` if the index can't be read.
   [[nodiscard]] Offset SeekTime(const PartitionKey& key, Offset from, int64_t timestamp) const;
   // The truncation that leaves nothing at or above `offset`.
   absl::StatusOr<Change> FindCut(const PartitionKey& key, Offset offset) const;
-  // What settles: the batches of a run as they are. Only their headers are checked, since whoever reads them later
-  // checks the rest. kCorruption: they are lost, and `*raw` is what is left of them.
+  // Reads a run's batches for settling. Only their headers are checked, since later reads check the rest. kCorruption:
+  // they are lost, and `*raw` has their remains.
   absl::StatusOr<std::string> ReadToSettle(const Run& run, std::string* raw) const;
   absl::StatusOr<std::string> ReadNote(const PartitionKey& key, const std::string& topic, const Note& note) const;
 
@@ -49,7 +49,7 @@ class LogReader {
   void CloseAllFiles();
 
  private:
-  // Where the batch lies that holds an offset.
+  // The location of the batch that holds an offset.
   struct Source {
     enum class Kind { kNothing, kJournal, kFile };
     Kind kind = Kind::kNothing;
@@ -65,20 +65,20 @@ class LogReader {
   // kCorruption if `from` is known to be damaged.
   [[nodiscard]] absl::Status CheckReadable(const PartitionKey& key, Offset from) const;
 
-  // nullopt: it has moved meanwhile, or damage was marked; look again.
+  // nullopt: the batches have moved meanwhile, or damage was marked; try again.
   using Pieces = absl::StatusOr<std::optional<std::vector<Piece>>>;
   Pieces ReadRuns(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes) const;
   Pieces ReadFile(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes);
   Pieces ReadPart(const PartitionKey& key, const Source& source, OpenLog* log, Offset from, size_t max_bytes) const;
-  // All bytes of a run, and where they lie. nullopt: it has settled, and its segment is used otherwise.
+  // All bytes of a run, and their location. nullopt: it has settled, and its journal segment was recycled.
   absl::StatusOr<std::optional<std::string>> ReadRun(const Run& run, std::string* path, uint64_t* position) const;
   static size_t CountedBytes(const Run& run, absl::string_view bytes);
   // The batch or the damage that holds `offset`, or follows it. The batch's bytes aren't valid.
   static absl::StatusOr<std::optional<SegmentScanner::Item>> Locate(const OpenLog& open, const Source& source,
                                                                     Offset offset);
-  // Null: the partition has other files by now.
+  // Null: the partition has other segments by now.
   absl::StatusOr<std::shared_ptr<OpenLog>> OpenFile(const PartitionKey& key, const Source& source) const;
-  // The first offset that lies behind the file and isn't below `from`.
+  // The first offset that lies after the segment and isn't below `from`.
   [[nodiscard]] Offset AfterFile(const PartitionKey& key, const LogFile& file, Offset from) const;
 
   FileSystem* const files_;

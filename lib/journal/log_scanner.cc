@@ -19,7 +19,7 @@ absl::Status LogScanner::Fill(uint64_t wanted) {
 absl::StatusOr<std::optional<wire::Batch>> LogScanner::Next() {
   if (position_ >= bytes_) return std::nullopt;
   uint64_t wanted = wire::kBatchHeaderBytes;
-  // The window may end in a header, and then in the records behind it.
+  // The window may end in a header, and after a refill in the records that follow it.
   for (int attempt = 0; attempt < 3; ++attempt) {
     absl::string_view rest = absl::string_view(window_).substr(position_ - window_position_);
     if (const std::optional<wire::Batch> batch = wire::TakeBatch(&rest)) {

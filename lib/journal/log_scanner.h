@@ -1,6 +1,6 @@
 // File: journal/log_scanner.h
 //
-// Reads the batches of a partition's log file one after the other, in large pieces: for whoever goes through all of it.
+// Reads the batches of a partition's segment in order, in large chunks, for callers that scan all of it.
 //
 //   LogScanner scanner(file, path, log);
 //   while (true) {
@@ -29,9 +29,9 @@ class LogScanner {
   LogScanner(std::unique_ptr<File> file, std::string path, const LogFile& log)
       : file_(std::move(file)), path_(std::move(path)), bytes_(log.bytes), begin_(log.base) {}
 
-  // Valid until the next call. nullopt at the end. kCorruption: what should be the next batch is none.
+  // Valid until the next call. nullopt at the end. kCorruption: the next bytes aren't a valid batch.
   absl::StatusOr<std::optional<wire::Batch>> Next();
-  [[nodiscard]] uint64_t position() const { return position_; }  // behind the last one
+  [[nodiscard]] uint64_t position() const { return position_; }  // after the last batch returned
 
  private:
   absl::Status Fill(uint64_t wanted);

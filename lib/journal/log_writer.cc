@@ -40,7 +40,7 @@ absl::Status LogWriter::Append(std::string batches) {
 
 absl::Status LogWriter::AppendDamaged(Offset first, const std::string& bytes) {
   if (absl::Status status = BeginFile(first); !status.ok()) return status;
-  // With something in front that no reader takes for a batch, however little of the rest is wrong.
+  // Prefix a header that no reader can mistake for a batch, however small the damage in the rest is.
   std::string head = "What follows was damaged in the journal.";
   head.resize(wire::kBatchHeaderBytes);
   const absl::string_view pieces[] = {head, bytes};
@@ -92,7 +92,7 @@ absl::Status LogWriter::Add(const wire::Batch& batch) {
   if (file.bytes == 0) file.first_timestamp = header.max_timestamp;
   const bool has_times = file.max_timestamp_offset != kNoOffset;
   if (header.max_timestamp < 0) {
-    if (!has_times) file.max_timestamp = options_.now_ms;  // as Kafka goes by the file's own
+    if (!has_times) file.max_timestamp = options_.now_ms;  // as Kafka uses the file's modification time
   } else if (!has_times || header.max_timestamp > file.max_timestamp) {
     file.max_timestamp = header.max_timestamp;
     file.max_timestamp_offset = Offset(header.last_offset());
@@ -111,7 +111,7 @@ absl::Status LogWriter::Add(const wire::Batch& batch) {
 
 void LogWriter::AddIndexEntry(const wire::BatchHeader& header) {
   LogFile& file = log_.back();
-  if (file.bytes == 0) return;  // whoever looks for the first batch begins there anyway
+  if (file.bytes == 0) return;  // a search for the first batch begins there anyway
   const auto relative = static_cast<int32_t>(header.last_offset() - file.base.value());
   AppendIndexEntry(IndexEntry{relative, static_cast<int32_t>(file.bytes)}, &index_);
   AddTimeEntry();
@@ -127,7 +127,7 @@ void LogWriter::AddTimeEntry() {
 }
 
 absl::Status LogWriter::BeginFile(Offset base) {
-  // Its name is its place: one that exists already would be overwritten.
+  // The base offset is the file's name, so a repeated one would overwrite a segment.
   QUORATE_INVARIANT(log_.empty() || base > log_.back().base, "base=", base.value(),
                     " after=", log_.back().base.value());
   if (file_ != nullptr) {
@@ -135,7 +135,7 @@ absl::Status LogWriter::BeginFile(Offset base) {
     if (absl::Status status = FlushLog(); !status.ok()) return status;
     if (absl::Status status = FlushIndexes(); !status.ok()) return status;
   }
-  // With a short segment.ms each batch may begin a file.
+  // With a short segment.ms each batch may roll a segment.
   if (written_.size() >= kWrittenFilesMax) {
     if (absl::Status status = SyncFiles(); !status.ok()) return status;
     file_ = nullptr;
@@ -143,7 +143,7 @@ absl::Status LogWriter::BeginFile(Offset base) {
   }
   log_.push_back(LogFile{base});
   log_.back().unindexed = 0;
-  // One that a crash or a truncation left under this name: whoever reads it goes on with it.
+  // Remove any file that a crash or a truncation left under this name. A reader that has it open keeps the old one.
   for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {
     const absl::Status removed = options_.files->Remove(PathOf(suffix));
     if (!removed.ok() && !absl::IsNotFound(removed)) return removed;
@@ -183,7 +183,7 @@ absl::Status LogWriter::FlushLog() {
     QUORATE_INVARIANT(buffered_ <= end, "buffered=", buffered_, " end=", end);
     const uint64_t from = end - buffered_;
     if (absl::Status status = file_->WriteAt(from, pieces_); !status.ok()) return status;
-    // Waits for the part before this one, so that no more than two are on their way: the journal flushes beside them.
+    // Wait for the previous part, so that at most two are in flight: the journal's flushes share the disk with them.
     if (from > written_out_) {
       if (absl::Status status = file_->StartWriteOut(written_out_, from - written_out_); !status.ok()) return status;
     }
@@ -214,8 +214,8 @@ absl::Status LogWriter::FlushIndexes() {
   return FlushIndex(kTimeIndexSuffix, kTimeIndexEntryBytes, &time_index_);
 }
 
-// Entries of a life that ended before they counted name places behind what counts of the file: they are dropped from
-// the end, and a new one must lie behind the others. In both indexes an entry ends with its place.
+// An incarnation that crashed may have left entries beyond the segment's valid end. They are dropped from the end,
+// because a new entry must come after all others. In both indexes an entry's last field is its place in the segment.
 absl::Status LogWriter::FlushIndex(absl::string_view suffix, size_t entry_bytes, std::string* entries) {
   if (entries->empty()) return absl::OkStatus();
   QUORATE_INVARIANT(entries->size() % entry_bytes == 0, "bytes=", entries->size(), " entry=", entry_bytes);
@@ -250,7 +250,7 @@ absl::Status LogWriter::MakeIndexes() {
 void LogWriter::RemoveAll() {
   written_.clear();
   file_ = nullptr;
-  // What stays behind is removed with whatever else no catalog names.
+  // If a removal fails, the sweep removes the file later, because no catalog names it.
   for (; !log_.empty(); log_.pop_back()) {
     for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {
       options_.files->Remove(PathOf(suffix)).IgnoreError();

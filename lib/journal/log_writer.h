@@ -1,9 +1,9 @@
 // File: journal/log_writer.h
 //
-// Writes batches behind the last file of one partition, byte for byte as Kafka would have, with Kafka's indexes beside
-// them, and begins a new file when it is time (K-L20 to K-L23).
+// Appends batches to a partition's last segment, byte for byte as Kafka would, with Kafka's indexes beside them, and
+// rolls a new segment when it is time (K-L20 to K-L23).
 //
-// Blocking; one thread at a time. Nothing is durable by it.
+// Blocking; one thread at a time. Appending makes nothing durable.
 #ifndef QUORATE_JOURNAL_LOG_WRITER_H_
 #define QUORATE_JOURNAL_LOG_WRITER_H_
 
@@ -28,36 +28,36 @@ class LogWriter {
     std::string directory;  // of the partition; exists
     FileLimits limits;
     int64_t now_ms = 0;  // for batches without timestamps
-    bool roll = false;   // the first batch begins a new file
-    uint64_t pass = 0;   // of a compaction: the files get the names that it gives them
+    bool roll = false;   // the first batch rolls a new segment
+    uint64_t pass = 0;   // of a compaction, whose segments get temporary names
   };
-  // `log`: the partition's files, of which the last one goes on.
+  // `log`: the partition's segments; the last one is continued.
   LogWriter(Options options, std::vector<LogFile> log);
 
-  // A new file that goes on from `base`. Append does it when it is time.
+  // Rolls a new segment at `base`. Append does that when it is time.
   absl::Status BeginFile(Offset base);
-  // Whole batches, behind all others.
+  // Appends whole batches.
   absl::Status Append(std::string batches);
-  // Bytes that should be batches from `first` on and aren't any more. They get a file of their own, so that whoever
-  // reads there is told, and all others aren't disturbed.
+  // Stores the corrupt bytes of the batches from `first` on. They get their own segment, so that a read there reports
+  // the damage and other reads aren't affected.
   absl::Status AppendDamaged(Offset first, const std::string& bytes);
-  // Another file of the partition, with a checksum in front of `text`.
+  // Writes a producer snapshot file, with a checksum in front of `text`.
   absl::Status WriteNote(const std::string& path, const std::string& text);
-  // All that was appended is in the files.
+  // Writes all buffered batches and index entries to the files.
   absl::Status Finish();
-  // The last file's indexes exist, even if nothing is in them: they take the place of others.
+  // Creates the last segment's indexes even if they are empty, because they replace other files.
   absl::Status MakeIndexes();
-  // All files that this wrote are gone again.
+  // Removes all files that this writer created.
   void RemoveAll();
-  // Durable, file by file: where there is no common sync.
+  // Syncs file by file, where the file system has no common sync.
   absl::Status SyncEach();
   absl::Status SyncFiles();  // without the directory
-  // Errors that a common sync doesn't tell.
+  // Checks for write errors that a common sync doesn't report.
   absl::Status CheckWritten();
 
   [[nodiscard]] const std::vector<LogFile>& files() const { return log_; }
-  [[nodiscard]] bool rolls() const { return roll_; }  // the next batch begins a new file
-  // The last file was gone or too short to be continued, so a new one was begun.
+  [[nodiscard]] bool rolls() const { return roll_; }  // the next batch rolls a new segment
+  // The last segment was missing or too short to be continued, so a new one was rolled.
   [[nodiscard]] bool lost_last_file() const { return lost_last_file_; }
   [[nodiscard]] size_t files_written() const { return written_.size(); }
 
@@ -78,13 +78,13 @@ class LogWriter {
   bool roll_;
   bool lost_last_file_ = false;
   std::vector<std::unique_ptr<File>> written_;
-  File* file_ = nullptr;  // the last file, once it is open
+  File* file_ = nullptr;  // the last segment, once it is open
 
-  std::deque<std::string> buffers_;  // hold what pieces_ points to
+  std::deque<std::string> buffers_;  // own the bytes of pieces_
   std::vector<absl::string_view> pieces_;
-  uint64_t buffered_ = 0;     // bytes in pieces_: the last file's, behind what is written
-  uint64_t written_out_ = 0;  // up to here the device has been told to write
-  std::string index_;         // entries that wait
+  uint64_t buffered_ = 0;     // bytes in pieces_, not yet written to the last segment
+  uint64_t written_out_ = 0;  // write-out has been started up to here
+  std::string index_;         // entries not yet written
   std::string time_index_;
   int64_t timed_ = -1;  // the newest timestamp in the time index, as far as this visit knows
 };

@@ -1,11 +1,11 @@
 // File: journal/names.h
 //
-// The names of all that a journal puts into a data directory, and how they are read back.
+// Builds and parses the names of all files that a journal puts into a data directory.
 //
 //   quorate-journal.POSITION         20 digits; docs/formats/journal.md
 //   quorate-catalog.POSITION         docs/formats/catalog.md
 //   TOPIC-PARTITION/BASE.log, .index, .timeindex, partition.metadata       Kafka's
-//   TOPIC-PARTITION/OFFSET.note                              what `partition` wants back with the log
+//   TOPIC-PARTITION/OFFSET.note                              a producer snapshot
 //   TOPIC-PARTITION.ID-delete                                a removed partition's directory, as Kafka calls it
 //   TOPIC-PARTITION.ID-stray                                 a directory that was set aside, likewise
 //
@@ -35,7 +35,7 @@ std::string JoinPath(absl::string_view directory, absl::string_view name);
 
 std::string SegmentName(uint64_t position);
 std::string CatalogName(uint64_t position);
-// nullopt for a name that isn't one.
+// nullopt for any other name.
 std::optional<uint64_t> ParseSegmentName(absl::string_view name);
 std::optional<uint64_t> ParseCatalogName(absl::string_view name);
 
@@ -46,7 +46,7 @@ std::string StrayDirectoryName(absl::string_view topic, const PartitionKey& key,
 std::optional<PartitionKey> ParseStrayDirectoryName(absl::string_view name);
 // "00000000000000000042.log"
 std::string OffsetFileName(Offset offset, absl::string_view suffix);
-// "00000000000000000042.log.7.cleaned": what a compaction wrote, until it has taken the old file's place.
+// "00000000000000000042.log.7.cleaned": a compaction's output, until it replaces the old segment.
 std::string CleanedFileName(Offset offset, absl::string_view suffix, uint64_t pass);
 std::optional<Offset> ParseOffsetFileName(absl::string_view name, absl::string_view suffix);
 

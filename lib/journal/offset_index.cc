@@ -14,7 +14,7 @@ void AppendBigEndian(T value, std::string* out) {
   out->append(bytes, sizeof(T));
 }
 
-// The last entry of which `is_before` says yes; they say so up to some entry, and then no more.
+// The last entry for which `is_before` is true. It must be true for a prefix of the entries.
 std::optional<std::string> FindLast(File* index, size_t entry_bytes, absl::FunctionRef<bool(const char*)> is_before) {
   const absl::StatusOr<uint64_t> size = index->Size();
   if (!size.ok()) return std::nullopt;

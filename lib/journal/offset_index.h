@@ -1,7 +1,7 @@
 // File: journal/offset_index.h
 //
-// Kafka's .index and .timeindex beside a log file: entries of 8 and 12 bytes, big endian. An index is a hint: whoever
-// follows it looks at the batch that it names, and starts at the beginning of the file if that makes no sense.
+// Kafka's .index and .timeindex beside a segment: entries of 8 and 12 bytes, big endian. An index is only a hint. The
+// reader checks the batch that an entry names, and starts at the beginning of the segment if it doesn't match.
 //
 // Blocking; any thread.
 #ifndef QUORATE_JOURNAL_OFFSET_INDEX_H_
@@ -33,7 +33,7 @@ void AppendTimeIndexEntry(int64_t timestamp, int32_t relative_offset, std::strin
 // The last entry at or below `offset`; nullopt if there is none.
 std::optional<IndexEntry> LookUp(File* index, Offset base, Offset offset);
 
-// What lies before the batch that ends at this offset is older than `timestamp`, and nothing up to there is younger.
+// The records before the batch that ends at this offset are older than `timestamp`, and none in it is newer.
 struct TimeIndexEntry {
   int64_t timestamp = -1;
   int32_t relative_offset = 0;

@@ -2,7 +2,7 @@
 //
 // The segments that readers have open: the most recently used ones, within a budget of descriptors.
 //
-// Thread-safe, but the contents of an OpenLog belong to one thread. A file lives as long as a piece of it.
+// Thread-safe, but the contents of an OpenLog belong to one thread. A file stays open while a slice refers to it.
 #ifndef QUORATE_JOURNAL_OPEN_FILES_H_
 #define QUORATE_JOURNAL_OPEN_FILES_H_
 
@@ -34,7 +34,7 @@ struct OpenLog {
   OffsetRange served = {};               // the latest offsets that were read without a break
 };
 
-// A file that belongs to `log` (`suffix`: kLogSuffix …), under whichever name it has at the moment.
+// Opens a file of segment `log` (`suffix`: kLogSuffix …), under whichever name it has at the moment.
 absl::StatusOr<std::unique_ptr<File>> OpenLogFile(FileSystem* files, const std::string& directory, const LogFile& log,
                                                   absl::string_view suffix, std::string* path);
 

@@ -16,7 +16,7 @@ namespace {
 constexpr size_t kMetadataBytesMax = 1024;
 constexpr absl::string_view kTopicIdKey = "topic_id: ";
 
-// Whether `name` belongs to something that the partition consists of.
+// Whether the file `name` belongs to the partition according to its catalog entry.
 bool IsNamed(const PartitionLog& log, const std::string& name) {
   if (name == kPartitionMetadataName) return true;
   if (log.pass != 0 && absl::EndsWith(name, absl::StrCat(".", log.pass, ".cleaned"))) return true;  // being written
@@ -140,7 +140,7 @@ absl::Status PartitionDirectories::CutFile(const std::string& directory, const L
   if (*size <= file.bytes) return absl::OkStatus();
   if (absl::Status status = (*log)->Truncate(file.bytes); !status.ok()) return status;
   if (absl::Status status = (*log)->Sync(); !status.ok()) return status;
-  // Their entries may lie behind the end now. The scrubber makes them anew, and so does Kafka.
+  // The indexes may have entries beyond the end now. The scrubber rebuilds them, and so does Kafka.
   for (absl::string_view suffix : {kIndexSuffix, kTimeIndexSuffix}) {
     const std::string index = JoinPath(directory, OffsetFileName(file.base, suffix));
     if (absl::Status status = UnlessMissing(files_->Remove(index)); !status.ok()) return status;
@@ -187,14 +187,14 @@ absl::Status PartitionDirectories::SweepStrays(const Journal::StrayVisitor& is_d
 absl::Status PartitionDirectories::Remove(const Removal& removal) const {
   const std::string directory = PathOf(removal.key, removal.topic);
   const std::string doomed = JoinPath(path_, RemovedDirectoryName(removal.topic, removal.key));
-  // A crash may have left one half empty under that name.
+  // A crash may have left a half-emptied directory under that name.
   if (absl::Status status = RemoveWhole(doomed); !status.ok()) return status;
   const absl::StatusOr<bool> exists = files_->Exists(directory);
   if (!exists.ok()) return exists.status();
   if (!*exists) return absl::OkStatus();
   const absl::StatusOr<Uuid> owner = TopicOf(directory);
   if (!owner.ok()) return owner.status();
-  // A topic that was made anew may have the name by now.
+  // A recreated topic may have the name by now.
   if (*owner != removal.key.topic && !owner->is_zero()) return absl::OkStatus();
   if (absl::Status status = files_->Rename(directory, doomed); !status.ok()) return status;
   return RemoveWhole(doomed);

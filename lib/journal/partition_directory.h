@@ -1,9 +1,9 @@
 // File: journal/partition_directory.h
 //
-// The directories of partitions: made, cleared of what no catalog names, and removed. Each of these can be done again
-// after a crash, at any point.
+// Creates, sweeps and removes the directories of partitions. A sweep removes the files that no catalog names. Each
+// operation can be repeated after a crash at any point.
 //
-// Blocking; one thread at a time. Nothing is durable by it.
+// Blocking; one thread at a time. An operation is durable only if it says so.
 #ifndef QUORATE_JOURNAL_PARTITION_DIRECTORY_H_
 #define QUORATE_JOURNAL_PARTITION_DIRECTORY_H_
 
@@ -25,14 +25,15 @@ class PartitionDirectories {
   PartitionDirectories(FileSystem* files, std::string path) : files_(files), path_(std::move(path)) {}
 
   [[nodiscard]] std::string PathOf(const PartitionKey& key, absl::string_view topic) const;
-  // The directory is there, and it is this partition's. One of another topic of that name is set aside, never merged;
-  // but where the catalog knows of files in it (`has_files`), it isn't another's, whatever has become of its metadata.
+  // Ensures that the partition's directory exists. The directory of another topic of that name is set aside, never
+  // merged. If the catalog knows of segments in it (`has_files`), it is this partition's, whatever its metadata says.
   absl::Status Make(const PartitionKey& key, absl::string_view topic, bool has_files) const;
-  // `prepared`, a directory beside it, becomes the partition's in the place of what there is. Durable.
+  // Replaces the partition's directory with `prepared`, a directory beside it. Durable.
   absl::Status Replace(const PartitionKey& key, absl::string_view topic, const std::string& prepared) const;
-  // Removes what `log` doesn't name. With `cut`, nobody reads the files any more beyond their ends: they are cut there.
+  // Removes the files that `log` doesn't name. With `cut`, no reader needs the bytes beyond the segments' ends, and
+  // they are truncated.
   absl::Status Sweep(const PartitionKey& key, const PartitionLog& log, bool cut) const;
-  // Files that a compaction made take the names of the old ones. False: none did.
+  // Renames a compaction's output over the old segments. False: there was none.
   absl::StatusOr<bool> RenameCleaned(const PartitionKey& key, const PartitionLog& log) const;
   absl::Status Remove(const Removal& removal) const;
   // Gives the partition's directory, if it has one, the name of a stray. Durable.

@@ -8,7 +8,7 @@
 namespace quorate::journal {
 namespace {
 
-// What holds after each change. Not of a log that rotted: its headers may say anything.
+// The invariants after each change. They don't apply to a corrupt log, whose headers may say anything.
 void CheckInvariants(const PartitionLog& log) {
   if (!log.damage.empty()) return;
   QUORATE_INVARIANT(log.start <= log.high_watermark, "start=", log.start.value(),
@@ -20,7 +20,7 @@ void CheckInvariants(const PartitionLog& log) {
                     " begins_at=", log.epochs.back().start.value(), " end=", log.end.value());
   QUORATE_INVARIANT(log.runs.empty() || log.runs.back().last < log.end, "last_run=", log.runs.back().last.value(),
                     " end=", log.end.value());
-  // A record lies in a file or in the journal, and never in both: it would be read twice.
+  // A record is in a segment or in the journal, never in both: it would be read twice.
   QUORATE_INVARIANT(log.runs.empty() || log.files.empty() || log.files.back().base <= log.runs.front().first,
                     "file=", log.files.back().base.value(), " run=", log.runs.front().first.value());
   QUORATE_COSTLY_INVARIANT(std::is_sorted(log.files.begin(), log.files.end(),
@@ -84,7 +84,7 @@ void PartitionLog::RaiseStart(Offset offset) {
   const auto first_run = std::find_if(runs.begin(), runs.end(), [&](const Run& run) { return run.last >= start; });
   if (first_run != runs.begin()) {
     runs.erase(runs.begin(), first_run);
-    sweep = true;  // before a crash they may have reached a file that this catalog doesn't know
+    sweep = true;  // before a crash they may have reached a segment that this catalog doesn't know
     ++generation;
   }
   ClearDamage({Offset(0), start});
@@ -97,7 +97,7 @@ void PartitionLog::RaiseStart(Offset offset) {
 
 void PartitionLog::Truncate(const Change& change) {
   const Offset new_end = change.offset;
-  // Also if nothing else goes: at the end there may be the epoch of a leader that never wrote anything.
+  // Even if no batch is removed, the end may have the epoch of a leader that never wrote anything.
   while (!epochs.empty() && epochs.back().start >= std::min(new_end, end)) epochs.pop_back();
   if (new_end >= end) return;
   if (new_end <= start) return Reset(new_end);
@@ -111,7 +111,7 @@ void PartitionLog::Truncate(const Change& change) {
     files.back().bytes = change.file_bytes;
     roll = cut_later = true;
   }
-  sweep = true;  // also for runs: before a crash they may have reached a file that this catalog doesn't know
+  sweep = true;  // also for runs: before a crash they may have reached a segment that this catalog doesn't know
   ClearDamage({new_end, end});
   std::erase_if(runs, [&](const Run& run) { return run.first >= new_end; });
   if (!runs.empty()) runs.back().last = std::min(runs.back().last, new_end - 1);
@@ -186,8 +186,8 @@ void PartitionLog::AddNote(const Note& note) {
 }
 
 void PartitionLog::DropUselessNotes() {
-  // A truncation may go back anywhere: then the newest note below it saves reading the log from its beginning. Those
-  // below the start are of use only for what is in them, so the newest of them is enough.
+  // A truncation may go back anywhere, and the newest producer snapshot below it then saves reading the whole log.
+  // Snapshots below the start matter only for their contents, so the newest of them is enough.
   constexpr size_t kNewest = 2;
   std::vector<Note> kept;
   for (size_t i = 0; i < notes.size(); ++i) {
@@ -198,7 +198,7 @@ void PartitionLog::DropUselessNotes() {
                               [](Offset offset, const LogFile& file) { return offset < file.base; });
     };
     const bool last_of_file = i + 1 == notes.size() || file_of(notes[i]) != file_of(notes[i + 1]);
-    // Truncations end above the high watermark: the note at or below it stays, and the one that will succeed it.
+    // Truncations end above the high watermark, so keep the snapshot at or below it, and that one's successor.
     const bool at_watermark = (i == 0 || notes[i - 1].offset <= high_watermark) &&
                               (i + 1 == notes.size() || notes[i + 1].offset > high_watermark);
     if (!below_start && (newest || last_of_file || at_watermark)) {
@@ -211,10 +211,10 @@ void PartitionLog::DropUselessNotes() {
 }
 
 std::vector<LogPart> PartitionLog::Parts() const {
-  constexpr uint64_t kRunBytes = 1u << 20;  // of neighbours in the journal that are one part
+  constexpr uint64_t kRunBytes = 1u << 20;  // adjacent runs in the journal form one part up to this size
   std::vector<LogPart> parts;
   for (size_t i = 0; i < files.size(); ++i) {
-    // Where no record has a time, the file's largest one says when it was written.
+    // If no record has a timestamp, the segment's max_timestamp is only the time of its last write.
     const bool has_times = files[i].max_timestamp_offset != kNoOffset;
     parts.push_back({files[i].base, FileEnd(i), has_times ? files[i].max_timestamp : -1});
   }

@@ -23,13 +23,13 @@ namespace {
 constexpr absl::string_view kRemedy =
     "; keep the directory for inspection, format a new one, and let the node join as a new replica";
 
-// A segment of the last life, with its header if it was ever begun.
+// A journal segment of the previous incarnation, with its header if it was ever begun.
 struct OldSegment {
   JournalSegment file;
   std::optional<SegmentHeader> header;
 };
 
-// A frame that was read. Below the mark it takes effect; above it can be read, and perhaps isn't on disk.
+// A frame that was read. Below the mark it takes effect. Above the mark it is readable, but perhaps not on disk.
 struct PendingFrame {
   FrameHeader header;
   std::optional<BatchesSummary> batches;
@@ -39,7 +39,7 @@ struct PendingFrame {
   std::string corrected;  // the frame as it was written, if the head of a batch is damaged and all else is intact
 };
 
-// The last offset of a batch whose CRC is wrong, so that its header may be. `rest` follows it in the frame.
+// The last offset of a batch whose CRC is wrong, and whose header may be wrong, too. `rest` follows it in the frame.
 int64_t LastOffsetOfDamaged(const wire::Batch& batch, absl::string_view rest) {
   if (rest.size() >= wire::kBatchHeaderBytes) return wire::ReadBatchHeader(rest.data()).base_offset - 1;
   wire::BatchHeader repaired = batch.header;
@@ -93,7 +93,7 @@ class Recovery {
   RecoveredJournal out_;
   uint64_t replay_from_ = 0;
   uint64_t mark_ = 0;         // everything below was durable once
-  uint64_t mark_behind_ = 0;  // the same, as frames say that lie behind the end
+  uint64_t mark_behind_ = 0;  // the same, according to frames beyond the end
   std::deque<PendingFrame> pending_;
   const OldSegment* last_ = nullptr;  // where the journal ends
 };
@@ -122,8 +122,8 @@ absl::StatusOr<RecoveredJournal> Recovery::BeginAnew() {
     return MakeError(Reason::kCorruption, Outcome::kNotApplied,
                      absl::StrCat(options_.path, " has lost its journal and its catalogs", kRemedy));
   }
-  // An empty catalog says from now on that there is a journal, even if nothing is ever written to it. Position 0 stays
-  // unused: it means "nowhere".
+  // An empty catalog records that there is a journal, even if nothing is ever written to it. Position 0 stays unused:
+  // it means "nowhere".
   SharedCatalog empty;
   empty.With([](Catalog& catalog) { catalog.applied = kBlockBytes; });
   const absl::StatusOr<WrittenCatalog> written =
@@ -135,7 +135,7 @@ absl::StatusOr<RecoveredJournal> Recovery::BeginAnew() {
 }
 
 absl::Status Recovery::SetAside(const std::string& path) {
-  // Before anything is built on an older one: it must not come back and count.
+  // Do this durably before building on an older catalog, so that the damaged one can't come back.
   if (absl::Status status = files_->Rename(path, path + ".damaged"); !status.ok()) return status;
   return files_->SyncDirectory(options_.path);
 }
@@ -164,7 +164,7 @@ absl::Status Recovery::LoadCatalog() {
     if (damage.ok()) damage = CorruptionError(options_.path, 0, "it has lost its catalogs");
     return MakeError(Reason::kCorruption, Outcome::kNotApplied, absl::StrCat(damage.message(), kRemedy));
   }
-  // The one before it keeps its part of the journal. Older ones were being removed.
+  // The previous catalog keeps its part of the journal. Older ones were being removed.
   catalog_positions_.pop_back();
   for (bool previous = true; !catalog_positions_.empty(); catalog_positions_.pop_back()) {
     const std::string path = JoinPath(options_.path, CatalogName(catalog_positions_.back()));
@@ -185,7 +185,7 @@ absl::Status Recovery::OpenSegments() {
     if (!file.ok()) return file.status();
     const absl::StatusOr<uint64_t> size = (*file)->Size();
     if (!size.ok()) return size.status();
-    // Its capacity isn't stored: the next one begins behind it, and a file is never longer than that.
+    // A segment's capacity isn't stored: the next segment begins after it, and a file is never longer than that.
     segment.file.capacity = RoundUp(std::max(*size, options_.segment_bytes), kBlockBytes);
     if (i + 1 < old_.size()) {
       const uint64_t room = old_[i + 1].file.position - segment.file.position;
@@ -201,7 +201,7 @@ absl::Status Recovery::OpenSegments() {
 
 absl::Status Recovery::ReplayAll() {
   out_.durable_end = replay_from_;
-  // Up to where does each segment count? A later one says so, if it was ever begun.
+  // Each segment is valid up to the limit that a later one records, if that one was ever begun.
   std::vector<uint64_t> limits(old_.size());
   uint64_t limit = UINT64_MAX;
   for (size_t i = old_.size(); i-- > 0;) {
@@ -211,7 +211,7 @@ absl::Status Recovery::ReplayAll() {
   uint64_t reached = replay_from_;
   for (size_t i = 0; i < old_.size(); ++i) {
     if (old_[i].file.end() <= replay_from_ || old_[i].file.position >= limits[i]) continue;
-    // A segment says where the journal before it ended.
+    // A segment's header records where the journal before it ended.
     if (old_[i].header.has_value() && old_[i].header->cancels_from > std::max(reached, replay_from_)) {
       return CorruptionError(options_.path, 0,
                              absl::StrCat("the journal's part from position ", reached, " on is gone", kRemedy));
@@ -243,7 +243,7 @@ absl::Status Recovery::ReplaySegment(const OldSegment& segment, uint64_t limit) 
     Take(**frame, segment);
   }
   if (is_last) {
-    // A segment without a header was never begun, unless what lies in it says otherwise.
+    // A segment without a header was never begun, unless its frames show otherwise.
     if (segment.header.has_value()) last_ = &segment;
     const absl::StatusOr<uint64_t> behind = scanner.LargestMarkBehind();
     if (!behind.ok()) return behind.status();
@@ -263,7 +263,7 @@ void Recovery::Take(const FrameScanner::Frame& frame, const OldSegment& segment)
   pending.header = frame.header;
   if (frame.header.kind == FrameKind::kBatches) {
     absl::string_view rest = frame.body();
-    std::string repaired;  // the body, with the counts of offsets that its damaged batches really have
+    std::string repaired;  // the body, with its damaged batches' offset counts corrected
     while (std::optional<wire::Batch> batch = wire::TakeBatch(&rest)) {
       if (wire::HasRightCrc(batch->bytes)) continue;
       const uint64_t offset = frame.header.position - segment.file.position +
@@ -315,7 +315,7 @@ void Recovery::Apply(const PendingFrame& pending) {
   for (const OffsetRange& range : pending.damaged) log->MarkDamaged(range, pending.damage);
 }
 
-// Single segments are looked for when their partition is opened: a start doesn't list every directory.
+// Single segments are checked when their partition is opened, so that a start needn't list every directory.
 void Recovery::MarkMissingDirectories() {
   for (auto& [key, log] : out_.catalog.partitions) {
     if (log.files.empty()) continue;
@@ -329,7 +329,7 @@ void Recovery::MarkMissingDirectories() {
 }
 
 absl::Status Recovery::CopyUncertain() {
-  // A group that a crash tore may have its frames in front of, and behind, a body that isn't whole.
+  // A torn group may have valid frames before and after a damaged body.
   const auto torn = std::find_if(pending_.begin(), pending_.end(), [](const PendingFrame& frame) {
     const bool is_whole = frame.damage.empty() || !frame.corrected.empty();
     return !is_whole || (frame.header.kind == FrameKind::kBatches && !frame.batches.has_value());
@@ -428,7 +428,7 @@ void Recovery::SortSegments() {
   uint64_t needed = UINT64_MAX;
   for (const WrittenCatalog& catalog : out_.catalogs) needed = std::min(needed, catalog.needs_from);
   for (OldSegment& segment : old_) {
-    // One that was never begun holds nothing. One that was says what doesn't count before it.
+    // A segment that was never begun holds nothing. One that was begun records which frames before it are void.
     const bool useless =
         segment.file.end() <= needed || (!segment.header.has_value() && segment.file.position >= out_.durable_end);
     if (useless) {
@@ -444,7 +444,7 @@ void Recovery::SortSegments() {
 }  // namespace
 
 absl::StatusOr<RecoveredJournal> RecoverJournal(const JournalOptions& options, JournalSegments* segments) {
-  // What is on a disk is no invariant, and a log in disorder is still worth reading: it is told, and no more.
+  // Data on disk is input, not an invariant, and an inconsistent log is still worth reading. So it is only logged.
   const InvariantScope invariants;
   absl::StatusOr<RecoveredJournal> recovered = Recovery(options, segments).Run();
   if (const absl::Status broken = InvariantScope::Take(); !broken.ok()) {

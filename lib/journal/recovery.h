@@ -1,8 +1,8 @@
 // File: journal/recovery.h
 //
-// What a start makes of the journal that the last life left, however it ended (docs/formats/journal.md): the newest
-// good catalog, and the frames behind it. What may not be on disk although it can be read (F-D09) is copied into a new
-// segment before anything is built on it.
+// Recovers the journal that the previous incarnation left, however it ended (docs/formats/journal.md): the newest good
+// catalog, and the frames after it. Frames that are readable but may not be on disk (F-D09) are copied into a new
+// segment before anything is built on them.
 //
 // Blocking; before anything else uses the directory.
 #ifndef QUORATE_JOURNAL_RECOVERY_H_
@@ -24,8 +24,8 @@ namespace quorate::journal {
 struct RecoveredJournal {
   Catalog catalog;
   std::vector<WrittenCatalog> catalogs;  // those on disk, oldest first; at most two
-  uint64_t durable_end = 0;              // the end of the last frame that counts
-  // The segment that was begun for what had to be copied, and where it goes on; else nullopt.
+  uint64_t durable_end = 0;              // the end of the last valid frame
+  // The segment that holds the copied frames, and in which writing continues; nullopt if nothing was copied.
   std::optional<JournalSegment> active;
   uint64_t write_position = 0;  // of the next group, or of the next segment if there is no active one
 };

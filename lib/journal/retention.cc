@@ -19,7 +19,7 @@ Offset StartAfterRetention(const PartitionLog& log, const RetentionLimits& limit
     left -= file.bytes;
     start = std::max(start, log.FileEnd(i));
   }
-  // What isn't committed yet never goes, however old it is.
+  // Uncommitted records are never deleted, however old they are.
   QUORATE_INVARIANT(start == log.start || start <= high_watermark, "start=", start.value(),
                     " high_watermark=", high_watermark.value());
   return start;

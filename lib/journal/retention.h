@@ -1,6 +1,6 @@
 // File: journal/retention.h
 //
-// Which of a partition's files are too old, or too many (K-L33, K-L34).
+// Retention: finds the segments of a partition that exceed its age or size limit (K-L33, K-L34).
 //
 // Pure function; any thread.
 #ifndef QUORATE_JOURNAL_RETENTION_H_
@@ -13,8 +13,8 @@
 
 namespace quorate::journal {
 
-// The start that remains when the oldest files beyond `limits` are dropped: whole files, oldest first, up to the first
-// one that must stay, and only what lies below the high watermark.
+// The log start offset after the oldest segments beyond `limits` are dropped: whole segments, oldest first, up to the
+// first one that must stay, and only below the high watermark.
 Offset StartAfterRetention(const PartitionLog& log, const RetentionLimits& limits, Offset high_watermark,
                            int64_t now_ms);
 

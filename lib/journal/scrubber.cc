@@ -14,14 +14,14 @@ namespace quorate::journal {
 namespace {
 
 constexpr uint64_t kScrubStepBytes = 1u << 20;
-// Looking at a partition or opening a segment counts as reading so much.
+// Checking a partition or opening a segment is charged as reading this many bytes.
 constexpr uint64_t kPartitionCost = 4u << 10;
 constexpr uint64_t kSegmentCost = 64u << 10;
 constexpr absl::Duration kFirstPassDelay = absl::Seconds(10);
 constexpr int kRestPerPassTime = 9;
 constexpr absl::Duration kRestMin = absl::Seconds(30);
 constexpr absl::Duration kRestMax = absl::Hours(24);
-constexpr absl::Duration kOpenSegmentCheck = absl::Seconds(5);  // a deleted segment stays open no longer
+constexpr absl::Duration kOpenSegmentCheck = absl::Seconds(5);  // a deleted segment stays open at most this long
 
 // Empty if the file is missing.
 absl::StatusOr<std::string> ReadIndexFile(const absl::StatusOr<std::unique_ptr<File>>& file) {
@@ -181,7 +181,7 @@ void Scrubber::ScanSegment(uint64_t cost_max) {
       intact.end = verified_to_;
       if (!is_over && segment.audit != nullptr) segment.audit->Add((*next)->position, (*next)->batch->header);
     } else {
-      segment.audit = nullptr;  // the stored index helps to find the batches behind the damage
+      segment.audit = nullptr;  // the stored index helps to find the batches after the damage
       intact.end = std::min(intact.end, (*next)->offsets.begin);
       parts_.damage->Mark(*key_, segment.generation, (*next)->offsets,
                           CorruptionError(segment.path, (*next)->position, (*next)->problem).message());

@@ -13,7 +13,7 @@ constexpr uint64_t kHeaderReadBytes = 4096;
 constexpr uint64_t kSearchBytes = 256u << 10;
 constexpr uint64_t kUnreadableBlockBytes = 64u << 10;
 constexpr size_t kBatchMagicAt = 16;
-// A greater length is believed only if a header follows: a damaged one would take up to a segment of memory.
+// A greater length is trusted only if a header follows, because a damaged one could allocate a whole segment of memory.
 constexpr uint64_t kBelievedBatchBytes = 8u << 20;
 // A record's value may look like batches, but hardly for this long.
 constexpr uint64_t kConvincingChainBytes = 8u << 20;
@@ -93,7 +93,7 @@ void SegmentScanner::Resume(uint64_t position, Offset next_offset) {
   begin_ = next_offset;
 }
 
-// A batch that joins both neighbours without a gap is passed over without reading its records.
+// A batch that is contiguous with both neighbours is skipped without reading its records.
 absl::Status SegmentScanner::SkipContiguous(Offset from) {
   if (begin_ >= from) return absl::OkStatus();
   absl::StatusOr<MaybeHeader> header = HeaderAt(position_, kHeaderReadBytes);
@@ -133,7 +133,8 @@ absl::StatusOr<SegmentScanner::Item> SegmentScanner::Verify(uint64_t position, O
   const absl::StatusOr<absl::string_view> bytes = BytesAt(position, size + wire::kBatchHeaderBytes, read_ahead_);
   if (!bytes.ok()) return bytes.status();
   if (bytes->size() < size) return item;
-  // A batch that follows its predecessor is beyond doubt. Behind a gap it has to end before the next one.
+  // A batch that directly follows its predecessor has a trustworthy offset. After a gap it must end before the next
+  // one.
   Offset limit = bounds_.end;
   if (header.base_offset != begin.value() && bytes->size() == size + wire::kBatchHeaderBytes) {
     limit = std::min(limit, Offset(wire::ReadBatchHeader(bytes->data() + size).base_offset));
@@ -178,7 +179,7 @@ std::optional<uint64_t> SegmentScanner::BufferedBatchBytes() const {
   return needed <= rest.size() ? std::optional<uint64_t>(header->size()) : std::nullopt;
 }
 
-// ---- Behind damage ----
+// ---- After damage ----
 
 absl::Status SegmentScanner::SkipDamage() {
   const absl::StatusOr<MaybeHeader> damaged = HeaderAt(position_, kHeaderReadBytes);

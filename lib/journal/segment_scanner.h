@@ -1,6 +1,6 @@
 // File: journal/segment_scanner.h
 //
-// Reads a partition's segment batch by batch, verifies each batch, and finds the next intact one behind damage.
+// Reads a partition's segment batch by batch, verifies each batch, and finds the next intact one after damage.
 //
 // A batch's CRC leaves out its offset, length and leader epoch. So offsets have to follow each other, and epochs have
 // to be the catalog's. One thing stays unnoticed: an offset that has moved within a gap that compaction left.
@@ -47,9 +47,9 @@ class SegmentScanner {
   SegmentScanner(File* log, File* index, SegmentBounds bounds, uint64_t read_ahead)
       : log_(log), index_(index), bounds_(std::move(bounds)), read_ahead_(read_ahead), begin_(bounds_.file.base) {}
 
-  // Moves close to `offset` if the index knows the way. The index is a hint, and is checked against the batch.
+  // Moves close to `offset` if the index has an entry for it. The index is a hint, and is checked against the batch.
   absl::Status Seek(Offset offset);
-  // Continues behind an intact batch that an earlier scan has found.
+  // Continues after an intact batch that an earlier scan has found.
   void Resume(uint64_t position, Offset next_offset);
 
   // The next item that ends above `from`; nullopt at the end of the segment.

@@ -18,10 +18,11 @@ namespace {
 
 constexpr absl::Duration kTick = absl::Seconds(1);
 constexpr absl::Duration kShortTick = absl::Milliseconds(1);
-constexpr uint64_t kRoomToWork = 8u << 20;  // a failure with more free than this has another reason
+constexpr uint64_t kRoomToWork = 8u << 20;  // a failure with more free space than this has another cause
 constexpr double kBytesPerSecondMin = 32e6;
 constexpr double kFasterThanInput = 1.5;
-constexpr uint64_t kCatalogsPerGrowth = 8;  // a new one is due when the journal has grown by so many times its size
+// A new catalog is due when the journal has grown by this multiple of its size.
+constexpr uint64_t kCatalogsPerGrowth = 8;
 constexpr int kCatalogsKept = 2;
 
 // The error is about a name or a resource, and doesn't put the disk in doubt. The batches are safe in the journal.
@@ -76,7 +77,7 @@ void Settler::Schedule(absl::Duration delay) {
 }
 
 void Settler::Step() {
-  // Whoever was in a hurry, and came before the timer, needn't care about it.
+  // A step that was started early replaces the scheduled one.
   if (timer_ != Executor::kNoTimer) executor_->Cancel(std::exchange(timer_, Executor::kNoTimer));
   if (stopping_ || dead_) return FinishAll(absl::OkStatus());
   const InvariantScope invariants;
@@ -97,7 +98,7 @@ void Settler::Step() {
       catalog_->With([](const Catalog& catalog) { return catalog.unsettled.empty() && catalog.removals.empty(); });
   if (!idle || !unusable_.empty()) return Schedule(kTick);
   awake_ = false;
-  // What came between the look and this line would not have woken us.
+  // Data that arrived between the check above and clearing the flag didn't wake the settler.
   const bool missed = catalog_->With([](const Catalog& catalog) { return !catalog.unsettled.empty(); });
   if (missed || save_catalogs_) Wake();
 }
@@ -139,7 +140,7 @@ absl::Status Settler::Work() {
   while (step_bytes_ < SettlerRound::kStepBytes) {
     if (!round_.visiting()) {
       const std::optional<PartitionKey> next = NextPartition();
-      // A partition has one visit in a round: what the first one did must count before the next.
+      // A partition has one visit per round, because the first one must take effect before the next.
       if (!next.has_value() || round_.Has(*next) || round_.IsFull()) {
         if (absl::Status status = FinishRound(); !status.ok()) {
           if (next.has_value()) round_.Requeue(*next);
@@ -207,7 +208,7 @@ bool Settler::IsDue(const Catalog& catalog, uint64_t position) const {
          segments_->used_bytes() > options_.journal_bytes / 2;
 }
 
-// So long that the settler is a little faster than what comes in, and no more.
+// The delay that keeps the settler just a little faster than the incoming data.
 absl::Duration Settler::Pause(Instant begun) const {
   if (hurry_until_.has_value()) return absl::ZeroDuration();
   double input = 0;
@@ -234,7 +235,7 @@ bool Settler::CatalogIsDue() {
   const uint64_t grown = applied - last.replay_from;
   const bool many = grown >= std::max(options_.segment_bytes, kCatalogsPerGrowth * last.bytes);
   if (!many && !MustFree() && catalogs_wanted_ == 0) return false;
-  // Its name is the position from which the journal is replayed, so there must be a new one.
+  // A catalog is named after the position from which the journal is replayed, so the journal must have grown.
   if (grown == 0 && std::exchange(touched_at_, applied) != applied) hooks_.touch();
   return grown > 0;
 }
@@ -256,7 +257,7 @@ absl::Status Settler::WriteNewCatalog() {
     if (absl::Status status = UnlessMissing(options_.files->Remove(path)); !status.ok()) return status;
     catalogs_.erase(catalogs_.begin());
   }
-  // The old one must be gone for good before a segment that it needs is used for something else.
+  // The old catalog's removal must be durable before a journal segment that it needs is recycled.
   if (removes) {
     if (absl::Status status = options_.files->SyncDirectory(options_.path); !status.ok()) return status;
   }

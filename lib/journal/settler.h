@@ -1,9 +1,9 @@
 // File: journal/settler.h
 //
-// Moves batches out of the journal into Kafka's files, so that the journal's segments can be used again, and keeps the
-// catalog on disk young, so that a start has little to read.
+// Moves batches from the journal into the partitions' segments, so that the journal's own segments can be recycled. It
+// also keeps the catalog on disk recent, so that a start has little to replay.
 //
-// It takes the partition whose oldest batch has waited longest, and then all that the partition has, so that a file is
+// It takes the partition whose oldest batch has waited longest, and settles all of its batches, so that a segment is
 // visited once per round of the journal. This class decides when; settler_round.h does the writing.
 //
 // It works in steps of a few MiB, no faster than it must: a disk that is busy with this makes every flush of the
@@ -33,21 +33,21 @@ class Settler {
  public:
   struct Hooks {
     std::function<uint64_t()> durable_end;            // of the journal
-    std::function<void()> freed;                      // there may be room again
-    std::function<void(const absl::Status&)> failed;  // the disk said no
+    std::function<void()> freed;                      // there may be space again
+    std::function<void(const absl::Status&)> failed;  // the disk returned an error
     std::function<void()> touch;                      // writes an empty frame, so that a new catalog gets a new name
   };
 
-  // All that is pointed to outlives it. `catalogs`: those on disk.
+  // The objects that the pointers refer to outlive it. `catalogs`: those on disk.
   Settler(const JournalOptions& options, JournalSegments* segments, SharedCatalog* catalog, LogReader* reader,
           DamageTracker* damage, Executor* executor, Hooks hooks, std::vector<WrittenCatalog> catalogs);
 
-  // There is something in the journal. Cheap; it sleeps while there is nothing.
+  // Signals that the journal has new data. Cheap; the settler sleeps while there is none.
   void Wake();
   void Stop();  // no further step begins
   void SetFileLimits(const PartitionKey& key, const FileLimits& limits) { limits_.Set(key, limits); }
   [[nodiscard]] FileLimits LimitsOf(const PartitionKey& key) const { return limits_.Of(key); }
-  // On the executor's thread: catalogs that this life has written; and two new ones, soon.
+  // On the executor's thread: the number of catalogs that this incarnation has written, and a request for two new ones.
   [[nodiscard]] uint64_t catalogs_written() const { return catalogs_written_; }
   void WantCatalogs();
   [[nodiscard]] bool IsSettling(const PartitionKey& key) const { return round_.Has(key); }  // likewise
@@ -80,7 +80,7 @@ class Settler {
   std::optional<PartitionKey> NextPartition();
   absl::Status FinishRound();
 
-  // What has settled fills the journal, until two more catalogs know that it has.
+  // Whether the journal is filling with settled data, which is freed only after two more catalogs.
   [[nodiscard]] bool MustFree() const;
   [[nodiscard]] bool CatalogIsDue();
   absl::Status WriteNewCatalog();
@@ -108,7 +108,7 @@ class Settler {
   uint64_t step_bytes_ = 0;
   bool dead_ = false;
   std::optional<Instant> hurry_until_;  // SettleAll: everything is due
-  int catalogs_wanted_ = 0;             // still to be written, however little there is to say
+  int catalogs_wanted_ = 0;             // still to be written, even if little has changed
   uint64_t catalogs_written_ = 0;
   uint64_t touched_at_ = 0;  // where the journal ended when it was last touched
   Journal::Done all_done_;

@@ -77,7 +77,7 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   if (!log->settled_before || log->sweep) {
     if (absl::Status status = directories_.Sweep(key, *log, !log->cut_later); !status.ok()) return status;
   }
-  // New batches don't go behind damage, where a reader might not find them.
+  // Don't append after damage in the same segment, where a reader might not find the new batches.
   if (!log->files.empty() && !log->damaged.empty() && log->damaged.back().end > log->files.back().base)
     log->roll = true;
   Visit visit;
@@ -123,7 +123,7 @@ absl::Status SettlerRound::ContinueVisit(uint64_t* step_bytes) {
     });
     if (!run.has_value()) {
       visiting_ = false;
-      // Nothing of it counts if the partition was cut or removed meanwhile, and its directory may be gone.
+      // The visit is void if the partition was truncated or removed meanwhile, and its directory may be gone.
       if (!IsCurrent(visit)) return absl::OkStatus();
       if (absl::Status status = SettleNotes(&visit); !status.ok()) return status;
       if (absl::Status status = visit.writer->Finish(); !status.ok()) return status;
@@ -157,7 +157,7 @@ absl::Status SettlerRound::SettleNotes(Visit* visit) {
     if (note.position == 0) continue;
     const absl::StatusOr<std::string> text = reader_->ReadNote(visit->key, visit->topic, note);
     visit->notes.push_back(note);
-    if (!text.ok()) continue;  // one that can't be read is done without
+    if (!text.ok()) continue;  // an unreadable producer snapshot is skipped
     const std::string path =
         JoinPath(directories_.PathOf(visit->key, visit->topic), OffsetFileName(note.offset, kNoteSuffix));
     if (absl::Status status = visit->writer->WriteNote(path, *text); !status.ok()) return status;
@@ -208,7 +208,7 @@ void SettlerRound::Requeue(const PartitionKey& key) {
     PartitionLog* log = catalog.Find(key);
     if (log == nullptr) return;
     log->settled_before = false;
-    // It may have been queued anew meanwhile, behind its oldest batch.
+    // It may have been queued again meanwhile, at a position after its oldest batch.
     if (std::exchange(log->queued, false)) {
       std::erase_if(catalog.unsettled, [&](const Catalog::Unsettled& one) { return one.key == key; });
     }
@@ -245,13 +245,13 @@ void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_writt
   PartitionLog* log = catalog->Find(visit->key);
   if (log == nullptr) return;
   if (log->generation != visit->generation || log->cutting) {
-    // It was truncated, or lost its beginning, meanwhile. What was written lies behind the end, and is cut before the
-    // next.
+    // The log was truncated, or its start advanced, meanwhile. The written bytes lie beyond the segment's end, and are
+    // truncated before the next write.
     log->settled_before = false;
     catalog->Queue(visit->key, log, log->OldestPosition());
     return;
   }
-  // What has settled leaves the journal, and nothing else: a run too many would be a lost one.
+  // Only settled runs leave the journal: one run too many would be lost.
   const bool fits = visit->runs <= log->runs.size() && visit->run_bytes <= catalog->unsettled_bytes;
   if (!QUORATE_INVARIANT(fits, "settled=", visit->runs, " of=", log->runs.size(), " bytes=", visit->run_bytes,
                          " unsettled_bytes=", catalog->unsettled_bytes)) {

@@ -1,10 +1,10 @@
 // File: journal/settler_round.h
 //
-// A round of the settler: partitions one after the other, then one sync for all, and only then the catalog.
+// A round of the settler: it writes one partition after another, syncs once for all, and only then updates the catalog.
 //
-// What was written counts only when all of a round is synced; until then a crash, or a truncation, leaves bytes behind
-// the end of a file, which are cut before the next write. A file's bytes below its end are written once and never
-// changed: whoever sends them never sends a mixture.
+// Written bytes count only when the whole round is synced. Until then a crash or a truncation leaves bytes beyond a
+// segment's end, which are truncated before the next write. The bytes below a segment's end are written once and never
+// changed, so a reader never sends a mixture of old and new.
 //
 // The settler's thread only.
 #ifndef QUORATE_JOURNAL_SETTLER_ROUND_H_
@@ -30,7 +30,7 @@
 
 namespace quorate::journal {
 
-// The partitions whose files aren't rolled by the defaults. Thread-safe.
+// The segment limits of the partitions that don't use the defaults. Thread-safe.
 class FileLimitsTable {
  public:
   void Set(const PartitionKey& key, const FileLimits& limits);
@@ -47,7 +47,7 @@ class SettlerRound {
   // The settler pauses after so much.
   static constexpr uint64_t kStepBytes = 4u << 20;
 
-  // All that is pointed to outlives it.
+  // The objects that the pointers refer to outlive it.
   SettlerRound(const JournalOptions& options, SharedCatalog* catalog, const LogReader* reader, DamageTracker* damage,
                FileLimitsTable* limits)
       : options_(options),
@@ -61,11 +61,11 @@ class SettlerRound {
   // Of partitions that were removed. A directory that can't be removed is tried again by the next call.
   absl::Status RemoveDirectories();
   absl::Status BeginVisit(const PartitionKey& key);
-  // Until the visit is over, or `*step_bytes`, to which it adds, are kStepBytes.
+  // Continues until the visit is over, or `*step_bytes`, to which it adds, reaches kStepBytes.
   absl::Status ContinueVisit(uint64_t* step_bytes);
-  // Syncs, and tells the catalog. Then it is empty, and the next round.
+  // Syncs, and updates the catalog. The object is then empty, ready for the next round.
   absl::Status Finish(uint64_t catalogs_written);
-  // Likewise, but nothing counts: its partitions are queued again.
+  // Discards the round instead, and queues its partitions again.
   void Drop();
   // If the last error came from one partition's directory: drops that partition's visit alone, and returns its key.
   std::optional<PartitionKey> DropFailedVisit(const absl::Status& error);
@@ -74,7 +74,7 @@ class SettlerRound {
   void Requeue(const PartitionKey& key);
   // The process is short of descriptors. Rounds grow again as they succeed.
   void UseFewerFiles() { files_max_ = std::max<size_t>(files_max_ / 16, 1); }
-  // No reader is left: queues the partitions whose files still hold truncated batches.
+  // No reader is left: queues the partitions whose segments still hold truncated batches.
   void CutTruncatedFiles();
 
   [[nodiscard]] bool empty() const { return visits_.empty(); }
@@ -88,9 +88,9 @@ class SettlerRound {
     PartitionKey key;
     std::string topic;
     uint64_t generation = 0;
-    bool renamed = false;  // the directory has changed: by a sweep, or files that a compaction made
+    bool renamed = false;  // a sweep or the renaming of a compaction's output changed the directory
     std::unique_ptr<LogWriter> writer;
-    size_t runs = 0;         // that it has taken
+    size_t runs = 0;         // settled so far
     uint64_t run_bytes = 0;  // in them
     std::vector<Note> notes;
     std::vector<std::pair<OffsetRange, std::string>> lost;  // runs that were damaged in the journal
@@ -118,7 +118,7 @@ class SettlerRound {
   std::optional<PartitionKey> current_;  // the partition whose files are being touched
   bool removal_fails_ = false;           // that was logged
   uint64_t round_bytes_ = 0;
-  size_t round_files_ = 0;  // that are open until it is synced
+  size_t round_files_ = 0;  // open until the round is synced
 };
 
 }  // namespace quorate::journal

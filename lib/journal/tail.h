@@ -1,8 +1,8 @@
 // File: journal/tail.h
 //
-// The end of every partition as its callers see it: batches are in it from the call of Append on, before they are on
-// disk, and the newest ones of all partitions stay in memory for followers and consumers. The oldest are forgotten
-// first, though never one that isn't on disk yet.
+// The end of every partition as callers see it. Batches are in it from the call of Append on, before they are on disk,
+// and the newest ones of all partitions stay in memory for followers and consumers. The oldest are evicted first, but
+// never one that isn't on disk yet.
 //
 // Not thread-safe: the journal guards it.
 #ifndef QUORATE_JOURNAL_TAIL_H_
@@ -27,17 +27,17 @@ class Tail {
   struct Entry {
     Offset first;
     Offset last;
-    uint64_t call = 0;  // which call brought it; calls are counted
+    uint64_t call = 0;  // the number of the call that appended it
     Piece piece;
   };
   struct Partition {
     Offset end;
     Offset high_watermark;
-    bool watermark_is_new = false;  // it rose, and no frame has said so
-    bool removed = false;           // until that is on disk, so that the catalog's entry isn't taken for the truth
-    int changing = 0;               // truncations under way: the end isn't known
+    bool watermark_is_new = false;  // it rose, and no frame has recorded that
+    bool removed = false;           // until that is on disk, so that the catalog's entry isn't used
+    int changing = 0;               // truncations in flight: the end isn't known
     uint64_t call = 0;              // the last one that removed it or appended to it
-    Offset known_from;              // what there is from here on is in `entries`
+    Offset known_from;              // `entries` has all batches from here on
     std::vector<Entry> entries;     // those before `begin` are spent
     size_t begin = 0;
   };
@@ -49,9 +49,9 @@ class Tail {
   void Erase(const PartitionKey& key) { partitions_.erase(key); }
 
   void Append(const PartitionKey& key, Partition* partition, Entry entry);
-  // Nothing at or above `end` is there any more.
+  // Drops everything at or above `end`.
   void Cut(Partition* partition, Offset end);
-  // Batches that lie below `start` as a whole aren't there any more.
+  // Drops the batches that lie entirely below `start`.
   void Forget(Partition* partition, Offset start);
   // All calls up to this one are on disk.
   void SetDurable(uint64_t call);
@@ -71,7 +71,7 @@ class Tail {
   std::deque<Oldest> order_;  // of all entries, some of which may be gone
 };
 
-// Of whole batches in memory, those from the one that holds `from` on, as far as they fit; one at least.
+// Selects whole batches in memory, from the one that holds `from` on, as many as fit and at least one.
 absl::string_view SelectBatches(absl::string_view batches, Offset from, size_t max_bytes);
 
 }  // namespace quorate::journal

@@ -20,7 +20,7 @@
 namespace quorate::journal {
 namespace {
 
-constexpr uint64_t kCallBytes = 256;                // what a call takes beside its batches
+constexpr uint64_t kCallBytes = 256;                // a call's overhead besides its batches
 constexpr uint64_t kGroupBytes = 4u << 20;          // a group takes no further call beyond this
 constexpr uint64_t kUnflushedBytesMax = 32u << 20;  // with FlushMode::kNone
 constexpr absl::Duration kTimerInterval = absl::Seconds(1);
@@ -54,7 +54,7 @@ void WriteLoop::Enqueue(CallBody body, uint64_t bytes) {
   Call call{std::move(body), ++queue_.last_call, bytes + kCallBytes};
   queue_.bytes += call.bytes;
   queue_.calls.push_back(std::move(call));
-  if (queue_.stopping || std::exchange(queue_.scheduled, true)) return;  // the destructor works the rest off
+  if (queue_.stopping || std::exchange(queue_.scheduled, true)) return;  // the destructor drains the rest
   runner_->Post([this] { Drain(); });
 }
 
@@ -84,7 +84,7 @@ void WriteLoop::Close(const absl::Status& closing) {
     Die(MakeError(Reason::kShuttingDown, Outcome::kUnknown, "the journal is being closed while its disk is full"));
     for (Call& call : calls_) Answer(&call);
   }
-  // A callback of the last ones may have made further calls.
+  // The last callbacks may have made further calls.
   Die(closing);
   while (true) {
     TakeCalls();
@@ -106,7 +106,7 @@ void WriteLoop::TakeCalls() {
 }
 
 void WriteLoop::Drain() {
-  const InvariantScope invariants;  // what breaks puts the directory out of service, as a failed write does
+  const InvariantScope invariants;  // a broken one takes the directory offline, as a failed write does
   const bool has_waited = std::exchange(waits_for_disk_, false);
   if (!has_waited) {
     TakeCalls();
@@ -121,7 +121,7 @@ void WriteLoop::Drain() {
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) Die(std::move(broken));
   for (Call& call : calls_) {
     Answer(&call);
-    call.body = WatermarksCall{};  // and what the callback holds
+    call.body = WatermarksCall{};  // also releases the callback's captures
   }
   ArmTimer();
   WakeWaiters();
@@ -131,7 +131,7 @@ void WriteLoop::Drain() {
     queue_.scheduled = !queue_.calls.empty();
     if (!queue_.scheduled) return;
   }
-  runner_->Post([this] { Drain(); });  // and not a loop: timers get their turn
+  runner_->Post([this] { Drain(); });  // instead of a loop, so that timers get their turn
 }
 
 absl::Status WriteLoop::StageAll() {
@@ -142,7 +142,7 @@ absl::Status WriteLoop::StageAll() {
   return absl::OkStatus();
 }
 
-// Others filled the disk, in spite of the reserve. The waiting calls are written as soon as there is room.
+// Others filled the disk, in spite of the reserve. The waiting calls are written as soon as there is space.
 void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
   waits_for_disk_ = true;
   if (IsOutOfDescriptors(full)) reader_.CloseAllFiles();
@@ -182,7 +182,7 @@ absl::Status WriteLoop::Stage(Call* call) {
     if (replaces) return StageReplacement(change);
     if (change->change->type == Change::Type::kDamage) return StageDamage(change);
     if (change->change->type == Change::Type::kRemove) {
-      // Its name is in the catalog once all before this has taken effect.
+      // The topic's name is in the catalog only after the partition's earlier calls have taken effect.
       if (writer_.Concerns(change->key)) {
         if (absl::Status status = FlushAll(); !status.ok()) return status;
       }
@@ -198,7 +198,7 @@ absl::Status WriteLoop::Stage(Call* call) {
 
 absl::Status WriteLoop::StageTruncation(TruncateCall* call) {
   if (!call->refusal.ok()) return absl::OkStatus();
-  // Where the batch begins that holds the offset is known of what has taken effect.
+  // Flush the partition's earlier calls first, because FindCut sees only batches that have taken effect.
   if (writer_.Concerns(call->key)) {
     if (absl::Status status = FlushAll(); !status.ok()) return status;
   }
@@ -221,7 +221,8 @@ absl::Status WriteLoop::StageTruncation(TruncateCall* call) {
 }
 
 absl::Status WriteLoop::StageReplacement(ChangeCall* call) {
-  // A truncation that comes before it ends the compaction; a record, the adoption.
+  // Flush this partition's earlier calls first. An earlier truncation cancels a compaction, and an earlier append an
+  // import.
   if (writer_.Concerns(call->key)) {
     if (absl::Status status = FlushAll(); !status.ok()) return status;
   }
@@ -262,8 +263,8 @@ bool WriteLoop::StageRetention(RetainCall* call) {
     change.offset = StartAfterRetention(*log, call->limits, call->high_watermark, now_ms);
     return change.offset > log->start;
   });
-  call->high_watermark = change.offset;  // the answer
-  // An idle node writes nothing, however many partitions it looks at.
+  call->high_watermark = change.offset;  // the result
+  // An idle node writes nothing, however many partitions it checks.
   if (rises) writer_.AddChange(call->key, std::move(change));
   return rises;
 }
@@ -284,14 +285,14 @@ absl::Status WriteLoop::Commit() {
 void WriteLoop::Finish() {
   std::lock_guard<std::mutex> lock(queue_.mutex);
   for (Call& call : calls_) {
-    // Calls are answered in their order, each once.
+    // Calls complete in order, each once.
     QUORATE_INVARIANT(call.number > written_call_, "call=", call.number, " after=", written_call_);
     QUORATE_INVARIANT(queue_.bytes >= call.bytes, "call=", call.bytes, " of=", queue_.bytes);
     written_call_ = std::max(written_call_, call.number);
     queue_.bytes -= call.bytes;
     if (const auto* truncation = std::get_if<TruncateCall>(&call.body)) {
       Tail::Partition* partition = queue_.tail.Find(truncation->key);
-      // One that was removed, or made anew meanwhile, isn't changing.
+      // A partition that was removed or recreated meanwhile has no truncation in flight.
       if (partition == nullptr || partition->changing == 0) continue;
       --partition->changing;
       if (!queue_.dead.ok() || !truncation->refusal.ok() || truncation->offset >= partition->end) continue;
@@ -301,9 +302,10 @@ void WriteLoop::Finish() {
       Tail::Partition* partition = queue_.tail.Find(change->key);
       if (partition == nullptr) continue;
       if (change->refusal.ok() && change->change.has_value() && change->change->type == Change::Type::kReplace) {
-        queue_.tail.Forget(partition, change->change->offset);  // it has the records that compaction has removed
+        // The tail still has records that compaction has removed.
+        queue_.tail.Forget(partition, change->change->offset);
       }
-      // After an adoption the catalog knows where the partition ends.
+      // After an import, only the catalog knows where the partition ends.
       const bool is_over = partition->removed ? partition->call == call.number : change->adopts;
       if (is_over) queue_.tail.Erase(change->key);
     }
@@ -343,7 +345,7 @@ void WriteLoop::AnswerOpen(OpenCall* open) {
     std::move(open->done)(queue_.dead);
     return;
   }
-  // The note may lie in a file: that is the reader's work.
+  // The producer snapshot may be in a file, so the reader's thread does this.
   read_executor_->Post(
       [this, key = open->key, done = std::move(open->done)]() mutable { std::move(done)(reader_.ReadState(key)); });
 }
@@ -353,7 +355,7 @@ void WriteLoop::Die(absl::Status status) {
     std::lock_guard<std::mutex> lock(queue_.mutex);
     if (!queue_.dead.ok()) return;
     queue_.dead = status;
-    settler_->Stop();  // a frame that failed may be read by the next start: nothing may have moved since
+    settler_->Stop();  // the next start may read a failed frame, so nothing may move after it
   }
   if (ReasonOf(status) == Reason::kShuttingDown) return;
   options_.log_sink->Write(
@@ -362,7 +364,7 @@ void WriteLoop::Die(absl::Status status) {
   if (options_.on_out_of_service != nullptr) options_.on_out_of_service(std::move(status));
 }
 
-// A second after the last batches one more frame says that they are durable, and how far the high watermarks have come.
+// A second after the last batches, one more frame records that they are durable, and the current high watermarks.
 void WriteLoop::ArmTimer() {
   const bool wanted = mark_is_old_ || writer_.unflushed_bytes() > 0;
   if (!wanted || !queue_.dead.ok() || std::exchange(timer_armed_, true)) return;

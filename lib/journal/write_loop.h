@@ -1,7 +1,7 @@
 // File: journal/write_loop.h
 //
-// The thread `quorate-journal`: it takes the queued calls, makes them durable as one group, and answers them in order.
-// The first error of the disk puts the directory out of service.
+// The thread `quorate-journal`: it takes the queued calls, makes them durable as one group, and completes them in
+// order. The first disk error takes the directory offline.
 #ifndef QUORATE_JOURNAL_WRITE_LOOP_H_
 #define QUORATE_JOURNAL_WRITE_LOOP_H_
 
@@ -37,13 +37,13 @@ class WriteLoop {
 
   // ---- From any thread, with the queue's lock held ----
   void Enqueue(CallBody body, uint64_t bytes);
-  // A frame will tell the partition's new high watermark within a second.
+  // Schedules a frame that records the partition's new high watermark within a second.
   void NoteRisen(const PartitionKey& key);
   [[nodiscard]] bool HasRoomLocked() const;
   void WhenRoom(Task ready);
   [[nodiscard]] bool IsJournalFull() const;  // also without the lock
 
-  // The threads have ended: answers the calls that are left.
+  // Completes the remaining calls, after the threads have ended.
   void Close(const absl::Status& closing);
 
  private:
@@ -78,13 +78,13 @@ class WriteLoop {
 
   // The writer's thread only.
   GroupWriter writer_;
-  std::vector<Call> calls_;      // being worked off
-  size_t staged_ = 0;            // of them
-  bool waits_for_disk_ = false;  // it is full: they are gone on with later
+  std::vector<Call> calls_;      // the current group's calls
+  size_t staged_ = 0;            // how many of them are staged
+  bool waits_for_disk_ = false;  // the disk is full; the calls are resumed later
   bool must_flush_ = false;
   uint64_t written_call_ = 0;
   bool timer_armed_ = false;
-  bool mark_is_old_ = false;  // the last frame that holds something isn't known to be durable by a later one
+  bool mark_is_old_ = false;  // no later frame records yet that the last data frame is durable
 };
 
 }  // namespace quorate::journal
