@@ -109,7 +109,7 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   int failures_ = 0;  // in a row
   Instant dormant_not_before_;
   int dormant_refusals_ = 0;         // requests in a row that had some
-  Instant dormant_uncertain_until_;  // as in Leader, and it applies to each: it may have inherited its proposal
+  Instant dormant_uncertain_until_;  // as in Leader, and for every leader, since any may have inherited its proposal
   bool stopped_ = false;
 };
 
