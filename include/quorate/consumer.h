@@ -59,7 +59,7 @@ class ReadFrom {
   static ReadFrom At(Offset offset) { return ReadFrom(Kind::kOffset, offset, {}); }
   static ReadFrom Beginning() { return ReadFrom(Kind::kBeginning, kNoOffset, {}); }
   static ReadFrom End() { return ReadFrom(Kind::kEnd, kNoOffset, {}); }  // new records only
-  // The first record of that time or later; the end, if there is none.
+  // The first record with that timestamp or a later one; the log end if there is none.
   static ReadFrom Time(absl::Time time) { return ReadFrom(Kind::kTime, kNoOffset, time); }
 
   [[nodiscard]] Kind kind() const { return kind_; }
@@ -103,14 +103,14 @@ struct ConsumerOptions {
   bool read_committed = false;  // isolation.level: hide records of open and aborted transactions
   // auto.offset.reset, for Poll. The default skips no record that still exists.
   OffsetReset offset_reset = OffsetReset::kBeginning;
-  int32_t partition_bytes = 1 << 20;  // max.partition.fetch.bytes, for Poll; one batch comes even if it is larger
+  int32_t partition_bytes = 1 << 20;  // max.partition.fetch.bytes, for Poll; the first batch may exceed it
   size_t buffer_bytes = 50u << 20;    // fetch.max.bytes: the total that is prefetched for Poll
   std::string group_id = {};          // group.id: the group that Commit and Committed use
   absl::Duration commit_timeout = absl::Minutes(1);  // default.api.timeout.ms: of Commit and Committed
 };
 
 struct ReadOptions {
-  int32_t bytes_max = 1 << 20;  // one batch comes even if it is larger
+  int32_t bytes_max = 1 << 20;  // the first batch may exceed it
   // If no record arrives within this time, `done` runs with an empty result. At most five minutes.
   absl::Duration wait_max = absl::Milliseconds(500);
 };

@@ -50,7 +50,7 @@ struct QuorumMemberOptions {
 
 class QuorumMember {
  public:
-  // Blocks while the log is recovered. An error is that of the part that failed; nothing is left open then.
+  // Blocks while the log is recovered. On failure it returns the failing part's error, and leaves nothing open.
   static absl::StatusOr<std::unique_ptr<QuorumMember>> Open(QuorumMemberOptions options);
   virtual ~QuorumMember() = default;  // = Shutdown(0)
 
