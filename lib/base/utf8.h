@@ -1,6 +1,6 @@
 // File: base/utf8.h
 //
-// UTF-8 where text comes from outside: files that may be older than it, and names that somebody typed.
+// UTF-8 helpers for text from outside: files that may be in an older encoding, and names that a user typed.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_BASE_UTF8_H_

@@ -35,9 +35,9 @@ std::string FindAddressFault(const Endpoint& endpoint);
 std::string FindVoterFault(const Voter& voter);
 // Checks a voter set: its size, duplicate ids, and each voter. Returns all findings.
 std::vector<std::string> FindVoterFaults(absl::Span<const Voter> voters);
-// A voter that `reader` (kNoNode: any of them) may not reach, because its address is only good on its own machine while
-// another voter's is not: "has voter 1 at localhost, …". The reader's own entry doesn't count. This is a reason to
-// warn: the other address may be a name of the same machine.
+// Finds a voter that `reader` (kNoNode: any of them) may not reach, because its address is local to its machine while
+// another voter's isn't: "has voter 1 at localhost, …". The reader's own entry doesn't count. This only warrants a
+// warning, since the other address may be a name of the same machine.
 std::string FindLocalAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
 // The same for any-addresses alone, which are a reason to refuse.
 std::string FindAnyAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
