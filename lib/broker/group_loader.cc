@@ -16,7 +16,7 @@
 namespace quorate::broker {
 namespace {
 
-// Of a transaction that may still be aborted.
+// A record of a transaction that may still be aborted.
 struct HeldRecord {
   int64_t offset = 0;
   std::optional<std::string> value;

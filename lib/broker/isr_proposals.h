@@ -108,7 +108,7 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   Instant not_before_;
   int failures_ = 0;  // in a row
   Instant dormant_not_before_;
-  int dormant_refusals_ = 0;         // requests in a row that had some
+  int dormant_refusals_ = 0;         // consecutive requests with refusals
   Instant dormant_uncertain_until_;  // as in Leader, and for every leader, since any may have inherited its proposal
   bool stopped_ = false;
 };

@@ -24,8 +24,8 @@ class ProducerSnapshots {
 
   void OnOpened(const partition::Replica& replica, uint64_t replayed_bytes);
   void OnAppended(const partition::Replica& replica, uint64_t bytes);
-  // Saves the state unless the newest snapshot has it. For moments after which the log may lose the batches that the
-  // state comes from: the log start rises, or the replica closes and retention goes on without it.
+  // Saves the state unless the newest snapshot has it. Call it before the log may lose the batches that the state comes
+  // from: when the log start offset rises, or when the replica closes and retention continues without it.
   void Flush(const partition::Replica& replica);
 
  private:

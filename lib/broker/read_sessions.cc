@@ -12,7 +12,7 @@ constexpr int16_t kFetchVersionWithSessions = 7;
 constexpr absl::Duration kIdleMin = absl::Minutes(2);  // before a session may be evicted as idle
 constexpr absl::Duration kWaitMax = absl::Minutes(5);  // the client may be gone
 constexpr size_t kSessionPartitionsMax = 100'000;      // in one session
-// A frame holds 2 GiB, and the first batch and the partitions' headers come on top of the limit.
+// A frame holds 2 GiB, and the first batch and the partitions' headers come on top of this limit.
 constexpr int32_t kFetchBytesMax = 1 << 30;
 constexpr int32_t kLastEpoch = INT32_MAX;
 

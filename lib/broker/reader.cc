@@ -11,7 +11,7 @@ namespace {
 
 constexpr int16_t kFetchVersionFromFollowers = 11;
 constexpr size_t kSpentMax = 100;
-constexpr size_t kQuestionsWaitingMax = 32;  // as many as one connection can bring
+constexpr size_t kQuestionsWaitingMax = 32;  // the most that one connection can have in flight
 
 // Responds without partitions. The client's next request gets the data.
 void AnswerNothing(Reader::Question question) {

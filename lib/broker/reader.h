@@ -59,7 +59,7 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
   [[nodiscard]] size_t size() const { return size_.load(std::memory_order_relaxed); }
 
  private:
-  using Key = std::tuple<std::string, TopicId, int32_t>;  // as clients name it: without the id or without the name
+  using Key = std::tuple<std::string, TopicId, int32_t>;  // as the client names the topic: by name or by id
   using EntryPtr = std::shared_ptr<ReadEntry>;
   using Budget = ReadEntry::Budget;
 

@@ -189,7 +189,7 @@ void RecordIntake::Take(Call call) {
   response.responses.resize(call.request.topic_data.size());
   size_t count = 0;
   for (const ProduceRequest::TopicProduceData& topic : call.request.topic_data) count += topic.partition_data.size();
-  pending->parts.resize(count);  // none of them moves from now on
+  pending->parts.resize(count);  // so that pointers to them stay valid
   Part* part = pending->parts.data();
   for (size_t t = 0; t < call.request.topic_data.size(); ++t) {
     ProduceRequest::TopicProduceData& topic = call.request.topic_data[t];

@@ -119,8 +119,9 @@ struct ReplicasDependencies {
   std::function<partition::Settings(const MetadataImage& image, const TopicInfo& topic)> settings;
   // Creates an empty coordinator for the groups of one partition. Thread-safe; null: this node coordinates no groups.
   std::function<std::unique_ptr<groups::Coordinator>()> make_coordinator;
-  // Calls `done` once, on any thread, with an offset that the metadata log had not committed beyond at the time of the
-  // call, or with the reason why the quorum can't confirm one. Null: the metadata of OnMetadata are always current.
+  // Calls `done` once, on any thread, with an offset that covers everything that the metadata log had committed at the
+  // time of the call, or with the reason why the quorum can't confirm one. Null: the metadata of OnMetadata is always
+  // current.
   std::function<void(ChannelDone<Offset> done)> metadata_barrier;
   // An invariant broke: this node can't be trusted with records, and has to stop. From any thread, perhaps more than
   // once; must not block. May be null.

@@ -28,7 +28,7 @@ class PieceWalk {
   bool Next(wire::BatchHeader* header);
   // Reads the whole batch that Next returned last.
   absl::Status ReadBatch(std::string* bytes) const;
-  // Whether the batch that Next gave last is an LZ4 frame that Kafka's Java client refuses.
+  // Whether the batch that Next returned last is an LZ4 frame that Kafka's Java client refuses.
   [[nodiscard]] bool is_linked_lz4() const { return is_linked_lz4_; }
   // Truncates the slices before the batch that Next returned last.
   static void CutBefore(const PieceWalk& at, std::vector<Piece>* pieces);

@@ -32,7 +32,7 @@ void Strays::After(absl::Duration delay, void (Strays::*run)()) {
 }
 
 void Strays::SetAside() {
-  // The list comes first: the image then knows every partition in it that was created in this incarnation.
+  // Take the list before the image, so that the image knows every listed partition that this incarnation created.
   const std::vector<journal::KnownPartition> stored = context_->journal->Partitions();
   const MetadataImagePtr image = lease_->CurrentImage();
   if (image == nullptr) return After(kStrayBackoff, &Strays::SetAside);

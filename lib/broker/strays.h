@@ -46,7 +46,7 @@ class Strays : public std::enable_shared_from_this<Strays> {
   // One step runs at a time, and each step starts the next.
   int failures_ = 0;
   std::map<std::string, Instant> found_at_;  // by path
-  bool some_wait_ = false;                   // for their deletion, as of the last sweep
+  bool some_wait_ = false;                   // some strays wait for their deletion, as of the last sweep
 };
 
 }  // namespace quorate::broker
