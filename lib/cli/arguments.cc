@@ -26,7 +26,7 @@ void CompleteDashes(const CLI::App& app, std::vector<std::string>* args) {
         break;
       }
     }
-    // -t is short, and so is -tvalue.
+    // Short options, -t and -tvalue, stay as they are.
     if (arg.size() < 3 || arg[0] != '-' || arg[1] == '-') continue;
     if (Knows(command, absl::StrCat("-", arg.substr(0, arg.find('='))))) arg.insert(0, 1, '-');
   }

@@ -20,7 +20,7 @@ struct ClientProperty {
   std::string where = {};  // "client.properties, line 3", or the option
 };
 
-// Java's format: comments, `=`, `:` or blanks behind the key, escapes, lines that continue after a backslash.
+// Java's format: comments, `=`, `:` or blanks after the key, escapes, lines that continue after a backslash.
 std::vector<ClientProperty> ParseClientProperties(absl::string_view text, const std::string& file);
 absl::StatusOr<std::vector<ClientProperty>> ReadClientProperties(FileSystem* files, const std::string& path);
 

@@ -33,7 +33,7 @@ absl::string_view NameOf(ConfigSource source) {
   return "UNKNOWN";
 }
 
-// The pieces between commas that are outside of brackets.
+// Splits at the commas that are outside of brackets.
 std::vector<absl::string_view> SplitOutsideBrackets(absl::string_view text) {
   std::vector<absl::string_view> pieces;
   size_t begin = 0;

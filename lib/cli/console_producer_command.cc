@@ -46,7 +46,7 @@ struct Deliveries {
   };
   std::map<int32_t, Span> partitions;
   int64_t written = 0, failed = 0;
-  std::map<std::string, int64_t> reasons;  // with the first line that each concerns
+  std::map<std::string, int64_t> reasons;  // each with the first line that it affected
 
   void Fail(int64_t line, const std::string& reason) {
     ++failed;

@@ -51,7 +51,7 @@ void PrintColumns(std::ostream& out, std::vector<std::vector<std::string>> rows)
     widths.resize(std::max(widths.size(), row.size()), kColumnWidth);
     for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], WidthOf(row[i]));
   }
-  // A number of at most six digits, in Kafka's table.
+  // Kafka's table has a fixed width for this column.
   for (size_t i = 0; !rows.empty() && i < rows.front().size(); ++i) {
     if (rows.front()[i] == "PARTITION") widths[i] = 10;
   }

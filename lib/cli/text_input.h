@@ -42,7 +42,7 @@ class TextDecoder {
 // The text of a whole file.
 std::string DecodeText(absl::string_view bytes);
 
-// Up to `size` bytes as soon as there are some, 0 at the end; nullopt when nothing came within the time.
+// Reads up to `size` bytes as soon as some are available. Returns 0 at the end, and nullopt on timeout.
 using ReadInput = std::function<absl::StatusOr<std::optional<size_t>>(char* to, size_t size, absl::Duration timeout)>;
 
 class LineReader {

@@ -49,7 +49,7 @@ absl::StatusOr<TopicResult> CreateTopic(const NewTopic& topic, const ConnectionA
   const absl::StatusOr<std::unique_ptr<AdminClient>> again = Connect(context, rest);
   if (!again.ok()) return first;
   absl::StatusOr<TopicResult> second = CreateOnce(topic, **again);
-  if (!second.ok()) return first;  // whatever stopped the retry, the first attempt may have succeeded
+  if (!second.ok()) return first;  // the first attempt may have succeeded, so report its unknown outcome
   if (KafkaErrorOf(second->status) != kafka_errors::kTopicAlreadyExists) return second;
   const auto there = (*again)->DescribeTopics({{topic.name}});
   if (!there.ok() || there->size() != 1 || !there->front().status.ok() || !IsAsAsked(topic, there->front())) {
