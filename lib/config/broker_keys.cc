@@ -1,4 +1,4 @@
-// The keys of server.properties that have no counterpart at topics, in the order of docs/configuration.md.
+// The keys of server.properties that have no topic-level counterpart, in the order of docs/configuration.md.
 #include <cstdint>
 
 #include "config/key_rows.h"

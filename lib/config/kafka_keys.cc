@@ -8,7 +8,7 @@ namespace quorate::config {
 namespace {
 
 struct Remark {
-  absl::string_view pattern;  // a key; or with a '.' at the end, the start of keys
+  absl::string_view pattern;  // a key, or a prefix of keys if it ends with '.'
   absl::string_view text;
 };
 

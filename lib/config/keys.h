@@ -59,7 +59,7 @@ struct Key {
   std::optional<int64_t> or_value = {};  // also valid, though outside the bounds
   absl::string_view allowed = {};        // the valid texts or list items, separated by ", "; empty: any
   bool replicas = false;                 // a list of partition:broker, or *
-  absl::string_view documentation = {};  // a sentence
+  absl::string_view documentation = {};  // one sentence
   Update update = Update::kReadOnly;
   absl::string_view idle = {};  // why it has no effect here, though it may be set; empty: it has one
 };

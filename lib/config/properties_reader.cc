@@ -131,7 +131,7 @@ void PropertiesReader::JudgeTheRest() {
   if (!foreign.empty()) WarnOfForeign(foreign);
 }
 
-// All in one line: some files have dozens.
+// Warns of all of them in one line, because some files have dozens.
 void PropertiesReader::WarnOfForeign(const std::vector<const Property*>& foreign) {
   constexpr size_t kNamedMax = 30;
   if (foreign.size() == 1) {

@@ -49,7 +49,7 @@ class PropertiesReader {
   void List(const std::string& key, absl::FunctionRef<void(const Property&, absl::string_view)> each);
 
   void Refuse(const Property& property, absl::string_view what);
-  // A broken rule between keys; left out when one of them is wrong already.
+  // Reports a conflict between keys, unless one of them already has an error.
   void Refuse(const OptionProblem& problem);
   void Warn(const OptionProblem& problem);
   // Reports unknown keys, and those that have no effect.

@@ -1,4 +1,5 @@
-// Values of keys: from text, checked by the table. The texts of errors are Kafka's, which tools show and tests compare.
+// Parses and validates the values of keys against the table. The error messages are Kafka's, because tools show them
+// and tests compare them.
 #include <algorithm>
 #include <cmath>
 
