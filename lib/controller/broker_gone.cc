@@ -23,7 +23,7 @@ bool IsCertainlyDead(const BrokerInfo& broker, const ControllerConfig& config, c
   const auto misses_heartbeat = [&](NodeId id) {
     return sessions.SilenceOf(id, now) >= config.broker_session_timeout / 3;
   };
-  // A broker that outlived such a verdict sits behind a firewall, and isn't fenced again and again for it.
+  // A broker that survived such a verdict is behind a firewall, and isn't fenced repeatedly for it.
   if (sessions.OutlivedReport(broker.id, broker.epoch) && !misses_heartbeat(broker.id)) return false;
   const std::optional<Instant> heard = sessions.LastHeard(broker.id);
   bool is_refused = false;
@@ -43,7 +43,7 @@ bool IsCertainlyDead(const BrokerInfo& broker, const ControllerConfig& config, c
     return !has_objectors;
   });
   if (!is_refused || has_objectors) return false;
-  // The controller, which misses the heartbeats, stands in for the abstainers.
+  // The controller's own evidence, the missed heartbeats, substitutes for the abstainers'.
   return !has_abstainers || (is_refused_elsewhere && misses_heartbeat(broker.id));
 }
 
@@ -97,7 +97,7 @@ absl::StatusOr<BrokerGoneResponse> BrokerGone(const BrokerGoneRequest& request, 
   std::optional<Instant> refused_at;
   if (!request.silent) refused_at = now + -request.ago;
   if (sessions.OverSince(request.reporter).has_value()) {
-    // The reporter itself has ended and comes back. Brokers that ended with it are fenced when it registers (F-B06).
+    // The reporter itself has died and is restarting. Brokers that died with it are fenced when it registers (F-B06).
     if (refused_at.has_value() && !(sessions.LastHeard(broker->id) > *refused_at)) sessions.SetOver(broker->id, now);
     return BrokerGoneResponse{false};
   }

@@ -1,7 +1,7 @@
 // File: controller/unclean_elections.h
 //
-// Whether a partition may get a leader from outside its ISR when nobody in it can lead: what is set for its topic
-// counts, then what is set for all brokers, then the controller's own file (unclean.leader.election.enable).
+// Whether a partition may get a leader from outside its ISR when no member can lead (unclean.leader.election.enable).
+// The topic's setting applies, else the default for all brokers, else the controller's own file.
 //
 // Called for one partition after another. Those of a topic are usually consecutive, so its setting is looked up once.
 // Lives for one decision; not thread-safe.

@@ -118,7 +118,7 @@ class Upkeep::Look {
   UncleanElections unclean_;
   absl::flat_hash_set<NodeId> active_;
   size_t left_ = 0;  // checks left in this slice
-  // Of the partition at hand. Members, so that their lists are allocated once.
+  // Scratch space for the current partition. They are members, so that their lists are allocated once.
   PartitionInfo current_;
   PartitionTarget target_;
 };

@@ -15,8 +15,8 @@ int16_t KnownTo(const BrokerInfo& broker) {
   return 0;  // release 0.1
 }
 
-// Lossy elections aren't recorded below level 3. A replica that missed one must truncate its log before that level
-// makes it refuse to, and it has done so once it is back in the ISR.
+// Lossy elections aren't recorded below level 3. A replica that missed one must truncate its log before level 3 makes
+// it refuse truncations. Once it is back in the ISR, it has done so.
 bool MayHaveMissedElection(const MetadataImage& image, NodeId broker) {
   if (image.IsrCount(broker) == image.ReplicaCount(broker)) return false;
   bool missed = false;
