@@ -3,9 +3,9 @@
 // The generations of a classic group: the rebalance from the first change to the next assignment, and the group's
 // record in the log.
 //
-//   Empty ──join──▶ Preparing ──everybody is there──▶ Completing ──the leader's assignment──▶ Stable
+//   Empty ──join──▶ Preparing ──all members joined──▶ Completing ──the leader's assignment──▶ Stable
 //     ▲                 │ ▲                               │                                      │
-//     └── nobody left ──┘ └──────────── somebody comes, goes, or wants something else ───────────┘
+//     └── no members ───┘ └──────── a member joins, leaves or changes its subscription ──────────┘
 //
 // A new generation begins whenever the join phase ends, and requests of older generations are refused. The log has the
 // last generation that got its assignment; a new coordinator resumes from there.

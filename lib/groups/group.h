@@ -40,7 +40,7 @@ struct Event {
   Effects& out;
   size_t appended_bytes = 0;
 
-  // A single record may take most of a batch. Code that appends more than one looks at `appended_bytes`.
+  // A single record may take most of a batch. Code that appends more than one must check `appended_bytes`.
   [[nodiscard]] size_t RecordBytesMax() const { return options.batch_bytes_max - SliceBytes(); }
   [[nodiscard]] bool IsNearlyFull() const { return appended_bytes >= SliceBytes(); }
   [[nodiscard]] size_t SliceBytes() const { return std::min<size_t>(options.batch_bytes_max / 10, 100'000); }

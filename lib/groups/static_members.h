@@ -31,7 +31,7 @@ class StaticMembers {
     const auto found = instance_id.has_value() ? member_ids_.find(*instance_id) : member_ids_.end();
     return found == member_ids_.end() ? nullptr : &found->second;
   }
-  // The member that a LeaveGroup means: tools name members by their instance id alone.
+  // The member id that a LeaveGroup refers to. Tools name members by their instance id alone.
   [[nodiscard]] std::string Leaving(const std::string& member_id, const InstanceId& instance_id) const {
     const std::string* const owner = MemberOf(instance_id);
     return member_id.empty() && owner != nullptr ? *owner : member_id;
