@@ -42,7 +42,7 @@ bool TakePartition(ByteReader* reader, PartitionLog* log) {
   log->sweep = (flags & kSweepFlag) != 0;
   log->epochs_fell = (flags & kEpochsFellFlag) != 0;
   log->damage = DecodeDamage(reader->TakeString<uint16_t>(kDamageBytesMax), &log->damaged);
-  // Release 0.2.0 keeps the text as it is when it moves the start or the end.
+  // Release 0.2.0 doesn't update the damage text when it moves the start or the end.
   RemoveRange({Offset(0), log->start}, &log->damaged);
   RemoveRange({log->end, Offset(INT64_MAX)}, &log->damaged);
   TakeList(reader, &log->epochs, [&] {

@@ -142,7 +142,7 @@ absl::Status CompactionPass::BeginGroup() {
   options.directory = job_.directory;
   options.limits.segment_bytes = INT32_MAX;
   options.limits.segment_age = absl::InfiniteDuration();
-  // With denser entries, as a topic may want them, the index of the merged file would be full too early.
+  // With a topic's denser index interval, the merged segment's index could fill up too early.
   options.limits.index_interval_bytes = std::max(job_.file_limits.index_interval_bytes, kIndexIntervalMin);
   options.now_ms = job_.now_ms;
   options.pass = job_.number;

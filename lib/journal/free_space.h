@@ -34,7 +34,7 @@ class FreeSpace {
   State Look();
   // Counts bytes of records that are about to be written.
   void Take(uint64_t bytes);
-  // Whether so much can be written beside the records, and the reserve stays free.
+  // Whether this many bytes can be written in addition to the records, with the reserve staying free.
   bool HasRoomFor(uint64_t bytes);
   void AllowReserve(const PartitionKey& key);
   // Whether the partition may use the reserve, and enough of it is left. New batches need more than those that have

@@ -88,8 +88,8 @@ struct PartitionState {
   // Names the corrupt file and position, if known; else empty. Everything else can be read. A follower should Reset the
   // partition and fetch it again.
   std::string damage;
-  // The offsets that can't be read: sorted, disjoint, between start and end. A range goes when its offsets leave the
-  // log, or when the scrubber finds them intact again.
+  // The offsets that can't be read: sorted, disjoint, between start and end. A range is removed when its offsets leave
+  // the log, or when the scrubber finds them intact again.
   std::vector<OffsetRange> damaged = {};
 };
 
@@ -160,10 +160,10 @@ struct JournalOptions {
   uint64_t segment_bytes = 64u << 20;  // of the journal's segments, not of a partition's
   uint64_t tail_bytes = 64u << 20;     // quorate.data.tail.bytes: the newest batches, kept in memory
   uint64_t queue_bytes = 32u << 20;    // queued bytes at which HasRoom returns false
-  // quorate.data.reserve.bytes: records are refused while so much is still free on the file system; 0: never.
+  // quorate.data.reserve.bytes: records are refused when only this much is free on the file system; 0: never.
   uint64_t reserve_bytes = 256u << 20;
-  uint64_t compaction_bytes = 64u << 20;  // of keys, in a pass over a partition
-  size_t open_files = 512;                // of partitions: half for readers, half to settle
+  uint64_t compaction_bytes = 64u << 20;  // memory for the keys of one compaction pass
+  size_t open_files = 512;                // partitions' files: half for readers, half for the settler
   // quorate.data.scrub.bytes.per.second: how fast the scrubber verifies segments; 0: it doesn't run.
   uint64_t scrub_bytes_per_second = 8u << 20;
   absl::Duration settle_age = absl::Seconds(10);
@@ -200,7 +200,8 @@ class Journal {
   [[nodiscard]] virtual bool Has(PartitionKey key) = 0;
   // As PartitionState::damaged. A range is listed before a Read reports it. Empty for unknown partitions.
   [[nodiscard]] virtual std::vector<OffsetRange> DamagedRanges(PartitionKey key) const = 0;
-  // The last one that SetBrokerEpoch stored, if this directory has everything that it ever acknowledged; else nullopt.
+  // The last epoch that SetBrokerEpoch stored, if this directory has everything that it ever acknowledged; else
+  // nullopt.
   [[nodiscard]] virtual std::optional<int64_t> LastBrokerEpoch() const = 0;
 
   // ---- Changes. Each is on disk once it completes with OK. ----

@@ -19,7 +19,7 @@ namespace quorate::journal {
 inline constexpr size_t kIndexEntryBytes = 8;          // i32 offset relative to the base, i32 position
 inline constexpr size_t kTimeIndexEntryBytes = 12;     // i64 timestamp, i32 relative offset
 inline constexpr uint64_t kIndexBytesMax = 10u << 20;  // segment.index.bytes
-// The index of any segment has room for entries this far apart.
+// The smallest interval at which any segment's entries fit into its index.
 inline constexpr uint32_t kIndexIntervalMin = INT32_MAX / (kIndexBytesMax / kIndexEntryBytes) + 1;
 
 struct IndexEntry {

@@ -25,7 +25,7 @@ constexpr double kFasterThanInput = 1.5;
 constexpr uint64_t kCatalogsPerGrowth = 8;
 constexpr int kCatalogsKept = 2;
 
-// The error is about a name or a resource, and doesn't put the disk in doubt. The batches are safe in the journal.
+// Whether the error concerns a name or a resource rather than the disk's health. The batches are safe in the journal.
 bool IsWorthRetrying(const absl::Status& error) {
   const int number = ErrnoOf(error);
   return ReasonOf(error) == Reason::kDiskFull || IsMissingFile(error) || number == EACCES || number == EPERM ||
