@@ -8,7 +8,7 @@
 //   node_listener->ServeKafka(server->Listener("EXTERNAL", kafka::kBrokerListeners));   // each port, before its Start
 //   …
 //   node_listener->Stop(…);                   // no new connections
-//   server->Stop(absl::Seconds(5));           // the answers that are under way still go out
+//   server->Stop(absl::Seconds(5));           // responses in flight still go out
 //
 // A port may be 0; `node_listener->port()` has the bound port, and the server doesn't need it. The metadata handlers
 // choose the advertised addresses, by `call.context.listener`.

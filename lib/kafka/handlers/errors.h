@@ -14,8 +14,8 @@
 
 namespace quorate::kafka {
 
-// Refusals already carry their code. Transient failures get a retriable one: REQUEST_TIMED_OUT if the outcome is
-// unknown, NOT_CONTROLLER if the request certainly had no effect and another broker may know more.
+// Refusals already carry their code. Transient failures get a retriable one: REQUEST_TIMED_OUT without a leader, under
+// overload or after a timeout, and NOT_CONTROLLER if this node doesn't lead or is stopping.
 int16_t ErrorCodeOf(const absl::Status& status);
 
 // None for OK.

@@ -24,7 +24,7 @@ using wire::MetadataResponse;
 
 constexpr int16_t kVersionWithNullForAll = 1;
 constexpr int16_t kVersionWithListenerErrors = 6;
-constexpr int16_t kVersionWithTopicIds = 12;  // 10 and 11 have the field, but Kafka's own brokers didn't get it right
+constexpr int16_t kVersionWithTopicIds = 12;  // 10 and 11 have the field, but Kafka's own brokers mishandled it
 
 MetadataResponse::Topic ShowTopic(const MetadataImage& image, const ListenerView& view, const TopicInfo& topic,
                                   int16_t version) {
