@@ -100,8 +100,8 @@ struct TopicsState {
 
  private:
   absl::StatusOr<Slot> TakePartitionSlot(TopicState& topic);
-  // A partition's place in `replicates`, and its share of everything else that is derived: counts,
-  // leaderless, digest. A change of leader or ISR, the common case, only touches the second.
+  // Join and Leave update a partition's entries in `replicates`. Count and Discount update its share of the other
+  // derived data: counts, leaderless, digest. A change of leader or ISR, the common case, touches only the latter.
   void Join(Slot slot, const PartitionState& partition);
   void Leave(Slot slot, const PartitionState& partition);
   void RemovePartitions(Slot first, Slot end);  // of one topic, side by side
