@@ -83,7 +83,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   void Begin(std::shared_ptr<FrameReceiver> receiver, std::string first_bytes);
   void Continue(Stop stopped_by);
   void ReadTurn();
-  // Whether to read on now; else the socket was empty, or the connection is over.
+  // True: read again now. False: the socket was empty, or the connection has closed.
   bool ReadOnce();
   // Delivers the complete frames. False: reading must stop for now.
   bool Deliver();

@@ -2,7 +2,7 @@
 //
 // Only for .cc files of this module: the Asio internals of an I/O thread.
 //
-// `context` may be used from any thread, the rest as it says.
+// `context` may be used from any thread; the other members say who may use them.
 #ifndef QUORATE_NET_IO_THREAD_IMPL_H_
 #define QUORATE_NET_IO_THREAD_IMPL_H_
 
@@ -27,7 +27,7 @@ struct IoThread::Impl {
   static constexpr size_t kScratchBytes = 64u << 10;
   const std::unique_ptr<char[]> scratch{new char[kScratchBytes]};
 
-  asio::steady_timer alarm{context};  // the thread's alone; set to the earliest timer
+  asio::steady_timer alarm{context};  // this thread only; set to the earliest timer
 
   std::mutex mutex;  // guards what follows
   std::map<std::pair<Instant, TimerId>, Task> timers;
