@@ -48,7 +48,7 @@ struct ProducerState {
   const ProducerOptions options;
   const std::shared_ptr<HostCalls<Told>> calls;
 
-  std::mutex mutex;    // guards what follows, and the members of both
+  std::mutex mutex;    // guards what follows, and the producer's and sender's members
   absl::Status ended;  // OK until the producer ends
   size_t buffered = 0;
 };
@@ -63,7 +63,7 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
     std::deque<BatchPtr> waiting;  // the last one accepts records while it has space
     BatchPtr under_way;
     uint64_t turn = 0;           // counts batches, so that a late response is recognized
-    ProducerStamp stamp;         // for its first record; no id: it gets one before its first batch
+    ProducerStamp stamp;         // of its next record; the id is assigned before the first batch
     size_t batch_bytes_max = 0;  // halved when the topic refuses a batch as too large
   };
   using PartitionPtr = std::shared_ptr<Partition>;

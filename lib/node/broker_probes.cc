@@ -12,7 +12,7 @@ namespace {
 
 // Each broker is probed by as many others, so two witnesses remain when two of them fail with it.
 constexpr size_t kProbeTargetsMax = 4;
-// A report may be on its way to a controller that hangs itself.
+// A report may be in flight to a controller that hangs itself.
 constexpr absl::Duration kSilenceReportTimeout = absl::Milliseconds(500);
 constexpr absl::Duration kSilenceLogInterval = absl::Seconds(30);
 constexpr absl::Duration kShortLagTimeMax = absl::Seconds(5);

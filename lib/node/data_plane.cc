@@ -303,8 +303,8 @@ void DataPlane::SetLeadingEpoch(BrokerEpoch epoch) {
   if (replicas_ != nullptr) replicas_->SetBrokerEpoch(epoch);
 }
 
-// The controller unfences a broker once it has replayed its own registration. The ports must listen before that,
-// because other brokers take a refused connection to an unfenced broker for its death.
+// The controller unfences a broker once the broker has replayed its own registration. The ports must listen before
+// that, because other brokers treat a refused connection to an unfenced broker as its death.
 void DataPlane::ListenIfCaughtUp(const MetadataImage& image) {
   if (listening_) return;
   const BrokerInfo* self = image.FindBroker(given_.options->id);

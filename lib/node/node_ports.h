@@ -23,7 +23,7 @@ struct NodePorts {
   // Binds every port before anything else starts, so that a port in use fails without side effects.
   static absl::StatusOr<NodePorts> Bind(const NodeOptions& options, NodeNetwork* network);
 
-  // The quorum lives on the first controller listener; a node without one only calls out.
+  // The quorum uses the first controller listener. A node without one only makes outgoing connections.
   [[nodiscard]] std::unique_ptr<Transport> MakeTransport(const NodeOptions& options, NodeNetwork* network) const;
   // Where other members reach this one, the quorum's own listener first.
   [[nodiscard]] std::vector<Endpoint> ControllerEndpoints(const NodeOptions& options) const;

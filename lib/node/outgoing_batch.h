@@ -38,7 +38,7 @@ class OutgoingBatch {
   [[nodiscard]] size_t bytes() const { return bytes_; }
   [[nodiscard]] Instant deadline() const { return deadline_; }  // of its oldest record
 
-  // The batch for one try. Nothing can be added any more.
+  // The encoded batch for one attempt. Nothing can be added afterwards.
   std::shared_ptr<std::string> ForTry(const ProducerStamp& stamp);
   // The same records in batches of about `size` bytes, at least two if there are two records. This batch can't be used
   // afterwards.

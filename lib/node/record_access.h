@@ -81,7 +81,7 @@ class RecordAccess {
   uint64_t DrawSeed();
   // Runs `use` while the parts are certainly alive. It must not block, or call the application.
   bool Enter(absl::FunctionRef<void(const Parts&)> use);
-  // On the worker, soon or at a time; never, if the node ends before.
+  // Each runs the task on the worker, soon or at a given time. It never runs if the node ends first.
   void Post(Task task);
   void PostAt(Instant when, Task task);
   void PostAfter(absl::Duration delay, Task task);

@@ -10,7 +10,7 @@
 namespace quorate::node {
 namespace {
 
-// Real time, for threads that block. A timeout beyond a year is as good as none, and the clock's type holds it.
+// Converts to real time, for threads that block. A timeout is capped at a year, which the clock's type can hold.
 std::chrono::nanoseconds WaitFor(absl::Duration timeout) {
   return absl::ToChronoNanoseconds(std::clamp(timeout, absl::ZeroDuration(), absl::Hours(24 * 365)));
 }

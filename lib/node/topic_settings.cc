@@ -49,7 +49,7 @@ partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo&
   partition::Settings settings;
   settings.min_insync_replicas = now.min_insync_replicas;
   if (image.quorate_version() >= kQuorateVersionElr) {
-    // A lower value of this broker's own would let the high watermark pass replicas that the controller holds eligible.
+    // A lower broker-level value would let the high watermark pass replicas that the controller considers eligible.
     settings.min_insync_replicas =
         std::max(now.min_insync_replicas, static_cast<int32_t>(controller::MinIsrOf(image, topic.id)));
   }
