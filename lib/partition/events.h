@@ -103,7 +103,7 @@ struct StoredLog {
 
 struct Write {
   uint64_t token = 0;
-  int16_t acks = -1;  // 0 and 1: this replica alone has to have it
+  int16_t acks = -1;  // 0 and 1: only this replica has to have it
   Instant deadline = Instant::Infinite();
   int16_t refused = 0;  // the error from validating the batch; matters only if this replica leads (K-P8)
   int64_t wall_ms = 0;  // the time for producer expiry

@@ -30,7 +30,7 @@ struct Peer {
 
 struct Follower {
   NodeId id = kNoNode;
-  Offset end = kNoOffset;              // it is durable below; unknown until its first fetch in this leader epoch
+  Offset end = kNoOffset;              // its durable end; unknown until its first fetch in this leader epoch
   Offset start = kNoOffset;            // its log start offset
   BrokerEpoch epoch = kNoBrokerEpoch;  // of the broker that fetched
   // When it was last caught up. A follower that is always one record behind is in sync, too: it only has to reach the

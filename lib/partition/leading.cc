@@ -277,7 +277,8 @@ std::vector<IsrMember> Leading::Successors(Instant now, bool resigns) const {
 }
 
 std::vector<IsrMember> Leading::WantedIsr(Instant now) const {
-  // The controller refuses a whole list for one ineligible newcomer, so a lagging member is removed by itself first.
+  // The controller refuses a whole list for one ineligible newcomer, so a lagging member is removed in its own proposal
+  // first.
   const bool shrinks = std::any_of(followers_.all().begin(), followers_.all().end(), [&](const Follower& follower) {
     return Contains(assignment_.isr, follower.id) && !follower.IsCaughtUp(log_.end(), now, options_.lag_time_max);
   });
@@ -301,7 +302,7 @@ std::vector<IsrMember> Leading::WantedIsr(Instant now) const {
 
 std::optional<IsrProposal> Leading::ProposeIsr(Instant now, bool resigns, Effects* out) {
   if (proposal_.has_value()) return proposal_;
-  // The controller refuses a list with a broker that it has fenced, and is about to take it out itself.
+  // The controller refuses a list with a broker that it has fenced, and is about to remove that broker itself.
   for (const Peer& peer : peers_) {
     if (Contains(assignment_.isr, peer.id) && !peer.active) return std::nullopt;
   }
