@@ -54,7 +54,7 @@ struct CoreState {
   absl::Status NotLeaderError() const;
   bool handing_over() const;
   ElectionRound* Round();  // null: none runs
-  // When the wait for the next step of an election ends; null: the present role waits for none.
+  // The deadline of the next election step; null if the present role has none.
   Instant* ElectionDeadline();
   void StoreElection();
   // While an epoch or a vote is being stored, no new message can be sent, and the election timer is suspended.

@@ -50,7 +50,7 @@ class Elections {
   void PreElectionFailed();
   bool IsUpToDate(const LogPosition& asker) const;
   bool GrantsPreVote(const VoteRequest& request) const;
-  // Knows of no leader, or has reason to doubt that it is alive.
+  // Whether this replica knows no leader, or has reason to doubt that it is alive.
   bool MissesLeader() const;
   bool GrantsVote(const Message& message, const VoteRequest& request) const;
   bool RanksBefore(const ReplicaKey& asker, const LogPosition& asker_end) const;

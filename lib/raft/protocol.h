@@ -28,7 +28,7 @@ namespace quorate::raft {
 struct Protocol {
   Protocol(CoreState& state, Roles& roles);
 
-  // To the part that handles its type.
+  // Passes the message to the part that handles its type.
   void Deliver(const Message& message);
 
   void RunTimersOf(Leader& role) { leading.RunTimersOf(role); }

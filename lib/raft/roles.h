@@ -5,7 +5,7 @@
 // stored (M-01).
 //
 // A transition ends and begins work in many parts of the protocol, and each part may cause one. It is the only way in
-// which a part reaches those above it (protocol.h).
+// which a part reaches those later in the list (protocol.h).
 #ifndef QUORATE_RAFT_ROLES_H_
 #define QUORATE_RAFT_ROLES_H_
 
