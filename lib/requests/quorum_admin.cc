@@ -130,7 +130,7 @@ class QuorumAdminImpl final : public QuorumAdmin {
     for (const void* tag : {requests::TagOf<DescribeQuorumRequest>(), requests::TagOf<AddControllerRequest>(),
                             requests::TagOf<RemoveControllerRequest>(), requests::TagOf<TransferLeadershipRequest>()}) {
       const Row* const row = requests::FindRow(tag);
-      // The listener keeps these for as long as it lives; after Stop they refuse.
+      // The listener keeps these handlers for its whole lifetime; after Stop they refuse requests.
       listener->Handle(std::string(row->method), [core = core_, row](RpcRequest call, RpcReply reply) {
         core->Serve(*row, std::move(call), std::move(reply));
       });
