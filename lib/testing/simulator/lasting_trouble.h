@@ -44,7 +44,7 @@ class LastingTrouble {
  private:
   void CutSomeLinks();
   void RaiseFirewalls();
-  // Voters that the others can do without, all together.
+  // Voters that the quorum can lose all at once.
   std::vector<int> Dispensable();
 
   Cluster* const cluster_;

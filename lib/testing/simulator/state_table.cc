@@ -11,7 +11,7 @@
 namespace quorate::testing::simulator {
 namespace {
 
-// Of one record, and of each side's list, in the text.
+// How many bytes of a record, and how many records of each side, the text shows.
 constexpr size_t kBytesShown = 80;
 constexpr size_t kRecordsShown = 5;
 
