@@ -23,7 +23,7 @@ class PeerHub;
 
 class PeerDoor : public std::enable_shared_from_this<PeerDoor> {
  public:
-  // From now on streams may be for `hub`, for as long as it lives.
+  // From now on streams may be routed to `hub`, for as long as it lives.
   void Add(const std::shared_ptr<PeerHub>& hub);
   // Whether any hub was ever added.
   [[nodiscard]] bool IsInUse() const;
@@ -39,7 +39,7 @@ class PeerDoor : public std::enable_shared_from_this<PeerDoor> {
   // The hub that serves this hello; null if there is none now. If no cluster matches, any hub, so that it can report
   // the mismatch.
   [[nodiscard]] std::shared_ptr<PeerHub> HubFor(const Hello& hello) const;
-  // The stream isn't the door's any more.
+  // Hands the stream over; the door no longer owns it.
   std::shared_ptr<InboundStream> Release(InboundStream* stream);
 
  private:
