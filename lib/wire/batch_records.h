@@ -31,7 +31,7 @@ std::optional<std::string> MakePortable(const Batch& batch);
 // transaction marker.
 std::optional<bool> CommitsTransaction(const Batch& control);
 
-// A key, a value or a header's value, as records have them: a length, -1 for null, and so many bytes.
+// Writes a key, a value or a header's value: a length, -1 for null, and then the bytes.
 void WriteNullable(const std::optional<absl::string_view>& bytes, Writer* out);
 
 }  // namespace quorate::wire

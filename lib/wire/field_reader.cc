@@ -55,7 +55,7 @@ class FieldReader final : public Fields {
         break;
       }
       OfTag(this, tag).PassOver(of_struct);
-      // Bytes that a newer client put behind the known part are skipped, like unknown tags.
+      // Bytes that a newer client put after the known part are skipped, like unknown tags.
       if (in_.rest().size() < behind) in_.Fail();
       in_.Bytes(in_.rest().size() - behind);
     }

@@ -13,7 +13,7 @@
 
 namespace quorate::wire {
 
-// `in` says whether it went well. Returns the name of the first field that couldn't be read, or null.
+// `in` records success or failure. Returns the name of the first field that couldn't be read, or null.
 const char* ReadFields(Value of_struct, int16_t version, bool flexible, Reader* in);
 
 }  // namespace quorate::wire

@@ -137,7 +137,7 @@ QUORATE_WIRE_TYPE(absl::string_view, kView)
 QUORATE_WIRE_TYPE(Records, kRecords)
 #undef QUORATE_WIRE_TYPE
 
-// One description serves all three, so a constant loses its const here. Only the reader changes a value.
+// One description serves reader, writer and printer, so const is cast away here. Only the reader changes a value.
 template <typename T>
 Value ValueOf(const T& value) {
   return {const_cast<T*>(&value), &kTypeOf<T>};

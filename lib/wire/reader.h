@@ -46,7 +46,7 @@ class Reader {
   int64_t ZigZag();    // a record's varint or varlong
   absl::string_view Bytes(size_t length);
 
-  // Whether an array of `bytes` is within what this frame's message may take.
+  // Charges an array of `bytes` against this message's memory limit. False if it exceeds the limit.
   [[nodiscard]] bool TakeMemory(size_t bytes) {
     ok_ = ok_ && bytes <= memory_;
     if (ok_) memory_ -= bytes;

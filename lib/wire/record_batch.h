@@ -5,7 +5,7 @@
 //
 //   for (absl::string_view rest = bytes; std::optional<Batch> batch = TakeBatch(&rest);) …
 //
-// The broker writes the base offset and the leader epoch, which the CRC doesn't cover. It covers everything else.
+// The broker writes the base offset and the leader epoch. The CRC covers only the bytes from the attributes on.
 //
 // Pure functions and plain values; any thread.
 #ifndef QUORATE_WIRE_RECORD_BATCH_H_
@@ -24,7 +24,7 @@ absl::string_view ToString(Compression compression);  // "gzip", as compression.
 
 inline constexpr size_t kBatchHeaderBytes = 61;
 inline constexpr size_t kBatchLengthEnd = 12;  // batch_length counts the bytes after this position
-inline constexpr size_t kBatchCrcStart = 21;   // the CRC covers the attributes and all behind them
+inline constexpr size_t kBatchCrcStart = 21;   // the CRC covers the attributes and everything after them
 inline constexpr int8_t kBatchMagic = 2;
 
 inline constexpr int16_t kCompressionBits = 0x07;

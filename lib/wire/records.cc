@@ -3,7 +3,7 @@
 namespace quorate::wire {
 namespace {
 
-// Keys, values and headers' values: a length, -1 for null, and so many bytes.
+// Reads a key, a value or a header's value: a length, -1 for null, and then the bytes.
 std::optional<absl::string_view> TakeNullable(Reader* in) {
   const int64_t length = in->ZigZag();
   if (length < -1) in->Fail();

@@ -5,7 +5,7 @@
 namespace quorate::wire {
 namespace {
 
-// Up to here a copy costs less than one more entry in the system's list of buffers.
+// Up to this size a copy costs less than one more iovec entry.
 constexpr size_t kCopiedBytesMax = 512;
 // Extra capacity that a writer reserves. Most responses fit into it, and so need one allocation.
 constexpr size_t kSpareBytes = 128;

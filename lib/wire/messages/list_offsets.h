@@ -1,6 +1,6 @@
 // File: wire/messages/list_offsets.h
 //
-// Offsets by time: -1 the latest, -2 the earliest, -3 that of the largest timestamp.
+// Looks up offsets by timestamp. -1 is the latest offset, -2 the earliest, -3 that of the largest timestamp.
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_LIST_OFFSETS_H_

@@ -1,6 +1,6 @@
 // File: wire/messages/transactions.h
 //
-// The course of a transaction, between a producer, its coordinator, the coordinator of its group and the leaders of its
+// The requests of a transaction, between a producer, its coordinator, its group's coordinator and the leaders of its
 // partitions.
 //
 // Plain values; thread-safe as their owner is.
