@@ -17,7 +17,7 @@ SETUP_BUILD=$SETUP_ROOT/build/$SETUP_PRESET
 SETUP_LOGS=$SETUP_ROOT/build/logs
 SETUP_INSTALLED='' # not empty: setup_packages installed something
 
-# docs/dependencies.md says what each is for.
+# docs/manual/install.md says what each is for.
 SETUP_PACKAGES_build=(build-essential cmake ninja-build ccache pkg-config python3 libabsl-dev libgrpc++-dev libprotobuf-dev
   protobuf-compiler protobuf-compiler-grpc libisal-dev libcli11-dev libspdlog-dev nlohmann-json3-dev catch2 libbenchmark-dev
   libasio-dev zlib1g-dev libsnappy-dev liblz4-dev libzstd-dev libre2-dev librdkafka-dev)

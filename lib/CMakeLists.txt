@@ -1,4 +1,4 @@
-# Rooms, from the ground up. A room links only rooms above it in this list (docs/architecture.md).
+# Rooms, from the ground up. A room links only rooms above it in this list (docs/internals/architecture.md).
 set(rooms base raft storage)
 if(QUORATE_GRPC)
   list(APPEND rooms net)

@@ -5,7 +5,7 @@
 //   commit --out results                              JSON and pictures as well
 //   commit --check --strace                           that safety wasn't traded
 //
-// bench/README.md says what the figures mean and what bounds them.
+// docs/internals/benchmark-method.md says what the figures mean and what bounds them.
 
 #include <unistd.h>
 

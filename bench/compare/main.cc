@@ -3,8 +3,8 @@
 //   compare --out results            an hour
 //   compare --quick --only etcd      a few minutes each
 //
-// Started by bench/compare/run.sh, which installs the peers and builds the hosts. bench/README.md says what is measured
-// how, and what bounds it.
+// Started by bench/compare/run.sh, which installs the peers and builds the hosts. docs/internals/benchmark-method.md
+// says what is measured how, and what bounds it.
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>

@@ -4,7 +4,7 @@
 //   compacted --seconds 30 --rate 5000          shorter and harder
 //   compacted --kafka FOLDER_WITH_JARS          Apache Kafka instead
 //
-// bench/README.md says what the figures mean.
+// docs/internals/benchmark-method.md says what the figures mean.
 #include <cstdio>
 #include <memory>
 #include <string>

@@ -3,7 +3,7 @@
 //   data --kafka FOLDER_WITH_JARS        both
 //   data                                 quorate alone
 //
-// bench/data/run.sh brings the jars. bench/README.md says what the rows mean.
+// bench/data/run.sh brings the jars. docs/internals/benchmark-method.md says what the rows mean.
 #include <cstdio>
 #include <functional>
 #include <string>

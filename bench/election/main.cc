@@ -9,7 +9,8 @@
 //   election --lasting                         what is left of a quorum in trouble that stays
 //   election --out results                     also JSON and pictures
 //
-// Figures are milliseconds on CLOCK_MONOTONIC. bench/README.md says what they mean and what bounds them.
+// Figures are milliseconds on CLOCK_MONOTONIC. docs/internals/benchmark-method.md says what they mean and what bounds
+// them.
 
 #include <unistd.h>
 

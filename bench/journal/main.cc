@@ -3,7 +3,7 @@
 //   journal                                   batches of 16 and 256 KiB, with and without a flush; then a start
 //   journal --batch 4096 --partitions 1000    another cell
 //
-// bench/README.md says what the figures mean and what bounds them.
+// docs/internals/benchmark-method.md says what the figures mean and what bounds them.
 
 #include <cstdio>
 #include <filesystem>

@@ -5,7 +5,7 @@
 //   large --partitions 2000000
 //   large --used                          each partition has a record, and so is open on all brokers
 //
-// bench/README.md says what the figures mean and what bounds them.
+// docs/internals/benchmark-method.md says what the figures mean and what bounds them.
 
 #include <algorithm>
 #include <cstdio>

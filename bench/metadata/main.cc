@@ -3,7 +3,7 @@
 //   metadata                              200,000 partitions on 3 brokers
 //   metadata --partitions 2000000         ten times as many
 //
-// bench/README.md says what the figures mean and what bounds them.
+// docs/internals/benchmark-method.md says what the figures mean and what bounds them.
 
 #include <cstdio>
 

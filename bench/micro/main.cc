@@ -6,7 +6,7 @@
 //   micro --fixed log_memory          exactly so many operations, untimed: prints name, operations, allocations, bytes
 //   micro --fixed all                 likewise all of them, one after the other: what bench/guard counts
 //
-// bench/README.md says what bounds the figures.
+// docs/internals/benchmark-method.md says what bounds the figures.
 #include <benchmark/benchmark.h>
 #include <unistd.h>
 

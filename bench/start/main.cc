@@ -3,7 +3,7 @@
 //   start                         cold starts, restarts with a million entries, an empty node
 //   start --trials 200 --entries 0
 //
-// bench/README.md says what the figures mean and what bounds them.
+// docs/internals/benchmark-method.md says what the figures mean and what bounds them.
 
 #include <cstdio>
 

@@ -1,7 +1,7 @@
 // A counter that is used from outside: three members with gRPC between them, each with a proposal service on its port,
 // and a client that knows nothing but their addresses. It finds the one that leads, and its successor when that one
-// leaves. In production the members are processes on different machines, with file storage (docs/embedding.md); the
-// client stays as it is here.
+// leaves. In production the members are processes on different machines, with file storage
+// (docs/manual/embedding-a-quorum.md); the client stays as it is here.
 #include <cstdio>
 #include <future>
 #include <map>

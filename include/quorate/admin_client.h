@@ -185,9 +185,9 @@ class AdminClient {
   virtual absl::StatusOr<ClusterDescription> DescribeCluster() = 0;
   virtual absl::StatusOr<QuorumDescription> DescribeQuorum() = 0;
 
-  // ---- The quorum itself (KIP-853; docs/membership.md). Decided by its leader, and repeated through a change of it:
-  // a change that is made already is OK. While another change is under way, or the leader is too new to decide, they
-  // wait. An error is one of the reasons of docs/status.md, with the leader's sentence.
+  // ---- The quorum itself (KIP-853; docs/internals/membership.md). Decided by its leader, and repeated through a
+  // change of it: a change that is made already is OK. While another change is under way, or the leader is too new to
+  // decide, they wait. An error is one of the reasons of docs/manual/errors.md, with the leader's sentence.
   // Makes `voter` (key and controller endpoints, the default one first; its node must run and be an observer) a voter,
   // once its endpoints answer and it has caught up. kVoterExists, kVoterRemoved, kNotCaughtUp, kUnreachable,
   // kWrongReplica, kUnsupportedVersion.
@@ -198,7 +198,7 @@ class AdminClient {
   // already. kVoterNotFound, kNotCaughtUp, kDeadlineExceeded. options.dry_run must be false.
   virtual absl::Status TransferLeadership(std::optional<NodeId> to, const QuorumChangeOptions& options) = 0;
 
-  // ---- From quorate.version 1 on (docs/upgrading.md). A client that was written before them refuses with
+  // ---- From quorate.version 1 on (docs/manual/operations.md). A client that was written before them refuses with
   // kUnsupportedVersion.
   virtual absl::StatusOr<std::vector<TopicResult>> CreatePartitions(std::vector<NewPartitions> topics,
                                                                     bool validate_only);

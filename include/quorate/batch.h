@@ -2,7 +2,7 @@
 //
 // A batch: the unit that is appended, replicated, checked and applied as a whole. Its bytes are made
 // once, by the leader that appends it, and are the same on the wire, in every log and in memory;
-// nobody recomputes its checksum "to fit". Layout, little endian (docs/formats/batch.md):
+// nobody recomputes its checksum "to fit". Layout, little endian (docs/internals/formats/batch.md):
 //
 //    0  u32 magic "QRB1"        16  i64 base offset
 //    4  u32 length of all       24  i32 epoch

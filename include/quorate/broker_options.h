@@ -1,7 +1,7 @@
 // File: quorate/broker_options.h
 //
 // A broker's settings for records, replicas and clients: NodeOptions::broker. The names in comments are the keys of
-// server.properties (docs/configuration.md). The defaults are Kafka's unless that page says otherwise.
+// server.properties (docs/manual/configuration.md). The defaults are Kafka's unless that page says otherwise.
 //
 // Plain values.
 #ifndef QUORATE_BROKER_OPTIONS_H_

@@ -13,7 +13,7 @@
 //   const bool all_read_it = node->LowestHostVersion().version >= 2;      // ask, and write the old form until then
 //
 // Members exchange their versions when they connect. A member that sends none, such as one on quorate 0.1, counts as
-// version 0. docs/embedding.md has the whole procedure ("Updating your program").
+// version 0. docs/manual/embedding-a-quorum.md has the whole procedure ("Change your record format").
 #ifndef QUORATE_HOST_VERSION_H_
 #define QUORATE_HOST_VERSION_H_
 

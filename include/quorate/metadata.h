@@ -18,7 +18,7 @@
 // slow publisher and the controller's rollback are all "keep the pointer". The alternative, one
 // mutable table under a reader-writer lock, makes every reader able to delay the quorum.
 //
-// It is made for two million partitions (docs/metadata.md has the bytes of each), which is why lookups
+// It is made for two million partitions (docs/internals/controller.md has the bytes of each), which is why lookups
 // return small values instead of references into a heap of objects.
 //
 // Thread-safety: every const method from any thread, without a lock. string_views and pointers that an
@@ -56,8 +56,8 @@ inline constexpr int16_t kMetadataVersionMin = 25;
 inline constexpr int16_t kMetadataVersionMax = 25;
 
 // The feature whose level says which records, messages and APIs of quorate's own the nodes of a cluster may use, so
-// that two successive releases form one cluster while it is updated (docs/upgrading.md). It rises by itself, once all
-// nodes know the next level, and never falls.
+// that two successive releases form one cluster while it is updated (docs/manual/operations.md). It rises by itself,
+// once all nodes know the next level, and never falls.
 //
 //   0: what 0.1 knows
 //   1: records beyond those of brokers, topics and features; requests beyond 0.1's

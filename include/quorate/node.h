@@ -122,7 +122,7 @@ class Node {
   virtual ~Node() = default;  // = Shutdown(0)
 
   // How long the host should wait before Start: not zero when the last lives on this data directory ended badly, soon
-  // one after the other (docs/durability.md). Nobody waits but the host: `quorate server` does, and a host whose
+  // one after the other (docs/manual/operations.md). Nobody waits but the host: `quorate server` does, and a host whose
   // supervisor has a backoff of its own, or that is killed on purpose, need not. A node that is destroyed instead of
   // started doesn't count.
   [[nodiscard]] virtual absl::Duration start_backoff() const = 0;
@@ -163,7 +163,7 @@ class Node {
   virtual void DeleteTopics(std::vector<std::string> names, absl::Duration timeout,
                             absl::AnyInvocable<void(absl::StatusOr<std::vector<TopicResult>>) &&> done) = 0;
 
-  // The quorum's own changes, likewise: sent to its leader, wherever it is. docs/membership.md.
+  // The quorum's own changes, likewise: sent to its leader, wherever it is. docs/internals/membership.md.
   virtual void AddController(Voter voter, VoterChangeOptions options,
                              absl::AnyInvocable<void(absl::Status) &&> done) = 0;
   virtual void RemoveController(ReplicaKey key, VoterChangeOptions options,

@@ -2,7 +2,7 @@
 //
 // What a Node is told at its start: its roles, where it listens, who its quorum is, where its data
 // lies. A host fills the struct, or reads a KRaft `server.properties` into it; both go through the
-// same checks, and the names in comments are the keys that Kafka users know (docs/configuration.md has
+// same checks, and the names in comments are the keys that Kafka users know (docs/manual/configuration.md has
 // all of them).
 //
 //   std::vector<std::string> warnings;
@@ -98,7 +98,7 @@ struct NodeOptions {
   // ---- The controller ---------------------------------------------------------------------------
   // metadata.max.idle.interval.ms: an idle active controller writes an empty record this often (KIP-835); 0: never.
   absl::Duration metadata_idle_interval = absl::Milliseconds(500);
-  // quorate.version.max: as active controller, this node raises quorate.version no further (docs/upgrading.md).
+  // quorate.version.max: as active controller, this node raises quorate.version no further (docs/manual/operations.md).
   int16_t quorate_version_max = kQuorateVersionMax;
   // Requests that wait for a leader on this node; over it the answer is kOverloaded.
   size_t waiting_requests_max = 1024;

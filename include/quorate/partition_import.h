@@ -1,7 +1,7 @@
 // File: quorate/partition_import.h
 //
 // Imports a partition's records from a Kafka broker, while both that broker and this node are stopped. It implements
-// `quorate storage import-partition` (docs/cli.md).
+// `quorate storage import-partition` (docs/manual/cli.md).
 //
 //   PartitionImport import;
 //   import.directory = "/var/lib/kafka/orders-0";

@@ -18,7 +18,7 @@
 // Bounds are those of limits.h: a stream with too much in flight isn't read until some of it is answered; over the
 // bounds of the whole service a proposal is refused with kOverloaded, and certainly not applied.
 //
-// docs/proposals.md says how it works and why so. Thread-safe.
+// docs/internals/network.md says how it works and why so. Thread-safe.
 #ifndef QUORATE_PROPOSAL_SERVICE_H_
 #define QUORATE_PROPOSAL_SERVICE_H_
 

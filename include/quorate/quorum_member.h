@@ -11,7 +11,8 @@
 //   quorate::ProposeAndWait(*(*member)->node(), {.records = {"+1"}});            // quorate/blocking.h
 //   (*member)->Shutdown(absl::Seconds(5));
 //
-// An application that needs other stores, transports or executors assembles the parts itself (docs/embedding.md).
+// An application that needs other stores, transports or executors assembles the parts itself
+// (docs/manual/embedding-a-quorum.md).
 //
 // Link quorate::service. Thread-safe.
 #ifndef QUORATE_QUORUM_MEMBER_H_

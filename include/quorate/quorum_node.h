@@ -15,10 +15,10 @@
 //
 // All methods are thread-safe. Callbacks run on the node's apply thread unless noted, one at a time with all of your
 // code; they may call any method here. Two can't do there what they do elsewhere: Shutdown refuses (kRefused), and a
-// node that is destroyed by its own callback ends behind its back (docs/embedding.md). A callback that is null means
-// that you don't care. Should your code keep the apply thread for longer than timeouts.apply_stall, a call whose
-// deadline has passed ends on another thread, with an error, so that none waits for ever. Nothing else ever runs beside
-// Apply.
+// node that is destroyed by its own callback ends behind its back (docs/manual/application-process.md). A callback that
+// is null means that you don't care. Should your code keep the apply thread for longer than timeouts.apply_stall, a
+// call whose deadline has passed ends on another thread, with an error, so that none waits for ever. Nothing else ever
+// runs beside Apply.
 #ifndef QUORATE_QUORUM_NODE_H_
 #define QUORATE_QUORUM_NODE_H_
 
@@ -165,7 +165,7 @@ class QuorumNode {
   virtual void ReadStale(absl::AnyInvocable<void(LogPosition) &&> read) = 0;
 
   // ---- The quorum itself. As Propose, these must be sent to the leader (kNotLeader and a hint elsewhere); each ends
-  // with one terminal status and may be repeated: what is so already is OK. The refusals are in docs/status.md.
+  // with one terminal status and may be repeated: what is so already is OK. The refusals are in docs/manual/errors.md.
   // Adds a voter once its endpoint answers as that replica and it has caught up as an observer.
   virtual void AddVoter(Voter voter, VoterChangeOptions options, absl::AnyInvocable<void(absl::Status) &&> done) = 0;
   // Removes a voter, the leader itself included, unless the rest could not go on without it.

@@ -9,7 +9,7 @@
 //   if (auto leader = LeaderHintFrom(s)) ConnectTo(*leader);   // who to ask instead
 //
 // The detail survives gRPC: an error reads the same in process and across the network. The table of
-// reasons, with the code that each comes with, is docs/status.md.
+// reasons, with the code that each comes with, is docs/manual/errors.md.
 #ifndef QUORATE_STATUS_H_
 #define QUORATE_STATUS_H_
 
@@ -82,7 +82,7 @@ struct StatusDetail {
   friend bool operator==(const StatusDetail&, const StatusDetail&) = default;
 };
 
-// Builds an error with its detail. The absl code follows from the reason (docs/status.md), so a
+// Builds an error with its detail. The absl code follows from the reason (docs/manual/errors.md), so a
 // reason always looks the same. `message` is a sentence for people.
 absl::Status MakeError(Reason reason, Outcome outcome, absl::string_view message);
 absl::Status MakeError(const StatusDetail& detail, absl::string_view message);

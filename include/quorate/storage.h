@@ -105,8 +105,8 @@ class LogStore {
 // ---- Snapshots -------------------------------------------------------------------------------------
 //
 // A snapshot is a file that stands for the log up to its position: `id.end` is exclusive, `id.epoch` the epoch of the
-// record before it. The store keeps files and knows nothing of what is in them (docs/formats/snapshot.md); the bytes
-// are the same on every node that has the snapshot, so that a piece from here continues one from there.
+// record before it. The store keeps files and knows nothing of what is in them (docs/internals/formats/snapshot.md);
+// the bytes are the same on every node that has the snapshot, so that a piece from here continues one from there.
 //
 // Threads: every call may block; callers use a thread of their own for it. The store is used by one thread at a time,
 // so is each writer and each reader; readers and writers of one store may be used at the same time.

@@ -1,7 +1,7 @@
 // File: quorate/voter_change.h
 //
 // Changes of the voter set (KIP-853): what is asked for, how far it is, and priorities of leadership. One change at a
-// time, each of one voter, decided by the leader; docs/membership.md tells the story.
+// time, each of one voter, decided by the leader; docs/internals/membership.md tells the story.
 //
 // Plain values.
 #ifndef QUORATE_VOTER_CHANGE_H_

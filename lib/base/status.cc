@@ -22,7 +22,7 @@ struct ReasonRow {
   absl::StatusCode code;
 };
 
-// One row per Reason, in its order. docs/status.md explains each.
+// One row per Reason, in its order. docs/manual/errors.md explains each.
 constexpr std::array<ReasonRow, 29> kReasons = {{
     {"unspecified", absl::StatusCode::kUnknown},
     {"invalid_argument", absl::StatusCode::kInvalidArgument},

@@ -1,7 +1,7 @@
 // File: broker/dormant_isrs.h
 //
-// The ISRs of dormant partitions that this broker leads (docs/partitions.md). Their logs are empty, so each active
-// replica is in sync, and is proposed without a fetch. A broker that comes back opens none of them.
+// The ISRs of dormant partitions that this broker leads (docs/internals/data-path.md). Their logs are empty, so each
+// active replica is in sync, and is proposed without a fetch. A broker that comes back opens none of them.
 //
 // A partition may wake while its proposal is in flight, and from then on the proposed members have to count (K-R22). So
 // each proposal is kept until newer metadata supersedes it, and the replica inherits it.

@@ -68,7 +68,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   Found Find(const TopicId& topic, int32_t partition);
 
   [[nodiscard]] MetadataImagePtr image() const;
-  // Whether all brokers store records: level 1 of quorate.version (docs/upgrading.md).
+  // Whether all brokers store records: level 1 of quorate.version (docs/manual/operations.md).
   [[nodiscard]] bool takes_records() const { return takes_records_.load(std::memory_order_relaxed); }
   // All PartitionHosts that exist now.
   [[nodiscard]] std::vector<std::shared_ptr<PartitionHost>> Hosts() const;

@@ -1,7 +1,8 @@
 // File: broker/wakeups.h
 //
-// A leader's wake-up calls to followers whose replicas may be dormant (docs/partitions.md). Any request for a partition
-// opens its replica, which then fetches by itself. So the call is an ordinary ListOffsets, the cheapest request.
+// A leader's wake-up calls to followers whose replicas may be dormant (docs/internals/data-path.md). Any request for a
+// partition opens its replica, which then fetches by itself. So the call is an ordinary ListOffsets, the cheapest
+// request.
 //
 // The response proves nothing: the follower may not know the topic yet, or know an older one of that name. Only its
 // fetch is proof. So a call is repeated until the leader has seen a fetch: after 2 ms at first, doubling up to

@@ -23,7 +23,7 @@
 
 namespace quorate::cli {
 
-// Kafka's tools know two exit codes, and scripts that were written for them compare with 0 and 1. docs/cli.md
+// Kafka's tools know two exit codes, and scripts that were written for them compare with 0 and 1. docs/manual/cli.md
 // lists them, with what `server` adds.
 inline constexpr int kExitOk = 0;
 inline constexpr int kExitFailure = 1;

@@ -1,4 +1,4 @@
-// The keys of server.properties that have no topic-level counterpart, in the order of docs/configuration.md.
+// The keys of server.properties that have no topic-level counterpart, in the order of docs/manual/configuration.md.
 #include <cstdint>
 
 #include "config/key_rows.h"

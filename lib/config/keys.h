@@ -1,8 +1,8 @@
 // File: config/keys.h
 //
 // The single table of configuration keys: each one's name, valid values and default, and whether it can change at run
-// time. The file readers, the controller, DescribeConfigs and docs/configuration.md all use it. Names, types, bounds,
-// defaults and error messages are Kafka's; where a default differs, the documentation says why.
+// time. The file readers, the controller, DescribeConfigs and docs/manual/configuration.md all use it. Names, types,
+// bounds, defaults and error messages are Kafka's; where a default differs, the documentation says why.
 //
 //   const config::Key* key = config::FindKey(config::Resource::kTopic, "retention.ms");
 //   if (absl::Status bad = config::CheckValue(*key, "abc"); !bad.ok()) …

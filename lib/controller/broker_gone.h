@@ -1,6 +1,6 @@
 // File: controller/broker_gone.h
 //
-// Acts on a report that a broker can't be reached (docs/failure-detection.md). One report is no proof:
+// Acts on a report that a broker can't be reached (docs/internals/failure-detection.md). One report is no proof:
 //
 //   refused by its machine, as seen from every other broker   the process is dead, and is fenced
 //   unreachable for two brokers                               it loses its leaderships, and leaves the ISRs that keep

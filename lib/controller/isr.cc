@@ -75,7 +75,7 @@ void ElectLeaderless(const ControllerConfig& config, NodeId broker, Draft& draft
 namespace {
 
 // Whether the request speaks of the partition as it is (kraft: KIP-497; rows 3 to 6 of the error table in
-// docs/controller.md).
+// docs/internals/controller.md).
 absl::Status CheckVersion(const AlterPartitionRequest& request, const AlterPartitionRequest::Partition& asked,
                           const PartitionInfo& current, const std::string& name) {
   if (asked.leader_epoch > current.leader_epoch || asked.partition_epoch > current.partition_epoch) {

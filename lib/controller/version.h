@@ -1,7 +1,7 @@
 // File: controller/version.h
 //
 // Raises the feature quorate.version, one level at a time, once every registered broker, voter and observer supports
-// the next one (docs/upgrading.md). It is never lowered.
+// the next one (docs/manual/operations.md). It is never lowered.
 //
 // Stateless; works on a Draft.
 #ifndef QUORATE_CONTROLLER_VERSION_H_

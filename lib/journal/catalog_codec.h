@@ -1,6 +1,6 @@
 // File: journal/catalog_codec.h
 //
-// The bytes of a catalog's entries, little endian (docs/formats/catalog.md).
+// The bytes of a catalog's entries, little endian (docs/internals/formats/catalog.md).
 //
 // Pure functions; any thread.
 #ifndef QUORATE_JOURNAL_CATALOG_CODEC_H_

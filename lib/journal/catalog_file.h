@@ -1,7 +1,8 @@
 // File: journal/catalog_file.h
 //
-// The catalog on disk (docs/formats/catalog.md). Recovery reads it, and then replays the journal from `replay_from` on.
-// It is written a slice at a time while the journal keeps growing, so each entry records up to where it is complete.
+// The catalog on disk (docs/internals/formats/catalog.md). Recovery reads it, and then replays the journal from
+// `replay_from` on. It is written a slice at a time while the journal keeps growing, so each entry records up to where
+// it is complete.
 //
 // Blocking; one thread at a time.
 #ifndef QUORATE_JOURNAL_CATALOG_FILE_H_

@@ -1,6 +1,6 @@
 // File: journal/damaged_ranges.h
 //
-// Sorted, disjoint ranges of damaged offsets, and their form in a catalog (docs/formats/catalog.md).
+// Sorted, disjoint ranges of damaged offsets, and their form in a catalog (docs/internals/formats/catalog.md).
 //
 // Pure functions; any thread.
 #ifndef QUORATE_JOURNAL_DAMAGED_RANGES_H_

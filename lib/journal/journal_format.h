@@ -1,8 +1,8 @@
 // File: journal/journal_format.h
 //
-// The format of the journal's segments: a header block, then groups of frames (docs/formats/journal.md). A frame
-// carries its position in the endless journal and is bound to its directory. So a frame that is left from an earlier
-// use of the segment, or that the disk misplaced, is invalid (F-D06).
+// The format of the journal's segments: a header block, then groups of frames (docs/internals/formats/journal.md). A
+// frame carries its position in the endless journal and is bound to its directory. So a frame that is left from an
+// earlier use of the segment, or that the disk misplaced, is invalid (F-D06).
 //
 // Pure functions and plain values; any thread.
 #ifndef QUORATE_JOURNAL_JOURNAL_FORMAT_H_

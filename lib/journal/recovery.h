@@ -1,8 +1,8 @@
 // File: journal/recovery.h
 //
-// Recovers the journal that the previous incarnation left, however it ended (docs/formats/journal.md): the newest good
-// catalog, and the frames after it. Frames that are readable but may not be on disk (F-D09) are copied into a new
-// segment before anything is built on them.
+// Recovers the journal that the previous incarnation left, however it ended (docs/internals/formats/journal.md): the
+// newest good catalog, and the frames after it. Frames that are readable but may not be on disk (F-D09) are copied into
+// a new segment before anything is built on them.
 //
 // Blocking; before anything else uses the directory.
 #ifndef QUORATE_JOURNAL_RECOVERY_H_

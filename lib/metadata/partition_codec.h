@@ -1,8 +1,8 @@
 // File: metadata/partition_codec.h
 //
 // Encodes and decodes the two records that dominate a large log, without a protobuf object in between, which costs ten
-// times as much. The bytes are those that protobuf would write (docs/formats/records.md). Input that these functions
-// decline goes to the general path in record_codec.cc, which reports any error.
+// times as much. The bytes are those that protobuf would write (docs/internals/formats/records.md). Input that these
+// functions decline goes to the general path in record_codec.cc, which reports any error.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_METADATA_PARTITION_CODEC_H_

@@ -83,7 +83,7 @@ class PartitionState {
   bool extended_ = false;
 };
 
-static_assert(sizeof(PartitionState) == 40, "docs/metadata.md promises 40 bytes for each partition");
+static_assert(sizeof(PartitionState) == 40, "docs/internals/controller.md promises 40 bytes for each partition");
 
 }  // namespace quorate::metadata
 

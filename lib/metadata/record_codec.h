@@ -1,6 +1,6 @@
 // File: metadata/record_codec.h
 //
-// Records to bytes and back: one byte of frame version, then a protobuf message (docs/formats/records.md).
+// Records to bytes and back: one byte of frame version, then a protobuf message (docs/internals/formats/records.md).
 // Protobuf, because the format must grow for years without a parser of ours for each version. But its
 // habit of skipping what it doesn't know is turned off: an unknown record or field means that the
 // writer meant something that we would silently not do, so decoding fails and the node stops

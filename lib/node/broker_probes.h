@@ -1,8 +1,8 @@
 // File: node/broker_probes.h
 //
 // Finds brokers that don't respond, and reports them to the active controller for as long as that lasts
-// (docs/failure-detection.md). A probe is a ListOffsets request without partitions: it needs no disk and no partition,
-// and works over any channel.
+// (docs/internals/failure-detection.md). A probe is a ListOffsets request without partitions: it needs no disk and no
+// partition, and works over any channel.
 //
 // Each broker probes the next few active brokers by id, so the idle cost grows neither with the cluster nor with the
 // partitions. At most one probe and one report are in flight for each of them.

@@ -153,7 +153,7 @@ void Producers::RaiseStart(Offset start) {
   aborted_.erase(aborted_.begin(), kept);
 }
 
-// ---- As bytes (docs/formats/producer-note.md) ----
+// ---- As bytes (docs/internals/formats/producer-note.md) ----
 
 std::string Producers::Encode(size_t bytes_max) const {
   std::string bytes = EncodeAs(false, kBatchesKept);

@@ -72,8 +72,9 @@ class Producers {
 
   [[nodiscard]] size_t size() const { return producers_.size(); }
 
-  // Convert to and from a producer snapshot (docs/formats/producer-note.md); Decode fails on invalid bytes. Encode uses
-  // the first form that fits into `bytes_max`: fixed fields, varints, varints with each producer's last batch only.
+  // Convert to and from a producer snapshot (docs/internals/formats/producer-note.md); Decode fails on invalid bytes.
+  // Encode uses the first form that fits into `bytes_max`: fixed fields, varints, varints with each producer's last
+  // batch only.
   [[nodiscard]] std::string Encode(size_t bytes_max) const;
   static absl::StatusOr<Producers> Decode(absl::string_view note);
 

@@ -1,7 +1,7 @@
 // File: partition/snapshot_fields.h
 //
-// Writes and reads the integer fields of a producer snapshot (docs/formats/producer-note.md): little endian, or as
-// zigzag varints. A varint with `previous` is the difference to that value, which then becomes the field's.
+// Writes and reads the integer fields of a producer snapshot (docs/internals/formats/producer-note.md): little endian,
+// or as zigzag varints. A varint with `previous` is the difference to that value, which then becomes the field's.
 //
 // One thread at a time.
 #ifndef QUORATE_PARTITION_SNAPSHOT_FIELDS_H_

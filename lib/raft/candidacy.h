@@ -4,7 +4,7 @@
 //
 // Two kinds of replicas avoid leading: voters with priority 0, and a replica whose state machine is currently stuck
 // (F-H02). The latter replicates like any other, but is useless as a leader, because callers get no result for the
-// records that it commits. docs/elections.md has the details.
+// records that it commits. docs/internals/elections.md has the details.
 //
 // A stuck replica behaves as a voter with priority 0: it votes and stores, campaigns only as the last resort, isn't
 // named as a successor, and isn't a transfer target. Its leader learns that from the priority in its fetches. A stuck

@@ -1,7 +1,7 @@
 // File: raft/election.h
 //
 // Elections: rounds of pre-votes (KIP-996) and votes (Raft section 5.2), and resignation (KIP-595, EndQuorumEpoch).
-// docs/elections.md has the details.
+// docs/internals/elections.md has the details.
 #ifndef QUORATE_RAFT_ELECTION_H_
 #define QUORATE_RAFT_ELECTION_H_
 

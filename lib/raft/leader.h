@@ -1,7 +1,7 @@
 // File: raft/leader.h
 //
 // The leader: appends, serves fetch sessions, advances the high watermark, and detects the loss of its majority.
-// docs/replication.md has the details.
+// docs/internals/replication.md has the details.
 #ifndef QUORATE_RAFT_LEADER_H_
 #define QUORATE_RAFT_LEADER_H_
 

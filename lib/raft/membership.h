@@ -1,7 +1,7 @@
 // File: raft/membership.h
 //
 // Changes of the voter set on the leader: one at a time, from the request to the commit. The rules are in
-// membership_rules.cc; docs/membership.md tells the story.
+// membership_rules.cc; docs/internals/membership.md tells the story.
 #ifndef QUORATE_RAFT_MEMBERSHIP_H_
 #define QUORATE_RAFT_MEMBERSHIP_H_
 

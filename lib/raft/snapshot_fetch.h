@@ -1,6 +1,6 @@
 // File: raft/snapshot_fetch.h
 //
-// Downloads a snapshot from the leader, and replaces the log with it. docs/snapshots.md has the details.
+// Downloads a snapshot from the leader, and replaces the log with it. docs/internals/snapshots.md has the details.
 //
 // The follower keeps its fetch session open meanwhile, and the leader responds to its keep-alives with the id of the
 // available snapshot. So a long write or verification doesn't look like silence to either side, and a dead leader is

@@ -1,7 +1,7 @@
 // File: raft/snapshots.h
 //
 // This node's own snapshots: it takes them, trims the log below them, and serves them to followers (KIP-630).
-// docs/snapshots.md has the details.
+// docs/internals/snapshots.md has the details.
 #ifndef QUORATE_RAFT_SNAPSHOTS_H_
 #define QUORATE_RAFT_SNAPSHOTS_H_
 

@@ -2,7 +2,7 @@
 //
 // One row for each request that another node may have to handle: its RPC name, its encoding, which node decides it, and
 // whether it may be retried. Every source of requests (gRPC, Kafka's protocol, the node itself) uses these rows
-// (service.h). docs/extending.md says how to add one.
+// (service.h). docs/internals/contributing.md says how to add one.
 //
 // Constants; any thread.
 #ifndef QUORATE_REQUESTS_ROWS_H_

@@ -2,7 +2,8 @@
 //
 // Protobuf's parser accepts unknown fields. In a request they are an error here, because silently ignoring a field is
 // worse than a refusal (fault F-P12). In a response they are ignored, because a later version may send more. Release
-// 0.1 is strict with responses, too, so the responses to its requests get no new fields (docs/upgrading.md).
+// 0.1 is strict with responses, too, so the responses to its requests get no new fields
+// (docs/internals/contributing.md).
 //
 // Only for .cc files: it brings protobuf along. Pure functions; any thread.
 #ifndef QUORATE_REQUESTS_STRICT_PARSE_H_

@@ -1,4 +1,4 @@
-// What is known for certain about the log, apart from the log itself: docs/formats/checkpoint.md.
+// What is known for certain about the log, apart from the log itself: docs/internals/formats/checkpoint.md.
 //
 // Recovery needs a mark below which a bad byte is damage and not a torn write (rule R-04). Batches
 // carry one (synced_through), but only for those before them; this file covers the last ones. It is written

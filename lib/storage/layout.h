@@ -2,10 +2,10 @@
 //
 //   meta.properties           who it belongs to; written last by format: its presence means "formatted"
 //   bootstrap.checkpoint      the voter set that the quorum starts with, if any
-//   quorum-state              epoch and vote, two slots                    docs/formats/election-state.md
-//   checkpoint                how far the log is durable, two slots        docs/formats/checkpoint.md
-//   <20 digits>.log           segments, named by their first offset        docs/formats/segment.md
-//   *.checkpoint, *.part      snapshots                                    snapshot_names.h, docs/formats/snapshot.md
+//   quorum-state              epoch and vote, two slots                    docs/internals/formats/election-state.md
+//   checkpoint                how far the log is durable, two slots        docs/internals/formats/checkpoint.md
+//   <20 digits>.log           segments, named by their first offset        docs/internals/formats/segment.md
+//   *.checkpoint, *.part      snapshots (snapshot_names.h)                 docs/internals/formats/snapshot.md
 //   starts                    how the last starts ended                    start_ledger.h
 //   lost-tail                 where the log ended before it lost records   lost_tail.h
 //   .lock                     held while the directory is in use

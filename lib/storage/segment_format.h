@@ -1,4 +1,4 @@
-// The bytes of a segment: a header block, then frames, then zeros (docs/formats/segment.md).
+// The bytes of a segment: a header block, then frames, then zeros (docs/internals/formats/segment.md).
 //
 // A frame is a small header that belongs to this node's log, followed by the batch as the leader made it.
 // The header holds what a batch can't know, because the same batch lies in every replica's log: how

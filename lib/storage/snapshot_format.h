@@ -1,5 +1,5 @@
-// The bytes of a snapshot: docs/formats/snapshot.md. An encoder that records are pushed into, a decoder that they
-// are pulled from, neither of which ever holds more than one batch.
+// The bytes of a snapshot: docs/internals/formats/snapshot.md. An encoder that records are pushed into, a decoder that
+// they are pulled from, neither of which ever holds more than one batch.
 //
 // A snapshot is a stream of ordinary batches, as in a log: a control batch with the header, data batches with the
 // records of the state machine, a control batch with the footer. Their base offsets count from 0, so a batch that is

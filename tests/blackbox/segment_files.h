@@ -1,5 +1,5 @@
-// The log's files as somebody sees them who breaks them: docs/formats/segment.md, read with no code of the library, so
-// that a test of what damage does isn't wrong in the same way.
+// The log's files as somebody sees them who breaks them: docs/internals/formats/segment.md, read with no code of the
+// library, so that a test of what damage does isn't wrong in the same way.
 #ifndef QUORATE_TESTS_BLACKBOX_SEGMENT_FILES_H_
 #define QUORATE_TESTS_BLACKBOX_SEGMENT_FILES_H_
 

@@ -1,5 +1,5 @@
-// Whoever comes from Kafka types what they know, and the manual says what happens then (docs/from-kafka.md). Here its
-// commands are typed as they stand there, one after the other, with quorate's own tools.
+// Whoever comes from Kafka types what they know, and the manual says what happens then (docs/manual/quickstart.md).
+// Here its commands are typed as they stand there, one after the other, with quorate's own tools.
 #include <string>
 #include <vector>
 
@@ -16,7 +16,7 @@ TEST_CASE("The commands of the page for those who come from Kafka do what it say
   if (!Have("python3", {"/usr/bin/python3", "--version"})) return;
   if (!Have("quorate's console-producer", {Program(), "console-producer", "--help"})) return;
   std::vector<std::string> command = {"/usr/bin/python3", CLIENTS_DIR "/type_page.py",
-                                      CLIENTS_DIR "/../../docs/from-kafka.md", Program()};
+                                      CLIENTS_DIR "/../../docs/manual/quickstart.md", Program()};
   const std::vector<int> ports = FreePorts(8);
   REQUIRE(ports.size() == 8);
   for (int node = 0; node < 4; ++node) {

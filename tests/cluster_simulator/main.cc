@@ -1,4 +1,4 @@
-// quorate-cluster-sim: runs seeds of the simulator for whole clusters (docs/cluster-simulator.md).
+// quorate-cluster-sim: runs seeds of the simulator for whole clusters (docs/internals/cluster-simulator.md).
 #include <cstdint>
 #include <iostream>
 #include <map>

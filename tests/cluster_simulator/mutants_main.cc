@@ -1,5 +1,5 @@
 // quorate-cluster-mutants: counts the seeds that the simulator needs to find each seeded bug
-// (docs/cluster-simulator.md).
+// (docs/internals/cluster-simulator.md).
 #include <algorithm>
 #include <cstdint>
 #include <iostream>

@@ -1,5 +1,5 @@
-// The bytes on disk, as docs/formats/journal.md and catalog.md show them (F-P12). When a test here fails, data of a
-// released version can no longer be read: change the version number and keep reading the old one.
+// The bytes on disk, as docs/internals/formats/journal.md and catalog.md show them (F-P12). When a test here fails,
+// data of a released version can no longer be read: change the version number and keep reading the old one.
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_replace.h"
 #include "base/crc32c.h"

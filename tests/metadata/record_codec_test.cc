@@ -72,7 +72,7 @@ TEST_CASE("each record survives encoding, and has one encoding only") {
 }
 
 // The bytes of format version 1 are for ever: a log that was written once must be readable by every later
-// build (F-P12). The first ones were derived by hand from docs/formats/records.md.
+// build (F-P12). The first ones were derived by hand from docs/internals/formats/records.md.
 TEST_CASE("F-P12: golden bytes of frame version 1") {
   const TopicId topic(Uuid(0x0123456789abcdef, 0xfedcba9876543210));
   const std::string id = "0a1209efcdab8967452301111032547698badcfe";

@@ -1,6 +1,6 @@
 // Two million partitions: what they weigh and what a change costs. Memory is what the allocator has
 // handed out, so that the figures don't depend on the machine; where the allocator doesn't say (under a
-// sanitizer) only the behaviour is checked. docs/metadata.md quotes the figures.
+// sanitizer) only the behaviour is checked. docs/internals/controller.md quotes the figures.
 #include <malloc.h>
 
 #include <cstdint>

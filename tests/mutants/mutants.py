@@ -6,7 +6,7 @@
   mutants.py write DIR FILE...  the build: writes these sources to DIR, with all switches in them
 
 Each patch is made against the sources as they are, and not against what another patch leaves: one at a time, `git
-apply` takes it, too. docs/simulator.md says how to add one.
+apply` takes it, too. docs/internals/simulator.md says how to add one.
 """
 
 from __future__ import annotations
@@ -205,7 +205,7 @@ class Series:
         for file in sorted((self.root / "lib").glob("**/*.[ch]*")):
             if file.name != "simulation.h" and SWITCH.search(file.read_text()):
                 path = str(file.relative_to(self.root))
-                yield f"{path} has a seeded bug: docs/simulator.md says how to make a patch of it"
+                yield f"{path} has a seeded bug: docs/internals/simulator.md says how to make a patch of it"
 
     def wrong_ids(self) -> Iterator[str]:
         places: Counter[str] = Counter()

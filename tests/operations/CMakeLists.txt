@@ -1,4 +1,5 @@
-# An operator's work on three real nodes. faults.py needs root and minutes, so it runs by hand (docs/testing.md).
+# An operator's work on three real nodes. faults.py needs root and minutes, so it runs by hand
+# (docs/internals/testing.md).
 if(NOT TARGET quorate)
   return()
 endif()

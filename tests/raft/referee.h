@@ -1,5 +1,5 @@
 // The referee of the core's tests: it looks at every event of every core, with knowledge that no node has, and checks
-// the protocol's invariants. docs/rules.md says what they are.
+// the protocol's invariants. docs/internals/rules.md says what they are.
 //
 //   I-01 one leader in an epoch            I-10 high watermarks don't fall, nor pass the log's end
 //   I-02 one vote in an epoch              I-11 log and snapshot fit together

@@ -23,7 +23,8 @@ bool ParseRange(const std::string& text, uint64_t* first, uint64_t* last) {
 
 int Main(int argc, char** argv) {
   Arguments arguments;
-  FlagParser parser("Runs quorate's quorum under a simulated network, disks and clocks that fail (docs/simulator.md).");
+  FlagParser parser(
+      "Runs quorate's quorum under a simulated network, disks and clocks that fail (docs/internals/simulator.md).");
   parser.Add("--seeds", &arguments.seeds, "A..B: these seeds");
   parser.Add("--fresh", &arguments.fresh, "this many seeds that nobody ran before: from the day's date on");
   parser.Add("--minutes", &arguments.minutes, "stop taking new seeds after so long");

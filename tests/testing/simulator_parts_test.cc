@@ -41,7 +41,7 @@ TEST_CASE("plans are drawn alike from one seed, and survive being printed", "[si
 
 // A seed's plan is a matter of integers, and so the same on every machine and with every compiler. What the runs
 // themselves come to isn't written down: it changes with each change of the library, and nobody reviews a number
-// (docs/simulator.md). tests/simulator/two_compilers.sh compares those of two builds.
+// (docs/internals/simulator.md). tests/simulator/two_compilers.sh compares those of two builds.
 TEST_CASE("a seed draws the same plan everywhere", "[simulator]") {
   TraceHash hash;
   for (uint64_t seed = 1; seed <= 500; ++seed) hash.Mix(BytesDigest(PrintPlan(DrawPlan(seed))));

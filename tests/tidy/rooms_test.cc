@@ -1,5 +1,5 @@
-// The rooms of lib/ depend downwards only (docs/architecture.md). Read off the includes, so that a shortcut is
-// found by the build and not by whoever has to untangle it.
+// The rooms of lib/ depend downwards only (docs/internals/architecture.md). Read off the includes, so that a shortcut
+// is found by the build and not by whoever has to untangle it.
 #include <algorithm>
 #include <map>
 #include <set>

@@ -242,8 +242,9 @@ TEST_CASE("Nothing is left to be done later", "[tidy]") {
 
 TEST_CASE("The licence and the pages that everybody looks for are there", "[tidy]") {
   const std::filesystem::path root = QUORATE_SOURCE_DIR;
-  for (const char* page : {"README.md", "CHANGELOG.md", "LICENSE", "docs/README.md", "docs/internals/architecture.md",
-                           "docs/dependencies.md", "docs/status.md", "docs/cli.md", "docs/embedding.md"}) {
+  for (const char* page :
+       {"README.md", "CHANGELOG.md", "LICENSE", "docs/README.md", "docs/internals/architecture.md",
+        "docs/manual/install.md", "docs/manual/errors.md", "docs/manual/cli.md", "docs/manual/embedding-a-quorum.md"}) {
     INFO(page);
     CHECK(std::filesystem::exists(root / page));
   }

@@ -1,4 +1,4 @@
-// What docs/transport.md tells of times, measured; run by hand: test_transport '[measure]'.
+// What docs/internals/network.md tells of times, measured; run by hand: test_transport '[measure]'.
 #include <algorithm>
 #include <atomic>
 #include <ctime>

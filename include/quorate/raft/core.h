@@ -21,7 +21,7 @@
 // transition, sees half of it, and may call back in. Effects are looked at when the event is over.
 //
 // The protocol is KRaft's (KIP-595, 853, 996): followers fetch, the leader never pushes to somebody who did not ask.
-// Where it departs from KRaft and from the Raft paper, and why, is docs/departures.md.
+// Where it departs from KRaft and from the Raft paper, and why, is docs/manual/kafka-compatibility.md.
 //
 // Link quorate::raft. Single-threaded: one thread at a time, in any way the driver likes.
 #ifndef QUORATE_RAFT_CORE_H_

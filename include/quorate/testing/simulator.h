@@ -10,7 +10,7 @@
 //       [] { return std::make_unique<MyWorkload>(); });
 //   if (!result.ok()) std::cerr << result.failure->report;
 //
-// A run checks the quorum's own invariants after every event (docs/rules.md lists them), and of your state
+// A run checks the quorum's own invariants after every event (docs/internals/rules.md lists them), and of your state
 // machine that it
 //   - is a function of the records: the same records give the same results and the same snapshot on every node, in
 //     every life of it, whatever the clock and the generator of a node show;
@@ -118,7 +118,7 @@ using TransportAdapter = std::function<std::unique_ptr<Transport>(std::unique_pt
 
 struct SimulationFailure {
   uint64_t seed = 0;
-  std::string invariant;  // its id in docs/rules.md; empty if the options make no sense, so that nothing ran
+  std::string invariant;  // its id in docs/internals/rules.md; empty if the options make no sense, so that nothing ran
   std::string what;       // one sentence
   std::string report;     // all of it, for people: what, when, and the least list of faults that does it
   std::string plan;       // for ReplaySimulation

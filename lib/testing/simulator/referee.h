@@ -1,8 +1,8 @@
 // File: testing/simulator/referee.h
 //
 // The referee: looks at every step of every core, every message and every completed write from outside, with knowledge
-// that no node has, and checks the invariants (docs/rules.md has the table). It stops the run at the first one that
-// doesn't hold.
+// that no node has, and checks the invariants (docs/internals/rules.md has the table). It stops the run at the first
+// one that doesn't hold.
 //
 // It believes nodes as little as it can. A log's contents it takes from the effects that the core asked for; what is
 // durable, from the completions of the store, and - sampled, and at every crash - from the disk itself, read back

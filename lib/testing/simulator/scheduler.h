@@ -3,7 +3,7 @@
 // Events are ordered by (time, a number drawn when the event was made, age). The number in the middle shuffles what
 // falls on the same moment on purpose: code that works only because two things happen to come in the order in which
 // they were asked for fails here soon. Every event that runs goes into the trace hash, so that two runs of one seed
-// can be told apart at their first difference (docs/simulator.md).
+// can be told apart at their first difference (docs/internals/simulator.md).
 //
 // Two builds of the same code have one history, too, if nothing draws two numbers in one expression: which argument of
 // a call is evaluated first, gcc and clang disagree about.
