@@ -21,7 +21,8 @@
 //
 // All methods are thread-safe. Callbacks and publishers run on the node's apply thread ("quorate-apply")
 // unless noted; they may block (others' metadata goes on, and the next call skips to the newest image),
-// may call every method but Start, Shutdown, the Wait… ones, and must not destroy the node.
+// and may call every method but Start, Shutdown and the Wait… ones. A callback may destroy the node, which then
+// shuts down in the background (docs/manual/application-process.md).
 #ifndef QUORATE_NODE_H_
 #define QUORATE_NODE_H_
 
