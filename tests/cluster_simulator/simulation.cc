@@ -194,7 +194,8 @@ class Simulation {
     image_before_fault_ = cluster_.At(fault.node).node()->image();
     events_.Apply(fault);
     WriteEverywhere();
-    // A short lag timeout leaves a leader that its followers can't reach to Kafka's rule (docs/failure-detection.md).
+    // A short lag timeout leaves a leader that its followers can't reach to Kafka's rule
+    // (docs/internals/failure-detection.md).
     const bool has_short_lag = cluster_.plan().options.broker.replica_lag_time_max <= absl::Seconds(5);
     if (!has_short_lag || fault.kind != EventKind::kRejectingLinks) {
       const partition::SilenceBounds bounds = node::SilenceBoundsOf(cluster_.plan().options);
