@@ -145,7 +145,7 @@ constexpr Key kBrokerRows[] = {
     Int("offsets.topic.num.partitions", "50", Bounds{1, limits::kPartitionsPerTopicMax},
         "Partitions of __consumer_offsets; not to be changed once it exists."),
     Short("offsets.topic.replication.factor", "3", AtLeast(1),
-          "Its replicas; it is not created while there are fewer brokers."),
+          "Its replicas; if this is not set, as many as there are brokers, at most three."),
     Int("offsets.topic.segment.bytes", "104857600", AtLeast(1), "Its segment.bytes."),
     Int("offsets.retention.minutes", "10080", AtLeast(1), "How long the offsets of a group without members are kept."),
     Long("offsets.retention.check.interval.ms", "600000", Bounds{1, kIntMax},

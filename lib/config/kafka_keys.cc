@@ -17,7 +17,7 @@ constexpr Remark kRemarks[] = {
     {"authorizer.class.name",
      "has no effect: quorate has no authorizer, so everybody who can connect may do everything"},
     {"controller.quorum.append.linger.ms", "has no effect: quorate doesn't wait to fill a batch"},
-    {"early.start.listeners", "has no effect: every listener accepts from the start"},
+    {"early.start.listeners", "has no effect: controller listeners accept at once, the others when the broker serves"},
     {"metadata.max.retention.",
      "has no effect: the two newest snapshots and the log behind the older one are kept, whatever their age and size"},
     {"metadata.log.segment.ms", "has no effect: segments end by size only"},
