@@ -22,6 +22,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/string_view.h"
@@ -146,7 +147,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
 
   mutable std::mutex mutex_;  // guards what follows
   MetadataImagePtr image_ = MetadataImage::Empty();
-  absl::flat_hash_map<TopicId, std::shared_ptr<Topic>> topics_;
+  absl::btree_map<TopicId, std::shared_ptr<Topic>> topics_;  // ordered, so that a seed repeats
   absl::flat_hash_map<std::string, std::shared_ptr<Topic>> names_;
   int16_t level_ = 0;  // of quorate.version, in image_
   DormantIsrs dormant_isrs_;

@@ -146,7 +146,7 @@ void ReadSessions::Remove(int32_t id) {
 }
 
 void ReadSessions::Stop() {
-  absl::flat_hash_map<int32_t, Session> sessions;
+  absl::btree_map<int32_t, Session> sessions;
   {
     std::lock_guard<std::mutex> lock(mutex_);
     stopped_ = true;

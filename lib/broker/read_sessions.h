@@ -12,7 +12,7 @@
 #include <memory>
 #include <mutex>
 
-#include "absl/container/flat_hash_map.h"
+#include "absl/container/btree_map.h"
 #include "broker/reader.h"
 #include "quorate/environment.h"
 
@@ -53,7 +53,7 @@ class ReadSessions : public std::enable_shared_from_this<ReadSessions> {
   Random* const random_;
 
   std::mutex mutex_;  // guards what follows
-  absl::flat_hash_map<int32_t, Session> sessions_;
+  absl::btree_map<int32_t, Session> sessions_;
   std::shared_ptr<Reader> evicted_;  // to be closed without the lock
   bool stopped_ = false;
 };

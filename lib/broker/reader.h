@@ -23,7 +23,7 @@
 #include <tuple>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
+#include "absl/container/btree_map.h"
 #include "base/response_budget.h"
 #include "base/strand.h"
 #include "broker/partition_table.h"
@@ -104,8 +104,8 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
   Strand strand_;
 
   // ---- On the strand ----
-  absl::flat_hash_map<Key, EntryPtr> entries_;
-  std::vector<EntryPtr> queue_;  // those before `queue_begin_` are spent
+  absl::btree_map<Key, EntryPtr> entries_;  // ordered, so that a seed repeats
+  std::vector<EntryPtr> queue_;             // those before `queue_begin_` are spent
   size_t queue_begin_ = 0;
   std::optional<Question> question_;  // the current request
   std::vector<Question> next_;        // requests that wait for the read in flight
