@@ -138,7 +138,7 @@ absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, 
       recovered.Add(image, id,
                     absl::StrCat("no replica can prove that it is complete; broker ", target.best_log.value(),
                                  " leads with the best log, whose last epoch is ", log.last_epoch,
-                                 "; records from offset ", log.intact_end, " on may be missing"));
+                                 "; records from offset ", log.end, " on may be missing"));
     } else {
       continue;
     }

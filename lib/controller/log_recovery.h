@@ -1,7 +1,7 @@
 // File: controller/log_recovery.h
 //
 // Elects a leader for a partition whose ISR and ELR are both empty. Once every assigned replica has reported its log
-// under its current broker epoch, the highest last epoch leads, then the highest undamaged end. Length alone would let
+// under its current broker epoch, the highest last epoch leads, then the highest end. Length alone would let
 // the uncommitted tail of a deposed leader win.
 //
 // Reports aren't stored in the log. Brokers repeat them while a partition has no leader, so a new controller gets them

@@ -13,6 +13,7 @@
 #include <iterator>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -104,8 +105,12 @@ struct ReplicaLog {
   int32_t last_epoch = -1;  // the leader epoch of its last record; -1 if it has none
   int64_t intact_end = 0;   // the offset of its first damaged record, or `end`
   int64_t end = 0;
-  // The better log is the greater one.
-  friend auto operator<=>(const ReplicaLog&, const ReplicaLog&) = default;
+  friend bool operator==(const ReplicaLog&, const ReplicaLog&) = default;
+  // The better log is the greater one. Damage only breaks ties: a shorter leader would truncate the intact records
+  // behind a hole, while a hole in the leader's log costs no follower a record.
+  friend auto operator<=>(const ReplicaLog& a, const ReplicaLog& b) {
+    return std::tie(a.last_epoch, a.end, a.intact_end) <=> std::tie(b.last_epoch, b.end, b.intact_end);
+  }
 };
 // A broker describes its logs of partitions that have no leader, and gives up the eligibility of damaged ones.
 struct ReportLogsRequest {

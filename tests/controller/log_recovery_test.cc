@@ -144,7 +144,7 @@ TEST_CASE("without proof the best log leads once every replica has reported") {
   c.RestartAllWithoutProof();
   CHECK(absl::StrContains(c.Report(1, {3, 900, 900}), "logs of these brokers: 2,3"));
   CHECK(c.Report(1, {3, 900, 900}).empty());
-  c.Report(2, {4, 50, 200});
+  c.Report(2, {4, 50, 100});
   REQUIRE(c.At(c.id).leader == kNoNode);
   SECTION("at once") { CHECK(absl::StrContains(c.Report(3, {4, 100, 100}), "offset 100 on may be missing")); }
   SECTION("to a new controller") {
@@ -152,7 +152,7 @@ TEST_CASE("without proof the best log leads once every replica has reported") {
     c.Report(3, {4, 100, 100});
     c.Report(1, {3, 900, 900});
     REQUIRE(c.At(c.id).leader == kNoNode);
-    c.Report(2, {4, 50, 200});
+    c.Report(2, {4, 50, 100});
   }
   SECTION("under its current broker epoch") {
     c.Stop({1});
@@ -171,6 +171,15 @@ TEST_CASE("without proof the best log leads once every replica has reported") {
   CHECK(now.leader == NodeId(3));
   CHECK(now.isr == Nodes({3}));
   CHECK(now.lossy_leader_epoch == now.leader_epoch);
+}
+
+TEST_CASE("a longer log with a hole leads before a shorter intact one") {
+  ProofCluster c(GENERATE("1", "2", "3"));
+  c.RestartAllWithoutProof();
+  c.Report(1, {});
+  c.Report(2, {0, 0, 300});
+  c.Report(3, {0, 50, 50});
+  CHECK(c.At(c.id).leader == NodeId(2));
 }
 
 TEST_CASE("a sole replica without proof leads again, in a lossy epoch") {
