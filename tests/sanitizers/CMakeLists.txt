@@ -44,7 +44,7 @@ else()
   set_tests_properties(short_journal_crashes PROPERTIES ENVIRONMENT QUORATE_JOURNAL_SEEDS=3)
   short_test(partition test_partition EXCEPT mutants random)
   short_test(groups test_groups EXCEPT assignor consumer_random damage mutants random)
-  short_test(broker test_broker WITHOUT_CASE "random lives*")
+  short_test(broker test_broker)
   # Three nodes of a TestCluster must respond within 100 ms, which they can't here on a busy machine.
   short_test(node test_node WITHOUT_CASE "Of three nodes one may go*"
     ONLY ${threaded_node_stems} broker_probes broker_watch consumer failing_disk groups log_dirs log_recovery node power_cut
