@@ -3,12 +3,20 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "journal/frame_correction.h"
 
 namespace quorate::journal {
 namespace {
 
 constexpr uint64_t kFrameWindowBytes = 1u << 20;
+constexpr size_t kFrameMarkAt = 16;
+
+std::optional<FrameScanner::Frame> ToFrame(absl::string_view bytes, uint64_t position) {
+  const std::optional<FrameHeader> header = FrameCodec::Peek(bytes, position);
+  if (!header.has_value()) return std::nullopt;
+  return FrameScanner::Frame{*header, bytes};
+}
 
 bool IsZero(absl::string_view bytes) {
   return std::all_of(bytes.begin(), bytes.end(), [](char byte) { return byte == '\0'; });
@@ -35,17 +43,38 @@ absl::StatusOr<std::optional<FrameScanner::Frame>> FrameScanner::FrameAt(uint64_
   if (position + FrameHeader::kBytes > segment_->end()) return std::nullopt;
   absl::StatusOr<absl::string_view> bytes = Window(position, FrameHeader::kBytes);
   if (!bytes.ok()) return bytes.status();
-  const std::optional<FrameHeader> header = FrameCodec::Peek(*bytes, position);
-  if (!header.has_value() || header->end() > segment_->end()) return std::nullopt;
-  const uint64_t length = FrameHeader::kBytes + header->body_bytes;
-  bytes = Window(position, length);
-  if (!bytes.ok()) return bytes.status();
-  if (bytes->size() < length) return std::nullopt;
-  if (codec_->IsValid(*header, *bytes)) return Frame{*header, *bytes};
-  std::optional<std::string> corrected = CorrectBatchHead(*codec_, *header, *bytes);
+  const std::optional<std::string> head = CorrectMagicAndPosition(*bytes, position);
+  if (!head.has_value()) return std::nullopt;
+  const bool is_in_place = *head == *bytes;
+  // A mark beyond the position doesn't pass Peek, and is left to the checksum.
+  std::string unmarked = *head;
+  unmarked.replace(kFrameMarkAt, sizeof(uint64_t), sizeof(uint64_t), '\0');
+  const std::optional<FrameHeader> header = FrameCodec::Peek(unmarked, position);
+  std::optional<std::string> corrected;
+  if (header.has_value() && header->end() <= segment_->end()) {
+    const uint64_t length = FrameHeader::kBytes + header->body_bytes;
+    bytes = Window(position, length);
+    if (!bytes.ok()) return bytes.status();
+    if (bytes->size() == length && is_in_place) {
+      if (codec_->IsValid(*header, *bytes)) return ToFrame(*bytes, position);
+      corrected = CorrectFrame(*codec_, *header, *bytes);
+    } else if (bytes->size() == length) {
+      corrected = absl::StrCat(*head, bytes->substr(FrameHeader::kBytes));
+      if (!codec_->IsValid(*header, *corrected)) return std::nullopt;
+    }
+  }
+  if (!corrected.has_value() && is_in_place) {
+    bytes = Window(position, segment_->end() - position);
+    if (!bytes.ok()) return bytes.status();
+    corrected = CorrectLengthOrKind(*codec_, position, *bytes);
+  }
   if (!corrected.has_value()) return std::nullopt;
   corrected_ = *std::move(corrected);
-  return Frame{*header, corrected_, /*is_corrected=*/true};
+  std::optional<Frame> frame = ToFrame(corrected_, position);
+  if (!frame.has_value()) return std::nullopt;
+  frame->is_corrected = true;
+  frame->is_body_corrected = bytes->substr(0, FrameHeader::kBytes) == frame->bytes.substr(0, FrameHeader::kBytes);
+  return frame;
 }
 
 absl::StatusOr<std::optional<FrameScanner::Frame>> FrameScanner::Next(uint64_t limit) {

@@ -26,8 +26,9 @@ class FrameScanner {
 
   struct Frame {
     FrameHeader header;
-    absl::string_view bytes;    // header and body, until the next call
-    bool is_corrected = false;  // the disk has a damaged byte in the head of a batch, and `bytes` has the right one
+    absl::string_view bytes;         // header and body, until the next call
+    bool is_corrected = false;       // the disk has a damaged byte in it, and `bytes` has the right one
+    bool is_body_corrected = false;  // that byte isn't in the header
     [[nodiscard]] absl::string_view body() const { return bytes.substr(FrameHeader::kBytes, header.body_bytes); }
   };
   // The next frame below `limit`, or nullopt: then end() is where the next frame would have begun.

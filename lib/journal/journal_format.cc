@@ -12,7 +12,6 @@ namespace {
 constexpr uint32_t kSegmentMagic = 0x314a5251;  // "QRJ1"
 constexpr uint32_t kSegmentVersion = 1;
 constexpr size_t kSegmentSumAt = kBlockBytes - sizeof(uint32_t);
-constexpr uint32_t kFrameMagic = 0x32465251;  // "QRF2"
 constexpr size_t kFrameSumAt = FrameHeader::kBytes - sizeof(uint32_t);
 
 }  // namespace

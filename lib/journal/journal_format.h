@@ -25,6 +25,7 @@ namespace quorate::journal {
 // Groups begin at multiples of this: a block that holds something durable is never written again.
 inline constexpr uint64_t kBlockBytes = 4096;
 inline constexpr uint64_t kFrameAlignment = 8;
+inline constexpr uint32_t kFrameMagic = 0x32465251;  // "QRF2"
 inline constexpr uint64_t kFrameBodyBytesMax = 1u << 30;
 
 constexpr uint64_t RoundUp(uint64_t value, uint64_t to) { return (value + to - 1) / to * to; }

@@ -10,6 +10,7 @@
 #include "base/little_endian.h"
 #include "journal/damaged_ranges.h"
 #include "journal/errors.h"
+#include "journal/frame_correction.h"
 #include "journal/journal_format.h"
 #include "journal/names.h"
 #include "journal/offset_index.h"
@@ -142,7 +143,8 @@ absl::StatusOr<std::optional<std::string>> LogReader::ReadRun(const Run& run, st
   }
   const std::optional<FrameHeader> header = FrameCodec::Peek(bytes, frame);
   const bool whole = header.has_value() && bytes.size() == length && header->body_bytes == run.bytes;
-  if (!whole || !codec_.IsValid(*header, bytes)) {
+  const bool is_valid = whole && codec_.IsValid(*header, bytes);
+  if (!is_valid && (bytes.size() != length || !IsOnlyHeaderDamaged(codec_, frame, bytes))) {
     return CorruptionError(*path, *position, "the checksum over the batches' headers is wrong");
   }
   return bytes.substr(FrameHeader::kBytes);

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
 #include "journal/errors.h"
+#include "journal/frame_correction.h"
 #include "journal/frame_scanner.h"
 #include "journal/free_space.h"
 #include "journal/journal_format.h"
@@ -36,7 +37,7 @@ struct PendingFrame {
   std::string body;    // of other kinds
   std::string damage;  // a batch in it has the wrong checksum
   std::vector<OffsetRange> damaged;
-  std::string corrected;  // the frame as it was written, if the head of a batch is damaged and all else is intact
+  std::string corrected;  // the frame as it was written, if one byte was corrected and all else is intact
 };
 
 // The last offset of a batch whose CRC is wrong, and whose header may be wrong, too. `rest` follows it in the frame.
@@ -75,6 +76,7 @@ class Recovery {
   absl::Status ReplayAll();
   absl::Status ReplaySegment(const OldSegment& segment, uint64_t limit);
   void Take(const FrameScanner::Frame& frame, const OldSegment& segment);
+  void LogCorrection(const OldSegment& segment, uint64_t position) const;
   void RaiseMark(uint64_t mark);
   void Apply(const PendingFrame& pending);
   absl::Status CopyUncertain();
@@ -195,6 +197,9 @@ absl::Status Recovery::OpenSegments() {
     std::string block;
     if (absl::Status status = segment.file.file->ReadAt(0, kBlockBytes, &block); !status.ok()) return status;
     segment.header = ParseSegmentHeader(block, options_.directory_id, segment.file.position);
+    if (segment.header.has_value()) continue;
+    segment.header = CorrectSegmentHeader(block, options_.directory_id, segment.file.position);
+    if (segment.header.has_value()) LogCorrection(segment, segment.file.position);
   }
   return absl::OkStatus();
 }
@@ -276,7 +281,7 @@ void Recovery::Take(const FrameScanner::Frame& frame, const OldSegment& segment)
       wire::WriteBatchHeader(header, repaired.data() + (batch->bytes.data() - frame.body().data()));
     }
     pending.batches = Summarize({repaired.empty() ? frame.body() : absl::string_view(repaired)});
-    if (frame.is_corrected && pending.batches.has_value()) {
+    if (frame.is_body_corrected && pending.batches.has_value()) {
       // Every later read of the frame fails on its checksum.
       if (pending.damage.empty()) pending.corrected = std::string(frame.bytes);
       pending.damaged = {{pending.batches->first, pending.batches->last + 1}};
@@ -286,9 +291,17 @@ void Recovery::Take(const FrameScanner::Frame& frame, const OldSegment& segment)
     }
   } else {
     pending.body = std::string(frame.body());
+    if (frame.is_corrected) pending.corrected = std::string(frame.bytes);
   }
+  if (frame.is_corrected) LogCorrection(segment, frame.header.position);
   pending_.push_back(std::move(pending));
   RaiseMark(frame.header.synced_through);
+}
+
+void Recovery::LogCorrection(const OldSegment& segment, uint64_t position) const {
+  options_.log_sink->Write(LogLevel::kWarning, "journal",
+                           absl::StrCat("event=journal_byte_corrected path=", segment.file.path,
+                                        " offset=", position - segment.file.position));
 }
 
 void Recovery::RaiseMark(uint64_t mark) {

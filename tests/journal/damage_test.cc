@@ -172,7 +172,61 @@ TEST_CASE("A damaged byte in front of a batch's checksummed part costs that appe
   }
 }
 
-TEST_CASE("A frame's header that rotted can be anybody's: the directory is refused", "[journal]") {
+TEST_CASE("One damaged byte in a frame's header costs nothing", "[journal]") {
+  const bool is_followed = GENERATE(true, false);  // by a frame that says it was durable
+  const std::string batches[] = {MakeBatch(0, 1, 1, 30), MakeBatch(1, 1, 2, 400), MakeBatch(3, 1, 1, 50)};
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  for (int i = 0; i < (is_followed ? 3 : 2); ++i) REQUIRE(machine.Append(Key(0), batches[i]) == absl::OkStatus());
+  machine.Stop();
+  const Place place = FindOnDisk(&machine, kPath, batches[1]);
+  const testing::SimDisk intact = machine.files.SaveDisk();
+  for (uint64_t byte = 0; byte < FrameHeader::kBytes; ++byte) {
+    for (const int error : {0x01, 0x02, 0x80, 0xff}) {
+      INFO("byte " << byte << " error " << error);
+      machine.files.LoadDisk(intact);
+      for (uint64_t bit = 0; bit < 8; ++bit) {
+        if ((error >> bit) % 2 == 0) continue;
+        machine.files.FlipBit(place.path, 8 * (place.position - FrameHeader::kBytes + byte) + bit);
+      }
+      REQUIRE(machine.Start() == absl::OkStatus());
+      const std::string all = batches[0] + batches[1] + (is_followed ? batches[2] : "");
+      CHECK(machine.ReadAll(Key(0), 0).value() == all);
+      machine.Settle();
+      CHECK(machine.ReadAll(Key(0), 0).value() == all);
+      CHECK(machine.Open(Key(0)).value().damage.empty());
+      machine.Stop();
+    }
+  }
+}
+
+TEST_CASE("One flipped bit in a segment's header or in the frame of a change costs nothing", "[journal]") {
+  const bool is_followed = GENERATE(true, false);
+  const std::string batch = MakeBatch(0, 1, 1, 30);
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  if (is_followed) REQUIRE(machine.Append(Key(0), batch) == absl::OkStatus());
+  machine.Stop();
+  const Place topic = FindOnDisk(&machine, kPath, "orders");
+  const testing::SimDisk intact = machine.files.SaveDisk();
+  // The middle of the segment's header has only zeros.
+  for (uint64_t byte = 0; byte < topic.position + 6; byte = byte == 48 ? kBlockBytes - 8 : byte + 1) {
+    INFO("byte " << byte);
+    machine.files.LoadDisk(intact);
+    machine.files.FlipBit(topic.path, 8 * byte + byte % 8);
+    for (int start = 0; start < 2; ++start) {
+      REQUIRE(machine.Start() == absl::OkStatus());
+      REQUIRE(machine.journal->Partitions().size() == 1);
+      CHECK(machine.journal->Partitions()[0].topic == "orders");
+      CHECK(machine.ReadAll(Key(0), 0).value() == (is_followed ? batch : ""));
+      machine.Stop();
+    }
+  }
+}
+
+TEST_CASE("A frame's header with two damaged bytes can be anybody's: the directory is refused", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
@@ -180,6 +234,7 @@ TEST_CASE("A frame's header that rotted can be anybody's: the directory is refus
   machine.Stop();
   const Place place = FindOnDisk(&machine, kPath, log.batches[2]);
   machine.files.FlipBit(place.path, 8 * (place.position - 30));
+  machine.files.FlipBit(place.path, 8 * (place.position - 20));
   const absl::Status refused = machine.Start();
   CHECK(ReasonOf(refused) == Reason::kCorruption);
   CHECK(absl::StrContains(refused.message(), place.path));
@@ -197,6 +252,7 @@ TEST_CASE("The last frame may be torn, unless a catalog knows that it was durabl
   machine.Stop();
   const Place place = FindOnDisk(&machine, kPath, last);
   machine.files.FlipBit(place.path, 8 * (place.position - 30));
+  machine.files.FlipBit(place.path, 8 * (place.position - 20));
   const bool known = GENERATE(false, true);
   if (known) {
     SharedCatalog catalog;
