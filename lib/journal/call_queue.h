@@ -82,7 +82,8 @@ struct CallQueue {
   bool stopping = false;
   std::vector<PartitionKey> risen;  // partitions whose new high watermark is in no frame yet
   std::vector<Task> waiting_for_room;
-  absl::Status dead;  // the first error of the disk
+  bool waits_for_disk = false;  // the writer has no room, so new records are refused
+  absl::Status dead;            // the first error of the disk
 };
 
 }  // namespace quorate::journal

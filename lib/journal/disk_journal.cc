@@ -398,7 +398,8 @@ absl::Status DiskJournal::CheckAppend() const {
   const FreeSpace::State space = space_->Look();
   std::lock_guard<std::mutex> lock(queue_.mutex);
   if (queue_.dead.ok() && settler_->stalled() && loop_.IsJournalFull()) return StalledError(options_.path);
-  return queue_.dead.ok() && space != FreeSpace::State::kEnough ? FullError(options_.path) : queue_.dead;
+  const bool is_full = queue_.waits_for_disk || space != FreeSpace::State::kEnough;
+  return queue_.dead.ok() && is_full ? FullError(options_.path) : queue_.dead;
 }
 
 void DiskJournal::AllowReserve(PartitionKey key) { space_->AllowReserve(key); }
@@ -408,7 +409,7 @@ absl::Status DiskJournal::CheckAppendTo(PartitionKey key) const {
   absl::Status status = CheckAppend();
   if (status.ok() || !space_->HasReserveFor(key, /*is_new=*/true)) return status;
   const std::lock_guard<std::mutex> lock(queue_.mutex);
-  return settler_->stalled() && loop_.IsJournalFull() ? status : queue_.dead;
+  return queue_.waits_for_disk || (settler_->stalled() && loop_.IsJournalFull()) ? status : queue_.dead;
 }
 
 void DiskJournal::Settle(absl::Duration limit, Done done) {

@@ -25,6 +25,7 @@ GroupWriter::GroupWriter(const JournalOptions& options, JournalSegments* segment
       path_(options.path),
       segments_(segments),
       catalog_(catalog),
+      may_resume_(state.ends_in_last_segment),
       active_(state.active),
       position_(state.write_position),
       written_end_(state.durable_end),
@@ -85,16 +86,50 @@ bool GroupWriter::Concerns(const PartitionKey& key) const {
   return std::any_of(frames_.begin(), frames_.end(), is_of) || std::any_of(written_.begin(), written_.end(), is_of);
 }
 
+bool GroupWriter::IsRemoving(const PartitionKey& key) const {
+  return std::any_of(frames_.begin(), frames_.end(), [&](const Frame& frame) {
+    const auto* change = std::get_if<Change>(&frame.effect);
+    return frame.header.key == key && change != nullptr && change->type == Change::Type::kRemove;
+  });
+}
+
 absl::Status GroupWriter::BeginSegment() {
   // Flush the old segment before the new one exists, so that only the last segment can be torn.
   if (absl::Status status = Flush(); !status.ok()) return status;
   if (active_.has_value()) position_ = active_->end();
   QUORATE_INVARIANT(position_ >= written_end_, "position=", position_, " written=", written_end_);
   absl::StatusOr<JournalSegment> next = segments_->Begin(position_, RoundUp(kBlockBytes + bytes_, kBlockBytes));
+  if (ReasonOf(next.status()) == Reason::kDiskFull && may_resume_ && !active_.has_value()) {
+    return ResumeLastSegment(next.status());
+  }
   if (!next.ok()) return next.status();
   active_ = *std::move(next);
   segment_header_ = EncodeSegmentHeader(directory_, SegmentHeader{active_->position, written_end_});
   position_ = active_->position + kBlockBytes;
+  return absl::OkStatus();
+}
+
+// There is no inode for this life's first segment, so the rest of the last life's is used. A crash may have left frames
+// with these very positions there: they are erased for good first.
+absl::Status GroupWriter::ResumeLastSegment(absl::Status full) {
+  std::optional<JournalSegment> last = segments_->Find(written_end_);
+  const uint64_t position = RoundUp(written_end_, kBlockBytes);
+  if (!last.has_value() || position + RoundUp(bytes_, kBlockBytes) > last->end()) return full;
+  std::string padding;
+  absl::Status status = last->file->ReadAt(written_end_ - last->position, position - written_end_, &padding);
+  if (!status.ok()) return status;
+  // A torn frame that shares its block with a durable one can't be erased.
+  if (padding.find_first_not_of('\0') != std::string::npos) return full;
+  const absl::StatusOr<uint64_t> size = last->file->Size();
+  if (!size.ok()) return size.status();
+  if (const uint64_t from = position - last->position; *size > from) {
+    status = ExplainFull(files_, path_, *size - from, last->file->ZeroFill(from, *size - from));
+    if (status.ok()) status = last->file->Sync();
+    if (!status.ok()) return status;
+  }
+  last->filled = *size;
+  active_ = std::move(last);
+  position_ = position;
   return absl::OkStatus();
 }
 

@@ -47,6 +47,7 @@ class GroupWriter {
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
   // Whether something of this partition was added that hasn't taken effect yet.
   [[nodiscard]] bool Concerns(const PartitionKey& key) const;
+  [[nodiscard]] bool IsRemoving(const PartitionKey& key) const;  // its removal was added, and isn't written
 
   // Writes the added frames, without making them durable. kDiskFull: there was no space, and it can be called again.
   absl::Status Write();
@@ -69,7 +70,8 @@ class GroupWriter {
 
   void Add(Frame frame, uint64_t body_bytes);
   absl::Status BeginSegment();
-  uint64_t Encode(uint64_t position);  // returns where the last frame ends
+  absl::Status ResumeLastSegment(absl::Status full);  // `full` if it can't
+  uint64_t Encode(uint64_t position);                 // returns where the last frame ends
   absl::Status WritePieces(uint64_t from);
   static void Apply(Catalog* catalog, const Frame& frame);
 
@@ -80,6 +82,7 @@ class GroupWriter {
   JournalSegments* const segments_;
   SharedCatalog* const catalog_;
 
+  const bool may_resume_;  // until a segment is active
   std::optional<JournalSegment> active_;
   uint64_t position_;     // of the next group, or of the next segment
   uint64_t written_end_;  // of the last frame

@@ -64,6 +64,8 @@ class Recovery {
     if (!status.ok()) return status;
     SortSegments();
     MarkMissingDirectories();
+    out_.ends_in_last_segment =
+        !old_.empty() && last_ == &old_.back() && out_.durable_end > old_.back().file.position + kBlockBytes;
     return std::move(out_);
   }
 

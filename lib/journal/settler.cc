@@ -11,6 +11,7 @@
 #include "journal/free_space.h"
 #include "journal/kafka_checkpoints.h"
 #include "journal/names.h"
+#include "journal/partition_directory.h"
 #include "quorate/status.h"
 
 namespace quorate::journal {
@@ -60,6 +61,23 @@ void Settler::WantCatalogs() {
 void Settler::SaveCatalogs() {
   save_catalogs_ = true;
   Wake();
+}
+
+void Settler::RemoveEarly(const PartitionKey& key) {
+  const auto find = [this, key] {
+    return catalog_->With([&](const Catalog& catalog) -> std::optional<std::pair<uint64_t, std::string>> {
+      const PartitionLog* log = catalog.Find(key);
+      if (log == nullptr) return std::nullopt;
+      return std::pair(log->generation, log->topic);
+    });
+  };
+  executor_->Post([this, key, find, doomed = find()] {
+    // The removal may be through by now, and the partition made anew.
+    if (stopping_ || !doomed.has_value() || find() != doomed) return;
+    reader_->CloseFilesOf(key);
+    // The regular removal follows, and reports what fails.
+    PartitionDirectories(options_.files, options_.path).Remove({key, doomed->second}).IgnoreError();
+  });
 }
 
 void Settler::SetStalled(const absl::Status& cause) {

@@ -52,6 +52,8 @@ class Settler {
   void WantCatalogs();
   [[nodiscard]] bool IsSettling(const PartitionKey& key) const { return round_.Has(key); }  // likewise
   void SaveCatalogs();  // WantCatalogs from any thread
+  // Removes the directory of a partition whose removal waits for room in the journal.
+  void RemoveEarly(const PartitionKey& key);
   // Its last step has failed for a reason that may pass, such as a full disk. It tries again by itself.
   [[nodiscard]] bool stalled() const { return stalled_; }
   // OK unless the partition's own directory keeps it from settling.

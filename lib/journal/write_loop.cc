@@ -145,12 +145,35 @@ absl::Status WriteLoop::StageAll() {
 // Others filled the disk, in spite of the reserve. The waiting calls are written as soon as there is space.
 void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
   waits_for_disk_ = true;
+  {
+    const std::lock_guard<std::mutex> lock(queue_.mutex);
+    queue_.waits_for_disk = true;
+  }
   if (IsOutOfDescriptors(full)) reader_.CloseAllFiles();
   if (!again) {
     options_.log_sink->Write(LogLevel::kError, "journal",
                              absl::StrCat("event=disk_full path=", options_.path, " error=\"", full.message(), "\""));
   }
+  RemoveDirectoriesEarly();
   runner_->PostAt(options_.clock->Now() + kFullDiskInterval, [this] { Drain(); });
+}
+
+// A removal makes room, and its frame needs room: so its directory goes first. After a crash in between the partition
+// counts as damaged until it is removed again.
+void WriteLoop::RemoveDirectoriesEarly() {
+  const std::lock_guard<std::mutex> lock(queue_.mutex);
+  if (queue_.stopping) return;
+  const auto remove = [&](const Call& call) {
+    const auto* change = std::get_if<ChangeCall>(&call.body);
+    if (change == nullptr || !change->change.has_value() || change->change->type != Change::Type::kRemove) return;
+    settler_->RemoveEarly(change->key);
+  };
+  for (size_t i = 0; i < calls_.size(); ++i) {
+    // A staged call may have taken effect, and the partition may be a new one by now.
+    const auto* change = std::get_if<ChangeCall>(&calls_[i].body);
+    if (i >= staged_ || (change != nullptr && writer_.IsRemoving(change->key))) remove(calls_[i]);
+  }
+  for (const Call& call : queue_.calls) remove(call);
 }
 
 absl::Status WriteLoop::Stage(Call* call) {
@@ -284,6 +307,7 @@ absl::Status WriteLoop::Commit() {
 
 void WriteLoop::Finish() {
   std::lock_guard<std::mutex> lock(queue_.mutex);
+  queue_.waits_for_disk = false;
   for (Call& call : calls_) {
     // Calls complete in order, each once.
     QUORATE_INVARIANT(call.number > written_call_, "call=", call.number, " after=", written_call_);

@@ -51,6 +51,7 @@ class WriteLoop {
   void TakeCalls();
   absl::Status StageAll();
   void WaitForDisk(const absl::Status& full, bool again);
+  void RemoveDirectoriesEarly();
   absl::Status Stage(Call* call);
   absl::Status StageTruncation(TruncateCall* call);
   absl::Status StageReplacement(ChangeCall* call);

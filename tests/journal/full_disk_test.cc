@@ -73,7 +73,7 @@ TEST_CASE("What was taken before others filled the disk is written when there is
   }
   machine.RunFor(absl::Minutes(1));
   CHECK(answers == 0);
-  CHECK(machine.journal->CheckAppend() == absl::OkStatus());  // with no reserve, the disk looks large enough
+  CHECK(ReasonOf(machine.journal->CheckAppend()) == Reason::kDiskFull);
   machine.files.SetQuotaBytes(UINT64_MAX);
   machine.RunFor(absl::Seconds(1));
   CHECK(answers == 40);

@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "base/file_errors.h"
 #include "journal/fixtures.h"
+#include "journal/journal_format.h"
 #include "journal/names.h"
 
 namespace quorate::journal {
@@ -138,6 +139,82 @@ TEST_CASE("Records are refused, not held, while a full journal can't settle", "[
   machine.RunFor(absl::Seconds(3));
   CHECK(machine.journal->CheckAppend() == absl::OkStatus());
   AppendWhenRoom(&machine, MakeBatch(end, 1, 1, 25'000));
+}
+
+// No file or directory can be made while partition 0 has its directory.
+void UseUpInodes(Machine* machine) {
+  machine->files.SetHook([machine](const testing::FileCallInfo& call) {
+    const bool makes = call.call == testing::FileCall::kOpen || call.call == testing::FileCall::kCreateDirectories;
+    const bool fails =
+        makes && !machine->files.Exists(call.path).value() && machine->files.Exists("/data/orders-0").value();
+    return fails ? ErrnoError("open", call.path, ENOSPC) : absl::OkStatus();
+  });
+}
+
+TEST_CASE("A journal that starts without a free inode goes on in its last segment", "[journal]") {
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  std::string all = MakeBatch(0, 1, 1, 100);
+  REQUIRE(machine.Append(Key(0), all) == absl::OkStatus());
+  machine.Settle();
+  if (GENERATE(false, true)) {
+    // A crash has lost the first of several groups that were on their way, and left the others.
+    const std::string path = JoinPath(kPath, SegmentName(kBlockBytes));
+    const std::string lost = MakeBatch(1, 1, 1, 100);
+    machine.Stop();
+    std::string bytes = machine.files.Contents(path);
+    const uint64_t at = RoundUp(bytes.find_last_not_of('\0') + 1, kBlockBytes) + kBlockBytes;
+    FrameHeader header;
+    header.position = kBlockBytes + at;
+    header.key = Key(0);
+    header.kind = FrameKind::kBatches;
+    header.body_bytes = static_cast<uint32_t>(lost.size());
+    bytes.replace(at + FrameHeader::kBytes, lost.size(), lost);
+    FrameCodec(kDirectory).Encode(header, {absl::string_view(lost).substr(0, wire::kBatchCrcStart)}, &bytes[at]);
+    machine.files.SetContents(path, bytes);
+  }
+  for (int i = 1; i <= 3; ++i) {
+    machine.Stop();
+    UseUpInodes(&machine);
+    REQUIRE(machine.Start() == absl::OkStatus());
+    CHECK(machine.ReadAll(Key(0), 0).value() == all);
+    const std::string batch = MakeBatch(i, 1, 1, 200);
+    REQUIRE(machine.Append(Key(0), batch) == absl::OkStatus());
+    all += batch;
+    machine.files.Crash();
+    machine.Stop();
+    machine.files.Restart(testing::Survival::kNone);
+  }
+  machine.files.SetHook(nullptr);
+  REQUIRE(machine.Start() == absl::OkStatus());
+  CHECK(machine.ReadAll(Key(0), 0).value() == all);
+}
+
+TEST_CASE("Without an inode for the next segment records are refused, and a removal makes room", "[journal]") {
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  for (int p = 0; p < 2; ++p) REQUIRE(machine.Create(Key(p)) == absl::OkStatus());
+  REQUIRE(machine.Append(Key(0), MakeBatch(0, 1, 1, 100)) == absl::OkStatus());
+  machine.Settle();
+  UseUpInodes(&machine);
+  int answers = 0;
+  const auto count = [&](const absl::Status& status) { answers += status.ok() ? 1 : 0; };
+  const std::string batch = MakeBatch(0, 1, 1, 60'000);
+  machine.journal->Append({{Key(1), {ToPiece(batch)}, Offset(0)}}, count);
+  const bool is_same_group = GENERATE(false, true);
+  if (!is_same_group) {
+    machine.RunFor(absl::Seconds(5));
+    CHECK(answers == 0);
+    machine.journal->AllowReserve(Key(1));
+    CHECK(ReasonOf(machine.journal->CheckAppendTo(Key(1))) == Reason::kDiskFull);
+  }
+  machine.journal->Remove(Key(0), count);
+  machine.RunFor(absl::Seconds(1));
+  CHECK(answers == 2);
+  CHECK(machine.journal->CheckAppendTo(Key(1)) == absl::OkStatus());
+  CHECK(machine.ReadAll(Key(1), 0).value() == batch);
+  machine.Stop();
 }
 
 }  // namespace
