@@ -9,6 +9,7 @@
 #include "base/file_errors.h"
 #include "journal/names.h"
 #include "journal/open_files.h"
+#include "journal/partition_directory.h"
 
 namespace quorate::journal {
 
@@ -44,6 +45,31 @@ void DamageTracker::Clear(const PartitionKey& key, uint64_t generation, OffsetRa
 void DamageTracker::Report(const PartitionKey& key) const {
   save_(key);
   if (options_.on_damage != nullptr) options_.on_damage(key);
+}
+
+bool DamageTracker::CheckOwner(const PartitionKey& key) {
+  std::string topic;
+  uint64_t generation = 0;
+  OffsetRange settled;
+  catalog_->With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(key);
+    if (log == nullptr || log->files.empty()) return;
+    topic = log->topic;
+    generation = log->generation;
+    settled = {log->start, log->FileEnd(log->files.size() - 1)};
+  });
+  if (topic.empty()) return true;
+  const PartitionDirectories directories(options_.files, options_.path);
+  const absl::StatusOr<Uuid> foreign = directories.ForeignTopic(key, topic);
+  if (!foreign.ok() || foreign->is_zero()) return foreign.ok();
+  // The settler's next visit sets the directory aside before it touches a file.
+  catalog_->With([&](Catalog& catalog) {
+    if (PartitionLog* log = catalog.Find(key)) log->settled_before = false;
+  });
+  Mark(key, generation, settled,
+       absl::StrCat(directories.PathOf(key, topic), " belongs to the topic with the id ", foreign->ToString(),
+                    ", not to ", key.topic.ToString()));
+  return false;
 }
 
 void DamageTracker::CheckSegmentsExist(const PartitionKey& key) {

@@ -28,6 +28,9 @@ class DamageTracker {
   void Clear(const PartitionKey& key, uint64_t generation, OffsetRange range);
   // Marks the offsets of the segments that are gone. Blocks for the disk.
   void CheckSegmentsExist(const PartitionKey& key);
+  // Marks the offsets of all segments if the directory is another topic's. False then, and if that can't be told.
+  // Blocks for the disk.
+  bool CheckOwner(const PartitionKey& key);
 
  private:
   void Report(const PartitionKey& key) const;

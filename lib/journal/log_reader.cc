@@ -421,6 +421,7 @@ absl::StatusOr<std::string> LogReader::ReadNote(const PartitionKey& key, const s
 }
 
 absl::StatusOr<PartitionState> LogReader::ReadState(const PartitionKey& key) const {
+  damage_->CheckOwner(key);
   damage_->CheckSegmentsExist(key);
   const std::optional<PartitionLog> log = catalog_->With([&](const Catalog& catalog) -> std::optional<PartitionLog> {
     const PartitionLog* found = catalog.Find(key);

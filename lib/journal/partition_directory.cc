@@ -30,6 +30,13 @@ bool IsNamed(const PartitionLog& log, const std::string& name) {
          std::any_of(log.notes.begin(), log.notes.end(), [&](const Note& note) { return note.offset == *noted; });
 }
 
+bool IsAnotherTopic(const Uuid& found, const Uuid& expected) {
+  const std::string a = found.ToString();
+  const std::string b = expected.ToString();
+  const auto [left, right] = std::mismatch(a.begin(), a.end(), b.begin(), b.end());
+  return !found.is_zero() && left != a.end() && !std::equal(left + 1, a.end(), right + 1, b.end());
+}
+
 }  // namespace
 
 std::string PartitionDirectories::PathOf(const PartitionKey& key, absl::string_view topic) const {
@@ -51,6 +58,12 @@ absl::StatusOr<Uuid> PartitionDirectories::TopicOf(const std::string& directory)
   return Uuid();
 }
 
+absl::StatusOr<Uuid> PartitionDirectories::ForeignTopic(const PartitionKey& key, absl::string_view topic) const {
+  absl::StatusOr<Uuid> owner = TopicOf(PathOf(key, topic));
+  if (owner.ok() && !IsAnotherTopic(*owner, key.topic)) return Uuid();
+  return owner;
+}
+
 absl::Status PartitionDirectories::Make(const PartitionKey& key, absl::string_view topic, bool has_files) const {
   const std::string directory = PathOf(key, topic);
   const absl::StatusOr<bool> exists = files_->Exists(directory);
@@ -59,7 +72,7 @@ absl::Status PartitionDirectories::Make(const PartitionKey& key, absl::string_vi
     const absl::StatusOr<Uuid> owner = TopicOf(directory);
     if (!owner.ok()) return owner.status();
     if (*owner == key.topic) return absl::OkStatus();
-    if (!owner->is_zero() && !has_files) {
+    if (has_files ? IsAnotherTopic(*owner, key.topic) : !owner->is_zero()) {
       if (absl::Status status = SetAside(directory, *owner); !status.ok()) return status;
     }
   }

@@ -25,8 +25,11 @@ class PartitionDirectories {
   PartitionDirectories(FileSystem* files, std::string path) : files_(files), path_(std::move(path)) {}
 
   [[nodiscard]] std::string PathOf(const PartitionKey& key, absl::string_view topic) const;
-  // Ensures that the partition's directory exists. The directory of another topic of that name is set aside, never
-  // merged. If the catalog knows of segments in it (`has_files`), it is this partition's, whatever its metadata says.
+  // The id of another topic whose directory has taken this partition's place, or zero. Metadata that can't be parsed,
+  // or differs in one character, is corrupt and names no other topic.
+  [[nodiscard]] absl::StatusOr<Uuid> ForeignTopic(const PartitionKey& key, absl::string_view topic) const;
+  // Ensures that the partition's directory exists. Another topic's directory is set aside, never merged. If the catalog
+  // knows of segments in it (`has_files`), ForeignTopic decides whose it is.
   absl::Status Make(const PartitionKey& key, absl::string_view topic, bool has_files) const;
   // Replaces the partition's directory with `prepared`, a directory beside it. Durable.
   absl::Status Replace(const PartitionKey& key, absl::string_view topic, const std::string& prepared) const;

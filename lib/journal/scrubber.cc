@@ -109,7 +109,9 @@ bool Scrubber::NextPartition() {
   if (!key_.has_value()) return false;
   verified_to_ = Offset(0);
   cost_ += kPartitionCost;
+  const bool is_ours = parts_.damage->CheckOwner(*key_);
   parts_.damage->CheckSegmentsExist(*key_);
+  if (!is_ours) key_.reset();  // another topic's batches would pass for intact
   return true;
 }
 

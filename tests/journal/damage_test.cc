@@ -304,5 +304,62 @@ TEST_CASE("One catalog that rotted is done without, and two aren't", "[journal]"
   CHECK(ReasonOf(machine.Start()) == Reason::kCorruption);
 }
 
+TEST_CASE("Another topic's directory is damage: it is neither served nor deleted", "[journal]") {
+  const PartitionKey other{Uuid(77, 88), 0};
+  const std::string ours = MakeBatch(0, 1, 1, 100, 1000);
+  const std::string theirs = MakeBatch(0, 1, 1, 100, 2000);
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  REQUIRE(machine.Create(other, "other") == absl::OkStatus());
+  REQUIRE(machine.Append(Key(0), ours) == absl::OkStatus());
+  REQUIRE(machine.Append(other, theirs) == absl::OkStatus());
+  machine.Settle();
+  const auto exchange = [&] {
+    machine.Stop();
+    REQUIRE(machine.files.Rename("/data/orders-0", "/data/x").ok());
+    REQUIRE(machine.files.Rename("/data/other-0", "/data/orders-0").ok());
+    REQUIRE(machine.files.Rename("/data/x", "/data/other-0").ok());
+    REQUIRE(machine.Start() == absl::OkStatus());
+  };
+  exchange();
+  CHECK(absl::StrContains(machine.Open(Key(0)).value().damage, other.topic.ToString()));
+  machine.RunFor(absl::Minutes(2));
+  CHECK(ReasonOf(machine.Read(Key(0), 0, 1 << 20).status()) == Reason::kCorruption);
+  const std::string aside = absl::StrCat("/data/orders-0.", other.topic.ToString(), "-stray");
+  SECTION("The directories are put back") {
+    exchange();
+    machine.RunFor(absl::Minutes(1));
+    CHECK(machine.ReadAll(Key(0), 0).value() == ours);
+  }
+  SECTION("The partition goes on, or begins anew") {
+    const int64_t next_offset = GENERATE(0, 1);
+    if (next_offset == 0) REQUIRE(machine.Truncate(Key(0), 0).ok());
+    const std::string next = MakeBatch(next_offset, 2, 1, 50);
+    REQUIRE(machine.Append(Key(0), next) == absl::OkStatus());
+    machine.Settle();
+    CHECK(machine.ReadAll(Key(0), next_offset).value() == next);
+    CHECK(machine.files.Contents(JoinPath(aside, OffsetFileName(Offset(0), kLogSuffix))) == theirs);
+  }
+  SECTION("The partition is removed") {
+    REQUIRE(machine.Call([&](auto done) { machine.journal->Remove(Key(0), std::move(done)); }).ok());
+    machine.Settle();
+    CHECK(FindOnDisk(&machine, "/data/orders-0", theirs).position == 0);
+  }
+}
+
+TEST_CASE("A flipped bit in partition.metadata doesn't make the directory another topic's", "[journal]") {
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  const Log log(&machine);
+  machine.Settle();
+  machine.Stop();
+  const std::string path = JoinPath("/data/orders-0", kPartitionMetadataName);
+  machine.files.FlipBit(path, 8 * (machine.files.Contents(path).size() - 20) + 1);
+  REQUIRE(machine.Start() == absl::OkStatus());
+  CHECK(machine.Open(Key(0)).value().damage.empty());
+}
+
 }  // namespace
 }  // namespace quorate::journal
