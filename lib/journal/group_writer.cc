@@ -230,6 +230,11 @@ absl::Status GroupWriter::Flush() {
   return absl::OkStatus();
 }
 
+absl::Status GroupWriter::CheckSegmentExists() const {
+  if (!active_.has_value() || files_->Exists(active_->path).value_or(true)) return absl::OkStatus();
+  return MakeError(Reason::kStorage, Outcome::kUnknown, active_->path + " was removed while it was in use");
+}
+
 void GroupWriter::Apply(Catalog* catalog, const Frame& frame) {
   std::visit(Overloaded{[&](const BatchesSummary& batches) { catalog->ApplyBatches(frame.header, batches); },
                         [&](const Change& change) { catalog->ApplyChange(frame.header, change); },

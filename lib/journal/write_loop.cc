@@ -397,6 +397,8 @@ void WriteLoop::ArmTimer() {
 
 void WriteLoop::OnTimer() {
   timer_armed_ = false;
+  // Writes and syncs succeed on a file that was removed.
+  if (absl::Status status = writer_.CheckSegmentExists(); !status.ok()) return Die(std::move(status));
   std::unique_lock<std::mutex> lock(queue_.mutex);
   WatermarksCall call;
   for (const PartitionKey& key : std::exchange(queue_.risen, {})) {

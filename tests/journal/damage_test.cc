@@ -361,5 +361,21 @@ TEST_CASE("A flipped bit in partition.metadata doesn't make the directory anothe
   CHECK(machine.Open(Key(0)).value().damage.empty());
 }
 
+TEST_CASE("A data directory that is removed under a running journal goes out of service", "[journal]") {
+  absl::Status reported;
+  Machine machine;
+  machine.options.on_out_of_service = [&](const absl::Status& status) { reported = status; };
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  machine.RunFor(absl::Seconds(3));
+  const std::vector<std::string> names = machine.files.List(kPath).value();
+  for (const std::string& name : names) REQUIRE(machine.files.Remove(JoinPath(kPath, name)).ok());
+  if (GENERATE(false, true)) REQUIRE(machine.files.Remove(kPath).ok());
+  machine.Append(Key(0), MakeBatch(0, 1, 1, 100)).IgnoreError();
+  machine.RunFor(absl::Seconds(2));
+  CHECK(absl::StrContains(reported.message(), "/data/quorate-journal."));
+  CHECK(ReasonOf(machine.Append(Key(0), MakeBatch(1, 1, 1, 100))) == Reason::kStorage);
+}
+
 }  // namespace
 }  // namespace quorate::journal
