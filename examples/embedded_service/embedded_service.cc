@@ -5,7 +5,7 @@
 // change, and starts and stops workers accordingly. No coordination service beside it, no polling, no lock held on a
 // remote machine: when an instance dies, the controller moves its partitions, and the others are told.
 //
-//   embedded_service [DIRECTORY [PORT]]     data in DIRECTORY, broker on PORT, controller on PORT + 1
+//   embedded_service [DIRECTORY [PORT]]     data in DIRECTORY, Kafka clients on PORT
 //
 // Here one instance is a cluster of one; more of them are the same code with other ids, and with the others'
 // controllers in bootstrap_servers (examples/three_node_cluster shows three, as processes).
@@ -22,8 +22,6 @@
 
 #include "quorate/node.h"
 #include "quorate/status.h"
-#include "quorate/storage_adapters.h"
-#include "quorate/system.h"
 
 namespace {
 
@@ -68,33 +66,6 @@ class Dispatcher : public quorate::MetadataPublisher {
   std::set<int32_t> working_on_;     // guarded by mutex_
 };
 
-quorate::NodeOptions Configure(const std::string& directory, uint16_t port) {
-  quorate::NodeOptions options;  // the names of Kafka's server.properties are in the comments of the struct
-  options.id = kSelf;
-  options.is_broker = options.is_controller = true;
-  options.listeners = {{"PLAINTEXT", "localhost", port}, {"CONTROLLER", "localhost", static_cast<uint16_t>(port + 1)}};
-  options.controller_listener_names = {"CONTROLLER"};
-  options.bootstrap_servers = {{"CONTROLLER", "localhost", static_cast<uint16_t>(port + 1)}};
-  options.log_dirs = {directory};
-  return options;
-}
-
-// A data directory gets its identity once, before its first start; what `quorate storage format` does for servers.
-absl::Status FormatIfNew(const quorate::NodeOptions& options) {
-  quorate::FileSystem* files = quorate::PosixFileSystem();
-  auto identity = quorate::ReadDirectoryIdentity(files, options.metadata_dir());
-  if (!identity.ok()) return identity.status();
-  if (identity->has_value()) return absl::OkStatus();
-  quorate::Random* random = quorate::SystemRandom();
-  quorate::DirectoryIdentity fresh;
-  fresh.cluster_id = quorate::ClusterId(quorate::Uuid(random->Next(), random->Next()));
-  fresh.node_id = options.id;
-  fresh.directory_id = quorate::DirectoryId(quorate::Uuid(random->Next(), random->Next()));
-  // The quorum starts with this voter alone; others can be added while it runs.
-  fresh.initial_voters = {{{options.id, fresh.directory_id}, {options.listeners[1]}}};
-  return quorate::FormatDirectory(files, options.metadata_dir(), fresh);
-}
-
 // Asks for the topic, and says whether it is new. Whichever node is asked finds the active controller.
 absl::Status EnsureTopic(quorate::Node& node) {
   constexpr int16_t kTopicAlreadyExists = 36;
@@ -111,9 +82,7 @@ absl::Status EnsureTopic(quorate::Node& node) {
 }
 
 absl::Status RunService(const std::string& directory, uint16_t port) {
-  const quorate::NodeOptions options = Configure(directory, port);
-  if (absl::Status formatted = FormatIfNew(options); !formatted.ok()) return formatted;
-  auto node = quorate::Node::Create(options, {});
+  auto node = quorate::Node::Create(quorate::SingleNodeOptions(directory, port), {});
   if (!node.ok()) return node.status();
   auto dispatcher = std::make_shared<Dispatcher>();
   (*node)->AddPublisher(dispatcher);
@@ -132,8 +101,8 @@ absl::Status RunService(const std::string& directory, uint16_t port) {
 int main(int argc, char** argv) {
   const std::string directory = argc > 1 ? argv[1] : "embedded_service.data";
   const int port = argc > 2 ? std::atoi(argv[2]) : 9192;
-  if (port < 1 || port > 65534) {
-    std::fprintf(stderr, "error: port '%s': 1 to 65534 is allowed\n", argv[2]);
+  if (port < 1 || port > 65535) {
+    std::fprintf(stderr, "error: port '%s': 1 to 65535 is allowed\n", argv[2]);
     return 1;
   }
   absl::Status status = RunService(directory, static_cast<uint16_t>(port));

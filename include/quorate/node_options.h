@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -31,6 +32,15 @@
 #include "quorate/voter_change.h"
 
 namespace quorate {
+
+// How Node::Create formats a node's first directories; the flags of `quorate storage format` have the same names.
+struct NodeFormat {
+  // Any text, the same on all nodes. Empty: a random id, which only a node that founds a cluster alone may take.
+  std::string cluster_id = {};
+  // The node founds a quorum as its only voter. Otherwise it is one of static_voters, or joins through
+  // bootstrap_servers. Clear it once the quorum has grown, or a node that loses its disk founds a second cluster.
+  bool standalone = false;
+};
 
 struct NodeOptions {
   // ---- Who --------------------------------------------------------------------------------------
@@ -71,6 +81,8 @@ struct NodeOptions {
   std::vector<std::string> log_dirs = {};       // log.dirs, log.dir
   std::string metadata_log_dir = {};            // metadata.log.dir; empty: the first of log_dirs
   uint64_t metadata_segment_bytes = 16u << 20;  // metadata.log.segment.bytes
+  // Formats the directories if none of them has been used. nullopt: Node::Create fails with kNotFormatted.
+  std::optional<NodeFormat> format_if_empty = {};
   // metadata.log.max.record.bytes.between.snapshots, metadata.log.max.snapshot.interval.ms,
   // quorate.snapshot.send.bytes.per.second
   SnapshotPolicy snapshots = {};
@@ -111,6 +123,10 @@ struct NodeOptions {
   }
   [[nodiscard]] bool IsControllerListener(absl::string_view name) const;
 };
+
+// A cluster of one node, with id 1, that formats `directory` at its first start. Kafka clients connect to
+// localhost:`port`; with 0, Node::bound_endpoints().front() names the port. The controller takes any free port.
+NodeOptions SingleNodeOptions(std::string directory, uint16_t port = 9092);
 
 // OK, or one kInvalidArgument that lists every problem, a line for each, by key.
 absl::Status ValidateNodeOptions(const NodeOptions& options);

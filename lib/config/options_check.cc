@@ -21,6 +21,17 @@ bool NodeOptions::IsControllerListener(absl::string_view name) const {
                      [&](const std::string& controller) { return controller == name; });
 }
 
+NodeOptions SingleNodeOptions(std::string directory, uint16_t port) {
+  NodeOptions options;
+  options.id = NodeId(1);
+  options.is_broker = options.is_controller = true;
+  options.listeners = {{"PLAINTEXT", "localhost", port}, {"CONTROLLER", "localhost", 0}};
+  options.controller_listener_names = {"CONTROLLER"};
+  options.log_dirs = {std::move(directory)};
+  options.format_if_empty = NodeFormat{.standalone = true};
+  return options;
+}
+
 absl::Status ValidateNodeOptions(const NodeOptions& options) {
   std::vector<config::OptionProblem> problems = config::CheckOptions(options);
   if (problems.empty()) return absl::OkStatus();
@@ -63,6 +74,7 @@ class Checker {
     CheckInterBroker();
     CheckQuorum();
     CheckDirectories();
+    CheckFormat();
     CheckNumbers();
     CheckProperties();
     return std::move(problems_);
@@ -221,7 +233,8 @@ class Checker {
   }
 
   void CheckQuorum() {
-    if (options_.static_voters.empty() && options_.bootstrap_servers.empty()) {
+    const bool founds_quorum = options_.format_if_empty.has_value() && options_.format_if_empty->standalone;
+    if (options_.static_voters.empty() && options_.bootstrap_servers.empty() && !founds_quorum) {
       Problem("controller.quorum.bootstrap.servers", {"controller.quorum.voters"},
               "must name controllers (host:port,…), unless controller.quorum.voters names the voters (id@host:port,…)");
     }
@@ -254,6 +267,18 @@ class Checker {
   void CheckDirectories() {
     if (options_.metadata_dir().empty()) {
       Problem("log.dirs", {"metadata.log.dir", "log.dir"}, "must name the directory for this node's data");
+    }
+  }
+
+  void CheckFormat() {
+    if (!options_.format_if_empty.has_value()) return;
+    const NodeFormat& format = *options_.format_if_empty;
+    if (format.standalone && (!options_.is_controller || !options_.static_voters.empty())) {
+      Problem("format_if_empty", {}, "is standalone, which needs a controller without controller.quorum.voters");
+    }
+    const bool is_alone = format.standalone || (options_.is_controller && options_.static_voters.size() == 1);
+    if (format.cluster_id.empty() && !is_alone) {
+      Problem("format_if_empty", {}, "needs a cluster_id, the same on all nodes");
     }
   }
 

@@ -8,5 +8,6 @@ quorate_room(node
           status_board.cc stored_metadata.cc test_cluster.cc topic_settings.cc unsynced_files.cc
           log_dirs.cc log_reporter.cc
           broker_probes.cc
+          first_format.cc
   DEPENDS quorate::broker quorate::config quorate::controller quorate::groups quorate::grpc quorate::journal
           quorate::kafka quorate::metadata quorate::quorum quorate::requests quorate::storage)

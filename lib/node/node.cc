@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "node/first_format.h"
 #include "node/node_handle.h"
 #include "quorate/metadata_directory.h"
 #include "quorate/status.h"
@@ -76,6 +77,9 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Create(NodeOptions options, NodeDepe
     const absl::StatusOr<std::string> found = FindMetadataDirectory(options, dependencies.files);
     if (!found.ok()) return found.status();
     if (*found != options.metadata_dir()) options.metadata_log_dir = *found;
+    if (options.format_if_empty.has_value()) {
+      if (absl::Status formatted = node::FormatIfEmpty(options, dependencies); !formatted.ok()) return formatted;
+    }
   }
   if (absl::Status opened = OpenDirectory(options, &dependencies); !opened.ok()) return opened;
   absl::StatusOr<QuorumOptions> quorum = MakeQuorumOptions(options, dependencies.directory->identity());

@@ -1,0 +1,24 @@
+// File: base/random_uuid.h
+//
+// Makes the ids of clusters, directories and client sessions.
+#ifndef QUORATE_BASE_RANDOM_UUID_H_
+#define QUORATE_BASE_RANDOM_UUID_H_
+
+#include <cstdint>
+
+#include "quorate/environment.h"
+#include "quorate/types.h"
+
+namespace quorate {
+
+// A version 4 UUID, so it is never reserved. Its top bit is clear, so its text never begins with '-', which a command
+// line would take for an option.
+inline Uuid RandomUuid(Random* random) {
+  const uint64_t high = (random->Next() & 0x7FFF'FFFF'FFFF'0FFF) | 0x4000;
+  const uint64_t low = (random->Next() & 0x3FFF'FFFF'FFFF'FFFF) | 0x8000'0000'0000'0000;
+  return Uuid(high, low);
+}
+
+}  // namespace quorate
+
+#endif  // QUORATE_BASE_RANDOM_UUID_H_

@@ -1,0 +1,94 @@
+#include "node/first_format.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/random_uuid.h"
+#include "base/voter_check.h"
+#include "quorate/cluster_name.h"
+#include "quorate/status.h"
+#include "storage/directory_use.h"
+#include "storage/journal_mark.h"
+
+namespace quorate::node {
+namespace {
+
+struct DirectorySurvey {
+  std::vector<std::string> unformatted = {};  // absolute; the metadata directory is the last
+  std::string cluster_name = {};              // from an interrupted format, or empty
+  bool is_used = false;
+};
+
+absl::StatusOr<DirectorySurvey> SurveyDirectories(const NodeOptions& options, FileSystem* files) {
+  DirectorySurvey survey;
+  std::vector<std::string> paths = options.log_dirs;
+  paths.push_back(options.metadata_dir());
+  for (const std::string& named : paths) {
+    const absl::StatusOr<std::string> path = files->AbsolutePath(named);
+    if (!path.ok()) return path.status();
+    const absl::StatusOr<std::string> name = ReadClusterName(files, *path);
+    if (ReasonOf(name.status()) == Reason::kNotFormatted) {
+      std::erase(survey.unformatted, *path);
+      survey.unformatted.push_back(*path);
+      continue;
+    }
+    if (!name.ok()) return name.status();
+    survey.cluster_name = *name;
+    for (const absl::StatusOr<bool>& used : {storage::HoldsLog(files, *path), storage::HadJournal(files, *path)}) {
+      if (!used.ok()) return used.status();
+      survey.is_used = survey.is_used || *used;
+    }
+  }
+  return survey;
+}
+
+// The addresses are provisional where a port is 0: a voter updates its own entry once it listens.
+Voter FoundingVoter(const NodeOptions& options, DirectoryId directory, NodeNetwork* network) {
+  Voter voter{.key = {options.id, directory}};
+  for (const std::string& name : options.controller_listener_names) {
+    std::optional<Endpoint> found;
+    for (const std::vector<Endpoint>* endpoints : {&options.listeners, &options.advertised_listeners}) {
+      for (const Endpoint& endpoint : *endpoints) {
+        if (endpoint.listener == name) found = endpoint;
+      }
+    }
+    if (!found.has_value()) continue;
+    if (found->host.empty() || IsAnyAddress(found->host)) found->host = network->HostName();
+    voter.endpoints.push_back(*found);
+  }
+  return voter;
+}
+
+}  // namespace
+
+absl::Status FormatIfEmpty(const NodeOptions& options, const NodeDependencies& dependencies) {
+  FileSystem* const files = dependencies.files;
+  const absl::StatusOr<DirectorySurvey> survey = SurveyDirectories(options, files);
+  if (!survey.ok()) return survey.status();
+  std::string cluster_name = options.format_if_empty->cluster_id;
+  if (cluster_name.empty()) cluster_name = survey->cluster_name;
+  if (cluster_name.empty()) cluster_name = RandomUuid(dependencies.random).ToString();
+  const absl::StatusOr<ClusterId> cluster = ParseClusterId(cluster_name);
+  if (!cluster.ok()) return cluster.status();
+  if (!survey->cluster_name.empty() && ParseClusterId(survey->cluster_name).value_or(ClusterId()) != *cluster) {
+    return MakeError(Reason::kWrongCluster, Outcome::kNotApplied,
+                     absl::StrCat("this node's directories belong to cluster ", survey->cluster_name, ", not to ",
+                                  cluster_name, ": use that id, or empty directories"));
+  }
+  if (survey->is_used) return absl::OkStatus();
+  const absl::StatusOr<std::string> metadata = files->AbsolutePath(options.metadata_dir());
+  if (!metadata.ok()) return metadata.status();
+  for (const std::string& path : survey->unformatted) {
+    DirectoryIdentity identity{*cluster, options.id, DirectoryId(RandomUuid(dependencies.random))};
+    if (options.format_if_empty->standalone && path == *metadata) {
+      identity.initial_voters = {FoundingVoter(options, identity.directory_id, dependencies.network.get())};
+    }
+    if (absl::Status status = FormatDirectory(files, path, identity, cluster_name); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace quorate::node

@@ -1,0 +1,20 @@
+// File: node/first_format.h
+//
+// Formats the directories of a node that has never run (NodeOptions::format_if_empty).
+//
+// Blocking; any thread.
+#ifndef QUORATE_NODE_FIRST_FORMAT_H_
+#define QUORATE_NODE_FIRST_FORMAT_H_
+
+#include "absl/status/status.h"
+#include "quorate/node.h"
+
+namespace quorate::node {
+
+// Does nothing once any of the directories has been used: a missing directory beside a used one is an unmounted or lost
+// disk, and opening it reports that. `dependencies` has its defaults filled in.
+absl::Status FormatIfEmpty(const NodeOptions& options, const NodeDependencies& dependencies);
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_NODE_FIRST_FORMAT_H_

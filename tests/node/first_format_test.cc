@@ -1,0 +1,71 @@
+// A node formats its directories at its first start, and never afterwards.
+#include <filesystem>
+#include <memory>
+#include <string>
+
+#include "absl/strings/match.h"
+#include "quorate/cluster_name.h"
+#include "quorate/node.h"
+#include "quorate/status.h"
+#include "quorate/system.h"
+#include "support/catch.h"
+
+namespace quorate {
+namespace {
+
+class FirstStart {
+ public:
+  ~FirstStart() { std::filesystem::remove_all(root_); }
+  std::string Path(const std::string& name) const { return root_ / name; }
+  // Runs a node until its broker is unfenced, and returns its cluster.
+  static absl::StatusOr<ClusterId> Run(const NodeOptions& options) {
+    absl::StatusOr<std::unique_ptr<Node>> node = Node::Create(options, {});
+    absl::Status status = node.status();
+    if (status.ok()) status = (*node)->Start();
+    if (status.ok()) status = (*node)->WaitUntilBrokerRunning(absl::Seconds(30));
+    if (!status.ok()) return status;
+    return (*node)->status().cluster_id;
+  }
+
+ private:
+  const std::filesystem::path root_ =
+      std::filesystem::temp_directory_path() / ("quorate-format-" + std::to_string(SystemRandom()->Next()));
+};
+
+TEST_CASE("A single node formats its directory once, and keeps its cluster") {
+  const FirstStart place;
+  NodeOptions options = SingleNodeOptions(place.Path("data"), 0);
+  const absl::StatusOr<ClusterId> first = FirstStart::Run(options);
+  REQUIRE(first.status() == absl::OkStatus());
+  CHECK(FirstStart::Run(options).value_or(ClusterId()) == *first);
+  options.format_if_empty->cluster_id = "another";
+  CHECK(ReasonOf(Node::Create(options, {}).status()) == Reason::kWrongCluster);
+}
+
+TEST_CASE("An interrupted first format is completed, but a disk that is lost later is not formatted") {
+  const FirstStart place;
+  NodeOptions options = SingleNodeOptions(place.Path("records"), 0);
+  options.metadata_log_dir = place.Path("metadata");
+  const DirectoryIdentity half{*ParseClusterId("orders"), options.id, DirectoryId(Uuid(5, 6))};
+  REQUIRE(FormatDirectory(PosixFileSystem(), place.Path("records"), half, "orders").ok());
+  REQUIRE(FirstStart::Run(options).status() == absl::OkStatus());
+  CHECK(ReadClusterName(PosixFileSystem(), place.Path("metadata")).value_or("") == "orders");
+
+  const std::string lost = place.Path(GENERATE("metadata", "records"));
+  std::filesystem::remove_all(lost);
+  CHECK(ReasonOf(FirstStart::Run(options).status()) == Reason::kNotFormatted);
+  CHECK_FALSE(std::filesystem::exists(lost));
+}
+
+TEST_CASE("Only a node that founds a cluster alone may make up its id") {
+  NodeOptions options = SingleNodeOptions("unused");
+  options.static_voters = {{{NodeId(1)}, {{"CONTROLLER", "a", 1}}}, {{NodeId(2)}, {{"CONTROLLER", "b", 1}}}};
+  CHECK(absl::StrContains(ValidateNodeOptions(options).message(), "is standalone"));
+  options.format_if_empty = NodeFormat{};
+  CHECK(absl::StrContains(ValidateNodeOptions(options).message(), "needs a cluster_id"));
+  options.format_if_empty->cluster_id = "orders";
+  CHECK(ValidateNodeOptions(options).ok());
+}
+
+}  // namespace
+}  // namespace quorate
