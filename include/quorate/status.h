@@ -62,6 +62,7 @@ enum class Reason : uint8_t {
   kUnsafeChange,        // too few of the remaining voters are alive to go on
   kNoEndpoint,          // a voter has no endpoint in the voter set, so that another one couldn't reach it
   kDiskFull,            // too little room on the file system; goes on by itself once there is more
+  kSessionExpired,      // the quorum has forgotten the proposal's client session; open another
 };
 
 // Where to go instead. `endpoint` is empty when only the id is known.

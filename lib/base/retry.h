@@ -72,6 +72,7 @@ constexpr Cure CureOf(Reason reason) {
     case Reason::kVoterRemoved:
     case Reason::kUnsupportedVersion:
     case Reason::kNoEndpoint:
+    case Reason::kSessionExpired:
       return Cure::kNone;
   }
   return Cure::kNone;

@@ -23,7 +23,7 @@ struct ReasonRow {
 };
 
 // One row per Reason, in its order. docs/manual/errors.md explains each.
-constexpr std::array<ReasonRow, 29> kReasons = {{
+constexpr std::array<ReasonRow, 30> kReasons = {{
     {"unspecified", absl::StatusCode::kUnknown},
     {"invalid_argument", absl::StatusCode::kInvalidArgument},
     {"not_leader", absl::StatusCode::kFailedPrecondition},
@@ -53,8 +53,9 @@ constexpr std::array<ReasonRow, 29> kReasons = {{
     {"unsafe_change", absl::StatusCode::kFailedPrecondition},
     {"no_endpoint", absl::StatusCode::kFailedPrecondition},
     {"disk_full", absl::StatusCode::kResourceExhausted},
+    {"session_expired", absl::StatusCode::kFailedPrecondition},
 }};
-static_assert(kReasons.size() == static_cast<size_t>(Reason::kDiskFull) + 1);
+static_assert(kReasons.size() == static_cast<size_t>(Reason::kSessionExpired) + 1);
 
 const ReasonRow& RowOf(Reason reason) { return kReasons[static_cast<size_t>(reason)]; }
 

@@ -15,7 +15,7 @@ TEST_CASE("An error is retriable when the same call may succeed later, at the sa
                                       Reason::kDeadlineExceeded, Reason::kOverloaded,    Reason::kShuttingDown,
                                       Reason::kUnreachable,      Reason::kChangePending, Reason::kLeaderNotReady,
                                       Reason::kNotCaughtUp,      Reason::kUnsafeChange,  Reason::kDiskFull};
-  for (int i = 0; i <= static_cast<int>(Reason::kDiskFull); ++i) {
+  for (int i = 0; i <= static_cast<int>(Reason::kSessionExpired); ++i) {
     const auto reason = static_cast<Reason>(i);
     INFO(ToString(reason));
     CHECK(IsRetriable(Error(reason)) == retriable.contains(reason));
