@@ -34,6 +34,8 @@ endif()
 add_library(quorate_build_flags INTERFACE)
 # -pthread for everybody: precompiled headers fit only what is compiled with the same flags.
 target_compile_options(quorate_build_flags INTERFACE -pthread -Wall -Wextra $<$<BOOL:${QUORATE_WERROR}>:-Werror>)
+# clang checks the lock annotations of base/mutex.h.
+target_compile_options(quorate_build_flags INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
 # Position-independent code may be inlined, too: nobody replaces a function of ours when a program is loaded.
 target_compile_options(quorate_build_flags INTERFACE -fno-semantic-interposition)
 # Where one develops, and under the sanitizers, the standard library looks at its indexes, iterators and optionals, too.
