@@ -92,7 +92,7 @@ FetchSession::Question FetchSession::Next(const Limits& limits) {
   return question;
 }
 
-FetchSession::Verdict FetchSession::OnAnswer(uint64_t number, int16_t error, int32_t session_id) {
+FetchSession::Verdict FetchSession::OnAnswer(uint64_t number, wire::ErrorCode error, int32_t session_id) {
   QUORATE_INVARIANT(number > 0 && number <= last_number_, "answered=", number, " last_asked=", last_number_);
   // A request from before the last full fetch belongs to a session that is gone.
   const bool is_old = number < opened_by_;

@@ -27,6 +27,7 @@
 #include "partition/replica.h"
 #include "quorate/metadata.h"
 #include "wire/messages/fetch.h"
+#include "wire/errors.h"
 
 namespace quorate::broker {
 
@@ -66,7 +67,7 @@ class FetchSession {
   [[nodiscard]] bool is_opening() const { return opening_; }
 
   Question Next(const Limits& limits);
-  Verdict OnAnswer(uint64_t number, int16_t error, int32_t session_id);
+  Verdict OnAnswer(uint64_t number, wire::ErrorCode error, int32_t session_id);
   // The request or its response was lost, so the leader may have reported changes that we missed.
   void OnLost(uint64_t number);
 

@@ -308,7 +308,7 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
       Follower& to = follower->second;
       // Records that the replica can't accept, and a truncation that it refuses, recur like an error, and back off like
       // one.
-      const bool is_quiet = data.error_code == 0 && !HasBytes(data.records) && data.diverging_epoch.end_offset < 0;
+      const bool is_quiet = data.error_code == wire::kNone && !HasBytes(data.records) && data.diverging_epoch.end_offset < 0;
       if (std::exchange(to.answered_from, asked->from) != asked->from) to.errors = 0;
       to.errors = is_quiet ? 0 : to.errors + 1;
       if (HasBytes(data.records)) SetWriting(to, true);  // until the partition reports the outcome

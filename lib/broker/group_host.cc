@@ -54,7 +54,7 @@ void GroupHost::Load() {
   });
 }
 
-void GroupHost::Resign(int16_t error) {
+void GroupHost::Resign(wire::ErrorCode error) {
   Enter([this, error] {
     if (state_ == State::kResigned) return;
     Drop(error);
@@ -162,17 +162,17 @@ void GroupHost::Send(uint64_t token, groups::Response response) {
       });
 }
 
-void GroupHost::RefuseAsked(uint64_t token, int16_t error) {
+void GroupHost::RefuseAsked(uint64_t token, wire::ErrorCode error) {
   const auto asked = asked_.find(token);
   if (asked == asked_.end()) return;
   Send(token, RefuseGroupRequest(asked->second.outline, asked->second.version, error));
 }
 
-void GroupHost::Refuse(Question question, int16_t error) {
+void GroupHost::Refuse(Question question, wire::ErrorCode error) {
   std::move(question.answer)(RefuseGroupRequest(question.request, question.caller.version, error));
 }
 
-void GroupHost::RefuseHeld(int16_t error) {
+void GroupHost::RefuseHeld(wire::ErrorCode error) {
   for (Question& question : std::exchange(held_, {})) Refuse(std::move(question), error);
 }
 
@@ -251,12 +251,12 @@ void GroupHost::Append(const std::vector<groups::Record>& records) {
   write.acks = 0;
   write.wall_ms = context_->hosts->WallMs();
   partition_->Append(batches_.Make(records, write.wall_ms), write,
-                     InThisLife([](GroupHost& host, int16_t error, Offset base) { host.OnAppended(error, base); }));
+                     InThisLife([](GroupHost& host, wire::ErrorCode error, Offset base) { host.OnAppended(error, base); }));
 }
 
-void GroupHost::OnAppended(int16_t error, Offset base) {
+void GroupHost::OnAppended(wire::ErrorCode error, Offset base) {
   if (error == wire::kNotLeaderOrFollower) return Fail(wire::kNotCoordinator, "another broker leads the partition");
-  if (error != 0) return Fail(wire::kCoordinatorNotAvailable, absl::StrCat("an append was refused with error ", error));
+  if (error != wire::kNone) return Fail(wire::kCoordinatorNotAvailable, absl::StrCat("an append was refused with error ", error));
   batches_.Placed(base);
   Watch();
 }
@@ -292,7 +292,7 @@ void GroupHost::OnWatermark(bool leads, Offset watermark) {
 
 // ---- Unloading ----
 
-void GroupHost::Drop(int16_t error) {
+void GroupHost::Drop(wire::ErrorCode error) {
   ++life_;
   state_ = State::kIdle;
   if (cancel_loading_ != nullptr) cancel_loading_->store(true, std::memory_order_relaxed);
@@ -306,7 +306,7 @@ void GroupHost::Drop(int16_t error) {
   while (!asked_.empty()) RefuseAsked(asked_.begin()->first, error);
 }
 
-void GroupHost::Fail(int16_t error, absl::string_view why) {
+void GroupHost::Fail(wire::ErrorCode error, absl::string_view why) {
   context_->hosts->log_sink->Write(
       LogLevel::kWarning, "groups",
       absl::StrCat("event=coordinator_dropped partition=", id_.partition, " reason=\"", why, "\""));

@@ -35,6 +35,7 @@
 #include "broker/group_loader.h"
 #include "broker/partition_table.h"
 #include "groups/coordinator.h"
+#include "wire/errors.h"
 
 namespace quorate::broker {
 
@@ -54,7 +55,7 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
   // Loads the log unless that is done, so that the first request needn't wait and old offsets expire.
   void Load();
   // This broker no longer leads the partition. Pending and later requests fail with `error`.
-  void Resign(int16_t error);
+  void Resign(wire::ErrorCode error);
   // Topics were created, deleted or extended.
   void OnTopicsChanged();
   void Ask(groups::Caller caller, groups::Request request, Answer<groups::Response> answer);
@@ -109,7 +110,7 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
 
   // ---- On the strand: appending ----
   void Append(const std::vector<groups::Record>& records);
-  void OnAppended(int16_t error, Offset base);
+  void OnAppended(wire::ErrorCode error, Offset base);
   void Watch();
   void OnWatermark(bool leads, Offset watermark);
 
@@ -120,13 +121,13 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
   void LogLimit(absl::string_view key);
   void CarryOut();
   void Send(uint64_t token, groups::Response response);
-  void RefuseAsked(uint64_t token, int16_t error);
-  static void Refuse(Question question, int16_t error);
-  void RefuseHeld(int16_t error);
+  void RefuseAsked(uint64_t token, wire::ErrorCode error);
+  static void Refuse(Question question, wire::ErrorCode error);
+  void RefuseHeld(wire::ErrorCode error);
   // Drops the coordinator, and fails the requests that wait for it.
-  void Drop(int16_t error);
+  void Drop(wire::ErrorCode error);
   // The same after a failure, with a backoff before the next load.
-  void Fail(int16_t error, absl::string_view why);
+  void Fail(wire::ErrorCode error, absl::string_view why);
   void OnTime();
   void ArmTimer();
   [[nodiscard]] Instant NextDeadline() const;
@@ -139,7 +140,7 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
 
   // ---- On the strand. ----
   State state_ = State::kIdle;
-  int16_t resigned_with_ = 0;
+  wire::ErrorCode resigned_with_ = wire::kNone;
   int32_t leader_epoch_ = -1;
   uint64_t life_ = 0;
   Instant paused_until_;

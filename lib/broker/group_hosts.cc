@@ -36,7 +36,7 @@ void GroupHosts::Ask(int32_t partition, groups::Caller caller, groups::Request r
     has_topic = topic_ != TopicId() || stopped_;
   }
   if (host == nullptr || !context_->table->takes_records()) {
-    const int16_t error = host == nullptr && has_topic ? wire::kNotCoordinator : wire::kCoordinatorNotAvailable;
+    const wire::ErrorCode error = host == nullptr && has_topic ? wire::kNotCoordinator : wire::kCoordinatorNotAvailable;
     return std::move(answer)(RefuseGroupRequest(request, caller.version, error));
   }
   host->Ask(std::move(caller), std::move(request), std::move(answer));

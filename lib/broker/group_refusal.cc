@@ -31,7 +31,7 @@ groups::Request OutlineOf(const groups::Request& request) {
                     request);
 }
 
-groups::Response RefuseGroupRequest(const groups::Request& request, int16_t version, int16_t error) {
+groups::Response RefuseGroupRequest(const groups::Request& request, int16_t version, wire::ErrorCode error) {
   if (error == wire::kCoordinatorLoadInProgress) {
     // A rebalance in progress is forgotten, so its members have to rejoin. Members that send heartbeats stay members.
     if (std::holds_alternative<wire::SyncGroupRequest>(request)) error = wire::kRebalanceInProgress;

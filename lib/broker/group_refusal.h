@@ -9,6 +9,7 @@
 #include <cstdint>
 
 #include "groups/requests.h"
+#include "wire/errors.h"
 
 namespace quorate::broker {
 
@@ -17,7 +18,7 @@ groups::Request OutlineOf(const groups::Request& request);
 
 // Like groups::Refuse. While the groups are loading, members get Kafka's substitutes for COORDINATOR_LOAD_IN_PROGRESS,
 // which some clients don't expect there.
-groups::Response RefuseGroupRequest(const groups::Request& request, int16_t version, int16_t error);
+groups::Response RefuseGroupRequest(const groups::Request& request, int16_t version, wire::ErrorCode error);
 
 // Whether the request only writes. Such a request is refused at once while too few replicas are in sync.
 bool OnlyWrites(const groups::Request& request);

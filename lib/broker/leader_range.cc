@@ -37,7 +37,7 @@ void LeaderRangeLookup::OnAnswer(int64_t timestamp, const absl::StatusOr<Receive
     std::map<std::pair<absl::string_view, int32_t>, Offset> offsets;
     for (const auto& topic : answer->response->topics) {
       for (const auto& partition : topic.partitions) {
-        if (partition.error_code == 0) offsets[{topic.name, partition.partition_index}] = Offset(partition.offset);
+        if (partition.error_code == wire::kNone) offsets[{topic.name, partition.partition_index}] = Offset(partition.offset);
       }
     }
     for (Entry& entry : entries_) {

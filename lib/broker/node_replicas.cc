@@ -130,16 +130,16 @@ void NodeReplicas::DeleteRecords(const CallContext& context, int16_t /*version*/
       slot->low_watermark = -1;
       const PartitionTable::Found found = table_->Find(absl::string_view(topic.name), slot->partition_index);
       slot->error_code = found.error;
-      if (slot->error_code == 0 && found.rules->internal) slot->error_code = wire::kInvalidTopicException;
-      if (slot->error_code == 0 && !found.rules->settings.delete_old) slot->error_code = wire::kPolicyViolation;
-      if (slot->error_code == 0 && found.host == nullptr) slot->error_code = wire::kNotLeaderOrFollower;
-      if (slot->error_code != 0) continue;
+      if (slot->error_code == wire::kNone && found.rules->internal) slot->error_code = wire::kInvalidTopicException;
+      if (slot->error_code == wire::kNone && !found.rules->settings.delete_old) slot->error_code = wire::kPolicyViolation;
+      if (slot->error_code == wire::kNone && found.host == nullptr) slot->error_code = wire::kNotLeaderOrFollower;
+      if (slot->error_code != wire::kNone) continue;
       pending->Expect();
       PartitionHost* host = found.host.get();
       host->Do([pending, slot, host, now, deadline, offset = Offset(topic.partitions[p].offset)](
                    partition::Replica& replica, partition::Effects* out) {
-        const uint64_t token = host->WaitForFinish([pending, slot, host](int16_t error, Offset start) {
-          const auto respond = [pending, slot, start](int16_t result) {
+        const uint64_t token = host->WaitForFinish([pending, slot, host](wire::ErrorCode error, Offset start) {
+          const auto respond = [pending, slot, start](wire::ErrorCode result) {
             slot->error_code = result;
             slot->low_watermark = result == 0 ? start.value() : -1;
             pending->Done();
@@ -161,11 +161,11 @@ void NodeReplicas::InitProducerId(const CallContext& /*context*/, int16_t /*vers
     response.producer_epoch = -1;
     return std::move(answer)(std::move(response));
   }
-  producer_ids_->Next([answer = std::move(answer)](int16_t error, int64_t id) mutable {
+  producer_ids_->Next([answer = std::move(answer)](wire::ErrorCode error, int64_t id) mutable {
     wire::InitProducerIdResponse response;
     response.error_code = error;
     response.producer_id = id;
-    response.producer_epoch = error == 0 ? 0 : -1;
+    response.producer_epoch = error == wire::kNone ? 0 : -1;
     std::move(answer)(std::move(response));
   });
 }

@@ -32,6 +32,7 @@
 #include "partition/settings.h"
 #include "quorate/metadata.h"
 #include "wire/batch_check.h"
+#include "wire/errors.h"
 
 namespace quorate::broker {
 
@@ -61,7 +62,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // The result of a lookup. `error`: UNKNOWN_TOPIC_OR_PARTITION, or UNKNOWN_TOPIC_ID for an unknown id. No error and no
   // `host` means that other brokers hold the partition.
   struct Found {
-    int16_t error = 0;
+    wire::ErrorCode error = wire::kNone;
     std::shared_ptr<PartitionHost> host = nullptr;
     std::shared_ptr<const TopicRules> rules = nullptr;
   };

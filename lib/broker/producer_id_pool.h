@@ -15,13 +15,14 @@
 #include <vector>
 
 #include "broker/replicas.h"
+#include "wire/errors.h"
 
 namespace quorate::broker {
 
 class ProducerIdPool : public std::enable_shared_from_this<ProducerIdPool> {
  public:
   // Runs once: with an id, or with Kafka's error and -1.
-  using Done = absl::AnyInvocable<void(int16_t error, int64_t id) &&>;
+  using Done = absl::AnyInvocable<void(wire::ErrorCode error, int64_t id) &&>;
 
   // `source` outlives the responses to its calls.
   ProducerIdPool(ProducerIdSource* source, NodeId self, absl::Duration timeout)

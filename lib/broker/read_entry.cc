@@ -18,7 +18,7 @@ namespace {
 using partition::ReadLimit;
 using PartitionData = wire::FetchResponse::PartitionData;
 
-PartitionData Failure(int32_t partition, int16_t error) {
+PartitionData Failure(int32_t partition, wire::ErrorCode error) {
   PartitionData data;
   data.partition_index = partition;
   data.error_code = error;
@@ -27,7 +27,7 @@ PartitionData Failure(int32_t partition, int16_t error) {
   return data;
 }
 
-int16_t ErrorOf(const absl::Status& status) {
+wire::ErrorCode ErrorOf(const absl::Status& status) {
   if (ReasonOf(status) == Reason::kCorruption) return wire::kCorruptMessage;
   // Retention has deleted the start of the range since the replica planned the read.
   if (status.code() == absl::StatusCode::kInvalidArgument) return wire::kOffsetOutOfRange;
@@ -76,7 +76,7 @@ bool ReadEntry::FindHost(PartitionTable& table) {
   PartitionTable::Found found =
       by_id ? table.Find(topic_id, partition) : table.Find(absl::string_view(topic), partition);
   if (found.host == nullptr) {
-    result = Failure(partition, found.error != 0 ? found.error : wire::kNotLeaderOrFollower);
+    result = Failure(partition, found.error != wire::kNone ? found.error : wire::kNotLeaderOrFollower);
     return false;
   }
   place_ = std::make_shared<Place>();
@@ -111,7 +111,7 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
   partition::ReadPlan plan;
   // Behind a gap the reader stands at the damage, and the replica decides as it would there.
   const Offset gap_end = std::exchange(gap_end_, kNoOffset);
-  const auto meets_damage = [&] { return gap_end > from && plan.error == 0 && !plan.diverging.has_value(); };
+  const auto meets_damage = [&] { return gap_end > from && plan.error == wire::kNone && !plan.diverging.has_value(); };
   if (terms.follower != kNoNode) {
     partition::FollowerFetch fetch{
         terms.follower,          terms.follower_epoch, from, Offset(asked.log_start_offset), asked.current_leader_epoch,
@@ -121,7 +121,7 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
     plan = replica.PlanFollowerRead(fetch);
     // A refused position wasn't counted, so keep it pending: if the next request supersedes this one, the follower
     // never sees the error.
-    named = named && plan.error != 0;
+    named = named && plan.error != wire::kNone;
     if (meets_damage()) {
       fetch.from = gap_end;
       fetch.last_epoch = -1;
@@ -135,12 +135,12 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
   }
   // The consumer may have read further from a newer leader, and would reset its position.
   if (plan.error == wire::kOffsetOutOfRange && terms.follower == kNoNode && from > replica.end()) {
-    return place_->host->ConfirmError(plan.error, [self = shared_from_this(), owner](int16_t error) {
+    return place_->host->ConfirmError(plan.error, [self = shared_from_this(), owner](wire::ErrorCode error) {
       self->result = Failure(self->asked.partition, error);
       owner->OnEntryRead();
     });
   }
-  if (plan.error != 0) {
+  if (plan.error != wire::kNone) {
     result = Failure(asked.partition, plan.error);
     return owner->OnEntryRead();
   }

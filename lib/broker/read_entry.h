@@ -78,7 +78,7 @@ class ReadEntry : public std::enable_shared_from_this<ReadEntry> {
   }
   // Whether an incremental response must include this partition.
   [[nodiscard]] bool HasNews() const {
-    return bytes > 0 || result.error_code != 0 || result.diverging_epoch.end_offset >= 0 ||
+    return bytes > 0 || result.error_code != wire::kNone || result.diverging_epoch.end_offset >= 0 ||
            result.preferred_read_replica >= 0 || HasNewOffsets();
   }
 

@@ -45,7 +45,7 @@ void ReadSessions::Fetch(const CallContext& context, int16_t version, wire::Fetc
   std::shared_ptr<Reader> reader;
   std::shared_ptr<Reader> closed;
   std::shared_ptr<Reader> evicted;
-  int16_t error = 0;
+  wire::ErrorCode error = wire::kNone;
   {
     std::lock_guard<std::mutex> lock(mutex_);
     if (epoch > 0) {
@@ -66,7 +66,7 @@ void ReadSessions::Fetch(const CallContext& context, int16_t version, wire::Fetc
   }
   if (closed != nullptr) closed->Close();
   if (evicted != nullptr) evicted->Close();
-  if (error != 0) {
+  if (error != wire::kNone) {
     wire::FetchResponse response;
     response.error_code = error;
     return std::move(answer)(std::move(response));

@@ -300,8 +300,8 @@ void Reader::OnRead(const EntryPtr& entry) {
   // change; without a session, it would otherwise fetch again at once.
   const bool has_news = terms_.follower != kNoNode && (entry->result.high_watermark > entry->told_watermark ||
                                                        entry->result.log_start_offset > entry->told_start);
-  if (has_news || entry->result.error_code != 0 || entry->result.diverging_epoch.end_offset >= 0) urgent_ = true;
-  if (entry->result.error_code != 0) entry->LeaveHost();
+  if (has_news || entry->result.error_code != wire::kNone || entry->result.diverging_epoch.end_offset >= 0) urgent_ = true;
+  if (entry->result.error_code != wire::kNone) entry->LeaveHost();
 }
 
 void Reader::OnEntryRead() {

@@ -48,7 +48,7 @@ wire::BatchError CheckRequest(const ProduceRequest& request, int16_t version, co
 
 // Whether the response includes the log start offset. Kafka omits it with errors that it finds before it looks at the
 // log, or that say nothing about the log.
-bool TellsLogStart(int16_t error) {
+bool TellsLogStart(wire::ErrorCode error) {
   switch (error) {
     case wire::kUnknownTopicOrPartition:
     case wire::kNotLeaderOrFollower:
@@ -97,7 +97,7 @@ struct RecordIntake::Part {
   Slot* slot = nullptr;
   PartitionTable::Found found;
 
-  void Finish(int16_t error, Offset base);
+  void Finish(wire::ErrorCode error, Offset base);
 };
 
 // A request that waits for the slowest of its partitions. The common case of one batch needs a single allocation.
@@ -117,7 +117,7 @@ struct RecordIntake::Pending {
   }
 };
 
-void RecordIntake::Part::Finish(int16_t error, Offset base) {
+void RecordIntake::Part::Finish(wire::ErrorCode error, Offset base) {
   if (error != slot->error_code) {
     slot->record_errors.clear();
     slot->error_message.reset();
@@ -130,7 +130,7 @@ void RecordIntake::Part::Finish(int16_t error, Offset base) {
   slot->error_code = error;
   slot->base_offset = base.value();
   slot->log_start_offset = TellsLogStart(error) ? found.host->log_start().value() : -1;
-  if (error != 0) slot->log_append_time_ms = -1;
+  if (error != wire::kNone) slot->log_append_time_ms = -1;
   pending->Done();
 }
 
@@ -215,14 +215,14 @@ void RecordIntake::TakeBatch(const Call& call, const std::shared_ptr<Pending>& p
                              const ProduceRequest::TopicProduceData& topic, std::optional<absl::string_view> records) {
   Slot* slot = part->slot;
   const auto place = [&] { return absl::HashOf(topic.name, topic.topic_id, slot->index); };
-  const auto refuse_for_now = [&](int16_t error) {
+  const auto refuse_for_now = [&](wire::ErrorCode error) {
     wire::Batch batch;
     if (wire::TakeProducedBatch(records, call.version, &batch).ok()) {
       refused_.Add(context_->clock->Now(), place(), batch.header);
     }
     Refuse({error, "", {}}, slot);
   };
-  if (part->found.error != 0) return refuse_for_now(part->found.error);
+  if (part->found.error != wire::kNone) return refuse_for_now(part->found.error);
   if (!table_->takes_records()) return Refuse(TooEarly(*table_->image()), slot);
   const TopicRules& rules = *part->found.rules;
   wire::Batch sent;
@@ -254,7 +254,7 @@ void RecordIntake::TakeBatch(const Call& call, const std::shared_ptr<Pending>& p
   pending->expected.fetch_add(1, std::memory_order_relaxed);
   part->found.host->Append(
       std::move(to_store), write,
-      [shared = std::shared_ptr<Part>(pending, part)](int16_t result, Offset base) { shared->Finish(result, base); });
+      [shared = std::shared_ptr<Part>(pending, part)](wire::ErrorCode result, Offset base) { shared->Finish(result, base); });
 }
 
 }  // namespace quorate::broker

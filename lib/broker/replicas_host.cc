@@ -20,7 +20,7 @@ constexpr absl::Duration kReportInterval = absl::Minutes(1);
 constexpr size_t kWaitingToOpenMax = 10'000;
 
 // A deposed leader lacks the batches that its successor took, and would judge their producers wrongly.
-bool FollowsFromProducerState(int16_t error) {
+bool FollowsFromProducerState(wire::ErrorCode error) {
   return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
          error == wire::kInvalidTxnState || error == wire::kPolicyViolation;
 }
@@ -222,8 +222,8 @@ void PartitionHost::Append(NewBatch batch, partition::Write write, Finish finish
     const partition::Admission admission = replica.Append(context_->clock->Now(), batch.info, write, out);
     if (FollowsFromProducerState(admission.error)) {
       ConfirmError(admission.error,
-                   [finish = std::move(finish)](int16_t error) mutable { std::move(finish)(error, kNoOffset); });
-    } else if (admission.error != 0 || write.acks == 0) {
+                   [finish = std::move(finish)](wire::ErrorCode error) mutable { std::move(finish)(error, kNoOffset); });
+    } else if (admission.error != wire::kNone || write.acks == 0) {
       std::move(finish)(admission.error, admission.base);
     } else {
       finishes_.emplace(write.token, std::move(finish));
@@ -240,11 +240,11 @@ void PartitionHost::Append(NewBatch batch, partition::Write write, Finish finish
   });
 }
 
-void PartitionHost::ConfirmError(int16_t error, absl::AnyInvocable<void(int16_t) &&> done) {
+void PartitionHost::ConfirmError(wire::ErrorCode error, absl::AnyInvocable<void(wire::ErrorCode) &&> done) {
   if (context_->confirm_leader == nullptr) return std::move(done)(error);
   context_->confirm_leader(id_, replica_.assignment().leader_epoch,
                            [error, done = std::move(done)](bool leads) mutable {
-                             std::move(done)(leads ? error : int16_t{wire::kNotLeaderOrFollower});
+                             std::move(done)(leads ? error : wire::kNotLeaderOrFollower);
                            });
 }
 
@@ -299,7 +299,7 @@ void PartitionHost::ForgetWait(uint64_t token) {
   wakes_.erase(token);
 }
 
-void PartitionHost::Close(int16_t error, bool remove) {
+void PartitionHost::Close(wire::ErrorCode error, bool remove) {
   Enter([this, error, remove] {
     if (!closed_) {
       closed_ = true;

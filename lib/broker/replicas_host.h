@@ -33,6 +33,7 @@
 #include "broker/replicas.h"
 #include "journal/journal.h"
 #include "partition/replica.h"
+#include "wire/errors.h"
 
 namespace quorate::broker {
 
@@ -100,7 +101,7 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   using Replica = partition::Replica;
   using Effects = partition::Effects;
   using Action = absl::AnyInvocable<void(Replica&, Effects*) &&>;
-  using Finish = absl::AnyInvocable<void(int16_t error, Offset offset) &&>;
+  using Finish = absl::AnyInvocable<void(wire::ErrorCode error, Offset offset) &&>;
 
   PartitionHost(std::shared_ptr<HostContext> context, PartitionId id, std::string topic, int32_t min_insync_replicas,
                 bool compacted = false);
@@ -144,7 +145,7 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
 
   // Inside an action: `done` gets `error` once the quorum has confirmed this leader, or else NOT_LEADER_OR_FOLLOWER.
   // For errors that follow from the log and that clients don't retry. `done` runs on any thread.
-  void ConfirmError(int16_t error, absl::AnyInvocable<void(int16_t) &&> done);
+  void ConfirmError(wire::ErrorCode error, absl::AnyInvocable<void(wire::ErrorCode) &&> done);
 
   // Inside an action: `finish` runs with what the state machine says of the token; `wake` when there is something to
   // read.
@@ -158,7 +159,7 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   [[nodiscard]] Offset log_start() const { return Offset(log_start_.load(std::memory_order_relaxed)); }
 
   // Pending and later requests fail with `error`. `remove`: also delete the log.
-  void Close(int16_t error, bool remove);
+  void Close(wire::ErrorCode error, bool remove);
 
  private:
   enum class State : uint8_t { kUnopened, kOpening, kOpen, kFailed };

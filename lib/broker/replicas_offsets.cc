@@ -60,7 +60,7 @@ struct Question {
 // True: `slot` has the result. False: the log must be searched up to `*limit`.
 bool AnswerFromState(const Question& question, const Replica& replica, OffsetSlot* slot, Offset* limit) {
   slot->error_code = replica.CheckLeader(question.leader_epoch);
-  if (slot->error_code != 0) return true;
+  if (slot->error_code != wire::kNone) return true;
   *limit = question.stable_only ? replica.last_stable() : replica.high_watermark();
   const auto answer = [slot](Offset offset, int32_t epoch) {
     slot->offset = offset.value();
@@ -101,8 +101,8 @@ Twice FindTwice(const wire::ListOffsetsRequest& request) {
   return twice;
 }
 
-int16_t ErrorOf(const PartitionTable::Found& found) {
-  return found.error == 0 && found.host == nullptr ? wire::kNotLeaderOrFollower : found.error;
+wire::ErrorCode ErrorOf(const PartitionTable::Found& found) {
+  return found.error == wire::kNone && found.host == nullptr ? wire::kNotLeaderOrFollower : found.error;
 }
 
 }  // namespace
@@ -125,8 +125,8 @@ void AnswerListOffsets(PartitionTable& table, journal::Journal* journal, int16_t
       const PartitionTable::Found found = table.Find(absl::string_view(topic.name), asked.partition_index);
       slot->error_code = ErrorOf(found);
       if (named_twice != twice.end()) slot->error_code = wire::kInvalidRequest;
-      if (slot->error_code == 0 && !IsKnown(asked.timestamp, version)) slot->error_code = wire::kUnsupportedVersion;
-      if (slot->error_code != 0) continue;
+      if (slot->error_code == wire::kNone && !IsKnown(asked.timestamp, version)) slot->error_code = wire::kUnsupportedVersion;
+      if (slot->error_code != wire::kNone) continue;
       const Question question{version, request.isolation_level == 1, request.replica_id >= 0, asked.timestamp,
                               asked.current_leader_epoch};
       pending->Expect();
@@ -169,11 +169,11 @@ void AnswerOffsetForLeaderEpoch(PartitionTable& table, const wire::OffsetForLead
       slot->partition = asked.partition;
       const PartitionTable::Found found = table.Find(absl::string_view(topic.topic), asked.partition);
       slot->error_code = ErrorOf(found);
-      if (slot->error_code != 0) continue;
+      if (slot->error_code != wire::kNone) continue;
       pending->Expect();
       found.host->Do([pending, slot, asked](Replica& replica, partition::Effects* /*out*/) {
         slot->error_code = replica.CheckLeader(asked.current_leader_epoch);
-        if (slot->error_code == 0 && asked.leader_epoch >= 0) {
+        if (slot->error_code == wire::kNone && asked.leader_epoch >= 0) {
           const partition::EpochEnd end = replica.epochs().EndOf(asked.leader_epoch, replica.end());
           slot->leader_epoch = end.epoch;
           slot->end_offset = end.end.value();

@@ -95,11 +95,11 @@ void ClassicGroup::Dissolve(Event* event) {
 
 // ---- Between joining and leaving ----
 
-int16_t ClassicGroup::CheckSync(const Caller& caller, const wire::SyncGroupRequest& request) const {
+wire::ErrorCode ClassicGroup::CheckSync(const Caller& caller, const wire::SyncGroupRequest& request) const {
   if (caller.version >= 5 && (!request.protocol_type.has_value() || !request.protocol_name.has_value())) {
     return wire::kInconsistentGroupProtocol;
   }
-  if (const int16_t error = members_.CheckMember(request.member_id, request.group_instance_id); error != 0)
+  if (const wire::ErrorCode error = members_.CheckMember(request.member_id, request.group_instance_id); error != wire::kNone)
     return error;
   if (request.generation_id != rebalance_.generation()) return wire::kIllegalGeneration;
   if (request.protocol_type.value_or(rebalance_.protocol_type()) != rebalance_.protocol_type() ||
@@ -110,7 +110,7 @@ int16_t ClassicGroup::CheckSync(const Caller& caller, const wire::SyncGroupReque
 }
 
 void ClassicGroup::Sync(Event* event, const Caller& caller, uint64_t token, const wire::SyncGroupRequest& request) {
-  if (const int16_t error = CheckSync(caller, request); error != 0) {
+  if (const wire::ErrorCode error = CheckSync(caller, request); error != wire::kNone) {
     wire::SyncGroupResponse refusal;
     refusal.error_code = error;
     return event->Answer(token, std::move(refusal));
@@ -125,8 +125,8 @@ void ClassicGroup::Sync(Event* event, const Caller& caller, uint64_t token, cons
   if (member->id == members_.leader()) rebalance_.TakeAssignment(event, request);
 }
 
-int16_t ClassicGroup::Heartbeat(Event* event, const wire::HeartbeatRequest& request) {
-  if (const int16_t error = members_.CheckMember(request.member_id, request.group_instance_id); error != 0)
+wire::ErrorCode ClassicGroup::Heartbeat(Event* event, const wire::HeartbeatRequest& request) {
+  if (const wire::ErrorCode error = members_.CheckMember(request.member_id, request.group_instance_id); error != wire::kNone)
     return error;
   if (request.generation_id != rebalance_.generation()) return wire::kIllegalGeneration;
   members_.KeepAlive(event, members_.Find(request.member_id));
@@ -135,13 +135,13 @@ int16_t ClassicGroup::Heartbeat(Event* event, const wire::HeartbeatRequest& requ
 
 wire::LeaveGroupResponse ClassicGroup::Leave(Event* event, const Caller& caller,
                                              const wire::LeaveGroupRequest& request) {
-  return LeaveEach(caller, request, [&](const std::string& id, const auto& instance_id) -> int16_t {
+  return LeaveEach(caller, request, [&](const std::string& id, const auto& instance_id) -> wire::ErrorCode {
     if (!instance_id.has_value() && members_.Release(id)) {
       rebalance_.EndJoinPhase(event);
       return wire::kNone;
     }
     const std::string leaving = members_.instances().Leaving(id, instance_id);
-    if (const int16_t error = members_.CheckMember(leaving, instance_id); error != 0) return error;
+    if (const wire::ErrorCode error = members_.CheckMember(leaving, instance_id); error != wire::kNone) return error;
     members_.Remove(event, leaving);
     rebalance_.OnChange(event);
     return wire::kNone;
@@ -150,7 +150,7 @@ wire::LeaveGroupResponse ClassicGroup::Leave(Event* event, const Caller& caller,
 
 // ---- Offsets ----
 
-int16_t ClassicGroup::CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) {
+wire::ErrorCode ClassicGroup::CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) {
   const int32_t generation = request.generation_id_or_member_epoch;
   // Tools, and consumers that assign their partitions manually.
   if (generation < 0 && members_.empty()) return wire::kNone;
@@ -160,7 +160,7 @@ int16_t ClassicGroup::CheckCommit(Event* event, const Caller& caller, const wire
   if (members_.empty() && rebalance_.protocol_type().empty()) {  // no member ever joined
     return caller.version >= kCommitVersionWithUnknownGroups ? wire::kGroupIdNotFound : wire::kIllegalGeneration;
   }
-  if (const int16_t error = members_.CheckMember(request.member_id, request.group_instance_id); error != 0)
+  if (const wire::ErrorCode error = members_.CheckMember(request.member_id, request.group_instance_id); error != wire::kNone)
     return error;
   if (generation != rebalance_.generation()) return wire::kIllegalGeneration;
   // Members may commit while a rebalance is being prepared. Once it is completing, their partitions may belong to other
@@ -170,7 +170,7 @@ int16_t ClassicGroup::CheckCommit(Event* event, const Caller& caller, const wire
   return wire::kNone;
 }
 
-int16_t ClassicGroup::CheckDelete(absl::string_view topic) const {
+wire::ErrorCode ClassicGroup::CheckDelete(absl::string_view topic) const {
   if (members_.empty()) return wire::kNone;
   if (rebalance_.protocol_type() != kConsumerProtocolType) return wire::kNonEmptyGroup;
   return rebalance_.MayRead(topic) ? wire::kGroupSubscribedToTopic : wire::kNone;

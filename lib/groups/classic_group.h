@@ -23,6 +23,7 @@
 #include "groups/classic_rebalance.h"
 #include "groups/group.h"
 #include "groups/records.h"
+#include "wire/errors.h"
 
 namespace quorate::groups {
 
@@ -37,9 +38,9 @@ class ClassicGroup final : public Group {
   void Ask(Event* event, const Caller& caller, uint64_t token, const Request& request) override;
   void OnTime(Event* event) override;
 
-  int16_t CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) override;
-  [[nodiscard]] int16_t CheckFetch(const wire::OffsetFetchRequest::Group& /*request*/) const override { return 0; }
-  [[nodiscard]] int16_t CheckDelete(absl::string_view topic) const override;
+  wire::ErrorCode CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) override;
+  [[nodiscard]] wire::ErrorCode CheckFetch(const wire::OffsetFetchRequest::Group& /*request*/) const override { return 0; }
+  [[nodiscard]] wire::ErrorCode CheckDelete(absl::string_view topic) const override;
   [[nodiscard]] std::optional<int64_t> UnusedSince(absl::string_view topic, int64_t committed_ms) const override;
 
   [[nodiscard]] wire::ListGroupsResponse::ListedGroup List() const override;
@@ -56,8 +57,8 @@ class ClassicGroup final : public Group {
 
  private:
   void Sync(Event* event, const Caller& caller, uint64_t token, const wire::SyncGroupRequest& request);
-  [[nodiscard]] int16_t CheckSync(const Caller& caller, const wire::SyncGroupRequest& request) const;
-  int16_t Heartbeat(Event* event, const wire::HeartbeatRequest& request);
+  [[nodiscard]] wire::ErrorCode CheckSync(const Caller& caller, const wire::SyncGroupRequest& request) const;
+  wire::ErrorCode Heartbeat(Event* event, const wire::HeartbeatRequest& request);
   wire::LeaveGroupResponse Leave(Event* event, const Caller& caller, const wire::LeaveGroupRequest& request);
   [[nodiscard]] wire::DescribeGroupsResponse::DescribedGroup DescribeGroup() const;
 

@@ -12,7 +12,7 @@ namespace quorate::groups {
 namespace {
 
 // Checks that the request's fields fit into a record.
-int16_t CheckSizes(const Event& event, const wire::JoinGroupRequest& request) {
+wire::ErrorCode CheckSizes(const Event& event, const wire::JoinGroupRequest& request) {
   size_t longest = std::max(request.protocol_type.size(), request.group_instance_id.value_or("").size());
   size_t metadata = 0;
   for (const auto& protocol : request.protocols) {
@@ -33,7 +33,7 @@ bool IsSame(const std::vector<wire::JoinGroupRequest::Protocol>& a,
 
 void ClassicJoin::Join(Event* event, const Joining& joining) {
   const wire::JoinGroupRequest& request = joining.request;
-  if (const int16_t error = CheckJoin(*event, request); error != 0) {
+  if (const wire::ErrorCode error = CheckJoin(*event, request); error != wire::kNone) {
     return event->Answer(joining.token, RefuseJoin(error, request.member_id));
   }
   if (!request.member_id.empty()) {
@@ -49,17 +49,17 @@ void ClassicJoin::Join(Event* event, const Joining& joining) {
   Admit(event, joining, MakeMemberId(joining.caller.client_id, &event->random));
 }
 
-int16_t ClassicJoin::CheckJoin(const Event& event, const wire::JoinGroupRequest& request) const {
+wire::ErrorCode ClassicJoin::CheckJoin(const Event& event, const wire::JoinGroupRequest& request) const {
   if (!HasValidSession(event.options, request)) return wire::kInvalidSessionTimeout;
   const bool was_given_id = !request.group_instance_id.has_value() && members_.IsReserved(request.member_id);
   if (!request.member_id.empty() && !was_given_id) {
-    if (const int16_t error = members_.CheckMember(request.member_id, request.group_instance_id); error != 0)
+    if (const wire::ErrorCode error = members_.CheckMember(request.member_id, request.group_instance_id); error != wire::kNone)
       return error;
   }
   const ClassicMember* known = members_.Known(request);
   if (!HasRoom(event, known)) return wire::kGroupMaxSizeReached;
   if (!Suits(request, known)) return wire::kInconsistentGroupProtocol;
-  if (const int16_t error = CheckSizes(event, request); error != 0) return error;
+  if (const wire::ErrorCode error = CheckSizes(event, request); error != wire::kNone) return error;
   // One protocol of each member has to fit into a record, and no member has more than a few protocols.
   const bool too_much = known == nullptr && members_.metadata_bytes() > 4 * event.RecordBytesMax();
   return too_much ? wire::kGroupMaxSizeReached : wire::kNone;

@@ -12,6 +12,7 @@
 
 #include "groups/classic_members.h"
 #include "groups/classic_rebalance.h"
+#include "wire/errors.h"
 
 namespace quorate::groups {
 
@@ -29,7 +30,7 @@ class ClassicJoin {
   void Join(Event* event, const Joining& joining);
 
  private:
-  [[nodiscard]] int16_t CheckJoin(const Event& event, const wire::JoinGroupRequest& request) const;
+  [[nodiscard]] wire::ErrorCode CheckJoin(const Event& event, const wire::JoinGroupRequest& request) const;
   [[nodiscard]] bool HasRoom(const Event& event, const ClassicMember* known) const;
   [[nodiscard]] bool Suits(const wire::JoinGroupRequest& request, const ClassicMember* known) const;
   void GiveId(Event* event, const Joining& joining);

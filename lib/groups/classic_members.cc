@@ -165,7 +165,7 @@ void ClassicMembers::AnswerSync(Event* event, ClassicMember* member, wire::SyncG
   KeepAlive(event, member);
 }
 
-void ClassicMembers::RefuseSync(Event* event, ClassicMember* member, int16_t error) {
+void ClassicMembers::RefuseSync(Event* event, ClassicMember* member, wire::ErrorCode error) {
   wire::SyncGroupResponse refusal;
   refusal.error_code = error;
   AnswerSync(event, member, std::move(refusal));
@@ -225,8 +225,8 @@ const ClassicMember* ClassicMembers::Known(const wire::JoinGroupRequest& request
   return found == members_.end() ? nullptr : &found->second;
 }
 
-int16_t ClassicMembers::CheckMember(const std::string& id, const std::optional<std::string>& instance_id) const {
-  if (const int16_t error = instances_.Check(id, instance_id); error != 0) return error;
+wire::ErrorCode ClassicMembers::CheckMember(const std::string& id, const std::optional<std::string>& instance_id) const {
+  if (const wire::ErrorCode error = instances_.Check(id, instance_id); error != wire::kNone) return error;
   return members_.contains(id) ? wire::kNone : wire::kUnknownMemberId;
 }
 

@@ -19,6 +19,7 @@
 #include "groups/group.h"
 #include "groups/records.h"
 #include "groups/static_members.h"
+#include "wire/errors.h"
 
 namespace quorate::groups {
 
@@ -72,7 +73,7 @@ class ClassicMembers {
   // Each completes the member's pending request, if it has one.
   void AnswerJoin(Event* event, ClassicMember* member, wire::JoinGroupResponse answer);
   void AnswerSync(Event* event, ClassicMember* member, wire::SyncGroupResponse answer, bool after_log = false);
-  void RefuseSync(Event* event, ClassicMember* member, int16_t error);
+  void RefuseSync(Event* event, ClassicMember* member, wire::ErrorCode error);
 
   // ---- The members together ----
   void ChooseLeader();
@@ -85,7 +86,7 @@ class ClassicMembers {
   // The member that the request refers to, by instance id or member id. Null for a new member.
   [[nodiscard]] const ClassicMember* Known(const wire::JoinGroupRequest& request) const;
   // Returns NONE, UNKNOWN_MEMBER_ID or FENCED_INSTANCE_ID.
-  [[nodiscard]] int16_t CheckMember(const std::string& id, const std::optional<std::string>& instance_id) const;
+  [[nodiscard]] wire::ErrorCode CheckMember(const std::string& id, const std::optional<std::string>& instance_id) const;
   // Null: there is no such member.
   [[nodiscard]] ClassicMember* Find(const std::string& id);
   [[nodiscard]] bool IsReserved(const std::string& id) const { return pending_.contains(id); }

@@ -14,6 +14,7 @@
 #include "absl/time/time.h"
 #include "groups/coordinator.h"
 #include "groups/requests.h"
+#include "wire/errors.h"
 
 namespace quorate::groups {
 
@@ -21,7 +22,7 @@ namespace quorate::groups {
 // response would leave a stale member behind (KIP-394).
 inline constexpr int16_t kJoinWithId = 4;
 
-inline wire::JoinGroupResponse RefuseJoin(int16_t error, const std::string& member_id) {
+inline wire::JoinGroupResponse RefuseJoin(wire::ErrorCode error, const std::string& member_id) {
   wire::JoinGroupResponse response;
   response.error_code = error;
   response.member_id = member_id;
@@ -42,7 +43,7 @@ inline int32_t RebalanceTimeoutMs(const wire::JoinGroupRequest& request) {
 // member id and an instance id, and returns an error code.
 inline wire::LeaveGroupResponse LeaveEach(
     const Caller& caller, const wire::LeaveGroupRequest& request,
-    absl::FunctionRef<int16_t(const std::string&, const std::optional<std::string>&)> leave) {
+    absl::FunctionRef<wire::ErrorCode(const std::string&, const std::optional<std::string>&)> leave) {
   wire::LeaveGroupResponse response;
   if (caller.version < 3) {
     response.error_code = leave(request.member_id, std::nullopt);

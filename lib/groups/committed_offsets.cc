@@ -53,7 +53,7 @@ wire::OffsetCommitResponse CommittedOffsets::Commit(Event* event, const Caller& 
     OffsetValue value;
   };
   const bool by_id = caller.version >= 10;
-  const int16_t refused = group->CheckCommit(event, caller, request);
+  const wire::ErrorCode refused = group->CheckCommit(event, caller, request);
   const int64_t expires = ExpiresAt(event->now.wall_ms, request.retention_time_ms);
   std::vector<Change> changes;
   size_t bytes = 0;
@@ -67,21 +67,21 @@ wire::OffsetCommitResponse CommittedOffsets::Commit(Event* event, const Caller& 
     answer.topic_id = topic.topic_id;
     for (const auto& partition : topic.partitions) {
       const std::string metadata = partition.committed_metadata.value_or("");
-      int16_t error = refused;
+      wire::ErrorCode error = refused;
       if (error == wire::kStaleMemberEpoch && known.has_value() &&
           group->HadAlready(request, {known->id, partition.partition_index})) {
         error = wire::kNone;
       }
       if (!HasPartition(known, partition.partition_index)) {
         error = by_id && !known.has_value() ? wire::kUnknownTopicId : wire::kUnknownTopicOrPartition;
-      } else if (error == 0 && metadata.size() > static_cast<size_t>(event->options.metadata_bytes_max)) {
+      } else if (error == wire::kNone && metadata.size() > static_cast<size_t>(event->options.metadata_bytes_max)) {
         error = wire::kOffsetMetadataTooLarge;
-      } else if (error == 0 && !Has(known->name, partition.partition_index) && ++new_offsets > new_offsets_max) {
+      } else if (error == wire::kNone && !Has(known->name, partition.partition_index) && ++new_offsets > new_offsets_max) {
         error = wire::kPolicyViolation;
         event->out.limit_reached = "quorate.coordinator.offsets.max";
       }
       answer.partitions.push_back({.partition_index = partition.partition_index, .error_code = error});
-      if (error != 0) continue;
+      if (error != wire::kNone) continue;
       changes.push_back({.key = {group->id(), std::string(known->name), partition.partition_index},
                          .value = {.offset = partition.committed_offset,
                                    .leader_epoch = partition.committed_leader_epoch,
@@ -162,7 +162,7 @@ wire::OffsetFetchResponse CommittedOffsets::Fetch(const Event& event, const Call
     auto& answer = response.groups.emplace_back();
     answer.group_id = asked_group.group_id;
     answer.error_code = group.CheckFetch(asked_group);
-    if (answer.error_code != 0) continue;
+    if (answer.error_code != wire::kNone) continue;
     if (!asked_group.topics.has_value()) {
       answer.topics = FetchAll<OffsetFetchResponse::Topics>(event);
       continue;
@@ -191,7 +191,7 @@ wire::OffsetDeleteResponse CommittedOffsets::Delete(Event* event, const Group& g
   std::vector<OffsetKey> gone;
   size_t bytes = 0;
   for (const auto& topic : request.topics) {
-    const int16_t refused = group.CheckDelete(topic.name);
+    const wire::ErrorCode refused = group.CheckDelete(topic.name);
     if (refused == wire::kNonEmptyGroup) {
       response.topics.clear();
       response.error_code = refused;
@@ -202,10 +202,10 @@ wire::OffsetDeleteResponse CommittedOffsets::Delete(Event* event, const Group& g
     answer.name = topic.name;
     for (const auto& partition : topic.partitions) {
       const int32_t index = partition.partition_index;
-      const int16_t error = HasPartition(known, index) ? refused : wire::kUnknownTopicOrPartition;
+      const wire::ErrorCode error = HasPartition(known, index) ? refused : wire::kUnknownTopicOrPartition;
       answer.partitions.push_back({.partition_index = index, .error_code = error});
       const auto offsets = topics_.find(topic.name);
-      if (error != 0 || offsets == topics_.end() || !offsets->second.contains(index)) continue;
+      if (error != wire::kNone || offsets == topics_.end() || !offsets->second.contains(index)) continue;
       gone.push_back({.group = group.id(), .topic = topic.name, .partition = index});
       bytes += RecordBytes(group.id().size() + topic.name.size() + 10, 0);
     }

@@ -117,7 +117,7 @@ void ConsumerGroup::OnTime(Event* event) {
 
 // ---- Offsets ----
 
-int16_t ConsumerGroup::CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) {
+wire::ErrorCode ConsumerGroup::CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) {
   // Tools and manually assigned consumers may commit while the group has no members.
   if (request.generation_id_or_member_epoch < 0 && members_.empty()) return wire::kNone;
   ConsumerMember* const member = members_.Find(request.member_id);
@@ -141,14 +141,14 @@ bool ConsumerGroup::HadAlready(const wire::OffsetCommitRequest& request, const P
   return epoch < has.epoch && (had(has.assigned) || had(has.revoking));
 }
 
-int16_t ConsumerGroup::CheckFetch(const wire::OffsetFetchRequest::Group& request) const {
+wire::ErrorCode ConsumerGroup::CheckFetch(const wire::OffsetFetchRequest::Group& request) const {
   if (!request.member_id.has_value() && request.member_epoch < 0) return wire::kNone;
   const ConsumerMember* const member = members_.Find(request.member_id.value_or(""));
   if (member == nullptr) return wire::kUnknownMemberId;
   return request.member_epoch == member->has.epoch ? wire::kNone : wire::kStaleMemberEpoch;
 }
 
-int16_t ConsumerGroup::CheckDelete(absl::string_view topic) const {
+wire::ErrorCode ConsumerGroup::CheckDelete(absl::string_view topic) const {
   return topics_.IsSubscribed(topic) ? wire::kGroupSubscribedToTopic : wire::kNone;
 }
 

@@ -25,6 +25,7 @@
 #include "groups/consumer_members.h"
 #include "groups/consumer_topics.h"
 #include "groups/group.h"
+#include "wire/errors.h"
 
 namespace quorate::groups {
 
@@ -40,10 +41,10 @@ class ConsumerGroup final : public Group {
   void Ask(Event* event, const Caller& caller, uint64_t token, const Request& request) override;
   void OnTime(Event* event) override;
 
-  int16_t CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) override;
+  wire::ErrorCode CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) override;
   [[nodiscard]] bool HadAlready(const wire::OffsetCommitRequest& request, const PartitionId& id) const override;
-  [[nodiscard]] int16_t CheckFetch(const wire::OffsetFetchRequest::Group& request) const override;
-  [[nodiscard]] int16_t CheckDelete(absl::string_view topic) const override;
+  [[nodiscard]] wire::ErrorCode CheckFetch(const wire::OffsetFetchRequest::Group& request) const override;
+  [[nodiscard]] wire::ErrorCode CheckDelete(absl::string_view topic) const override;
   [[nodiscard]] std::optional<int64_t> UnusedSince(absl::string_view topic, int64_t committed_ms) const override;
 
   [[nodiscard]] wire::ListGroupsResponse::ListedGroup List() const override;

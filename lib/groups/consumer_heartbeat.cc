@@ -65,7 +65,7 @@ size_t BytesOfNames(const ConsumerGroupHeartbeatRequest& request) {
   return bytes;
 }
 
-ConsumerGroupHeartbeatResponse Refused(int16_t error, std::string message) {
+ConsumerGroupHeartbeatResponse Refused(wire::ErrorCode error, std::string message) {
   ConsumerGroupHeartbeatResponse response;
   response.error_code = error;
   response.error_message = std::move(message);
@@ -190,7 +190,7 @@ ConsumerGroupHeartbeatResponse AnswerHeartbeat(ConsumerMembers& members, Consume
   const std::optional<Partitions> owned = OwnedOf(request);
   if (!joins) {
     refusal = CheckEpoch(*member, request, owned);
-    if (refusal.error != 0) return Refused(refusal.error, std::move(refusal.message));
+    if (refusal.error != wire::kNone) return Refused(refusal.error, std::move(refusal.message));
   }
   const std::vector<OwnedPartition> before = member->has.assigned;
   epochs.Advance(event, member, Merge(member->said, caller, request), members.size() != members_before,

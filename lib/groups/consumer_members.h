@@ -21,6 +21,7 @@
 #include "groups/consumer_topics.h"
 #include "groups/group.h"
 #include "groups/static_members.h"
+#include "wire/errors.h"
 
 namespace quorate::groups {
 
@@ -49,7 +50,7 @@ class ConsumerMembers {
   };
 
   struct Refusal {
-    int16_t error = 0;
+    wire::ErrorCode error = wire::kNone;
     std::string message;
   };
 

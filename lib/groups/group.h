@@ -25,6 +25,7 @@
 #include "groups/requests.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
+#include "wire/errors.h"
 
 namespace quorate::groups {
 
@@ -96,16 +97,16 @@ class Group {
   // ---- Offsets ----
   // Checks whether the member may commit now, and returns an error code for all partitions. A commit may also extend
   // the member's session.
-  virtual int16_t CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) = 0;
+  virtual wire::ErrorCode CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) = 0;
   // A commit with an old epoch fails with STALE_MEMBER_EPOCH, except for partitions that the member has owned since
   // that epoch.
   [[nodiscard]] virtual bool HadAlready(const wire::OffsetCommitRequest& /*request*/, const PartitionId& /*id*/) const {
     return false;
   }
-  [[nodiscard]] virtual int16_t CheckFetch(const wire::OffsetFetchRequest::Group& request) const = 0;
+  [[nodiscard]] virtual wire::ErrorCode CheckFetch(const wire::OffsetFetchRequest::Group& request) const = 0;
   // Whether an offset of `topic` may be deleted: NONE, GROUP_SUBSCRIBED_TO_TOPIC, or NON_EMPTY_GROUP if the members'
   // subscriptions are unknown.
-  [[nodiscard]] virtual int16_t CheckDelete(absl::string_view topic) const = 0;
+  [[nodiscard]] virtual wire::ErrorCode CheckDelete(absl::string_view topic) const = 0;
   // The time since which an offset committed at `committed_ms` has been unused; nullopt if it is in use.
   [[nodiscard]] virtual std::optional<int64_t> UnusedSince(absl::string_view topic, int64_t committed_ms) const = 0;
 

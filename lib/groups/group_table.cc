@@ -15,7 +15,7 @@ namespace quorate::groups {
 namespace {
 
 // The empty group id is allowed for old consumers that never join a group (K-C33).
-int16_t CheckName(const std::string& id, const Request& request) {
+wire::ErrorCode CheckName(const std::string& id, const Request& request) {
   const bool joins = std::holds_alternative<wire::JoinGroupRequest>(request) ||
                      std::holds_alternative<wire::SyncGroupRequest>(request) ||
                      std::holds_alternative<wire::HeartbeatRequest>(request) ||
@@ -189,7 +189,7 @@ void GroupTable::Ask(Now now, const Caller& caller, uint64_t token, Request requ
     std::optional<wire::ConsumerGroupHeartbeatResponse> refused = RefuseHeartbeat(caller, *heartbeat);
     if (refused.has_value()) return event.Answer(token, *std::move(refused));
   }
-  if (const int16_t error = CheckName(id, request); error != 0) {
+  if (const wire::ErrorCode error = CheckName(id, request); error != wire::kNone) {
     return event.Answer(token, Refuse(request, caller.version, error));
   }
   if (known == entries_.end()) {
@@ -215,7 +215,7 @@ std::optional<Response> GroupTable::CheckLimits(Event* event, const Caller& call
                                          : heartbeat != nullptr && heartbeat->instance_id.has_value();
   const bool may_return = is_static && known != nullptr && known->group->has_members();
   const bool adds_group = known == nullptr && (joins || std::holds_alternative<wire::OffsetCommitRequest>(request));
-  int16_t error = wire::kPolicyViolation;
+  wire::ErrorCode error = wire::kPolicyViolation;
   if (adds_group && entries_.size() >= options_.total_groups_max) {
     event->out.limit_reached = "quorate.coordinator.groups.max";
   } else if (joins && !may_return && total_members_ >= options_.total_members_max) {
@@ -331,14 +331,14 @@ void GroupTable::OnMetadata(Now now, MetadataImagePtr image, Effects* out) {
 
 // Called repeatedly until the deletion is complete, because a batch holds a limited number of tombstones.
 void GroupTable::Delete(Event* event, Entry* entry) {
-  int16_t error = wire::kNone;
+  wire::ErrorCode error = wire::kNone;
   if (entry->group->has_members()) {
     error = wire::kNonEmptyGroup;
   } else if (!entry->offsets.DropAll(event, *entry->group)) {
     return;
   }
   const std::string id = entry->group->id();
-  if (error == 0) {
+  if (error == wire::kNone) {
     entry->group->Delete(event);
     entry->group = MakeGroup(GroupKind::kClassic, id);
   }

@@ -47,7 +47,7 @@ std::vector<std::string> Sorted(std::vector<std::string> topics) {
   return topics;
 }
 
-int16_t CheckClassicJoin(const Event& event, const wire::JoinGroupRequest& request) {
+wire::ErrorCode CheckClassicJoin(const Event& event, const wire::JoinGroupRequest& request) {
   if (!HasValidSession(event.options, request)) return wire::kInvalidSessionTimeout;
   if (request.protocol_type != kConsumerProtocolType || request.protocols.empty()) {
     return wire::kInconsistentGroupProtocol;
@@ -68,7 +68,7 @@ bool HasToJoin(const ConsumerEpochs& epochs, const ConsumerMember& member) {
 
 wire::JoinGroupResponse JoinClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
                                     const Caller& caller, const wire::JoinGroupRequest& request) {
-  if (const int16_t error = CheckClassicJoin(*event, request); error != 0) return RefuseJoin(error, request.member_id);
+  if (const wire::ErrorCode error = CheckClassicJoin(*event, request); error != wire::kNone) return RefuseJoin(error, request.member_id);
   std::optional<ConsumerSubscription> wants = ReadSubscription(request.protocols.front().metadata);
   if (!wants.has_value()) return RefuseJoin(wire::kInconsistentGroupProtocol, request.member_id);
   std::string member_id = request.member_id;
@@ -77,7 +77,7 @@ wire::JoinGroupResponse JoinClassic(ConsumerMembers& members, ConsumerEpochs& ep
     if (caller.version >= kJoinWithId && !request.group_instance_id.has_value()) {
       return RefuseJoin(wire::kMemberIdRequired, member_id);
     }
-  } else if (const int16_t error = members.instances().Check(member_id, request.group_instance_id); error != 0) {
+  } else if (const wire::ErrorCode error = members.instances().Check(member_id, request.group_instance_id); error != wire::kNone) {
     return RefuseJoin(error, member_id);
   }
   ConsumerMembers::Refusal refusal;
@@ -107,9 +107,9 @@ wire::JoinGroupResponse JoinClassic(ConsumerMembers& members, ConsumerEpochs& ep
   return response;
 }
 
-int16_t CheckClassic(const ConsumerMembers& members, const std::string& member_id,
+wire::ErrorCode CheckClassic(const ConsumerMembers& members, const std::string& member_id,
                      const std::optional<std::string>& instance_id, int32_t generation) {
-  if (const int16_t error = members.instances().Check(member_id, instance_id); error != 0) return error;
+  if (const wire::ErrorCode error = members.instances().Check(member_id, instance_id); error != wire::kNone) return error;
   const ConsumerMember* const member = members.Find(member_id);
   if (member == nullptr) return wire::kUnknownMemberId;
   const std::optional<MemberValue::Classic>& classic = member->said.classic;
@@ -120,7 +120,7 @@ int16_t CheckClassic(const ConsumerMembers& members, const std::string& member_i
 wire::SyncGroupResponse SyncClassic(ConsumerMembers& members, Event* event, const wire::SyncGroupRequest& request) {
   wire::SyncGroupResponse response;
   response.error_code = CheckClassic(members, request.member_id, request.group_instance_id, request.generation_id);
-  if (response.error_code != 0) return response;
+  if (response.error_code != wire::kNone) return response;
   ConsumerMember* const member = members.Find(request.member_id);
   const MemberValue::Protocol& protocol = member->said.classic->protocols.front();
   if (request.protocol_type.value_or("consumer") != kConsumerProtocolType ||
@@ -138,10 +138,10 @@ wire::SyncGroupResponse SyncClassic(ConsumerMembers& members, Event* event, cons
   return response;
 }
 
-int16_t BeatClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
+wire::ErrorCode BeatClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
                     const wire::HeartbeatRequest& request) {
-  const int16_t error = CheckClassic(members, request.member_id, request.group_instance_id, request.generation_id);
-  if (error != 0) return error;
+  const wire::ErrorCode error = CheckClassic(members, request.member_id, request.group_instance_id, request.generation_id);
+  if (error != wire::kNone) return error;
   ConsumerMember* const member = members.Find(request.member_id);
   members.KeepAlive(*event, member);
   epochs.Refresh(event, /*members_changed=*/false);
@@ -153,9 +153,9 @@ int16_t BeatClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* eve
 wire::LeaveGroupResponse LeaveClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
                                       const Caller& caller, const wire::LeaveGroupRequest& request) {
   bool left = false;
-  const auto leave = [&](const std::string& named, const std::optional<std::string>& instance_id) -> int16_t {
+  const auto leave = [&](const std::string& named, const std::optional<std::string>& instance_id) -> wire::ErrorCode {
     const std::string member_id = members.instances().Leaving(named, instance_id);
-    if (const int16_t error = members.instances().Check(member_id, instance_id); error != 0) return error;
+    if (const wire::ErrorCode error = members.instances().Check(member_id, instance_id); error != wire::kNone) return error;
     if (members.Find(member_id) == nullptr) return wire::kUnknownMemberId;
     members.Remove(event, member_id);
     left = true;

@@ -16,19 +16,20 @@
 #include "groups/consumer_epochs.h"
 #include "groups/consumer_members.h"
 #include "groups/records.h"
+#include "wire/errors.h"
 
 namespace quorate::groups {
 
 wire::JoinGroupResponse JoinClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
                                     const Caller& caller, const wire::JoinGroupRequest& request);
 wire::SyncGroupResponse SyncClassic(ConsumerMembers& members, Event* event, const wire::SyncGroupRequest& request);
-int16_t BeatClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
+wire::ErrorCode BeatClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
                     const wire::HeartbeatRequest& request);
 wire::LeaveGroupResponse LeaveClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
                                       const Caller& caller, const wire::LeaveGroupRequest& request);
 
 // Returns an error code unless this is a classic-protocol member in its current epoch.
-[[nodiscard]] int16_t CheckClassic(const ConsumerMembers& members, const std::string& member_id,
+[[nodiscard]] wire::ErrorCode CheckClassic(const ConsumerMembers& members, const std::string& member_id,
                                    const std::optional<std::string>& instance_id, int32_t generation);
 
 // Imports the members of a classic group into a new group. False: that is impossible, and nothing has changed.

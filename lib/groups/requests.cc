@@ -15,7 +15,7 @@ const std::string& First(const std::vector<std::string>& groups) {
   return groups.empty() ? *kNone : groups.front();
 }
 
-wire::OffsetCommitResponse RefuseCommit(const wire::OffsetCommitRequest& request, int16_t error) {
+wire::OffsetCommitResponse RefuseCommit(const wire::OffsetCommitRequest& request, wire::ErrorCode error) {
   wire::OffsetCommitResponse response;
   for (const auto& topic : request.topics) {
     auto& refused = response.topics.emplace_back();
@@ -29,7 +29,7 @@ wire::OffsetCommitResponse RefuseCommit(const wire::OffsetCommitRequest& request
 }
 
 // Versions 0 and 1 have an error code only in each partition, 2 to 7 at the top level, and later ones in each group.
-OffsetFetchResponse RefuseFetch(const OffsetFetchRequest& request, int16_t version, int16_t error) {
+OffsetFetchResponse RefuseFetch(const OffsetFetchRequest& request, int16_t version, wire::ErrorCode error) {
   OffsetFetchResponse response;
   if (version >= 8) {
     for (const auto& group : request.groups) {
@@ -54,7 +54,7 @@ OffsetFetchResponse RefuseFetch(const OffsetFetchRequest& request, int16_t versi
 }
 
 template <typename Answer>
-Answer WithError(int16_t error) {
+Answer WithError(wire::ErrorCode error) {
   Answer response;
   response.error_code = error;
   return response;
@@ -75,7 +75,7 @@ const std::string& GroupOf(const Request& request) {
       request);
 }
 
-Response Refuse(const Request& request, int16_t version, int16_t error) {
+Response Refuse(const Request& request, int16_t version, wire::ErrorCode error) {
   return std::visit(
       Overloaded{
           [&](const wire::JoinGroupRequest& r) -> Response {

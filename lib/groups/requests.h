@@ -15,6 +15,7 @@
 #include "wire/messages/group_members.h"
 #include "wire/messages/group_offsets.h"
 #include "wire/messages/groups.h"
+#include "wire/errors.h"
 
 namespace quorate::groups {
 
@@ -44,7 +45,7 @@ const std::string& GroupOf(const Request& request);
 
 // A response that carries only `error`, wherever this version of the request expects it: for OffsetCommit, for example,
 // in each partition.
-Response Refuse(const Request& request, int16_t version, int16_t error);
+Response Refuse(const Request& request, int16_t version, wire::ErrorCode error);
 
 }  // namespace quorate::groups
 

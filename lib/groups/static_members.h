@@ -37,7 +37,7 @@ class StaticMembers {
     return member_id.empty() && owner != nullptr ? *owner : member_id;
   }
   // Returns the error code for a request that names this member id and instance id.
-  [[nodiscard]] int16_t Check(const std::string& member_id, const InstanceId& instance_id) const {
+  [[nodiscard]] wire::ErrorCode Check(const std::string& member_id, const InstanceId& instance_id) const {
     if (!instance_id.has_value()) return wire::kNone;
     const std::string* const owner = MemberOf(instance_id);
     if (owner == nullptr) return wire::kUnknownMemberId;

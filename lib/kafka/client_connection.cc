@@ -248,7 +248,7 @@ bool ConnectionImpl::OnApiVersions(absl::string_view frame) {
   std::vector<absl::Status> problems;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    if (!response.ok() || !answer.ok() || answer->error_code != 0) {
+    if (!response.ok() || !answer.ok() || answer->error_code != wire::kNone) {
       stream_->Close(absl::DataLossError("what answers there isn't a Kafka broker"));
       return false;
     }

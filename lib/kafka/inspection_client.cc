@@ -30,7 +30,7 @@ using kafka::ClientConnection;
 constexpr int8_t kControllers = 2;  // EndpointType of DescribeCluster
 
 // Converts a broker's error code into a status, with the broker's error message if there is one.
-absl::Status Refusal(int16_t code, const std::optional<std::string>& text, absl::string_view what) {
+absl::Status Refusal(wire::ErrorCode code, const std::optional<std::string>& text, absl::string_view what) {
   if (code == wire::kNone) return absl::OkStatus();
   return MakeKafkaError(code,
                         text.has_value() && !text->empty() ? *text : absl::StrCat(what, " is refused (", code, ")"));

@@ -25,12 +25,12 @@ constexpr absl::Duration kAnswerLateMax = absl::Seconds(5);    // beyond its dea
 
 // The leader's state for this producer differs from ours. So it doesn't have the batch, whatever became of earlier
 // attempts at other leaders.
-bool IsOutOfStep(int16_t error) {
+bool IsOutOfStep(wire::ErrorCode error) {
   return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
          error == wire::kUnknownProducerId;
 }
 
-bool IsTooLarge(int16_t error) { return error == wire::kMessageTooLarge || error == wire::kRecordListTooLarge; }
+bool IsTooLarge(wire::ErrorCode error) { return error == wire::kMessageTooLarge || error == wire::kRecordListTooLarge; }
 
 absl::Status Expired(const OutgoingBatch& batch) {
   return MakeError(Reason::kDeadlineExceeded, batch.may_be_stored ? Outcome::kUnknown : Outcome::kNotApplied,
@@ -152,7 +152,7 @@ bool BatchSender::HasId(const RecordAccess::Parts& node, const Turn& turn) {
   }
   node.replicas->InitProducerId({}, kInitProducerIdVersion, {},
                                 [self = shared_from_this()](const wire::InitProducerIdResponse& response) {
-                                  self->OnProducerId(response.error_code == 0 ? response.producer_id : -1);
+                                  self->OnProducerId(response.error_code == wire::kNone ? response.producer_id : -1);
                                 });
   return false;
 }
@@ -198,7 +198,7 @@ void BatchSender::OnAnswer(const Turn& turn, const wire::ProduceResponse& respon
     return Finish(turn, MakeError(Reason::kCorruption, Outcome::kUnknown, "the answer isn't about the batch"));
   }
   const wire::ProduceResponse::PartitionProduceResponse& slot = response.responses[0].partition_responses[0];
-  if (slot.error_code == 0) return Finish(turn, Offset(slot.base_offset));
+  if (slot.error_code == wire::kNone) return Finish(turn, Offset(slot.base_offset));
   OnError(turn, batch.get(), slot);
 }
 

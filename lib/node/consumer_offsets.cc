@@ -26,7 +26,7 @@ Uuid IdOf(const MetadataImage& image, const std::string& topic) {
   return info.has_value() ? info->id.value() : Uuid();
 }
 
-absl::Status GroupError(const std::string& group, int16_t error) {
+absl::Status GroupError(const std::string& group, wire::ErrorCode error) {
   return RecordError(
       error, Outcome::kUnknown,
       absl::StrCat(
@@ -37,7 +37,7 @@ absl::Status GroupError(const std::string& group, int16_t error) {
 // The response has the topics and partitions in request order. A deleted topic (UNKNOWN_TOPIC_ID) has no positions.
 absl::StatusOr<Positions> TakePositions(const std::string& group, const std::vector<TopicPartition>& partitions,
                                         const Places& places, const wire::OffsetFetchResponse& response) {
-  if (response.groups.size() != 1 || response.groups[0].error_code != 0) {
+  if (response.groups.size() != 1 || response.groups[0].error_code != wire::kNone) {
     return GroupError(group, response.groups.empty() ? wire::kUnknownServerError : response.groups[0].error_code);
   }
   Positions positions;
@@ -50,7 +50,7 @@ absl::StatusOr<Positions> TakePositions(const std::string& group, const std::vec
     }
     for (size_t i = 0; i < indexes.size(); ++i) {
       const wire::OffsetFetchResponse::Partitions& found = topics[at].partitions[i];
-      if (found.error_code != 0 && found.error_code != wire::kUnknownTopicId) {
+      if (found.error_code != wire::kNone && found.error_code != wire::kUnknownTopicId) {
         return GroupError(group, found.error_code);
       }
       if (found.committed_offset >= 0) positions[indexes[i]].second = Offset(found.committed_offset);
@@ -100,8 +100,8 @@ void ConsumerOffsets::Commit(Positions positions, Consumer::CommitDone done) {
   commit.done = [self = shared_from_this(), id = commit.id, tell](absl::StatusOr<groups::Response> answer) {
     absl::Status status = answer.status();
     if (answer.ok()) {
-      const int16_t error = ErrorIn(*answer);
-      if (error != 0) status = GroupError(self->options_.group_id, error);
+      const wire::ErrorCode error = ErrorIn(*answer);
+      if (error != wire::kNone) status = GroupError(self->options_.group_id, error);
     }
     self->calls_->Finish(id, [tell, status] { tell(status); });
     {

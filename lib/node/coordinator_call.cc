@@ -20,18 +20,18 @@ constexpr absl::Duration kPause = absl::Milliseconds(10);
 constexpr absl::Duration kCoordinatorTryMax = absl::Seconds(10);
 
 // Whether a retry, perhaps at another broker, may succeed. For a group, an unknown topic is a final error.
-bool IsForNow(int16_t error) {
+bool IsForNow(wire::ErrorCode error) {
   const Cure cure = CureOfKafkaError(error);
   return cure != Cure::kNone && cure != Cure::kNews;
 }
 
 }  // namespace
 
-int16_t ErrorIn(const groups::Response& response) {
-  const auto first = [](const auto& topics) -> int16_t {
+wire::ErrorCode ErrorIn(const groups::Response& response) {
+  const auto first = [](const auto& topics) -> wire::ErrorCode {
     for (const auto& topic : topics) {
       for (const auto& partition : topic.partitions) {
-        if (partition.error_code != 0) return partition.error_code;
+        if (partition.error_code != wire::kNone) return partition.error_code;
       }
     }
     return 0;
@@ -39,8 +39,8 @@ int16_t ErrorIn(const groups::Response& response) {
   if (const auto* commit = std::get_if<wire::OffsetCommitResponse>(&response)) return first(commit->topics);
   const auto& fetch = std::get<wire::OffsetFetchResponse>(response);
   for (const auto& group : fetch.groups) {
-    if (group.error_code != 0) return group.error_code;
-    if (const int16_t error = first(group.topics); error != 0) return error;
+    if (group.error_code != wire::kNone) return group.error_code;
+    if (const wire::ErrorCode error = first(group.topics); error != wire::kNone) return error;
   }
   return fetch.error_code;
 }
@@ -115,7 +115,7 @@ bool CoordinatorCall::KnowsTopics() const {
 }
 
 void CoordinatorCall::OnAnswer(groups::Response response) {
-  const int16_t error = ErrorIn(response);
+  const wire::ErrorCode error = ErrorIn(response);
   const bool is_behind = error == wire::kUnknownTopicId && KnowsTopics();
   if (!IsForNow(error) && !is_behind) return std::move(done_)(std::move(response));
   LookLater(RecordError(error, Outcome::kUnknown, "the group's coordinator isn't ready"));

@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "groups/requests.h"
 #include "node/record_access.h"
+#include "wire/errors.h"
 
 namespace quorate::node {
 
@@ -41,7 +42,7 @@ class CoordinatorCall : public std::enable_shared_from_this<CoordinatorCall> {
 };
 
 // The first error in a response to either request; 0: none.
-int16_t ErrorIn(const groups::Response& response);
+wire::ErrorCode ErrorIn(const groups::Response& response);
 
 }  // namespace quorate::node
 

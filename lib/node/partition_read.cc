@@ -90,7 +90,7 @@ void PartitionRead::OnUnreachable(const absl::Status& why) {
        absl::StrCat("its leader, broker ", leader_.value(), ", can't be asked: ", why.message()));
 }
 
-void PartitionRead::Fail(int16_t kafka_error, absl::string_view text) {
+void PartitionRead::Fail(wire::ErrorCode kafka_error, absl::string_view text) {
   absl::Status status =
       RecordError(kafka_error, Outcome::kNotApplied,
                   absl::StrCat(question_.partition.topic, "-", question_.partition.partition, ": ", text));
@@ -126,7 +126,7 @@ void PartitionRead::OnOffsets(const wire::ListOffsetsResponse& response, const s
     return Fail(wire::kUnknownServerError, "its leader's answer can't be read");
   }
   const wire::ListOffsetsResponse::ListOffsetsPartitionResponse& found = response.topics[0].partitions[0];
-  if (found.error_code != 0) return Fail(found.error_code, "its leader doesn't say where to begin");
+  if (found.error_code != wire::kNone) return Fail(found.error_code, "its leader doesn't say where to begin");
   then(Offset(found.offset));
 }
 
@@ -169,7 +169,7 @@ void PartitionRead::OnFetched(wire::FetchResponse response) {
     return Fail(wire::kNotLeaderOrFollower, "it is being closed");
   }
   wire::FetchResponse::PartitionData& data = response.responses[0].partitions[0];
-  if (data.error_code == 0) {
+  if (data.error_code == wire::kNone) {
     if (!is_here_ && data.records.empty() && GoesOnWaiting()) return;
     return std::move(done_)(RawRecords{offset_, std::move(data)});
   }

@@ -16,6 +16,7 @@
 #include "node/fetched_records.h"
 #include "node/record_access.h"
 #include "quorate/consumer.h"
+#include "wire/errors.h"
 
 namespace quorate::node {
 
@@ -50,7 +51,7 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
   bool GoesOnWaiting();
   void AskLeaderForRange();
   void OnUnreachable(const absl::Status& why);
-  void Fail(int16_t kafka_error, absl::string_view text);
+  void Fail(wire::ErrorCode kafka_error, absl::string_view text);
 
   const std::shared_ptr<RecordAccess> access_;
   const Question question_;

@@ -6,7 +6,7 @@
 namespace quorate::node {
 namespace {
 
-Reason ReasonFor(int16_t kafka_error) {
+Reason ReasonFor(wire::ErrorCode kafka_error) {
   switch (kafka_error) {
     case wire::kMessageTooLarge:
     case wire::kRecordListTooLarge:
@@ -31,7 +31,7 @@ Reason ReasonFor(int16_t kafka_error) {
 
 }  // namespace
 
-absl::Status RecordError(int16_t kafka_error, Outcome outcome, absl::string_view text) {
+absl::Status RecordError(wire::ErrorCode kafka_error, Outcome outcome, absl::string_view text) {
   StatusDetail detail;
   detail.reason = ReasonFor(kafka_error);
   detail.outcome = outcome;

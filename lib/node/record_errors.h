@@ -11,11 +11,12 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "quorate/status.h"
+#include "wire/errors.h"
 
 namespace quorate::node {
 
 // `text`: the subject of the error, and any detail beyond the code.
-absl::Status RecordError(int16_t kafka_error, Outcome outcome, absl::string_view text);
+absl::Status RecordError(wire::ErrorCode kafka_error, Outcome outcome, absl::string_view text);
 
 }  // namespace quorate::node
 

@@ -18,6 +18,7 @@
 #include "partition/waits.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
+#include "wire/errors.h"
 
 namespace quorate::partition {
 
@@ -105,7 +106,7 @@ struct Write {
   uint64_t token = 0;
   int16_t acks = -1;  // 0 and 1: only this replica has to have it
   Instant deadline = Instant::Infinite();
-  int16_t refused = 0;  // the error from validating the batch; matters only if this replica leads (K-P8)
+  wire::ErrorCode refused = wire::kNone;  // the error from validating the batch; matters only if this replica leads (K-P8)
   int64_t wall_ms = 0;  // the time for producer expiry
   // Replaces an earlier `deadline` if the write waits for no follower: a client's timeout bounds only replication.
   Instant flush_deadline = {};
@@ -114,7 +115,7 @@ struct Write {
 };
 
 struct Admission {
-  int16_t error = 0;
+  wire::ErrorCode error = wire::kNone;
   Offset base = kNoOffset;  // the batch's base offset; for a duplicate, the original one
   bool append = false;      // write it; `token` is finished later unless acks is 0
 };
@@ -131,7 +132,7 @@ struct IsrProposal {
 };
 
 struct ReadPlan {
-  int16_t error = 0;
+  wire::ErrorCode error = wire::kNone;
   std::optional<EpochEnd> diverging = std::nullopt;  // the reader's log diverges from there on
   Offset limit = kNoOffset;                          // read below it
   Offset high_watermark = kNoOffset;
@@ -170,7 +171,7 @@ struct FetchPosition {
 };
 
 struct Fetched {
-  int16_t error = 0;
+  wire::ErrorCode error = wire::kNone;
   std::optional<EpochEnd> diverging = std::nullopt;
   Offset high_watermark = kNoOffset;
   Offset start = kNoOffset;

@@ -56,7 +56,7 @@ size_t Following::OnFetched(Instant now, const FetchPosition& asked, const Fetch
     stands_still_ = true;  // the leader is ahead; our metadata will follow
     return 0;
   }
-  if (answer.error != 0 && !(asked.start == kNoOffset && answer.error == wire::kCorruptMessage)) {
+  if (answer.error != wire::kNone && !(asked.start == kNoOffset && answer.error == wire::kCorruptMessage)) {
     Pause(now + kPause);
     return 0;
   }
@@ -162,7 +162,7 @@ void Following::Verify(Instant now, const Fetched& answer, Effects* out) {
   const Offset first_damaged = log_.damaged().front().begin;
   Offset reached = VerifyFrom();
   bool leader_lacks = false;
-  if (answer.error != 0) {
+  if (answer.error != wire::kNone) {
     // A range that both have lost stays lost, whatever this follower does.
     leader_lacks = log_.SkipDamage(reached) == reached;
     reached = log_.SkipDamage(reached);

@@ -15,7 +15,7 @@ constexpr absl::Duration kSuccessorsWait = absl::Seconds(5);
 
 }  // namespace
 
-int16_t LastRefusal::Note(Instant now, int16_t refused_with) {
+wire::ErrorCode LastRefusal::Note(Instant now, wire::ErrorCode refused_with) {
   error = refused_with;
   successors_until = now + kSuccessorsWait;
   return error;
@@ -62,7 +62,7 @@ void Leading::OnPlacement(Instant now, Effects* out) {
 }
 
 // The next leader may still commit a written batch, so the error carries the batch's offset (K-P4).
-void Leading::End(int16_t error, Effects* out) {
+void Leading::End(wire::ErrorCode error, Effects* out) {
   committed_writes_.FailAll(error, &out->finished);
   durable_writes_.FailAll(error, &out->finished);
   deletions_.FailAll(error, &out->finished);
@@ -114,7 +114,7 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
   if (write.acks == -1 && !HasMinIsr()) return {.error = refusal_.Note(now, wire::kNotEnoughReplicas)};
   if (write.acks == -1 && IsCutOff(now)) return {.error = refusal_.Note(now, wire::kNotLeaderOrFollower)};
   if (write.refused == wire::kKafkaStorageError) return {.error = refusal_.Note(now, write.refused)};
-  if (write.refused != 0) return {.error = write.refused};
+  if (write.refused != wire::kNone) return {.error = write.refused};
   QUORATE_INVARIANT(batch.last_delta >= 0, "last_delta=", batch.last_delta, " producer=", batch.producer_id);
   const Producers::Verdict verdict = log_.producers().Check(batch, write.producers_max);
   // The previous batch was refused a moment ago, and will be retried. A client that got OUT_OF_ORDER_SEQUENCE_NUMBER
@@ -123,7 +123,7 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
   const bool is_early = verdict.error == wire::kOutOfOrderSequenceNumber || verdict.begins_late;
   if (is_early && now < refusal_.successors_until) return {.error = refusal_.error};
   if (is_early && write.follows_refusal) return {.error = wire::kNotLeaderOrFollower};
-  if (verdict.error != 0) return {.error = verdict.error};
+  if (verdict.error != wire::kNone) return {.error = verdict.error};
 
   Admission admission;
   Offset end;
@@ -225,7 +225,7 @@ ReadPlan Leading::PlanFollowerRead(const FollowerFetch& fetch) const {
 
 void Leading::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* out) {
   const ReadPlan plan = PlanFollowerRead(fetch);
-  if (plan.error != 0 || plan.diverging.has_value()) return;
+  if (plan.error != wire::kNone || plan.diverging.has_value()) return;
   const Follower* follower = followers_.Find(fetch.replica);
   // A follower that works through a backlog isn't stalled, as long as no producer waits for it.
   const bool gains = round_.has_value() && !HasRound(*follower) && fetch.from > follower->end;
@@ -333,7 +333,7 @@ std::optional<IsrProposal> Leading::ProposeIsr(Instant now, bool resigns, Effect
   return proposal_;
 }
 
-void Leading::OnIsrAnswer(Instant now, const IsrProposal& proposal, int16_t error, Effects* out) {
+void Leading::OnIsrAnswer(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out) {
   const bool current = proposal_.has_value() && proposal_->leader_epoch == proposal.leader_epoch &&
                        proposal_->partition_epoch == proposal.partition_epoch;
   // These two errors guarantee that nothing changed. After any other result, success included, the metadata shows the

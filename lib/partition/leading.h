@@ -23,16 +23,17 @@
 
 #include "partition/events.h"
 #include "partition/log_state.h"
+#include "wire/errors.h"
 
 namespace quorate::partition {
 
 // The last batch that was refused with a retriable error. The batches that the producer had sent after it get the same
 // error, even if the replica leads by then.
 struct LastRefusal {
-  int16_t error = 0;
+  wire::ErrorCode error = wire::kNone;
   Instant successors_until;
 
-  int16_t Note(Instant now, int16_t refused_with);  // returns the error
+  wire::ErrorCode Note(Instant now, wire::ErrorCode refused_with);  // returns the error
 };
 
 class Leading {
@@ -48,7 +49,7 @@ class Leading {
   // The placement has changed within the leader epoch.
   void OnPlacement(Instant now, Effects* out);
   // Ends all waits with `error`.
-  void End(int16_t error, Effects* out);
+  void End(wire::ErrorCode error, Effects* out);
   void OnTime(Instant now, Effects* out);
   [[nodiscard]] Instant next_deadline() const;
 
@@ -63,7 +64,7 @@ class Leading {
   void OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* out);
   // With `resigns` the proposal lacks the leader, if another member can take over.
   std::optional<IsrProposal> ProposeIsr(Instant now, bool resigns, Effects* out);
-  void OnIsrAnswer(Instant now, const IsrProposal& proposal, int16_t error, Effects* out);
+  void OnIsrAnswer(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out);
   [[nodiscard]] ReplicaList FollowersToWake() const;
 
   [[nodiscard]] const Follower* FindFollower(NodeId id) const { return followers_.Find(id); }

@@ -23,6 +23,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "partition/batch_info.h"
+#include "wire/errors.h"
 
 namespace quorate::partition {
 
@@ -34,7 +35,7 @@ class Producers {
 
   struct Verdict {
     // POLICY_VIOLATION (too many producers), OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH or INVALID_TXN_STATE.
-    int16_t error = 0;
+    wire::ErrorCode error = wire::kNone;
     std::optional<Offset> duplicate_of = std::nullopt;  // the base offset that the same batch got before
     Offset duplicate_end = kNoOffset;
     // The batch is accepted, although this partition hasn't seen the producer's earlier batches.

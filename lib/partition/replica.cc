@@ -23,7 +23,7 @@ void Replica::Forget(ReplicaOptions options) {
   resumable_epoch_.reset();
   hand_over_at_ = Instant();
   hand_overs_ = 0;
-  closed_with_ = 0;
+  closed_with_ = wire::kNone;
   refusal_ = LastRefusal();
   inherited_.reset();
   resigns_from_.reset();
@@ -33,7 +33,7 @@ void Replica::Forget(ReplicaOptions options) {
 }
 
 void Replica::OnOpened(Instant now, StoredLog log, Effects* out) {
-  if (closed_with_ != 0) return;
+  if (closed_with_ != wire::kNone) return;
   failed_ = false;
   log_.Open(std::move(log), out);
   // A truncation closes the log for a moment, and the follower keeps its role state.
@@ -44,7 +44,7 @@ void Replica::OnOpened(Instant now, StoredLog log, Effects* out) {
 }
 
 void Replica::OnAssignment(Instant now, const PartitionInfo& partition, std::vector<Peer> peers, Effects* out) {
-  if (closed_with_ != 0 || partition.partition_epoch < assignment().partition_epoch) return;
+  if (closed_with_ != wire::kNone || partition.partition_epoch < assignment().partition_epoch) return;
   const bool new_epoch = partition.leader_epoch != assignment().leader_epoch;
   placement_ = {partition, std::move(peers)};
   if (new_epoch) {
@@ -80,16 +80,16 @@ void Replica::BeginRole(Instant now, Effects* out) {
   }
 }
 
-void Replica::EndRole(int16_t error, Effects* out) {
+void Replica::EndRole(wire::ErrorCode error, Effects* out) {
   if (leading() != nullptr) leading()->End(error, out);
   role_.emplace<std::monostate>();
   log_.readers().WakeAll(&out->wake);
   out->fetch = true;
 }
 
-void Replica::Close(int16_t error, Effects* out) {
-  if (closed_with_ != 0) return;
-  QUORATE_INVARIANT(error != 0, "end=", end().value());
+void Replica::Close(wire::ErrorCode error, Effects* out) {
+  if (closed_with_ != wire::kNone) return;
+  QUORATE_INVARIANT(error != wire::kNone, "end=", end().value());
   closed_with_ = error;
   log_.Close();
   EndRole(error, out);
@@ -99,7 +99,7 @@ void Replica::Close(int16_t error, Effects* out) {
 // ---- Failures ----
 
 void Replica::OnFailed(Instant now, Effects* out) {
-  if (closed_with_ != 0) return;
+  if (closed_with_ != wire::kNone) return;
   if (leading() != nullptr) {
     resumable_epoch_ = assignment().leader_epoch;
     inherited_ = leading()->ProposeIsr(now, false, out);  // one in flight may still be committed
@@ -137,8 +137,8 @@ void Replica::HandOverIfDamaged(Instant now, Effects* out) {
   if (IsDamagedLeader()) HandOver(now, out);
 }
 
-int16_t Replica::CheckAvailable() const {
-  return closed_with_ == 0 && failed_ ? int16_t{wire::kKafkaStorageError} : closed_with_;
+wire::ErrorCode Replica::CheckAvailable() const {
+  return closed_with_ == wire::kNone && failed_ ? wire::kKafkaStorageError : closed_with_;
 }
 
 // ---- Time ----
@@ -155,14 +155,14 @@ Instant Replica::next_deadline() const {
 
 void Replica::CheckInvariants() const {
   log_.CheckInvariants();
-  QUORATE_INVARIANT(role() == Role::kNone || closed_with_ == 0, "closed_with=", closed_with_);
+  QUORATE_INVARIANT(role() == Role::kNone || closed_with_ == wire::kNone, "closed_with=", closed_with_);
   if (leading() != nullptr) leading()->CheckInvariants();
 }
 
 // ---- Writing ----
 
 Admission Replica::Append(Instant now, const BatchInfo& batch, const Write& write, Effects* out) {
-  if (closed_with_ != 0) return {.error = closed_with_};
+  if (closed_with_ != wire::kNone) return {.error = closed_with_};
   if (failed_) return {.error = refusal_.Note(now, wire::kKafkaStorageError)};
   if (leading() == nullptr) return {.error = refusal_.Note(now, wire::kNotLeaderOrFollower)};
   const Admission admission = leading()->Append(now, batch, write, out);
@@ -182,7 +182,7 @@ void Replica::OnEpochDurable(Instant now, int32_t epoch, Effects* out) {
 }
 
 void Replica::DeleteRecords(Instant now, Offset offset, uint64_t token, Instant deadline, Effects* out) {
-  if (const int16_t error = CheckLeader(-1); error != 0) return out->finished.push_back({token, error, kNoOffset});
+  if (const wire::ErrorCode error = CheckLeader(-1); error != wire::kNone) return out->finished.push_back({token, error, kNoOffset});
   leading()->DeleteRecords(now, offset, token, deadline, out);
   CheckInvariants();
 }
@@ -223,7 +223,7 @@ std::optional<IsrProposal> Replica::ProposeIsr(Instant now, Effects* out) {
   return proposal;
 }
 
-void Replica::OnIsrAnswer(Instant now, const IsrProposal& proposal, int16_t error, Effects* out) {
+void Replica::OnIsrAnswer(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out) {
   if (leading() != nullptr) leading()->OnIsrAnswer(now, proposal, error, out);
   // A closed replica gets no metadata, so only the response ends its resignation.
   const bool is_over = error == wire::kFencedLeaderEpoch || error == wire::kUnknownTopicId;
@@ -238,20 +238,20 @@ ReplicaList Replica::FollowersToWake() const {
 
 // ---- Reading ----
 
-int16_t Replica::CheckEpoch(int32_t leader_epoch) const {
+wire::ErrorCode Replica::CheckEpoch(int32_t leader_epoch) const {
   if (leader_epoch < 0 || leader_epoch == assignment().leader_epoch) return 0;
   return leader_epoch < assignment().leader_epoch ? wire::kFencedLeaderEpoch : wire::kUnknownLeaderEpoch;
 }
 
-int16_t Replica::CheckLeader(int32_t leader_epoch) const {
-  if (const int16_t error = CheckAvailable(); error != 0) return error;
-  if (const int16_t error = CheckEpoch(leader_epoch); error != 0) return error;
+wire::ErrorCode Replica::CheckLeader(int32_t leader_epoch) const {
+  if (const wire::ErrorCode error = CheckAvailable(); error != wire::kNone) return error;
+  if (const wire::ErrorCode error = CheckEpoch(leader_epoch); error != wire::kNone) return error;
   return role() == Role::kLeader ? 0 : wire::kNotLeaderOrFollower;
 }
 
 ReadPlan Replica::PlanRead(const ClientRead& read) const {
-  if (const int16_t error = CheckAvailable(); error != 0) return {.error = error};
-  if (const int16_t error = CheckEpoch(read.leader_epoch); error != 0) return {.error = error};
+  if (const wire::ErrorCode error = CheckAvailable(); error != wire::kNone) return {.error = error};
+  if (const wire::ErrorCode error = CheckEpoch(read.leader_epoch); error != wire::kNone) return {.error = error};
   const bool may_serve = role() == Role::kLeader || (role() == Role::kFollower && read.from_follower);
   if (!may_serve) return {.error = wire::kNotLeaderOrFollower};
   ReadPlan plan{.high_watermark = log_.high_watermark(), .last_stable = log_.last_stable(), .start = log_.start()};
@@ -287,10 +287,10 @@ bool Replica::MayOthersHave(const FollowerFetch& fetch) const {
 }
 
 ReadPlan Replica::PlanFollowerRead(const FollowerFetch& fetch) const {
-  if (const int16_t error = CheckLeader(fetch.leader_epoch); error != 0) return {.error = error};
+  if (const wire::ErrorCode error = CheckLeader(fetch.leader_epoch); error != wire::kNone) return {.error = error};
   ReadPlan plan = leading()->PlanFollowerRead(fetch);
   const Offset intact = log_.SkipDamage(fetch.from);
-  if (plan.error != 0 || plan.diverging.has_value() || intact == fetch.from) return plan;
+  if (plan.error != wire::kNone || plan.diverging.has_value() || intact == fetch.from) return plan;
   // A follower that verifies this log must not take the hole for a gap of compaction.
   if (fetch.start == kNoOffset) return {.error = wire::kCorruptMessage};
   // The follower's copy would show consumers an ordinary gap, so it waits while another replica may have the records.

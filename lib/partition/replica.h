@@ -26,6 +26,7 @@
 #include "partition/following.h"
 #include "partition/leading.h"
 #include "partition/log_state.h"
+#include "wire/errors.h"
 
 namespace quorate::partition {
 
@@ -54,7 +55,7 @@ class Replica {
   // a full disk, would pass the leadership around without end.
   void HandOver(Instant now, Effects* out);
   // The topic or this replica was deleted. Pending and later requests fail with `error`.
-  void Close(int16_t error, Effects* out);
+  void Close(wire::ErrorCode error, Effects* out);
   // Resets all state, without effects, as if the replica had just been constructed with these options.
   void Forget(ReplicaOptions options);
   // Ends the waits whose deadline has passed.
@@ -79,7 +80,7 @@ class Replica {
   // be in flight.
   std::optional<IsrProposal> ProposeIsr(Instant now, Effects* out);
   // `error` is the Kafka error code for this partition.
-  void OnIsrAnswer(Instant now, const IsrProposal& proposal, int16_t error, Effects* out);
+  void OnIsrAnswer(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out);
   // This replica can't serve. For the rest of this leader epoch it proposes an ISR without itself whenever another
   // member can take over. Needs no open log; does nothing unless the metadata name it the leader. Forget undoes it.
   void Resign(Instant now, Effects* out);
@@ -105,7 +106,7 @@ class Replica {
   void StopWaiting(uint64_t token) { log_.readers().Remove(token); }
 
   // The error code for a request that only the leader serves. `leader_epoch` is the client's; -1 if it sent none.
-  [[nodiscard]] int16_t CheckLeader(int32_t leader_epoch) const;
+  [[nodiscard]] wire::ErrorCode CheckLeader(int32_t leader_epoch) const;
   // Whether the high watermark has reached the one that consumers saw before. Until then the latest offset is unknown.
   [[nodiscard]] bool KnowsLatest() const;
 
@@ -143,15 +144,15 @@ class Replica {
   [[nodiscard]] const Following* following() const { return std::get_if<Following>(&role_); }
 
   void BeginRole(Instant now, Effects* out);
-  void EndRole(int16_t error, Effects* out);
+  void EndRole(wire::ErrorCode error, Effects* out);
   // The error with which all requests fail; NONE if they are served.
-  [[nodiscard]] int16_t CheckAvailable() const;
+  [[nodiscard]] wire::ErrorCode CheckAvailable() const;
   [[nodiscard]] Instant NextHandOver() const;
   [[nodiscard]] bool IsDamagedLeader() const { return leading() != nullptr && !log_.damaged().empty(); }
   void HandOverIfDamaged(Instant now, Effects* out);
   [[nodiscard]] bool MayOthersHave(const FollowerFetch& fetch) const;
   [[nodiscard]] bool LacksRecordsOf(const FollowerFetch& fetch, const ReadPlan& plan) const;
-  [[nodiscard]] int16_t CheckEpoch(int32_t leader_epoch) const;
+  [[nodiscard]] wire::ErrorCode CheckEpoch(int32_t leader_epoch) const;
   // At the end of each event that changes the log or the role.
   void CheckInvariants() const;
 
@@ -162,7 +163,7 @@ class Replica {
   std::optional<int32_t> resumable_epoch_;  // the leader epoch that a failure of the log interrupted
   Instant hand_over_at_;                    // the earliest time for the next hand-over
   int hand_overs_ = 0;                      // recent ones; each doubles the backoff
-  int16_t closed_with_ = 0;
+  wire::ErrorCode closed_with_ = wire::kNone;
   LastRefusal refusal_;
   std::optional<int32_t> resigns_from_;                    // a leader epoch
   std::optional<IsrProposal> inherited_;                   // until it leads

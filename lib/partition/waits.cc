@@ -58,7 +58,7 @@ void WaitingWrites::Expire(Instant now, std::vector<Finished>* out) {
   first_ = 0;
 }
 
-void WaitingWrites::FailAll(int16_t error, std::vector<Finished>* out) {
+void WaitingWrites::FailAll(wire::ErrorCode error, std::vector<Finished>* out) {
   for (; first_ < writes_.size(); ++first_) out->push_back({writes_[first_].token, error, writes_[first_].answer});
   ForgetSpent();
 }

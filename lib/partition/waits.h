@@ -12,13 +12,14 @@
 
 #include "quorate/environment.h"
 #include "quorate/types.h"
+#include "wire/errors.h"
 
 namespace quorate::partition {
 
 // The result of a write, or of a deletion of records.
 struct Finished {
   uint64_t token = 0;
-  int16_t error = 0;  // a Kafka error code
+  wire::ErrorCode error = wire::kNone;  // a Kafka error code
   Offset offset;      // a write's base offset, also with an error; after a deletion the log's new start
   friend bool operator==(const Finished&, const Finished&) = default;
 };
@@ -29,7 +30,7 @@ class WaitingWrites {
   void Add(uint64_t token, Offset needed, Offset answer, Instant deadline);
   void Reach(Offset reached, std::vector<Finished>* out);
   void Expire(Instant now, std::vector<Finished>* out);
-  void FailAll(int16_t error, std::vector<Finished>* out);
+  void FailAll(wire::ErrorCode error, std::vector<Finished>* out);
   // Not later than the earliest deadline.
   [[nodiscard]] Instant next_deadline() const { return next_deadline_; }
   [[nodiscard]] size_t size() const { return writes_.size() - first_; }

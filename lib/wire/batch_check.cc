@@ -20,7 +20,7 @@ constexpr size_t kMagicEnd = 17;
 constexpr int16_t kProducerBits = kCompressionBits | kLogAppendTimeBit | kTransactionalBit;
 constexpr size_t kRecordErrorsMax = 100;  // per response; a batch can have a million bad records
 
-BatchError Error(int16_t code, std::string message) { return {code, std::move(message), {}}; }
+BatchError Error(ErrorCode code, std::string message) { return {code, std::move(message), {}}; }
 
 // How many bytes the batch at the front takes, by its length alone; 0 if it isn't whole.
 size_t WholeBatchBytes(absl::string_view bytes) {

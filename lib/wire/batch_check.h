@@ -46,7 +46,7 @@ struct BatchError {
     int32_t index = 0;
     std::string message;
   };
-  int16_t code = kNone;
+  ErrorCode code = kNone;
   std::string message;          // human-readable
   std::vector<Record> records;  // for RecordErrors
   [[nodiscard]] bool ok() const { return code == kNone; }

@@ -67,6 +67,8 @@ class FieldPrinter final : public Fields {
         return Put(value.As<int8_t>());
       case Kind::kInt16:
         return Put(value.As<int16_t>());
+      case Kind::kErrorCode:
+        return Put(int16_t{value.As<ErrorCode>()});
       case Kind::kUint16:
         return Put(value.As<uint16_t>());
       case Kind::kInt32:

@@ -74,6 +74,9 @@ class FieldReader final : public Fields {
         return ReadInt<int8_t>(value);
       case Kind::kInt16:
         return ReadInt<int16_t>(value);
+      case Kind::kErrorCode:
+        value.As<ErrorCode>() = ErrorCode{in_.Int<int16_t>()};
+        return;
       case Kind::kUint16:
         return ReadInt<uint16_t>(value);
       case Kind::kInt32:

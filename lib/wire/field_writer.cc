@@ -51,6 +51,8 @@ class FieldWriter final : public Fields {
         return out_.Int(field.As<int8_t>());
       case Kind::kInt16:
         return out_.Int(field.As<int16_t>());
+      case Kind::kErrorCode:
+        return out_.Int<int16_t>(field.As<ErrorCode>());
       case Kind::kUint16:
         return out_.Int(field.As<uint16_t>());
       case Kind::kInt32:

@@ -21,6 +21,7 @@
 #include "absl/strings/string_view.h"
 #include "quorate/types.h"
 #include "wire/rule.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -37,6 +38,7 @@ struct Type {
     kBool,
     kInt8,
     kInt16,
+    kErrorCode,  // an int16 on the wire
     kUint16,
     kInt32,
     kInt64,
@@ -127,6 +129,7 @@ inline constexpr Type kTypeOf<std::optional<T>> = {.kind = Type::Kind::kNullable
 QUORATE_WIRE_TYPE(bool, kBool)
 QUORATE_WIRE_TYPE(int8_t, kInt8)
 QUORATE_WIRE_TYPE(int16_t, kInt16)
+QUORATE_WIRE_TYPE(ErrorCode, kErrorCode)
 QUORATE_WIRE_TYPE(uint16_t, kUint16)
 QUORATE_WIRE_TYPE(int32_t, kInt32)
 QUORATE_WIRE_TYPE(int64_t, kInt64)

@@ -5,7 +5,7 @@
 
 namespace quorate::kafka {
 
-int16_t ErrorCodeOf(const absl::Status& status) {
+wire::ErrorCode ErrorCodeOf(const absl::Status& status) {
   if (status.ok()) return wire::kNone;
   if (const int16_t known = KafkaErrorOf(status); known != wire::kNone) return known;
   switch (ReasonOf(status)) {

@@ -11,12 +11,13 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "wire/errors.h"
 
 namespace quorate::kafka {
 
 // Refusals already carry their code. Transient failures get a retriable one: REQUEST_TIMED_OUT without a leader, under
 // overload or after a timeout, and NOT_CONTROLLER if this node doesn't lead or is stopping.
-int16_t ErrorCodeOf(const absl::Status& status);
+wire::ErrorCode ErrorCodeOf(const absl::Status& status);
 
 // None for OK.
 std::optional<std::string> ErrorMessageOf(const absl::Status& status);

@@ -27,7 +27,7 @@ enum KeyType : int8_t { kGroup = 0, kTransaction = 1, kShare = 2 };
 constexpr int16_t kVersionWithSeveralKeys = 4;
 using broker::kGroupsTopic;
 
-Coordinator Refuse(const std::string& key, int16_t error, absl::string_view message) {
+Coordinator Refuse(const std::string& key, wire::ErrorCode error, absl::string_view message) {
   return {key, -1, "", -1, error, std::string(message)};
 }
 

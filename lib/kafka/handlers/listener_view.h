@@ -35,7 +35,7 @@ class ListenerView {
 
   // The fields that all responses about partitions share.
   struct Partition {
-    int16_t error_code = wire::kNone;  // why clients can't use its leader
+    wire::ErrorCode error_code = wire::kNone;  // why clients can't use its leader
     int32_t leader_id = -1;
     std::vector<int32_t> replicas;
     std::vector<int32_t> isr;

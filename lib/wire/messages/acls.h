@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -44,7 +45,7 @@ struct DescribeAclsResponse {
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::optional<std::string> error_message;
   std::vector<DescribeAclsResource> resources;
 };
@@ -69,7 +70,7 @@ struct CreateAclsResponse {
   static constexpr ApiKey kKey = ApiKey::kCreateAcls;
 
   struct AclCreationResult {
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
   };
 
@@ -97,7 +98,7 @@ struct DeleteAclsResponse {
   static constexpr ApiKey kKey = ApiKey::kDeleteAcls;
 
   struct DeleteAclsMatchingAcl {
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
     int8_t resource_type = 0;
     std::string resource_name;
@@ -108,7 +109,7 @@ struct DeleteAclsResponse {
     int8_t permission_type = 0;
   };
   struct DeleteAclsFilterResult {
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
     std::vector<DeleteAclsMatchingAcl> matching_acls;
   };

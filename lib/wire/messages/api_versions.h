@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -44,7 +45,7 @@ struct ApiVersionsResponse {
     int16_t min_version_level = 0;
   };
 
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::vector<ApiVersion> api_keys;
   int32_t throttle_time_ms = 0;
   std::vector<SupportedFeatureKey> supported_features;

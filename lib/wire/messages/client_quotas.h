@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -45,7 +46,7 @@ struct DescribeClientQuotasResponse {
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::optional<std::string> error_message;
   std::optional<std::vector<EntryData>> entries = std::vector<EntryData>();
 };
@@ -79,7 +80,7 @@ struct AlterClientQuotasResponse {
     std::optional<std::string> entity_name;
   };
   struct EntryData {
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
     std::vector<EntityData> entity;
   };

@@ -13,6 +13,7 @@
 
 #include "quorate/types.h"
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -36,7 +37,7 @@ struct DescribeClusterResponse {
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::optional<std::string> error_message;
   int8_t endpoint_type = 1;
   std::string cluster_id;
@@ -65,7 +66,7 @@ struct DescribeTopicPartitionsResponse {
   static constexpr ApiKey kKey = ApiKey::kDescribeTopicPartitions;
 
   struct Partition {
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     int32_t partition_index = 0;
     int32_t leader_id = 0;
     int32_t leader_epoch = -1;
@@ -76,7 +77,7 @@ struct DescribeTopicPartitionsResponse {
     std::vector<int32_t> offline_replicas;
   };
   struct Topic {
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> name;
     Uuid topic_id;
     bool is_internal = false;

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -49,7 +50,7 @@ struct DescribeConfigsResponse {
     std::optional<std::string> documentation;
   };
   struct DescribeConfigsResult {
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
     int8_t resource_type = 0;
     std::string resource_name;
@@ -81,7 +82,7 @@ struct AlterConfigsResponse {
   static constexpr ApiKey kKey = ApiKey::kAlterConfigs;
 
   struct AlterConfigsResourceResponse {
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
     int8_t resource_type = 0;
     std::string resource_name;
@@ -113,7 +114,7 @@ struct IncrementalAlterConfigsResponse {
   static constexpr ApiKey kKey = ApiKey::kIncrementalAlterConfigs;
 
   struct AlterConfigsResourceResponse {
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
     int8_t resource_type = 0;
     std::string resource_name;
@@ -138,7 +139,7 @@ struct ListConfigResourcesResponse {
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::vector<ConfigResource> config_resources;
 };
 

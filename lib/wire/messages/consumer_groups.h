@@ -13,6 +13,7 @@
 
 #include "quorate/types.h"
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -48,7 +49,7 @@ struct ConsumerGroupHeartbeatResponse {
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::optional<std::string> error_message;
   std::optional<std::string> member_id;
   int32_t member_epoch = 0;
@@ -88,7 +89,7 @@ struct ConsumerGroupDescribeResponse {
     int8_t member_type = -1;
   };
   struct DescribedGroup {
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
     std::string group_id;
     std::string group_state;

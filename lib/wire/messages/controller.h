@@ -13,6 +13,7 @@
 
 #include "quorate/types.h"
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -46,7 +47,7 @@ struct BrokerRegistrationResponse {
   static constexpr ApiKey kKey = ApiKey::kBrokerRegistration;
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   int64_t broker_epoch = -1;
 };
 
@@ -66,7 +67,7 @@ struct BrokerHeartbeatResponse {
   static constexpr ApiKey kKey = ApiKey::kBrokerHeartbeat;
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   bool is_caught_up = false;
   bool is_fenced = true;
   bool should_shut_down = false;
@@ -98,7 +99,7 @@ struct ControllerRegistrationResponse {
   static constexpr ApiKey kKey = ApiKey::kControllerRegistration;
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::optional<std::string> error_message;
 };
 
@@ -132,7 +133,7 @@ struct AlterPartitionResponse {
 
   struct PartitionData {
     int32_t partition_index = 0;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     int32_t leader_id = 0;
     int32_t leader_epoch = 0;
     std::vector<int32_t> isr;
@@ -145,7 +146,7 @@ struct AlterPartitionResponse {
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::vector<TopicData> topics;
 };
 
@@ -160,7 +161,7 @@ struct AllocateProducerIdsResponse {
   static constexpr ApiKey kKey = ApiKey::kAllocateProducerIds;
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   int64_t producer_id_start = 0;
   int32_t producer_id_len = 0;
 };
@@ -190,7 +191,7 @@ struct AssignReplicasToDirsResponse {
 
   struct PartitionData {
     int32_t partition_index = 0;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
   };
   struct TopicData {
     Uuid topic_id;
@@ -202,7 +203,7 @@ struct AssignReplicasToDirsResponse {
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::vector<DirectoryData> directories;
 };
 
@@ -218,7 +219,7 @@ struct EnvelopeResponse {
   static constexpr ApiKey kKey = ApiKey::kEnvelope;
 
   std::optional<std::string> response_data;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
 };
 
 }  // namespace quorate::wire

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -36,7 +37,7 @@ struct DeleteRecordsResponse {
   struct DeleteRecordsPartitionResult {
     int32_t partition_index = 0;
     int64_t low_watermark = 0;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
   };
   struct DeleteRecordsTopicResult {
     std::string name;

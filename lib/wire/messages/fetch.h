@@ -14,6 +14,7 @@
 #include "quorate/types.h"
 #include "wire/api.h"
 #include "wire/rule.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -84,7 +85,7 @@ struct FetchResponse {
   };
   struct PartitionData {
     int32_t partition_index = 0;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     int64_t high_watermark = 0;
     int64_t last_stable_offset = -1;
     int64_t log_start_offset = -1;
@@ -108,7 +109,7 @@ struct FetchResponse {
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   int32_t session_id = 0;
   std::vector<FetchableTopicResponse> responses;
   std::vector<NodeEndpoint> node_endpoints;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -43,7 +44,7 @@ struct JoinGroupResponse {
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   int32_t generation_id = -1;
   std::optional<std::string> protocol_type;
   std::optional<std::string> protocol_name;
@@ -74,7 +75,7 @@ struct SyncGroupResponse {
   static constexpr ApiKey kKey = ApiKey::kSyncGroup;
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::optional<std::string> protocol_type;
   std::optional<std::string> protocol_name;
   std::string assignment;
@@ -93,7 +94,7 @@ struct HeartbeatResponse {
   static constexpr ApiKey kKey = ApiKey::kHeartbeat;
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
 };
 
 struct LeaveGroupRequest {
@@ -116,11 +117,11 @@ struct LeaveGroupResponse {
   struct MemberResponse {
     std::string member_id;
     std::optional<std::string> group_instance_id;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::vector<MemberResponse> members;
 };
 

@@ -13,6 +13,7 @@
 
 #include "quorate/types.h"
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -44,7 +45,7 @@ struct OffsetCommitResponse {
 
   struct Partition {
     int32_t partition_index = 0;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
   };
   struct Topic {
     std::string name;
@@ -89,7 +90,7 @@ struct OffsetFetchResponse {
     int64_t committed_offset = 0;
     int32_t committed_leader_epoch = -1;
     std::optional<std::string> metadata;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
   };
   struct Topic {
     std::string name;
@@ -100,7 +101,7 @@ struct OffsetFetchResponse {
     int64_t committed_offset = 0;
     int32_t committed_leader_epoch = -1;
     std::optional<std::string> metadata;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
   };
   struct Topics {
     std::string name;
@@ -110,12 +111,12 @@ struct OffsetFetchResponse {
   struct Group {
     std::string group_id;
     std::vector<Topics> topics;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
   };
 
   int32_t throttle_time_ms = 0;
   std::vector<Topic> topics;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::vector<Group> groups;
 };
 
@@ -139,14 +140,14 @@ struct OffsetDeleteResponse {
 
   struct Partition {
     int32_t partition_index = 0;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
   };
   struct Topic {
     std::string name;
     std::vector<Partition> partitions;
   };
 
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   int32_t throttle_time_ms = 0;
   std::vector<Topic> topics;
 };

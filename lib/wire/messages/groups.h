@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -33,7 +34,7 @@ struct ListGroupsResponse {
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::vector<ListedGroup> groups;
 };
 
@@ -56,7 +57,7 @@ struct DescribeGroupsResponse {
     std::string member_assignment;
   };
   struct DescribedGroup {
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
     std::string group_id;
     std::string group_state;
@@ -81,7 +82,7 @@ struct DeleteGroupsResponse {
 
   struct DeletableGroupResult {
     std::string group_id;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
   };
 

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -27,7 +28,7 @@ struct InitProducerIdResponse {
   static constexpr ApiKey kKey = ApiKey::kInitProducerId;
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   int64_t producer_id = -1;
   int16_t producer_epoch = 0;
 };

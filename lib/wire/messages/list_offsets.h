@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -42,7 +43,7 @@ struct ListOffsetsResponse {
 
   struct ListOffsetsPartitionResponse {
     int32_t partition_index = 0;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     int64_t timestamp = -1;
     int64_t offset = -1;
     int32_t leader_epoch = -1;

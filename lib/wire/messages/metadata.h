@@ -13,6 +13,7 @@
 
 #include "quorate/types.h"
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -40,7 +41,7 @@ struct MetadataResponse {
     std::optional<std::string> rack;
   };
   struct Partition {
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     int32_t partition_index = 0;
     int32_t leader_id = 0;
     int32_t leader_epoch = -1;
@@ -49,7 +50,7 @@ struct MetadataResponse {
     std::vector<int32_t> offline_replicas;
   };
   struct Topic {
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> name;
     Uuid topic_id;
     bool is_internal = false;
@@ -63,7 +64,7 @@ struct MetadataResponse {
   int32_t controller_id = -1;
   std::vector<Topic> topics;
   int32_t cluster_authorized_operations = INT32_MIN;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
 };
 
 }  // namespace quorate::wire

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -35,7 +36,7 @@ struct OffsetForLeaderEpochResponse {
   static constexpr ApiKey kKey = ApiKey::kOffsetForLeaderEpoch;
 
   struct EpochEndOffset {
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     int32_t partition = 0;
     int32_t leader_epoch = -1;
     int64_t end_offset = -1;

@@ -15,6 +15,7 @@
 #include "absl/strings/string_view.h"
 #include "quorate/types.h"
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -51,7 +52,7 @@ struct ProduceResponse {
   };
   struct PartitionProduceResponse {
     int32_t index = 0;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     int64_t base_offset = 0;
     int64_t log_append_time_ms = -1;
     int64_t log_start_offset = -1;

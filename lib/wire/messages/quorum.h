@@ -13,6 +13,7 @@
 
 #include "quorate/types.h"
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -42,7 +43,7 @@ struct DescribeQuorumResponse {
   };
   struct PartitionData {
     int32_t partition_index = 0;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
     int32_t leader_id = 0;
     int32_t leader_epoch = 0;
@@ -64,7 +65,7 @@ struct DescribeQuorumResponse {
     std::vector<Listener> listeners;
   };
 
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::optional<std::string> error_message;
   std::vector<TopicData> topics;
   std::vector<Node> nodes;
@@ -91,7 +92,7 @@ struct AddRaftVoterResponse {
   static constexpr ApiKey kKey = ApiKey::kAddRaftVoter;
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::optional<std::string> error_message;
 };
 
@@ -107,7 +108,7 @@ struct RemoveRaftVoterResponse {
   static constexpr ApiKey kKey = ApiKey::kRemoveRaftVoter;
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::optional<std::string> error_message;
 };
 
@@ -144,7 +145,7 @@ struct UpdateRaftVoterResponse {
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   CurrentLeader current_leader;
 };
 
@@ -168,12 +169,12 @@ struct UpdateFeaturesResponse {
 
   struct UpdatableFeatureResult {
     std::string feature;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::optional<std::string> error_message;
   std::vector<UpdatableFeatureResult> results;
 };
@@ -188,7 +189,7 @@ struct UnregisterBrokerResponse {
   static constexpr ApiKey kKey = ApiKey::kUnregisterBroker;
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::optional<std::string> error_message;
 };
 

@@ -14,6 +14,7 @@
 #include "quorate/types.h"
 #include "wire/api.h"
 #include "wire/rule.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -45,7 +46,7 @@ struct VoteResponse {
 
   struct PartitionData {
     int32_t partition_index = 0;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     int32_t leader_id = 0;
     int32_t leader_epoch = 0;
     bool vote_granted = false;
@@ -60,7 +61,7 @@ struct VoteResponse {
     uint16_t port = 0;
   };
 
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::vector<TopicData> topics;
   std::vector<NodeEndpoint> node_endpoints;
 };
@@ -95,7 +96,7 @@ struct BeginQuorumEpochResponse {
 
   struct PartitionData {
     int32_t partition_index = 0;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     int32_t leader_id = 0;
     int32_t leader_epoch = 0;
   };
@@ -109,7 +110,7 @@ struct BeginQuorumEpochResponse {
     uint16_t port = 0;
   };
 
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::vector<TopicData> topics;
   std::vector<NodeEndpoint> node_endpoints;
 };
@@ -148,7 +149,7 @@ struct EndQuorumEpochResponse {
 
   struct PartitionData {
     int32_t partition_index = 0;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     int32_t leader_id = 0;
     int32_t leader_epoch = 0;
   };
@@ -162,7 +163,7 @@ struct EndQuorumEpochResponse {
     uint16_t port = 0;
   };
 
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::vector<TopicData> topics;
   std::vector<NodeEndpoint> node_endpoints;
 };
@@ -206,7 +207,7 @@ struct FetchSnapshotResponse {
   };
   struct PartitionSnapshot {
     int32_t index = 0;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     SnapshotId snapshot_id;
     LeaderIdAndEpoch current_leader;
     int64_t size = 0;
@@ -224,7 +225,7 @@ struct FetchSnapshotResponse {
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::vector<TopicSnapshot> topics;
   std::vector<NodeEndpoint> node_endpoints;
 };

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -33,7 +34,7 @@ struct ElectLeadersResponse {
 
   struct PartitionResult {
     int32_t partition_id = 0;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
   };
   struct ReplicaElectionResult {
@@ -42,7 +43,7 @@ struct ElectLeadersResponse {
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::vector<ReplicaElectionResult> replica_election_results;
 };
 
@@ -68,7 +69,7 @@ struct AlterPartitionReassignmentsResponse {
 
   struct ReassignablePartitionResponse {
     int32_t partition_index = 0;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
   };
   struct ReassignableTopicResponse {
@@ -78,7 +79,7 @@ struct AlterPartitionReassignmentsResponse {
 
   int32_t throttle_time_ms = 0;
   bool allow_replication_factor_change = true;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::optional<std::string> error_message;
   std::vector<ReassignableTopicResponse> responses;
 };
@@ -110,7 +111,7 @@ struct ListPartitionReassignmentsResponse {
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::optional<std::string> error_message;
   std::vector<OngoingTopicReassignment> topics;
 };
@@ -140,7 +141,7 @@ struct DescribeLogDirsResponse {
     std::vector<DescribeLogDirsPartition> partitions;
   };
   struct DescribeLogDirsResult {
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::string log_dir;
     std::vector<DescribeLogDirsTopic> topics;
     int64_t total_bytes = -1;
@@ -149,7 +150,7 @@ struct DescribeLogDirsResponse {
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::vector<DescribeLogDirsResult> results;
 };
 

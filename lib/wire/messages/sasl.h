@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -24,7 +25,7 @@ struct SaslHandshakeRequest {
 struct SaslHandshakeResponse {
   static constexpr ApiKey kKey = ApiKey::kSaslHandshake;
 
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::vector<std::string> mechanisms;
 };
 
@@ -37,7 +38,7 @@ struct SaslAuthenticateRequest {
 struct SaslAuthenticateResponse {
   static constexpr ApiKey kKey = ApiKey::kSaslAuthenticate;
 
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::optional<std::string> error_message;
   std::string auth_bytes;
   int64_t session_lifetime_ms = 0;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -34,13 +35,13 @@ struct DescribeUserScramCredentialsResponse {
   };
   struct DescribeUserScramCredentialsResult {
     std::string user;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
     std::vector<CredentialInfo> credential_infos;
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::optional<std::string> error_message;
   std::vector<DescribeUserScramCredentialsResult> results;
 };
@@ -69,7 +70,7 @@ struct AlterUserScramCredentialsResponse {
 
   struct AlterUserScramCredentialsResult {
     std::string user;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
   };
 

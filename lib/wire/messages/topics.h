@@ -13,6 +13,7 @@
 
 #include "quorate/types.h"
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -53,9 +54,9 @@ struct CreateTopicsResponse {
   struct CreatableTopicResult {
     std::string name;
     Uuid topic_id;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
-    int16_t topic_config_error_code = 0;
+    ErrorCode topic_config_error_code = kNone;
     int32_t num_partitions = -1;
     int16_t replication_factor = -1;
     std::optional<std::vector<CreatableTopicConfigs>> configs = std::vector<CreatableTopicConfigs>();
@@ -84,7 +85,7 @@ struct DeleteTopicsResponse {
   struct DeletableTopicResult {
     std::optional<std::string> name;
     Uuid topic_id;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
   };
 
@@ -114,7 +115,7 @@ struct CreatePartitionsResponse {
 
   struct CreatePartitionsTopicResult {
     std::string name;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
   };
 

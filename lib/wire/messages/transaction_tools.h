@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -39,7 +40,7 @@ struct DescribeProducersResponse {
   };
   struct PartitionResponse {
     int32_t partition_index = 0;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::optional<std::string> error_message;
     std::vector<ProducerState> active_producers;
   };
@@ -66,7 +67,7 @@ struct DescribeTransactionsResponse {
     std::vector<int32_t> partitions;
   };
   struct TransactionState {
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
     std::string transactional_id;
     std::string transaction_state;
     int32_t transaction_timeout_ms = 0;
@@ -99,7 +100,7 @@ struct ListTransactionsResponse {
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::vector<std::string> unknown_state_filters;
   std::vector<TransactionState> transaction_states;
 };

@@ -14,6 +14,7 @@
 
 #include "quorate/types.h"
 #include "wire/api.h"
+#include "wire/errors.h"
 
 namespace quorate::wire {
 
@@ -44,7 +45,7 @@ struct AddPartitionsToTxnResponse {
 
   struct AddPartitionsToTxnPartitionResult {
     int32_t partition_index = 0;
-    int16_t partition_error_code = 0;
+    ErrorCode partition_error_code = kNone;
   };
   struct AddPartitionsToTxnTopicResult {
     std::string name;
@@ -56,7 +57,7 @@ struct AddPartitionsToTxnResponse {
   };
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   std::vector<AddPartitionsToTxnResult> results_by_transaction;
   std::vector<AddPartitionsToTxnTopicResult> results_by_topic_v3_and_below;
 };
@@ -74,7 +75,7 @@ struct AddOffsetsToTxnResponse {
   static constexpr ApiKey kKey = ApiKey::kAddOffsetsToTxn;
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
 };
 
 struct EndTxnRequest {
@@ -90,7 +91,7 @@ struct EndTxnResponse {
   static constexpr ApiKey kKey = ApiKey::kEndTxn;
 
   int32_t throttle_time_ms = 0;
-  int16_t error_code = 0;
+  ErrorCode error_code = kNone;
   int64_t producer_id = -1;
   int16_t producer_epoch = -1;
 };
@@ -125,7 +126,7 @@ struct TxnOffsetCommitResponse {
 
   struct Partition {
     int32_t partition_index = 0;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
   };
   struct Topic {
     std::string name;
@@ -161,7 +162,7 @@ struct WriteTxnMarkersResponse {
 
   struct WritableTxnMarkerPartitionResult {
     int32_t partition_index = 0;
-    int16_t error_code = 0;
+    ErrorCode error_code = kNone;
   };
   struct WritableTxnMarkerTopicResult {
     std::string name;
