@@ -182,7 +182,7 @@ absl::StatusOr<Throughput> Read(Brokers& brokers, size_t batch_bytes) {
       const auto& data = answer->responses[0].partitions[0];
       if (data.error_code != 0) return absl::InternalError(absl::StrCat("fetching answers ", data.error_code));
       const int64_t before = offset;
-      for (const Piece& piece : data.records) {
+      for (const BufferSlice& piece : data.records) {
         absl::string_view rest = piece.memory;
         while (const std::optional<wire::Batch> batch = wire::TakeBatch(&rest)) {
           offset = batch->header.next_offset();

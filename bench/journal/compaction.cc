@@ -59,7 +59,7 @@ class Load {
       const std::lock_guard<std::mutex> lock(mutex_);
       ++waiting_;
     }
-    journal_->Append({{kKey, {Piece{batch, *batch}}, Offset(end_)}},
+    journal_->Append({{kKey, {BufferSlice{batch, *batch}}, Offset(end_)}},
                      [this, begun = SystemClock()->Now()](const absl::Status& status) { Answered(begun, status); });
   }
   absl::Status Finish() {
@@ -105,11 +105,11 @@ class Load {
 absl::Status Load::Check() {
   std::vector<int64_t> found(newest_.size(), -1);
   for (int64_t next = 0; next < end_;) {
-    const auto pieces = Wait<absl::StatusOr<std::vector<Piece>>>(
+    const auto pieces = Wait<absl::StatusOr<std::vector<BufferSlice>>>(
         [&](auto done) { journal_->Read(kKey, Offset(next), 4u << 20, std::move(done)); });
     if (!pieces.ok()) return pieces.status();
     const int64_t before = next;
-    for (const Piece& piece : *pieces) {
+    for (const BufferSlice& piece : *pieces) {
       std::string copy(piece.memory);
       if (piece.file != nullptr) {
         if (absl::Status read = piece.file->ReadAt(piece.position, piece.length, &copy); !read.ok()) return read;

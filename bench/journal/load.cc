@@ -69,7 +69,7 @@ class Appender {
  public:
   Appender(Journal* journal, int in_flight) : journal_(journal), in_flight_(in_flight) {}
 
-  void Append(int partition, Piece batch, Offset high_watermark) {
+  void Append(int partition, BufferSlice batch, Offset high_watermark) {
     {
       std::unique_lock<std::mutex> lock(mutex_);
       changed_.wait(lock, [&] { return waiting_ < in_flight_; });
@@ -131,7 +131,7 @@ class Batches {
     const Offset before(end);
     end = wire::ReadBatchHeader(copy->data()).next_offset();
     const absl::string_view memory = *copy;
-    appender->Append(static_cast<int>(partition), Piece{std::move(copy), memory}, before);
+    appender->Append(static_cast<int>(partition), BufferSlice{std::move(copy), memory}, before);
   }
   [[nodiscard]] size_t bytes() const { return batch_.size(); }
 

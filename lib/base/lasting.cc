@@ -21,16 +21,16 @@ void LastingCondition::Holds(Instant now, Say say, int64_t times) {
     }
   }
   times_ += times;
-  if (last_told_.has_value() && now - *last_told_ < kInterval) return;
-  told_ = true;
-  last_told_ = now;
+  if (last_reported_.has_value() && now - *last_reported_ < kInterval) return;
+  reported_ = true;
+  last_reported_ = now;
   say(Lasts(now));
 }
 
 void LastingCondition::Ends(Instant now, Say say) {
   if (!std::exchange(holds_, false)) return;
   ended_ = now;
-  if (std::exchange(told_, false)) say(Lasts(now));
+  if (std::exchange(reported_, false)) say(Lasts(now));
 }
 
 }  // namespace quorate

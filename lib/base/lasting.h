@@ -41,10 +41,10 @@ class LastingCondition {
   [[nodiscard]] std::string Lasts(Instant now) const;
 
   bool holds_ = false;
-  bool told_ = false;  // the current occurrence was logged
+  bool reported_ = false;  // the current occurrence was logged
   Instant since_;
   std::optional<Instant> ended_;
-  std::optional<Instant> last_told_;
+  std::optional<Instant> last_reported_;
   int64_t times_ = 0;  // met since it began
 };
 

@@ -4,9 +4,9 @@
 //
 // A retry needs two things. First, it must be safe: the call is idempotent, or the error says "not applied". Second, it
 // must be able to help. Each error has one cure (the tables below), and each caller lists the cures that it can bring
-// about. A caller that finds the leader itself accepts kPlace; a dry run doesn't wait for kTurn.
+// about. A caller that finds the leader itself accepts kOtherNode; a dry run doesn't wait for kPendingOperation.
 //
-//   if (MayTryAgain(error, call.idempotent, {Cure::kPlace, Cure::kOther})) …
+//   if (MayTryAgain(error, call.idempotent, {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode})) …
 //
 // Pure functions; any thread.
 #ifndef QUORATE_BASE_RETRY_H_
@@ -23,40 +23,40 @@
 namespace quorate {
 
 // The change that is needed before the same call can succeed.
-enum class Cure : uint8_t {
-  kNone,        // the call itself must change
-  kPlace,       // the target: another node decides now, or the same one after an election
-  kOther,       // likewise, but this node will never accept it in this epoch
-  kRoom,        // space in a full queue
-  kTurn,        // an operation in flight must end first, and does so by itself
-  kTime,        // a longer timeout
-  kNews,        // fresher metadata on the node that received the call
-  kPerson,      // an operator must act: start a node, free disk space
-  kConnection,  // there was no response: the connection itself failed
+enum class RetryCondition : uint8_t {
+  kNone,              // the call itself must change
+  kOtherNode,         // the target: another node decides now, or the same one after an election
+  kNeverThisNode,     // likewise, but this node will never accept it in this epoch
+  kQueueSpace,        // space in a full queue
+  kPendingOperation,  // an operation in flight must end first, and does so by itself
+  kLongerTimeout,     // a longer timeout
+  kFreshMetadata,     // fresher metadata on the node that received the call
+  kOperator,          // an operator must act: start a node, free disk space
+  kConnection,        // there was no response: the connection itself failed
 };
 
-constexpr Cure CureOf(Reason reason) {
+constexpr RetryCondition RetryConditionOf(Reason reason) {
   switch (reason) {
     case Reason::kNotLeader:
     case Reason::kNoLeader:
     case Reason::kLeadershipLost:
     case Reason::kShuttingDown:
     case Reason::kUnreachable:
-      return Cure::kPlace;
+      return RetryCondition::kOtherNode;
     case Reason::kEpochMismatch:
     case Reason::kHalted:
-      return Cure::kOther;
+      return RetryCondition::kNeverThisNode;
     case Reason::kOverloaded:
-      return Cure::kRoom;
+      return RetryCondition::kQueueSpace;
     case Reason::kChangePending:
     case Reason::kLeaderNotReady:
-      return Cure::kTurn;
+      return RetryCondition::kPendingOperation;
     case Reason::kDeadlineExceeded:
-      return Cure::kTime;
+      return RetryCondition::kLongerTimeout;
     case Reason::kNotCaughtUp:
     case Reason::kUnsafeChange:
     case Reason::kDiskFull:
-      return Cure::kPerson;
+      return RetryCondition::kOperator;
     case Reason::kUnspecified:
     case Reason::kInvalidArgument:
     case Reason::kTooLarge:
@@ -73,13 +73,13 @@ constexpr Cure CureOf(Reason reason) {
     case Reason::kUnsupportedVersion:
     case Reason::kNoEndpoint:
     case Reason::kSessionExpired:
-      return Cure::kNone;
+      return RetryCondition::kNone;
   }
-  return Cure::kNone;
+  return RetryCondition::kNone;
 }
 
 // The same for the Kafka error codes that partitions and coordinators return.
-constexpr Cure CureOfKafkaError(int16_t error) {
+constexpr RetryCondition RetryConditionOfKafkaError(int16_t error) {
   switch (error) {
     case kafka_errors::kLeaderNotAvailable:
     case kafka_errors::kNotLeaderOrFollower:
@@ -89,20 +89,20 @@ constexpr Cure CureOfKafkaError(int16_t error) {
     case kafka_errors::kKafkaStorageError:  // a broker whose disk fails hands over
     case kafka_errors::kFencedLeaderEpoch:
     case kafka_errors::kUnknownLeaderEpoch:
-      return Cure::kPlace;
+      return RetryCondition::kOtherNode;
     case kafka_errors::kCoordinatorLoadInProgress:
     case kafka_errors::kNotEnoughReplicas:
     case kafka_errors::kNotEnoughReplicasAfterAppend:
     case kafka_errors::kOffsetNotAvailable:
     case kafka_errors::kUnstableOffsetCommit:
-      return Cure::kTurn;
+      return RetryCondition::kPendingOperation;
     case kafka_errors::kRequestTimedOut:
-      return Cure::kTime;
+      return RetryCondition::kLongerTimeout;
     case kafka_errors::kUnknownTopicOrPartition:
     case kafka_errors::kUnsupportedVersion:  // brokers of an older release, which store no records, are being upgraded
-      return Cure::kNews;
+      return RetryCondition::kFreshMetadata;
     default:
-      return Cure::kNone;
+      return RetryCondition::kNone;
   }
 }
 
@@ -112,18 +112,18 @@ inline bool WasNotReached(const absl::Status& error) {
   return ReasonOf(error) == Reason::kUnreachable && KafkaErrorOf(error) == 0;
 }
 
-inline Cure CureOf(const absl::Status& error) {
+inline RetryCondition RetryConditionOf(const absl::Status& error) {
   if (!DetailOf(error).has_value()) {
-    return error.ok() || absl::IsUnimplemented(error) ? Cure::kNone : Cure::kConnection;
+    return error.ok() || absl::IsUnimplemented(error) ? RetryCondition::kNone : RetryCondition::kConnection;
   }
   const Reason reason = ReasonOf(error);
-  return reason == Reason::kUnreachable && !WasNotReached(error) ? Cure::kPerson : CureOf(reason);
+  return reason == Reason::kUnreachable && !WasNotReached(error) ? RetryCondition::kOperator : RetryConditionOf(reason);
 }
 
 // `repeatable`: it does no harm if the call takes effect twice.
-inline bool MayTryAgain(const absl::Status& error, bool repeatable, std::initializer_list<Cure> cures) {
+inline bool MayTryAgain(const absl::Status& error, bool repeatable, std::initializer_list<RetryCondition> conditions) {
   if (!repeatable && OutcomeOf(error) != Outcome::kNotApplied) return false;
-  return std::find(cures.begin(), cures.end(), CureOf(error)) != cures.end();
+  return std::find(conditions.begin(), conditions.end(), RetryConditionOf(error)) != conditions.end();
 }
 
 }  // namespace quorate

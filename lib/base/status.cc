@@ -182,8 +182,8 @@ int16_t KafkaErrorOf(const absl::Status& status) {
 }
 
 bool IsRetriable(const absl::Status& status) {
-  const Cure cure = CureOf(ReasonOf(status));
-  return cure != Cure::kNone && cure != Cure::kOther;
+  const RetryCondition cure = RetryConditionOf(ReasonOf(status));
+  return cure != RetryCondition::kNone && cure != RetryCondition::kNeverThisNode;
 }
 
 absl::string_view ToString(Reason reason) { return RowOf(reason).name; }

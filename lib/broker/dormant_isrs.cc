@@ -4,11 +4,11 @@
 
 namespace quorate::broker {
 
-std::vector<DormantIsrs::Entry> DormantIsrs::Take(const MetadataImage& image, size_t looks,
+std::vector<DormantIsrs::Entry> DormantIsrs::Take(const MetadataImage& image, size_t checks,
                                                   absl::FunctionRef<bool(const PartitionId&)> is_awake) {
   ForgetOvertaken(image);
   std::vector<Entry> entries;
-  for (; looks > 0 && !due_.empty(); --looks, due_.pop_front()) {
+  for (; checks > 0 && !due_.empty(); --checks, due_.pop_front()) {
     const PartitionId& id = due_.front();
     if (is_awake(id)) continue;
     if (std::optional<Proposal> proposal = Propose(image, id)) entries.push_back({id, *std::move(proposal)});

@@ -37,7 +37,7 @@ class DormantIsrs {
   [[nodiscard]] bool has_due() const { return !due_.empty(); }
   // Checks up to `looks` partitions, and returns their proposals. Each is returned once, unless Repeat requests it
   // again.
-  std::vector<Entry> Take(const MetadataImage& image, size_t looks,
+  std::vector<Entry> Take(const MetadataImage& image, size_t checks,
                           absl::FunctionRef<bool(const PartitionId&)> is_awake);
   // The proposal wasn't accepted. `is_void`: it never will be, so another one may be made.
   void Repeat(const PartitionId& id, bool is_void);

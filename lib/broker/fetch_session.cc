@@ -54,19 +54,19 @@ void FetchSession::Name(const PartitionId& id, Partition& partition, int32_t max
                         wire::FetchRequest* request) const {
   partition.told = true;
   if (partition.valid_from == 0) partition.valid_from = last_number_;
-  wire::FetchRequest::FetchPartition& asked = TopicOf(id, &request->topics).partitions.emplace_back();
-  asked.partition = id.partition;
-  asked.current_leader_epoch = partition.position.leader_epoch;
-  asked.fetch_offset = partition.position.from.value();
-  asked.last_fetched_epoch = partition.position.last_epoch;
-  asked.log_start_offset = partition.position.start.value();
-  asked.partition_max_bytes = max_bytes;
-  asked.high_watermark = partition.high_watermark.value();
+  wire::FetchRequest::FetchPartition& requested = TopicOf(id, &request->topics).partitions.emplace_back();
+  requested.partition = id.partition;
+  requested.current_leader_epoch = partition.position.leader_epoch;
+  requested.fetch_offset = partition.position.from.value();
+  requested.last_fetched_epoch = partition.position.last_epoch;
+  requested.log_start_offset = partition.position.start.value();
+  requested.partition_max_bytes = max_bytes;
+  requested.high_watermark = partition.high_watermark.value();
 }
 
 FetchSession::Question FetchSession::Next(const Limits& limits) {
-  Question question{++last_number_, std::make_shared<wire::FetchRequest>()};
-  wire::FetchRequest& request = *question.request;
+  Question query{++last_number_, std::make_shared<wire::FetchRequest>()};
+  wire::FetchRequest& request = *query.request;
   request.max_wait_ms = is_open() || refused_ ? limits.wait_ms : 0;
   request.min_bytes = limits.min_bytes;
   request.max_bytes = limits.max_bytes;
@@ -89,7 +89,7 @@ FetchSession::Question FetchSession::Next(const Limits& limits) {
   }
   news_.clear();
   forgotten_.clear();
-  return question;
+  return query;
 }
 
 FetchSession::Verdict FetchSession::OnAnswer(uint64_t number, wire::ErrorCode error, int32_t session_id) {

@@ -26,8 +26,8 @@
 #include "absl/container/btree_set.h"
 #include "partition/replica.h"
 #include "quorate/metadata.h"
-#include "wire/messages/fetch.h"
 #include "wire/errors.h"
+#include "wire/messages/fetch.h"
 
 namespace quorate::broker {
 

@@ -8,10 +8,10 @@
 namespace quorate::broker {
 namespace {
 
-partition::BatchInfo InfoOf(const wire::BatchHeader& header, const Piece& batch) {
+partition::BatchInfo InfoOf(const wire::BatchHeader& header, const BufferSlice& batch) {
   if (!header.is_control()) return ToInfo(header);
-  const std::vector<Piece> alone = {batch};
-  PieceWalk walk(alone);
+  const std::vector<BufferSlice> alone = {batch};
+  BatchWalk walk(alone);
   wire::BatchHeader same;
   walk.Next(&same);
   return ToInfo(header, walk);
@@ -27,15 +27,15 @@ bool HasOffsets(const wire::BatchHeader& header) {
 
 FetchedBatches ReadFetched(const wire::Records& records) {
   FetchedBatches out;
-  for (const Piece& piece : records) {
-    absl::string_view rest = piece.memory;
+  for (const BufferSlice& slice : records) {
+    absl::string_view rest = slice.memory;
     while (const std::optional<wire::Batch> batch = wire::TakeBatch(&rest)) {
       if (!wire::HasRightCrc(batch->bytes) || !HasOffsets(batch->header)) {
         out.damaged = true;
         return out;
       }
-      Piece bytes;
-      bytes.owner = piece.owner;
+      BufferSlice bytes;
+      bytes.owner = slice.owner;
       bytes.memory = batch->bytes;
       out.infos.push_back(InfoOf(batch->header, bytes));
       out.bytes.push_back(std::move(bytes));
@@ -44,12 +44,12 @@ FetchedBatches ReadFetched(const wire::Records& records) {
   return out;
 }
 
-std::vector<Piece> FetchedBatches::First(size_t count) const {
-  std::vector<Piece> out;
+std::vector<BufferSlice> FetchedBatches::First(size_t count) const {
+  std::vector<BufferSlice> out;
   for (size_t i = 0; i < count; ++i) {
-    const Piece& next = bytes[i];
+    const BufferSlice& next = bytes[i];
     if (!out.empty()) {
-      Piece& last = out.back();
+      BufferSlice& last = out.back();
       const bool are_neighbours = last.owner == next.owner && last.memory.end() == next.memory.begin();
       if (are_neighbours) {
         last.memory = absl::string_view(last.memory.data(), last.memory.size() + next.memory.size());

@@ -10,7 +10,7 @@
 #include <cstddef>
 #include <vector>
 
-#include "base/piece.h"
+#include "base/buffer_slice.h"
 #include "partition/batch_info.h"
 #include "wire/rule.h"
 
@@ -18,11 +18,11 @@ namespace quorate::broker {
 
 struct FetchedBatches {
   std::vector<partition::BatchInfo> infos;
-  std::vector<Piece> bytes;  // of each
-  bool damaged = false;      // a CRC is wrong: nothing from there on is in the lists
+  std::vector<BufferSlice> bytes;  // of each
+  bool damaged = false;            // a CRC is wrong: nothing from there on is in the lists
 
   // The bytes of the first `count` batches, with adjacent ones merged into one slice.
-  [[nodiscard]] std::vector<Piece> First(size_t count) const;
+  [[nodiscard]] std::vector<BufferSlice> First(size_t count) const;
 };
 
 // A Kafka leader cuts a response by bytes, so a partial batch at the end is dropped (K-F2). `records` must be in

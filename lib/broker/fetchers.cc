@@ -35,7 +35,7 @@ FetchSession::Limits LimitsOf(const ReplicasOptions& options) {
 }
 
 bool HasBytes(const wire::Records& records) {
-  return std::any_of(records.begin(), records.end(), [](const Piece& piece) { return piece.size() > 0; });
+  return std::any_of(records.begin(), records.end(), [](const BufferSlice& slice) { return slice.size() > 0; });
 }
 
 }  // namespace
@@ -138,7 +138,7 @@ void Fetchers::Update(Follower& follower, const PartitionId& id, const Replica& 
   leader.lost.erase(id);
   const bool writing = !next.has_value() && replica.open() && replica.durable() != replica.end();
   SetWriting(follower, writing);
-  if (next.has_value() && !next->ask_offsets) {
+  if (next.has_value() && !next->request_offsets) {
     leader.session.Set(id, *next, replica.high_watermark());
   } else if (next.has_value()) {
     leader.session.Remove(id);
@@ -173,7 +173,7 @@ Instant Fetchers::NextRequestAt(const Leader& leader) const {
 void Fetchers::SendDue(NodeId id) {
   const InvariantWatch watch(context_.get(), "fetchers");
   while (true) {
-    FetchSession::Question question;
+    FetchSession::Question request;
     {
       const std::lock_guard<std::mutex> lock(mutex_);
       Leader& leader = LeaderOf(id);
@@ -182,17 +182,17 @@ void Fetchers::SendDue(NodeId id) {
       if (when > now) return ArmTimer(id, leader, when);
       if (!context_->journal->HasRoom()) return WaitForRoom();
       QUORATE_INVARIANT(!leader.sending && leader.in_flight < kInFlightMax, "in_flight=", leader.in_flight);
-      question = leader.session.Next(LimitsOf(context_->options));
-      question.request->replica_id = context_->options.self.value();
-      question.request->replica_state = {context_->options.self.value(), epoch_.value()};
+      request = leader.session.Next(LimitsOf(context_->options));
+      request.request->replica_id = context_->options.self.value();
+      request.request->replica_state = {context_->options.self.value(), epoch_.value()};
       leader.sending = true;
       leader.last_sent = now;
       ++leader.in_flight;
     }
-    channel_->Fetch(id, std::move(question.request),
+    channel_->Fetch(id, std::move(request.request),
                     context_->options.fetch_wait_max + context_->options.request_timeout,
-                    [self = shared_from_this(), id, number = question.number](auto answer) {
-                      self->OnAnswer(id, number, std::move(answer));
+                    [self = shared_from_this(), id, number = request.number](auto response) {
+                      self->OnAnswer(id, number, std::move(response));
                     });
     const std::lock_guard<std::mutex> lock(mutex_);
     LeaderOf(id).sending = false;
@@ -234,8 +234,8 @@ void Fetchers::AskOffsets(NodeId id) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     Leader& leader = LeaderOf(id);
-    if (stopped_ || leader.asking_offsets || leader.lost.empty()) return;
-    leader.asking_offsets = true;
+    if (stopped_ || leader.requesting_offsets || leader.lost.empty()) return;
+    leader.requesting_offsets = true;
     for (const auto& [partition, position] : leader.lost) {
       const auto follower = followers_.find(partition);
       if (!QUORATE_INVARIANT(follower != followers_.end(), "partition=", partition.partition)) continue;
@@ -251,7 +251,7 @@ void Fetchers::AskOffsets(NodeId id) {
   hooks.done = [self = shared_from_this(), id] {
     {
       const std::lock_guard<std::mutex> lock(self->mutex_);
-      self->LeaderOf(id).asking_offsets = false;
+      self->LeaderOf(id).requesting_offsets = false;
     }
     self->AskOffsets(id);
   };
@@ -260,10 +260,10 @@ void Fetchers::AskOffsets(NodeId id) {
 
 // ---- Responses ----
 
-void Fetchers::OnAnswer(NodeId id, uint64_t number, absl::StatusOr<Received<wire::FetchResponse>> answer) {
+void Fetchers::OnAnswer(NodeId id, uint64_t number, absl::StatusOr<Received<wire::FetchResponse>> reply) {
   const InvariantWatch watch(context_.get(), "fetchers");
   std::vector<Delivery> deliveries;
-  absl::Status problem = answer.status();
+  absl::Status problem = reply.status();
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     Leader& leader = LeaderOf(id);
@@ -272,8 +272,8 @@ void Fetchers::OnAnswer(NodeId id, uint64_t number, absl::StatusOr<Received<wire
     if (stopped_) return;
     using Verdict = FetchSession::Verdict;
     Verdict verdict = Verdict::kRefused;
-    if (answer.ok()) {
-      const wire::FetchResponse& response = *answer->response;
+    if (reply.ok()) {
+      const wire::FetchResponse& response = *reply->response;
       verdict = leader.session.OnAnswer(number, response.error_code, response.session_id);
       if (verdict == Verdict::kRefused)
         problem = MakeKafkaError(response.error_code, "the leader refuses to be followed");
@@ -302,17 +302,18 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
   for (const wire::FetchResponse::FetchableTopicResponse& topic : response.responses) {
     for (const wire::FetchResponse::PartitionData& data : topic.partitions) {
       const PartitionId partition{TopicId(topic.topic_id), data.partition_index};
-      const std::optional<Position> asked = leader.session.AskedFor(partition, number);
+      const std::optional<Position> requested = leader.session.AskedFor(partition, number);
       const auto follower = followers_.find(partition);
-      if (!asked.has_value() || follower == followers_.end() || follower->second.leader != id) continue;
+      if (!requested.has_value() || follower == followers_.end() || follower->second.leader != id) continue;
       Follower& to = follower->second;
       // Records that the replica can't accept, and a truncation that it refuses, recur like an error, and back off like
       // one.
-      const bool is_quiet = data.error_code == wire::kNone && !HasBytes(data.records) && data.diverging_epoch.end_offset < 0;
-      if (std::exchange(to.answered_from, asked->from) != asked->from) to.errors = 0;
+      const bool is_quiet =
+          data.error_code == wire::kNone && !HasBytes(data.records) && data.diverging_epoch.end_offset < 0;
+      if (std::exchange(to.responded_from, requested->from) != requested->from) to.errors = 0;
       to.errors = is_quiet ? 0 : to.errors + 1;
       if (HasBytes(data.records)) SetWriting(to, true);  // until the partition reports the outcome
-      deliveries.push_back({to.host, *asked, &data, context_->BackoffAfter(std::max(to.errors - 1, 0))});
+      deliveries.push_back({to.host, *requested, &data, context_->BackoffAfter(std::max(to.errors - 1, 0))});
     }
   }
   return deliveries;
@@ -321,23 +322,23 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
 void Fetchers::Deliver(Delivery delivery) {
   const wire::FetchResponse::PartitionData& data = *delivery.data;
   FetchedBatches batches = ReadFetched(data.records);
-  partition::Fetched answer;
-  answer.error = batches.damaged && batches.infos.empty() ? wire::kCorruptMessage : data.error_code;
+  partition::Fetched response;
+  response.error = batches.damaged && batches.infos.empty() ? wire::kCorruptMessage : data.error_code;
   if (data.diverging_epoch != wire::FetchResponse::EpochEndOffset()) {
-    answer.diverging = {data.diverging_epoch.epoch, Offset(data.diverging_epoch.end_offset)};
+    response.diverging = {data.diverging_epoch.epoch, Offset(data.diverging_epoch.end_offset)};
   }
-  answer.high_watermark = Offset(data.high_watermark);
-  answer.start = Offset(data.log_start_offset);
+  response.high_watermark = Offset(data.high_watermark);
+  response.start = Offset(data.log_start_offset);
   PartitionHost& host = *delivery.host;
-  host.Tell([context = context_, &host, asked = delivery.asked, pause = delivery.pause, answer = std::move(answer),
-             batches = std::move(batches)](Replica& replica, Effects* out) mutable {
+  host.Tell([context = context_, &host, requested = delivery.requested, backoff = delivery.backoff,
+             response = std::move(response), batches = std::move(batches)](Replica& replica, Effects* out) mutable {
     const Instant now = context->clock->Now();
-    answer.batches = batches.infos;
-    const size_t taken = replica.OnFetched(now, asked, answer, context->WallMs(), out);
+    response.batches = batches.infos;
+    const size_t taken = replica.OnFetched(now, requested, response, context->WallMs(), out);
     if (taken > 0) host.Store(batches.First(taken), replica.end());
     // Without a backoff the leader would send the same batches again at once.
-    const bool in_vain = taken == 0 && !batches.infos.empty() && replica.NextFetch(now) == asked;
-    if (in_vain || replica.paused_until() > now) replica.Pause(now + pause);
+    const bool in_vain = taken == 0 && !batches.infos.empty() && replica.NextFetch(now) == requested;
+    if (in_vain || replica.paused_until() > now) replica.Pause(now + backoff);
     out->fetch = true;
   });
 }

@@ -56,8 +56,8 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
     NodeId leader = kNoNode;
     bool writing = false;  // the fetched records are being written to disk
     int32_t leader_epoch = -1;
-    Offset answered_from = kNoOffset;  // the fetch offset of the last response
-    int errors = 0;                    // responses in a row that left the replica at that offset
+    Offset responded_from = kNoOffset;  // the fetch offset of the last response
+    int errors = 0;                     // responses in a row that left the replica at that offset
     Instant paused_until;
   };
   struct Leader {
@@ -70,14 +70,14 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
     int failures = 0;    // in a row
     Instant timer_at = Instant::Infinite();
     absl::btree_map<PartitionId, Position> lost;  // out of range: they need the leader's start and end offsets
-    bool asking_offsets = false;
+    bool requesting_offsets = false;
   };
   // One partition's part of a response.
   struct Delivery {
     std::shared_ptr<PartitionHost> host;
-    Position asked;
+    Position requested;
     const wire::FetchResponse::PartitionData* data = nullptr;
-    absl::Duration pause;  // the backoff, in case of an error
+    absl::Duration backoff;  // the backoff, in case of an error
   };
 
   Fetchers(std::shared_ptr<HostContext> context, ReplicaChannel* channel)
@@ -98,7 +98,7 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
 
   // ---- Without mutex_ ----
   void SendDue(NodeId id);
-  void OnAnswer(NodeId id, uint64_t number, absl::StatusOr<Received<wire::FetchResponse>> answer);
+  void OnAnswer(NodeId id, uint64_t number, absl::StatusOr<Received<wire::FetchResponse>> reply);
   void Deliver(Delivery delivery);
   void AskOffsets(NodeId id);
 

@@ -28,7 +28,7 @@ class GroupCoordinators {
  public:
   virtual ~GroupCoordinators() = default;
   virtual void Ask(int32_t partition, groups::Caller caller, groups::Request request,
-                   Answer<groups::Response> answer) = 0;
+                   ResponseCallback<groups::Response> respond) = 0;
   // The partitions that this broker leads, ascending.
   [[nodiscard]] virtual std::vector<int32_t> Led() const = 0;
 };

@@ -18,10 +18,10 @@ using partition::ReadLimit;
 using partition::Replica;
 
 constexpr size_t kHeldMax = 10'000;
-constexpr size_t kAskedMax = 100'000;  // members that wait for others
+constexpr size_t kRequestsMax = 100'000;  // members that wait for others
 constexpr size_t kUncommittedBytesMax = 32 << 20;
 constexpr absl::Duration kLoadingWait = absl::Seconds(1);  // then clients are told to retry
-constexpr absl::Duration kDropPause = absl::Seconds(1);
+constexpr absl::Duration kDropBackoff = absl::Seconds(1);
 constexpr absl::Duration kTimerStep = absl::Milliseconds(1);
 constexpr absl::Duration kLimitLogInterval = absl::Seconds(30);
 // The smallest batch limit, whatever max.message.bytes says. It suffices to delete a group.
@@ -42,7 +42,7 @@ void GroupHost::Lead(int32_t leader_epoch) {
   Enter([this, leader_epoch] {
     if (state_ == State::kResigned || leader_epoch <= leader_epoch_) return;
     leader_epoch_ = leader_epoch;
-    paused_until_ = Instant();
+    backoff_until_ = Instant();
     Drop(wire::kCoordinatorLoadInProgress);
     if (!held_.empty()) BeginLoading();
   });
@@ -74,33 +74,33 @@ void GroupHost::OnTopicsChanged() {
 
 // ---- Requests ----
 
-void GroupHost::Ask(groups::Caller caller, groups::Request request, Answer<groups::Response> answer) {
-  Enter([this, question = Question{std::move(caller), std::move(request), std::move(answer), Instant()}]() mutable {
-    Take(std::move(question));
+void GroupHost::Ask(groups::Caller caller, groups::Request request, ResponseCallback<groups::Response> respond) {
+  Enter([this, query = Question{std::move(caller), std::move(request), std::move(respond), Instant()}]() mutable {
+    Take(std::move(query));
   });
 }
 
-void GroupHost::Take(Question question) {
-  if (state_ == State::kResigned) return Refuse(std::move(question), resigned_with_);
+void GroupHost::Take(Question request) {
+  if (state_ == State::kResigned) return Refuse(std::move(request), resigned_with_);
   if (state_ != State::kActive) {
     const Instant now = context_->hosts->clock->Now();
-    if (state_ == State::kIdle && now < paused_until_)
-      return Refuse(std::move(question), wire::kCoordinatorNotAvailable);
-    if (held_.size() >= kHeldMax) return Refuse(std::move(question), wire::kCoordinatorLoadInProgress);
-    question.deadline = now + kLoadingWait;
-    held_.push_back(std::move(question));
+    if (state_ == State::kIdle && now < backoff_until_)
+      return Refuse(std::move(request), wire::kCoordinatorNotAvailable);
+    if (held_.size() >= kHeldMax) return Refuse(std::move(request), wire::kCoordinatorLoadInProgress);
+    request.deadline = now + kLoadingWait;
+    held_.push_back(std::move(request));
     if (state_ == State::kIdle) BeginLoading();
     return ArmTimer();
   }
   RefreshRules();
-  const bool is_full = asked_.size() >= kAskedMax || batches_.uncommitted_bytes() >= kUncommittedBytesMax;
-  if (is_full || (OnlyWrites(question.request) && !HasMinIsr())) {
-    return Refuse(std::move(question), wire::kCoordinatorNotAvailable);
+  const bool is_full = requested_.size() >= kRequestsMax || batches_.uncommitted_bytes() >= kUncommittedBytesMax;
+  if (is_full || (OnlyWrites(request.request) && !HasMinIsr())) {
+    return Refuse(std::move(request), wire::kCoordinatorNotAvailable);
   }
   QUORATE_INVARIANT(coordinator_ != nullptr && partition_ != nullptr, "leader_epoch=", leader_epoch_);
   const uint64_t token = ++last_token_;
-  asked_.emplace(token, Asked{OutlineOf(question.request), question.caller.version, std::move(question.answer)});
-  coordinator_->Ask(Now(), question.caller, token, std::move(question.request), &effects_);
+  requested_.emplace(token, Asked{OutlineOf(request.request), request.caller.version, std::move(request.respond)});
+  coordinator_->Ask(Now(), request.caller, token, std::move(request.request), &effects_);
   CarryOut();
 }
 
@@ -135,52 +135,53 @@ void GroupHost::CarryOut() {
   if (effects.limit_reached != nullptr) LogLimit(effects.limit_reached);
   if (!effects.append.empty()) Append(effects.append);
   const Instant deadline = context_->hosts->clock->Now() + context_->hosts->options.groups_commit_timeout;
-  for (groups::Answer& answer : effects.answers) {
-    if (answer.after_log && batches_.committed() < batches_.appended()) {
-      due_.push_back({batches_.appended(), answer.token, std::move(answer.response), deadline});
+  for (groups::Answer& response : effects.responses) {
+    if (response.after_log && batches_.committed() < batches_.appended()) {
+      due_.push_back({batches_.appended(), response.token, std::move(response.response), deadline});
     } else {
-      Send(answer.token, std::move(answer.response));
+      Send(response.token, std::move(response.response));
     }
   }
   ArmTimer();
 }
 
 void GroupHost::Send(uint64_t token, groups::Response response) {
-  auto node = asked_.extract(token);
+  auto node = requested_.extract(token);
   if (!QUORATE_INVARIANT(!node.empty(), "token=", token, " last=", last_token_)) return;  // each is answered once
-  Asked& asked = node.mapped();
+  Asked& requested = node.mapped();
   const auto& confirm_leader = context_->hosts->confirm_leader;
-  if (!FencesInstance(response) || confirm_leader == nullptr) return std::move(asked.answer)(std::move(response));
+  if (!FencesInstance(response) || confirm_leader == nullptr) return std::move(requested.respond)(std::move(response));
   // A deposed coordinator doesn't know the member id that its successor gave this instance.
-  confirm_leader(
-      id_, leader_epoch_,
-      [self = shared_from_this(), asked = std::move(asked), response = std::move(response)](bool leads) mutable {
-        if (!leads) response = RefuseGroupRequest(asked.outline, asked.version, wire::kNotCoordinator);
-        self->Enter([answer = std::move(asked.answer), response = std::move(response)]() mutable {
-          std::move(answer)(std::move(response));
-        });
-      });
+  confirm_leader(id_, leader_epoch_,
+                 [self = shared_from_this(), requested = std::move(requested),
+                  response = std::move(response)](bool leads) mutable {
+                   if (!leads)
+                     response = RefuseGroupRequest(requested.outline, requested.version, wire::kNotCoordinator);
+                   self->Enter([respond = std::move(requested.respond), response = std::move(response)]() mutable {
+                     std::move(respond)(std::move(response));
+                   });
+                 });
 }
 
 void GroupHost::RefuseAsked(uint64_t token, wire::ErrorCode error) {
-  const auto asked = asked_.find(token);
-  if (asked == asked_.end()) return;
-  Send(token, RefuseGroupRequest(asked->second.outline, asked->second.version, error));
+  const auto requested = requested_.find(token);
+  if (requested == requested_.end()) return;
+  Send(token, RefuseGroupRequest(requested->second.outline, requested->second.version, error));
 }
 
-void GroupHost::Refuse(Question question, wire::ErrorCode error) {
-  std::move(question.answer)(RefuseGroupRequest(question.request, question.caller.version, error));
+void GroupHost::Refuse(Question request, wire::ErrorCode error) {
+  std::move(request.respond)(RefuseGroupRequest(request.request, request.caller.version, error));
 }
 
 void GroupHost::RefuseHeld(wire::ErrorCode error) {
-  for (Question& question : std::exchange(held_, {})) Refuse(std::move(question), error);
+  for (Question& request : std::exchange(held_, {})) Refuse(std::move(request), error);
 }
 
 // ---- Loading ----
 
 void GroupHost::BeginLoading() {
   state_ = State::kLoading;
-  ++life_;
+  ++generation_;
   PartitionTable::Found found = context_->table->Find(id_.topic, id_.partition);
   if (found.host == nullptr) return Fail(wire::kNotCoordinator, "this broker doesn't have the partition");
   partition_ = std::move(found.host);
@@ -191,10 +192,10 @@ void GroupHost::BeginLoading() {
 // The partition may learn of its leadership later than we do. And its records above the high watermark aren't committed
 // yet, so loading waits until the high watermark reaches the log end.
 void GroupHost::LookAtLog() {
-  auto again = InThisLife([](GroupHost& host) { host.LookAtLog(); });
-  auto read =
-      InThisLife([](GroupHost& host, Offset start, Offset end, bool is_sole) { host.ReadLog(start, end, is_sole); });
-  auto closed = InThisLife([](GroupHost& host) { host.Fail(wire::kNotCoordinator, "the partition is closed"); });
+  auto again = InThisGeneration([](GroupHost& host) { host.LookAtLog(); });
+  auto read = InThisGeneration(
+      [](GroupHost& host, Offset start, Offset end, bool is_sole) { host.ReadLog(start, end, is_sole); });
+  auto closed = InThisGeneration([](GroupHost& host) { host.Fail(wire::kNotCoordinator, "the partition is closed"); });
   partition_->Do([partition = partition_.get(), epoch = leader_epoch_, again = std::move(again), read = std::move(read),
                   closed = std::move(closed)](Replica& replica, partition::Effects* /*out*/) mutable {
     if (!replica.open()) return closed();
@@ -211,9 +212,10 @@ void GroupHost::LookAtLog() {
 // Another replica may still have the commits in a damaged range. A sole replica has nothing to wait for.
 void GroupHost::ReadLog(Offset start, Offset end, bool is_sole) {
   cancel_loading_ = std::make_shared<std::atomic<bool>>(false);
-  LoadGroups(context_->hosts->journal, partition_->key(), start, end, context_->make_coordinator(), cancel_loading_,
-             InThisLife([](GroupHost& host, absl::StatusOr<LoadedGroups> loaded) { host.OnLoaded(std::move(loaded)); }),
-             /*skips_damage=*/is_sole);
+  LoadGroups(
+      context_->hosts->journal, partition_->key(), start, end, context_->make_coordinator(), cancel_loading_,
+      InThisGeneration([](GroupHost& host, absl::StatusOr<LoadedGroups> loaded) { host.OnLoaded(std::move(loaded)); }),
+      /*skips_damage=*/is_sole);
 }
 
 void GroupHost::OnLoaded(absl::StatusOr<LoadedGroups> loaded) {
@@ -240,7 +242,7 @@ void GroupHost::OnLoaded(absl::StatusOr<LoadedGroups> loaded) {
   RefreshRules();
   coordinator_->Start(Now(), context_->table->image(), &effects_);
   CarryOut();
-  for (Question& question : std::exchange(held_, {})) Take(std::move(question));
+  for (Question& request : std::exchange(held_, {})) Take(std::move(request));
 }
 
 // ---- Appending ----
@@ -250,13 +252,15 @@ void GroupHost::Append(const std::vector<groups::Record>& records) {
   partition::Write write;
   write.acks = 0;
   write.wall_ms = context_->hosts->WallMs();
-  partition_->Append(batches_.Make(records, write.wall_ms), write,
-                     InThisLife([](GroupHost& host, wire::ErrorCode error, Offset base) { host.OnAppended(error, base); }));
+  partition_->Append(
+      batches_.Make(records, write.wall_ms), write,
+      InThisGeneration([](GroupHost& host, wire::ErrorCode error, Offset base) { host.OnAppended(error, base); }));
 }
 
 void GroupHost::OnAppended(wire::ErrorCode error, Offset base) {
   if (error == wire::kNotLeaderOrFollower) return Fail(wire::kNotCoordinator, "another broker leads the partition");
-  if (error != wire::kNone) return Fail(wire::kCoordinatorNotAvailable, absl::StrCat("an append was refused with error ", error));
+  if (error != wire::kNone)
+    return Fail(wire::kCoordinatorNotAvailable, absl::StrCat("an append was refused with error ", error));
   batches_.Placed(base);
   Watch();
 }
@@ -264,11 +268,12 @@ void GroupHost::OnAppended(wire::ErrorCode error, Offset base) {
 void GroupHost::Watch() {
   if (watching_ || !batches_.needed().has_value()) return;
   watching_ = true;
-  auto again = InThisLife([](GroupHost& host) {
+  auto again = InThisGeneration([](GroupHost& host) {
     host.watching_ = false;
     host.Watch();
   });
-  auto look = InThisLife([](GroupHost& host, bool leads, Offset watermark) { host.OnWatermark(leads, watermark); });
+  auto look =
+      InThisGeneration([](GroupHost& host, bool leads, Offset watermark) { host.OnWatermark(leads, watermark); });
   partition_->Do([partition = partition_.get(), epoch = leader_epoch_, needed = *batches_.needed(),
                   again = std::move(again),
                   look = std::move(look)](Replica& replica, partition::Effects* /*out*/) mutable {
@@ -293,7 +298,7 @@ void GroupHost::OnWatermark(bool leads, Offset watermark) {
 // ---- Unloading ----
 
 void GroupHost::Drop(wire::ErrorCode error) {
-  ++life_;
+  ++generation_;
   state_ = State::kIdle;
   if (cancel_loading_ != nullptr) cancel_loading_->store(true, std::memory_order_relaxed);
   cancel_loading_.reset();
@@ -303,14 +308,14 @@ void GroupHost::Drop(wire::ErrorCode error) {
   batches_ = {};
   due_.clear();
   watching_ = false;
-  while (!asked_.empty()) RefuseAsked(asked_.begin()->first, error);
+  while (!requested_.empty()) RefuseAsked(requested_.begin()->first, error);
 }
 
 void GroupHost::Fail(wire::ErrorCode error, absl::string_view why) {
   context_->hosts->log_sink->Write(
       LogLevel::kWarning, "groups",
       absl::StrCat("event=coordinator_dropped partition=", id_.partition, " reason=\"", why, "\""));
-  paused_until_ = context_->hosts->clock->Now() + kDropPause;
+  backoff_until_ = context_->hosts->clock->Now() + kDropBackoff;
   Drop(error);
   RefuseHeld(wire::kCoordinatorNotAvailable);
 }
@@ -348,7 +353,7 @@ void GroupHost::OnTime() {
       std::find_if(held_.begin(), held_.end(), [now](const Question& held) { return held.deadline > now; });
   std::vector<Question> late(std::make_move_iterator(held_.begin()), std::make_move_iterator(waits));
   held_.erase(held_.begin(), waits);
-  for (Question& question : late) Refuse(std::move(question), wire::kCoordinatorLoadInProgress);
+  for (Question& request : late) Refuse(std::move(request), wire::kCoordinatorLoadInProgress);
   while (!due_.empty() && due_.front().deadline <= now) {
     const uint64_t token = due_.front().token;
     due_.pop_front();

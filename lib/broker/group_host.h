@@ -58,7 +58,7 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
   void Resign(wire::ErrorCode error);
   // Topics were created, deleted or extended.
   void OnTopicsChanged();
-  void Ask(groups::Caller caller, groups::Request request, Answer<groups::Response> answer);
+  void Ask(groups::Caller caller, groups::Request request, ResponseCallback<groups::Response> respond);
 
  private:
   enum class State : uint8_t { kIdle, kLoading, kActive, kResigned };
@@ -67,14 +67,14 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
   struct Question {
     groups::Caller caller;
     groups::Request request;
-    Answer<groups::Response> answer;
+    ResponseCallback<groups::Response> respond;
     Instant deadline;
   };
   // A request that the coordinator is handling.
   struct Asked {
     groups::Request outline;
     int16_t version = 0;
-    Answer<groups::Response> answer;
+    ResponseCallback<groups::Response> respond;
   };
   // A response that waits for its batch to be committed.
   struct Due {
@@ -92,13 +92,14 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
   // Wraps a callback so that it runs on the strand, and only if the coordinator hasn't been dropped since. `run` gets
   // this object as an argument, because the callback may outlive it.
   template <typename F>
-  auto InThisLife(F run) {
-    return [weak = weak_from_this(), life = life_, run = std::move(run)](auto... arguments) mutable {
+  auto InThisGeneration(F run) {
+    return [weak = weak_from_this(), generation = generation_, run = std::move(run)](auto... arguments) mutable {
       const std::shared_ptr<GroupHost> self = weak.lock();
       if (self == nullptr) return;
-      self->Enter([host = self.get(), life, run = std::move(run), ... arguments = std::move(arguments)]() mutable {
-        if (host->life_ == life) run(*host, std::move(arguments)...);
-      });
+      self->Enter(
+          [host = self.get(), generation, run = std::move(run), ... arguments = std::move(arguments)]() mutable {
+            if (host->generation_ == generation) run(*host, std::move(arguments)...);
+          });
     };
   }
 
@@ -115,14 +116,14 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
   void OnWatermark(bool leads, Offset watermark);
 
   // ---- On the strand: requests ----
-  void Take(Question question);
+  void Take(Question query);
   // The topic's settings may change while the coordinator runs.
   void RefreshRules();
   void LogLimit(absl::string_view key);
   void CarryOut();
   void Send(uint64_t token, groups::Response response);
   void RefuseAsked(uint64_t token, wire::ErrorCode error);
-  static void Refuse(Question question, wire::ErrorCode error);
+  static void Refuse(Question query, wire::ErrorCode error);
   void RefuseHeld(wire::ErrorCode error);
   // Drops the coordinator, and fails the requests that wait for it.
   void Drop(wire::ErrorCode error);
@@ -142,8 +143,8 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
   State state_ = State::kIdle;
   wire::ErrorCode resigned_with_ = wire::kNone;
   int32_t leader_epoch_ = -1;
-  uint64_t life_ = 0;
-  Instant paused_until_;
+  uint64_t generation_ = 0;
+  Instant backoff_until_;
   Instant log_limit_at_;
   std::shared_ptr<PartitionHost> partition_;  // while loading or active
   std::shared_ptr<const TopicRules> rules_;   // likewise
@@ -152,8 +153,8 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
   groups::Effects effects_;
   std::vector<Question> held_;  // until the log is loaded
   uint64_t last_token_ = 0;
-  std::map<uint64_t, Asked> asked_;  // by token
-  GroupBatches batches_;             // of the current coordinator
+  std::map<uint64_t, Asked> requested_;  // by token
+  GroupBatches batches_;                 // of the current coordinator
   bool watching_ = false;
   std::deque<Due> due_;  // in the order of their batches, and of their deadlines
   Instant timer_at_ = Instant::Infinite();

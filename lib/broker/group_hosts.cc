@@ -26,7 +26,7 @@ bool TopicsChanged(const MetadataDelta& delta) {
 }  // namespace
 
 void GroupHosts::Ask(int32_t partition, groups::Caller caller, groups::Request request,
-                     Answer<groups::Response> answer) {
+                     ResponseCallback<groups::Response> respond) {
   std::shared_ptr<GroupHost> host;
   bool has_topic = false;
   {
@@ -37,9 +37,9 @@ void GroupHosts::Ask(int32_t partition, groups::Caller caller, groups::Request r
   }
   if (host == nullptr || !context_->table->takes_records()) {
     const wire::ErrorCode error = host == nullptr && has_topic ? wire::kNotCoordinator : wire::kCoordinatorNotAvailable;
-    return std::move(answer)(RefuseGroupRequest(request, caller.version, error));
+    return std::move(respond)(RefuseGroupRequest(request, caller.version, error));
   }
-  host->Ask(std::move(caller), std::move(request), std::move(answer));
+  host->Ask(std::move(caller), std::move(request), std::move(respond));
 }
 
 std::vector<int32_t> GroupHosts::Led() const {

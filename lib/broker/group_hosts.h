@@ -24,7 +24,8 @@ class GroupHosts final : public GroupCoordinators, public std::enable_shared_fro
  public:
   explicit GroupHosts(GroupContext context) : context_(std::make_shared<const GroupContext>(std::move(context))) {}
 
-  void Ask(int32_t partition, groups::Caller caller, groups::Request request, Answer<groups::Response> answer) override;
+  void Ask(int32_t partition, groups::Caller caller, groups::Request request,
+           ResponseCallback<groups::Response> respond) override;
   [[nodiscard]] std::vector<int32_t> Led() const override;
 
   void Start() { LoadAllLater(); }

@@ -30,8 +30,8 @@ struct Load {
   std::map<int64_t, std::map<std::string, HeldRecord, std::less<>>> open;
 
   void ReplayRecord(int64_t offset, std::optional<absl::string_view> key, std::optional<absl::string_view> value);
-  absl::Status ReplayBatch(const wire::BatchHeader& header, const PieceWalk& walk);
-  void EndTransaction(const wire::BatchHeader& header, const PieceWalk& walk);
+  absl::Status ReplayBatch(const wire::BatchHeader& header, const BatchWalk& walk);
+  void EndTransaction(const wire::BatchHeader& header, const BatchWalk& walk);
 };
 
 void Load::ReplayRecord(int64_t offset, std::optional<absl::string_view> key, std::optional<absl::string_view> value) {
@@ -48,11 +48,11 @@ void Load::ReplayRecord(int64_t offset, std::optional<absl::string_view> key, st
   if (groups.unreadable++ == 0) groups.first_reason = absl::StrCat("offset ", offset, ": ", replayed.message());
 }
 
-absl::Status Load::ReplayBatch(const wire::BatchHeader& header, const PieceWalk& walk) {
+absl::Status Load::ReplayBatch(const wire::BatchHeader& header, const BatchWalk& walk) {
   std::string batch;
   if (absl::Status read = walk.ReadBatch(&batch); !read.ok()) return read;
   std::string memory;
-  const absl::StatusOr<absl::string_view> records = wire::UnpackRecords({header, batch}, &memory);
+  const absl::StatusOr<absl::string_view> records = wire::DecompressRecords({header, batch}, &memory);
   if (!records.ok()) return records.status();
   wire::RecordReader reader(*records);
   while (const std::optional<wire::RecordView> record = reader.Next()) {
@@ -71,7 +71,7 @@ absl::Status Load::ReplayBatch(const wire::BatchHeader& header, const PieceWalk&
                    absl::StrCat("the batch at offset ", header.base_offset, " has a record that isn't whole"));
 }
 
-void Load::EndTransaction(const wire::BatchHeader& header, const PieceWalk& walk) {
+void Load::EndTransaction(const wire::BatchHeader& header, const BatchWalk& walk) {
   const auto transaction = open.extract(header.producer_id);
   if (transaction.empty() || ToInfo(header, walk).marker != partition::Marker::kCommit) return;
   for (const auto& [key, held] : transaction.mapped()) ReplayRecord(held.offset, key, held.value);
@@ -94,7 +94,7 @@ void LoadGroups(journal::Journal* journal, journal::PartitionKey key, Offset sta
   }
   WalkLog(
       journal, key, start, end,
-      [load](const wire::BatchHeader& header, const PieceWalk& walk) {
+      [load](const wire::BatchHeader& header, const BatchWalk& walk) {
         if (load->cancelled->load(std::memory_order_relaxed)) {
           load->status = absl::CancelledError("nobody needs these groups any more");
         } else if (header.is_control()) {

@@ -15,17 +15,21 @@ namespace {
 using partition::Effects;
 using partition::Replica;
 
-constexpr absl::Duration kPauseMin = absl::Milliseconds(50);
-constexpr absl::Duration kPauseMax = absl::Seconds(1);
+constexpr absl::Duration kResendBackoffMin = absl::Milliseconds(50);
+constexpr absl::Duration kResendBackoffMax = absl::Seconds(1);
 constexpr absl::Duration kRequestTimeoutMax = absl::Seconds(5);
 
-absl::Duration PauseAfter(int failures) { return std::min(kPauseMin * (1 << std::min(failures, 5)), kPauseMax); }
+absl::Duration BackoffAfter(int failures) {
+  return std::min(kResendBackoffMin * (1 << std::min(failures, 5)), kResendBackoffMax);
+}
 
 // Only these errors guarantee that nothing changed.
-bool IsRefusal(int16_t error) { return error == wire::kIneligibleReplica || error == wire::kOperationNotAttempted; }
+bool IsRefusal(wire::ErrorCode error) {
+  return error == wire::kIneligibleReplica || error == wire::kOperationNotAttempted;
+}
 
 // The partition has changed, by this proposal or before it, and the metadata will show how.
-bool IsOvertaken(int16_t error) {
+bool IsOvertaken(wire::ErrorCode error) {
   return error == wire::kNone || error == wire::kInvalidUpdateVersion || error == wire::kFencedLeaderEpoch ||
          error == wire::kUnknownTopicId;
 }
@@ -188,9 +192,9 @@ bool IsrProposals::HasDormantDue(Instant now) {
 
 bool IsrProposals::MayPropose(const PartitionId& id, const Proposal& proposal, Instant now) {
   const Leader& leader = leaders_[id];
-  const bool is_answered =
+  const bool has_response =
       leader.leader_epoch == proposal.leader_epoch && leader.partition_epoch == proposal.partition_epoch;
-  if (!is_answered || leader.again_at <= now) return true;
+  if (!has_response || leader.again_at <= now) return true;
   later_.emplace(leader.again_at, id);
   ArmTimer(leader.again_at);
   return false;
@@ -246,10 +250,10 @@ void IsrProposals::OnAnswer(const std::shared_ptr<Round>& round, absl::StatusOr<
       const auto found = leaders_.find(entry.host->id());
       if (found == leaders_.end()) continue;
       Leader& leader = found->second;
-      const bool is_refusal = IsRefusal(reply->outcomes[i].kafka_error);
+      const bool is_refusal = IsRefusal(wire::ErrorCode{reply->outcomes[i].kafka_error});
       leader.leader_epoch = entry.proposal->leader_epoch;
       leader.partition_epoch = entry.proposal->partition_epoch;
-      leader.again_at = now + (is_refusal ? PauseAfter(leader.refusals) : kPauseMax);
+      leader.again_at = now + (is_refusal ? BackoffAfter(leader.refusals) : kResendBackoffMax);
       leader.refusals = is_refusal ? leader.refusals + 1 : 0;
       tells[i] = !is_refusal || std::max(leader.uncertain_until, dormant_uncertain_until_) <= now;
       later_.emplace(leader.again_at, entry.host->id());
@@ -259,8 +263,8 @@ void IsrProposals::OnAnswer(const std::shared_ptr<Round>& round, absl::StatusOr<
   for (size_t i = 0; i < round->entries.size(); ++i) {
     if (!tells[i]) continue;
     const Round::Entry& entry = round->entries[i];
-    entry.host->Tell([now, proposal = *entry.proposal, error = reply->outcomes[i].kafka_error](
-                         Replica& replica, Effects* out) { replica.OnIsrAnswer(now, proposal, error, out); });
+    entry.host->Tell([now, proposal = *entry.proposal, error = wire::ErrorCode{reply->outcomes[i].kafka_error}](
+                         Replica& replica, Effects* out) { replica.OnIsrResponse(now, proposal, error, out); });
   }
   SendDue();
 }
@@ -269,12 +273,12 @@ void IsrProposals::OnDormantOutcomes(const Round& round, const IsrChangeReply& r
   if (round.dormant.empty()) return;
   bool repeats = false;
   for (size_t i = 0; i < round.dormant.size(); ++i) {
-    const int16_t error = reply.outcomes[round.entries.size() + i].kafka_error;
+    const wire::ErrorCode error{reply.outcomes[round.entries.size() + i].kafka_error};
     if (IsOvertaken(error)) continue;
     table_->RepeatDormantIsr(round.dormant[i].id, /*is_void=*/IsRefusal(error) && dormant_uncertain_until_ <= now);
     repeats = true;
   }
-  if (repeats) dormant_not_before_ = now + PauseAfter(dormant_refusals_);
+  if (repeats) dormant_not_before_ = now + BackoffAfter(dormant_refusals_);
   dormant_refusals_ = repeats ? dormant_refusals_ + 1 : 0;
 }
 
@@ -297,7 +301,7 @@ void IsrProposals::OnFailure(const Round& round, const absl::Status& why) {
     }
     // Until we are registered again, every proposal would get the same error.
     if (KafkaErrorOf(why) == wire::kStaleBrokerEpoch && epoch_ == round.epoch) epoch_ = kNoBrokerEpoch;
-    not_before_ = now + PauseAfter(failures_);
+    not_before_ = now + BackoffAfter(failures_);
     is_first = ++failures_ == 1;
   }
   if (!is_first) return;  // one line for each outage

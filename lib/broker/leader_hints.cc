@@ -7,7 +7,9 @@
 namespace quorate::broker {
 namespace {
 
-bool IsMisdirected(wire::ErrorCode error) { return error == wire::kNotLeaderOrFollower || error == wire::kFencedLeaderEpoch; }
+bool IsMisdirected(wire::ErrorCode error) {
+  return error == wire::kNotLeaderOrFollower || error == wire::kFencedLeaderEpoch;
+}
 
 template <typename Response>
 void AddEndpoint(const MetadataImage& image, NodeId leader, const std::string& listener, Response* response) {

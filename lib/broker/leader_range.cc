@@ -24,20 +24,22 @@ void LeaderRangeLookup::Ask(int64_t timestamp) {
     if (request->topics.empty() || request->topics.back().name != entry.host->topic()) {
       request->topics.emplace_back().name = entry.host->topic();
     }
-    request->topics.back().partitions.push_back({entry.host->id().partition, entry.asked.leader_epoch, timestamp});
+    request->topics.back().partitions.push_back({entry.host->id().partition, entry.requested.leader_epoch, timestamp});
   }
   channel_->ListOffsets(
       leader_, std::move(request), context_->options.request_timeout,
-      [self = shared_from_this(), timestamp](const auto& answer) { self->OnAnswer(timestamp, answer); });
+      [self = shared_from_this(), timestamp](const auto& response) { self->OnAnswer(timestamp, response); });
 }
 
-void LeaderRangeLookup::OnAnswer(int64_t timestamp, const absl::StatusOr<Received<wire::ListOffsetsResponse>>& answer) {
+void LeaderRangeLookup::OnAnswer(int64_t timestamp,
+                                 const absl::StatusOr<Received<wire::ListOffsetsResponse>>& response) {
   if (hooks_.is_stopped()) return;
-  if (answer.ok()) {
+  if (response.ok()) {
     std::map<std::pair<absl::string_view, int32_t>, Offset> offsets;
-    for (const auto& topic : answer->response->topics) {
+    for (const auto& topic : response->response->topics) {
       for (const auto& partition : topic.partitions) {
-        if (partition.error_code == wire::kNone) offsets[{topic.name, partition.partition_index}] = Offset(partition.offset);
+        if (partition.error_code == wire::kNone)
+          offsets[{topic.name, partition.partition_index}] = Offset(partition.offset);
       }
     }
     for (Entry& entry : entries_) {
@@ -50,9 +52,9 @@ void LeaderRangeLookup::OnAnswer(int64_t timestamp, const absl::StatusOr<Receive
     entry.host->Tell([context = context_, entry](Replica& replica, Effects* out) {
       const Instant now = context->clock->Now();
       const bool known = entry.start != kNoOffset && entry.end != kNoOffset;
-      if (known) replica.OnLeaderOffsets(now, entry.asked, entry.start, entry.end, out);
-      const bool is_still_lost = replica.NextFetch(now) == entry.asked;
-      if (is_still_lost || replica.paused_until() > now) replica.Pause(now + entry.pause);
+      if (known) replica.OnLeaderOffsets(now, entry.requested, entry.start, entry.end, out);
+      const bool is_still_lost = replica.NextFetch(now) == entry.requested;
+      if (is_still_lost || replica.paused_until() > now) replica.Pause(now + entry.backoff);
       out->fetch = true;
     });
   }

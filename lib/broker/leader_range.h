@@ -21,8 +21,8 @@ class LeaderRangeLookup : public std::enable_shared_from_this<LeaderRangeLookup>
  public:
   struct Entry {
     std::shared_ptr<PartitionHost> host;
-    partition::FetchPosition asked;
-    absl::Duration pause;
+    partition::FetchPosition requested;
+    absl::Duration backoff;
     Offset start = kNoOffset;
     Offset end = kNoOffset;
   };
@@ -40,7 +40,7 @@ class LeaderRangeLookup : public std::enable_shared_from_this<LeaderRangeLookup>
 
  private:
   void Ask(int64_t timestamp);
-  void OnAnswer(int64_t timestamp, const absl::StatusOr<Received<wire::ListOffsetsResponse>>& answer);
+  void OnAnswer(int64_t timestamp, const absl::StatusOr<Received<wire::ListOffsetsResponse>>& response);
 
   const std::shared_ptr<HostContext> context_;
   ReplicaChannel* const channel_;

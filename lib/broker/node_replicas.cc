@@ -90,33 +90,33 @@ NodeReplicas::~NodeReplicas() {
 }
 
 void NodeReplicas::Produce(const CallContext& context, int16_t version, wire::ProduceRequest request,
-                           std::shared_ptr<const void> frame, Answer<wire::ProduceResponse> answer) {
-  intake_->Produce(context, version, std::move(request), std::move(frame), std::move(answer));
+                           std::shared_ptr<const void> frame, ResponseCallback<wire::ProduceResponse> respond) {
+  intake_->Produce(context, version, std::move(request), std::move(frame), std::move(respond));
 }
 
 void NodeReplicas::Fetch(const CallContext& context, int16_t version, wire::FetchRequest request,
-                         Answer<wire::FetchResponse> answer) {
-  sessions_->Fetch(context, version, std::move(request), std::move(answer));
+                         ResponseCallback<wire::FetchResponse> respond) {
+  sessions_->Fetch(context, version, std::move(request), std::move(respond));
 }
 
 void NodeReplicas::ListOffsets(const CallContext& /*context*/, int16_t version, wire::ListOffsetsRequest request,
-                               Answer<wire::ListOffsetsResponse> answer) {
+                               ResponseCallback<wire::ListOffsetsResponse> respond) {
   const NodeId sender(request.replica_id);
   if (request.topics.empty() && table_->image()->FindBroker(sender) != nullptr) {
     context_->contact->OnProbe(sender, dependencies_.clock->Now());
   }
-  AnswerListOffsets(*table_, dependencies_.journal, version, request, std::move(answer));
+  AnswerListOffsets(*table_, dependencies_.journal, version, request, std::move(respond));
 }
 
 void NodeReplicas::OffsetForLeaderEpoch(const CallContext& /*context*/, int16_t /*version*/,
                                         wire::OffsetForLeaderEpochRequest request,
-                                        Answer<wire::OffsetForLeaderEpochResponse> answer) {
-  AnswerOffsetForLeaderEpoch(*table_, request, std::move(answer));
+                                        ResponseCallback<wire::OffsetForLeaderEpochResponse> respond) {
+  AnswerOffsetForLeaderEpoch(*table_, request, std::move(respond));
 }
 
 void NodeReplicas::DeleteRecords(const CallContext& context, int16_t /*version*/, wire::DeleteRecordsRequest request,
-                                 Answer<wire::DeleteRecordsResponse> answer) {
-  auto pending = PendingAnswer<wire::DeleteRecordsResponse>::Make(std::move(answer));
+                                 ResponseCallback<wire::DeleteRecordsResponse> respond) {
+  auto pending = PendingAnswer<wire::DeleteRecordsResponse>::Make(std::move(respond));
   const Instant now = dependencies_.clock->Now();
   const Instant deadline = std::min(context.deadline, now + absl::Milliseconds(std::max(request.timeout_ms, 0)));
   pending->response.topics.resize(request.topics.size());
@@ -131,7 +131,8 @@ void NodeReplicas::DeleteRecords(const CallContext& context, int16_t /*version*/
       const PartitionTable::Found found = table_->Find(absl::string_view(topic.name), slot->partition_index);
       slot->error_code = found.error;
       if (slot->error_code == wire::kNone && found.rules->internal) slot->error_code = wire::kInvalidTopicException;
-      if (slot->error_code == wire::kNone && !found.rules->settings.delete_old) slot->error_code = wire::kPolicyViolation;
+      if (slot->error_code == wire::kNone && !found.rules->settings.delete_old)
+        slot->error_code = wire::kPolicyViolation;
       if (slot->error_code == wire::kNone && found.host == nullptr) slot->error_code = wire::kNotLeaderOrFollower;
       if (slot->error_code != wire::kNone) continue;
       pending->Expect();
@@ -139,12 +140,12 @@ void NodeReplicas::DeleteRecords(const CallContext& context, int16_t /*version*/
       host->Do([pending, slot, host, now, deadline, offset = Offset(topic.partitions[p].offset)](
                    partition::Replica& replica, partition::Effects* out) {
         const uint64_t token = host->WaitForFinish([pending, slot, host](wire::ErrorCode error, Offset start) {
-          const auto respond = [pending, slot, start](wire::ErrorCode result) {
+          const auto finish = [pending, slot, start](wire::ErrorCode result) {
             slot->error_code = result;
-            slot->low_watermark = result == 0 ? start.value() : -1;
+            slot->low_watermark = result == wire::kNone ? start.value() : -1;
             pending->Done();
           };
-          error == wire::kOffsetOutOfRange ? host->ConfirmError(error, respond) : respond(error);
+          error == wire::kOffsetOutOfRange ? host->ConfirmError(error, finish) : finish(error);
         });
         replica.DeleteRecords(now, offset, token, deadline, out);
       });
@@ -154,19 +155,20 @@ void NodeReplicas::DeleteRecords(const CallContext& context, int16_t /*version*/
 }
 
 void NodeReplicas::InitProducerId(const CallContext& /*context*/, int16_t /*version*/,
-                                  wire::InitProducerIdRequest request, Answer<wire::InitProducerIdResponse> answer) {
+                                  wire::InitProducerIdRequest request,
+                                  ResponseCallback<wire::InitProducerIdResponse> respond) {
   if (request.transactional_id.has_value()) {
     wire::InitProducerIdResponse response;
     response.error_code = request.transactional_id->empty() ? wire::kInvalidRequest : wire::kNotCoordinator;
     response.producer_epoch = -1;
-    return std::move(answer)(std::move(response));
+    return std::move(respond)(std::move(response));
   }
-  producer_ids_->Next([answer = std::move(answer)](wire::ErrorCode error, int64_t id) mutable {
+  producer_ids_->Next([respond = std::move(respond)](wire::ErrorCode error, int64_t id) mutable {
     wire::InitProducerIdResponse response;
     response.error_code = error;
     response.producer_id = id;
     response.producer_epoch = error == wire::kNone ? 0 : -1;
-    std::move(answer)(std::move(response));
+    std::move(respond)(std::move(response));
   });
 }
 

@@ -33,17 +33,17 @@ class NodeReplicas final : public Replicas {
   NodeReplicas& operator=(const NodeReplicas&) = delete;
 
   void Produce(const CallContext& context, int16_t version, wire::ProduceRequest request,
-               std::shared_ptr<const void> frame, Answer<wire::ProduceResponse> answer) override;
+               std::shared_ptr<const void> frame, ResponseCallback<wire::ProduceResponse> respond) override;
   void Fetch(const CallContext& context, int16_t version, wire::FetchRequest request,
-             Answer<wire::FetchResponse> answer) override;
+             ResponseCallback<wire::FetchResponse> respond) override;
   void ListOffsets(const CallContext& context, int16_t version, wire::ListOffsetsRequest request,
-                   Answer<wire::ListOffsetsResponse> answer) override;
+                   ResponseCallback<wire::ListOffsetsResponse> respond) override;
   void OffsetForLeaderEpoch(const CallContext& context, int16_t version, wire::OffsetForLeaderEpochRequest request,
-                            Answer<wire::OffsetForLeaderEpochResponse> answer) override;
+                            ResponseCallback<wire::OffsetForLeaderEpochResponse> respond) override;
   void DeleteRecords(const CallContext& context, int16_t version, wire::DeleteRecordsRequest request,
-                     Answer<wire::DeleteRecordsResponse> answer) override;
+                     ResponseCallback<wire::DeleteRecordsResponse> respond) override;
   void InitProducerId(const CallContext& context, int16_t version, wire::InitProducerIdRequest request,
-                      Answer<wire::InitProducerIdResponse> answer) override;
+                      ResponseCallback<wire::InitProducerIdResponse> respond) override;
 
   GroupCoordinators* groups() override { return groups_.get(); }
 

@@ -24,7 +24,7 @@ using OnSkip = std::function<void(journal::OffsetRange)>;
 std::optional<FoundOffset> SearchBatch(const wire::BatchHeader& header, absl::string_view batch, Offset start,
                                        int64_t time) {
   std::string memory;
-  const absl::StatusOr<absl::string_view> records = wire::UnpackRecords({header, batch}, &memory);
+  const absl::StatusOr<absl::string_view> records = wire::DecompressRecords({header, batch}, &memory);
   if (!records.ok()) return std::nullopt;
   wire::RecordReader reader(*records);
   while (const std::optional<wire::RecordView> record = reader.Next()) {
@@ -73,7 +73,7 @@ void SearchNextPart(std::shared_ptr<Search> search) {
     if (!from.ok()) return std::move(search->done)(from.status());
     WalkLog(
         search->journal, search->key, *from, end,
-        [search](const wire::BatchHeader& header, const PieceWalk& walk) {
+        [search](const wire::BatchHeader& header, const BatchWalk& walk) {
           if (header.max_timestamp < search->time) return true;
           std::string batch;
           if (!walk.ReadBatch(&batch).ok()) return true;
@@ -103,7 +103,7 @@ void ReadLargestTime(journal::Journal* journal, journal::PartitionKey key, Offse
   auto largest = std::make_shared<int64_t>(-1);
   WalkLog(
       journal, key, start, limit,
-      [largest](const wire::BatchHeader& header, const PieceWalk& /*walk*/) {
+      [largest](const wire::BatchHeader& header, const BatchWalk& /*walk*/) {
         *largest = std::max(*largest, header.max_timestamp);
         return true;
       },

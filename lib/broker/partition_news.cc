@@ -39,8 +39,8 @@ class PartitionSieve {
   }
 
   bool Matters(const metadata::PartitionState& partition) {
-    if (partition.topic() != asked_) {
-      asked_ = partition.topic();
+    if (partition.topic() != requested_) {
+      requested_ = partition.topic();
       used_ = is_used_(topics_.topics[partition.topic()].id);
     }
     if (used_ || !MayBeDormant(level_, partition.replica_count(), partition.recovery())) return true;
@@ -60,8 +60,8 @@ class PartitionSieve {
   const PartitionNews::IsUsed& is_used_;
   TopicId found_;
   const metadata::TopicState* topic_ = nullptr;  // of found_
-  std::optional<metadata::Slot> asked_;
-  bool used_ = false;  // of asked_
+  std::optional<metadata::Slot> requested_;
+  bool used_ = false;  // of requested_
 };
 
 }  // namespace
@@ -89,7 +89,7 @@ bool PartitionNews::empty() const {
   return changed_.empty() && gone_.empty() && !sweep_.is_due();
 }
 
-void PartitionNews::Take(size_t looks, std::vector<PartitionId>* found) {
+void PartitionNews::Take(size_t checks, std::vector<PartitionId>* found) {
   // The entry being scanned is out of its list, so that other threads may append meanwhile. Its rest returns to the
   // front.
   const auto go_on = [&](auto& list) {
@@ -98,24 +98,24 @@ void PartitionNews::Take(size_t looks, std::vector<PartitionId>* found) {
     auto first = std::move(list.front());
     list.pop_front();
     lock.unlock();
-    looks -= std::min(looks, LookAt(first, looks, found));
-    if (looks > 0) return true;
+    checks -= std::min(checks, LookAt(first, checks, found));
+    if (checks > 0) return true;
     lock.lock();
     list.push_front(std::move(first));
     return true;
   };
-  while (looks > 0 && (go_on(changed_) || go_on(gone_))) {
+  while (checks > 0 && (go_on(changed_) || go_on(gone_))) {
   }
-  while (looks > 0) {
-    const size_t taken = GoOnWithSweep(looks, found);
+  while (checks > 0) {
+    const size_t taken = GoOnWithSweep(checks, found);
     if (taken == 0) return;
-    looks -= std::min(looks, taken);
+    checks -= std::min(checks, taken);
   }
 }
 
-size_t PartitionNews::LookAt(Changed& changed, size_t looks, std::vector<PartitionId>* found) const {
+size_t PartitionNews::LookAt(Changed& changed, size_t checks, std::vector<PartitionId>* found) const {
   const size_t begin = changed.next;
-  const size_t end = std::min(changed.partitions.size(), begin + looks);
+  const size_t end = std::min(changed.partitions.size(), begin + checks);
   PartitionSieve now(*changed.now, self_, is_used_);
   PartitionSieve before(*changed.before, self_, is_used_);
   for (; changed.next < end; ++changed.next) {
@@ -126,13 +126,13 @@ size_t PartitionNews::LookAt(Changed& changed, size_t looks, std::vector<Partiti
   return end - begin;
 }
 
-size_t PartitionNews::LookAt(Gone& gone, size_t looks, std::vector<PartitionId>* found) const {
+size_t PartitionNews::LookAt(Gone& gone, size_t checks, std::vector<PartitionId>* found) const {
   const metadata::TopicsState& topics = gone.before->state().topics();
   const std::optional<metadata::Slot> slot = topics.FindTopicSlot(gone.topic);
   if (!slot.has_value()) return 0;
   const metadata::TopicState& topic = topics.topics[*slot];
   const int32_t begin = gone.next;
-  const auto most = static_cast<int32_t>(std::min<size_t>(looks, INT32_MAX / 2));
+  const auto most = static_cast<int32_t>(std::min<size_t>(checks, INT32_MAX / 2));
   const int32_t end = std::min(topic.partition_count, begin + most);
   for (; gone.next < end; ++gone.next) {
     if (HasReplica(topics.partitions[topic.SlotOf(gone.next)], self_)) found->push_back({gone.topic, gone.next});
@@ -140,7 +140,7 @@ size_t PartitionNews::LookAt(Gone& gone, size_t looks, std::vector<PartitionId>*
   return static_cast<size_t>(end - begin);
 }
 
-size_t PartitionNews::GoOnWithSweep(size_t looks, std::vector<PartitionId>* found) {
+size_t PartitionNews::GoOnWithSweep(size_t checks, std::vector<PartitionId>* found) {
   std::unique_lock<std::mutex> lock(mutex_);
   if (!sweep_.is_due()) return 0;
   sweep_.has_begun = true;
@@ -163,7 +163,7 @@ size_t PartitionNews::GoOnWithSweep(size_t looks, std::vector<PartitionId>* foun
   std::optional<metadata::Slot> stopped;
   if (const metadata::Holdings* held = topics.holdings.Find(self_); held != nullptr) {
     held->replicates.ForEachFrom(sweep.next, [&](metadata::Slot slot) {
-      if (taken == looks) {
+      if (taken == checks) {
         stopped = slot;
         return false;
       }

@@ -48,7 +48,7 @@ class PartitionNews {
   // `now` follows `before`, and `delta` is the difference. Costs a copy of the delta's lists.
   void Add(const MetadataImagePtr& before, const MetadataImagePtr& now, const MetadataDelta& delta);
   // Makes about `looks` checks, and appends the affected partitions to `found`.
-  void Take(size_t looks, std::vector<PartitionId>* found);
+  void Take(size_t checks, std::vector<PartitionId>* found);
   // Whether nothing is left to scan.
   [[nodiscard]] bool empty() const;
 
@@ -74,9 +74,9 @@ class PartitionNews {
   };
 
   // Each returns how many checks it made.
-  size_t LookAt(Changed& changed, size_t looks, std::vector<PartitionId>* found) const;
-  size_t LookAt(Gone& gone, size_t looks, std::vector<PartitionId>* found) const;
-  size_t GoOnWithSweep(size_t looks, std::vector<PartitionId>* found);
+  size_t LookAt(Changed& changed, size_t checks, std::vector<PartitionId>* found) const;
+  size_t LookAt(Gone& gone, size_t checks, std::vector<PartitionId>* found) const;
+  size_t GoOnWithSweep(size_t checks, std::vector<PartitionId>* found);
 
   const NodeId self_;
   const IsUsed is_used_;

@@ -90,13 +90,13 @@ PartitionTable::Found PartitionTable::Find(const TopicId& topic, int32_t partiti
 PartitionTable::Found PartitionTable::FindIn(const std::shared_ptr<Topic>& topic, int32_t partition) {
   const bool has_host = partition >= 0 && static_cast<size_t>(partition) < topic->hosts.size() &&
                         topic->hosts[static_cast<size_t>(partition)] != nullptr;
-  if (has_host) return {0, topic->hosts[static_cast<size_t>(partition)], topic->rules};
+  if (has_host) return {wire::kNone, topic->hosts[static_cast<size_t>(partition)], topic->rules};
   const std::optional<PartitionInfo> info = image_->FindPartition(topic->id, partition);
   if (!info.has_value()) return {.error = wire::kUnknownTopicOrPartition};
   if (!info->HasReplica(context_->options.self) || MustWaitToLead(*info) || MustWaitForStrays(topic->id, topic->name)) {
     return {.rules = topic->rules};
   }
-  return {0, MakeHost(*topic, partition, *info), topic->rules};
+  return {wire::kNone, MakeHost(*topic, partition, *info), topic->rules};
 }
 
 std::shared_ptr<PartitionTable::Topic> PartitionTable::TopicOf(const TopicInfo& info) {
@@ -253,9 +253,9 @@ bool PartitionTable::HasDormantIsrs() const {
   return dormant_isrs_.has_due();
 }
 
-std::vector<DormantIsrs::Entry> PartitionTable::TakeDormantIsrs(size_t looks) {
+std::vector<DormantIsrs::Entry> PartitionTable::TakeDormantIsrs(size_t checks) {
   std::lock_guard<std::mutex> lock(mutex_);
-  return dormant_isrs_.Take(*image_, looks, [this](const PartitionId& id) { return HostOf(id) != nullptr; });
+  return dormant_isrs_.Take(*image_, checks, [this](const PartitionId& id) { return HostOf(id) != nullptr; });
 }
 
 void PartitionTable::RepeatDormantIsr(const PartitionId& id, bool is_void) {
@@ -275,7 +275,7 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
     takes_records_.store(level_ >= kRecordsLevel, std::memory_order_relaxed);
     if (delta.everything) {
       names_.swap(former_names);
-      look_at_all_hosts_ = true;
+      check_all_hosts_ = true;
     }
     // Another topic may have the name already, so lookups must not find the old one any more.
     for (const MetadataDelta::Topic& gone : delta.topics_deleted) {
@@ -293,7 +293,7 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
 
 void PartitionTable::OnSettingsChanged() {
   std::lock_guard<std::mutex> lock(mutex_);
-  look_at_all_settings_ = true;
+  check_all_settings_ = true;
   Schedule();
 }
 
@@ -335,7 +335,7 @@ bool PartitionTable::UpdateSome() {
     {
       std::lock_guard<std::mutex> lock(mutex_);
       if (closed_ || (to_update_.empty() && to_set_.empty())) {
-        if (closed_ || (news_.empty() && !look_at_all_hosts_ && !look_at_all_settings_)) {
+        if (closed_ || (news_.empty() && !check_all_hosts_ && !check_all_settings_)) {
           scheduled_ = false;
           return false;
         }
@@ -357,21 +357,21 @@ bool PartitionTable::UpdateSome() {
 
 // Partitions found earlier are updated first, so the list stays short and a new leader waits for little else.
 void PartitionTable::TakeNews() {
-  bool look_at_all_hosts = false;
+  bool check_all_hosts = false;
   {
     std::lock_guard<std::mutex> lock(mutex_);
-    look_at_all_hosts = std::exchange(look_at_all_hosts_, false);
-    if (std::exchange(look_at_all_settings_, false)) {
+    check_all_hosts = std::exchange(check_all_hosts_, false);
+    if (std::exchange(check_all_settings_, false)) {
       to_set_.clear();
       for (const auto& [id, topic] : topics_) to_set_.push_back(id);
     }
-    if (!look_at_all_hosts && to_update_.size() >= static_cast<size_t>(kPartitionsPerSlice)) return;
+    if (!check_all_hosts && to_update_.size() >= static_cast<size_t>(kPartitionsPerSlice)) return;
   }
   std::vector<PartitionId> found;
-  if (look_at_all_hosts) {
+  if (check_all_hosts) {
     for (const std::shared_ptr<PartitionHost>& host : Hosts()) found.push_back(host->id());
   }
-  news_.Take(kLooksPerSlice, &found);
+  news_.Take(kChecksPerSlice, &found);
   std::lock_guard<std::mutex> lock(mutex_);
   to_update_.insert(to_update_.end(), found.begin(), found.end());
 }

@@ -42,7 +42,7 @@ inline constexpr int16_t kRecordsLevel = 1;
 // Work over all partitions yields after this many, so that the executor's timers run, too.
 inline constexpr int kPartitionsPerSlice = 100;
 // Checking whether a partition is affected costs a hundredth of an update.
-inline constexpr size_t kLooksPerSlice = 2000;
+inline constexpr size_t kChecksPerSlice = 2000;
 
 // The settings of a topic that requests need.
 struct TopicRules {
@@ -99,7 +99,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
 
   // As DormantIsrs::has_due, Take and Repeat.
   [[nodiscard]] bool HasDormantIsrs() const;
-  std::vector<DormantIsrs::Entry> TakeDormantIsrs(size_t looks);
+  std::vector<DormantIsrs::Entry> TakeDormantIsrs(size_t checks);
   void RepeatDormantIsr(const PartitionId& id, bool is_void);
 
   // Runs on the strand that applies metadata. Work on many partitions is left to the background.
@@ -152,9 +152,9 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   absl::flat_hash_map<std::string, std::shared_ptr<Topic>> names_;
   int16_t level_ = 0;  // of quorate.version, in image_
   DormantIsrs dormant_isrs_;
-  PartitionNews news_;              // changes not scanned yet; has its own lock
-  bool look_at_all_hosts_ = false;  // their topics may be gone
-  bool look_at_all_settings_ = false;
+  PartitionNews news_;            // changes not scanned yet; has its own lock
+  bool check_all_hosts_ = false;  // their topics may be gone
+  bool check_all_settings_ = false;
   std::deque<PartitionId> to_update_;
   std::deque<TopicId> to_set_;  // settings
   bool scheduled_ = false;

@@ -22,16 +22,16 @@ namespace quorate::broker {
 template <typename Response>
 class PendingAnswer {
  public:
-  static std::shared_ptr<PendingAnswer> Make(Answer<Response> answer) {
-    return std::make_shared<PendingAnswer>(std::move(answer));
+  static std::shared_ptr<PendingAnswer> Make(ResponseCallback<Response> respond) {
+    return std::make_shared<PendingAnswer>(std::move(respond));
   }
-  explicit PendingAnswer(Answer<Response> answer) : answer_(std::move(answer)) {}
+  explicit PendingAnswer(ResponseCallback<Response> respond) : respond_(std::move(respond)) {}
 
   void Expect() { expected_.fetch_add(1, std::memory_order_relaxed); }
   void Done() {
     const int left = expected_.fetch_sub(1, std::memory_order_acq_rel) - 1;
     if (QUORATE_INVARIANT(left >= 0, "answered too often by=", -left) && left == 0) {
-      std::move(answer_)(std::move(response));
+      std::move(respond_)(std::move(response));
     }
   }
 
@@ -39,7 +39,7 @@ class PendingAnswer {
 
  private:
   std::atomic<int> expected_{1};
-  Answer<Response> answer_;
+  ResponseCallback<Response> respond_;
 };
 
 }  // namespace quorate::broker

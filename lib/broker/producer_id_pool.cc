@@ -36,8 +36,8 @@ void ProducerIdPool::Ask() {
   {
     std::lock_guard<std::mutex> lock(mutex_);
     const bool enough = waiting_.empty() && now_.count + next_.count >= kLow;
-    if (enough || source_ == nullptr || stopped_ || epoch_ == kNoBrokerEpoch || asking_) return;
-    asking_ = true;
+    if (enough || source_ == nullptr || stopped_ || epoch_ == kNoBrokerEpoch || requesting_) return;
+    requesting_ = true;
     epoch = epoch_;
   }
   source_->NextBlock(self_, epoch, timeout_, [self = shared_from_this()](absl::StatusOr<ProducerIdBlock> block) {
@@ -50,7 +50,7 @@ void ProducerIdPool::OnBlock(absl::StatusOr<ProducerIdBlock> block) {
   std::vector<Done> waiting;
   {
     std::lock_guard<std::mutex> lock(mutex_);
-    asking_ = false;
+    requesting_ = false;
     if (has_some) next_ = *block;
     waiting.swap(waiting_);
   }

@@ -49,7 +49,7 @@ class ProducerIdPool : public std::enable_shared_from_this<ProducerIdPool> {
   ProducerIdBlock now_;   // the rest of the current block
   ProducerIdBlock next_;  // used when `now_` is used up
   std::vector<Done> waiting_;
-  bool asking_ = false;
+  bool requesting_ = false;
   bool stopped_ = false;
 };
 

@@ -46,14 +46,14 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
   void Walk(Offset from) {
     WalkLog(
         journal_, key_, from, log_.end,
-        [this](const wire::BatchHeader& header, const PieceWalk& walk) {
+        [this](const wire::BatchHeader& header, const BatchWalk& walk) {
           Apply(header, walk);
           return true;
         },
         [self = shared_from_this(), from](const absl::Status& status) { self->OnWalked(from, status); });
   }
 
-  void Apply(const wire::BatchHeader& header, const PieceWalk& walk) {
+  void Apply(const wire::BatchHeader& header, const BatchWalk& walk) {
     if (Offset(header.base_offset) < next_) return;
     if (Offset(header.base_offset) > next_) log_.producers.OnGap();
     log_.producers.Observe(ToInfo(header, walk), now_ms_);

@@ -34,16 +34,16 @@ wire::ErrorCode ErrorOf(const absl::Status& status) {
   return wire::kKafkaStorageError;
 }
 
-Offset EndOfPieces(const std::vector<Piece>& pieces) {
+Offset EndOfSlices(const std::vector<BufferSlice>& slices) {
   Offset end = kNoOffset;
-  PieceWalk walk(pieces);
+  BatchWalk walk(slices);
   for (wire::BatchHeader header; walk.Next(&header);) end = Offset(header.next_offset());
   return end;
 }
 
 // A follower passes a hole with the batch behind it. A hole at the end of the log has none, and below
 // min.insync.replicas none can be written before that follower has caught up.
-Piece EmptyBatchBelow(Offset end, const partition::Replica& replica) {
+BufferSlice EmptyBatchBelow(Offset end, const partition::Replica& replica) {
   int32_t epoch = -1;
   for (const partition::EpochStart& entry : replica.epochs().entries()) {
     if (entry.start < end) epoch = entry.epoch;
@@ -53,17 +53,17 @@ Piece EmptyBatchBelow(Offset end, const partition::Replica& replica) {
 }
 
 // A range of a file keeps the file open until it is sent. Ranges that the budget has no descriptor for are read now.
-absl::Status PinOrReadFiles(ResponseBudget* budget, std::vector<Piece>* pieces) {
-  for (Piece& piece : *pieces) {
-    if (budget == nullptr || piece.file == nullptr) continue;
-    if (std::shared_ptr<const void> pinned = budget->PinFile(piece.owner)) {
-      piece.owner = std::move(pinned);
+absl::Status PinOrReadFiles(ResponseBudget* budget, std::vector<BufferSlice>* slices) {
+  for (BufferSlice& slice : *slices) {
+    if (budget == nullptr || slice.file == nullptr) continue;
+    if (std::shared_ptr<const void> pinned = budget->PinFile(slice.owner)) {
+      slice.owner = std::move(pinned);
       continue;
     }
     const auto copy = std::make_shared<std::string>();
-    if (absl::Status read = piece.file->ReadAt(piece.position, piece.length, copy.get()); !read.ok()) return read;
-    if (copy->size() != piece.length) return absl::DataLossError("a segment ends before the range that was to be sent");
-    piece = Piece{copy, *copy};
+    if (absl::Status read = slice.file->ReadAt(slice.position, slice.length, copy.get()); !read.ok()) return read;
+    if (copy->size() != slice.length) return absl::DataLossError("a segment ends before the range that was to be sent");
+    slice = BufferSlice{copy, *copy};
   }
   return absl::OkStatus();
 }
@@ -72,7 +72,7 @@ absl::Status PinOrReadFiles(ResponseBudget* budget, std::vector<Piece>* pieces) 
 
 bool ReadEntry::FindHost(PartitionTable& table) {
   if (place_ != nullptr) return true;
-  const int32_t partition = asked.partition;
+  const int32_t partition = requested.partition;
   PartitionTable::Found found =
       by_id ? table.Find(topic_id, partition) : table.Find(absl::string_view(topic), partition);
   if (found.host == nullptr) {
@@ -107,16 +107,19 @@ void ReadEntry::StopWaiting() {
 
 void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica, partition::Effects* out) {
   const ReadTerms& terms = owner->terms();
-  Offset from(asked.fetch_offset);
+  Offset from(requested.fetch_offset);
   partition::ReadPlan plan;
   // Behind a gap the reader stands at the damage, and the replica decides as it would there.
   const Offset gap_end = std::exchange(gap_end_, kNoOffset);
   const auto meets_damage = [&] { return gap_end > from && plan.error == wire::kNone && !plan.diverging.has_value(); };
   if (terms.follower != kNoNode) {
-    partition::FollowerFetch fetch{
-        terms.follower,          terms.follower_epoch, from, Offset(asked.log_start_offset), asked.current_leader_epoch,
-        asked.last_fetched_epoch};
-    if (asked.high_watermark != INT64_MAX) fetch.high_watermark = Offset(asked.high_watermark);
+    partition::FollowerFetch fetch{terms.follower,
+                                   terms.follower_epoch,
+                                   from,
+                                   Offset(requested.log_start_offset),
+                                   requested.current_leader_epoch,
+                                   requested.last_fetched_epoch};
+    if (requested.high_watermark != INT64_MAX) fetch.high_watermark = Offset(requested.high_watermark);
     if (named) replica.OnFollowerFetch(owner->context().clock->Now(), fetch, out);
     plan = replica.PlanFollowerRead(fetch);
     // A refused position wasn't counted, so keep it pending: if the next request supersedes this one, the follower
@@ -129,23 +132,23 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
     }
   } else {
     plan = replica.PlanRead(
-        {from, asked.current_leader_epoch, asked.last_fetched_epoch, terms.stable_only, terms.may_follow});
+        {from, requested.current_leader_epoch, requested.last_fetched_epoch, terms.stable_only, terms.may_follow});
     if (meets_damage())
-      plan = replica.PlanRead({gap_end, asked.current_leader_epoch, -1, terms.stable_only, terms.may_follow});
+      plan = replica.PlanRead({gap_end, requested.current_leader_epoch, -1, terms.stable_only, terms.may_follow});
   }
   // The consumer may have read further from a newer leader, and would reset its position.
   if (plan.error == wire::kOffsetOutOfRange && terms.follower == kNoNode && from > replica.end()) {
     return place_->host->ConfirmError(plan.error, [self = shared_from_this(), owner](wire::ErrorCode error) {
-      self->result = Failure(self->asked.partition, error);
+      self->result = Failure(self->requested.partition, error);
       owner->OnEntryRead();
     });
   }
   if (plan.error != wire::kNone) {
-    result = Failure(asked.partition, plan.error);
+    result = Failure(requested.partition, plan.error);
     return owner->OnEntryRead();
   }
   PartitionData& data = result;
-  data.partition_index = asked.partition;
+  data.partition_index = requested.partition;
   data.high_watermark = plan.high_watermark.value();
   data.last_stable_offset = plan.last_stable.value();
   data.log_start_offset = plan.start.value();
@@ -160,7 +163,7 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
     if (data.preferred_read_replica >= 0) return owner->OnEntryRead();
   }
   if (terms.follower != kNoNode && plan.skip_to >= plan.limit && plan.limit > from) {
-    TakePieces(terms, budget, plan.limit, {EmptyBatchBelow(plan.limit, replica)});
+    TakeSlices(terms, budget, plan.limit, {EmptyBatchBelow(plan.limit, replica)});
     return owner->OnEntryRead();
   }
   read_from_ = from = std::max(from, plan.skip_to);
@@ -176,28 +179,28 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
   }
   // The wait begins before the read, so that records which arrive during a disk read aren't missed.
   if (terms.accumulates) WaitHere(owner, plan);
-  const auto wanted = static_cast<uint64_t>(std::max(asked.partition_max_bytes, 0));
+  const auto wanted = static_cast<uint64_t>(std::max(requested.partition_max_bytes, 0));
   budget.bytes = std::min(budget.bytes, wanted);
   if (budget.bytes == 0 && !budget.first) {
     has_more = is_full = true;
     return owner->OnEntryRead();
   }
-  std::optional<std::vector<Piece>> pieces =
+  std::optional<std::vector<BufferSlice>> slices =
       owner->context().journal->ReadTail(place_->host->key(), from, budget.bytes);
-  if (!pieces.has_value()) return ReadFromDisk(owner, budget, plan.limit);
+  if (!slices.has_value()) return ReadFromDisk(owner, budget, plan.limit);
   if (terms.follower == kNoNode) {
-    CutForConsumer(plan.limit, &*pieces);
+    CutForConsumer(plan.limit, &*slices);
   } else if (plan.limit < replica.end()) {
-    CutAt(plan.limit, &*pieces);
+    CutAt(plan.limit, &*slices);
   }
-  TakePieces(terms, budget, plan.limit, *std::move(pieces));
+  TakeSlices(terms, budget, plan.limit, *std::move(slices));
   if (bytes == 0 && !has_more) WaitHere(owner, plan);
   owner->OnEntryRead();
 }
 
-void ReadEntry::TakePieces(const ReadTerms& terms, Budget budget, Offset limit, std::vector<Piece> pieces) {
-  const uint64_t size = SizeOf(pieces);
-  QUORATE_INVARIANT(bytes == 0, "partition=", asked.partition, " bytes=", bytes);
+void ReadEntry::TakeSlices(const ReadTerms& terms, Budget budget, Offset limit, std::vector<BufferSlice> slices) {
+  const uint64_t size = SizeOf(slices);
+  QUORATE_INVARIANT(bytes == 0, "partition=", requested.partition, " bytes=", bytes);
   if (size > budget.bytes && !budget.first) {
     has_more = is_full = true;  // the first batch alone is too large
     available = budget.bytes;
@@ -206,28 +209,28 @@ void ReadEntry::TakePieces(const ReadTerms& terms, Budget budget, Offset limit, 
   bytes = size;
   // Kafka fills the budget with a part of the next batch, and counts that part. Whole batches alone might never reach a
   // min_bytes that is near the limit.
-  is_full = terms.accumulates && size > 0 && EndOfPieces(pieces) < limit;
+  is_full = terms.accumulates && size > 0 && EndOfSlices(slices) < limit;
   available = is_full ? std::max(size, budget.bytes) : size;
-  result.records = std::move(pieces);
+  result.records = std::move(slices);
 }
 
 void ReadEntry::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit) {
   owner->context().journal->Read(
       place_->host->key(), read_from_, budget.bytes,
       [self = shared_from_this(), owner, budget, limit,
-       is_follower = owner->terms().follower != kNoNode](absl::StatusOr<std::vector<Piece>> pieces) {
-        if (pieces.ok()) {
-          const absl::Status pinned = PinOrReadFiles(owner->context().options.response_budget.get(), &*pieces);
-          if (!pinned.ok()) pieces = pinned;
+       is_follower = owner->terms().follower != kNoNode](absl::StatusOr<std::vector<BufferSlice>> slices) {
+        if (slices.ok()) {
+          const absl::Status pinned = PinOrReadFiles(owner->context().options.response_budget.get(), &*slices);
+          if (!pinned.ok()) slices = pinned;
         }
-        if (!pieces.ok()) {
-          if (self->ReportReadError(pieces.status())) return self->Read(owner, budget);
-          self->result = Failure(self->asked.partition, ErrorOf(pieces.status()));
+        if (!slices.ok()) {
+          if (self->ReportReadError(slices.status())) return self->Read(owner, budget);
+          self->result = Failure(self->requested.partition, ErrorOf(slices.status()));
           return owner->OnEntryRead();
         }
-        is_follower ? CutAt(limit, &*pieces) : CutForConsumer(limit, &*pieces);
-        if (!pieces->empty()) {
-          self->TakePieces(owner->terms(), budget, limit, *std::move(pieces));
+        is_follower ? CutAt(limit, &*slices) : CutForConsumer(limit, &*slices);
+        if (!slices->empty()) {
+          self->TakeSlices(owner->terms(), budget, limit, *std::move(slices));
           return owner->OnEntryRead();
         }
         // The range up to the limit is a gap. Plan the read again: it waits, unless there are more records by now.

@@ -57,13 +57,13 @@ class ReadEntry : public std::enable_shared_from_this<ReadEntry> {
   std::string topic;
   TopicId topic_id;
   bool by_id = false;  // the client names the topic by id
-  wire::FetchRequest::FetchPartition asked;
-  int64_t told_watermark = -1;
-  int64_t told_start = -1;
-  bool named = false;      // the request named it, so a follower's offset is an acknowledgement
-  bool queued = false;     // in the reader's queue
-  bool in_answer = false;  // it was read for the current request
-  bool gone = false;       // removed from the session
+  wire::FetchRequest::FetchPartition requested;
+  int64_t last_sent_watermark = -1;
+  int64_t last_sent_start = -1;
+  bool named = false;        // the request named it, so a follower's offset is an acknowledgement
+  bool queued = false;       // in the reader's queue
+  bool in_response = false;  // it was read for the current request
+  bool gone = false;         // removed from the session
 
   // The result for the current request.
   wire::FetchResponse::PartitionData result;
@@ -74,7 +74,7 @@ class ReadEntry : public std::enable_shared_from_this<ReadEntry> {
   Offset nothing_below = kNoOffset;  // there is no batch from the fetch offset up to here
 
   [[nodiscard]] bool HasNewOffsets() const {
-    return result.high_watermark != told_watermark || result.log_start_offset != told_start;
+    return result.high_watermark != last_sent_watermark || result.log_start_offset != last_sent_start;
   }
   // Whether an incremental response must include this partition.
   [[nodiscard]] bool HasNews() const {
@@ -93,7 +93,7 @@ class ReadEntry : public std::enable_shared_from_this<ReadEntry> {
   // ---- On the partition's strand ----
   void ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica, partition::Effects* out);
   void WaitHere(const OwnerPtr& owner, const partition::ReadPlan& plan);
-  void TakePieces(const ReadTerms& terms, Budget budget, Offset limit, std::vector<Piece> pieces);
+  void TakeSlices(const ReadTerms& terms, Budget budget, Offset limit, std::vector<BufferSlice> slices);
   void ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit);
 
   // True: the read met a damaged range, which the replica now knows, so it can be planned again.

@@ -31,13 +31,13 @@ size_t CountPartitions(const wire::FetchRequest& request) {
 }  // namespace
 
 void ReadSessions::Fetch(const CallContext& context, int16_t version, wire::FetchRequest request,
-                         Answer<wire::FetchResponse> answer) {
+                         ResponseCallback<wire::FetchResponse> respond) {
   const Instant now = context_->clock->Now();
-  Reader::Question question;
-  question.version = version;
-  question.listener = context.listener;
+  Reader::Question query;
+  query.version = version;
+  query.listener = context.listener;
   const absl::Duration wait = std::min(absl::Milliseconds(std::max(request.max_wait_ms, 0)), kWaitMax);
-  question.deadline = std::min(context.deadline, now + wait);
+  query.deadline = std::min(context.deadline, now + wait);
   const NodeId follower = FollowerOf(version, request);
   request.max_bytes = std::min(request.max_bytes, kFetchBytesMax);
   if (follower == kNoNode) request.max_bytes = std::min(request.max_bytes, context_->options.client_fetch_max_bytes);
@@ -49,8 +49,8 @@ void ReadSessions::Fetch(const CallContext& context, int16_t version, wire::Fetc
   {
     std::lock_guard<std::mutex> lock(mutex_);
     if (epoch > 0) {
-      question.incremental = true;
-      question.session_id = request.session_id;
+      query.incremental = true;
+      query.session_id = request.session_id;
       error = Continue(version, request, &reader);
     } else {
       const auto old = version < kFetchVersionWithSessions ? sessions_.end() : sessions_.find(request.session_id);
@@ -59,7 +59,7 @@ void ReadSessions::Fetch(const CallContext& context, int16_t version, wire::Fetc
         sessions_.erase(old);
       }
       if (epoch == 0) {
-        question.session_id = Begin(version >= kFetchVersionWithTopicIds, follower, CountPartitions(request), &reader);
+        query.session_id = Begin(version >= kFetchVersionWithTopicIds, follower, CountPartitions(request), &reader);
       }
     }
     evicted = std::move(evicted_);
@@ -69,15 +69,16 @@ void ReadSessions::Fetch(const CallContext& context, int16_t version, wire::Fetc
   if (error != wire::kNone) {
     wire::FetchResponse response;
     response.error_code = error;
-    return std::move(answer)(std::move(response));
+    return std::move(respond)(std::move(response));
   }
   if (reader == nullptr) reader = MakeReader(0);
-  question.request = std::move(request);
-  question.answer = std::move(answer);
-  reader->Ask(std::move(question));
+  query.request = std::move(request);
+  query.respond = std::move(respond);
+  reader->Ask(std::move(query));
 }
 
-int16_t ReadSessions::Continue(int16_t version, const wire::FetchRequest& request, std::shared_ptr<Reader>* reader) {
+wire::ErrorCode ReadSessions::Continue(int16_t version, const wire::FetchRequest& request,
+                                       std::shared_ptr<Reader>* reader) {
   const auto found = sessions_.find(request.session_id);
   if (found == sessions_.end()) return wire::kFetchSessionIdNotFound;
   Session& session = found->second;
@@ -88,7 +89,7 @@ int16_t ReadSessions::Continue(int16_t version, const wire::FetchRequest& reques
   session.next_epoch = request.session_epoch == kLastEpoch ? 1 : request.session_epoch + 1;
   session.last_used = context_->clock->Now();
   *reader = session.reader;
-  return 0;
+  return wire::kNone;
 }
 
 int32_t ReadSessions::Begin(bool by_id, NodeId follower, size_t partitions, std::shared_ptr<Reader>* reader) {

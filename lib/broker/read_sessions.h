@@ -25,7 +25,7 @@ class ReadSessions : public std::enable_shared_from_this<ReadSessions> {
 
   // As Replicas::Fetch.
   void Fetch(const CallContext& context, int16_t version, wire::FetchRequest request,
-             Answer<wire::FetchResponse> answer);
+             ResponseCallback<wire::FetchResponse> respond);
   void Stop();
 
  private:
@@ -39,7 +39,7 @@ class ReadSessions : public std::enable_shared_from_this<ReadSessions> {
 
   // ---- With mutex_ held ----
   // Finds the session of an incremental request, or returns the error.
-  int16_t Continue(int16_t version, const wire::FetchRequest& request, std::shared_ptr<Reader>* reader);
+  wire::ErrorCode Continue(int16_t version, const wire::FetchRequest& request, std::shared_ptr<Reader>* reader);
   // 0: there is no room.
   int32_t Begin(bool by_id, NodeId follower, size_t partitions, std::shared_ptr<Reader>* reader);
   void EvictSessionOf(NodeId follower);

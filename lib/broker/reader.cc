@@ -11,13 +11,13 @@ namespace {
 
 constexpr int16_t kFetchVersionFromFollowers = 11;
 constexpr size_t kSpentMax = 100;
-constexpr size_t kQuestionsWaitingMax = 32;  // the most that one connection can have in flight
+constexpr size_t kRequestsWaitingMax = 32;  // the most that one connection can have in flight
 
 // Responds without partitions. The client's next request gets the data.
-void AnswerNothing(Reader::Question question) {
+void RespondWithNothing(Reader::Question request) {
   wire::FetchResponse response;
-  response.session_id = question.session_id;
-  std::move(question.answer)(std::move(response));
+  response.session_id = request.session_id;
+  std::move(request.respond)(std::move(response));
 }
 
 }  // namespace
@@ -34,17 +34,17 @@ Reader::Reader(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTa
 
 // ---- Requests ----
 
-void Reader::Ask(Question question) {
-  Enter([this, question = std::move(question)]() mutable {
-    if (closed_) return AnswerNothing(std::move(question));
-    if (next_.size() >= kQuestionsWaitingMax) {
+void Reader::Ask(Question request) {
+  Enter([this, request = std::move(request)]() mutable {
+    if (closed_) return RespondWithNothing(std::move(request));
+    if (next_.size() >= kRequestsWaitingMax) {
       // The session would miss this change, so it ends, and the client begins another.
       if (on_end_) on_end_();
       Close();
-      return AnswerNothing(std::move(question));
+      return RespondWithNothing(std::move(request));
     }
-    if (busy_ != nullptr) return next_.push_back(std::move(question));
-    Begin(std::move(question));
+    if (busy_ != nullptr) return next_.push_back(std::move(request));
+    Begin(std::move(request));
     Turn();
   });
 }
@@ -52,8 +52,8 @@ void Reader::Ask(Question question) {
 void Reader::Close() {
   Enter([this] {
     closed_ = true;
-    if (question_.has_value()) AnswerNothing(EndQuestion());
-    for (Question& question : std::exchange(next_, {})) AnswerNothing(std::move(question));
+    if (request_.has_value()) RespondWithNothing(EndRequest());
+    for (Question& request : std::exchange(next_, {})) RespondWithNothing(std::move(request));
     for (const auto& [key, entry] : entries_) entry->StopWaiting();
     entries_.clear();
     queue_.clear();
@@ -61,14 +61,14 @@ void Reader::Close() {
   });
 }
 
-void Reader::Begin(Question question) {
+void Reader::Begin(Question query) {
   QUORATE_INVARIANT(busy_ == nullptr, "question=", number_);
-  if (question_.has_value()) AnswerNothing(EndQuestion());
-  question_ = std::move(question);
+  if (request_.has_value()) RespondWithNothing(EndRequest());
+  request_ = std::move(query);
   self_ = shared_from_this();
   ++number_;
-  wire::FetchRequest& request = question_->request;
-  const int16_t version = question_->version;
+  wire::FetchRequest& request = request_->request;
+  const int16_t version = request_->version;
   const bool has_state = version >= kFetchVersionWithReplicaState;
   const NodeId follower(has_state ? request.replica_state.replica_id : request.replica_id);
   const bool stable_only = request.isolation_level == 1;
@@ -77,8 +77,8 @@ void Reader::Begin(Question question) {
   terms_.follower_epoch = has_state ? BrokerEpoch(request.replica_state.replica_epoch) : kNoBrokerEpoch;
   terms_.stable_only = stable_only;
   terms_.may_follow = version >= kFetchVersionFromFollowers;
-  const bool has_time = question_->deadline > context_->clock->Now();
-  terms_.waits = question_->session_id != 0 || has_time;
+  const bool has_time = request_->deadline > context_->clock->Now();
+  terms_.waits = request_->session_id != 0 || has_time;
   terms_.accumulates = has_time && request.min_bytes > 1;
   const bool selects = context_->options.rack_aware_reads && terms_.follower == kNoNode && !request.rack_id.empty();
   terms_.image = selects ? table_->image() : nullptr;
@@ -93,7 +93,7 @@ void Reader::Begin(Question question) {
 }
 
 void Reader::TakeNames(wire::FetchRequest* request) {
-  const bool by_id = question_->version >= kFetchVersionWithTopicIds;
+  const bool by_id = request_->version >= kFetchVersionWithTopicIds;
   const auto key_of = [&](const auto& topic, int32_t partition) {
     return by_id ? Key("", TopicId(topic.topic_id), partition) : Key(topic.topic, TopicId(), partition);
   };
@@ -107,9 +107,9 @@ void Reader::TakeNames(wire::FetchRequest* request) {
         entry->by_id = by_id;
       }
       // Trust the follower's own values, because it may have dropped our last response.
-      if (partition.high_watermark != INT64_MAX) entry->told_watermark = partition.high_watermark;
-      if (terms_.follower != kNoNode) entry->told_start = partition.log_start_offset;
-      entry->asked = partition;
+      if (partition.high_watermark != INT64_MAX) entry->last_sent_watermark = partition.high_watermark;
+      if (terms_.follower != kNoNode) entry->last_sent_start = partition.log_start_offset;
+      entry->requested = partition;
       entry->named = true;
       entry->nothing_below = kNoOffset;
       Queue(entry);
@@ -127,16 +127,16 @@ void Reader::TakeNames(wire::FetchRequest* request) {
 }
 
 void Reader::Turn() {
-  while (question_.has_value() && busy_ == nullptr) {
+  while (request_.has_value() && busy_ == nullptr) {
     const EntryPtr entry = TakeFromQueue();
     if (entry == nullptr) return Decide();
     // A partition that keeps growing would otherwise be read again for ever.
     if (entry->bytes > 0 && IsComplete()) {
       Queue(entry);
-      return GiveAnswer();
+      return SendResponse();
     }
-    if (!entry->in_answer) read_.push_back(entry);
-    entry->in_answer = true;
+    if (!entry->in_response) read_.push_back(entry);
+    entry->in_response = true;
     // An underflow would leave a budget that allows no more reads.
     QUORATE_INVARIANT(bytes_ >= entry->bytes, "entry=", entry->bytes, " of=", bytes_);
     DropResult(entry.get());
@@ -151,60 +151,60 @@ void Reader::Turn() {
 }
 
 void Reader::Decide() {
-  if (IsComplete()) return GiveAnswer();
+  if (IsComplete()) return SendResponse();
   ArmTimer();
 }
 
 bool Reader::IsComplete() const {
-  const wire::FetchRequest& request = question_->request;
+  const wire::FetchRequest& request = request_->request;
   const auto enough = static_cast<uint64_t>(std::max(std::min(request.min_bytes, request.max_bytes), 0));
   if (urgent_ || unknown_ + full_ >= entries_.size() || available_ >= enough) return true;
   // Records in a parked request can't be evicted, so they go to the connection when memory is short.
   if (bytes_ > 0 && response_budget() != nullptr && response_budget()->IsUnderPressure()) return true;
-  return context_->clock->Now() >= question_->deadline;
+  return context_->clock->Now() >= request_->deadline;
 }
 
 void Reader::ArmTimer() {
   if (timer_ != Executor::kNoTimer) return;
-  timer_ = context_->executor->PostAt(question_->deadline, [weak = weak_from_this(), number = number_] {
+  timer_ = context_->executor->PostAt(request_->deadline, [weak = weak_from_this(), number = number_] {
     const std::shared_ptr<Reader> self = weak.lock();
     if (self == nullptr) return;
     self->Enter([&reader = *self, number] {
-      if (reader.question_.has_value() && reader.number_ == number && reader.busy_ == nullptr) reader.GiveAnswer();
+      if (reader.request_.has_value() && reader.number_ == number && reader.busy_ == nullptr) reader.SendResponse();
     });
   });
 }
 
-void Reader::GiveAnswer() {
-  QUORATE_INVARIANT(question_.has_value() && busy_ == nullptr, "question=", number_);
+void Reader::SendResponse() {
+  QUORATE_INVARIANT(request_.has_value() && busy_ == nullptr, "question=", number_);
   wire::FetchResponse response = MakeResponse();
-  Question question = EndQuestion();
-  const bool is_last = question.session_id == 0;
+  Question request = EndRequest();
+  const bool is_last = request.session_id == 0;
   if (is_last) {
     for (const auto& [key, entry] : entries_) entry->StopWaiting();
   }
   const bool is_empty = !is_last && entries_.empty();
-  response.session_id = is_empty ? 0 : question.session_id;
+  response.session_id = is_empty ? 0 : request.session_id;
   if (is_empty && on_end_) on_end_();
-  TellLeaders(*table_, question.listener, &response);
-  std::move(question.answer)(std::move(response));
+  TellLeaders(*table_, request.listener, &response);
+  std::move(request.respond)(std::move(response));
 }
 
 // Partitions that had something to report are queued again for the next request, whether or not it was sent. The client
 // may have missed the response, and then fetches from the same offset without naming the partition.
-Reader::Question Reader::EndQuestion() {
+Reader::Question Reader::EndRequest() {
   if (timer_ != Executor::kNoTimer) context_->executor->Cancel(std::exchange(timer_, Executor::kNoTimer));
   // Partitions whose records didn't fit go first next time (K-F1).
   for (const EntryPtr& entry : read_) {
-    if (entry != busy_ && entry->has_more && question_->session_id != 0) Queue(entry);
+    if (entry != busy_ && entry->has_more && request_->session_id != 0) Queue(entry);
   }
   for (const EntryPtr& entry : read_) {
     // Close ends a request while a read is in flight, whose result still belongs to the partition's strand.
     if (entry == busy_) continue;
     const bool has_news = entry->HasNews();
-    entry->in_answer = false;
+    entry->in_response = false;
     DropResult(entry.get());
-    if (has_news && question_->session_id != 0) Queue(entry);
+    if (has_news && request_->session_id != 0) Queue(entry);
   }
   read_.clear();
   charge_.Set(0);
@@ -212,16 +212,16 @@ Reader::Question Reader::EndQuestion() {
   unknown_ = 0;
   urgent_ = false;
   self_.reset();
-  return *std::exchange(question_, std::nullopt);
+  return *std::exchange(request_, std::nullopt);
 }
 
 wire::FetchResponse Reader::MakeResponse() {
   wire::FetchResponse response;
   for (const EntryPtr& entry : read_) {
     wire::FetchResponse::PartitionData& data = entry->result;
-    if (entry->gone || (question_->incremental && !entry->HasNews())) continue;
-    entry->told_watermark = data.high_watermark;
-    entry->told_start = data.log_start_offset;
+    if (entry->gone || (request_->incremental && !entry->HasNews())) continue;
+    entry->last_sent_watermark = data.high_watermark;
+    entry->last_sent_start = data.log_start_offset;
     const bool same_topic = !response.responses.empty() && response.responses.back().topic == entry->topic &&
                             response.responses.back().topic_id == entry->topic_id.value();
     if (!same_topic) {
@@ -246,14 +246,14 @@ void Reader::Queue(const EntryPtr& entry) {
 }
 
 Reader::Budget Reader::Left() const {
-  const auto max = static_cast<uint64_t>(std::max(question_->request.max_bytes, 0));
+  const auto max = static_cast<uint64_t>(std::max(request_->request.max_bytes, 0));
   return {max - std::min(max, bytes_), bytes_ == 0};
 }
 
 Reader::EntryPtr Reader::TakeFromQueue() {
   while (queue_begin_ < queue_.size()) {
     const Budget left = Left();
-    if (question_->incremental && left.bytes == 0 && !left.first) return nullptr;
+    if (request_->incremental && left.bytes == 0 && !left.first) return nullptr;
     EntryPtr entry = std::move(queue_[queue_begin_++]);
     entry->queued = false;
     if (!entry->gone) return entry;
@@ -272,7 +272,7 @@ void Reader::Read(const EntryPtr& entry) {
   throttled_ = false;
   if (const ResponseBudget* shared = response_budget()) {
     const uint64_t wanted =
-        std::min(budget.bytes, static_cast<uint64_t>(std::max(entry->asked.partition_max_bytes, 0)));
+        std::min(budget.bytes, static_cast<uint64_t>(std::max(entry->requested.partition_max_bytes, 0)));
     // The grant is for the whole response, however many partitions it has.
     const uint64_t grant = shared->Grant(bytes_);
     budget.bytes = std::min(wanted, grant - std::min(grant, bytes_));
@@ -298,9 +298,10 @@ void Reader::OnRead(const EntryPtr& entry) {
   if ((entry->is_full && throttled_) || entry->result.preferred_read_replica >= 0) urgent_ = true;
   // A follower's consumers wait for the high watermark (KIP-392). Offsets below the follower's own don't count as a
   // change; without a session, it would otherwise fetch again at once.
-  const bool has_news = terms_.follower != kNoNode && (entry->result.high_watermark > entry->told_watermark ||
-                                                       entry->result.log_start_offset > entry->told_start);
-  if (has_news || entry->result.error_code != wire::kNone || entry->result.diverging_epoch.end_offset >= 0) urgent_ = true;
+  const bool has_news = terms_.follower != kNoNode && (entry->result.high_watermark > entry->last_sent_watermark ||
+                                                       entry->result.log_start_offset > entry->last_sent_start);
+  if (has_news || entry->result.error_code != wire::kNone || entry->result.diverging_epoch.end_offset >= 0)
+    urgent_ = true;
   if (entry->result.error_code != wire::kNone) entry->LeaveHost();
 }
 
@@ -311,7 +312,7 @@ void Reader::OnEntryRead() {
     if (closed_) return entry->StopWaiting();
     OnRead(entry);
     // Begin each request, even if the next one ends it at once, because a session gets each change only once.
-    for (Question& question : std::exchange(next_, {})) Begin(std::move(question));
+    for (Question& request : std::exchange(next_, {})) Begin(std::move(request));
     Turn();
   });
 }

@@ -46,13 +46,13 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
     Instant deadline;          // of the wait
     int32_t session_id = 0;    // for the response; 0: the reader ends with this request
     bool incremental = false;  // request and response hold only changes
-    Answer<wire::FetchResponse> answer;
+    ResponseCallback<wire::FetchResponse> respond;
   };
 
   // `on_end`: the last partition was removed from the session, or too many of its requests are waiting.
   Reader(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table, std::function<void()> on_end);
 
-  void Ask(Question question);
+  void Ask(Question query);
   // Completes the pending requests, and cancels the waits at the partitions.
   void Close();
   // How many partitions it reads.
@@ -70,14 +70,14 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
   }
 
   // ---- Requests ----
-  void Begin(Question question);
+  void Begin(Question query);
   void TakeNames(wire::FetchRequest* request);
   void Turn();
   void Decide();
   [[nodiscard]] bool IsComplete() const;
   void ArmTimer();
-  void GiveAnswer();
-  Question EndQuestion();
+  void SendResponse();
+  Question EndRequest();
   [[nodiscard]] wire::FetchResponse MakeResponse();
 
   // ---- Partitions ----
@@ -107,17 +107,17 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
   absl::btree_map<Key, EntryPtr> entries_;  // ordered, so that a seed repeats
   std::vector<EntryPtr> queue_;             // those before `queue_begin_` are spent
   size_t queue_begin_ = 0;
-  std::optional<Question> question_;  // the current request
-  std::vector<Question> next_;        // requests that wait for the read in flight
-  std::vector<EntryPtr> read_;        // the partitions read for the current request, in order
-  uint64_t bytes_ = 0;                // their record bytes
-  uint64_t available_ = 0;            // the sum of their ReadEntry::available
-  size_t full_ = 0;                   // how many of them can add nothing more
-  bool throttled_ = false;            // the response budget granted the current read less than the request allows
-  ResponseBudget::Charge charge_;     // for `bytes_` and the current read
-  size_t unknown_ = 0;                // how many of them don't exist
-  bool urgent_ = false;               // the response must go out at once
-  EntryPtr busy_;                     // the partition being read, or null
+  std::optional<Question> request_;  // the current request
+  std::vector<Question> next_;       // requests that wait for the read in flight
+  std::vector<EntryPtr> read_;       // the partitions read for the current request, in order
+  uint64_t bytes_ = 0;               // their record bytes
+  uint64_t available_ = 0;           // the sum of their ReadEntry::available
+  size_t full_ = 0;                  // how many of them can add nothing more
+  bool throttled_ = false;           // the response budget granted the current read less than the request allows
+  ResponseBudget::Charge charge_;    // for `bytes_` and the current read
+  size_t unknown_ = 0;               // how many of them don't exist
+  bool urgent_ = false;              // the response must go out at once
+  EntryPtr busy_;                    // the partition being read, or null
   bool closed_ = false;
   uint64_t number_ = 0;           // of the current request
   std::shared_ptr<Reader> self_;  // keeps this object alive while a request is parked

@@ -107,13 +107,13 @@ struct RecordIntake::Pending {
   std::atomic<int> expected{1};
   std::shared_ptr<PartitionTable> table;
   std::string listener;
-  Answer<ProduceResponse> answer;
+  ResponseCallback<ProduceResponse> respond;
 
   void Done() {
     const int left = expected.fetch_sub(1, std::memory_order_acq_rel) - 1;
     if (!QUORATE_INVARIANT(left >= 0, "answered too often by=", -left) || left > 0) return;
     TellLeaders(*table, listener, &response);
-    std::move(answer)(std::move(response));
+    std::move(respond)(std::move(response));
   }
 };
 
@@ -135,12 +135,12 @@ void RecordIntake::Part::Finish(wire::ErrorCode error, Offset base) {
 }
 
 void RecordIntake::Produce(const CallContext& context, int16_t version, ProduceRequest request,
-                           std::shared_ptr<const void> frame, Answer<ProduceResponse> answer) {
+                           std::shared_ptr<const void> frame, ResponseCallback<ProduceResponse> respond) {
   const Instant now = context_->clock->Now();
   const Instant deadline = std::min(context.deadline, now + absl::Milliseconds(std::max(request.timeout_ms, 0)));
   const Instant flush_deadline = std::min(context.deadline, now + context_->options.request_timeout);
-  Call call{context.listener,   deadline,         flush_deadline,   version,
-            std::move(request), std::move(frame), std::move(answer)};
+  Call call{context.listener,   deadline,         flush_deadline,    version,
+            std::move(request), std::move(frame), std::move(respond)};
   if (!holds_.load(std::memory_order_acquire) && context_->journal->HasRoom()) return Take(std::move(call));
   {
     std::lock_guard<std::mutex> lock(mutex_);
@@ -184,7 +184,7 @@ void RecordIntake::Take(Call call) {
   auto pending = std::make_shared<Pending>();
   pending->table = table_;
   pending->listener = std::move(call.listener);
-  pending->answer = std::move(call.answer);
+  pending->respond = std::move(call.respond);
   ProduceResponse& response = pending->response;
   response.responses.resize(call.request.topic_data.size());
   size_t count = 0;
@@ -252,9 +252,10 @@ void RecordIntake::TakeBatch(const Call& call, const std::shared_ptr<Pending>& p
     Refuse(std::move(error), slot);
   }
   pending->expected.fetch_add(1, std::memory_order_relaxed);
-  part->found.host->Append(
-      std::move(to_store), write,
-      [shared = std::shared_ptr<Part>(pending, part)](wire::ErrorCode result, Offset base) { shared->Finish(result, base); });
+  part->found.host->Append(std::move(to_store), write,
+                           [shared = std::shared_ptr<Part>(pending, part)](wire::ErrorCode result, Offset base) {
+                             shared->Finish(result, base);
+                           });
 }
 
 }  // namespace quorate::broker

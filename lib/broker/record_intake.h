@@ -32,7 +32,7 @@ class RecordIntake : public std::enable_shared_from_this<RecordIntake> {
 
   // As Replicas::Produce.
   void Produce(const CallContext& context, int16_t version, wire::ProduceRequest request,
-               std::shared_ptr<const void> frame, Answer<wire::ProduceResponse> answer);
+               std::shared_ptr<const void> frame, ResponseCallback<wire::ProduceResponse> respond);
   // Releases the requests that wait for the disk. The table is closed already, so all of them are refused.
   void Stop();
 
@@ -44,7 +44,7 @@ class RecordIntake : public std::enable_shared_from_this<RecordIntake> {
     int16_t version = 0;
     wire::ProduceRequest request;
     std::shared_ptr<const void> frame;
-    Answer<wire::ProduceResponse> answer;
+    ResponseCallback<wire::ProduceResponse> respond;
   };
   struct Pending;
   struct Part;

@@ -129,7 +129,7 @@ struct ReplicasDependencies {
 };
 
 template <typename Response>
-using Answer = absl::AnyInvocable<void(Response) &&>;
+using ResponseCallback = absl::AnyInvocable<void(Response) &&>;
 
 class Replicas {
  public:
@@ -140,21 +140,21 @@ class Replicas {
 
   // `frame` owns the bytes that the request's records point into. They are kept, not copied.
   virtual void Produce(const CallContext& context, int16_t version, wire::ProduceRequest request,
-                       std::shared_ptr<const void> frame, Answer<wire::ProduceResponse> answer) = 0;
+                       std::shared_ptr<const void> frame, ResponseCallback<wire::ProduceResponse> respond) = 0;
   // Waits for MinBytes up to MaxWaitMs. Keeps the fetch sessions.
   virtual void Fetch(const CallContext& context, int16_t version, wire::FetchRequest request,
-                     Answer<wire::FetchResponse> answer) = 0;
+                     ResponseCallback<wire::FetchResponse> respond) = 0;
   virtual void ListOffsets(const CallContext& context, int16_t version, wire::ListOffsetsRequest request,
-                           Answer<wire::ListOffsetsResponse> answer) = 0;
+                           ResponseCallback<wire::ListOffsetsResponse> respond) = 0;
   virtual void OffsetForLeaderEpoch(const CallContext& context, int16_t version,
                                     wire::OffsetForLeaderEpochRequest request,
-                                    Answer<wire::OffsetForLeaderEpochResponse> answer) = 0;
+                                    ResponseCallback<wire::OffsetForLeaderEpochResponse> respond) = 0;
   virtual void DeleteRecords(const CallContext& context, int16_t version, wire::DeleteRecordsRequest request,
-                             Answer<wire::DeleteRecordsResponse> answer) = 0;
+                             ResponseCallback<wire::DeleteRecordsResponse> respond) = 0;
   // Without a transactional id: ids for idempotent producers. With one: NOT_COORDINATOR, since there is no transaction
   // coordinator.
   virtual void InitProducerId(const CallContext& context, int16_t version, wire::InitProducerIdRequest request,
-                              Answer<wire::InitProducerIdResponse> answer) = 0;
+                              ResponseCallback<wire::InitProducerIdResponse> respond) = 0;
   // The consumer groups; null if this node coordinates none. They end with Stop.
   [[nodiscard]] virtual GroupCoordinators* groups() { return nullptr; }
 

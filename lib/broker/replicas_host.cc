@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/simulation.h"
 #include "base/text.h"
 #include "broker/replica_incidents.h"
 #include "broker/replicas_log.h"
@@ -117,9 +118,9 @@ void PartitionHost::CarryOut() {
     context_->log_sink->Write(is_repair ? LogLevel::kWarning : LogLevel::kError, "broker",
                               DescribeIncident(topic_, id_.partition, incident));
   }
-  if (state_ == State::kOpen && !closed_ && replica_.high_watermark() > told_watermark_) {
-    told_watermark_ = replica_.high_watermark();
-    context_->journal->RaiseWatermark(key(), told_watermark_);
+  if (state_ == State::kOpen && !closed_ && replica_.high_watermark() > last_sent_watermark_) {
+    last_sent_watermark_ = replica_.high_watermark();
+    context_->journal->RaiseWatermark(key(), last_sent_watermark_);
   }
   const bool fetch = effects_.fetch;
   const bool isr = effects_.isr;
@@ -136,7 +137,7 @@ bool PartitionHost::StopIfBroken() {
   absl::Status broken = InvariantScope::Take();
   if (broken.ok()) return false;
   context_->OnBroken(absl::StrCat(topic_, "-", id_.partition), std::move(broken));
-  ++life_;
+  ++generation_;
   closed_ = true;
   to_store_.clear();
   effects_.clear();
@@ -151,9 +152,9 @@ bool PartitionHost::StopIfBroken() {
 void PartitionHost::CarryOutChange(const partition::LogChange& change) {
   using Kind = partition::LogChange::Kind;
   journal::Journal* journal = context_->journal;
-  const auto written = [this, life = life_](Action then) {
-    return [self = shared_from_this(), life, then = std::move(then)](absl::Status status) mutable {
-      self->OnWritten(std::move(status), life, std::move(then));
+  const auto written = [this, generation = generation_](Action then) {
+    return [self = shared_from_this(), generation, then = std::move(then)](absl::Status status) mutable {
+      self->OnWritten(std::move(status), generation, std::move(then));
     };
   };
   Clock* clock = context_->clock;
@@ -171,26 +172,27 @@ void PartitionHost::CarryOutChange(const partition::LogChange& change) {
                           }));
       return;
     case Kind::kReset:
-      stored_end_ = told_watermark_ = offset;
+      stored_end_ = last_sent_watermark_ = offset;
       journal->Reset(key(), offset,
                      written([clock, offset](Replica& r, Effects* out) { r.OnDurable(clock->Now(), offset, out); }));
       return;
     case Kind::kTruncate:
       state_ = State::kOpening;
-      journal->Truncate(key(), offset, [self = shared_from_this(), life = life_](const absl::StatusOr<Offset>& end) {
-        self->Enter([&host = *self, life, status = end.status()] {
-          if (life != host.life_ || host.closed_) return;
-          if (!status.ok()) return host.Fail(status);
-          host.ReadLog();
-        });
-      });
+      journal->Truncate(key(), offset,
+                        [self = shared_from_this(), generation = generation_](const absl::StatusOr<Offset>& end) {
+                          self->Enter([&host = *self, generation, status = end.status()] {
+                            if (generation != host.generation_ || host.closed_) return;
+                            if (!status.ok()) return host.Fail(status);
+                            host.ReadLog();
+                          });
+                        });
       return;
   }
 }
 
-void PartitionHost::OnWritten(absl::Status status, uint64_t life, Action then) {
-  Enter([this, status = std::move(status), life, then = std::move(then)]() mutable {
-    if (life != life_ || closed_) return;
+void PartitionHost::OnWritten(absl::Status status, uint64_t generation, Action then) {
+  Enter([this, status = std::move(status), generation, then = std::move(then)]() mutable {
+    if (generation != generation_ || closed_) return;
     if (!status.ok()) return Fail(status);
     Run(std::move(then));
   });
@@ -215,14 +217,16 @@ void PartitionHost::ArmTimer() {
 
 void PartitionHost::Append(NewBatch batch, partition::Write write, Finish finish) {
   Do([this, batch = std::move(batch), write, finish = std::move(finish)](Replica& replica, Effects* out) mutable {
-    if (write.refused == 0 && !context_->journal->CheckAppendTo(key()).ok()) write.refused = wire::kKafkaStorageError;
+    if (write.refused == wire::kNone && !context_->journal->CheckAppendTo(key()).ok())
+      write.refused = wire::kKafkaStorageError;
     write.token = ++context_->last_token;
     if (write.refused == wire::kKafkaStorageError) replica.HandOver(context_->clock->Now(), out);
     replica.SetIsolated(context_->contact->isolated());
     const partition::Admission admission = replica.Append(context_->clock->Now(), batch.info, write, out);
     if (FollowsFromProducerState(admission.error)) {
-      ConfirmError(admission.error,
-                   [finish = std::move(finish)](wire::ErrorCode error) mutable { std::move(finish)(error, kNoOffset); });
+      ConfirmError(admission.error, [finish = std::move(finish)](wire::ErrorCode error) mutable {
+        std::move(finish)(error, kNoOffset);
+      });
     } else if (admission.error != wire::kNone || write.acks == 0) {
       std::move(finish)(admission.error, admission.base);
     } else {
@@ -233,9 +237,9 @@ void PartitionHost::Append(NewBatch batch, partition::Write write, Finish finish
       return;
     wire::SetBaseOffset(admission.base.value(), batch.bytes);
     wire::SetLeaderEpoch(replica.assignment().leader_epoch, batch.bytes);
-    Piece& piece = to_store_.emplace_back();
-    piece.owner = std::move(batch.owner);
-    piece.memory = absl::string_view(batch.bytes, batch.size);
+    BufferSlice& slice = to_store_.emplace_back();
+    slice.owner = std::move(batch.owner);
+    slice.memory = absl::string_view(batch.bytes, batch.size);
     to_store_end_ = admission.base + batch.info.last_delta + 1;
   });
 }
@@ -248,7 +252,7 @@ void PartitionHost::ConfirmError(wire::ErrorCode error, absl::AnyInvocable<void(
                            });
 }
 
-void PartitionHost::Store(std::vector<Piece> batches, Offset end) {
+void PartitionHost::Store(std::vector<BufferSlice> batches, Offset end) {
   QUORATE_INVARIANT(to_store_.empty(), "batches=", to_store_.size(), " end=", end.value());
   to_store_ = std::move(batches);
   to_store_end_ = end;
@@ -256,7 +260,7 @@ void PartitionHost::Store(std::vector<Piece> batches, Offset end) {
 
 void PartitionHost::StoreNow() {
   if (to_store_.empty()) return;
-  std::vector<Piece> batches = std::exchange(to_store_, {});
+  std::vector<BufferSlice> batches = std::exchange(to_store_, {});
   const Offset end = to_store_end_;
   // The written batches must match the state machine's count. One batch more or less would shift all later offsets.
   QUORATE_INVARIANT(end == replica_.end(), "writes_up_to=", end.value(), " log_end=", replica_.end().value());
@@ -264,12 +268,13 @@ void PartitionHost::StoreNow() {
   QUORATE_INVARIANT(size > 0 && replica_.open(), "size=", size, " open=", replica_.open());
   std::vector<journal::PartitionAppend> appends(1);
   appends[0] = {key(), std::move(batches), replica_.high_watermark(), std::exchange(stored_end_, end)};
-  context_->journal->Append(std::move(appends), [self = shared_from_this(), life = life_, end](absl::Status status) {
-    self->OnWritten(std::move(status), life, [&host = *self, end](Replica& replica, Effects* out) {
-      host.failures_ = 0;
-      replica.OnDurable(host.context_->clock->Now(), end, out);
-    });
-  });
+  context_->journal->Append(
+      std::move(appends), [self = shared_from_this(), generation = generation_, end](absl::Status status) {
+        self->OnWritten(std::move(status), generation, [&host = *self, end](Replica& replica, Effects* out) {
+          host.failures_ = 0;
+          replica.OnDurable(host.context_->clock->Now(), end, out);
+        });
+      });
   snapshots_.OnAppended(replica_, size);
 }
 
@@ -319,17 +324,17 @@ void PartitionHost::OpenLog() {
   QUORATE_INVARIANT(!replica_.open() && !closed_, "end=", replica_.end().value());
   state_ = State::kOpening;
   // The log may exist already; then this call does nothing.
-  context_->journal->Create(key(), topic_, [self = shared_from_this(), life = life_](absl::Status status) {
-    if (!status.ok()) self->OnWritten(std::move(status), life, nullptr);
+  context_->journal->Create(key(), topic_, [self = shared_from_this(), generation = generation_](absl::Status status) {
+    if (!status.ok()) self->OnWritten(std::move(status), generation, nullptr);
   });
   ReadLog();
 }
 
 void PartitionHost::ReadLog() {
   ReadStoredLog(context_->journal, key(), context_->WallMs(),
-                [self = shared_from_this(), life = life_](absl::StatusOr<partition::StoredLog> log) {
-                  self->Enter([&host = *self, life, log = std::move(log)]() mutable {
-                    if (life == host.life_) host.OnLogRead(std::move(log));
+                [self = shared_from_this(), generation = generation_](absl::StatusOr<partition::StoredLog> log) {
+                  self->Enter([&host = *self, generation, log = std::move(log)]() mutable {
+                    if (generation == host.generation_) host.OnLogRead(std::move(log));
                   });
                 });
 }
@@ -344,7 +349,7 @@ void PartitionHost::OnLogRead(absl::StatusOr<partition::StoredLog> log) {
   stored_end_ = log->end;
   QUORATE_INVARIANT(state_ == State::kOpening, "end=", log->end.value());
   state_ = State::kOpen;
-  told_watermark_ = log->high_watermark;
+  last_sent_watermark_ = log->high_watermark;
   const uint64_t replayed_bytes = log->replayed_bytes;
   replica_.OnOpened(context_->clock->Now(), *std::move(log), &effects_);
   snapshots_.OnOpened(replica_, replayed_bytes);
@@ -359,7 +364,7 @@ void PartitionHost::OnLogRead(absl::StatusOr<partition::StoredLog> log) {
 void PartitionHost::Fail(const absl::Status& why) {
   if (closed_) return;
   ReportFailure(why);
-  ++life_;
+  ++generation_;
   state_ = State::kFailed;
   const Instant now = context_->clock->Now();
   replica_.OnFailed(now, &effects_);

@@ -141,7 +141,7 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   void Append(NewBatch batch, partition::Write write, Finish finish);
   // Inside an action: stores whole batches from a leader's response, which the state machine has accepted, up to `end`.
   // They are written once the action's other effects are carried out.
-  void Store(std::vector<Piece> batches, Offset end);
+  void Store(std::vector<BufferSlice> batches, Offset end);
 
   // Inside an action: `done` gets `error` once the quorum has confirmed this leader, or else NOT_LEADER_OR_FOLLOWER.
   // For errors that follow from the log and that clients don't retry. `done` runs on any thread.
@@ -186,7 +186,7 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   void OpenLog();
   void ReadLog();
   void OnLogRead(absl::StatusOr<partition::StoredLog> log);
-  void OnWritten(absl::Status status, uint64_t life, Action then);
+  void OnWritten(absl::Status status, uint64_t generation, Action then);
   void Fail(const absl::Status& why);
   void ReportFailure(const absl::Status& why);
   void ReportDamage();
@@ -201,7 +201,7 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   partition::ReplicaOptions replica_options_;
   Replica replica_;
   Effects effects_;
-  std::vector<Piece> to_store_;
+  std::vector<BufferSlice> to_store_;
   Offset to_store_end_;
   Offset stored_end_;  // of the batches that the journal was given
   int failures_ = 0;   // since the last append that succeeded
@@ -210,12 +210,12 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   Instant report_damage_at_;   // likewise
   State state_ = State::kUnopened;
   bool closed_ = false;
-  uint64_t life_ = 0;  // the log's generation; the journal's callbacks for an earlier one are ignored
+  uint64_t generation_ = 0;  // the log's generation; the journal's callbacks for an earlier one are ignored
   std::vector<Action> waiting_to_open_;
   absl::flat_hash_map<uint64_t, Finish> finishes_;
   absl::flat_hash_map<uint64_t, Task> wakes_;
   Instant timer_at_ = Instant::Infinite();
-  Offset told_watermark_;  // as last reported to the journal
+  Offset last_sent_watermark_;  // as last reported to the journal
   std::atomic<int64_t> log_start_{0};
   ProducerSnapshots snapshots_{context_->journal, key()};
 };

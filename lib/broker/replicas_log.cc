@@ -16,25 +16,25 @@ namespace {
 
 constexpr size_t kStepBytes = 1 << 20;
 
-absl::Status ReadPiece(const Piece& piece, uint64_t at, size_t length, std::string* out) {
-  if (piece.file == nullptr) {
-    *out = std::string(piece.memory.substr(at, length));
+absl::Status ReadSlice(const BufferSlice& slice, uint64_t at, size_t length, std::string* out) {
+  if (slice.file == nullptr) {
+    *out = std::string(slice.memory.substr(at, length));
     return absl::OkStatus();
   }
-  return piece.file->ReadAt(piece.position + at, length, out);
+  return slice.file->ReadAt(slice.position + at, length, out);
 }
 
 // Replaces the slices by one in memory, in which every batch is portable. Leaves them if they can't be read.
-void RecompressPieces(std::vector<Piece>* pieces) {
+void RecompressSlices(std::vector<BufferSlice>* slices) {
   auto all = std::make_shared<std::string>();
-  PieceWalk walk(*pieces);
+  BatchWalk walk(*slices);
   wire::BatchHeader header;
   std::string bytes;
   while (walk.Next(&header)) {
     if (!walk.ReadBatch(&bytes).ok() || bytes.size() != header.size()) return;
     all->append(wire::MakePortable({header, bytes}).value_or(bytes));
   }
-  if (!all->empty()) *pieces = {Piece{all, *all}};
+  if (!all->empty()) *slices = {BufferSlice{all, *all}};
 }
 
 // The state of WalkLog between its steps.
@@ -51,11 +51,11 @@ struct Walk {
 void Step(std::shared_ptr<Walk> walk) {
   if (walk->from >= walk->to) return std::move(walk->done)(absl::OkStatus());
   journal::Journal* journal = walk->journal;
-  journal->Read(walk->key, walk->from, kStepBytes, [walk](absl::StatusOr<std::vector<Piece>> pieces) mutable {
-    if (!pieces.ok()) {
-      const Offset damaged = journal::DamagedOffsetOf(pieces.status());
+  journal->Read(walk->key, walk->from, kStepBytes, [walk](absl::StatusOr<std::vector<BufferSlice>> slices) mutable {
+    if (!slices.ok()) {
+      const Offset damaged = journal::DamagedOffsetOf(slices.status());
       if (damaged >= walk->to) return std::move(walk->done)(absl::OkStatus());
-      if (damaged == kNoOffset || walk->on_skip == nullptr) return std::move(walk->done)(pieces.status());
+      if (damaged == kNoOffset || walk->on_skip == nullptr) return std::move(walk->done)(slices.status());
       const std::vector<journal::OffsetRange> ranges = walk->journal->DamagedRanges(walk->key);
       // The scrubber may have cleared the range since the read.
       if (const auto* range = journal::NextRange(ranges, damaged); range != nullptr && range->begin <= damaged) {
@@ -64,7 +64,7 @@ void Step(std::shared_ptr<Walk> walk) {
       }
       return Step(std::move(walk));
     }
-    PieceWalk batches(*pieces);
+    BatchWalk batches(*slices);
     wire::BatchHeader header;
     bool moved = false;
     while (batches.Next(&header)) {
@@ -81,48 +81,48 @@ void Step(std::shared_ptr<Walk> walk) {
 
 }  // namespace
 
-bool PieceWalk::Next(wire::BatchHeader* header) {
-  while (piece_ < pieces_.size() && next_ >= pieces_[piece_].size()) {
-    ++piece_;
+bool BatchWalk::Next(wire::BatchHeader* header) {
+  while (slice_ < slices_.size() && next_ >= slices_[slice_].size()) {
+    ++slice_;
     next_ = 0;
   }
-  if (piece_ == pieces_.size()) return false;
-  const Piece& piece = pieces_[piece_];
-  if (piece.size() - next_ < wire::kBatchHeaderBytes) return false;
-  const size_t wanted = std::min<uint64_t>(wire::kBatchHeaderBytes + wire::kLz4PrefixBytes, piece.size() - next_);
+  if (slice_ == slices_.size()) return false;
+  const BufferSlice& slice = slices_[slice_];
+  if (slice.size() - next_ < wire::kBatchHeaderBytes) return false;
+  const size_t wanted = std::min<uint64_t>(wire::kBatchHeaderBytes + wire::kLz4PrefixBytes, slice.size() - next_);
   std::string bytes;
-  if (piece.file != nullptr && (!ReadPiece(piece, next_, wanted, &bytes).ok() || bytes.size() < wanted)) return false;
-  const absl::string_view head = piece.file == nullptr ? piece.memory.substr(next_, wanted) : absl::string_view(bytes);
+  if (slice.file != nullptr && (!ReadSlice(slice, next_, wanted, &bytes).ok() || bytes.size() < wanted)) return false;
+  const absl::string_view head = slice.file == nullptr ? slice.memory.substr(next_, wanted) : absl::string_view(bytes);
   *header = wire::ReadBatchHeader(head.data());
   is_linked_lz4_ = header->codec() == static_cast<int8_t>(wire::Compression::kLz4) &&
                    !wire::HasPortableLz4Prefix(head.substr(wire::kBatchHeaderBytes));
-  if (header->batch_length < 0 || header->size() < wire::kBatchHeaderBytes || header->size() > piece.size() - next_) {
+  if (header->batch_length < 0 || header->size() < wire::kBatchHeaderBytes || header->size() > slice.size() - next_) {
     return false;
   }
-  in_piece_ = piece_;
+  in_slice_ = slice_;
   position_ = next_;
   size_ = header->size();
   next_ += size_;
   return true;
 }
 
-absl::Status PieceWalk::ReadBatch(std::string* bytes) const {
-  if (!QUORATE_INVARIANT(size_ > 0 && in_piece_ < pieces_.size(), "piece=", in_piece_, " of=", pieces_.size())) {
+absl::Status BatchWalk::ReadBatch(std::string* bytes) const {
+  if (!QUORATE_INVARIANT(size_ > 0 && in_slice_ < slices_.size(), "piece=", in_slice_, " of=", slices_.size())) {
     return absl::InternalError("no batch was found before it is read");
   }
-  return ReadPiece(pieces_[in_piece_], position_, size_, bytes);
+  return ReadSlice(slices_[in_slice_], position_, size_, bytes);
 }
 
-void PieceWalk::CutBefore(const PieceWalk& at, std::vector<Piece>* pieces) {
-  if (!QUORATE_INVARIANT(at.in_piece_ < pieces->size(), "piece=", at.in_piece_, " of=", pieces->size())) return;
-  pieces->resize(at.in_piece_ + 1);
-  Piece& last = pieces->back();
+void BatchWalk::CutBefore(const BatchWalk& at, std::vector<BufferSlice>* slices) {
+  if (!QUORATE_INVARIANT(at.in_slice_ < slices->size(), "piece=", at.in_slice_, " of=", slices->size())) return;
+  slices->resize(at.in_slice_ + 1);
+  BufferSlice& last = slices->back();
   if (last.file == nullptr) {
     last.memory = last.memory.substr(0, at.position_);
   } else {
     last.length = at.position_;
   }
-  if (last.size() == 0) pieces->pop_back();
+  if (last.size() == 0) slices->pop_back();
 }
 
 partition::BatchInfo ToInfo(const wire::BatchHeader& header) {
@@ -138,7 +138,7 @@ partition::BatchInfo ToInfo(const wire::BatchHeader& header) {
   return info;
 }
 
-partition::BatchInfo ToInfo(const wire::BatchHeader& header, const PieceWalk& walk) {
+partition::BatchInfo ToInfo(const wire::BatchHeader& header, const BatchWalk& walk) {
   partition::BatchInfo info = ToInfo(header);
   std::string bytes;
   if (!header.is_control() || !walk.ReadBatch(&bytes).ok()) return info;
@@ -147,26 +147,26 @@ partition::BatchInfo ToInfo(const wire::BatchHeader& header, const PieceWalk& wa
   return info;
 }
 
-void CutAt(Offset limit, std::vector<Piece>* pieces) {
-  PieceWalk walk(*pieces);
+void CutAt(Offset limit, std::vector<BufferSlice>* slices) {
+  BatchWalk walk(*slices);
   wire::BatchHeader header;
   while (walk.Next(&header)) {
-    if (Offset(header.base_offset) >= limit) return PieceWalk::CutBefore(walk, pieces);
+    if (Offset(header.base_offset) >= limit) return BatchWalk::CutBefore(walk, slices);
   }
 }
 
-void CutForConsumer(Offset limit, std::vector<Piece>* pieces) {
-  PieceWalk walk(*pieces);
+void CutForConsumer(Offset limit, std::vector<BufferSlice>* slices) {
+  BatchWalk walk(*slices);
   wire::BatchHeader header;
   bool recompress = false;
   while (walk.Next(&header)) {
     if (Offset(header.base_offset) >= limit) {
-      PieceWalk::CutBefore(walk, pieces);
+      BatchWalk::CutBefore(walk, slices);
       break;
     }
     recompress = recompress || walk.is_linked_lz4();
   }
-  if (recompress) RecompressPieces(pieces);
+  if (recompress) RecompressSlices(slices);
 }
 
 void WalkLog(journal::Journal* journal, journal::PartitionKey key, Offset from, Offset to, Visitor visit,

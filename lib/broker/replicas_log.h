@@ -20,9 +20,9 @@
 namespace quorate::broker {
 
 // Iterates over the batches in a list of buffer slices. One thread at a time.
-class PieceWalk {
+class BatchWalk {
  public:
-  explicit PieceWalk(const std::vector<Piece>& pieces) : pieces_(pieces) {}
+  explicit BatchWalk(const std::vector<BufferSlice>& slices) : slices_(slices) {}
 
   // The next batch's header; false at the end, or when the rest is no whole batch.
   bool Next(wire::BatchHeader* header);
@@ -31,13 +31,13 @@ class PieceWalk {
   // Whether the batch that Next returned last is an LZ4 frame that Kafka's Java client refuses.
   [[nodiscard]] bool is_linked_lz4() const { return is_linked_lz4_; }
   // Truncates the slices before the batch that Next returned last.
-  static void CutBefore(const PieceWalk& at, std::vector<Piece>* pieces);
+  static void CutBefore(const BatchWalk& at, std::vector<BufferSlice>* slices);
 
  private:
-  const std::vector<Piece>& pieces_;
-  size_t piece_ = 0;
+  const std::vector<BufferSlice>& slices_;
+  size_t slice_ = 0;
   uint64_t next_ = 0;    // in that slice
-  size_t in_piece_ = 0;  // of the last batch
+  size_t in_slice_ = 0;  // of the last batch
   uint64_t position_ = 0;
   uint64_t size_ = 0;
   bool is_linked_lz4_ = false;
@@ -45,18 +45,18 @@ class PieceWalk {
 
 partition::BatchInfo ToInfo(const wire::BatchHeader& header);
 // The same, including the marker of a control batch.
-partition::BatchInfo ToInfo(const wire::BatchHeader& header, const PieceWalk& walk);
+partition::BatchInfo ToInfo(const wire::BatchHeader& header, const BatchWalk& walk);
 
 // Keeps the whole batches that begin below `limit`.
-void CutAt(Offset limit, std::vector<Piece>* pieces);
+void CutAt(Offset limit, std::vector<BufferSlice>* slices);
 // The same for a consumer. Logs of release 0.2.0 may hold LZ4 frames that Kafka's Java client refuses; those are
 // compressed anew, so the result may be a little larger or smaller.
-void CutForConsumer(Offset limit, std::vector<Piece>* pieces);
+void CutForConsumer(Offset limit, std::vector<BufferSlice>* slices);
 
 // Calls `visit` for each batch that ends above `from` and begins below `to`, until it returns false. Then `done`. A
 // damaged range ends the walk with kCorruption, unless `on_skip` is set: that is called, and the walk goes on behind
 // it.
-using Visitor = absl::AnyInvocable<bool(const wire::BatchHeader& header, const PieceWalk& walk)>;
+using Visitor = absl::AnyInvocable<bool(const wire::BatchHeader& header, const BatchWalk& walk)>;
 void WalkLog(journal::Journal* journal, journal::PartitionKey key, Offset from, Offset to, Visitor visit,
              absl::AnyInvocable<void(absl::Status) &&> done,
              std::function<void(journal::OffsetRange)> on_skip = nullptr);

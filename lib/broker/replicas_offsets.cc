@@ -58,26 +58,26 @@ struct Question {
 };
 
 // True: `slot` has the result. False: the log must be searched up to `*limit`.
-bool AnswerFromState(const Question& question, const Replica& replica, OffsetSlot* slot, Offset* limit) {
-  slot->error_code = replica.CheckLeader(question.leader_epoch);
+bool AnswerFromState(const Question& request, const Replica& replica, OffsetSlot* slot, Offset* limit) {
+  slot->error_code = replica.CheckLeader(request.leader_epoch);
   if (slot->error_code != wire::kNone) return true;
-  *limit = question.stable_only ? replica.last_stable() : replica.high_watermark();
-  const auto answer = [slot](Offset offset, int32_t epoch) {
+  *limit = request.stable_only ? replica.last_stable() : replica.high_watermark();
+  const auto response = [slot](Offset offset, int32_t epoch) {
     slot->offset = offset.value();
     slot->leader_epoch = epoch;
     return true;
   };
-  switch (question.timestamp) {
+  switch (request.timestamp) {
     case wire::kLatestTimestamp:
       // A follower gets the log end offset, committed or not (K-R32).
-      if (question.from_replica) return answer(replica.end(), replica.epochs().last_epoch());
-      if (replica.KnowsLatest()) return answer(*limit, replica.epochs().last_epoch());
+      if (request.from_replica) return response(replica.end(), replica.epochs().last_epoch());
+      if (replica.KnowsLatest()) return response(*limit, replica.epochs().last_epoch());
       slot->error_code =
-          question.version >= kVersionWithUnavailable ? wire::kOffsetNotAvailable : wire::kLeaderNotAvailable;
+          request.version >= kVersionWithUnavailable ? wire::kOffsetNotAvailable : wire::kLeaderNotAvailable;
       return true;
     case wire::kEarliestTimestamp:
     case kEarliestLocal:
-      return answer(replica.start(), EpochAt(replica.epochs(), replica.start()));
+      return response(replica.start(), EpochAt(replica.epochs(), replica.start()));
     case kLatestTiered:
     case kEarliestToUpload:
       return true;  // there is no tiered storage
@@ -108,8 +108,8 @@ wire::ErrorCode ErrorOf(const PartitionTable::Found& found) {
 }  // namespace
 
 void AnswerListOffsets(PartitionTable& table, journal::Journal* journal, int16_t version,
-                       const wire::ListOffsetsRequest& request, Answer<wire::ListOffsetsResponse> answer) {
-  auto pending = PendingAnswer<wire::ListOffsetsResponse>::Make(std::move(answer));
+                       const wire::ListOffsetsRequest& request, ResponseCallback<wire::ListOffsetsResponse> respond) {
+  auto pending = PendingAnswer<wire::ListOffsetsResponse>::Make(std::move(respond));
   Twice twice = FindTwice(request);
   pending->response.topics.resize(request.topics.size());
   for (size_t t = 0; t < request.topics.size(); ++t) {
@@ -117,25 +117,26 @@ void AnswerListOffsets(PartitionTable& table, journal::Journal* journal, int16_t
     wire::ListOffsetsResponse::ListOffsetsTopicResponse& out = pending->response.topics[t];
     out.name = topic.name;
     out.partitions.reserve(topic.partitions.size());  // slots don't move
-    for (const wire::ListOffsetsRequest::ListOffsetsPartition& asked : topic.partitions) {
-      const auto named_twice = twice.find({topic.name, asked.partition_index});
+    for (const wire::ListOffsetsRequest::ListOffsetsPartition& requested : topic.partitions) {
+      const auto named_twice = twice.find({topic.name, requested.partition_index});
       if (named_twice != twice.end() && std::exchange(named_twice->second, true)) continue;
       OffsetSlot* slot = &out.partitions.emplace_back();
-      slot->partition_index = asked.partition_index;
-      const PartitionTable::Found found = table.Find(absl::string_view(topic.name), asked.partition_index);
+      slot->partition_index = requested.partition_index;
+      const PartitionTable::Found found = table.Find(absl::string_view(topic.name), requested.partition_index);
       slot->error_code = ErrorOf(found);
       if (named_twice != twice.end()) slot->error_code = wire::kInvalidRequest;
-      if (slot->error_code == wire::kNone && !IsKnown(asked.timestamp, version)) slot->error_code = wire::kUnsupportedVersion;
+      if (slot->error_code == wire::kNone && !IsKnown(requested.timestamp, version))
+        slot->error_code = wire::kUnsupportedVersion;
       if (slot->error_code != wire::kNone) continue;
-      const Question question{version, request.isolation_level == 1, request.replica_id >= 0, asked.timestamp,
-                              asked.current_leader_epoch};
+      const Question query{version, request.isolation_level == 1, request.replica_id >= 0, requested.timestamp,
+                           requested.current_leader_epoch};
       pending->Expect();
       found.host->Do(
-          [pending, slot, question, journal, key = found.host->key()](Replica& replica, partition::Effects* /*out*/) {
+          [pending, slot, query, journal, key = found.host->key()](Replica& replica, partition::Effects* /*out*/) {
             Offset limit;
-            if (AnswerFromState(question, replica, slot, &limit)) return pending->Done();
+            if (AnswerFromState(query, replica, slot, &limit)) return pending->Done();
             const std::optional<int64_t> time =
-                question.timestamp == kOfLargestTime ? std::nullopt : std::make_optional(question.timestamp);
+                query.timestamp == kOfLargestTime ? std::nullopt : std::make_optional(query.timestamp);
             const bool is_sole = replica.assignment().replicas.size() == 1;  // its consumers skip damage, too
             SearchOffset(journal, key, replica.start(), limit, time, is_sole,
                          [pending, slot](absl::StatusOr<FoundOffset> found) {
@@ -155,8 +156,8 @@ void AnswerListOffsets(PartitionTable& table, journal::Journal* journal, int16_t
 }
 
 void AnswerOffsetForLeaderEpoch(PartitionTable& table, const wire::OffsetForLeaderEpochRequest& request,
-                                Answer<wire::OffsetForLeaderEpochResponse> answer) {
-  auto pending = PendingAnswer<wire::OffsetForLeaderEpochResponse>::Make(std::move(answer));
+                                ResponseCallback<wire::OffsetForLeaderEpochResponse> respond) {
+  auto pending = PendingAnswer<wire::OffsetForLeaderEpochResponse>::Make(std::move(respond));
   pending->response.topics.resize(request.topics.size());
   for (size_t t = 0; t < request.topics.size(); ++t) {
     const wire::OffsetForLeaderEpochRequest::OffsetForLeaderTopic& topic = request.topics[t];
@@ -164,17 +165,17 @@ void AnswerOffsetForLeaderEpoch(PartitionTable& table, const wire::OffsetForLead
     out.topic = topic.topic;
     out.partitions.resize(topic.partitions.size());
     for (size_t p = 0; p < topic.partitions.size(); ++p) {
-      const wire::OffsetForLeaderEpochRequest::OffsetForLeaderPartition& asked = topic.partitions[p];
+      const wire::OffsetForLeaderEpochRequest::OffsetForLeaderPartition& requested = topic.partitions[p];
       wire::OffsetForLeaderEpochResponse::EpochEndOffset* slot = &out.partitions[p];
-      slot->partition = asked.partition;
-      const PartitionTable::Found found = table.Find(absl::string_view(topic.topic), asked.partition);
+      slot->partition = requested.partition;
+      const PartitionTable::Found found = table.Find(absl::string_view(topic.topic), requested.partition);
       slot->error_code = ErrorOf(found);
       if (slot->error_code != wire::kNone) continue;
       pending->Expect();
-      found.host->Do([pending, slot, asked](Replica& replica, partition::Effects* /*out*/) {
-        slot->error_code = replica.CheckLeader(asked.current_leader_epoch);
-        if (slot->error_code == wire::kNone && asked.leader_epoch >= 0) {
-          const partition::EpochEnd end = replica.epochs().EndOf(asked.leader_epoch, replica.end());
+      found.host->Do([pending, slot, requested](Replica& replica, partition::Effects* /*out*/) {
+        slot->error_code = replica.CheckLeader(requested.current_leader_epoch);
+        if (slot->error_code == wire::kNone && requested.leader_epoch >= 0) {
+          const partition::EpochEnd end = replica.epochs().EndOf(requested.leader_epoch, replica.end());
           slot->leader_epoch = end.epoch;
           slot->end_offset = end.end.value();
         }

@@ -14,9 +14,9 @@
 namespace quorate::broker {
 
 void AnswerListOffsets(PartitionTable& table, journal::Journal* journal, int16_t version,
-                       const wire::ListOffsetsRequest& request, Answer<wire::ListOffsetsResponse> answer);
+                       const wire::ListOffsetsRequest& request, ResponseCallback<wire::ListOffsetsResponse> respond);
 void AnswerOffsetForLeaderEpoch(PartitionTable& table, const wire::OffsetForLeaderEpochRequest& request,
-                                Answer<wire::OffsetForLeaderEpochResponse> answer);
+                                ResponseCallback<wire::OffsetForLeaderEpochResponse> respond);
 
 }  // namespace quorate::broker
 

@@ -3,18 +3,20 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/simulation.h"
+
 namespace quorate::broker {
 namespace {
 
 constexpr absl::Duration kIntervalMin = absl::Milliseconds(10);  // of log.cleaner.backoff.ms=0
-constexpr absl::Duration kLookMax = absl::Seconds(15);  // a newly shortened interval takes effect within this time
+constexpr absl::Duration kCheckMax = absl::Seconds(15);  // a newly shortened interval takes effect within this time
 
 }  // namespace
 
 void Upkeep::Start() {
   After(context_->options.retention_check_interval, &Upkeep::LookAtAll);
   compacted_at_ = context_->clock->Now();
-  After(std::min(context_->options.compaction_check_interval, kLookMax), &Upkeep::LookAtCompacted);
+  After(std::min(context_->options.compaction_check_interval, kCheckMax), &Upkeep::LookAtCompacted);
 }
 
 void Upkeep::After(absl::Duration interval, void (Upkeep::*run)()) {
@@ -107,7 +109,7 @@ void Upkeep::LookAtCompacted() {
     if (!all.empty()) return lease_->WhenCurrent([self = shared_from_this()] { self->CompactAll(); });
     compacted_at_ = now;
   }
-  After(std::min(compacted_at_ + interval - now, kLookMax), &Upkeep::LookAtCompacted);
+  After(std::min(compacted_at_ + interval - now, kCheckMax), &Upkeep::LookAtCompacted);
 }
 
 void Upkeep::CompactAll() {
@@ -125,7 +127,7 @@ void Upkeep::CompactAll() {
   }
   compacted_at_ = context_->clock->Now();
   const absl::Duration interval = context_->options.compaction_check_interval;
-  After(std::min(settings.has_value() ? settings->compaction_interval.value_or(interval) : interval, kLookMax),
+  After(std::min(settings.has_value() ? settings->compaction_interval.value_or(interval) : interval, kCheckMax),
         &Upkeep::LookAtCompacted);
 }
 

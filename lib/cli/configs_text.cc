@@ -35,18 +35,18 @@ absl::string_view NameOf(ConfigSource source) {
 
 // Splits at the commas that are outside of brackets.
 std::vector<absl::string_view> SplitOutsideBrackets(absl::string_view text) {
-  std::vector<absl::string_view> pieces;
+  std::vector<absl::string_view> parts;
   size_t begin = 0;
   bool inside = false;
   for (size_t i = 0; i < text.size(); ++i) {
     if (text[i] == '[') inside = true;
     if (text[i] == ']') inside = false;
     if (text[i] != ',' || inside) continue;
-    pieces.push_back(text.substr(begin, i - begin));
+    parts.push_back(text.substr(begin, i - begin));
     begin = i + 1;
   }
-  pieces.push_back(text.substr(begin));
-  return pieces;
+  parts.push_back(text.substr(begin));
+  return parts;
 }
 
 // Whether the value was set for the resource itself.

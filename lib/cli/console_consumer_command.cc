@@ -175,7 +175,7 @@ class Printer {
 
   // Each error is reported once, because librdkafka keeps retrying and may still deliver records.
   void Complain(const rd_kafka_message_t& message) {
-    if (message.err == RD_KAFKA_RESP_ERR__PARTITION_EOF || !told_.insert(message.err).second) return;
+    if (message.err == RD_KAFKA_RESP_ERR__PARTITION_EOF || !reported_.insert(message.err).second) return;
     Warn(context_, rd_kafka_message_errstr(&message));
   }
 
@@ -188,7 +188,7 @@ class Printer {
   const Context& context_;
   const RecordFormat& format_;
   std::string output_;
-  std::set<rd_kafka_resp_err_t> told_;
+  std::set<rd_kafka_resp_err_t> reported_;
   int64_t count_ = 0;
 };
 
@@ -207,9 +207,9 @@ int RunConsumer(const ConsumerArgs& args, const Context& context) {
   if (!args.group.empty()) defaults.emplace_back("group.id", args.group);
   auto client = KafkaClient::Create(context, args.kafka, RD_KAFKA_CONSUMER, defaults);
   if (!client.ok()) return Fail(context, client.status());
-  RecordQuestion question{args.topic, args.include, args.partition, *offset, args.group};
-  if (args.timeout_ms) question.patience = std::max(kKafkaPatience, absl::Milliseconds(*args.timeout_ms));
-  auto source = RecordSource::Open(context, client->get(), std::move(question));
+  RecordQuestion request{args.topic, args.include, args.partition, *offset, args.group};
+  if (args.timeout_ms) request.timeout = std::max(kKafkaPatience, absl::Milliseconds(*args.timeout_ms));
+  auto source = RecordSource::Open(context, client->get(), std::move(request));
   if (!source.ok()) return Fail(context, source.status());
   auto signals = Signals::Create();
   if (!signals.ok()) return Fail(context, signals.status());

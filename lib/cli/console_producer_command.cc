@@ -148,14 +148,14 @@ absl::Status SendAll(const ProducerArgs& args, const RecordReader& reader, const
   LineReader lines(context.read_input);
   const bool prompt = context.interactive && args.format == OutputFormat::kHuman;
   int64_t number = 0;
-  bool asked = false;
+  bool requested = false;
   while (true) {
-    if (prompt && !std::exchange(asked, true)) *context.out << '>' << std::flush;
+    if (prompt && !std::exchange(requested, true)) *context.out << '>' << std::flush;
     absl::StatusOr<LineReader::Line> line = lines.Next(kGlance);
     if (!line.ok()) return line.status();
     if (line->state == LineReader::State::kEnd) return absl::OkStatus();
     if (line->state == LineReader::State::kLine) {
-      asked = false;
+      requested = false;
       absl::StatusOr<InputRecord> record = reader.Read(line->text, ++number);
       if (!record.ok()) return record.status();
       Send(*record, args.topic, number, client->handle(), done);

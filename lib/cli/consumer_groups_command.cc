@@ -35,11 +35,11 @@ int Count(std::initializer_list<bool> flags) { return static_cast<int>(std::coun
 
 absl::StatusOr<std::set<std::string>> ParseStates(const std::string& text) {
   std::set<std::string> states;
-  for (absl::string_view piece : absl::StrSplit(text, ',')) {
-    piece = absl::StripAsciiWhitespace(piece);
-    if (piece.empty()) continue;
+  for (absl::string_view part : absl::StrSplit(text, ',')) {
+    part = absl::StripAsciiWhitespace(part);
+    if (part.empty()) continue;
     const auto* found = std::find_if(std::begin(kStates), std::end(kStates),
-                                     [&](absl::string_view state) { return absl::EqualsIgnoreCase(state, piece); });
+                                     [&](absl::string_view state) { return absl::EqualsIgnoreCase(state, part); });
     if (found == std::end(kStates)) {
       return MakeError(
           Reason::kInvalidArgument, Outcome::kNotApplied,
@@ -251,11 +251,11 @@ absl::StatusOr<std::vector<TopicPartition>> SelectPartitions(const std::vector<s
       for (int32_t partition = 0; partition < count; ++partition) selected.emplace(name, partition);
       continue;
     }
-    for (const absl::string_view piece : absl::StrSplit(text.substr(colon + 1), ',')) {
+    for (const absl::string_view part : absl::StrSplit(text.substr(colon + 1), ',')) {
       int32_t partition = 0;
-      if (!absl::SimpleAtoi(piece, &partition) || partition < 0 || partition >= count) {
+      if (!absl::SimpleAtoi(part, &partition) || partition < 0 || partition >= count) {
         return bad(
-            absl::StrCat("--topic: '", piece, "' is no partition of '", name, "', which has ", count, ", from 0 on"));
+            absl::StrCat("--topic: '", part, "' is no partition of '", name, "', which has ", count, ", from 0 on"));
       }
       selected.emplace(name, partition);
     }

@@ -61,12 +61,13 @@ absl::StatusOr<std::vector<Deletion>> Delete(KafkaClient* client, const std::vec
                                 rd_kafka_DeleteRecords(client->handle(), &one, 1, options, queue);
                               });
   if (!event.ok()) return event.status();
-  const rd_kafka_topic_partition_list_t* answers =
+  const rd_kafka_topic_partition_list_t* responses =
       rd_kafka_DeleteRecords_result_offsets(rd_kafka_event_DeleteRecords_result(event->get()));
-  for (int i = 0; i < answers->cnt; ++i) {
-    const rd_kafka_topic_partition_t& answer = answers->elems[i];
-    const bool good = answer.err == RD_KAFKA_RESP_ERR_NO_ERROR;
-    results.push_back({{answer.topic, answer.partition}, answer.offset, good ? "" : rd_kafka_err2str(answer.err)});
+  for (int i = 0; i < responses->cnt; ++i) {
+    const rd_kafka_topic_partition_t& response = responses->elems[i];
+    const bool good = response.err == RD_KAFKA_RESP_ERR_NO_ERROR;
+    results.push_back(
+        {{response.topic, response.partition}, response.offset, good ? "" : rd_kafka_err2str(response.err)});
   }
   std::sort(results.begin(), results.end(), [](const auto& a, const auto& b) { return a.partition < b.partition; });
   return results;

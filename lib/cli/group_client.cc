@@ -90,22 +90,22 @@ absl::StatusOr<std::vector<GroupDescription>> GroupClient::Describe(const std::v
                });
   if (!event.ok()) return event.status();
   size_t count = 0;
-  const rd_kafka_ConsumerGroupDescription_t** answers =
+  const rd_kafka_ConsumerGroupDescription_t** responses =
       rd_kafka_DescribeConsumerGroups_result_groups(rd_kafka_event_DescribeConsumerGroups_result(event->get()), &count);
   std::vector<GroupDescription> descriptions;
   for (size_t i = 0; i < count; ++i) {
-    const rd_kafka_ConsumerGroupDescription_t* answer = answers[i];
+    const rd_kafka_ConsumerGroupDescription_t* response = responses[i];
     GroupDescription& group = descriptions.emplace_back();
-    group.group = rd_kafka_ConsumerGroupDescription_group_id(answer);
-    group.status = StatusOf(rd_kafka_ConsumerGroupDescription_error(answer));
-    group.state = rd_kafka_consumer_group_state_name(rd_kafka_ConsumerGroupDescription_state(answer));
-    group.assignor = OrEmpty(rd_kafka_ConsumerGroupDescription_partition_assignor(answer));
-    if (const rd_kafka_Node_t* node = rd_kafka_ConsumerGroupDescription_coordinator(answer); node != nullptr) {
+    group.group = rd_kafka_ConsumerGroupDescription_group_id(response);
+    group.status = StatusOf(rd_kafka_ConsumerGroupDescription_error(response));
+    group.state = rd_kafka_consumer_group_state_name(rd_kafka_ConsumerGroupDescription_state(response));
+    group.assignor = OrEmpty(rd_kafka_ConsumerGroupDescription_partition_assignor(response));
+    if (const rd_kafka_Node_t* node = rd_kafka_ConsumerGroupDescription_coordinator(response); node != nullptr) {
       group.coordinator = absl::StrCat(OrEmpty(rd_kafka_Node_host(node)), ":", rd_kafka_Node_port(node), " (",
                                        rd_kafka_Node_id(node), ")");
     }
-    for (size_t m = 0; m < rd_kafka_ConsumerGroupDescription_member_count(answer); ++m) {
-      group.members.push_back(MemberOf(rd_kafka_ConsumerGroupDescription_member(answer, m)));
+    for (size_t m = 0; m < rd_kafka_ConsumerGroupDescription_member_count(response); ++m) {
+      group.members.push_back(MemberOf(rd_kafka_ConsumerGroupDescription_member(response, m)));
     }
   }
   return descriptions;
@@ -122,11 +122,11 @@ absl::StatusOr<std::map<std::string, absl::Status>> GroupClient::Delete(const st
   rd_kafka_DeleteGroup_destroy_array(requests.data(), requests.size());
   if (!event.ok()) return event.status();
   size_t count = 0;
-  const rd_kafka_group_result_t** answers =
+  const rd_kafka_group_result_t** responses =
       rd_kafka_DeleteGroups_result_groups(rd_kafka_event_DeleteGroups_result(event->get()), &count);
   std::map<std::string, absl::Status> results;
   for (size_t i = 0; i < count; ++i) {
-    results.emplace(rd_kafka_group_result_name(answers[i]), StatusOf(rd_kafka_group_result_error(answers[i])));
+    results.emplace(rd_kafka_group_result_name(responses[i]), StatusOf(rd_kafka_group_result_error(responses[i])));
   }
   return results;
 }
@@ -140,12 +140,12 @@ absl::StatusOr<Offsets> GroupClient::Committed(const std::string& group) {
   rd_kafka_ListConsumerGroupOffsets_destroy(request);
   if (!event.ok()) return event.status();
   size_t count = 0;
-  const rd_kafka_group_result_t** answers = rd_kafka_ListConsumerGroupOffsets_result_groups(
+  const rd_kafka_group_result_t** responses = rd_kafka_ListConsumerGroupOffsets_result_groups(
       rd_kafka_event_ListConsumerGroupOffsets_result(event->get()), &count);
   if (count != 1) return MakeError(Reason::kUnspecified, Outcome::kUnknown, "the answer doesn't match the question");
-  if (absl::Status status = StatusOf(rd_kafka_group_result_error(answers[0])); !status.ok()) return status;
+  if (absl::Status status = StatusOf(rd_kafka_group_result_error(responses[0])); !status.ok()) return status;
   Offsets offsets;
-  const rd_kafka_topic_partition_list_t* partitions = rd_kafka_group_result_partitions(answers[0]);
+  const rd_kafka_topic_partition_list_t* partitions = rd_kafka_group_result_partitions(responses[0]);
   for (int i = 0; partitions != nullptr && i < partitions->cnt; ++i) {
     const rd_kafka_topic_partition_t& committed = partitions->elems[i];
     if (committed.offset >= 0) offsets[{committed.topic, committed.partition}] = committed.offset;
@@ -167,10 +167,10 @@ absl::StatusOr<PartitionResults> GroupClient::Commit(const std::string& group, c
   rd_kafka_AlterConsumerGroupOffsets_destroy(request);
   if (!event.ok()) return event.status();
   size_t count = 0;
-  const rd_kafka_group_result_t** answers = rd_kafka_AlterConsumerGroupOffsets_result_groups(
+  const rd_kafka_group_result_t** responses = rd_kafka_AlterConsumerGroupOffsets_result_groups(
       rd_kafka_event_AlterConsumerGroupOffsets_result(event->get()), &count);
   PartitionResults results;
-  if (absl::Status status = ResultOf(answers, count, &results); !status.ok()) return status;
+  if (absl::Status status = ResultOf(responses, count, &results); !status.ok()) return status;
   return results;
 }
 
@@ -189,10 +189,10 @@ absl::StatusOr<PartitionResults> GroupClient::DeleteOffsets(const std::string& g
   rd_kafka_DeleteConsumerGroupOffsets_destroy(request);
   if (!event.ok()) return event.status();
   size_t count = 0;
-  const rd_kafka_group_result_t** answers = rd_kafka_DeleteConsumerGroupOffsets_result_groups(
+  const rd_kafka_group_result_t** responses = rd_kafka_DeleteConsumerGroupOffsets_result_groups(
       rd_kafka_event_DeleteConsumerGroupOffsets_result(event->get()), &count);
   PartitionResults results;
-  if (absl::Status status = ResultOf(answers, count, &results); !status.ok()) return status;
+  if (absl::Status status = ResultOf(responses, count, &results); !status.ok()) return status;
   return results;
 }
 

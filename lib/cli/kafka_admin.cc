@@ -23,13 +23,13 @@ absl::StatusOr<std::map<TopicPartition, FoundOffset>> AskOffsets(KafkaClient* cl
   if (error == RD_KAFKA_RESP_ERR__TIMED_OUT || error == RD_KAFKA_RESP_ERR__TRANSPORT) return client->Unreachable();
   std::map<TopicPartition, FoundOffset> found;
   for (int i = 0; i < list->cnt; ++i) {
-    const rd_kafka_topic_partition_t& answer = list->elems[i];
-    const TopicPartition partition(answer.topic, answer.partition);
-    if (answer.err != RD_KAFKA_RESP_ERR_NO_ERROR || error != RD_KAFKA_RESP_ERR_NO_ERROR) {
-      const rd_kafka_resp_err_t why = answer.err != RD_KAFKA_RESP_ERR_NO_ERROR ? answer.err : error;
+    const rd_kafka_topic_partition_t& response = list->elems[i];
+    const TopicPartition partition(response.topic, response.partition);
+    if (response.err != RD_KAFKA_RESP_ERR_NO_ERROR || error != RD_KAFKA_RESP_ERR_NO_ERROR) {
+      const rd_kafka_resp_err_t why = response.err != RD_KAFKA_RESP_ERR_NO_ERROR ? response.err : error;
       found.emplace(partition, RdError(why, ToText(partition)));
     } else {
-      found.emplace(partition, answer.offset < 0 ? std::nullopt : std::optional<int64_t>(answer.offset));
+      found.emplace(partition, response.offset < 0 ? std::nullopt : std::optional<int64_t>(response.offset));
     }
   }
   return found;
@@ -46,27 +46,27 @@ absl::StatusOr<std::map<TopicPartition, FoundOffset>> FindNewest(KafkaClient* cl
     int64_t high = INT64_MAX;  // no record has this timestamp or a later one
   };
   std::map<TopicPartition, Range> ranges;
-  std::map<TopicPartition, int64_t> questions;
-  for (const TopicPartition& partition : partitions) questions[partition] = 0;
-  auto found = AskOffsets(client, questions, timeout);
+  std::map<TopicPartition, int64_t> requests;
+  for (const TopicPartition& partition : partitions) requests[partition] = 0;
+  auto found = AskOffsets(client, requests, timeout);
   if (!found.ok()) return found.status();
   for (const auto& [partition, offset] : *found) {
     if (offset.ok() && offset->has_value()) ranges[partition];
   }
   constexpr int64_t kFirstGuess = int64_t{1} << 41;  // in 2039: few records are newer
   while (!ranges.empty()) {
-    questions.clear();
+    requests.clear();
     for (auto& [partition, range] : ranges) {
       const bool first = range.high == INT64_MAX && range.low < kFirstGuess;
-      questions[partition] = first ? kFirstGuess : range.low + (range.high - range.low) / 2;
+      requests[partition] = first ? kFirstGuess : range.low + (range.high - range.low) / 2;
     }
-    auto answers = AskOffsets(client, questions, timeout);
-    if (!answers.ok()) return answers.status();
-    for (auto& [partition, offset] : *answers) {
+    auto responses = AskOffsets(client, requests, timeout);
+    if (!responses.ok()) return responses.status();
+    for (auto& [partition, offset] : *responses) {
       Range& range = ranges[partition];
       const bool there = offset.ok() && offset->has_value();
       if (!offset.ok() || there) (*found).insert_or_assign(partition, offset);
-      (there ? range.low : range.high) = questions[partition];
+      (there ? range.low : range.high) = requests[partition];
       if (!offset.ok() || range.high - range.low <= 1) ranges.erase(partition);
     }
   }

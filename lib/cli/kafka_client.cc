@@ -18,7 +18,7 @@ namespace quorate::cli {
 
 namespace {
 
-constexpr int kPauseMs = 20;
+constexpr int kBackoffMs = 20;
 
 // A client with an abandoned request isn't destroyed, because librdkafka 2.0 may then deadlock (seen while a group had
 // no coordinator). The command has failed, and the process's exit frees the client.
@@ -193,38 +193,38 @@ absl::Status KafkaClient::Unreachable() const {
 }
 
 absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> KafkaClient::Metadata(const std::optional<std::string>& topic,
-                                                                         absl::Duration patience) {
+                                                                         absl::Duration timeout) {
   RdOwned<rd_kafka_topic_t> only;
   if (topic) {
     only.reset(rd_kafka_topic_new(client_, topic->c_str(), nullptr));
     if (only == nullptr) return RdError(rd_kafka_last_error(), absl::StrCat("topic '", *topic, "'"));
   }
   // Wait in steps, so that the user learns the reason for the delay.
-  const Instant deadline = context_.clock->Now() + patience;
-  absl::Duration piece = absl::Seconds(1);
-  for (bool told = false;; told = true) {
+  const Instant deadline = context_.clock->Now() + timeout;
+  absl::Duration part = absl::Seconds(1);
+  for (bool reported = false;; reported = true) {
     const absl::Duration left = deadline - context_.clock->Now();
     if (left < absl::Milliseconds(1)) return Unreachable();
-    if (told) piece *= 2;
+    if (reported) part *= 2;
     const rd_kafka_metadata_t* metadata = nullptr;
     const rd_kafka_resp_err_t error =
         rd_kafka_metadata(client_, only == nullptr, only.get(), &metadata,
-                          static_cast<int>(absl::ToInt64Milliseconds(std::min(left, piece))));
+                          static_cast<int>(absl::ToInt64Milliseconds(std::min(left, part))));
     if (error == RD_KAFKA_RESP_ERR_NO_ERROR) {
       given_up = false;
       return RdOwned<const rd_kafka_metadata_t>(metadata);
     }
-    if (!told && left > piece) Warn(context_, absl::StrCat(Unreachable().message(), "; trying again"));
-    rd_kafka_poll(client_, kPauseMs);  // an error may come at once
+    if (!reported && left > part) Warn(context_, absl::StrCat(Unreachable().message(), "; trying again"));
+    rd_kafka_poll(client_, kBackoffMs);  // an error may come at once
   }
 }
 
 absl::StatusOr<KafkaTopics> KafkaClient::Topics(const std::optional<std::vector<std::string>>& names,
-                                                absl::Duration patience) {
+                                                absl::Duration timeout) {
   // A single topic is requested by name. For several, one request for all topics is the quickest.
   const bool one = names && names->size() == 1;
   absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> metadata =
-      Metadata(one ? std::optional<std::string>(names->front()) : std::nullopt, patience);
+      Metadata(one ? std::optional<std::string>(names->front()) : std::nullopt, timeout);
   if (!metadata.ok()) return metadata.status();
   KafkaTopics topics;
   if (names) {

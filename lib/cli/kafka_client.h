@@ -102,7 +102,7 @@ class KafkaClient {
 
   // Describes the named topics, or all topics. Tries to reach the cluster for `patience`, and reports the reason for a
   // delay on the error stream.
-  absl::StatusOr<KafkaTopics> Topics(const std::optional<std::vector<std::string>>& names, absl::Duration patience);
+  absl::StatusOr<KafkaTopics> Topics(const std::optional<std::vector<std::string>>& names, absl::Duration timeout);
 
   // Why the cluster can't be reached, as far as that is known: "can't reach localhost:9092: Connection refused".
   [[nodiscard]] absl::Status Unreachable() const;
@@ -111,7 +111,7 @@ class KafkaClient {
   explicit KafkaClient(const Context& context) : context_(context) {}
   static void OnLog(const rd_kafka_t* client, int level, const char* facility, const char* text);
   absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> Metadata(const std::optional<std::string>& topic,
-                                                              absl::Duration patience);
+                                                              absl::Duration timeout);
 
   const Context& context_;
   std::string servers_;

@@ -35,10 +35,10 @@ struct LogDirsArgs {
 absl::StatusOr<std::optional<std::vector<NodeId>>> Brokers(const std::string& text) {
   if (text.empty()) return std::optional<std::vector<NodeId>>();
   std::vector<NodeId> ids;
-  for (const absl::string_view piece : absl::StrSplit(text, ',', absl::SkipWhitespace())) {
+  for (const absl::string_view part : absl::StrSplit(text, ',', absl::SkipWhitespace())) {
     int32_t id = 0;
-    if (!absl::SimpleAtoi(piece, &id) || id < 0) {
-      return Bad(absl::StrCat("--broker-list: '", piece, "' isn't a broker's id"));
+    if (!absl::SimpleAtoi(part, &id) || id < 0) {
+      return Bad(absl::StrCat("--broker-list: '", part, "' isn't a broker's id"));
     }
     ids.emplace_back(id);
   }
@@ -77,19 +77,19 @@ int RunLogDirs(const LogDirsArgs& args, const Context& context) {
   if (!client.ok()) return Fail(context, client.status());
   const bool human = args.format == OutputFormat::kHuman;
   if (human) *context.out << "Querying brokers for log directories information" << std::endl;
-  const absl::StatusOr<std::vector<BrokerLogDirs>> answers = (*client)->DescribeLogDirs(*brokers);
-  if (!answers.ok()) return Fail(context, OfRead(answers.status()));
+  const absl::StatusOr<std::vector<BrokerLogDirs>> responses = (*client)->DescribeLogDirs(*brokers);
+  if (!responses.ok()) return Fail(context, OfRead(responses.status()));
 
   const std::vector<std::string> topics = absl::StrSplit(args.topics, ',', absl::SkipWhitespace());
   int exit_code = kExitOk;
-  std::vector<int32_t> answered;
+  std::vector<int32_t> responded;
   Json list = Json::array();
-  for (const BrokerLogDirs& broker : *answers) {
+  for (const BrokerLogDirs& broker : *responses) {
     if (!broker.status.ok()) {
       exit_code = Fail(context, absl::StrCat("broker ", broker.broker.value(), ": ", broker.status.message()));
       continue;
     }
-    answered.push_back(broker.broker.value());
+    responded.push_back(broker.broker.value());
     Json directories = Json::array();
     for (const LogDirDescription& directory : broker.directories) {
       directories.push_back(DirectoryAsJson(directory, topics));
@@ -97,7 +97,7 @@ int RunLogDirs(const LogDirsArgs& args, const Context& context) {
     list.push_back(Json{{"broker", broker.broker.value()}, {"logDirs", std::move(directories)}});
   }
   if (human) {
-    *context.out << "Received log directory information from brokers " << absl::StrJoin(answered, ",") << '\n';
+    *context.out << "Received log directory information from brokers " << absl::StrJoin(responded, ",") << '\n';
   }
   *context.out << Json{{"version", 1}, {"brokers", std::move(list)}}.dump(human ? -1 : 2) << '\n';
   return exit_code;

@@ -19,13 +19,13 @@ bool ParseId(absl::string_view text, int32_t* id) { return absl::SimpleAtoi(text
 
 absl::StatusOr<std::vector<PartitionRange>> ParseTopicPartitions(const std::string& text, const std::string& option) {
   std::vector<PartitionRange> ranges;
-  for (absl::string_view piece : absl::StrSplit(text, ',')) {
-    piece = absl::StripAsciiWhitespace(piece);
-    if (piece.empty()) continue;
+  for (absl::string_view part : absl::StrSplit(text, ',')) {
+    part = absl::StripAsciiWhitespace(part);
+    if (part.empty()) continue;
     PartitionRange range;
-    const size_t colon = piece.find(':');
-    range.topics = std::string(piece.substr(0, colon));
-    const absl::string_view which = colon == absl::string_view::npos ? "" : piece.substr(colon + 1);
+    const size_t colon = part.find(':');
+    range.topics = std::string(part.substr(0, colon));
+    const absl::string_view which = colon == absl::string_view::npos ? "" : part.substr(colon + 1);
     const size_t dash = which.find('-');
     bool good = true;
     if (which.empty()) {
@@ -40,7 +40,7 @@ absl::StatusOr<std::vector<PartitionRange>> ParseTopicPartitions(const std::stri
     }
     if (!good) {
       return Bad(
-          absl::StrCat(option, ": '", piece, "' isn't TOPIC, TOPIC:N, TOPIC:N-M (without M), TOPIC:N- or TOPIC:-M"));
+          absl::StrCat(option, ": '", part, "' isn't TOPIC, TOPIC:N, TOPIC:N-M (without M), TOPIC:N- or TOPIC:-M"));
     }
     ranges.push_back(std::move(range));
   }
@@ -51,11 +51,11 @@ absl::StatusOr<std::vector<PartitionRange>> ParseTopicPartitions(const std::stri
 absl::StatusOr<std::vector<PartitionRange>> ParsePartitions(const std::string& topics, const std::string& text,
                                                             const std::string& option) {
   std::vector<PartitionRange> ranges;
-  for (absl::string_view piece : absl::StrSplit(text, ',')) {
-    piece = absl::StripAsciiWhitespace(piece);
-    if (piece.empty()) continue;
+  for (absl::string_view part : absl::StrSplit(text, ',')) {
+    part = absl::StripAsciiWhitespace(part);
+    if (part.empty()) continue;
     int32_t id = 0;
-    if (!ParseId(piece, &id) || id == std::numeric_limits<int32_t>::max()) {
+    if (!ParseId(part, &id) || id == std::numeric_limits<int32_t>::max()) {
       return Bad(
           absl::StrCat(option, " expects a comma separated list of numeric partition ids, but received: ", text));
     }

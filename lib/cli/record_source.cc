@@ -18,9 +18,9 @@ constexpr absl::Duration kNowAndThen = absl::Seconds(30);  // for new partitions
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<RecordSource>> RecordSource::Open(const Context& context, KafkaClient* client,
-                                                                 RecordQuestion question) {
-  std::unique_ptr<RecordSource> source(new RecordSource(context, client, std::move(question)));
-  if (!source->question_.group.empty()) {
+                                                                 RecordQuestion request) {
+  std::unique_ptr<RecordSource> source(new RecordSource(context, client, std::move(request)));
+  if (!source->request_.group.empty()) {
     if (absl::Status subscribed = source->Subscribe(); !subscribed.ok()) return subscribed;
     return source;
   }
@@ -31,34 +31,34 @@ absl::StatusOr<std::unique_ptr<RecordSource>> RecordSource::Open(const Context& 
 
 RecordSource::~RecordSource() {
   // Commits what was read, and lets the other members have the partitions at once.
-  if (!question_.group.empty()) rd_kafka_consumer_close(client_->handle());
+  if (!request_.group.empty()) rd_kafka_consumer_close(client_->handle());
 }
 
 absl::Status RecordSource::Subscribe() {
   // This only reports an unreachable cluster early; group members wait for topics by themselves.
-  const auto topics = client_->Topics({{question_.topic}}, question_.patience);
+  const auto topics = client_->Topics({{request_.topic}}, request_.timeout);
   if (!topics.ok()) return topics.status();
   const RdOwned<rd_kafka_topic_partition_list_t> wanted(rd_kafka_topic_partition_list_new(1));
-  const std::string expression = absl::StrCat("^(", absl::StrJoin(SplitTopicList(question_.include), "|"), ")$");
+  const std::string expression = absl::StrCat("^(", absl::StrJoin(SplitTopicList(request_.include), "|"), ")$");
   rd_kafka_topic_partition_list_add(
-      wanted.get(), question_.include.empty() ? question_.topic.c_str() : expression.c_str(), RD_KAFKA_PARTITION_UA);
+      wanted.get(), request_.include.empty() ? request_.topic.c_str() : expression.c_str(), RD_KAFKA_PARTITION_UA);
   const rd_kafka_resp_err_t error = rd_kafka_subscribe(client_->handle(), wanted.get());
   return error == RD_KAFKA_RESP_ERR_NO_ERROR ? absl::OkStatus()
-                                             : RdError(error, absl::StrCat("can't join group '", question_.group, "'"));
+                                             : RdError(error, absl::StrCat("can't join group '", request_.group, "'"));
 }
 
 // Starts reading the existing partitions that aren't being read yet.
 absl::Status RecordSource::Look(bool first) {
-  const bool named = question_.include.empty();
-  auto topics = client_->Topics(named ? std::optional<std::vector<std::string>>({question_.topic}) : std::nullopt,
-                                question_.patience);
+  const bool named = request_.include.empty();
+  auto topics = client_->Topics(named ? std::optional<std::vector<std::string>>({request_.topic}) : std::nullopt,
+                                request_.timeout);
   if (!topics.ok()) return first ? topics.status() : absl::OkStatus();
   std::vector<std::string> names;
   for (const auto& [name, topic] : *topics) {
     if (named || !IsInternalTopic(name)) names.push_back(name);
   }
   if (!named) {
-    absl::StatusOr<TopicSelection> selection = MatchTopics(SplitTopicList(question_.include), names);
+    absl::StatusOr<TopicSelection> selection = MatchTopics(SplitTopicList(request_.include), names);
     if (!selection.ok()) return selection.status();
     names = std::move(selection->names);
   }
@@ -72,25 +72,25 @@ absl::Status RecordSource::Look(bool first) {
   }
   if (first && topics_.empty()) {
     Warn(context_,
-         absl::StrCat("there is no topic '", named ? question_.topic : question_.include, "' yet; waiting for it"));
+         absl::StrCat("there is no topic '", named ? request_.topic : request_.include, "' yet; waiting for it"));
   }
-  next_look_ = context_.clock->Now() + (topics_.empty() ? kSoon : kNowAndThen);
+  next_check_ = context_.clock->Now() + (topics_.empty() ? kSoon : kNowAndThen);
   return absl::OkStatus();
 }
 
 absl::Status RecordSource::Start(const std::string& name, int32_t partitions, bool first) {
   if (partitions == 0) return absl::OkStatus();
   Topic& topic = topics_[name];
-  if (question_.partition && *question_.partition >= partitions) {
+  if (request_.partition && *request_.partition >= partitions) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                     absl::StrCat("topic '", name, "' has no partition ", *question_.partition, "; it has ", partitions,
+                     absl::StrCat("topic '", name, "' has no partition ", *request_.partition, "; it has ", partitions,
                                   ", from 0 on"));
   }
   if (topic.handle == nullptr) topic.handle.reset(rd_kafka_topic_new(client_->handle(), name.c_str(), nullptr));
   for (; topic.started < partitions; ++topic.started) {
-    if (question_.partition && *question_.partition != topic.started) continue;
+    if (request_.partition && *request_.partition != topic.started) continue;
     // A partition that is created while the consumer runs is read from its first record.
-    const int64_t offset = first || question_.partition ? question_.offset : int64_t{RD_KAFKA_OFFSET_BEGINNING};
+    const int64_t offset = first || request_.partition ? request_.offset : int64_t{RD_KAFKA_OFFSET_BEGINNING};
     if (rd_kafka_consume_start_queue(topic.handle.get(), topic.started, offset, queue_.get()) != 0) {
       return RdError(rd_kafka_last_error(), absl::StrCat("can't read ", name, "-", topic.started));
     }
@@ -101,7 +101,7 @@ absl::Status RecordSource::Start(const std::string& name, int32_t partitions, bo
 RdOwned<rd_kafka_message_t> RecordSource::Next(absl::Duration timeout) {
   if (queue_ == nullptr) return RdOwned<rd_kafka_message_t>(rd_kafka_consumer_poll(client_->handle(), Millis(timeout)));
   RdOwned<rd_kafka_message_t> message(rd_kafka_consume_queue(queue_.get(), Millis(timeout)));
-  if (message == nullptr && timeout > absl::ZeroDuration() && context_.clock->Now() >= next_look_) {
+  if (message == nullptr && timeout > absl::ZeroDuration() && context_.clock->Now() >= next_check_) {
     if (absl::Status looked = Look(false); !looked.ok()) Warn(context_, looked.message());
   }
   return message;

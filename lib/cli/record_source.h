@@ -28,14 +28,14 @@ struct RecordQuestion {
   std::optional<int32_t> partition = {};
   int64_t offset = RD_KAFKA_OFFSET_END;  // the first offset, or one of librdkafka's logical offsets
   std::string group = {};
-  absl::Duration patience = kKafkaPatience;  // to reach the cluster
+  absl::Duration timeout = kKafkaPatience;  // to reach the cluster
 };
 
 class RecordSource {
  public:
   // Connects to the cluster and starts reading. Waits for a topic that doesn't exist yet.
   static absl::StatusOr<std::unique_ptr<RecordSource>> Open(const Context& context, KafkaClient* client,
-                                                            RecordQuestion question);
+                                                            RecordQuestion request);
   ~RecordSource();
   RecordSource(const RecordSource&) = delete;
   RecordSource& operator=(const RecordSource&) = delete;
@@ -44,8 +44,8 @@ class RecordSource {
   RdOwned<rd_kafka_message_t> Next(absl::Duration timeout);
 
  private:
-  RecordSource(const Context& context, KafkaClient* client, RecordQuestion question)
-      : context_(context), client_(client), question_(std::move(question)) {}
+  RecordSource(const Context& context, KafkaClient* client, RecordQuestion request)
+      : context_(context), client_(client), request_(std::move(request)) {}
   absl::Status Subscribe();
   absl::Status Look(bool first);
   absl::Status Start(const std::string& topic, int32_t partitions, bool first);
@@ -57,10 +57,10 @@ class RecordSource {
 
   const Context& context_;
   KafkaClient* const client_;
-  const RecordQuestion question_;
+  const RecordQuestion request_;
   RdOwned<rd_kafka_queue_t> queue_;  // of all partitions; null with a group
   std::map<std::string, Topic> topics_;
-  Instant next_look_;
+  Instant next_check_;
 };
 
 }  // namespace quorate::cli

@@ -16,10 +16,10 @@ constexpr uint64_t kPercentPerLine = 5;
 
 // Progress goes to the error stream, since it isn't a result. One line per twentieth suffices for any size.
 std::function<void(uint64_t, uint64_t)> ProgressOn(std::ostream* err) {
-  return [err, told = uint64_t{0}](uint64_t bytes, uint64_t all) mutable {
+  return [err, reported = uint64_t{0}](uint64_t bytes, uint64_t all) mutable {
     const uint64_t percent = all == 0 ? 100 : bytes * 100 / all;
-    if (percent < told + kPercentPerLine && percent < 100) return;
-    told = percent;
+    if (percent < reported + kPercentPerLine && percent < 100) return;
+    reported = percent;
     *err << "Copied " << bytes / kMegabyte << " of " << all / kMegabyte << " MB (" << percent << " %)\n" << std::flush;
   };
 }

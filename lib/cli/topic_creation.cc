@@ -19,19 +19,19 @@ absl::StatusOr<TopicResult> CreateOnce(const NewTopic& topic, AdminClient& admin
   return MakeError(Reason::kCorruption, Outcome::kUnknown, "The cluster's answer doesn't match the question");
 }
 
-bool IsAsAsked(const NewTopic& asked, const TopicDescription& there) {
+bool IsAsAsked(const NewTopic& requested, const TopicDescription& there) {
   const auto count = static_cast<int32_t>(there.partitions.size());
-  if (!asked.assignments.empty()) {
+  if (!requested.assignments.empty()) {
     return std::equal(
-        asked.assignments.begin(), asked.assignments.end(), there.partitions.begin(), there.partitions.end(),
+        requested.assignments.begin(), requested.assignments.end(), there.partitions.begin(), there.partitions.end(),
         [](const std::vector<NodeId>& replicas, const PartitionDescription& one) { return one.replicas == replicas; });
   }
-  const bool has_configs = std::all_of(asked.configs.begin(), asked.configs.end(), [&](const auto& config) {
+  const bool has_configs = std::all_of(requested.configs.begin(), requested.configs.end(), [&](const auto& config) {
     const auto found = there.configs.find(config.first);
     return found == there.configs.end() || found->second == config.second;  // a default isn't shown
   });
-  return has_configs && (asked.partitions < 0 || asked.partitions == count) &&
-         (asked.replication_factor < 0 || asked.replication_factor == there.replication_factor);
+  return has_configs && (requested.partitions < 0 || requested.partitions == count) &&
+         (requested.replication_factor < 0 || requested.replication_factor == there.replication_factor);
 }
 
 }  // namespace

@@ -74,12 +74,12 @@ void PropertiesReader::Into(const Field& field) {
 void PropertiesReader::List(const std::string& key, absl::FunctionRef<void(const Property&, absl::string_view)> each) {
   const Property* property = Find(key);
   if (property == nullptr || absl::StripAsciiWhitespace(property->value).empty()) return;
-  for (absl::string_view piece : absl::StrSplit(property->value, ',')) {
-    piece = absl::StripAsciiWhitespace(piece);
-    if (piece.empty()) {
+  for (absl::string_view part : absl::StrSplit(property->value, ',')) {
+    part = absl::StripAsciiWhitespace(part);
+    if (part.empty()) {
       Refuse(*property, "has an empty piece between its commas");
     } else {
-      each(*property, piece);
+      each(*property, part);
     }
   }
 }

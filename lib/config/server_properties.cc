@@ -42,8 +42,8 @@ void ReadIdentity(PropertiesReader& reader, NodeOptions& options) {
 
 void ReadListeners(PropertiesReader& reader, NodeOptions& options) {
   const auto listeners_into = [&](std::vector<Endpoint>* out) {
-    return [&reader, out](const Property& property, absl::string_view piece) {
-      absl::StatusOr<Endpoint> endpoint = ParseListener(piece);
+    return [&reader, out](const Property& property, absl::string_view part) {
+      absl::StatusOr<Endpoint> endpoint = ParseListener(part);
       if (endpoint.ok()) {
         out->push_back(*std::move(endpoint));
       } else {
@@ -58,11 +58,11 @@ void ReadListeners(PropertiesReader& reader, NodeOptions& options) {
   reader.List("controller.listener.names", [&](const Property&, absl::string_view name) {
     options.controller_listener_names.push_back(absl::AsciiStrToUpper(name));
   });
-  reader.List("listener.security.protocol.map", [&](const Property& property, absl::string_view piece) {
-    const std::pair<absl::string_view, absl::string_view> halves = absl::StrSplit(piece, absl::MaxSplits(':', 1));
+  reader.List("listener.security.protocol.map", [&](const Property& property, absl::string_view part) {
+    const std::pair<absl::string_view, absl::string_view> halves = absl::StrSplit(part, absl::MaxSplits(':', 1));
     SecurityProtocol protocol;
     if (halves.first.empty() || !ParseProtocol(absl::AsciiStrToUpper(halves.second), &protocol)) {
-      reader.Refuse(property, absl::StrCat("has '", Shown(piece),
+      reader.Refuse(property, absl::StrCat("has '", Shown(part),
                                            "': each piece is LISTENER:PROTOCOL with the protocol PLAINTEXT, SSL, "
                                            "SASL_PLAINTEXT or SASL_SSL"));
       return;
@@ -90,20 +90,20 @@ void ReadListeners(PropertiesReader& reader, NodeOptions& options) {
 void ReadQuorum(PropertiesReader& reader, NodeOptions& options) {
   const std::string listener =
       options.controller_listener_names.empty() ? std::string("CONTROLLER") : options.controller_listener_names[0];
-  reader.List("controller.quorum.voters", [&](const Property& property, absl::string_view piece) {
-    absl::StatusOr<Voter> voter = ParseVoter(piece, listener);
+  reader.List("controller.quorum.voters", [&](const Property& property, absl::string_view part) {
+    absl::StatusOr<Voter> voter = ParseVoter(part, listener);
     if (voter.ok()) {
       options.static_voters.push_back(*std::move(voter));
     } else {
       reader.Refuse(property, Shown(absl::string_view(voter.status().message())));
     }
   });
-  reader.List("controller.quorum.bootstrap.servers", [&](const Property& property, absl::string_view piece) {
-    absl::StatusOr<Endpoint> server = ParseAddress(piece, false);
+  reader.List("controller.quorum.bootstrap.servers", [&](const Property& property, absl::string_view part) {
+    absl::StatusOr<Endpoint> server = ParseAddress(part, false);
     if (!server.ok()) {
       reader.Refuse(property, Shown(absl::string_view(server.status().message())));
     } else if (IsAnyAddress(server->host)) {
-      reader.Refuse(property, absl::StrCat("has '", piece, "': nobody can connect to that address"));
+      reader.Refuse(property, absl::StrCat("has '", part, "': nobody can connect to that address"));
     } else {
       server->listener = listener;
       options.bootstrap_servers.push_back(*std::move(server));

@@ -84,10 +84,10 @@ bool IsReplica(absl::string_view text) {
   return is_number(halves.first) && is_number(halves.second);
 }
 
-absl::Status CheckReplicas(const Key& key, const std::vector<std::string>& pieces) {
-  if (pieces == std::vector<std::string>{"*"}) return absl::OkStatus();
-  if (std::all_of(pieces.begin(), pieces.end(), &IsReplica)) return absl::OkStatus();
-  return Refuse(key, absl::StrCat("[", absl::StrJoin(pieces, ", "), "]"),
+absl::Status CheckReplicas(const Key& key, const std::vector<std::string>& parts) {
+  if (parts == std::vector<std::string>{"*"}) return absl::OkStatus();
+  if (std::all_of(parts.begin(), parts.end(), &IsReplica)) return absl::OkStatus();
+  return Refuse(key, absl::StrCat("[", absl::StrJoin(parts, ", "), "]"),
                 absl::StrCat(key.name,
                              " must be the literal '*' or a list of replicas in the following format: "
                              "[partitionId]:[brokerId],[partitionId]:[brokerId],..."));
@@ -123,21 +123,21 @@ absl::StatusOr<double> ParseDouble(const Key& key, absl::string_view value) {
 }
 
 absl::StatusOr<std::vector<std::string>> ParseList(const Key& key, absl::string_view value) {
-  std::vector<std::string> pieces;
-  if (absl::StripAsciiWhitespace(value).empty()) return pieces;
-  for (absl::string_view piece : absl::StrSplit(value, ',')) {
-    piece = absl::StripAsciiWhitespace(piece);
-    if (piece.empty()) {
+  std::vector<std::string> parts;
+  if (absl::StripAsciiWhitespace(value).empty()) return parts;
+  for (absl::string_view part : absl::StrSplit(value, ',')) {
+    part = absl::StripAsciiWhitespace(part);
+    if (part.empty()) {
       return MakeKafkaError(wire::kInvalidConfig,
                             absl::StrCat("Configuration '", key.name, "' values must not be empty."));
     }
-    if (absl::Status bad = CheckAllowed(key, piece); !bad.ok()) return bad;
-    if (std::find(pieces.begin(), pieces.end(), piece) == pieces.end()) pieces.emplace_back(piece);
+    if (absl::Status bad = CheckAllowed(key, part); !bad.ok()) return bad;
+    if (std::find(parts.begin(), parts.end(), part) == parts.end()) parts.emplace_back(part);
   }
   if (key.replicas) {
-    if (absl::Status bad = CheckReplicas(key, pieces); !bad.ok()) return bad;
+    if (absl::Status bad = CheckReplicas(key, parts); !bad.ok()) return bad;
   }
-  return pieces;
+  return parts;
 }
 
 absl::Status CheckValue(const Key& key, absl::string_view value) {

@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/overloaded.h"
+#include "base/simulation.h"
 #include "groups/classic_join.h"
 #include "groups/classic_protocol.h"
 #include "groups/consumer_protocol.h"
@@ -99,7 +100,8 @@ wire::ErrorCode ClassicGroup::CheckSync(const Caller& caller, const wire::SyncGr
   if (caller.version >= 5 && (!request.protocol_type.has_value() || !request.protocol_name.has_value())) {
     return wire::kInconsistentGroupProtocol;
   }
-  if (const wire::ErrorCode error = members_.CheckMember(request.member_id, request.group_instance_id); error != wire::kNone)
+  if (const wire::ErrorCode error = members_.CheckMember(request.member_id, request.group_instance_id);
+      error != wire::kNone)
     return error;
   if (request.generation_id != rebalance_.generation()) return wire::kIllegalGeneration;
   if (request.protocol_type.value_or(rebalance_.protocol_type()) != rebalance_.protocol_type() ||
@@ -126,7 +128,8 @@ void ClassicGroup::Sync(Event* event, const Caller& caller, uint64_t token, cons
 }
 
 wire::ErrorCode ClassicGroup::Heartbeat(Event* event, const wire::HeartbeatRequest& request) {
-  if (const wire::ErrorCode error = members_.CheckMember(request.member_id, request.group_instance_id); error != wire::kNone)
+  if (const wire::ErrorCode error = members_.CheckMember(request.member_id, request.group_instance_id);
+      error != wire::kNone)
     return error;
   if (request.generation_id != rebalance_.generation()) return wire::kIllegalGeneration;
   members_.KeepAlive(event, members_.Find(request.member_id));
@@ -150,7 +153,8 @@ wire::LeaveGroupResponse ClassicGroup::Leave(Event* event, const Caller& caller,
 
 // ---- Offsets ----
 
-wire::ErrorCode ClassicGroup::CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) {
+wire::ErrorCode ClassicGroup::CheckCommit(Event* event, const Caller& caller,
+                                          const wire::OffsetCommitRequest& request) {
   const int32_t generation = request.generation_id_or_member_epoch;
   // Tools, and consumers that assign their partitions manually.
   if (generation < 0 && members_.empty()) return wire::kNone;
@@ -160,7 +164,8 @@ wire::ErrorCode ClassicGroup::CheckCommit(Event* event, const Caller& caller, co
   if (members_.empty() && rebalance_.protocol_type().empty()) {  // no member ever joined
     return caller.version >= kCommitVersionWithUnknownGroups ? wire::kGroupIdNotFound : wire::kIllegalGeneration;
   }
-  if (const wire::ErrorCode error = members_.CheckMember(request.member_id, request.group_instance_id); error != wire::kNone)
+  if (const wire::ErrorCode error = members_.CheckMember(request.member_id, request.group_instance_id);
+      error != wire::kNone)
     return error;
   if (generation != rebalance_.generation()) return wire::kIllegalGeneration;
   // Members may commit while a rebalance is being prepared. Once it is completing, their partitions may belong to other

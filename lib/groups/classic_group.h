@@ -39,7 +39,9 @@ class ClassicGroup final : public Group {
   void OnTime(Event* event) override;
 
   wire::ErrorCode CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) override;
-  [[nodiscard]] wire::ErrorCode CheckFetch(const wire::OffsetFetchRequest::Group& /*request*/) const override { return 0; }
+  [[nodiscard]] wire::ErrorCode CheckFetch(const wire::OffsetFetchRequest::Group& /*request*/) const override {
+    return wire::kNone;
+  }
   [[nodiscard]] wire::ErrorCode CheckDelete(absl::string_view topic) const override;
   [[nodiscard]] std::optional<int64_t> UnusedSince(absl::string_view topic, int64_t committed_ms) const override;
 

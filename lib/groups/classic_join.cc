@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/simulation.h"
 #include "groups/classic_protocol.h"
 #include "groups/consumer_protocol.h"
 #include "groups/member_ids.h"
@@ -53,7 +54,8 @@ wire::ErrorCode ClassicJoin::CheckJoin(const Event& event, const wire::JoinGroup
   if (!HasValidSession(event.options, request)) return wire::kInvalidSessionTimeout;
   const bool was_given_id = !request.group_instance_id.has_value() && members_.IsReserved(request.member_id);
   if (!request.member_id.empty() && !was_given_id) {
-    if (const wire::ErrorCode error = members_.CheckMember(request.member_id, request.group_instance_id); error != wire::kNone)
+    if (const wire::ErrorCode error = members_.CheckMember(request.member_id, request.group_instance_id);
+        error != wire::kNone)
       return error;
   }
   const ClassicMember* known = members_.Known(request);
@@ -118,15 +120,15 @@ void ClassicJoin::ComeBack(Event* event, const Joining& joining, const std::stri
   const bool wants_same = members_.ChooseProtocol() == rebalance_.protocol() && TopicsOf(*member) == topics;
   if (rebalance_.state() == ClassicState::kStable && wants_same && rebalance_.Log(event)) {
     members_.KeepAlive(event, member);
-    wire::JoinGroupResponse answer = rebalance_.Joined(*member);
+    wire::JoinGroupResponse response = rebalance_.Joined(*member);
     if (joining.caller.version >= 9) {
-      answer.skip_assignment = led;
+      response.skip_assignment = led;
     } else if (led) {
       // Hide that it is the leader, or it would compute an assignment that no member waits for.
-      answer.leader = old_id;
-      answer.members.clear();
+      response.leader = old_id;
+      response.members.clear();
     }
-    return event->Answer(joining.token, std::move(answer), true);
+    return event->Answer(joining.token, std::move(response), true);
   }
   members_.WaitForJoin(event, joining.token, member);
   rebalance_.OnChange(event);

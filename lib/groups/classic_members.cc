@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/invariant.h"
+#include "base/simulation.h"
 #include "groups/classic_protocol.h"
 #include "wire/errors.h"
 
@@ -15,7 +16,7 @@ namespace {
 constexpr size_t kPendingMax = 10'000;
 // How long a new member may wait for the join phase to end. Without this limit, clients that time out and rejoin as new
 // members would fill the group.
-constexpr absl::Duration kNewcomerPatience = absl::Minutes(5);
+constexpr absl::Duration kNewcomerTimeout = absl::Minutes(5);
 
 // A member that waits for a response can't send heartbeats.
 Instant SilentAt(const ClassicMember& member) {
@@ -130,7 +131,7 @@ bool ClassicMembers::DropLate(Event* event, bool sync_is_over) {
 void ClassicMembers::KeepAlive(Event* event, ClassicMember* member) {
   const bool waits_at_first = member->join.has_value() && member->newcomer;
   member->alive_until =
-      event->now.time + (waits_at_first ? kNewcomerPatience : absl::Milliseconds(member->session_timeout_ms));
+      event->now.time + (waits_at_first ? kNewcomerTimeout : absl::Milliseconds(member->session_timeout_ms));
   alarm_->WakeAt(member->alive_until);
 }
 
@@ -149,18 +150,18 @@ void ClassicMembers::WaitForJoin(Event* event, uint64_t token, ClassicMember* me
   KeepAlive(event, member);
 }
 
-void ClassicMembers::AnswerJoin(Event* event, ClassicMember* member, wire::JoinGroupResponse answer) {
+void ClassicMembers::AnswerJoin(Event* event, ClassicMember* member, wire::JoinGroupResponse response) {
   if (!member->join.has_value()) return;
-  event->Answer(*member->join, std::move(answer));
+  event->Answer(*member->join, std::move(response));
   member->join.reset();
   QUORATE_INVARIANT(joins_ > 0, "member=", member->id);
   --joins_;
   KeepAlive(event, member);
 }
 
-void ClassicMembers::AnswerSync(Event* event, ClassicMember* member, wire::SyncGroupResponse answer, bool after_log) {
+void ClassicMembers::AnswerSync(Event* event, ClassicMember* member, wire::SyncGroupResponse response, bool after_log) {
   if (!member->sync.has_value()) return;
-  event->Answer(*member->sync, std::move(answer), after_log);
+  event->Answer(*member->sync, std::move(response), after_log);
   member->sync.reset();
   KeepAlive(event, member);
 }
@@ -225,7 +226,8 @@ const ClassicMember* ClassicMembers::Known(const wire::JoinGroupRequest& request
   return found == members_.end() ? nullptr : &found->second;
 }
 
-wire::ErrorCode ClassicMembers::CheckMember(const std::string& id, const std::optional<std::string>& instance_id) const {
+wire::ErrorCode ClassicMembers::CheckMember(const std::string& id,
+                                            const std::optional<std::string>& instance_id) const {
   if (const wire::ErrorCode error = instances_.Check(id, instance_id); error != wire::kNone) return error;
   return members_.contains(id) ? wire::kNone : wire::kUnknownMemberId;
 }

@@ -71,8 +71,8 @@ class ClassicMembers {
   // ---- Waiting ----
   void WaitForJoin(Event* event, uint64_t token, ClassicMember* member);
   // Each completes the member's pending request, if it has one.
-  void AnswerJoin(Event* event, ClassicMember* member, wire::JoinGroupResponse answer);
-  void AnswerSync(Event* event, ClassicMember* member, wire::SyncGroupResponse answer, bool after_log = false);
+  void AnswerJoin(Event* event, ClassicMember* member, wire::JoinGroupResponse response);
+  void AnswerSync(Event* event, ClassicMember* member, wire::SyncGroupResponse response, bool after_log = false);
   void RefuseSync(Event* event, ClassicMember* member, wire::ErrorCode error);
 
   // ---- The members together ----

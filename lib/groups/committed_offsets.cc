@@ -62,9 +62,9 @@ wire::OffsetCommitResponse CommittedOffsets::Commit(Event* event, const Caller& 
   for (const auto& topic : request.topics) {
     const std::optional<TopicInfo> known =
         by_id ? event->image->FindTopic(TopicId(topic.topic_id)) : event->image->FindTopic(topic.name);
-    auto& answer = response.topics.emplace_back();
-    answer.name = topic.name;
-    answer.topic_id = topic.topic_id;
+    auto& reply = response.topics.emplace_back();
+    reply.name = topic.name;
+    reply.topic_id = topic.topic_id;
     for (const auto& partition : topic.partitions) {
       const std::string metadata = partition.committed_metadata.value_or("");
       wire::ErrorCode error = refused;
@@ -76,11 +76,12 @@ wire::OffsetCommitResponse CommittedOffsets::Commit(Event* event, const Caller& 
         error = by_id && !known.has_value() ? wire::kUnknownTopicId : wire::kUnknownTopicOrPartition;
       } else if (error == wire::kNone && metadata.size() > static_cast<size_t>(event->options.metadata_bytes_max)) {
         error = wire::kOffsetMetadataTooLarge;
-      } else if (error == wire::kNone && !Has(known->name, partition.partition_index) && ++new_offsets > new_offsets_max) {
+      } else if (error == wire::kNone && !Has(known->name, partition.partition_index) &&
+                 ++new_offsets > new_offsets_max) {
         error = wire::kPolicyViolation;
         event->out.limit_reached = "quorate.coordinator.offsets.max";
       }
-      answer.partitions.push_back({.partition_index = partition.partition_index, .error_code = error});
+      reply.partitions.push_back({.partition_index = partition.partition_index, .error_code = error});
       if (error != wire::kNone) continue;
       changes.push_back({.key = {group->id(), std::string(known->name), partition.partition_index},
                          .value = {.offset = partition.committed_offset,
@@ -107,19 +108,19 @@ wire::OffsetCommitResponse CommittedOffsets::Commit(Event* event, const Caller& 
 // A missing offset isn't an error (K-C34).
 template <typename Partition>
 Partition CommittedOffsets::FetchOne(const std::optional<TopicInfo>& topic, int32_t index) const {
-  Partition answer;
-  answer.partition_index = index;
-  answer.committed_offset = -1;
-  answer.metadata = "";
-  if (!topic.has_value()) return answer;
+  Partition response;
+  response.partition_index = index;
+  response.committed_offset = -1;
+  response.metadata = "";
+  if (!topic.has_value()) return response;
   const auto offsets = topics_.find(topic->name);
-  if (offsets == topics_.end()) return answer;
+  if (offsets == topics_.end()) return response;
   const auto found = offsets->second.find(index);
-  if (found == offsets->second.end() || IsOrphan(topic, found->second)) return answer;
-  answer.committed_offset = found->second.offset;
-  answer.committed_leader_epoch = found->second.leader_epoch;
-  answer.metadata = found->second.metadata;
-  return answer;
+  if (found == offsets->second.end() || IsOrphan(topic, found->second)) return response;
+  response.committed_offset = found->second.offset;
+  response.committed_leader_epoch = found->second.leader_epoch;
+  response.metadata = found->second.metadata;
+  return response;
 }
 
 template <typename Topic>
@@ -128,13 +129,13 @@ std::vector<Topic> CommittedOffsets::FetchAll(const Event& event) const {
   std::vector<Topic> all;
   for (const auto& [name, partitions] : topics_) {
     const std::optional<TopicInfo> topic = event.image->FindTopic(name);
-    Topic answer;
-    answer.name = name;
-    if constexpr (requires { answer.topic_id; }) answer.topic_id = topic.has_value() ? topic->id.value() : Uuid();
+    Topic response;
+    response.name = name;
+    if constexpr (requires { response.topic_id; }) response.topic_id = topic.has_value() ? topic->id.value() : Uuid();
     for (const auto& [index, offset] : partitions) {
-      if (!IsOrphan(topic, offset)) answer.partitions.push_back(FetchOne<Partition>(topic, index));
+      if (!IsOrphan(topic, offset)) response.partitions.push_back(FetchOne<Partition>(topic, index));
     }
-    if (!answer.partitions.empty()) all.push_back(std::move(answer));
+    if (!response.partitions.empty()) all.push_back(std::move(response));
   }
   return all;
 }
@@ -148,33 +149,33 @@ wire::OffsetFetchResponse CommittedOffsets::Fetch(const Event& event, const Call
       response.topics = FetchAll<OffsetFetchResponse::Topic>(event);
       return response;
     }
-    for (const auto& asked : *request.topics) {
+    for (const auto& requested : *request.topics) {
       auto& topic = response.topics.emplace_back();
-      topic.name = asked.name;
-      const std::optional<TopicInfo> known = event.image->FindTopic(asked.name);
-      for (const int32_t index : asked.partition_indexes) {
+      topic.name = requested.name;
+      const std::optional<TopicInfo> known = event.image->FindTopic(requested.name);
+      for (const int32_t index : requested.partition_indexes) {
         topic.partitions.push_back(FetchOne<OffsetFetchResponse::Partition>(known, index));
       }
     }
     return response;
   }
-  for (const auto& asked_group : request.groups) {
-    auto& answer = response.groups.emplace_back();
-    answer.group_id = asked_group.group_id;
-    answer.error_code = group.CheckFetch(asked_group);
-    if (answer.error_code != wire::kNone) continue;
-    if (!asked_group.topics.has_value()) {
-      answer.topics = FetchAll<OffsetFetchResponse::Topics>(event);
+  for (const auto& requested_group : request.groups) {
+    auto& reply = response.groups.emplace_back();
+    reply.group_id = requested_group.group_id;
+    reply.error_code = group.CheckFetch(requested_group);
+    if (reply.error_code != wire::kNone) continue;
+    if (!requested_group.topics.has_value()) {
+      reply.topics = FetchAll<OffsetFetchResponse::Topics>(event);
       continue;
     }
     const bool by_id = caller.version >= 10;
-    for (const auto& asked : *asked_group.topics) {
-      auto& topic = answer.topics.emplace_back();
-      topic.name = asked.name;
-      topic.topic_id = asked.topic_id;
+    for (const auto& requested : *requested_group.topics) {
+      auto& topic = reply.topics.emplace_back();
+      topic.name = requested.name;
+      topic.topic_id = requested.topic_id;
       const std::optional<TopicInfo> known =
-          by_id ? event.image->FindTopic(TopicId(asked.topic_id)) : event.image->FindTopic(asked.name);
-      for (const int32_t index : asked.partition_indexes) {
+          by_id ? event.image->FindTopic(TopicId(requested.topic_id)) : event.image->FindTopic(requested.name);
+      for (const int32_t index : requested.partition_indexes) {
         topic.partitions.push_back(FetchOne<OffsetFetchResponse::Partitions>(known, index));
         if (by_id && !known.has_value()) topic.partitions.back().error_code = wire::kUnknownTopicId;
       }
@@ -198,12 +199,12 @@ wire::OffsetDeleteResponse CommittedOffsets::Delete(Event* event, const Group& g
       return response;
     }
     const std::optional<TopicInfo> known = event->image->FindTopic(topic.name);
-    auto& answer = response.topics.emplace_back();
-    answer.name = topic.name;
+    auto& reply = response.topics.emplace_back();
+    reply.name = topic.name;
     for (const auto& partition : topic.partitions) {
       const int32_t index = partition.partition_index;
       const wire::ErrorCode error = HasPartition(known, index) ? refused : wire::kUnknownTopicOrPartition;
-      answer.partitions.push_back({.partition_index = index, .error_code = error});
+      reply.partitions.push_back({.partition_index = index, .error_code = error});
       const auto offsets = topics_.find(topic.name);
       if (error != wire::kNone || offsets == topics_.end() || !offsets->second.contains(index)) continue;
       gone.push_back({.group = group.id(), .topic = topic.name, .partition = index});

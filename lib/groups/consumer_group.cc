@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/overloaded.h"
+#include "base/simulation.h"
 #include "groups/consumer_heartbeat.h"
 #include "groups/mixed_group.h"
 #include "wire/errors.h"
@@ -117,7 +118,8 @@ void ConsumerGroup::OnTime(Event* event) {
 
 // ---- Offsets ----
 
-wire::ErrorCode ConsumerGroup::CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) {
+wire::ErrorCode ConsumerGroup::CheckCommit(Event* event, const Caller& caller,
+                                           const wire::OffsetCommitRequest& request) {
   // Tools and manually assigned consumers may commit while the group has no members.
   if (request.generation_id_or_member_epoch < 0 && members_.empty()) return wire::kNone;
   ConsumerMember* const member = members_.Find(request.member_id);

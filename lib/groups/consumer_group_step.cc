@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/simulation.h"
+
 namespace quorate::groups {
 namespace {
 

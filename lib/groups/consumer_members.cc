@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
+#include "base/simulation.h"
 #include "wire/errors.h"
 
 namespace quorate::groups {

@@ -113,7 +113,7 @@ int64_t ConsumerTopics::HashTopics(const MetadataImage& image) const {
 void ConsumerTopics::Search(Event* event, const std::string& text, Expression* expression) {
   if (!expression->search->Continue()) return alarm_->WakeAt(event->now.time);
   const std::unique_ptr<TopicSearch> search = std::move(expression->search);
-  next_look_ = std::max(next_look_, event->now.time + kPausePerSlice * search->slices());
+  next_check_ = std::max(next_check_, event->now.time + kPausePerSlice * search->slices());
   if (expression->known && expression->value.topics == search->found()) return;
   expression->known = true;
   expression->value = {.topics = search->found(),
@@ -132,9 +132,9 @@ void ConsumerTopics::Search(Event* event, const std::string& text, Expression* e
 // One regular expression is resolved at once, and most groups have no more. Any others take turns in OnTime.
 bool ConsumerTopics::TopicsChanged(Event* event, int64_t hash) {
   const MetadataProvenance& newest = event->image->provenance();
-  if (looked_at_ == newest || event->now.time < next_look_) return false;
-  next_look_ = event->now.time + kPausePerSlice;
-  looked_at_ = newest;
+  if (checked_at_ == newest || event->now.time < next_check_) return false;
+  next_check_ = event->now.time + kPausePerSlice;
+  checked_at_ = newest;
   for (auto& [text, expression] : expressions_) {
     const bool is_new = expression.known && expression.value.metadata_offset == newest.end.value();
     expression.is_old = expression.is_old || (expression.search == nullptr && !is_new);

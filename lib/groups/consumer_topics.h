@@ -67,8 +67,8 @@ class ConsumerTopics {
   Alarm* const alarm_;
   std::map<std::string, int32_t, std::less<>> topics_;  // topic name → how many members subscribe to it
   std::map<std::string, Expression> expressions_;
-  Instant next_look_;                            // the earliest time for the next check of the topics
-  std::optional<MetadataProvenance> looked_at_;  // the image of the last check
+  Instant next_check_;                            // the earliest time for the next check of the topics
+  std::optional<MetadataProvenance> checked_at_;  // the image of the last check
 };
 
 }  // namespace quorate::groups

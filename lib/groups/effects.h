@@ -32,7 +32,7 @@ struct Answer {
 
 struct Effects {
   std::vector<Record> append;  // as one batch: all or nothing
-  std::vector<Answer> answers;
+  std::vector<Answer> responses;
   const char* limit_reached = nullptr;  // the key of a limit for which a request was refused
 };
 

@@ -51,7 +51,7 @@ struct Event {
     out.append.push_back({.key = std::move(key), .value = std::move(value)});
   }
   void Answer(uint64_t token, Response response, bool after_log = false) {
-    out.answers.push_back({.token = token, .response = std::move(response), .after_log = after_log});
+    out.responses.push_back({.token = token, .response = std::move(response), .after_log = after_log});
   }
 };
 

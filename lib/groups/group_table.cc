@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
 #include "base/overloaded.h"
+#include "base/simulation.h"
 #include "groups/classic_group.h"
 #include "groups/consumer_group.h"
 #include "groups/consumer_heartbeat.h"
@@ -54,7 +55,7 @@ bool Passes(const std::vector<std::string>& filter, const std::string& value) {
 }
 
 // The delay between two slices of long work, in which other work runs.
-constexpr absl::Duration kPause = absl::Milliseconds(5);
+constexpr absl::Duration kBackoff = absl::Milliseconds(5);
 // The number of offsets checked in one slice, which takes a few milliseconds.
 constexpr size_t kSlice = 20'000;
 // An empty group is kept at least this long, so that a tool sees it as Empty just after its last member left, whenever
@@ -93,10 +94,10 @@ GroupTable::Entries::iterator GroupTable::Enter(const std::string& id) {
   return found != entries_.end() ? found : entries_.try_emplace(id, id, &topics_).first;
 }
 
-GroupTable::Entries::iterator GroupTable::Settle(Now now, Entries::iterator at, absl::Duration pause) {
+GroupTable::Entries::iterator GroupTable::Settle(Now now, Entries::iterator at, absl::Duration backoff) {
   Entry& entry = at->second;
   Instant wake = entry.deletions.empty() ? entry.group->due() : std::min(entry.wake, now.time);
-  if (pause > absl::ZeroDuration()) wake = std::max(wake, now.time + pause);
+  if (backoff > absl::ZeroDuration()) wake = std::max(wake, now.time + backoff);
   const bool needed = entry.IsNeeded();
   const size_t members = needed ? entry.group->member_count() : 0;
   total_members_ = total_members_ + members - std::exchange(entry.counted_members, members);
@@ -193,8 +194,8 @@ void GroupTable::Ask(Now now, const Caller& caller, uint64_t token, Request requ
     return event.Answer(token, Refuse(request, caller.version, error));
   }
   if (known == entries_.end()) {
-    std::optional<Response> answer = AnswerForUnknown(id, caller.version, request);
-    if (answer.has_value()) return event.Answer(token, *std::move(answer), true);
+    std::optional<Response> response = AnswerForUnknown(id, caller.version, request);
+    if (response.has_value()) return event.Answer(token, *std::move(response), true);
   }
   std::optional<Response> refusal =
       CheckLimits(&event, caller, request, known == entries_.end() ? nullptr : &known->second);
@@ -357,7 +358,7 @@ void GroupTable::Sweep(Event* event) {
     const bool through = entry.offsets.DropUnused(event, *entry.group);
     if (!through || looked_at >= kSlice || event->IsNearlyFull()) {
       sweep_from_ = at->first;
-      next_sweep_ = event->now.time + kPause;
+      next_sweep_ = event->now.time + kBackoff;
       Settle(event->now, at);
       return;
     }

@@ -57,7 +57,7 @@ class GroupTable final : public Coordinator {
   Entries::iterator Enter(const std::string& id);
   // Call last after each event of a group. Removes the group if it is no longer needed, or schedules its timer, at
   // least `pause` from now. Returns the next entry.
-  Entries::iterator Settle(Now now, Entries::iterator entry, absl::Duration pause = absl::ZeroDuration());
+  Entries::iterator Settle(Now now, Entries::iterator entry, absl::Duration backoff = absl::ZeroDuration());
 
   absl::Status ReplayOffset(absl::string_view key, std::optional<absl::string_view> value);
   absl::Status ReplayGroup(GroupKind kind, const std::string& id, absl::string_view key,

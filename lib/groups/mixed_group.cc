@@ -68,7 +68,8 @@ bool HasToJoin(const ConsumerEpochs& epochs, const ConsumerMember& member) {
 
 wire::JoinGroupResponse JoinClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
                                     const Caller& caller, const wire::JoinGroupRequest& request) {
-  if (const wire::ErrorCode error = CheckClassicJoin(*event, request); error != wire::kNone) return RefuseJoin(error, request.member_id);
+  if (const wire::ErrorCode error = CheckClassicJoin(*event, request); error != wire::kNone)
+    return RefuseJoin(error, request.member_id);
   std::optional<ConsumerSubscription> wants = ReadSubscription(request.protocols.front().metadata);
   if (!wants.has_value()) return RefuseJoin(wire::kInconsistentGroupProtocol, request.member_id);
   std::string member_id = request.member_id;
@@ -77,7 +78,8 @@ wire::JoinGroupResponse JoinClassic(ConsumerMembers& members, ConsumerEpochs& ep
     if (caller.version >= kJoinWithId && !request.group_instance_id.has_value()) {
       return RefuseJoin(wire::kMemberIdRequired, member_id);
     }
-  } else if (const wire::ErrorCode error = members.instances().Check(member_id, request.group_instance_id); error != wire::kNone) {
+  } else if (const wire::ErrorCode error = members.instances().Check(member_id, request.group_instance_id);
+             error != wire::kNone) {
     return RefuseJoin(error, member_id);
   }
   ConsumerMembers::Refusal refusal;
@@ -108,8 +110,9 @@ wire::JoinGroupResponse JoinClassic(ConsumerMembers& members, ConsumerEpochs& ep
 }
 
 wire::ErrorCode CheckClassic(const ConsumerMembers& members, const std::string& member_id,
-                     const std::optional<std::string>& instance_id, int32_t generation) {
-  if (const wire::ErrorCode error = members.instances().Check(member_id, instance_id); error != wire::kNone) return error;
+                             const std::optional<std::string>& instance_id, int32_t generation) {
+  if (const wire::ErrorCode error = members.instances().Check(member_id, instance_id); error != wire::kNone)
+    return error;
   const ConsumerMember* const member = members.Find(member_id);
   if (member == nullptr) return wire::kUnknownMemberId;
   const std::optional<MemberValue::Classic>& classic = member->said.classic;
@@ -139,8 +142,9 @@ wire::SyncGroupResponse SyncClassic(ConsumerMembers& members, Event* event, cons
 }
 
 wire::ErrorCode BeatClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
-                    const wire::HeartbeatRequest& request) {
-  const wire::ErrorCode error = CheckClassic(members, request.member_id, request.group_instance_id, request.generation_id);
+                            const wire::HeartbeatRequest& request) {
+  const wire::ErrorCode error =
+      CheckClassic(members, request.member_id, request.group_instance_id, request.generation_id);
   if (error != wire::kNone) return error;
   ConsumerMember* const member = members.Find(request.member_id);
   members.KeepAlive(*event, member);
@@ -155,7 +159,8 @@ wire::LeaveGroupResponse LeaveClassic(ConsumerMembers& members, ConsumerEpochs& 
   bool left = false;
   const auto leave = [&](const std::string& named, const std::optional<std::string>& instance_id) -> wire::ErrorCode {
     const std::string member_id = members.instances().Leaving(named, instance_id);
-    if (const wire::ErrorCode error = members.instances().Check(member_id, instance_id); error != wire::kNone) return error;
+    if (const wire::ErrorCode error = members.instances().Check(member_id, instance_id); error != wire::kNone)
+      return error;
     if (members.Find(member_id) == nullptr) return wire::kUnknownMemberId;
     members.Remove(event, member_id);
     left = true;

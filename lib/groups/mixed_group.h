@@ -24,13 +24,13 @@ wire::JoinGroupResponse JoinClassic(ConsumerMembers& members, ConsumerEpochs& ep
                                     const Caller& caller, const wire::JoinGroupRequest& request);
 wire::SyncGroupResponse SyncClassic(ConsumerMembers& members, Event* event, const wire::SyncGroupRequest& request);
 wire::ErrorCode BeatClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
-                    const wire::HeartbeatRequest& request);
+                            const wire::HeartbeatRequest& request);
 wire::LeaveGroupResponse LeaveClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
                                       const Caller& caller, const wire::LeaveGroupRequest& request);
 
 // Returns an error code unless this is a classic-protocol member in its current epoch.
 [[nodiscard]] wire::ErrorCode CheckClassic(const ConsumerMembers& members, const std::string& member_id,
-                                   const std::optional<std::string>& instance_id, int32_t generation);
+                                           const std::optional<std::string>& instance_id, int32_t generation);
 
 // Imports the members of a classic group into a new group. False: that is impossible, and nothing has changed.
 bool AdoptClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event, const GroupValue& classic);

@@ -11,11 +11,11 @@
 #include <string>
 #include <variant>
 
+#include "wire/errors.h"
 #include "wire/messages/consumer_groups.h"
 #include "wire/messages/group_members.h"
 #include "wire/messages/group_offsets.h"
 #include "wire/messages/groups.h"
-#include "wire/errors.h"
 
 namespace quorate::groups {
 

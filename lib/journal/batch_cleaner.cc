@@ -36,10 +36,10 @@ void WriteRecord(const wire::RecordView& record, int64_t timestamp_delta, wire::
 
 std::string Assemble(wire::BatchHeader header, absl::string_view records) {
   const auto compression = static_cast<wire::Compression>(header.codec());
-  std::string packed;
+  std::string compressed;
   if (compression != wire::Compression::kNone) {
-    packed = wire::Compress(compression, records);
-    records = packed;
+    compressed = wire::Compress(compression, records);
+    records = compressed;
   }
   header.batch_length = static_cast<int32_t>(wire::kBatchHeaderBytes - wire::kBatchLengthEnd + records.size());
   header.crc = wire::CrcOf(header, records);
@@ -77,7 +77,7 @@ bool IsPast(const wire::BatchHeader& header, const CleaningTimes& times) {
 
 bool VisitRecords(const wire::Batch& batch, absl::FunctionRef<void(const wire::RecordView&, int64_t offset)> visit) {
   std::string memory;
-  const absl::StatusOr<absl::string_view> bytes = wire::UnpackRecords(batch, &memory);
+  const absl::StatusOr<absl::string_view> bytes = wire::DecompressRecords(batch, &memory);
   if (!bytes.ok()) return false;
   wire::RecordReader reader(*bytes);
   while (const std::optional<wire::RecordView> record = reader.Next()) {
@@ -90,7 +90,7 @@ BatchFate CleanBatch(const wire::Batch& batch, absl::FunctionRef<bool(absl::stri
                      bool keep_empty, const CleaningTimes& times, std::string* out) {
   if (batch.header.records_count == 0) return keep_empty ? BatchFate::kAsItIs : BatchFate::kGone;
   std::string memory;
-  const absl::StatusOr<absl::string_view> bytes = wire::UnpackRecords(batch, &memory);
+  const absl::StatusOr<absl::string_view> bytes = wire::DecompressRecords(batch, &memory);
   if (!bytes.ok()) return BatchFate::kAsItIs;
   std::optional<std::vector<wire::RecordView>> records = ReadRecords(*bytes);
   if (!records.has_value()) return BatchFate::kAsItIs;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/little_endian.h"
+#include "base/simulation.h"
 #include "journal/damaged_ranges.h"
 #include "wire/record_batch.h"
 
@@ -184,13 +185,13 @@ uint64_t Catalog::OldestNeeded() const {
   return unsettled.empty() ? applied : std::min(applied, unsettled.front().position);
 }
 
-std::optional<BatchesSummary> Summarize(absl::Span<const absl::string_view> pieces) {
+std::optional<BatchesSummary> Summarize(absl::Span<const absl::string_view> parts) {
   BatchesSummary summary;
   summary.last = Offset(-1);
-  for (absl::string_view piece : pieces) {
-    summary.bytes += piece.size();
-    while (!piece.empty()) {
-      const std::optional<wire::Batch> batch = wire::TakeBatch(&piece);
+  for (absl::string_view part : parts) {
+    summary.bytes += part.size();
+    while (!part.empty()) {
+      const std::optional<wire::Batch> batch = wire::TakeBatch(&part);
       if (!batch.has_value() || batch->header.last_offset_delta < 0) return std::nullopt;
       const wire::BatchHeader& header = batch->header;
       constexpr int64_t kOffsetMax = INT64_MAX - INT32_MAX - 1;  // so that the next offset doesn't overflow

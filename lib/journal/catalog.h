@@ -100,7 +100,7 @@ inline constexpr size_t kNoteBytesMax = 1u << 20;
 std::string EncodeWatermarks(const std::vector<Watermark>& watermarks);
 
 // nullopt if the batches aren't whole, or their offsets don't rise.
-std::optional<BatchesSummary> Summarize(absl::Span<const absl::string_view> pieces);
+std::optional<BatchesSummary> Summarize(absl::Span<const absl::string_view> parts);
 
 }  // namespace quorate::journal
 

@@ -50,8 +50,8 @@ class BlockWriter {
     std::string head;
     AppendLittleEndian(static_cast<uint32_t>(entries_.size()), &head);
     AppendLittleEndian(Crc32c(entries_), &head);
-    const absl::string_view pieces[] = {head, entries_};
-    if (absl::Status status = file_->WriteAt(end_, pieces); !status.ok()) return status;
+    const absl::string_view parts[] = {head, entries_};
+    if (absl::Status status = file_->WriteAt(end_, parts); !status.ok()) return status;
     end_ += head.size() + entries_.size();
     entries_.clear();
     return absl::OkStatus();

@@ -45,10 +45,10 @@ std::optional<int64_t> ProvenEpoch(const Catalog& catalog) {
   return damaged || catalog.broker_epoch.value_or(-1) < 0 ? std::nullopt : catalog.broker_epoch;
 }
 
-std::vector<absl::string_view> Views(const std::vector<Piece>& pieces) {
+std::vector<absl::string_view> Views(const std::vector<BufferSlice>& slices) {
   std::vector<absl::string_view> views;
-  views.reserve(pieces.size());
-  for (const Piece& piece : pieces) views.push_back(piece.memory);
+  views.reserve(slices.size());
+  for (const BufferSlice& slice : slices) views.push_back(slice.memory);
   return views;
 }
 
@@ -226,16 +226,16 @@ void DiskJournal::AppendToTail(const std::vector<PartitionAppend>& appends,
     const PartitionAppend& append = appends[i];
     Tail::Partition* partition = queue_.tail.Find(append.key);
     if (!QUORATE_INVARIANT(partition != nullptr, "partition=", append.key.partition)) continue;
-    for (const Piece& piece : append.batches) {
+    for (const BufferSlice& slice : append.batches) {
       Offset first = summaries[i].first;
       Offset last = summaries[i].last;
       if (append.batches.size() > 1) {
-        const BatchesSummary of_piece = Summarize({piece.memory}).value_or(BatchesSummary());
-        if (of_piece.bytes == 0) continue;  // an empty slice
-        first = of_piece.first;
-        last = of_piece.last;
+        const BatchesSummary of_slice = Summarize({slice.memory}).value_or(BatchesSummary());
+        if (of_slice.bytes == 0) continue;  // an empty slice
+        first = of_slice.first;
+        last = of_slice.last;
       }
-      queue_.tail.Append(append.key, partition, Tail::Entry{first, last, queue_.last_call + 1, piece});
+      queue_.tail.Append(append.key, partition, Tail::Entry{first, last, queue_.last_call + 1, slice});
     }
     QUORATE_INVARIANT(partition->end == summaries[i].last + 1, "end=", partition->end.value(),
                       " last=", summaries[i].last.value());
@@ -338,7 +338,7 @@ void DiskJournal::RaiseWatermark(PartitionKey key, Offset high_watermark) {
   loop_.NoteRisen(key);
 }
 
-std::optional<std::vector<Piece>> DiskJournal::ReadTail(PartitionKey key, Offset from, size_t max_bytes) {
+std::optional<std::vector<BufferSlice>> DiskJournal::ReadTail(PartitionKey key, Offset from, size_t max_bytes) {
   std::lock_guard<std::mutex> lock(queue_.mutex);
   const Tail::Partition* partition = FindPartition(key);
   if (partition == nullptr) return std::nullopt;
@@ -364,18 +364,19 @@ void DiskJournal::Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone
       0);
 }
 
-absl::StatusOr<std::vector<Piece>> DiskJournal::ReadAnywhere(const PartitionKey& key, Offset from, size_t max_bytes) {
+absl::StatusOr<std::vector<BufferSlice>> DiskJournal::ReadAnywhere(const PartitionKey& key, Offset from,
+                                                                   size_t max_bytes) {
   std::optional<Offset> in_memory_from;
   while (true) {
-    absl::StatusOr<std::vector<Piece>> pieces = reader_.Read(key, from, max_bytes);
-    if (!pieces.ok() || !pieces->empty()) return pieces;
+    absl::StatusOr<std::vector<BufferSlice>> slices = reader_.Read(key, from, max_bytes);
+    if (!slices.ok() || !slices->empty()) return slices;
     std::lock_guard<std::mutex> lock(queue_.mutex);
     const Tail::Partition* partition = FindPartition(key);
-    if (partition == nullptr) return pieces;
+    if (partition == nullptr) return slices;
     // Nothing from `from` on is on disk, unless it was evicted from the tail after the read above.
     if (std::exchange(in_memory_from, partition->known_from) != partition->known_from) continue;
     return queue_.tail.Read(*partition, std::max(from, partition->known_from), max_bytes)
-        .value_or(std::vector<Piece>());
+        .value_or(std::vector<BufferSlice>());
   }
 }
 

@@ -55,7 +55,7 @@ class DiskJournal final : public Journal {
   void SetFileLimits(PartitionKey key, FileLimits limits) override;
   void Adopt(PartitionKey key, const CopiedLog& log, Done done) override;
 
-  std::optional<std::vector<Piece>> ReadTail(PartitionKey key, Offset from, size_t max_bytes) override;
+  std::optional<std::vector<BufferSlice>> ReadTail(PartitionKey key, Offset from, size_t max_bytes) override;
   void Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone done) override;
   void Open(PartitionKey key, StateDone done) override;
   [[nodiscard]] std::vector<LogPart> Parts(PartitionKey key) const override;
@@ -81,7 +81,7 @@ class DiskJournal final : public Journal {
   void AppendToTail(const std::vector<PartitionAppend>& appends, const std::vector<BatchesSummary>& summaries);
 
   // On the thread `quorate-read`: reads from the disk, or else the batches that follow in memory after a gap.
-  absl::StatusOr<std::vector<Piece>> ReadAnywhere(const PartitionKey& key, Offset from, size_t max_bytes);
+  absl::StatusOr<std::vector<BufferSlice>> ReadAnywhere(const PartitionKey& key, Offset from, size_t max_bytes);
 
   Compactor::Hooks CompactorHooks();
   void SaveDamage(const PartitionKey& key);

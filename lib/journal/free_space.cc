@@ -11,7 +11,7 @@
 namespace quorate::journal {
 namespace {
 
-constexpr absl::Duration kLookInterval = absl::Milliseconds(200);
+constexpr absl::Duration kCheckInterval = absl::Milliseconds(200);
 constexpr uint64_t kMetadataBytes = 1u << 20;  // the file system's own overhead
 constexpr uint64_t kCopies = 2;                // a record is written to the journal and to its segment
 // The part of the reserve that is left to the metadata log, the catalog and deletions alone.
@@ -23,8 +23,8 @@ void FreeSpace::Refresh() {
   const Instant now = options_.clock->Now();
   {
     std::lock_guard<std::mutex> lock(mutex_);
-    if (now < next_look_) return;
-    next_look_ = now + kLookInterval;  // other threads use the known values meanwhile
+    if (now < next_check_) return;
+    next_check_ = now + kCheckInterval;  // other threads use the known values meanwhile
   }
   const absl::StatusOr<uint64_t> free = options_.files->FreeBytes(options_.path);
   const uint64_t unsettled = catalog_->With([](const Catalog& catalog) { return catalog.unsettled_bytes; });

@@ -48,7 +48,7 @@ class FreeSpace {
   const JournalOptions& options_;
   const SharedCatalog* const catalog_;
   std::mutex mutex_;
-  Instant next_look_;             // guarded by mutex_
+  Instant next_check_;            // guarded by mutex_
   uint64_t free_ = UINT64_MAX;    // guarded by mutex_
   uint64_t unsettled_ = 0;        // guarded by mutex_
   uint64_t taken_ = 0;            // guarded by mutex_; since the last check

@@ -6,6 +6,7 @@
 #include "base/invariant.h"
 #include "base/little_endian.h"
 #include "base/overloaded.h"
+#include "base/simulation.h"
 #include "journal/free_space.h"
 #include "quorate/status.h"
 
@@ -40,7 +41,7 @@ void GroupWriter::Add(Frame frame, uint64_t body_bytes) {
   frames_.push_back(std::move(frame));
 }
 
-void GroupWriter::AddBatches(const PartitionKey& key, Offset high_watermark, const std::vector<Piece>* batches,
+void GroupWriter::AddBatches(const PartitionKey& key, Offset high_watermark, const std::vector<BufferSlice>* batches,
                              BatchesSummary summary) {
   Frame frame;
   frame.header.key = key;
@@ -143,25 +144,25 @@ uint64_t GroupWriter::Encode(uint64_t position) {
     header.position = at;
     header.synced_through = durable_end_.load();
     header.group_offset = static_cast<uint32_t>(at - position);
-    pieces_.emplace_back(headers_[i].data(), FrameHeader::kBytes);
+    slices_.emplace_back(headers_[i].data(), FrameHeader::kBytes);
     covered_.clear();
     if (frame.batches != nullptr) {
-      for (const Piece& piece : *frame.batches) {
-        AddBatchHeads(piece.memory, &covered_);
-        pieces_.push_back(piece.memory);
+      for (const BufferSlice& slice : *frame.batches) {
+        AddBatchHeads(slice.memory, &covered_);
+        slices_.push_back(slice.memory);
       }
     } else {
       covered_.push_back(frame.body);
-      pieces_.emplace_back(frame.body);
+      slices_.emplace_back(frame.body);
     }
     codec_.Encode(header, covered_, headers_[i].data());
     QUORATE_INVARIANT(header.synced_through <= at, "mark=", header.synced_through, " position=", at);
     const uint64_t padding = header.end() - at - FrameHeader::kBytes - header.body_bytes;
-    if (padding > 0) pieces_.emplace_back(kZeros.data(), padding);
+    if (padding > 0) slices_.emplace_back(kZeros.data(), padding);
     at = header.end();
   }
   const uint64_t padding = RoundUp(at, kBlockBytes) - at;
-  if (padding > 0) pieces_.emplace_back(kZeros.data(), padding);
+  if (padding > 0) slices_.emplace_back(kZeros.data(), padding);
   return at;
 }
 
@@ -169,8 +170,8 @@ uint64_t GroupWriter::Encode(uint64_t position) {
 // zero-filled ahead in steps; a recycled one already has its blocks.
 absl::Status GroupWriter::WritePieces(uint64_t from) {
   uint64_t end = from;
-  for (absl::string_view piece : pieces_) end += piece.size();
-  if (absl::Status status = active_->file->WriteAt(from, pieces_); !status.ok()) {
+  for (absl::string_view slice : slices_) end += slice.size();
+  if (absl::Status status = active_->file->WriteAt(from, slices_); !status.ok()) {
     return ExplainFull(files_, path_, end - from, std::move(status));
   }
   if (end <= active_->filled) return absl::OkStatus();
@@ -188,8 +189,8 @@ absl::Status GroupWriter::Write() {
   if (!active_.has_value() || position_ + RoundUp(bytes_, kBlockBytes) > active_->end()) {
     if (absl::Status status = BeginSegment(); !status.ok()) return status;
   }
-  pieces_.clear();
-  if (!segment_header_.empty()) pieces_.emplace_back(segment_header_);
+  slices_.clear();
+  if (!segment_header_.empty()) slices_.emplace_back(segment_header_);
   // A block that holds something durable is never written again.
   QUORATE_INVARIANT(position_ % kBlockBytes == 0 && position_ >= written_end_, "position=", position_,
                     " written=", written_end_);

@@ -37,7 +37,7 @@ class GroupWriter {
               const RecoveredJournal& state);
 
   // `batches` must stay where they are until Write has returned.
-  void AddBatches(const PartitionKey& key, Offset high_watermark, const std::vector<Piece>* batches,
+  void AddBatches(const PartitionKey& key, Offset high_watermark, const std::vector<BufferSlice>* batches,
                   BatchesSummary summary);
   void AddChange(const PartitionKey& key, Change change);
   void AddNote(const PartitionKey& key, Offset offset, const std::string& note);
@@ -66,7 +66,7 @@ class GroupWriter {
   struct Frame {
     FrameHeader header;
     std::variant<BatchesSummary, Change, NoteEffect, std::vector<Watermark>> effect;
-    const std::vector<Piece>* batches = nullptr;
+    const std::vector<BufferSlice>* batches = nullptr;
     std::string body;  // if it isn't batches
   };
 
@@ -99,7 +99,7 @@ class GroupWriter {
 
   // Buffers of the current write; kept to reuse their memory.
   std::vector<std::array<char, FrameHeader::kBytes>> headers_;
-  std::vector<absl::string_view> pieces_;
+  std::vector<absl::string_view> slices_;
   std::vector<absl::string_view> covered_;
 };
 

@@ -34,7 +34,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "base/piece.h"
+#include "base/buffer_slice.h"
 #include "quorate/environment.h"
 #include "quorate/file_system.h"
 #include "quorate/log_sink.h"
@@ -64,7 +64,7 @@ struct PartitionAppend {
   PartitionKey key;
   // In memory, each one or more whole record batches of magic 2, checked by the caller, with their final base offsets
   // and leader epochs. The first offset is the end of the partition, or above it (compacted logs have gaps).
-  std::vector<Piece> batches;
+  std::vector<BufferSlice> batches;
   Offset high_watermark;  // as the caller knows it; the stored value is a lower bound
   // If set, the append is refused unless the partition ends here: a refused predecessor must not leave a gap.
   Offset previous_end = kNoOffset;
@@ -185,7 +185,7 @@ class Journal {
   using Done = absl::AnyInvocable<void(absl::Status) &&>;
   using OffsetDone = absl::AnyInvocable<void(absl::StatusOr<Offset>) &&>;
   using StateDone = absl::AnyInvocable<void(absl::StatusOr<PartitionState>) &&>;
-  using ReadDone = absl::AnyInvocable<void(absl::StatusOr<std::vector<Piece>>) &&>;
+  using ReadDone = absl::AnyInvocable<void(absl::StatusOr<std::vector<BufferSlice>>) &&>;
 
   // Blocks while it reads the newest catalog and replays the journal after it. kCorruption names file and offset: such
   // a directory must come back as a new replica.
@@ -243,7 +243,7 @@ class Journal {
   // ---- Reading. Whole batches; the first one holds `from`, or is the next one after a gap. At least one batch, then
   // as many as fit into `max_bytes`; none at the end. ----
   // Reads from memory. nullopt: the batches are no longer there; use Read.
-  virtual std::optional<std::vector<Piece>> ReadTail(PartitionKey key, Offset from, size_t max_bytes) = 0;
+  virtual std::optional<std::vector<BufferSlice>> ReadTail(PartitionKey key, Offset from, size_t max_bytes) = 0;
   // Reads from the disk, including batches that aren't in memory. Slices are in memory, or are ranges of files that
   // have a descriptor(). Below the start or above the end: kInvalidArgument. Every read verifies its batches: it stops
   // before a damaged range, and inside one it fails with kCorruption.

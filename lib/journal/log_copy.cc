@@ -52,7 +52,7 @@ class Copier {
   const LogCopy& job_;
   std::vector<LogFile> sources_;  // base and bytes
   uint64_t all_bytes_ = 0;
-  uint64_t told_bytes_ = 0;
+  uint64_t reported_bytes_ = 0;
   Offset end_;          // of the copied batches
   int32_t epoch_ = -1;  // the source's leader epoch of the last batch
   CopiedLog out_;
@@ -160,8 +160,8 @@ absl::Status Copier::CopyFile(const LogFile& source) {
     ++out_.batches;
     out_.bytes += bytes.size();
     if (absl::Status status = writer.Append(std::move(bytes)); !status.ok()) return status;
-    if (job_.on_progress && out_.bytes - told_bytes_ >= kProgressBytes) {
-      told_bytes_ = out_.bytes;
+    if (job_.on_progress && out_.bytes - reported_bytes_ >= kProgressBytes) {
+      reported_bytes_ = out_.bytes;
       job_.on_progress(out_.bytes, all_bytes_);
     }
   }

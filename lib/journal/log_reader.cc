@@ -25,10 +25,10 @@ constexpr size_t kResumePointsMax = 1024;  // per segment
 constexpr uint64_t kLocateBytes = 8u << 10;
 constexpr size_t kPartBytesMax = 4u << 20;  // read into memory at once, unless one batch is larger
 
-Piece MakePiece(std::string bytes, absl::string_view* part) {
+BufferSlice MakeSlice(std::string bytes, absl::string_view* part) {
   const auto owner = std::make_shared<const std::string>(std::move(bytes));
   *part = *owner;
-  return Piece{owner, *part};
+  return BufferSlice{owner, *part};
 }
 
 }  // namespace
@@ -95,20 +95,20 @@ absl::Status LogReader::CheckReadable(const PartitionKey& key, Offset from) cons
   });
 }
 
-absl::StatusOr<std::vector<Piece>> LogReader::Read(const PartitionKey& key, Offset from, size_t max_bytes) {
+absl::StatusOr<std::vector<BufferSlice>> LogReader::Read(const PartitionKey& key, Offset from, size_t max_bytes) {
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     const absl::StatusOr<Source> source = FindSource(key, from, max_bytes);
     if (!source.ok()) return source.status();
-    if (source->kind == Source::Kind::kNothing) return std::vector<Piece>();
+    if (source->kind == Source::Kind::kNothing) return std::vector<BufferSlice>();
     if (source->readable_end <= from) {
       if (absl::Status damaged = CheckReadable(key, from); !damaged.ok()) return damaged;
       continue;
     }
-    Pieces pieces = source->kind == Source::Kind::kJournal ? ReadRuns(key, *source, from, max_bytes)
+    Pieces slices = source->kind == Source::Kind::kJournal ? ReadRuns(key, *source, from, max_bytes)
                                                            : ReadFile(key, *source, from, max_bytes);
-    if (!pieces.ok()) return pieces.status();
-    if (!pieces->has_value()) continue;
-    if (!(*pieces)->empty()) return **std::move(pieces);
+    if (!slices.ok()) return slices.status();
+    if (!slices->has_value()) continue;
+    if (!(*slices)->empty()) return **std::move(slices);
     // The whole source lies before `from`, so continue with the first batch after it.
     const Offset behind =
         source->kind == Source::Kind::kFile ? AfterFile(key, source->segment.file, from) : source->runs.back().last + 1;
@@ -176,44 +176,44 @@ absl::StatusOr<std::string> LogReader::ReadToSettle(const Run& run, std::string*
 
 LogReader::Pieces LogReader::ReadRuns(const PartitionKey& key, const Source& source, Offset from,
                                       size_t max_bytes) const {
-  std::vector<Piece> pieces;
+  std::vector<BufferSlice> slices;
   const auto mark = [&](OffsetRange range, const absl::Status& damage) -> Pieces {
     damage_->Mark(key, source.generation, range, damage.message());
     // The batches before the damage can be served.
-    if (pieces.empty()) return std::nullopt;
-    return pieces;
+    if (slices.empty()) return std::nullopt;
+    return slices;
   };
   for (const Run& run : source.runs) {
     std::string path;
     uint64_t position = 0;
     absl::StatusOr<std::optional<std::string>> bytes = ReadRun(run, &path, &position);
     if (ReasonOf(bytes.status()) == Reason::kCorruption) {
-      return mark({pieces.empty() ? std::min(from, run.first) : run.first, run.last + 1}, bytes.status());
+      return mark({slices.empty() ? std::min(from, run.first) : run.first, run.last + 1}, bytes.status());
     }
     if (!bytes.ok()) return bytes.status();
     if (!bytes->has_value()) return std::nullopt;
     absl::string_view all;
-    const Piece whole = MakePiece(**std::move(bytes), &all);
+    const BufferSlice whole = MakeSlice(**std::move(bytes), &all);
     size_t taken = 0;
     for (absl::string_view rest = all.substr(0, CountedBytes(run, all)); const auto batch = wire::TakeBatch(&rest);) {
       // The frame's checksum vouches for the base offsets, but not for a batch's own count.
       const OffsetRange offsets{Offset(batch->header.base_offset),
                                 rest.empty() ? run.last + 1 : Offset(wire::ReadBatchHeader(rest.data()).base_offset)};
       if (offsets.end <= from) continue;
-      if (offsets.begin >= source.readable_end) return pieces;
-      if (taken > 0 && taken + batch->bytes.size() > max_bytes) return pieces;
+      if (offsets.begin >= source.readable_end) return slices;
+      if (taken > 0 && taken + batch->bytes.size() > max_bytes) return slices;
       if (!wire::HasRightCrc(batch->bytes)) {
         const auto at = position + static_cast<uint64_t>(batch->bytes.data() - all.data());
-        return mark({pieces.empty() ? std::min(from, offsets.begin) : offsets.begin, offsets.end},
+        return mark({slices.empty() ? std::min(from, offsets.begin) : offsets.begin, offsets.end},
                     CorruptionError(path, at, "a batch's checksum is wrong"));
       }
       if (batch->header.last_offset() < from.value()) continue;
-      if (taken == 0) pieces.push_back(Piece{whole.owner, batch->bytes});
+      if (taken == 0) slices.push_back(BufferSlice{whole.owner, batch->bytes});
       taken += batch->bytes.size();
-      pieces.back().memory = absl::string_view(pieces.back().memory.data(), taken);
+      slices.back().memory = absl::string_view(slices.back().memory.data(), taken);
     }
   }
-  return pieces;
+  return slices;
 }
 
 absl::StatusOr<std::optional<SegmentScanner::Item>> LogReader::Locate(const OpenLog& open, const Source& source,
@@ -272,37 +272,37 @@ LogReader::Pieces LogReader::ReadPart(const PartitionKey& key, const Source& sou
   }
   absl::StatusOr<std::optional<SegmentScanner::Item>> item = scanner.Next(from);
   if (!item.ok()) return item.status();
-  if (!item->has_value()) return std::vector<Piece>();
+  if (!item->has_value()) return std::vector<BufferSlice>();
   const uint64_t position = (*item)->position;
-  Piece piece{scanner.window(), {}};
+  BufferSlice slice{scanner.window(), {}};
   Offset next = from;
   while (item.ok() && item->has_value()) {
     const SegmentScanner::Item found = **item;
     if (!found.batch.has_value()) {
       damage_->Mark(key, source.generation, {std::min(next, found.offsets.begin), found.offsets.end},
                     CorruptionError(log->path, found.position, found.problem).message());
-      if (piece.memory.empty()) return std::nullopt;
+      if (slice.memory.empty()) return std::nullopt;
       break;  // the batches before the damage can be served
     }
     if (found.offsets.end > source.readable_end) break;
-    const char* begin = piece.memory.empty() ? found.batch->bytes.data() : piece.memory.data();
-    piece.memory = absl::string_view(begin, piece.memory.size() + found.batch->bytes.size());
+    const char* begin = slice.memory.empty() ? found.batch->bytes.data() : slice.memory.data();
+    slice.memory = absl::string_view(begin, slice.memory.size() + found.batch->bytes.size());
     next = found.offsets.end;
     const std::optional<uint64_t> more = scanner.BufferedBatchBytes();
-    if (!more.has_value() || piece.memory.size() + *more > max_bytes) break;
+    if (!more.has_value() || slice.memory.size() + *more > max_bytes) break;
     item = scanner.Next(next);
   }
-  if (piece.memory.empty()) return std::vector<Piece>();
+  if (slice.memory.empty()) return std::vector<BufferSlice>();
   if (log->resume_at.size() >= kResumePointsMax) log->resume_at.clear();
-  log->resume_at[next] = position + piece.memory.size();
+  log->resume_at[next] = position + slice.memory.size();
   // Several readers of the same batches share the page cache, instead of holding a copy each.
   const bool is_repeated = from >= log->served.begin && next <= log->served.end;
   if (is_repeated && log->file->descriptor() >= 0) {
-    piece = Piece{log->file, {}, log->file.get(), position, piece.memory.size()};
+    slice = BufferSlice{log->file, {}, log->file.get(), position, slice.memory.size()};
   } else if (!is_repeated) {
     log->served = {from >= log->served.begin && from <= log->served.end ? log->served.begin : from, next};
   }
-  return std::vector<Piece>{std::move(piece)};
+  return std::vector<BufferSlice>{std::move(slice)};
 }
 
 void LogReader::CloseObsoleteFiles() {

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "base/piece.h"
+#include "base/buffer_slice.h"
 #include "journal/catalog.h"
 #include "journal/damage_tracker.h"
 #include "journal/journal.h"
@@ -31,7 +31,7 @@ class LogReader {
             DamageTracker* damage);
 
   // As Journal::Read.
-  absl::StatusOr<std::vector<Piece>> Read(const PartitionKey& key, Offset from, size_t max_bytes);
+  absl::StatusOr<std::vector<BufferSlice>> Read(const PartitionKey& key, Offset from, size_t max_bytes);
   // As Journal::Open.
   absl::StatusOr<PartitionState> ReadState(const PartitionKey& key) const;
   // As Journal::SeekTime. Returns `from` if the index can't be read.
@@ -66,7 +66,7 @@ class LogReader {
   [[nodiscard]] absl::Status CheckReadable(const PartitionKey& key, Offset from) const;
 
   // nullopt: the batches have moved meanwhile, or damage was marked; try again.
-  using Pieces = absl::StatusOr<std::optional<std::vector<Piece>>>;
+  using Pieces = absl::StatusOr<std::optional<std::vector<BufferSlice>>>;
   Pieces ReadRuns(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes) const;
   Pieces ReadFile(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes);
   Pieces ReadPart(const PartitionKey& key, const Source& source, OpenLog* log, Offset from, size_t max_bytes) const;

@@ -43,8 +43,8 @@ absl::Status LogWriter::AppendDamaged(Offset first, const std::string& bytes) {
   // Prefix a header that no reader can mistake for a batch, however small the damage in the rest is.
   std::string head = "What follows was damaged in the journal.";
   head.resize(wire::kBatchHeaderBytes);
-  const absl::string_view pieces[] = {head, bytes};
-  if (absl::Status status = file_->WriteAt(0, pieces); !status.ok()) return status;
+  const absl::string_view parts[] = {head, bytes};
+  if (absl::Status status = file_->WriteAt(0, parts); !status.ok()) return status;
   log_.back().bytes = head.size() + bytes.size();
   log_.back().max_timestamp = options_.now_ms;
   roll_ = true;
@@ -57,8 +57,8 @@ absl::Status LogWriter::WriteNote(const std::string& path, const std::string& te
   std::string sum;
   AppendLittleEndian(Crc32c(text), &sum);
   if (absl::Status status = (*file)->Truncate(0); !status.ok()) return status;
-  const absl::string_view pieces[] = {sum, text};
-  if (absl::Status status = (*file)->WriteAt(0, pieces); !status.ok()) return status;
+  const absl::string_view parts[] = {sum, text};
+  if (absl::Status status = (*file)->WriteAt(0, parts); !status.ok()) return status;
   written_.push_back(*std::move(file));
   return absl::OkStatus();
 }
@@ -97,11 +97,11 @@ absl::Status LogWriter::Add(const wire::Batch& batch) {
     file.max_timestamp = header.max_timestamp;
     file.max_timestamp_offset = Offset(header.last_offset());
   }
-  const bool adjacent = !pieces_.empty() && pieces_.back().data() + pieces_.back().size() == batch.bytes.data();
+  const bool adjacent = !parts_.empty() && parts_.back().data() + parts_.back().size() == batch.bytes.data();
   if (adjacent) {
-    pieces_.back() = absl::string_view(pieces_.back().data(), pieces_.back().size() + batch.bytes.size());
+    parts_.back() = absl::string_view(parts_.back().data(), parts_.back().size() + batch.bytes.size());
   } else {
-    pieces_.push_back(batch.bytes);
+    parts_.push_back(batch.bytes);
   }
   buffered_ += batch.bytes.size();
   file.bytes += batch.bytes.size();
@@ -178,11 +178,11 @@ absl::Status LogWriter::ContinueFile() {
 }
 
 absl::Status LogWriter::FlushLog() {
-  if (!pieces_.empty()) {
+  if (!parts_.empty()) {
     const uint64_t end = log_.back().bytes;
     QUORATE_INVARIANT(buffered_ <= end, "buffered=", buffered_, " end=", end);
     const uint64_t from = end - buffered_;
-    if (absl::Status status = file_->WriteAt(from, pieces_); !status.ok()) return status;
+    if (absl::Status status = file_->WriteAt(from, parts_); !status.ok()) return status;
     // Wait for the previous part, so that at most two are in flight: the journal's flushes share the disk with them.
     if (from > written_out_) {
       if (absl::Status status = file_->StartWriteOut(written_out_, from - written_out_); !status.ok()) return status;
@@ -192,7 +192,7 @@ absl::Status LogWriter::FlushLog() {
     }
     written_out_ = from;
   }
-  pieces_.clear();
+  parts_.clear();
   buffered_ = 0;
   // The last buffer may have batches that aren't added yet.
   while (buffers_.size() > 1) buffers_.pop_front();

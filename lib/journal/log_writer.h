@@ -80,9 +80,9 @@ class LogWriter {
   std::vector<std::unique_ptr<File>> written_;
   File* file_ = nullptr;  // the last segment, once it is open
 
-  std::deque<std::string> buffers_;  // own the bytes of pieces_
-  std::vector<absl::string_view> pieces_;
-  uint64_t buffered_ = 0;     // bytes in pieces_, not yet written to the last segment
+  std::deque<std::string> buffers_;  // own the bytes of parts_
+  std::vector<absl::string_view> parts_;
+  uint64_t buffered_ = 0;     // bytes in parts_, not yet written to the last segment
   uint64_t written_out_ = 0;  // write-out has been started up to here
   std::string index_;         // entries not yet written
   std::string time_index_;

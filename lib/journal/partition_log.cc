@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/invariant.h"
+#include "base/simulation.h"
 #include "journal/damaged_ranges.h"
 
 namespace quorate::journal {

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
+#include "base/simulation.h"
 #include "journal/errors.h"
 #include "journal/frame_correction.h"
 #include "journal/frame_scanner.h"

@@ -4,6 +4,7 @@
 #include <cerrno>
 
 #include "base/file_errors.h"
+#include "base/simulation.h"
 #include "journal/offset_index.h"
 
 namespace quorate::journal {

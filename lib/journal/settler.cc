@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
 #include "base/invariant.h"
+#include "base/simulation.h"
 #include "journal/errors.h"
 #include "journal/free_space.h"
 #include "journal/kafka_checkpoints.h"

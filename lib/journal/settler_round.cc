@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
 #include "base/invariant.h"
+#include "base/simulation.h"
 #include "journal/names.h"
 #include "quorate/status.h"
 

@@ -23,7 +23,7 @@ Tail::Partition* Tail::Add(const PartitionKey& key, Offset end, Offset high_wate
 }
 
 void Tail::Append(const PartitionKey& key, Partition* partition, Entry entry) {
-  const uint64_t bytes = entry.piece.memory.size();
+  const uint64_t bytes = entry.slice.memory.size();
   QUORATE_INVARIANT(entry.first >= partition->end && entry.last >= entry.first, "first=", entry.first.value(),
                     " last=", entry.last.value(), " end=", partition->end.value());
   QUORATE_INVARIANT(order_.empty() || entry.call >= order_.back().call, "call=", entry.call,
@@ -40,14 +40,14 @@ void Tail::Cut(Partition* partition, Offset end) {
   while (entries.size() > partition->begin && entries.back().first >= end) entries.pop_back();
   if (entries.size() > partition->begin && entries.back().last >= end) {
     Entry& last = entries.back();
-    absl::string_view kept = last.piece.memory;
+    absl::string_view kept = last.slice.memory;
     size_t length = 0;
     while (const std::optional<wire::Batch> batch = wire::TakeBatch(&kept)) {
       if (batch->header.base_offset >= end.value()) break;
       length += batch->bytes.size();
       last.last = Offset(batch->header.last_offset());
     }
-    last.piece.memory = last.piece.memory.substr(0, length);
+    last.slice.memory = last.slice.memory.substr(0, length);
   }
   partition->end = end;
   partition->known_from = std::min(partition->known_from, end);
@@ -56,7 +56,7 @@ void Tail::Cut(Partition* partition, Offset end) {
 void Tail::Forget(Partition* partition, Offset start) {
   std::vector<Entry>& entries = partition->entries;
   size_t& begin = partition->begin;
-  while (begin < entries.size() && entries[begin].last < start) entries[begin++].piece = Piece();
+  while (begin < entries.size() && entries[begin].last < start) entries[begin++].slice = BufferSlice();
   partition->known_from = std::max(partition->known_from, start);
 }
 
@@ -72,7 +72,7 @@ void Tail::SetDurable(uint64_t call) {
     size_t& begin = partition->begin;
     for (; begin < entries.size() && entries[begin].call <= oldest.call; ++begin) {
       partition->known_from = entries[begin].last + 1;
-      entries[begin].piece = Piece();
+      entries[begin].slice = BufferSlice();
     }
     if (begin * 2 < entries.size()) continue;
     entries.erase(entries.begin(), entries.begin() + static_cast<ptrdiff_t>(begin));
@@ -80,25 +80,25 @@ void Tail::SetDurable(uint64_t call) {
   }
 }
 
-std::optional<std::vector<Piece>> Tail::Read(const Partition& partition, Offset from, size_t max_bytes) const {
+std::optional<std::vector<BufferSlice>> Tail::Read(const Partition& partition, Offset from, size_t max_bytes) const {
   if (partition.removed || from > partition.end) return std::nullopt;
-  std::vector<Piece> pieces;
-  if (from == partition.end) return pieces;
+  std::vector<BufferSlice> slices;
+  if (from == partition.end) return slices;
   const auto begin = partition.entries.begin() + static_cast<ptrdiff_t>(partition.begin);
   if (from < partition.known_from) return std::nullopt;
   auto next = std::lower_bound(begin, partition.entries.end(), from,
                                [](const Entry& entry, Offset offset) { return entry.last < offset; });
   size_t left = max_bytes;
   for (; next != partition.entries.end(); ++next) {
-    const absl::string_view all = next->piece.memory;
+    const absl::string_view all = next->slice.memory;
     const bool whole = from <= next->first && all.size() <= left;
     const absl::string_view selected = whole ? all : SelectBatches(all, from, left);
-    if (!pieces.empty() && selected.size() > left) break;
-    pieces.push_back(Piece{next->piece.owner, selected});
+    if (!slices.empty() && selected.size() > left) break;
+    slices.push_back(BufferSlice{next->slice.owner, selected});
     left -= std::min(left, selected.size());
     if (left == 0 || selected.data() + selected.size() != all.data() + all.size()) break;
   }
-  return pieces;
+  return slices;
 }
 
 absl::string_view SelectBatches(absl::string_view batches, Offset from, size_t max_bytes) {

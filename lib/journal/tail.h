@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "base/piece.h"
+#include "base/buffer_slice.h"
 #include "journal/journal.h"
 #include "quorate/types.h"
 
@@ -28,7 +28,7 @@ class Tail {
     Offset first;
     Offset last;
     uint64_t call = 0;  // the number of the call that appended it
-    Piece piece;
+    BufferSlice slice;
   };
   struct Partition {
     Offset end;
@@ -56,7 +56,7 @@ class Tail {
   // All calls up to this one are on disk.
   void SetDurable(uint64_t call);
   // As Journal::ReadTail.
-  std::optional<std::vector<Piece>> Read(const Partition& partition, Offset from, size_t max_bytes) const;
+  std::optional<std::vector<BufferSlice>> Read(const Partition& partition, Offset from, size_t max_bytes) const;
 
  private:
   struct Oldest {

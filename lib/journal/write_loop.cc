@@ -12,6 +12,7 @@
 #include "base/file_errors.h"
 #include "base/invariant.h"
 #include "base/overloaded.h"
+#include "base/simulation.h"
 #include "journal/damaged_ranges.h"
 #include "journal/errors.h"
 #include "journal/retention.h"
@@ -298,9 +299,9 @@ absl::Status WriteLoop::FlushAll() {
 }
 
 absl::Status WriteLoop::Commit() {
-  const bool answers_early = options_.flush == FlushMode::kNone;
+  const bool completes_early = options_.flush == FlushMode::kNone;
   if (absl::Status status = writer_.Write(); !status.ok()) return status;
-  if (answers_early && !must_flush_ && writer_.unflushed_bytes() < kUnflushedBytesMax) return absl::OkStatus();
+  if (completes_early && !must_flush_ && writer_.unflushed_bytes() < kUnflushedBytesMax) return absl::OkStatus();
   must_flush_ = false;
   return writer_.Flush();
 }

@@ -20,15 +20,15 @@ bool IsSoftwareText(absl::string_view text) {
 }
 
 // The error with which to refuse the request, if any (K-B7).
-int16_t Objection(const NodeFacts& facts, int16_t version, const wire::ApiVersionsRequest& request) {
+wire::ErrorCode Objection(const NodeFacts& facts, int16_t version, const wire::ApiVersionsRequest& request) {
   if (version >= 3 &&
       !(IsSoftwareText(request.client_software_name) && IsSoftwareText(request.client_software_version)))
     return wire::kInvalidRequest;
   if (request.node_id != -1 && !request.cluster_id.has_value()) return wire::kInvalidRequest;
   // A client with a stale address learns that before it does harm (KIP-1242).
   if (request.cluster_id.has_value()) {
-    const absl::StatusOr<ClusterId> asked = ParseClusterId(*request.cluster_id);  // any text may be an id
-    if (!asked.ok() || *asked != facts.cluster_id) return wire::kRebootstrapRequired;
+    const absl::StatusOr<ClusterId> requested = ParseClusterId(*request.cluster_id);  // any text may be an id
+    if (!requested.ok() || *requested != facts.cluster_id) return wire::kRebootstrapRequired;
   }
   if (request.node_id != -1 && request.node_id != facts.node_id.value()) return wire::kRebootstrapRequired;
   return wire::kNone;

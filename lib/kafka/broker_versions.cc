@@ -36,25 +36,25 @@ constexpr int16_t kMetadataOldest = 1;  // from this version on, an empty list m
 constexpr int16_t kApiVersionsOldest = 0;
 
 template <typename Response, typename Request>
-absl::StatusOr<Response> Ask(net::IoThread* thread, const Endpoint& server, Request request, int16_t oldest,
-                             absl::Duration timeout) {
+absl::StatusOr<Response> Send(net::IoThread* thread, const Endpoint& server, Request request, int16_t oldest,
+                              absl::Duration timeout) {
   kafka::ClientConnectionOptions options;
   options.locate = [server] { return server; };
   options.client_id = "quorate";
   options.connect_timeout = timeout;
   const std::shared_ptr<kafka::ClientConnection> connection = kafka::ClientConnection::Make(thread, std::move(options));
-  std::promise<absl::StatusOr<Response>> answered;
+  std::promise<absl::StatusOr<Response>> responded;
   kafka::ClientCall call;
   call.api = &wire::ApiOf(Request::kKey);
   call.oldest = oldest;
   call.timeout = timeout;
   call.encode = [&request](const wire::RequestHeader& header) { return wire::EncodeRequestFrame(header, request); };
-  call.done = [&answered](absl::StatusOr<kafka::ClientCall::Answer> answer) {
-    if (!answer.ok()) return answered.set_value(answer.status());
-    answered.set_value(wire::Decode<Response>(answer->body, answer->version));
+  call.done = [&responded](absl::StatusOr<kafka::ClientCall::Answer> reply) {
+    if (!reply.ok()) return responded.set_value(reply.status());
+    responded.set_value(wire::Decode<Response>(reply->body, reply->version));
   };
   connection->Call(std::move(call));
-  absl::StatusOr<Response> response = answered.get_future().get();
+  absl::StatusOr<Response> response = responded.get_future().get();
   connection->Stop();
   return response;
 }
@@ -82,14 +82,15 @@ std::vector<ApiVersionRange> Compare(const std::vector<wire::ApiVersionsResponse
   return sorted;
 }
 
-absl::StatusOr<std::vector<ApiVersionRange>> AskForApis(net::IoThread* thread, const Endpoint& server,
-                                                        absl::Duration timeout) {
+absl::StatusOr<std::vector<ApiVersionRange>> RequestApis(net::IoThread* thread, const Endpoint& server,
+                                                         absl::Duration timeout) {
   wire::ApiVersionsRequest request;
   request.client_software_name = "quorate";
   request.client_software_version = "1";
-  const auto answer = Ask<wire::ApiVersionsResponse>(thread, server, std::move(request), kApiVersionsOldest, timeout);
-  if (!answer.ok()) return answer.status();
-  return Compare(answer->api_keys);
+  const auto response =
+      Send<wire::ApiVersionsResponse>(thread, server, std::move(request), kApiVersionsOldest, timeout);
+  if (!response.ok()) return response.status();
+  return Compare(response->api_keys);
 }
 
 }  // namespace
@@ -101,9 +102,9 @@ absl::StatusOr<std::vector<BrokerVersions>> DescribeBrokerVersions(const std::ve
   absl::StatusOr<wire::MetadataResponse> cluster =
       MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "no broker is named");
   for (const Endpoint& server : servers) {
-    cluster = Ask<wire::MetadataResponse>(thread->get(), server,
-                                          wire::MetadataRequest{.topics = std::vector<wire::MetadataRequest::Topic>()},
-                                          kMetadataOldest, timeout);
+    cluster = Send<wire::MetadataResponse>(thread->get(), server,
+                                           wire::MetadataRequest{.topics = std::vector<wire::MetadataRequest::Topic>()},
+                                           kMetadataOldest, timeout);
     if (cluster.ok()) break;
   }
   if (!cluster.ok()) return cluster.status();
@@ -113,7 +114,7 @@ absl::StatusOr<std::vector<BrokerVersions>> DescribeBrokerVersions(const std::ve
     versions.id = NodeId(broker.node_id);
     versions.endpoint = {"", broker.host, static_cast<uint16_t>(broker.port)};
     versions.rack = broker.rack.value_or("");
-    versions.apis = AskForApis(thread->get(), versions.endpoint, timeout);
+    versions.apis = RequestApis(thread->get(), versions.endpoint, timeout);
   }
   std::sort(brokers.begin(), brokers.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
   return brokers;

@@ -23,7 +23,7 @@ constexpr size_t kWaitingCallsMax = 1024;
 // first, and go on with the usual backoff until one succeeds or is refused, or the time is over.
 constexpr absl::Duration kFastAttemptsAfterLoss = absl::Seconds(1);
 constexpr absl::Duration kAttemptsAfterLoss = absl::Seconds(10);
-constexpr absl::Duration kShortLife = absl::Milliseconds(100);
+constexpr absl::Duration kShortLifetime = absl::Milliseconds(100);
 // Every broker from Kafka 2.4 on knows it.
 constexpr int16_t kApiVersionsVersion = 3;
 
@@ -84,7 +84,7 @@ class ConnectionImpl final : public ClientConnection,
   std::shared_ptr<net::FrameStream> stream_;
   std::map<int16_t, Range> ranges_;  // the peer's supported versions, by API
   Calls waiting_;                    // for the connection
-  Calls under_way_;                  // in the order of their responses
+  Calls in_flight_;                  // in the order of their responses
   int32_t last_correlation_id_ = 0;
   int failures_ = 0;
   Instant stands_since_;
@@ -93,7 +93,7 @@ class ConnectionImpl final : public ClientConnection,
   bool gone_ = false;  // the last attempt was refused
   Instant next_attempt_;
   Executor::TimerId attempt_timer_ = Executor::kNoTimer;
-  Instant answer_due_ = Instant::Infinite();  // to ApiVersions
+  Instant response_due_ = Instant::Infinite();  // to ApiVersions
   Instant check_at_ = Instant::Infinite();
   Executor::TimerId check_timer_ = Executor::kNoTimer;
   std::condition_variable closed_;  // signalled when dial_ or stream_ becomes null
@@ -141,18 +141,18 @@ absl::Status ConnectionImpl::SendLocked(Pending pending, Pending* back) {
   pending.version = version;
   pending.correlation_id = ++last_correlation_id_;
   stream_->Send(std::move(pending.call.encode)({&api, version, pending.correlation_id, options_.client_id}));
-  under_way_.push_back(std::move(pending));
+  in_flight_.push_back(std::move(pending));
   return absl::OkStatus();
 }
 
 bool ConnectionImpl::OnFrame(net::Frame frame, net::BudgetShare) {
-  Pending answered;
+  Pending responded;
   absl::StatusOr<wire::ResponseFrame> response = absl::InternalError("");
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (state_ == State::kReady) {
-      if (!under_way_.empty()) {
-        const Pending& first = under_way_.front();
+      if (!in_flight_.empty()) {
+        const Pending& first = in_flight_.front();
         response = wire::DecodeResponseFrame(frame.bytes, *first.call.api, first.version);
         if (response.ok() && response->correlation_id != first.correlation_id) response = absl::InternalError("");
       }
@@ -160,12 +160,12 @@ bool ConnectionImpl::OnFrame(net::Frame frame, net::BudgetShare) {
         stream_->Close(absl::DataLossError("an answer came that belongs to no request"));
         return false;
       }
-      answered = std::move(under_way_.front());
-      under_way_.pop_front();
+      responded = std::move(in_flight_.front());
+      in_flight_.pop_front();
     }
   }
-  if (answered.call.api == nullptr) return OnApiVersions(frame.bytes);
-  std::move(answered.call.done)(ClientCall::Answer{answered.version, std::move(frame.owner), response->body});
+  if (responded.call.api == nullptr) return OnApiVersions(frame.bytes);
+  std::move(responded.call.done)(ClientCall::Answer{responded.version, std::move(frame.owner), response->body});
   return true;
 }
 
@@ -222,7 +222,7 @@ void ConnectionImpl::Attempt() {
 void ConnectionImpl::OnDialled(net::Dialled dialled) {
   if (dialled.socket < 0) return OnAttemptFailed(dialled.status, dialled.refused);
   net::FrameStreamOptions options;
-  options.frame_bytes_max = options_.answer_bytes_max;
+  options.frame_bytes_max = options_.response_bytes_max;
   const std::shared_ptr<net::FrameStream> stream = net::FrameStream::Make(thread_, dialled.socket, options);
   const std::lock_guard<std::mutex> lock(mutex_);
   dial_ = nullptr;
@@ -235,27 +235,27 @@ void ConnectionImpl::OnDialled(net::Dialled dialled) {
   request.client_software_name = "quorate";
   request.client_software_version = "1";
   stream->Send(wire::EncodeRequestFrame(header, request));
-  answer_due_ = net::MonotonicNow() + options_.connect_timeout;
-  WatchLocked(answer_due_);
+  response_due_ = net::MonotonicNow() + options_.connect_timeout;
+  WatchLocked(response_due_);
 }
 
 bool ConnectionImpl::OnApiVersions(absl::string_view frame) {
   const wire::Api& api = wire::ApiOf(wire::ApiKey::kApiVersions);
-  absl::StatusOr<wire::ApiVersionsResponse> answer = wire::ApiVersionsResponse();
+  absl::StatusOr<wire::ApiVersionsResponse> reply = wire::ApiVersionsResponse();
   const absl::StatusOr<wire::ResponseFrame> response = wire::DecodeResponseFrame(frame, api, kApiVersionsVersion);
-  if (response.ok()) answer = wire::Decode<wire::ApiVersionsResponse>(response->body, kApiVersionsVersion);
+  if (response.ok()) reply = wire::Decode<wire::ApiVersionsResponse>(response->body, kApiVersionsVersion);
   Calls refused;
   std::vector<absl::Status> problems;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    if (!response.ok() || !answer.ok() || answer->error_code != wire::kNone) {
+    if (!response.ok() || !reply.ok() || reply->error_code != wire::kNone) {
       stream_->Close(absl::DataLossError("what answers there isn't a Kafka broker"));
       return false;
     }
-    for (const auto& range : answer->api_keys) ranges_[range.api_key] = {range.min_version, range.max_version};
+    for (const auto& range : reply->api_keys) ranges_[range.api_key] = {range.min_version, range.max_version};
     state_ = State::kReady;
     stands_since_ = net::MonotonicNow();
-    answer_due_ = Instant::Infinite();
+    response_due_ = Instant::Infinite();
     lost_ = false;
     gone_ = false;
     for (Pending& pending : std::exchange(waiting_, {})) {
@@ -294,21 +294,21 @@ void ConnectionImpl::OnAttemptFailed(const absl::Status& why, bool refused) {
 }
 
 void ConnectionImpl::OnClosed(absl::Status why) {
-  Calls under_way;
+  Calls in_flight;
   bool stood = false;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     stream_ = nullptr;
-    answer_due_ = Instant::Infinite();
+    response_due_ = Instant::Infinite();
     ranges_.clear();
-    under_way.swap(under_way_);
+    in_flight.swap(in_flight_);
     stood = state_ == State::kReady;
     if (stood) {
       state_ = State::kIdle;
       lost_ = options_.on_gone != nullptr;
       lost_at_ = net::MonotonicNow();
       // A peer that closes right after the handshake may do it again.
-      if (net::MonotonicNow() - stands_since_ < kShortLife) {
+      if (net::MonotonicNow() - stands_since_ < kShortLifetime) {
         BackOffLocked();
       } else {
         failures_ = 0;
@@ -323,7 +323,7 @@ void ConnectionImpl::OnClosed(absl::Status why) {
   const Reason reason = absl::IsDeadlineExceeded(why) ? Reason::kDeadlineExceeded
                         : absl::IsCancelled(why)      ? Reason::kShuttingDown
                                                       : Reason::kUnreachable;
-  Fail(std::move(under_way), MakeError(reason, Outcome::kUnknown, text));
+  Fail(std::move(in_flight), MakeError(reason, Outcome::kUnknown, text));
 }
 
 // ---- Deadlines -----------------------------------------------------------------------------------------------
@@ -352,10 +352,10 @@ void ConnectionImpl::CheckDeadlines() {
         it = waiting_.erase(it);
       }
     }
-    Instant answer = answer_due_;
-    for (const Pending& pending : under_way_) answer = std::min(answer, pending.deadline);
-    if (answer > now) {
-      next = std::min(next, answer);
+    Instant response = response_due_;
+    for (const Pending& pending : in_flight_) response = std::min(response, pending.deadline);
+    if (response > now) {
+      next = std::min(next, response);
     } else if (stream_ != nullptr) {
       stream_->Close(absl::DeadlineExceededError("no answer came in time"));
     }

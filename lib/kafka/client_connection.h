@@ -22,7 +22,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "base/piece.h"
+#include "base/buffer_slice.h"
 #include "net/frame_reader.h"
 #include "net/io_threads.h"
 #include "quorate/types.h"
@@ -39,7 +39,7 @@ struct ClientConnectionOptions {
   absl::Duration backoff_min = absl::Milliseconds(10);
   absl::Duration backoff_max = absl::Milliseconds(500);
   // The request bounds its response, and memory is taken only as the bytes arrive.
-  size_t answer_bytes_max = INT32_MAX;
+  size_t response_bytes_max = INT32_MAX;
 };
 
 struct ClientCall {
@@ -47,7 +47,7 @@ struct ClientCall {
   int16_t oldest = 0;  // the peer must support this version or a newer one
   absl::Duration timeout;
   // Encodes the whole frame, in the version that the header names. Runs once, unless the call fails first.
-  absl::AnyInvocable<std::vector<Piece>(const wire::RequestHeader&) &&> encode;
+  absl::AnyInvocable<std::vector<BufferSlice>(const wire::RequestHeader&) &&> encode;
 
   struct Answer {
     int16_t version = 0;

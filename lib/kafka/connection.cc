@@ -26,8 +26,8 @@ class Connection::Request final : public Exchange {
   Request(std::shared_ptr<Connection> connection, net::BudgetShare share)
       : connection_(std::move(connection)), share_(std::move(share)), bytes_(share_.bytes()) {}
 
-  void Answer(std::vector<Piece> frame) override { Finish(End::kAnswer, std::move(frame), ""); }
-  void AnswerNothing() override { Finish(End::kNothing, {}, ""); }
+  void Respond(std::vector<BufferSlice> frame) override { Finish(End::kAnswer, std::move(frame), ""); }
+  void RespondWithNothing() override { Finish(End::kNothing, {}, ""); }
   void Close(absl::string_view why) override { Finish(End::kClose, {}, why); }
 
   [[nodiscard]] size_t bytes() const { return bytes_; }
@@ -36,11 +36,11 @@ class Connection::Request final : public Exchange {
 
   // Guarded by the connection's lock.
   End end = End::kNone;
-  std::vector<Piece> answer;
+  std::vector<BufferSlice> response;
   std::string why;
 
  private:
-  void Finish(End how, std::vector<Piece> frame, absl::string_view reason) {
+  void Finish(End how, std::vector<BufferSlice> frame, absl::string_view reason) {
     {
       const std::lock_guard<std::mutex> lock(connection_->mutex_);
       // Each request completes once: the client would take a second response for that of its next request.
@@ -48,7 +48,7 @@ class Connection::Request final : public Exchange {
         return;
       }
       end = how;
-      answer = std::move(frame);
+      response = std::move(frame);
       why = std::string(reason);
     }
     share_ = net::BudgetShare();
@@ -75,7 +75,7 @@ void Connection::Finish() {
   const std::lock_guard<std::mutex> lock(mutex_);
   finishing_ = true;
   held_ = nullptr;
-  if (!closed_ && under_way_.empty()) stream_->CloseWhenSent(absl::OkStatus());
+  if (!closed_ && in_flight_.empty()) stream_->CloseWhenSent(absl::OkStatus());
 }
 
 void Connection::CloseNow() {
@@ -84,12 +84,12 @@ void Connection::CloseNow() {
 }
 
 void Connection::OnClosed(absl::Status why) {
-  std::deque<std::shared_ptr<Request>> under_way;
+  std::deque<std::shared_ptr<Request>> in_flight;
   std::shared_ptr<Request> held;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     closed_ = true;
-    under_way.swap(under_way_);
+    in_flight.swap(in_flight_);
     held.swap(held_);
     stream_ = nullptr;
   }
@@ -157,18 +157,18 @@ bool Connection::OnFrame(net::Frame frame, net::BudgetShare share) {
 }
 
 bool Connection::MayBeginLocked(const Request& request) const {
-  if (under_way_.empty()) return true;
-  if (request.row == nullptr || request.row != under_way_.back()->row) return false;
+  if (in_flight_.empty()) return true;
+  if (request.row == nullptr || request.row != in_flight_.back()->row) return false;
   const bool pipelined =
       request.row->options.pipelined ||
       (request.row->options.pipelined_for_brokers && absl::StartsWith(request.call.context.client_id, kBrokerClientId));
-  return pipelined && under_way_.size() < kPipelinedRequestsMax &&
-         under_way_bytes_ + request.bytes() <= kPipelinedBytesMax;
+  return pipelined && in_flight_.size() < kPipelinedRequestsMax &&
+         in_flight_bytes_ + request.bytes() <= kPipelinedBytesMax;
 }
 
 void Connection::BeginLocked(const std::shared_ptr<Request>& request) {
-  under_way_.push_back(request);
-  under_way_bytes_ += request->bytes();
+  in_flight_.push_back(request);
+  in_flight_bytes_ += request->bytes();
 }
 
 // An invariant that breaks in a handler closes the connection, because its responses can no longer be trusted.
@@ -185,23 +185,23 @@ void Connection::Run(const std::shared_ptr<Request>& request) {
 void Connection::Handle(const std::shared_ptr<Request>& request) {
   ++state_->requests;
   const Call& call = request->call;
-  if (call.header.api->key == wire::ApiKey::kApiVersions) return AnswerApiVersions(request);
+  if (call.header.api->key == wire::ApiKey::kApiVersions) return HandleApiVersions(request);
   if (request->row == nullptr || !request->row->Serves(call.version()))
     return request->Close("not served by this listener");
   const absl::Status handled = request->row->handle(request);
   if (!handled.ok()) request->Close(handled.message());
 }
 
-void Connection::AnswerApiVersions(const std::shared_ptr<Request>& request) {
+void Connection::HandleApiVersions(const std::shared_ptr<Request>& request) {
   wire::RequestHeader header = request->call.header;
   if (!header.api->Serves(header.api_version)) {
     header.api_version = 0;
-    return request->Answer(wire::EncodeResponseFrame(header, UnknownVersionOfApiVersions()));
+    return request->Respond(wire::EncodeResponseFrame(header, UnknownVersionOfApiVersions()));
   }
-  const auto question = wire::Decode<wire::ApiVersionsRequest>(request->call.body, header.api_version);
-  if (!question.ok()) return request->Close(question.status().message());
-  request->Answer(wire::EncodeResponseFrame(
-      header, DescribeApis(state_->table, where_.kind, state_->options.facts, header.api_version, *question)));
+  const auto query = wire::Decode<wire::ApiVersionsRequest>(request->call.body, header.api_version);
+  if (!query.ok()) return request->Close(query.status().message());
+  request->Respond(wire::EncodeResponseFrame(
+      header, DescribeApis(state_->table, where_.kind, state_->options.facts, header.api_version, *query)));
 }
 
 void Connection::RunHeld() {
@@ -225,27 +225,27 @@ void Connection::OnEnded() {
   std::shared_ptr<Request> refused;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    std::vector<Piece> answers;
-    while (!closed_ && !under_way_.empty() && under_way_.front()->end != Request::End::kNone) {
-      std::shared_ptr<Request> request = std::move(under_way_.front());
-      under_way_.pop_front();
-      QUORATE_INVARIANT(under_way_bytes_ >= request->bytes(), "bytes=", request->bytes(), " of=", under_way_bytes_);
-      under_way_bytes_ -= request->bytes();
+    std::vector<BufferSlice> responses;
+    while (!closed_ && !in_flight_.empty() && in_flight_.front()->end != Request::End::kNone) {
+      std::shared_ptr<Request> request = std::move(in_flight_.front());
+      in_flight_.pop_front();
+      QUORATE_INVARIANT(in_flight_bytes_ >= request->bytes(), "bytes=", request->bytes(), " of=", in_flight_bytes_);
+      in_flight_bytes_ -= request->bytes();
       if (request->end == Request::End::kClose) {
         finishing_ = true;
         refused = std::move(request);
         break;
       }
-      if (answers.empty()) {
-        answers = std::move(request->answer);
+      if (responses.empty()) {
+        responses = std::move(request->response);
       } else {
-        std::move(request->answer.begin(), request->answer.end(), std::back_inserter(answers));
+        std::move(request->response.begin(), request->response.end(), std::back_inserter(responses));
       }
       ended.push_back(std::move(request));
     }
     // Send under the lock, so that a later response can't overtake these.
-    if (!answers.empty()) stream_->Send(std::move(answers));
-    if (refused != nullptr || (finishing_ && !closed_ && under_way_.empty())) {
+    if (!responses.empty()) stream_->Send(std::move(responses));
+    if (refused != nullptr || (finishing_ && !closed_ && in_flight_.empty())) {
       stream_->CloseWhenSent(absl::OkStatus());
     } else if (held_ != nullptr && !closed_ && MayBeginLocked(*held_)) {
       thread_->Post([self = shared_from_this()] { self->RunHeld(); });

@@ -72,7 +72,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   void Run(const std::shared_ptr<Request>& request);
   void Handle(const std::shared_ptr<Request>& request);
   void RunHeld();
-  void AnswerApiVersions(const std::shared_ptr<Request>& request);
+  void HandleApiVersions(const std::shared_ptr<Request>& request);
 
   [[nodiscard]] bool MayBeginLocked(const Request& request) const;
   void BeginLocked(const std::shared_ptr<Request>& request);
@@ -87,8 +87,8 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
 
   std::mutex mutex_;  // guards what follows
   std::shared_ptr<net::FrameStream> stream_;
-  std::deque<std::shared_ptr<Request>> under_way_;  // in arrival order
-  size_t under_way_bytes_ = 0;
+  std::deque<std::shared_ptr<Request>> in_flight_;  // in arrival order
+  size_t in_flight_bytes_ = 0;
   std::shared_ptr<Request> held_;  // may not begin yet; reading pauses until it does
   bool finishing_ = false;
   bool closed_ = false;

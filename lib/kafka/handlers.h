@@ -31,8 +31,8 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
+#include "base/buffer_slice.h"
 #include "base/call_context.h"
-#include "base/piece.h"
 #include "wire/api.h"
 #include "wire/codec.h"
 #include "wire/frame.h"
@@ -57,8 +57,8 @@ struct Call {
 class Exchange {
  public:
   virtual ~Exchange() = default;
-  virtual void Answer(std::vector<Piece> frame) = 0;
-  virtual void AnswerNothing() = 0;
+  virtual void Respond(std::vector<BufferSlice> frame) = 0;
+  virtual void RespondWithNothing() = 0;
   virtual void Close(absl::string_view why) = 0;
 
   Call call;  // doesn't change once the handler runs
@@ -81,10 +81,10 @@ class Reply {
   // Encodes the response, and writes it as soon as the responses to earlier requests are written.
   void operator()(Response response) && {
     const std::shared_ptr<Exchange> exchange = std::move(exchange_);
-    exchange->Answer(wire::EncodeResponseFrame(exchange->call.header, response));
+    exchange->Respond(wire::EncodeResponseFrame(exchange->call.header, response));
   }
   // Completes a request whose client expects no response: Produce with acks=0 (K-P1).
-  void Nothing() && { std::exchange(exchange_, nullptr)->AnswerNothing(); }
+  void Nothing() && { std::exchange(exchange_, nullptr)->RespondWithNothing(); }
   // Closes the connection after the responses to earlier requests. `why` is for the log.
   void Close(absl::string_view why) && { std::exchange(exchange_, nullptr)->Close(why); }
 

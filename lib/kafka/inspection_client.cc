@@ -90,15 +90,15 @@ class Inspector final : public InspectionClient {
     for (const auto& broker : cluster->brokers) {
       known[NodeId(broker.broker_id)] = Endpoint{"", broker.host, static_cast<uint16_t>(broker.port)};
     }
-    std::set<NodeId> asked;
-    if (brokers.has_value()) asked.insert(brokers->begin(), brokers->end());
+    std::set<NodeId> requested;
+    if (brokers.has_value()) requested.insert(brokers->begin(), brokers->end());
     for (const auto& [id, endpoint] : known) {
-      if (!brokers.has_value()) asked.insert(id);
+      if (!brokers.has_value()) requested.insert(id);
     }
-    if (absl::Status strange = CheckKnown(asked, known); !strange.ok()) return strange;
-    std::vector<BrokerLogDirs> answers;
-    for (const NodeId id : asked) answers.push_back(DescribeOne(id, known.at(id), deadline));
-    return answers;
+    if (absl::Status strange = CheckKnown(requested, known); !strange.ok()) return strange;
+    std::vector<BrokerLogDirs> responses;
+    for (const NodeId id : requested) responses.push_back(DescribeOne(id, known.at(id), deadline));
+    return responses;
   }
 
   absl::StatusOr<AssignedGroup> DescribeGroup(const std::string& group) override {
@@ -107,10 +107,10 @@ class Inspector final : public InspectionClient {
     if (!coordinator.ok()) return coordinator.status();
     wire::ConsumerGroupDescribeRequest request;
     request.group_ids = {group};
-    const auto answer = Ask<wire::ConsumerGroupDescribeResponse>(*coordinator, std::move(request), deadline);
-    if (!answer.ok()) return answer.status();
-    if (answer->groups.size() != 1) return Mismatch();
-    const wire::ConsumerGroupDescribeResponse::DescribedGroup& described = answer->groups.front();
+    const auto response = Send<wire::ConsumerGroupDescribeResponse>(*coordinator, std::move(request), deadline);
+    if (!response.ok()) return response.status();
+    if (response->groups.size() != 1) return Mismatch();
+    const wire::ConsumerGroupDescribeResponse::DescribedGroup& described = response->groups.front();
     if (absl::Status refusal = Refusal(described.error_code, described.error_message, group); !refusal.ok()) {
       return refusal;
     }
@@ -131,10 +131,10 @@ class Inspector final : public InspectionClient {
     return MakeError(Reason::kCorruption, Outcome::kNotApplied, "the broker's answer doesn't match the question");
   }
 
-  static absl::Status CheckKnown(const std::set<NodeId>& asked, const std::map<NodeId, Endpoint>& known) {
+  static absl::Status CheckKnown(const std::set<NodeId>& requested, const std::map<NodeId, Endpoint>& known) {
     const auto number = [](std::string* out, NodeId id) { absl::StrAppend(out, id.value()); };
     std::vector<NodeId> strange, present;
-    for (const NodeId id : asked) {
+    for (const NodeId id : requested) {
       if (known.count(id) == 0) strange.push_back(id);
     }
     if (strange.empty()) return absl::OkStatus();
@@ -147,11 +147,11 @@ class Inspector final : public InspectionClient {
   BrokerLogDirs DescribeOne(NodeId id, const Endpoint& endpoint, Instant deadline) {
     BrokerLogDirs broker;
     broker.broker = id;
-    const auto answer = Ask<wire::DescribeLogDirsResponse>(endpoint, wire::DescribeLogDirsRequest(), deadline);
-    broker.status =
-        answer.ok() ? Refusal(answer->error_code, std::nullopt, "the description of its directories") : answer.status();
+    const auto response = Send<wire::DescribeLogDirsResponse>(endpoint, wire::DescribeLogDirsRequest(), deadline);
+    broker.status = response.ok() ? Refusal(response->error_code, std::nullopt, "the description of its directories")
+                                  : response.status();
     if (!broker.status.ok()) return broker;
-    for (const auto& result : answer->results) broker.directories.push_back(DirectoryOf(result));
+    for (const auto& result : response->results) broker.directories.push_back(DirectoryOf(result));
     return broker;
   }
 
@@ -160,14 +160,14 @@ class Inspector final : public InspectionClient {
     absl::Status last = MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "there is nobody to ask");
     for (const Endpoint& server : options_.servers) {
       wire::DescribeClusterRequest request;
-      auto answer = Ask<wire::DescribeClusterResponse>(server, request, deadline);
-      if (any && answer.ok() && answer->error_code != wire::kNone) {
+      auto response = Send<wire::DescribeClusterResponse>(server, request, deadline);
+      if (any && response.ok() && response->error_code != wire::kNone) {
         request.endpoint_type = kControllers;
-        answer = Ask<wire::DescribeClusterResponse>(server, request, deadline);
+        response = Send<wire::DescribeClusterResponse>(server, request, deadline);
       }
-      last = answer.ok() ? Refusal(answer->error_code, answer->error_message, "the cluster's description")
-                         : answer.status();
-      if (last.ok()) return answer;
+      last = response.ok() ? Refusal(response->error_code, response->error_message, "the cluster's description")
+                           : response.status();
+      if (last.ok()) return response;
     }
     return last;
   }
@@ -177,13 +177,13 @@ class Inspector final : public InspectionClient {
     for (const Endpoint& server : options_.servers) {
       wire::FindCoordinatorRequest request;
       request.coordinator_keys = {group};
-      const auto answer = Ask<wire::FindCoordinatorResponse>(server, std::move(request), deadline, 4);
-      if (answer.ok() && answer->coordinators.size() == 1) {
-        const wire::FindCoordinatorResponse::Coordinator& found = answer->coordinators.front();
+      const auto response = Send<wire::FindCoordinatorResponse>(server, std::move(request), deadline, 4);
+      if (response.ok() && response->coordinators.size() == 1) {
+        const wire::FindCoordinatorResponse::Coordinator& found = response->coordinators.front();
         last = Refusal(found.error_code, found.error_message, group);
         if (last.ok()) return Endpoint{"", found.host, static_cast<uint16_t>(found.port)};
       } else {
-        last = answer.ok() ? Mismatch() : answer.status();
+        last = response.ok() ? Mismatch() : response.status();
       }
     }
     return last;
@@ -191,9 +191,9 @@ class Inspector final : public InspectionClient {
 
   // `oldest`: the first version in which the request has the intended meaning.
   template <typename Response, typename Request>
-  absl::StatusOr<Response> Ask(const Endpoint& server, Request request, Instant deadline, int16_t oldest = 0) {
-    auto answered = std::make_shared<std::promise<absl::StatusOr<Response>>>();
-    std::future<absl::StatusOr<Response>> answer = answered->get_future();
+  absl::StatusOr<Response> Send(const Endpoint& server, Request request, Instant deadline, int16_t oldest = 0) {
+    auto responded = std::make_shared<std::promise<absl::StatusOr<Response>>>();
+    std::future<absl::StatusOr<Response>> response = responded->get_future();
     ClientCall call;
     call.api = &wire::ApiOf(Request::kKey);
     call.oldest = oldest;
@@ -201,12 +201,12 @@ class Inspector final : public InspectionClient {
     call.encode = [request = std::move(request)](const wire::RequestHeader& header) {
       return wire::EncodeRequestFrame(header, request);
     };
-    call.done = [answered](absl::StatusOr<ClientCall::Answer> bytes) {
-      answered->set_value(bytes.ok() ? wire::Decode<Response>(bytes->body, bytes->version, bytes->frame)
-                                     : absl::StatusOr<Response>(bytes.status()));
+    call.done = [responded](absl::StatusOr<ClientCall::Answer> bytes) {
+      responded->set_value(bytes.ok() ? wire::Decode<Response>(bytes->body, bytes->version, bytes->frame)
+                                      : absl::StatusOr<Response>(bytes.status()));
     };
     ConnectionTo(server)->Call(std::move(call));
-    return answer.get();
+    return response.get();
   }
 
   std::shared_ptr<ClientConnection> ConnectionTo(const Endpoint& server) {

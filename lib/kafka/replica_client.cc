@@ -33,29 +33,29 @@ class ClientImpl final : public ReplicaClient {
 
   void Fetch(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
              Done<wire::FetchResponse> done) override {
-    Ask({leader, Lane::kFetch}, std::move(request), kFetchOldest, timeout, std::move(done));
+    Send({leader, Lane::kFetch}, std::move(request), kFetchOldest, timeout, std::move(done));
   }
   void ListOffsets(NodeId leader, std::shared_ptr<const wire::ListOffsetsRequest> request, absl::Duration timeout,
                    Done<wire::ListOffsetsResponse> done) override {
-    Ask({leader, Lane::kOther}, std::move(request), kListOffsetsOldest, timeout, std::move(done));
+    Send({leader, Lane::kOther}, std::move(request), kListOffsetsOldest, timeout, std::move(done));
   }
   void Probe(NodeId broker, std::shared_ptr<const wire::ListOffsetsRequest> request, absl::Duration timeout,
              Done<wire::ListOffsetsResponse> done) override {
-    Ask({broker, Lane::kProbe}, std::move(request), kListOffsetsOldest, timeout, std::move(done));
+    Send({broker, Lane::kProbe}, std::move(request), kListOffsetsOldest, timeout, std::move(done));
   }
   void Produce(NodeId leader, std::shared_ptr<const wire::ProduceRequest> request, absl::Duration timeout,
                Done<wire::ProduceResponse> done) override {
-    Ask({leader, Lane::kProduce}, std::move(request), kProduceOldest, timeout, std::move(done));
+    Send({leader, Lane::kProduce}, std::move(request), kProduceOldest, timeout, std::move(done));
   }
   void Read(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
             Done<wire::FetchResponse> done) override;
   void Commit(NodeId coordinator, std::shared_ptr<const wire::OffsetCommitRequest> request, absl::Duration timeout,
               Done<wire::OffsetCommitResponse> done) override {
-    Ask({coordinator, Lane::kGroups}, std::move(request), kOffsetsOldest, timeout, std::move(done));
+    Send({coordinator, Lane::kGroups}, std::move(request), kOffsetsOldest, timeout, std::move(done));
   }
   void Committed(NodeId coordinator, std::shared_ptr<const wire::OffsetFetchRequest> request, absl::Duration timeout,
                  Done<wire::OffsetFetchResponse> done) override {
-    Ask({coordinator, Lane::kGroups}, std::move(request), kOffsetsOldest, timeout, std::move(done));
+    Send({coordinator, Lane::kGroups}, std::move(request), kOffsetsOldest, timeout, std::move(done));
   }
   void Watch(NodeId broker, absl::Duration after) override {
     // Only the fetch connection reports a dead broker.
@@ -77,8 +77,8 @@ class ClientImpl final : public ReplicaClient {
   [[nodiscard]] std::optional<Endpoint> Locate(NodeId broker) const;
 
   template <typename Request, typename Response>
-  void Ask(Key key, std::shared_ptr<const Request> request, int16_t oldest, absl::Duration timeout,
-           Done<Response> done);
+  void Send(Key key, std::shared_ptr<const Request> request, int16_t oldest, absl::Duration timeout,
+            Done<Response> done);
 
   net::IoThreads* const threads_;
   const ReplicaClientOptions options_;
@@ -117,8 +117,8 @@ std::shared_ptr<ClientConnection> ClientImpl::ConnectionTo(Key key) {
 }
 
 template <typename Request, typename Response>
-void ClientImpl::Ask(Key key, std::shared_ptr<const Request> request, int16_t oldest, absl::Duration timeout,
-                     Done<Response> done) {
+void ClientImpl::Send(Key key, std::shared_ptr<const Request> request, int16_t oldest, absl::Duration timeout,
+                      Done<Response> done) {
   const std::shared_ptr<ClientConnection> connection = ConnectionTo(key);
   if (connection == nullptr)
     return std::move(done)(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node is stopping"));
@@ -129,12 +129,12 @@ void ClientImpl::Ask(Key key, std::shared_ptr<const Request> request, int16_t ol
   call.encode = [request = std::move(request)](const wire::RequestHeader& header) {
     return wire::EncodeRequestFrame(header, *request);
   };
-  call.done = [done = std::move(done)](absl::StatusOr<ClientCall::Answer> answer) mutable {
-    if (!answer.ok()) return std::move(done)(answer.status());
-    absl::StatusOr<Response> response = wire::Decode<Response>(answer->body, answer->version, answer->frame);
+  call.done = [done = std::move(done)](absl::StatusOr<ClientCall::Answer> reply) mutable {
+    if (!reply.ok()) return std::move(done)(reply.status());
+    absl::StatusOr<Response> response = wire::Decode<Response>(reply->body, reply->version, reply->frame);
     if (!response.ok()) return std::move(done)(response.status());
     std::move(done)(
-        broker::Received<Response>{std::make_shared<const Response>(*std::move(response)), std::move(answer->frame)});
+        broker::Received<Response>{std::make_shared<const Response>(*std::move(response)), std::move(reply->frame)});
   };
   connection->Call(std::move(call));
 }
@@ -154,14 +154,14 @@ void ClientImpl::Read(NodeId leader, std::shared_ptr<const wire::FetchRequest> r
     return std::move(done)(MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                                      absl::StrCat(kReadsMax, " reads wait at broker ", leader.value())));
   }
-  Ask<wire::FetchRequest, wire::FetchResponse>(
+  Send<wire::FetchRequest, wire::FetchResponse>(
       free, std::move(request), kFetchOldest, timeout,
-      [this, free, done = std::move(done)](absl::StatusOr<broker::Received<wire::FetchResponse>> answer) mutable {
+      [this, free, done = std::move(done)](absl::StatusOr<broker::Received<wire::FetchResponse>> response) mutable {
         {
           const std::lock_guard<std::mutex> lock(mutex_);
           reading_.erase(free);
         }
-        std::move(done)(std::move(answer));
+        std::move(done)(std::move(response));
       });
 }
 

@@ -26,7 +26,7 @@ namespace {
 using asio::ip::tcp;
 
 // A lookup that takes longer than this isn't awaited if earlier addresses are cached.
-constexpr absl::Duration kNamePatience = absl::Milliseconds(250);
+constexpr absl::Duration kNameTimeout = absl::Milliseconds(250);
 
 // Runs on its I/O thread.
 class DialImpl final : public Dial, public std::enable_shared_from_this<DialImpl> {
@@ -47,9 +47,9 @@ class DialImpl final : public Dial, public std::enable_shared_from_this<DialImpl
   }
 
  private:
-  void OnResolved(const absl::StatusOr<Names::Addresses>& answer);
+  void OnResolved(const absl::StatusOr<Names::Addresses>& response);
   void StopAsking() {
-    if (std::exchange(asking_, false)) names_->Forget(this);
+    if (std::exchange(requesting_, false)) names_->Forget(this);
   }
   void TryNext();
   void OnConnected(int attempt);
@@ -64,7 +64,7 @@ class DialImpl final : public Dial, public std::enable_shared_from_this<DialImpl
   const Instant deadline_;
   absl::AnyInvocable<void(Dialled) &&> done_;  // null once it has run
 
-  bool asking_ = false;
+  bool requesting_ = false;
   Names::Addresses remembered_;  // from earlier look-ups
   std::vector<tcp::endpoint> addresses_;
   size_t next_ = 0;
@@ -83,11 +83,11 @@ void DialImpl::Begin() {
     addresses_.emplace_back(address, to_.port);
     return TryNext();
   }
-  asking_ = true;
+  requesting_ = true;
   remembered_ = names_->Ask(
-      this, to_.host, [thread = thread_, weak = weak_from_this()](const absl::StatusOr<Names::Addresses>& answer) {
-        thread->Post([weak, answer] {
-          if (const std::shared_ptr<DialImpl> self = weak.lock()) self->OnResolved(answer);
+      this, to_.host, [thread = thread_, weak = weak_from_this()](const absl::StatusOr<Names::Addresses>& response) {
+        thread->Post([weak, response] {
+          if (const std::shared_ptr<DialImpl> self = weak.lock()) self->OnResolved(response);
         });
       });
   const Instant now = MonotonicNow();
@@ -95,16 +95,16 @@ void DialImpl::Begin() {
     timer_ =
         thread_->PostAt(deadline_, [self = shared_from_this()] { self->End(-1, "the name isn't resolved in time"); });
   } else {
-    const absl::Duration patience = std::min(kNamePatience, (deadline_ - now) / 4);
-    timer_ = thread_->PostAt(now + patience, [self = shared_from_this()] { self->OnResolved(self->remembered_); });
+    const absl::Duration timeout = std::min(kNameTimeout, (deadline_ - now) / 4);
+    timer_ = thread_->PostAt(now + timeout, [self = shared_from_this()] { self->OnResolved(self->remembered_); });
   }
 }
 
-void DialImpl::OnResolved(const absl::StatusOr<Names::Addresses>& answer) {
-  if (done_ == nullptr || !std::exchange(asking_, false)) return;
+void DialImpl::OnResolved(const absl::StatusOr<Names::Addresses>& response) {
+  if (done_ == nullptr || !std::exchange(requesting_, false)) return;
   thread_->Cancel(timer_);
-  if (!answer.ok() && remembered_.empty()) return End(-1, answer.status().message());
-  for (const std::string& text : answer.ok() ? *answer : remembered_) {
+  if (!response.ok() && remembered_.empty()) return End(-1, response.status().message());
+  for (const std::string& text : response.ok() ? *response : remembered_) {
     std::error_code bad;
     const asio::ip::address address = asio::ip::make_address(text, bad);
     if (!bad) addresses_.emplace_back(address, to_.port);

@@ -47,7 +47,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
       self->Begin(std::move(receiver), std::move(first));
     });
   }
-  void Send(std::vector<Piece> pieces) override;
+  void Send(std::vector<BufferSlice> slices) override;
   void Resume() override {
     PostUnlessClosed([self = Self()] { self->Continue(Stop::kReceiver); });
   }
@@ -141,11 +141,11 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
 
 // ---- Sending -------------------------------------------------------------------------------------------------
 
-void StreamImpl::Send(std::vector<Piece> pieces) {
+void StreamImpl::Send(std::vector<BufferSlice> slices) {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (closed_ || closing_) return;
   const bool idle = output_.bytes() == 0;
-  output_.Add(std::move(pieces));
+  output_.Add(std::move(slices));
   if (idle) return WriteLocked();
   charge_.Set(output_.memory_bytes());
 }
@@ -256,9 +256,9 @@ void StreamImpl::HangUp(const absl::Status& why, Instant latest) {
   for (int i = 0; i < kReadsPerTurn && n > 0; ++i)
     n = ::read(socket, io_->scratch.get(), IoThread::Impl::kScratchBytes);
   const bool gone = n == 0 || (n < 0 && errno != EAGAIN && errno != EWOULDBLOCK && errno != EINTR);
-  int on_the_way = 0;
+  int in_flight = 0;
   const Instant now = MonotonicNow();
-  if (gone || now >= latest || ::ioctl(socket, SIOCOUTQ, &on_the_way) != 0 || on_the_way == 0) return Finish(why);
+  if (gone || now >= latest || ::ioctl(socket, SIOCOUTQ, &in_flight) != 0 || in_flight == 0) return Finish(why);
   thread_->PostAt(now + kHangUpPoll, [weak = weak_from_this(), why, latest] {
     if (const auto self = weak.lock()) static_cast<StreamImpl*>(self.get())->HangUp(why, latest);
   });

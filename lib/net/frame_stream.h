@@ -18,7 +18,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "base/piece.h"
+#include "base/buffer_slice.h"
 #include "base/response_budget.h"
 #include "net/byte_budget.h"
 #include "net/frame_reader.h"
@@ -57,7 +57,7 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // `first_bytes` were already read from the socket. The receiver is kept until OnClosed.
   virtual void Start(std::shared_ptr<FrameReceiver> receiver, std::string first_bytes) = 0;
   // Whole frames, length included. In the order of the calls. No-op once the connection is closed.
-  virtual void Send(std::vector<Piece> pieces) = 0;
+  virtual void Send(std::vector<BufferSlice> slices) = 0;
   // Resumes delivery after OnFrame returned false.
   virtual void Resume() = 0;
   // Closes at once; `why` reaches OnClosed. Unwritten output is dropped.

@@ -25,7 +25,7 @@ absl::Status Unresolved(const std::string& host, absl::string_view why) {
   return MakeError(Reason::kUnreachable, Outcome::kNotApplied, absl::StrCat("can't resolve '", host, "': ", why));
 }
 
-absl::StatusOr<Names::Addresses> AskTheSystem(const std::string& host) {
+absl::StatusOr<Names::Addresses> ResolveWithSystem(const std::string& host) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* list = nullptr;
@@ -92,7 +92,7 @@ struct Names::State {
 Names::Names(LookUp look_up) : state_(std::make_shared<State>()) { state_->look_up = std::move(look_up); }
 
 Names* Names::System() {
-  static auto* const names = new Names(AskTheSystem);
+  static auto* const names = new Names(ResolveWithSystem);
   return names;
 }
 

@@ -26,7 +26,7 @@ class Names {
  public:
   using Addresses = std::vector<std::string>;  // "127.0.0.1", "::1", "fe80::1%eth0"; in the order in which to try them
   using LookUp = std::function<absl::StatusOr<Addresses>(const std::string& host)>;  // may block
-  using Done = absl::AnyInvocable<void(const absl::StatusOr<Addresses>& answer) &&>;
+  using Done = absl::AnyInvocable<void(const absl::StatusOr<Addresses>& response) &&>;
 
   static constexpr size_t kLookUpsMax = 64;
 

@@ -21,7 +21,7 @@
 namespace quorate::net {
 namespace {
 
-constexpr size_t kPiecesPerCall = 64;
+constexpr size_t kSlicesPerCall = 64;
 // A file that the system can't send is read in parts of this size.
 constexpr uint64_t kReadBytes = 256u << 10;
 
@@ -56,24 +56,24 @@ ssize_t SendFileWithoutSignal(int socket, int file, off_t position, size_t lengt
 
 }  // namespace
 
-void OutputQueue::Add(std::vector<Piece> pieces) {
-  for (Piece& piece : pieces) {
-    if (piece.size() == 0) continue;
-    bytes_ += piece.size();
-    if (piece.file == nullptr) memory_bytes_ += piece.size();
+void OutputQueue::Add(std::vector<BufferSlice> slices) {
+  for (BufferSlice& slice : slices) {
+    if (slice.size() == 0) continue;
+    bytes_ += slice.size();
+    if (slice.file == nullptr) memory_bytes_ += slice.size();
     detached_ = false;
-    pieces_.push_back(std::move(piece));
+    slices_.push_back(std::move(slice));
   }
 }
 
 void OutputQueue::Detach() {
   if (std::exchange(detached_, true)) return;
   try {
-    for (Piece& piece : pieces_) {
-      if (piece.file != nullptr) continue;
-      const auto copy = std::make_shared<const std::string>(piece.memory);
-      piece.memory = *copy;
-      piece.owner = copy;
+    for (BufferSlice& slice : slices_) {
+      if (slice.file != nullptr) continue;
+      const auto copy = std::make_shared<const std::string>(slice.memory);
+      slice.memory = *copy;
+      slice.owner = copy;
     }
   } catch (const std::bad_alloc&) {
     detached_ = false;
@@ -82,13 +82,13 @@ void OutputQueue::Detach() {
 
 void OutputQueue::Clear() {
   memory_bytes_ = 0;
-  pieces_.clear();
+  slices_.clear();
   bytes_ = 0;
 }
 
 absl::StatusOr<bool> OutputQueue::WriteTo(int socket) {
-  while (!pieces_.empty()) {
-    absl::StatusOr<uint64_t> written = pieces_.front().file == nullptr ? WriteMemory(socket) : SendFile(socket);
+  while (!slices_.empty()) {
+    absl::StatusOr<uint64_t> written = slices_.front().file == nullptr ? WriteMemory(socket) : SendFile(socket);
     if (!written.ok()) return written.status();
     if (*written == 0) return false;
     Drop(*written);
@@ -97,17 +97,17 @@ absl::StatusOr<bool> OutputQueue::WriteTo(int socket) {
 }
 
 absl::StatusOr<uint64_t> OutputQueue::WriteMemory(int socket) {
-  std::array<iovec, kPiecesPerCall> parts;
+  std::array<iovec, kSlicesPerCall> parts;
   size_t count = 0;
-  for (const Piece& piece : pieces_) {
-    if (piece.file != nullptr || count == parts.size()) break;
-    parts[count++] = {const_cast<char*>(piece.memory.data()), piece.memory.size()};
+  for (const BufferSlice& slice : slices_) {
+    if (slice.file != nullptr || count == parts.size()) break;
+    parts[count++] = {const_cast<char*>(slice.memory.data()), slice.memory.size()};
   }
   msghdr message{};
   message.msg_iov = parts.data();
   message.msg_iovlen = count;
   // With MSG_MORE the kernel holds back the last packet until it is full.
-  const int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (count < pieces_.size() ? MSG_MORE : 0);
+  const int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (count < slices_.size() ? MSG_MORE : 0);
   while (true) {
     const ssize_t n = ::sendmsg(socket, &message, flags);
     if (n >= 0) return static_cast<uint64_t>(n);
@@ -117,26 +117,26 @@ absl::StatusOr<uint64_t> OutputQueue::WriteMemory(int socket) {
 }
 
 absl::StatusOr<uint64_t> OutputQueue::SendFile(int socket) {
-  Piece& piece = pieces_.front();
-  const int file = piece.file->descriptor();
+  BufferSlice& slice = slices_.front();
+  const int file = slice.file->descriptor();
   if (file < 0) {
     // An application's own File has no descriptor, so its next part is read into memory.
     const auto bytes = std::make_shared<std::string>();
-    const absl::Status read = piece.file->ReadAt(piece.position, std::min(piece.length, kReadBytes), bytes.get());
+    const absl::Status read = slice.file->ReadAt(slice.position, std::min(slice.length, kReadBytes), bytes.get());
     if (!read.ok()) return read;
     if (bytes->empty()) return absl::DataLossError("a file ended before what was to be sent of it");
-    piece.position += bytes->size();
-    piece.length -= bytes->size();
-    if (piece.length == 0) pieces_.pop_front();
-    Piece memory;
+    slice.position += bytes->size();
+    slice.length -= bytes->size();
+    if (slice.length == 0) slices_.pop_front();
+    BufferSlice memory;
     memory.memory = *bytes;
     memory.owner = bytes;
     memory_bytes_ += bytes->size();
-    pieces_.push_front(std::move(memory));
+    slices_.push_front(std::move(memory));
     return WriteMemory(socket);
   }
   while (true) {
-    const ssize_t n = SendFileWithoutSignal(socket, file, static_cast<off_t>(piece.position), piece.length);
+    const ssize_t n = SendFileWithoutSignal(socket, file, static_cast<off_t>(slice.position), slice.length);
     if (n > 0) return static_cast<uint64_t>(n);
     if (n == 0) return absl::DataLossError("a file ended before what was to be sent of it");
     if (WouldBlock(errno)) return 0;
@@ -148,18 +148,18 @@ void OutputQueue::Drop(uint64_t written) {
   QUORATE_INVARIANT(written <= bytes_, "written=", written, " of=", bytes_);
   bytes_ -= written;
   while (written > 0) {
-    if (!QUORATE_INVARIANT(!pieces_.empty(), "written=", written)) return;
-    Piece& piece = pieces_.front();
-    if (piece.file == nullptr) memory_bytes_ -= std::min(written, piece.size());
-    if (written >= piece.size()) {
-      written -= piece.size();
-      pieces_.pop_front();
-    } else if (piece.file == nullptr) {
-      piece.memory.remove_prefix(written);
+    if (!QUORATE_INVARIANT(!slices_.empty(), "written=", written)) return;
+    BufferSlice& slice = slices_.front();
+    if (slice.file == nullptr) memory_bytes_ -= std::min(written, slice.size());
+    if (written >= slice.size()) {
+      written -= slice.size();
+      slices_.pop_front();
+    } else if (slice.file == nullptr) {
+      slice.memory.remove_prefix(written);
       return;
     } else {
-      piece.position += written;
-      piece.length -= written;
+      slice.position += written;
+      slice.length -= written;
       return;
     }
   }

@@ -13,13 +13,13 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "base/piece.h"
+#include "base/buffer_slice.h"
 
 namespace quorate::net {
 
 class OutputQueue {
  public:
-  void Add(std::vector<Piece> pieces);
+  void Add(std::vector<BufferSlice> slices);
   // Writes what the socket takes without waiting. True when all is written; an error when the connection or a file is
   // broken, after which the queue is of no use.
   absl::StatusOr<bool> WriteTo(int socket);
@@ -38,7 +38,7 @@ class OutputQueue {
   absl::StatusOr<uint64_t> SendFile(int socket);
   void Drop(uint64_t written);
 
-  std::deque<Piece> pieces_;
+  std::deque<BufferSlice> slices_;
   uint64_t bytes_ = 0;
   uint64_t memory_bytes_ = 0;
   bool detached_ = true;

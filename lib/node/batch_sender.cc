@@ -19,9 +19,9 @@ constexpr int16_t kSendVersion = 12;  // the last one that names topics
 constexpr int16_t kInitProducerIdVersion = 4;
 constexpr absl::Duration kTryMax = absl::Seconds(30);  // request.timeout.ms
 constexpr size_t kBatchBytesMin = 1024;
-constexpr absl::Duration kPauseMin = absl::Milliseconds(5);
-constexpr absl::Duration kPauseMax = absl::Milliseconds(100);  // retry.backoff.ms
-constexpr absl::Duration kAnswerLateMax = absl::Seconds(5);    // beyond its deadline
+constexpr absl::Duration kBackoffMin = absl::Milliseconds(5);
+constexpr absl::Duration kBackoffMax = absl::Milliseconds(100);  // retry.backoff.ms
+constexpr absl::Duration kResponseLateMax = absl::Seconds(5);    // beyond its deadline
 
 // The leader's state for this producer differs from ours. So it doesn't have the batch, whatever became of earlier
 // attempts at other leaders.
@@ -55,9 +55,9 @@ void BatchSender::Clear() {
 BatchSender::Turn BatchSender::Begin(const PartitionPtr& partition) {
   ++partition->turn;  // even without a next batch, so that a late response for the last one is ignored
   if (partition->waiting.empty()) return {};
-  partition->under_way = std::move(partition->waiting.front());
+  partition->in_flight = std::move(partition->waiting.front());
   partition->waiting.pop_front();
-  Watch(partition->under_way->deadline());
+  Watch(partition->in_flight->deadline());
   return {partition, partition->turn};
 }
 
@@ -67,7 +67,7 @@ void BatchSender::Try(const Turn& turn) {
   {
     const std::lock_guard<std::mutex> lock(state_->mutex);
     if (!state_->ended.ok() || turn.partition->turn != turn.number) return;
-    batch = turn.partition->under_way;
+    batch = turn.partition->in_flight;
   }
   state_->access->Enter([&](const RecordAccess::Parts& node) {
     if (node.clock->Now() >= batch->deadline()) return Finish(turn, Expired(*batch));
@@ -88,10 +88,10 @@ void BatchSender::Try(const Turn& turn) {
 void BatchSender::TryLater(const Turn& turn) {
   const std::lock_guard<std::mutex> lock(state_->mutex);
   if (!state_->ended.ok() || turn.partition->turn != turn.number) return;
-  int& pauses = turn.partition->under_way->pauses;
-  const absl::Duration pause = std::min(kPauseMin * (1 << pauses), kPauseMax);
-  if (pause < kPauseMax) ++pauses;
-  state_->access->PostAfter(pause, [self = shared_from_this(), turn] { self->Try(turn); });
+  int& backoffs = turn.partition->in_flight->backoffs;
+  const absl::Duration backoff = std::min(kBackoffMin * (1 << backoffs), kBackoffMax);
+  if (backoff < kBackoffMax) ++backoffs;
+  state_->access->PostAfter(backoff, [self = shared_from_this(), turn] { self->Try(turn); });
 }
 
 void BatchSender::Append(const RecordAccess::Parts& node, const Turn& turn, const BatchPtr& batch, const TopicId& topic,
@@ -127,15 +127,15 @@ void BatchSender::Forward(const RecordAccess::Parts& node, const Turn& turn, con
     std::shared_ptr<const void> bytes;  // the request points into them
   };
   if (request.acks == 0) request.acks = 1;  // with acks=0 no response would complete the call
-  const absl::Duration timeout = absl::Milliseconds(request.timeout_ms) + kAnswerLateMax;
+  const absl::Duration timeout = absl::Milliseconds(request.timeout_ms) + kResponseLateMax;
   const auto sent = std::make_shared<const Sent>(Sent{std::move(request), std::move(bytes)});
   using Answer = absl::StatusOr<broker::Received<wire::ProduceResponse>>;
   node.channel->Produce(leader, {sent, &sent->request}, timeout,
-                        [self = shared_from_this(), turn, batch](const Answer& answer) {
-                          if (answer.ok()) return self->OnAnswer(turn, *answer->response);
-                          batch->may_be_stored |= OutcomeOf(answer.status()) == Outcome::kUnknown;
+                        [self = shared_from_this(), turn, batch](const Answer& response) {
+                          if (response.ok()) return self->OnAnswer(turn, *response->response);
+                          batch->may_be_stored |= OutcomeOf(response.status()) == Outcome::kUnknown;
                           const bool may_repeat = self->state_->options.idempotence || !batch->may_be_stored;
-                          may_repeat ? self->TryLater(turn) : self->Finish(turn, answer.status());
+                          may_repeat ? self->TryLater(turn) : self->Finish(turn, response.status());
                         });
 }
 
@@ -148,7 +148,7 @@ bool BatchSender::HasId(const RecordAccess::Parts& node, const Turn& turn) {
     if (stamp.id < 0 && producer_id_ >= 0) stamp = {producer_id_, 0, 0};
     if (stamp.id >= 0) return true;
     without_id_.push_back(turn);
-    if (std::exchange(asks_for_id_, true)) return false;
+    if (std::exchange(requesting_id_, true)) return false;
   }
   node.replicas->InitProducerId({}, kInitProducerIdVersion, {},
                                 [self = shared_from_this()](const wire::InitProducerIdResponse& response) {
@@ -161,7 +161,7 @@ void BatchSender::OnProducerId(int64_t id) {
   std::vector<Turn> waiting;
   {
     const std::lock_guard<std::mutex> lock(state_->mutex);
-    asks_for_id_ = false;
+    requesting_id_ = false;
     if (id >= 0) producer_id_ = id;
     waiting.swap(without_id_);
   }
@@ -192,7 +192,7 @@ void BatchSender::OnAnswer(const Turn& turn, const wire::ProduceResponse& respon
   {
     const std::lock_guard<std::mutex> lock(state_->mutex);
     if (!state_->ended.ok() || turn.partition->turn != turn.number) return;
-    batch = turn.partition->under_way;
+    batch = turn.partition->in_flight;
   }
   if (response.responses.size() != 1 || response.responses[0].partition_responses.size() != 1) {
     return Finish(turn, MakeError(Reason::kCorruption, Outcome::kUnknown, "the answer isn't about the batch"));
@@ -216,7 +216,7 @@ void BatchSender::OnError(const Turn& turn, OutgoingBatch* batch,
   }
   if (IsTooLarge(slot.error_code) && batch->count() > 1 && !batch->may_be_stored) return Split(turn);
   const bool may_repeat = state_->options.idempotence || !batch->may_be_stored;
-  if (CureOfKafkaError(slot.error_code) != Cure::kNone && may_repeat) return TryLater(turn);
+  if (RetryConditionOfKafkaError(slot.error_code) != RetryCondition::kNone && may_repeat) return TryLater(turn);
   std::string message = absl::StrCat(turn.partition->topic, "-", turn.partition->index, " doesn't take the records");
   if (slot.error_message.has_value()) absl::StrAppend(&message, ": ", *slot.error_message);
   for (const auto& record : slot.record_errors) {
@@ -234,7 +234,7 @@ void BatchSender::Split(const Turn& turn) {
     const std::lock_guard<std::mutex> lock(state_->mutex);
     Partition& partition = *turn.partition;
     if (!state_->ended.ok() || partition.turn != turn.number) return;
-    const BatchPtr batch = std::exchange(partition.under_way, nullptr);
+    const BatchPtr batch = std::exchange(partition.in_flight, nullptr);
     partition.batch_bytes_max =
         std::max<size_t>(std::min(partition.batch_bytes_max, batch->size()) / 2, kBatchBytesMin);
     std::vector<BatchPtr> parts = batch->Split(partition.batch_bytes_max);
@@ -250,7 +250,7 @@ void BatchSender::Finish(const Turn& turn, const absl::StatusOr<Offset>& result)
     const std::lock_guard<std::mutex> lock(state_->mutex);
     Partition& partition = *turn.partition;
     if (!state_->ended.ok() || partition.turn != turn.number) return;
-    const BatchPtr batch = std::exchange(partition.under_way, nullptr);
+    const BatchPtr batch = std::exchange(partition.in_flight, nullptr);
     state_->buffered -= batch->bytes();
     int32_t index = 0;
     for (Producer::Done& done : batch->done()) {
@@ -277,7 +277,7 @@ void BatchSender::Finish(const Turn& turn, const absl::StatusOr<Offset>& result)
 // A response arrives by the batch's deadline unless the disk hangs. This timer fails the batch in that case.
 void BatchSender::Watch(Instant deadline) {
   if (std::exchange(watched_, true)) return;
-  state_->access->PostAt(deadline + kAnswerLateMax, [weak = weak_from_this()] {
+  state_->access->PostAt(deadline + kResponseLateMax, [weak = weak_from_this()] {
     if (const std::shared_ptr<BatchSender> self = weak.lock()) self->FinishLate();
   });
 }
@@ -291,9 +291,9 @@ void BatchSender::FinishLate() {
     watched_ = false;
     Instant earliest = Instant::Infinite();
     for (const PartitionPtr& partition : partitions_) {
-      if (partition->under_way == nullptr) continue;
-      const Instant deadline = partition->under_way->deadline();
-      if (now >= deadline + kAnswerLateMax) {
+      if (partition->in_flight == nullptr) continue;
+      const Instant deadline = partition->in_flight->deadline();
+      if (now >= deadline + kResponseLateMax) {
         late.push_back({partition, partition->turn});
       } else {
         earliest = std::min(earliest, deadline);

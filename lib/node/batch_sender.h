@@ -61,7 +61,7 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
     std::string topic;
     int32_t index = 0;
     std::deque<BatchPtr> waiting;  // the last one accepts records while it has space
-    BatchPtr under_way;
+    BatchPtr in_flight;
     uint64_t turn = 0;           // counts batches, so that a late response is recognized
     ProducerStamp stamp;         // of its next record; the id is assigned before the first batch
     size_t batch_bytes_max = 0;  // halved when the topic refuses a batch as too large
@@ -107,7 +107,7 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   const std::shared_ptr<ProducerState> state_;
   std::vector<PartitionPtr> partitions_;
   int64_t producer_id_ = -1;  // for partitions that have none
-  bool asks_for_id_ = false;
+  bool requesting_id_ = false;
   std::vector<Turn> without_id_;
   bool watched_ = false;  // a timer checks for batches that never get a response
 };

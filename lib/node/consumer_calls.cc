@@ -27,12 +27,12 @@ uint64_t ConsumerCalls::Expect(absl::Duration patience, absl::AnyInvocable<void(
     if (refused.ok() && !now.has_value()) {
       refused = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node was shut down");
     }
-    if (refused.ok() && calls_under_way_.size() >= kCallsMax) {
+    if (refused.ok() && calls_in_flight_.size() >= kCallsMax) {
       refused = MakeError(Reason::kOverloaded, Outcome::kNotApplied, absl::StrCat(kCallsMax, " calls are under way"));
     }
     if (refused.ok()) {
       const Instant late = *now + patience;
-      calls_under_way_.emplace(++last_call_, Pending{std::move(fail), late});
+      calls_in_flight_.emplace(++last_call_, Pending{std::move(fail), late});
       Watch(late);
       return last_call_;
     }
@@ -44,7 +44,7 @@ uint64_t ConsumerCalls::Expect(absl::Duration patience, absl::AnyInvocable<void(
 void ConsumerCalls::Finish(uint64_t id, Task call) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    if (calls_under_way_.erase(id) == 0) return;
+    if (calls_in_flight_.erase(id) == 0) return;
     calls_->Put(std::move(call));
   }
   calls_->Start();
@@ -64,7 +64,7 @@ void ConsumerCalls::FinishLate() {
     const std::lock_guard<std::mutex> lock(mutex_);
     watched_ = false;
     Instant earliest = Instant::Infinite();
-    for (auto call = calls_under_way_.begin(); call != calls_under_way_.end();) {
+    for (auto call = calls_in_flight_.begin(); call != calls_in_flight_.end();) {
       if (*now < call->second.late) {
         earliest = std::min(earliest, call->second.late);
         ++call;
@@ -73,16 +73,16 @@ void ConsumerCalls::FinishLate() {
       calls_->Put([fail = std::move(call->second.fail)]() mutable {
         std::move(fail)(MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown, "there was no answer in time"));
       });
-      call = calls_under_way_.erase(call);
+      call = calls_in_flight_.erase(call);
     }
     if (!earliest.is_infinite()) Watch(earliest);
   }
   calls_->Start();
 }
 
-bool ConsumerCalls::IsUnderWay(uint64_t id) {
+bool ConsumerCalls::IsInFlight(uint64_t id) {
   const std::lock_guard<std::mutex> lock(mutex_);
-  return calls_under_way_.contains(id);
+  return calls_in_flight_.contains(id);
 }
 
 void ConsumerCalls::End(const absl::Status& why) {
@@ -90,10 +90,10 @@ void ConsumerCalls::End(const absl::Status& why) {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (!ended_.ok()) return;
     ended_ = why;
-    for (auto& [id, call] : calls_under_way_) {
+    for (auto& [id, call] : calls_in_flight_) {
       calls_->Put([fail = std::move(call.fail), why]() mutable { std::move(fail)(why); });
     }
-    calls_under_way_.clear();
+    calls_in_flight_.clear();
   }
   calls_->Start();
 }

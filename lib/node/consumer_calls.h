@@ -30,7 +30,7 @@ class ConsumerCalls : public std::enable_shared_from_this<ConsumerCalls> {
   void Finish(uint64_t id, Task call);
   // For a call that never began.
   void Refuse(Task call) { calls_->Add(std::move(call)); }
-  [[nodiscard]] bool IsUnderWay(uint64_t id);
+  [[nodiscard]] bool IsInFlight(uint64_t id);
   // Fails all current and later calls.
   void End(const absl::Status& why);
   // After End: no callback runs from here on.
@@ -52,7 +52,7 @@ class ConsumerCalls : public std::enable_shared_from_this<ConsumerCalls> {
 
   std::mutex mutex_;    // guards what follows
   absl::Status ended_;  // OK until the consumer ends
-  std::map<uint64_t, Pending> calls_under_way_;
+  std::map<uint64_t, Pending> calls_in_flight_;
   uint64_t last_call_ = 0;
   bool watched_ = false;  // a timer checks for calls that never complete
 };

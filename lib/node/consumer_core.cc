@@ -16,8 +16,8 @@ namespace {
 constexpr absl::Duration kLateReadMax =
     absl::Seconds(35);                                  // beyond a read's wait, because its lookups may take a while
 constexpr absl::Duration kPollWait = absl::Seconds(5);  // of one read for Poll, which is then repeated
-constexpr absl::Duration kShortPause = absl::Milliseconds(50);
-constexpr absl::Duration kErrorPause = absl::Seconds(1);
+constexpr absl::Duration kShortBackoff = absl::Milliseconds(50);
+constexpr absl::Duration kErrorBackoff = absl::Seconds(1);
 
 std::string NameOf(const TopicPartition& partition) { return absl::StrCat(partition.topic, "-", partition.partition); }
 
@@ -93,22 +93,22 @@ std::optional<Offset> ConsumerCore::Position(const TopicPartition& partition) {
 void ConsumerCore::ReadAhead() {
   const std::optional<Instant> now = calls_->Now();
   if (!now.has_value()) return;
-  std::vector<std::pair<uint64_t, PartitionRead::Question>> questions;
+  std::vector<std::pair<uint64_t, PartitionRead::Question>> requests;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (!ended_.ok()) return;
     const size_t share = std::max<size_t>(options_.buffer_bytes / std::max<size_t>(assigned_.size(), 1), 1);
     const auto bytes = static_cast<int32_t>(std::min<size_t>(share, static_cast<size_t>(options_.partition_bytes)));
     for (auto& [partition, assigned] : assigned_) {
-      if (assigned.asked || *now < assigned.paused_until) continue;
-      assigned.asked = true;
-      questions.emplace_back(
+      if (assigned.requested || *now < assigned.paused_until) continue;
+      assigned.requested = true;
+      requests.emplace_back(
           assigned.round, PartitionRead::Question{partition, assigned.from, bytes, kPollWait, options_.read_committed});
     }
   }
-  for (auto& [round, question] : questions) {
-    const TopicPartition partition = question.partition;
-    PartitionRead::Begin(access_, std::move(question),
+  for (auto& [round, request] : requests) {
+    const TopicPartition partition = request.partition;
+    PartitionRead::Begin(access_, std::move(request),
                          [self = shared_from_this(), partition, round = round](absl::StatusOr<RawRecords> raw) {
                            self->OnReady(partition, round, std::move(raw));
                          });
@@ -130,15 +130,15 @@ void ConsumerCore::OnReady(const TopicPartition& partition, uint64_t round, absl
   changed_.notify_all();
 }
 
-void ConsumerCore::GoOn(const TopicPartition& partition, uint64_t round, ReadFrom from, absl::Duration pause) {
+void ConsumerCore::GoOn(const TopicPartition& partition, uint64_t round, ReadFrom from, absl::Duration backoff) {
   const std::optional<Instant> now = calls_->Now();
   const std::lock_guard<std::mutex> lock(mutex_);
   const auto found = assigned_.find(partition);
   if (found == assigned_.end() || found->second.round != round || !now.has_value()) return;
   found->second.from = from;
-  found->second.asked = false;
+  found->second.requested = false;
   found->second.ready.reset();
-  found->second.paused_until = *now + pause;
+  found->second.paused_until = *now + backoff;
   changed_.notify_all();
 }
 
@@ -151,10 +151,10 @@ absl::StatusOr<ConsumerCore::AssignedMap> ConsumerCore::Take(Instant until) {
   }
   if (ended_.ok() && std::none_of(assigned_.begin(), assigned_.end(), is_ready)) {
     // A partition without a read in flight is backing off, or has just been given another position.
-    const bool all_asked = std::all_of(assigned_.begin(), assigned_.end(),
-                                       [](const AssignedMap::value_type& entry) { return entry.second.asked; });
+    const bool all_requested = std::all_of(assigned_.begin(), assigned_.end(),
+                                           [](const AssignedMap::value_type& entry) { return entry.second.requested; });
     const absl::Duration left = std::max(until - SystemClock()->Now(), absl::ZeroDuration());
-    changed_.wait_for(lock, absl::ToChronoNanoseconds(all_asked ? left : std::min(left, kShortPause)));
+    changed_.wait_for(lock, absl::ToChronoNanoseconds(all_requested ? left : std::min(left, kShortBackoff)));
   }
   if (!ended_.ok()) return ended_;
   for (auto& [partition, assigned] : assigned_) {
@@ -182,8 +182,8 @@ absl::StatusOr<Consumer::Polled> ConsumerCore::Poll(absl::Duration timeout) {
       absl::StatusOr<FetchedRecords> records =
           assigned.ready->ok() ? Unpack(**assigned.ready) : absl::StatusOr<FetchedRecords>(assigned.ready->status());
       if (!records.ok()) {
-        const bool passes_by = CureOfKafkaError(KafkaErrorOf(records.status())) != Cure::kNone;
-        GoOn(partition, assigned.round, assigned.from, passes_by ? kShortPause : kErrorPause);
+        const bool passes_by = RetryConditionOfKafkaError(KafkaErrorOf(records.status())) != RetryCondition::kNone;
+        GoOn(partition, assigned.round, assigned.from, passes_by ? kShortBackoff : kErrorBackoff);
         if (!passes_by) failed = records.status();
         continue;
       }

@@ -45,7 +45,7 @@ class ConsumerCore final : public RecordAccess::User, public std::enable_shared_
   struct Assigned {
     ReadFrom from = ReadFrom::Beginning();  // the next read
     uint64_t round = 0;                     // changes with Assign and Seek; responses of earlier rounds are dropped
-    bool asked = false;                     // until the response is taken
+    bool requested = false;                 // until the response is taken
     std::optional<absl::StatusOr<RawRecords>> ready;  // an error is passed to the application
     Instant paused_until;
   };
@@ -55,7 +55,7 @@ class ConsumerCore final : public RecordAccess::User, public std::enable_shared_
   void OnReady(const TopicPartition& partition, uint64_t round, absl::StatusOr<RawRecords> raw);
   // Waits for results and takes them: records, or else one error. `until` is real time.
   absl::StatusOr<AssignedMap> Take(Instant until);
-  void GoOn(const TopicPartition& partition, uint64_t round, ReadFrom from, absl::Duration pause);
+  void GoOn(const TopicPartition& partition, uint64_t round, ReadFrom from, absl::Duration backoff);
 
   const std::shared_ptr<RecordAccess> access_;
   const ConsumerOptions options_;

@@ -97,10 +97,10 @@ void ConsumerOffsets::Commit(Positions positions, Consumer::CommitDone done) {
   });
   commit.id = calls_->Expect(options_.commit_timeout + kLateMax, tell);
   if (commit.id == 0) return;
-  commit.done = [self = shared_from_this(), id = commit.id, tell](absl::StatusOr<groups::Response> answer) {
-    absl::Status status = answer.status();
-    if (answer.ok()) {
-      const wire::ErrorCode error = ErrorIn(*answer);
+  commit.done = [self = shared_from_this(), id = commit.id, tell](absl::StatusOr<groups::Response> response) {
+    absl::Status status = response.status();
+    if (response.ok()) {
+      const wire::ErrorCode error = ErrorIn(*response);
       if (error != wire::kNone) status = GroupError(self->options_.group_id, error);
     }
     self->calls_->Finish(id, [tell, status] { tell(status); });
@@ -122,7 +122,7 @@ void ConsumerOffsets::BeginNextCommit() {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     // Skip the commits that have already failed, by timeout or because the consumer ended.
-    while (!commits_.empty() && !calls_->IsUnderWay(commits_.front().id)) commits_.pop_front();
+    while (!commits_.empty() && !calls_->IsInFlight(commits_.front().id)) commits_.pop_front();
     if (commits_.empty() || std::exchange(commits_now_, true)) return;
     next = std::move(commits_.front());
     commits_.pop_front();
@@ -159,11 +159,11 @@ void ConsumerOffsets::Committed(const std::vector<TopicPartition>& partitions, C
   if (id == 0) return;
   CoordinatorCall::Begin(
       access_, std::move(request), deadline,
-      [self = shared_from_this(), id, tell, partitions, places](absl::StatusOr<groups::Response> answer) {
+      [self = shared_from_this(), id, tell, partitions, places](absl::StatusOr<groups::Response> response) {
         const auto take = [&]() -> absl::StatusOr<Positions> {
-          if (!answer.ok()) return answer.status();
+          if (!response.ok()) return response.status();
           return TakePositions(self->options_.group_id, partitions, places,
-                               std::get<wire::OffsetFetchResponse>(*answer));
+                               std::get<wire::OffsetFetchResponse>(*response));
         };
         self->calls_->Finish(id, [tell, positions = take()]() mutable { tell(std::move(positions)); });
       });

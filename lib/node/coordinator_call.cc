@@ -16,13 +16,13 @@ namespace quorate::node {
 namespace {
 
 constexpr int16_t kVersion = 10;
-constexpr absl::Duration kPause = absl::Milliseconds(10);
+constexpr absl::Duration kBackoff = absl::Milliseconds(10);
 constexpr absl::Duration kCoordinatorTryMax = absl::Seconds(10);
 
 // Whether a retry, perhaps at another broker, may succeed. For a group, an unknown topic is a final error.
 bool IsForNow(wire::ErrorCode error) {
-  const Cure cure = CureOfKafkaError(error);
-  return cure != Cure::kNone && cure != Cure::kNews;
+  const RetryCondition condition = RetryConditionOfKafkaError(error);
+  return condition != RetryCondition::kNone && condition != RetryCondition::kFreshMetadata;
 }
 
 }  // namespace
@@ -34,7 +34,7 @@ wire::ErrorCode ErrorIn(const groups::Response& response) {
         if (partition.error_code != wire::kNone) return partition.error_code;
       }
     }
-    return 0;
+    return wire::kNone;
   };
   if (const auto* commit = std::get_if<wire::OffsetCommitResponse>(&response)) return first(commit->topics);
   const auto& fetch = std::get<wire::OffsetFetchResponse>(response);
@@ -80,7 +80,7 @@ void CoordinatorCall::LookLater(absl::Status why) {
   access_->Enter([&](const RecordAccess::Parts& node) {
     const Instant now = node.clock->Now();
     if (now >= deadline_) return std::move(done_)(std::move(why));
-    node.worker->PostAt(std::min(now + kPause, deadline_), [self = shared_from_this()] { self->Look(); });
+    node.worker->PostAt(std::min(now + kBackoff, deadline_), [self = shared_from_this()] { self->Look(); });
   });
 }
 
@@ -90,9 +90,9 @@ void CoordinatorCall::Ask(const RecordAccess::Parts& node, int32_t partition, No
         partition, {kVersion, "", "/in-process"}, request_,
         [self = shared_from_this()](groups::Response response) { self->OnAnswer(std::move(response)); });
   }
-  const absl::Duration timeout = std::clamp(deadline_ - node.clock->Now(), kPause, kCoordinatorTryMax);
-  const auto take = [self = shared_from_this()](const auto& answer) {
-    answer.ok() ? self->OnAnswer(*answer->response) : self->LookLater(answer.status());
+  const absl::Duration timeout = std::clamp(deadline_ - node.clock->Now(), kBackoff, kCoordinatorTryMax);
+  const auto take = [self = shared_from_this()](const auto& reply) {
+    reply.ok() ? self->OnAnswer(*reply->response) : self->LookLater(reply.status());
   };
   const std::shared_ptr<const CoordinatorCall> self = shared_from_this();  // owns the request
   if (const auto* commit = std::get_if<wire::OffsetCommitRequest>(&request_)) {

@@ -50,9 +50,9 @@ class DataPlane::ProducerIds final : public broker::ProducerIdSource {
     CallContext context;
     context.deadline = clock_->Now() + timeout;
     requests_->Call(controller::AllocateProducerIdsRequest{broker, epoch}, context,
-                    [done = std::move(done)](absl::StatusOr<controller::AllocateProducerIdsResponse> answer) mutable {
-                      if (!answer.ok()) return std::move(done)(answer.status());
-                      std::move(done)(broker::ProducerIdBlock{answer->first, answer->count});
+                    [done = std::move(done)](absl::StatusOr<controller::AllocateProducerIdsResponse> response) mutable {
+                      if (!response.ok()) return std::move(done)(response.status());
+                      std::move(done)(broker::ProducerIdBlock{response->first, response->count});
                     });
   }
 

@@ -52,7 +52,7 @@ absl::Time TimeOf(const wire::BatchHeader& header, const wire::RecordView& recor
 bool TakeRecords(const wire::Batch& batch, Offset from, FetchedRecords* out) {
   if (!wire::HasRightCrc(batch.bytes)) return false;
   const auto memory = std::make_shared<std::string>();
-  const absl::StatusOr<absl::string_view> records = wire::UnpackRecords(batch, memory.get());
+  const absl::StatusOr<absl::string_view> records = wire::DecompressRecords(batch, memory.get());
   if (!records.ok()) return false;
   if (!memory->empty()) out->memory.push_back(memory);
   const size_t before = out->records.size();
@@ -81,13 +81,13 @@ absl::StatusOr<FetchedRecords> Unpack(const RawRecords& raw) {
   out.next = raw.from;
   out.high_watermark = Offset(raw.data.high_watermark);
   AbortedOnes aborted(raw.data);
-  for (const Piece& piece : raw.data.records) {
-    absl::string_view bytes = piece.memory;
-    if (piece.file == nullptr) {
-      out.memory.push_back(piece.owner);
+  for (const BufferSlice& slice : raw.data.records) {
+    absl::string_view bytes = slice.memory;
+    if (slice.file == nullptr) {
+      out.memory.push_back(slice.owner);
     } else {
       auto read = std::make_shared<std::string>();
-      if (absl::Status status = piece.file->ReadAt(piece.position, piece.length, read.get()); !status.ok()) {
+      if (absl::Status status = slice.file->ReadAt(slice.position, slice.length, read.get()); !status.ok()) {
         if (out.next > raw.from) return out;
         return status;
       }

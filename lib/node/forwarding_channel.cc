@@ -3,12 +3,11 @@
 #include <string>
 #include <utility>
 
+#include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 
 namespace quorate::node {
 namespace {
-
-constexpr int16_t kUnknownServerError = -1;
 
 // What the broker room hears of an answer that arrived.
 template <typename To, typename From>
@@ -26,7 +25,7 @@ broker::IsrChangeReply Outcomes(const controller::AlterPartitionResponse& respon
   broker::IsrChangeReply reply;
   for (const controller::AlterPartitionResponse::Partition& partition : response.partitions) {
     int16_t error = KafkaErrorOf(partition.status);
-    if (error == 0 && !partition.status.ok()) error = kUnknownServerError;
+    if (error == 0 && !partition.status.ok()) error = kafka_errors::kUnknownServerError;
     reply.outcomes.push_back({partition.id, error, std::string(partition.status.message())});
   }
   return reply;

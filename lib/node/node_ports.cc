@@ -27,10 +27,10 @@ absl::StatusOr<NodePorts> NodePorts::Bind(const NodeOptions& options, NodeNetwor
     endpoint.port = (*listener)->port();
     ports.listeners.push_back({endpoint, *std::move(listener)});
     const Endpoint* given = Find(options.advertised_listeners, wanted.listener);
-    Endpoint told = given == nullptr ? endpoint : *given;
-    if (told.port == 0) told.port = endpoint.port;
-    if (told.host.empty() || IsAnyAddress(told.host)) told.host = network->HostName();
-    ports.advertised.push_back(std::move(told));
+    Endpoint reported = given == nullptr ? endpoint : *given;
+    if (reported.port == 0) reported.port = endpoint.port;
+    if (reported.host.empty() || IsAnyAddress(reported.host)) reported.host = network->HostName();
+    ports.advertised.push_back(std::move(reported));
   }
   return ports;
 }
@@ -57,10 +57,10 @@ std::vector<BrokerEndpoint> NodePorts::BrokerEndpoints(const NodeOptions& option
   std::vector<BrokerEndpoint> endpoints;
   for (const Endpoint& endpoint : advertised) {
     if (options.IsControllerListener(endpoint.listener)) continue;
-    BrokerEndpoint told;
-    told.address = endpoint;
-    config::FindSecurityProtocol(options, endpoint.listener, &told.security);
-    endpoints.push_back(std::move(told));
+    BrokerEndpoint reported;
+    reported.address = endpoint;
+    config::FindSecurityProtocol(options, endpoint.listener, &reported.security);
+    endpoints.push_back(std::move(reported));
   }
   return endpoints;
 }

@@ -47,7 +47,7 @@ class OutgoingBatch {
   std::vector<Producer::Done>& done() { return done_; }
 
   int tries = 0;               // so far
-  int pauses = 0;              // between them, and before the first
+  int backoffs = 0;            // between them, and before the first
   bool may_be_stored = false;  // by one of them
 
  private:

@@ -30,9 +30,9 @@ absl::Status Bad(absl::string_view message) {
 
 template <typename Call>
 absl::Status Wait(Call call) {
-  const auto answer = std::make_shared<std::promise<absl::Status>>();
-  call([answer](absl::Status status) { answer->set_value(std::move(status)); });
-  return answer->get_future().get();
+  const auto response = std::make_shared<std::promise<absl::Status>>();
+  call([response](absl::Status status) { response->set_value(std::move(status)); });
+  return response->get_future().get();
 }
 
 class Import {
@@ -168,8 +168,8 @@ absl::Status Import::CopyAndAdopt() {
   job.on_progress = import_.on_progress;
   job.on_batch = [&producers](const wire::Batch& batch) {
     if (batch.header.producer_id < 0) return;
-    const std::vector<Piece> pieces = {Piece{nullptr, batch.bytes}};
-    broker::PieceWalk walk(pieces);
+    const std::vector<BufferSlice> slices = {BufferSlice{nullptr, batch.bytes}};
+    broker::BatchWalk walk(slices);
     wire::BatchHeader header;
     if (walk.Next(&header)) producers.Observe(broker::ToInfo(header, walk), header.max_timestamp);
   };

@@ -17,7 +17,7 @@ constexpr int16_t kFindVersion = 9;
 constexpr int64_t kLatest = -1;
 constexpr int64_t kEarliest = -2;
 constexpr absl::Duration kWaitMax = absl::Minutes(5);
-constexpr absl::Duration kReadPause = absl::Milliseconds(10);
+constexpr absl::Duration kReadBackoff = absl::Milliseconds(10);
 constexpr absl::Duration kAskMax = absl::Seconds(5);
 constexpr absl::Duration kTurnMax = absl::Seconds(1);  // only a limited number of reads may wait at another broker
 
@@ -34,18 +34,18 @@ int64_t TimestampOf(const ReadFrom& from) {
 
 }  // namespace
 
-void PartitionRead::Begin(std::shared_ptr<RecordAccess> access, Question question, Done done) {
-  const auto read = std::make_shared<PartitionRead>(std::move(access), std::move(question), std::move(done));
-  if (read->question_.from.kind() == ReadFrom::Kind::kOffset) read->offset_ = read->question_.from.offset();
+void PartitionRead::Begin(std::shared_ptr<RecordAccess> access, Question request, Done done) {
+  const auto read = std::make_shared<PartitionRead>(std::move(access), std::move(request), std::move(done));
+  if (read->request_.from.kind() == ReadFrom::Kind::kOffset) read->offset_ = read->request_.from.offset();
   read->Look();
 }
 
 void PartitionRead::Look() {
   const bool alive = access_->Enter([this](const RecordAccess::Parts& node) {
     if (deadline_.is_infinite()) {
-      deadline_ = node.clock->Now() + std::clamp(question_.wait_max, absl::ZeroDuration(), kWaitMax);
+      deadline_ = node.clock->Now() + std::clamp(request_.wait_max, absl::ZeroDuration(), kWaitMax);
     }
-    const TopicPartition& wanted = question_.partition;
+    const TopicPartition& wanted = request_.partition;
     const MetadataImagePtr image = node.image();
     const std::optional<TopicInfo> topic = image->FindTopic(wanted.topic);
     const std::optional<PartitionInfo> info =
@@ -59,7 +59,7 @@ void PartitionRead::Look() {
     leads_ = leader_ == node.self;
     is_here_ = info->HasReplica(node.self);
     if (offset_ != kNoOffset) return is_here_ ? Fetch(node) : FetchFromLeader(node);
-    FindOffset(node, TimestampOf(question_.from), [self = shared_from_this()](Offset found) {
+    FindOffset(node, TimestampOf(request_.from), [self = shared_from_this()](Offset found) {
       if (found != kNoOffset) {
         self->offset_ = found;
         return self->Look();
@@ -80,7 +80,7 @@ void PartitionRead::LookLater(absl::Status why) {
   access_->Enter([&](const RecordAccess::Parts& node) {
     const Instant now = node.clock->Now();
     if (now >= deadline_) return std::move(done_)(std::move(why));
-    node.worker->PostAt(std::min(now + kReadPause, deadline_), [self = shared_from_this()] { self->Look(); });
+    node.worker->PostAt(std::min(now + kReadBackoff, deadline_), [self = shared_from_this()] { self->Look(); });
   });
 }
 
@@ -93,8 +93,8 @@ void PartitionRead::OnUnreachable(const absl::Status& why) {
 void PartitionRead::Fail(wire::ErrorCode kafka_error, absl::string_view text) {
   absl::Status status =
       RecordError(kafka_error, Outcome::kNotApplied,
-                  absl::StrCat(question_.partition.topic, "-", question_.partition.partition, ": ", text));
-  if (CureOfKafkaError(kafka_error) != Cure::kNone) return LookLater(std::move(status));
+                  absl::StrCat(request_.partition.topic, "-", request_.partition.partition, ": ", text));
+  if (RetryConditionOfKafkaError(kafka_error) != RetryCondition::kNone) return LookLater(std::move(status));
   std::move(done_)(std::move(status));
 }
 
@@ -104,9 +104,9 @@ void PartitionRead::FindOffset(const RecordAccess::Parts& node, int64_t timestam
   if (leader_ == kNoNode) return Fail(wire::kLeaderNotAvailable, "nobody leads it at the moment");
   wire::ListOffsetsRequest request;
   request.replica_id = -1;
-  request.isolation_level = question_.read_committed ? 1 : 0;
+  request.isolation_level = request_.read_committed ? 1 : 0;
   request.timeout_ms = static_cast<int32_t>(absl::ToInt64Milliseconds(kAskMax));
-  request.topics.push_back({question_.partition.topic, {{question_.partition.partition, -1, timestamp}}});
+  request.topics.push_back({request_.partition.topic, {{request_.partition.partition, -1, timestamp}}});
   if (leads_) {
     return node.replicas->ListOffsets({}, kFindVersion, std::move(request),
                                       [self = shared_from_this(), then](const wire::ListOffsetsResponse& response) {
@@ -115,9 +115,9 @@ void PartitionRead::FindOffset(const RecordAccess::Parts& node, int64_t timestam
   }
   using Answer = absl::StatusOr<broker::Received<wire::ListOffsetsResponse>>;
   node.channel->ListOffsets(leader_, std::make_shared<const wire::ListOffsetsRequest>(std::move(request)), kAskMax,
-                            [self = shared_from_this(), then](const Answer& answer) {
-                              if (!answer.ok()) return self->OnUnreachable(answer.status());
-                              self->OnOffsets(*answer->response, then);
+                            [self = shared_from_this(), then](const Answer& reply) {
+                              if (!reply.ok()) return self->OnUnreachable(reply.status());
+                              self->OnOffsets(*reply->response, then);
                             });
 }
 
@@ -143,8 +143,8 @@ void PartitionRead::FetchFromLeader(const RecordAccess::Parts& node) {
   const absl::Duration wait = std::min(deadline_ - node.clock->Now(), kTurnMax);
   using Answer = absl::StatusOr<broker::Received<wire::FetchResponse>>;
   node.consumers->Read(leader_, std::make_shared<const wire::FetchRequest>(MakeFetch(wait)), kTurnMax + kAskMax,
-                       [self = shared_from_this()](const Answer& answer) {
-                         answer.ok() ? self->OnFetched(*answer->response) : self->OnUnreachable(answer.status());
+                       [self = shared_from_this()](const Answer& response) {
+                         response.ok() ? self->OnFetched(*response->response) : self->OnUnreachable(response.status());
                        });
 }
 
@@ -152,15 +152,15 @@ wire::FetchRequest PartitionRead::MakeFetch(absl::Duration wait) const {
   wire::FetchRequest request;
   request.max_wait_ms = static_cast<int32_t>(std::max<int64_t>(absl::ToInt64Milliseconds(wait), 0));
   request.min_bytes = 1;
-  request.max_bytes = question_.bytes_max;
-  request.isolation_level = question_.read_committed ? 1 : 0;
+  request.max_bytes = request_.bytes_max;
+  request.isolation_level = request_.read_committed ? 1 : 0;
   wire::FetchRequest::FetchTopic& topic = request.topics.emplace_back();
-  topic.topic = question_.partition.topic;
+  topic.topic = request_.partition.topic;
   topic.topic_id = topic_.value();
   wire::FetchRequest::FetchPartition& partition = topic.partitions.emplace_back();
-  partition.partition = question_.partition.partition;
+  partition.partition = request_.partition.partition;
   partition.fetch_offset = offset_.value();
-  partition.partition_max_bytes = question_.bytes_max;
+  partition.partition_max_bytes = request_.bytes_max;
   return request;
 }
 

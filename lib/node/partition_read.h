@@ -33,10 +33,10 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
 
   // `done` runs on any thread, perhaps inside the call, and must not block. It runs once, unless the node ends first.
   // If the disk hangs, it runs late.
-  static void Begin(std::shared_ptr<RecordAccess> access, Question question, Done done);
+  static void Begin(std::shared_ptr<RecordAccess> access, Question request, Done done);
 
-  PartitionRead(std::shared_ptr<RecordAccess> access, Question question, Done done)
-      : access_(std::move(access)), question_(std::move(question)), done_(std::move(done)) {}
+  PartitionRead(std::shared_ptr<RecordAccess> access, Question request, Done done)
+      : access_(std::move(access)), request_(std::move(request)), done_(std::move(done)) {}
 
  private:
   void Look();
@@ -54,7 +54,7 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
   void Fail(wire::ErrorCode kafka_error, absl::string_view text);
 
   const std::shared_ptr<RecordAccess> access_;
-  const Question question_;
+  const Question request_;
   Done done_;
   Instant deadline_ = Instant::Infinite();  // unknown before the first lookup
   Offset offset_ = kNoOffset;               // where reading begins; none: to be found out

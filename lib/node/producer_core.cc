@@ -19,7 +19,7 @@ namespace {
 // How long to wait for a topic that the metadata lacks and that isn't auto-created. It may have been created a moment
 // ago, through another node.
 constexpr absl::Duration kUnknownMax = absl::Seconds(5);
-constexpr absl::Duration kLookInterval = absl::Milliseconds(10);
+constexpr absl::Duration kCheckInterval = absl::Milliseconds(10);
 // The charge per record besides its bytes: lengths, deltas, its callback, and their bookkeeping.
 constexpr size_t kRecordOverhead = 96;
 
@@ -119,7 +119,7 @@ std::optional<ProducerCore::Turn> ProducerCore::Put(const Now& now, absl::string
     to->waiting.push_back(std::make_shared<OutgoingBatch>(compression, deadline));
   }
   to->waiting.back()->Add(record, bytes, std::move(*done));
-  return to->under_way == nullptr ? sender_->Begin(to) : Turn();
+  return to->in_flight == nullptr ? sender_->Begin(to) : Turn();
 }
 
 // ---- Records whose topic isn't known -------------------------------------------------------------------
@@ -170,7 +170,7 @@ void ProducerCore::LookAgain(const std::string& topic) {
         lost.swap(state.held);
         state.unknown_until.reset();
       } else {
-        state_->access->PostAfter(kLookInterval, [self = shared_from_this(), topic] { self->LookAgain(topic); });
+        state_->access->PostAfter(kCheckInterval, [self = shared_from_this(), topic] { self->LookAgain(topic); });
       }
     }
   }
@@ -257,7 +257,7 @@ absl::Status ProducerCore::Flush(absl::Duration timeout) {
       for (Held& held : topic.held) keep(&held.done);
       for (auto& [index, partition] : topic.partitions) {
         // A partition's callbacks run in order, so its last one is enough.
-        const BatchPtr& last = partition->waiting.empty() ? partition->under_way : partition->waiting.back();
+        const BatchPtr& last = partition->waiting.empty() ? partition->in_flight : partition->waiting.back();
         if (last != nullptr && !last->done().empty()) keep(&last->done().back());
       }
     }
@@ -288,7 +288,7 @@ void ProducerCore::End(const absl::Status& why) {
     };
     for (auto& [name, topic] : topics_) {
       for (auto& [index, partition] : topic.partitions) {
-        if (partition->under_way != nullptr) tell(partition->under_way->done(), Outcome::kUnknown);
+        if (partition->in_flight != nullptr) tell(partition->in_flight->done(), Outcome::kUnknown);
         for (const BatchPtr& batch : partition->waiting) tell(batch->done(), Outcome::kNotApplied);
       }
       for (Held& held : topic.held) state_->calls->Put({std::move(held.done), why});

@@ -19,12 +19,12 @@ class RpcExchange final : public kafka::Exchange {
  public:
   explicit RpcExchange(RpcReply reply) : reply_(std::move(reply)) {}
 
-  void Answer(std::vector<Piece> frame) override {
-    absl::StatusOr<std::string> bytes = ReadPieces(frame);
+  void Respond(std::vector<BufferSlice> frame) override {
+    absl::StatusOr<std::string> bytes = ReadSlices(frame);
     if (bytes.ok()) bytes->erase(0, wire::kFrameLengthBytes);
     std::move(reply_)(std::move(bytes));
   }
-  void AnswerNothing() override { std::move(reply_)(std::string()); }
+  void RespondWithNothing() override { std::move(reply_)(std::string()); }
   void Close(absl::string_view why) override { std::move(reply_)(Refusal(why)); }
 
  private:

@@ -31,7 +31,7 @@ template <typename Message>
 absl::StatusOr<std::string> ToBytes(const Message& message, int16_t version) {
   wire::Writer out;
   wire::Encode(message, version, &out);
-  return ReadPieces(out.Finish());
+  return ReadSlices(out.Finish());
 }
 
 // `serve` handles a decoded request.
@@ -48,15 +48,15 @@ void Handle(RpcServer* server, const char* method, int16_t version, Serve serve)
 
 }  // namespace
 
-absl::StatusOr<std::string> ReadPieces(const std::vector<Piece>& pieces) {
+absl::StatusOr<std::string> ReadSlices(const std::vector<BufferSlice>& slices) {
   std::string bytes;
-  for (const Piece& piece : pieces) {
-    if (piece.file == nullptr) {
-      absl::StrAppend(&bytes, piece.memory);
+  for (const BufferSlice& slice : slices) {
+    if (slice.file == nullptr) {
+      absl::StrAppend(&bytes, slice.memory);
       continue;
     }
     std::string part;
-    if (absl::Status read = piece.file->ReadAt(piece.position, piece.length, &part); !read.ok()) return read;
+    if (absl::Status read = slice.file->ReadAt(slice.position, slice.length, &part); !read.ok()) return read;
     bytes += part;
   }
   return bytes;
@@ -99,9 +99,9 @@ template <typename Request, typename Response>
 void RpcReplicaChannel::Ask(NodeId leader, const char* method, int16_t version, const Request& request,
                             absl::Duration timeout, Done<Response> done) {
   Call(leader, method, ToBytes(request, version), timeout,
-       [version, done = std::move(done)](absl::StatusOr<std::string> answer) mutable {
-         if (!answer.ok()) return std::move(done)(answer.status());
-         auto frame = std::make_shared<const std::string>(*std::move(answer));
+       [version, done = std::move(done)](absl::StatusOr<std::string> reply) mutable {
+         if (!reply.ok()) return std::move(done)(reply.status());
+         auto frame = std::make_shared<const std::string>(*std::move(reply));
          absl::StatusOr<Response> response = wire::Decode<Response>(*frame, version, frame);
          if (!response.ok()) return std::move(done)(response.status());
          std::move(done)(
@@ -113,12 +113,12 @@ template <typename Request, typename Response>
 void RpcReplicaChannel::AskKafka(NodeId broker, int16_t version, const Request& request, absl::Duration timeout,
                                  Done<Response> done) {
   const wire::Api& api = wire::ApiOf(Request::kKey);
-  absl::StatusOr<std::string> payload = ReadPieces(wire::EncodeRequestFrame({&api, version, 0, "broker"}, request));
+  absl::StatusOr<std::string> payload = ReadSlices(wire::EncodeRequestFrame({&api, version, 0, "broker"}, request));
   if (payload.ok()) payload->erase(0, wire::kFrameLengthBytes);
   Call(broker, kKafkaCall, std::move(payload), timeout,
-       [&api, version, done = std::move(done)](absl::StatusOr<std::string> answer) mutable {
-         if (!answer.ok()) return std::move(done)(answer.status());
-         auto frame = std::make_shared<const std::string>(*std::move(answer));
+       [&api, version, done = std::move(done)](absl::StatusOr<std::string> reply) mutable {
+         if (!reply.ok()) return std::move(done)(reply.status());
+         auto frame = std::make_shared<const std::string>(*std::move(reply));
          const absl::StatusOr<wire::ResponseFrame> whole = wire::DecodeResponseFrame(*frame, api, version);
          if (!whole.ok()) return std::move(done)(whole.status());
          absl::StatusOr<Response> response = wire::Decode<Response>(whole->body, version, frame);
@@ -165,13 +165,13 @@ void ServeReplicas(RpcServer* server, broker::Replicas* replicas) {
                       });
   });
   Handle<wire::FetchRequest, wire::FetchResponse>(
-      server, kFetch, kFetchVersion, [replicas](wire::FetchRequest request, auto answer) {
+      server, kFetch, kFetchVersion, [replicas](wire::FetchRequest request, auto result) {
         request.max_bytes = std::min(request.max_bytes, kRpcFetchBytesMax);
-        replicas->Fetch({}, kFetchVersion, std::move(request), std::move(answer));
+        replicas->Fetch({}, kFetchVersion, std::move(request), std::move(result));
       });
   Handle<wire::ListOffsetsRequest, wire::ListOffsetsResponse>(
-      server, kListOffsets, kListOffsetsVersion, [replicas](wire::ListOffsetsRequest request, auto answer) {
-        replicas->ListOffsets({}, kListOffsetsVersion, std::move(request), std::move(answer));
+      server, kListOffsets, kListOffsetsVersion, [replicas](wire::ListOffsetsRequest request, auto result) {
+        replicas->ListOffsets({}, kListOffsetsVersion, std::move(request), std::move(result));
       });
 }
 

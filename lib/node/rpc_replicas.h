@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "base/piece.h"
+#include "base/buffer_slice.h"
 #include "broker/consumer_channel.h"
 #include "broker/replica_channel.h"
 #include "broker/replicas.h"
@@ -69,7 +69,7 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
 };
 
 // Concatenates buffer slices, including those in files.
-absl::StatusOr<std::string> ReadPieces(const std::vector<Piece>& pieces);
+absl::StatusOr<std::string> ReadSlices(const std::vector<BufferSlice>& slices);
 
 // The leader's side. `replicas` outlives the server.
 void ServeReplicas(RpcServer* server, broker::Replicas* replicas);

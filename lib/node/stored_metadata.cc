@@ -28,10 +28,10 @@ absl::StatusOr<MetadataImagePtr> ReadSnapshot(SnapshotStore* snapshots, LogPosit
 }
 
 absl::StatusOr<std::vector<Batch>> Read(LogStore* log, Offset from) {
-  const auto answer = std::make_shared<std::promise<absl::StatusOr<std::vector<Batch>>>>();
+  const auto response = std::make_shared<std::promise<absl::StatusOr<std::vector<Batch>>>>();
   log->Read(from, kReadBytes,
-            [answer](absl::StatusOr<std::vector<Batch>> batches) { answer->set_value(std::move(batches)); });
-  return answer->get_future().get();
+            [response](absl::StatusOr<std::vector<Batch>> batches) { response->set_value(std::move(batches)); });
+  return response->get_future().get();
 }
 
 }  // namespace

@@ -260,17 +260,17 @@ absl::Status Cluster::CreateTopic(NewTopic topic) {
     std::condition_variable came;
     std::optional<absl::Status> status;
   };
-  const auto answer = std::make_shared<Answer>();
+  const auto response = std::make_shared<Answer>();
   const std::string name = topic.name;
   up.front()->CreateTopics({std::move(topic)}, false, given_.start_timeout,
-                           [answer](absl::StatusOr<std::vector<TopicResult>> results) {
-                             const std::lock_guard<std::mutex> lock(answer->mutex);
-                             answer->status = results.ok() ? results->front().status : results.status();
-                             answer->came.notify_all();
+                           [response](absl::StatusOr<std::vector<TopicResult>> results) {
+                             const std::lock_guard<std::mutex> lock(response->mutex);
+                             response->status = results.ok() ? results->front().status : results.status();
+                             response->came.notify_all();
                            });
-  std::unique_lock<std::mutex> lock(answer->mutex);
-  answer->came.wait(lock, [&] { return answer->status.has_value(); });
-  if (!answer->status->ok()) return *answer->status;
+  std::unique_lock<std::mutex> lock(response->mutex);
+  response->came.wait(lock, [&] { return response->status.has_value(); });
+  if (!response->status->ok()) return *response->status;
   for (Node* each : up) {
     const auto is_led = [&name](const MetadataImage& image) { return IsLed(image, name); };
     if (!Watcher::Wait(each, is_led, given_.start_timeout)) {

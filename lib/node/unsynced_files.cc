@@ -9,8 +9,8 @@ class UnsyncedFile final : public File {
  public:
   explicit UnsyncedFile(std::unique_ptr<File> file) : file_(std::move(file)) {}
 
-  absl::Status WriteAt(uint64_t offset, absl::Span<const absl::string_view> pieces) override {
-    return file_->WriteAt(offset, pieces);
+  absl::Status WriteAt(uint64_t offset, absl::Span<const absl::string_view> parts) override {
+    return file_->WriteAt(offset, parts);
   }
   absl::Status ReadAt(uint64_t offset, size_t length, std::string* out) override {
     return file_->ReadAt(offset, length, out);

@@ -40,8 +40,9 @@ std::optional<Offset> EpochList::StartOf(int32_t epoch) const {
 EpochEnd EpochList::EndOf(int32_t epoch, Offset log_end) const {
   if (epoch < 0 || epoch > last_epoch()) return {};
   if (epoch == last_epoch()) return {epoch, log_end};
-  const auto higher = std::upper_bound(entries_.begin(), entries_.end(), epoch,
-                                       [](int32_t asked, const EpochStart& entry) { return asked < entry.epoch; });
+  const auto higher =
+      std::upper_bound(entries_.begin(), entries_.end(), epoch,
+                       [](int32_t requested, const EpochStart& entry) { return requested < entry.epoch; });
   if (higher == entries_.begin()) return {epoch, higher->start};
   return {std::prev(higher)->epoch, higher->start};
 }

@@ -106,7 +106,8 @@ struct Write {
   uint64_t token = 0;
   int16_t acks = -1;  // 0 and 1: only this replica has to have it
   Instant deadline = Instant::Infinite();
-  wire::ErrorCode refused = wire::kNone;  // the error from validating the batch; matters only if this replica leads (K-P8)
+  wire::ErrorCode refused =
+      wire::kNone;      // the error from validating the batch; matters only if this replica leads (K-P8)
   int64_t wall_ms = 0;  // the time for producer expiry
   // Replaces an earlier `deadline` if the write waits for no follower: a client's timeout bounds only replication.
   Instant flush_deadline = {};
@@ -165,8 +166,8 @@ struct FetchPosition {
   int32_t last_epoch = -1;
   Offset from;
   Offset start;
-  bool ask_offsets = false;  // first request the leader's start and end offsets (K-R32)
-  bool in_isr = true;        // a change makes the follower name the partition again, so that it rejoins without traffic
+  bool request_offsets = false;  // first request the leader's start and end offsets (K-R32)
+  bool in_isr = true;  // a change makes the follower name the partition again, so that it rejoins without traffic
   friend bool operator==(const FetchPosition&, const FetchPosition&) = default;
 };
 

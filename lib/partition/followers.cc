@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/invariant.h"
+#include "base/simulation.h"
 
 namespace quorate::partition {
 namespace {

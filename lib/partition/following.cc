@@ -4,12 +4,13 @@
 #include <utility>
 
 #include "absl/time/time.h"
+#include "base/simulation.h"
 #include "wire/errors.h"
 
 namespace quorate::partition {
 namespace {
 
-constexpr absl::Duration kPause = absl::Seconds(1);  // of one partition, after an error of its own (K-R36)
+constexpr absl::Duration kBackoff = absl::Seconds(1);  // of one partition, after an error of its own (K-R36)
 
 }  // namespace
 
@@ -20,13 +21,13 @@ bool MayHaveLostRecords(const ReplicaOptions& options, const PartitionInfo& assi
 std::optional<FetchPosition> Following::NextFetch(Instant now) const {
   // The fetch offset acknowledges the records below it, so they have to be durable.
   const bool all_durable = log_.durable() == log_.end();
-  if (!log_.open() || !all_durable || stands_still_ || now < paused_until_) return std::nullopt;
+  if (!log_.open() || !all_durable || stands_still_ || now < backoff_until_) return std::nullopt;
   FetchPosition position{.leader = assignment_.leader,
                          .leader_epoch = assignment_.leader_epoch,
                          .last_epoch = log_.epochs().last_epoch(),
                          .from = log_.end(),
                          .start = log_.durable_start(),
-                         .ask_offsets = ask_offsets_,
+                         .request_offsets = request_offsets_,
                          .in_isr = Contains(assignment_.isr, options_.self)};
   // The leader doesn't admit a follower that sends no log start offset to the ISR, so this log may still shrink.
   if (IsVerifying() || MayHideRecords()) position.start = kNoOffset;
@@ -38,45 +39,45 @@ std::optional<FetchPosition> Following::NextFetch(Instant now) const {
 }
 
 // Whether a response to `asked` still applies. The leader may have changed since, for example.
-bool Following::IsCurrent(Instant now, const FetchPosition& asked) const {
+bool Following::IsCurrent(Instant now, const FetchPosition& requested) const {
   const std::optional<FetchPosition> next = NextFetch(now);
-  return next.has_value() && next->leader_epoch == asked.leader_epoch && next->from == asked.from &&
-         next->last_epoch == asked.last_epoch && (next->start == kNoOffset) == (asked.start == kNoOffset);
+  return next.has_value() && next->leader_epoch == requested.leader_epoch && next->from == requested.from &&
+         next->last_epoch == requested.last_epoch && (next->start == kNoOffset) == (requested.start == kNoOffset);
 }
 
-size_t Following::OnFetched(Instant now, const FetchPosition& asked, const Fetched& answer, int64_t wall_ms,
+size_t Following::OnFetched(Instant now, const FetchPosition& requested, const Fetched& response, int64_t wall_ms,
                             Effects* out) {
-  if (!IsCurrent(now, asked)) return 0;
+  if (!IsCurrent(now, requested)) return 0;
   out->fetch = true;
-  if (answer.error == wire::kOffsetOutOfRange) {
-    ask_offsets_ = true;
+  if (response.error == wire::kOffsetOutOfRange) {
+    request_offsets_ = true;
     return 0;
   }
-  if (answer.error == wire::kFencedLeaderEpoch) {
+  if (response.error == wire::kFencedLeaderEpoch) {
     stands_still_ = true;  // the leader is ahead; our metadata will follow
     return 0;
   }
-  if (answer.error != wire::kNone && !(asked.start == kNoOffset && answer.error == wire::kCorruptMessage)) {
-    Pause(now + kPause);
+  if (response.error != wire::kNone && !(requested.start == kNoOffset && response.error == wire::kCorruptMessage)) {
+    Pause(now + kBackoff);
     return 0;
   }
-  if (answer.diverging.has_value()) {
-    const EpochEnd ours = log_.epochs().EndOf(answer.diverging->epoch, log_.end());
+  if (response.diverging.has_value()) {
+    const EpochEnd ours = log_.epochs().EndOf(response.diverging->epoch, log_.end());
     // If this log has no records of that epoch, keep only the earlier epochs. The next fetch checks those against the
     // leader (KIP-279).
-    Offset common = std::min(ours.epoch < 0 ? answer.diverging->end : ours.end, log_.end());
-    if (ours.epoch == answer.diverging->epoch) common = std::min(common, answer.diverging->end);
-    Discard(now, common, answer.start, out);
+    Offset common = std::min(ours.epoch < 0 ? response.diverging->end : ours.end, log_.end());
+    if (ours.epoch == response.diverging->epoch) common = std::min(common, response.diverging->end);
+    Discard(now, common, response.start, out);
     return 0;
   }
-  const bool hides_records = MayHideRecords() && answer.start >= Offset(0) && answer.start < log_.start();
+  const bool hides_records = MayHideRecords() && response.start >= Offset(0) && response.start < log_.start();
   const bool matched_before = std::exchange(history_matches_, true);
   if (hides_records) {
-    log_.Reset(answer.start, out);
+    log_.Reset(response.start, out);
     return 0;
   }
-  if (!IsVerifying()) return AppendBatches(now, answer, wall_ms, out);
-  if (matched_before) Verify(now, answer, out);
+  if (!IsVerifying()) return AppendBatches(now, response, wall_ms, out);
+  if (matched_before) Verify(now, response, out);
   return 0;
 }
 
@@ -87,15 +88,15 @@ bool Following::MayHideRecords() const {
          MayHaveLostRecords(options_, assignment_, -1);
 }
 
-size_t Following::AppendBatches(Instant now, const Fetched& answer, int64_t wall_ms, Effects* out) {
-  AdoptStart(answer.start, out);
+size_t Following::AppendBatches(Instant now, const Fetched& response, int64_t wall_ms, Effects* out) {
+  AdoptStart(response.start, out);
   size_t taken = 0;
-  for (const BatchInfo& batch : answer.batches) {
+  for (const BatchInfo& batch : response.batches) {
     if (batch.leader_epoch > assignment_.leader_epoch) break;  // not written by this leader (K-R34)
     if (batch.base < log_.end()) {
       // A batch may begin below our end only if our log is empty and starts inside it. Then take the whole batch.
       if (taken > 0 || log_.start() != log_.end() || batch.end() <= log_.end()) {
-        Pause(now + kPause);
+        Pause(now + kBackoff);
         break;
       }
       log_.Reset(batch.base, out);
@@ -104,7 +105,7 @@ size_t Following::AppendBatches(Instant now, const Fetched& answer, int64_t wall
     log_.Append(batch, wall_ms);
     ++taken;
   }
-  const Offset committed = std::min(answer.high_watermark, log_.end());
+  const Offset committed = std::min(response.high_watermark, log_.end());
   if (committed > log_.high_watermark()) log_.SetWatermark(committed, out);
   return taken;
 }
@@ -121,7 +122,7 @@ void Following::Discard(Instant now, Offset offset, Offset leader_start, Effects
     if (!std::exchange(refusal_reported_, true)) {
       out->incidents.push_back({Incident::Kind::kTruncationRefused, assignment_.leader, offset});
     }
-    return Pause(now + kPause);
+    return Pause(now + kBackoff);
   }
   history_matches_ = false;
   verified_ = {};
@@ -130,10 +131,10 @@ void Following::Discard(Instant now, Offset offset, Offset leader_start, Effects
   log_.Reset(std::max(leader_start, Offset(0)), out);
 }
 
-void Following::OnLeaderOffsets(Instant now, const FetchPosition& asked, Offset leader_start, Offset leader_end,
+void Following::OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
                                 Effects* out) {
-  if (!IsCurrent(now, asked)) return;
-  ask_offsets_ = false;
+  if (!IsCurrent(now, requested)) return;
+  request_offsets_ = false;
   out->fetch = true;
   if (leader_end < log_.end()) {
     Discard(now, leader_end, leader_start, out);
@@ -142,7 +143,7 @@ void Following::OnLeaderOffsets(Instant now, const FetchPosition& asked, Offset 
     history_matches_ = true;
   } else {
     if (history_matches_) AdoptStart(leader_start, out);  // the leader may have deleted the range that is verified
-    Pause(now + kPause);                                  // the offset was in range after all, or will be
+    Pause(now + kBackoff);                                // the offset was in range after all, or will be
   }
 }
 
@@ -155,19 +156,20 @@ Offset Following::VerifyFrom() const {
   return verified_.begin <= first_damaged ? std::clamp(verified_.end, first_damaged, log_.end()) : first_damaged;
 }
 
-void Following::Verify(Instant now, const Fetched& answer, Effects* out) {
+void Following::Verify(Instant now, const Fetched& response, Effects* out) {
   // The controller relies on the members of the ISR and the ELR to hold every committed record. Fetching from an
   // earlier offset takes the follower out of the ISR, and its broker's damage report takes it out of the ELR.
-  if (Contains(assignment_.isr, options_.self) || Contains(assignment_.elr, options_.self)) return Pause(now + kPause);
+  if (Contains(assignment_.isr, options_.self) || Contains(assignment_.elr, options_.self))
+    return Pause(now + kBackoff);
   const Offset first_damaged = log_.damaged().front().begin;
   Offset reached = VerifyFrom();
   bool leader_lacks = false;
-  if (answer.error != wire::kNone) {
+  if (response.error != wire::kNone) {
     // A range that both have lost stays lost, whatever this follower does.
     leader_lacks = log_.SkipDamage(reached) == reached;
     reached = log_.SkipDamage(reached);
   }
-  for (const BatchInfo& batch : answer.batches) {
+  for (const BatchInfo& batch : response.batches) {
     leader_lacks = !options_.compacted && log_.SkipDamage(reached) < std::min(batch.base, log_.end());
     if (leader_lacks) break;
     reached = std::max(reached, batch.end());

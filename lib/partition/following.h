@@ -32,16 +32,17 @@ class Following {
       : options_(options), assignment_(assignment), log_(*log) {}
 
   [[nodiscard]] std::optional<FetchPosition> NextFetch(Instant now) const;
-  size_t OnFetched(Instant now, const FetchPosition& asked, const Fetched& answer, int64_t wall_ms, Effects* out);
-  void OnLeaderOffsets(Instant now, const FetchPosition& asked, Offset leader_start, Offset leader_end, Effects* out);
-  void Pause(Instant until) { paused_until_ = until; }
-  [[nodiscard]] Instant paused_until() const { return paused_until_; }
+  size_t OnFetched(Instant now, const FetchPosition& requested, const Fetched& response, int64_t wall_ms, Effects* out);
+  void OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
+                       Effects* out);
+  void Pause(Instant until) { backoff_until_ = until; }
+  [[nodiscard]] Instant paused_until() const { return backoff_until_; }
   [[nodiscard]] bool stands_still() const { return stands_still_; }
 
  private:
-  [[nodiscard]] bool IsCurrent(Instant now, const FetchPosition& asked) const;
+  [[nodiscard]] bool IsCurrent(Instant now, const FetchPosition& requested) const;
   [[nodiscard]] bool MayHideRecords() const;
-  size_t AppendBatches(Instant now, const Fetched& answer, int64_t wall_ms, Effects* out);
+  size_t AppendBatches(Instant now, const Fetched& response, int64_t wall_ms, Effects* out);
   void AdoptStart(Offset leader_start, Effects* out);
   // Drops the records from `offset` on, which the leader lacks, or refuses to.
   void Discard(Instant now, Offset offset, Offset leader_start, Effects* out);
@@ -49,7 +50,7 @@ class Following {
   // ---- Repair of a damaged log ----
   [[nodiscard]] bool IsVerifying() const;
   [[nodiscard]] Offset VerifyFrom() const;
-  void Verify(Instant now, const Fetched& answer, Effects* out);
+  void Verify(Instant now, const Fetched& response, Effects* out);
 
   const ReplicaOptions& options_;
   const PartitionInfo& assignment_;
@@ -58,9 +59,9 @@ class Following {
   bool refusal_reported_ = false;
   bool repair_impossible_ = false;  // a leader's log regains nothing within its epoch
   OffsetRange verified_;            // the range in which the leader has all of this log's records
-  bool ask_offsets_ = false;
+  bool request_offsets_ = false;
   bool stands_still_ = false;  // until the next leader epoch (K-R36)
-  Instant paused_until_;
+  Instant backoff_until_;
 };
 
 }  // namespace quorate::partition

@@ -5,6 +5,7 @@
 
 #include "absl/time/time.h"
 #include "base/invariant.h"
+#include "base/simulation.h"
 #include "wire/errors.h"
 
 namespace quorate::partition {
@@ -333,7 +334,7 @@ std::optional<IsrProposal> Leading::ProposeIsr(Instant now, bool resigns, Effect
   return proposal_;
 }
 
-void Leading::OnIsrAnswer(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out) {
+void Leading::OnIsrResponse(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out) {
   const bool current = proposal_.has_value() && proposal_->leader_epoch == proposal.leader_epoch &&
                        proposal_->partition_epoch == proposal.partition_epoch;
   // These two errors guarantee that nothing changed. After any other result, success included, the metadata shows the
@@ -354,8 +355,8 @@ ReplicaList Leading::FollowersToWake() const {
     const Follower* follower = followers_.Find(peer.id);
     if (follower == nullptr || !peer.active) continue;
     const bool has_records = log_.high_watermark() > Offset(0) && Contains(assignment_.isr, peer.id);
-    const bool of_this_life = follower->epoch == kNoBrokerEpoch || follower->epoch >= peer.epoch;
-    if (!has_records && (follower->end == kNoOffset || !of_this_life)) silent.push_back(peer.id);
+    const bool of_this_incarnation = follower->epoch == kNoBrokerEpoch || follower->epoch >= peer.epoch;
+    if (!has_records && (follower->end == kNoOffset || !of_this_incarnation)) silent.push_back(peer.id);
   }
   return silent;
 }

@@ -64,7 +64,7 @@ class Leading {
   void OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* out);
   // With `resigns` the proposal lacks the leader, if another member can take over.
   std::optional<IsrProposal> ProposeIsr(Instant now, bool resigns, Effects* out);
-  void OnIsrAnswer(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out);
+  void OnIsrResponse(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out);
   [[nodiscard]] ReplicaList FollowersToWake() const;
 
   [[nodiscard]] const Follower* FindFollower(NodeId id) const { return followers_.Find(id); }

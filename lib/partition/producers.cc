@@ -6,6 +6,7 @@
 #include "base/crc32c.h"
 #include "base/invariant.h"
 #include "base/little_endian.h"
+#include "base/simulation.h"
 #include "partition/snapshot_fields.h"
 #include "quorate/status.h"
 #include "wire/errors.h"

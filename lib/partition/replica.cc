@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/invariant.h"
+#include "base/simulation.h"
 #include "wire/errors.h"
 
 namespace quorate::partition {
@@ -182,7 +183,8 @@ void Replica::OnEpochDurable(Instant now, int32_t epoch, Effects* out) {
 }
 
 void Replica::DeleteRecords(Instant now, Offset offset, uint64_t token, Instant deadline, Effects* out) {
-  if (const wire::ErrorCode error = CheckLeader(-1); error != wire::kNone) return out->finished.push_back({token, error, kNoOffset});
+  if (const wire::ErrorCode error = CheckLeader(-1); error != wire::kNone)
+    return out->finished.push_back({token, error, kNoOffset});
   leading()->DeleteRecords(now, offset, token, deadline, out);
   CheckInvariants();
 }
@@ -223,8 +225,8 @@ std::optional<IsrProposal> Replica::ProposeIsr(Instant now, Effects* out) {
   return proposal;
 }
 
-void Replica::OnIsrAnswer(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out) {
-  if (leading() != nullptr) leading()->OnIsrAnswer(now, proposal, error, out);
+void Replica::OnIsrResponse(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out) {
+  if (leading() != nullptr) leading()->OnIsrResponse(now, proposal, error, out);
   // A closed replica gets no metadata, so only the response ends its resignation.
   const bool is_over = error == wire::kFencedLeaderEpoch || error == wire::kUnknownTopicId;
   // A controller of release 0.2 doesn't accept a resignation. Retrying would keep the leader from changing its ISR.
@@ -239,14 +241,14 @@ ReplicaList Replica::FollowersToWake() const {
 // ---- Reading ----
 
 wire::ErrorCode Replica::CheckEpoch(int32_t leader_epoch) const {
-  if (leader_epoch < 0 || leader_epoch == assignment().leader_epoch) return 0;
+  if (leader_epoch < 0 || leader_epoch == assignment().leader_epoch) return wire::kNone;
   return leader_epoch < assignment().leader_epoch ? wire::kFencedLeaderEpoch : wire::kUnknownLeaderEpoch;
 }
 
 wire::ErrorCode Replica::CheckLeader(int32_t leader_epoch) const {
   if (const wire::ErrorCode error = CheckAvailable(); error != wire::kNone) return error;
   if (const wire::ErrorCode error = CheckEpoch(leader_epoch); error != wire::kNone) return error;
-  return role() == Role::kLeader ? 0 : wire::kNotLeaderOrFollower;
+  return role() == Role::kLeader ? wire::kNone : wire::kNotLeaderOrFollower;
 }
 
 ReadPlan Replica::PlanRead(const ClientRead& read) const {
@@ -321,17 +323,17 @@ std::optional<FetchPosition> Replica::NextFetch(Instant now) const {
   return following() != nullptr ? following()->NextFetch(now) : std::nullopt;
 }
 
-size_t Replica::OnFetched(Instant now, const FetchPosition& asked, const Fetched& answer, int64_t wall_ms,
+size_t Replica::OnFetched(Instant now, const FetchPosition& requested, const Fetched& response, int64_t wall_ms,
                           Effects* out) {
   if (following() == nullptr) return 0;
-  const size_t taken = following()->OnFetched(now, asked, answer, wall_ms, out);
+  const size_t taken = following()->OnFetched(now, requested, response, wall_ms, out);
   CheckInvariants();
   return taken;
 }
 
-void Replica::OnLeaderOffsets(Instant now, const FetchPosition& asked, Offset leader_start, Offset leader_end,
+void Replica::OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
                               Effects* out) {
-  if (following() != nullptr) following()->OnLeaderOffsets(now, asked, leader_start, leader_end, out);
+  if (following() != nullptr) following()->OnLeaderOffsets(now, requested, leader_start, leader_end, out);
   CheckInvariants();
 }
 

@@ -80,7 +80,7 @@ class Replica {
   // be in flight.
   std::optional<IsrProposal> ProposeIsr(Instant now, Effects* out);
   // `error` is the Kafka error code for this partition.
-  void OnIsrAnswer(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out);
+  void OnIsrResponse(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out);
   // This replica can't serve. For the rest of this leader epoch it proposes an ISR without itself whenever another
   // member can take over. Needs no open log; does nothing unless the metadata name it the leader. Forget undoes it.
   void Resign(Instant now, Effects* out);
@@ -117,8 +117,9 @@ class Replica {
   [[nodiscard]] bool stands_still() const;
 
   // Returns how many of the batches to append, after the effects. `asked` is the result of NextFetch.
-  size_t OnFetched(Instant now, const FetchPosition& asked, const Fetched& answer, int64_t wall_ms, Effects* out);
-  void OnLeaderOffsets(Instant now, const FetchPosition& asked, Offset leader_start, Offset leader_end, Effects* out);
+  size_t OnFetched(Instant now, const FetchPosition& requested, const Fetched& response, int64_t wall_ms, Effects* out);
+  void OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
+                       Effects* out);
   // A follower fetches nothing before `until`.
   void Pause(Instant until);
 

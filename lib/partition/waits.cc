@@ -7,7 +7,7 @@
 
 namespace quorate::partition {
 
-void WaitingWrites::Add(uint64_t token, Offset needed, Offset answer, Instant deadline) {
+void WaitingWrites::Add(uint64_t token, Offset needed, Offset reported, Instant deadline) {
   QUORATE_INVARIANT(first_ <= writes_.size(), "spent=", first_, " of=", writes_.size());
   QUORATE_COSTLY_INVARIANT(std::none_of(writes_.begin() + static_cast<ptrdiff_t>(first_), writes_.end(),
                                         [token](const Write& write) { return write.token == token; }),
@@ -15,13 +15,13 @@ void WaitingWrites::Add(uint64_t token, Offset needed, Offset answer, Instant de
   // Almost always at the end; only a write that was sent again waits for an older offset.
   const auto place = std::upper_bound(writes_.begin() + static_cast<ptrdiff_t>(first_), writes_.end(), needed,
                                       [](Offset offset, const Write& write) { return offset < write.needed; });
-  writes_.insert(place, {token, needed, answer, deadline});
+  writes_.insert(place, {token, needed, reported, deadline});
   next_deadline_ = std::min(next_deadline_, deadline);
 }
 
 void WaitingWrites::Reach(Offset reached, std::vector<Finished>* out) {
   for (; first_ < writes_.size() && writes_[first_].needed <= reached; ++first_) {
-    out->push_back({writes_[first_].token, wire::kNone, writes_[first_].answer});
+    out->push_back({writes_[first_].token, wire::kNone, writes_[first_].reported});
   }
   ForgetSpent();
 }
@@ -48,7 +48,7 @@ void WaitingWrites::Expire(Instant now, std::vector<Finished>* out) {
   for (; first_ < writes_.size(); ++first_) {
     const Write& write = writes_[first_];
     if (write.deadline <= now) {
-      out->push_back({write.token, wire::kRequestTimedOut, write.answer});
+      out->push_back({write.token, wire::kRequestTimedOut, write.reported});
     } else {
       next_deadline_ = std::min(next_deadline_, write.deadline);
       left.push_back(write);
@@ -59,7 +59,7 @@ void WaitingWrites::Expire(Instant now, std::vector<Finished>* out) {
 }
 
 void WaitingWrites::FailAll(wire::ErrorCode error, std::vector<Finished>* out) {
-  for (; first_ < writes_.size(); ++first_) out->push_back({writes_[first_].token, error, writes_[first_].answer});
+  for (; first_ < writes_.size(); ++first_) out->push_back({writes_[first_].token, error, writes_[first_].reported});
   ForgetSpent();
 }
 

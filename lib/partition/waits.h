@@ -20,14 +20,14 @@ namespace quorate::partition {
 struct Finished {
   uint64_t token = 0;
   wire::ErrorCode error = wire::kNone;  // a Kafka error code
-  Offset offset;      // a write's base offset, also with an error; after a deletion the log's new start
+  Offset offset;  // a write's base offset, also with an error; after a deletion the log's new start
   friend bool operator==(const Finished&, const Finished&) = default;
 };
 
 class WaitingWrites {
  public:
   // Finishes when `needed` is reached, or with REQUEST_TIMED_OUT at `deadline`.
-  void Add(uint64_t token, Offset needed, Offset answer, Instant deadline);
+  void Add(uint64_t token, Offset needed, Offset reported, Instant deadline);
   void Reach(Offset reached, std::vector<Finished>* out);
   void Expire(Instant now, std::vector<Finished>* out);
   void FailAll(wire::ErrorCode error, std::vector<Finished>* out);
@@ -39,7 +39,7 @@ class WaitingWrites {
   struct Write {
     uint64_t token = 0;
     Offset needed;
-    Offset answer;
+    Offset reported;
     Instant deadline;
   };
   void ForgetSpent();

@@ -27,14 +27,14 @@ class RpcAdminClient final : public AdminClient {
 
   absl::StatusOr<std::vector<TopicResult>> CreateTopics(std::vector<NewTopic> topics, bool validate_only) override {
     return Results(
-        Decoded(Ask(requests::kCreateTopics, requests::EncodeCreateTopics(requests::ToRequest(topics, validate_only)),
-                    validate_only ? Effect::kNone : Effect::kOnce),
+        Decoded(Send(requests::kCreateTopics, requests::EncodeCreateTopics(requests::ToRequest(topics, validate_only)),
+                     validate_only ? Effect::kNone : Effect::kOnce),
                 &requests::DecodeCreated));
   }
 
   absl::StatusOr<std::vector<TopicResult>> DeleteTopics(std::vector<std::string> names) override {
     return Results(
-        Decoded(Ask(requests::kDeleteTopics, requests::EncodeDeleteTopics(requests::ToRequest(names)), Effect::kOnce),
+        Decoded(Send(requests::kDeleteTopics, requests::EncodeDeleteTopics(requests::ToRequest(names)), Effect::kOnce),
                 &requests::DecodeDeleted));
   }
 
@@ -44,8 +44,9 @@ class RpcAdminClient final : public AdminClient {
     call.with_elr = true;
     std::vector<TopicDescription> all;
     while (true) {
-      absl::StatusOr<requests::TopicsPage> page = Decoded(
-          Ask(requests::kDescribeTopics, requests::EncodeDescribeTopics(call), Effect::kNone), &requests::DecodeTopics);
+      absl::StatusOr<requests::TopicsPage> page =
+          Decoded(Send(requests::kDescribeTopics, requests::EncodeDescribeTopics(call), Effect::kNone),
+                  &requests::DecodeTopics);
       // A server of an earlier release refuses the field.
       if (!page.ok() && ReasonOf(page.status()) == Reason::kInvalidArgument && std::exchange(call.with_elr, false))
         continue;
@@ -61,7 +62,7 @@ class RpcAdminClient final : public AdminClient {
     TopicList all;
     for (requests::ListTopicsCall call{.in_pages = true};;) {
       absl::StatusOr<requests::TopicNamesPage> page = Decoded(
-          Ask(requests::kListTopics, requests::EncodeListTopics(call), Effect::kNone), &requests::DecodeTopicNames);
+          Send(requests::kListTopics, requests::EncodeListTopics(call), Effect::kNone), &requests::DecodeTopicNames);
       if (!page.ok()) {
         // A server of the first releases doesn't paginate. Start over, and request all names at once.
         if (!call.in_pages || ReasonOf(page.status()) != Reason::kInvalidArgument) return page.status();
@@ -78,26 +79,26 @@ class RpcAdminClient final : public AdminClient {
   }
 
   absl::StatusOr<ClusterDescription> DescribeCluster() override {
-    return Decoded(Ask(requests::kDescribeCluster, "", Effect::kNone), &requests::DecodeCluster);
+    return Decoded(Send(requests::kDescribeCluster, "", Effect::kNone), &requests::DecodeCluster);
   }
 
   absl::StatusOr<QuorumDescription> DescribeQuorum() override {
-    return Decoded(Ask(requests::kDescribeQuorum, "", Effect::kNone), &requests::DecodeQuorum);
+    return Decoded(Send(requests::kDescribeQuorum, "", Effect::kNone), &requests::DecodeQuorum);
   }
 
   absl::StatusOr<std::vector<TopicResult>> CreatePartitions(std::vector<NewPartitions> topics,
                                                             bool validate_only) override {
     const auto request = requests::ToRequest(topics, validate_only);
-    return Results(Decoded(Ask(requests::kCreatePartitions, requests::EncodeCreatePartitions(request),
-                               validate_only ? Effect::kNone : Effect::kOnce),
+    return Results(Decoded(Send(requests::kCreatePartitions, requests::EncodeCreatePartitions(request),
+                                validate_only ? Effect::kNone : Effect::kOnce),
                            &requests::DecodePartitionsCreated));
   }
 
   absl::StatusOr<std::vector<ResourceResult>> AlterConfigs(std::vector<ResourceChange> changes,
                                                            bool validate_only) override {
     const auto request = requests::ToRequest(changes, validate_only);
-    return Results(Decoded(Ask(requests::kAlterConfigs, requests::EncodeAlterConfigs(request),
-                               validate_only ? Effect::kNone : Effect::kOnce),
+    return Results(Decoded(Send(requests::kAlterConfigs, requests::EncodeAlterConfigs(request),
+                                validate_only ? Effect::kNone : Effect::kOnce),
                            &requests::DecodeConfigOutcomes));
   }
 
@@ -145,9 +146,9 @@ class RpcAdminClient final : public AdminClient {
 
  private:
   template <typename T>
-  static absl::StatusOr<T> Decoded(absl::StatusOr<std::string> answer, absl::StatusOr<T> (*decode)(absl::string_view)) {
-    if (!answer.ok()) return answer.status();
-    return decode(*answer);
+  static absl::StatusOr<T> Decoded(absl::StatusOr<std::string> reply, absl::StatusOr<T> (*decode)(absl::string_view)) {
+    if (!reply.ok()) return reply.status();
+    return decode(*reply);
   }
 
   static absl::Status Endless() {
@@ -178,14 +179,14 @@ class RpcAdminClient final : public AdminClient {
                           std::vector<ResourceDescription>* all) {
     for (size_t begin = 0; begin < places.size(); begin += requests::kResourcesPerDescription) {
       const size_t end = std::min(begin + requests::kResourcesPerDescription, places.size());
-      std::vector<ConfigResource> asked;
-      for (size_t i = begin; i < end; ++i) asked.push_back((*all)[places[i]].resource);
-      const std::string question = requests::EncodeDescribeConfigs(requests::ToRequest(asked));
+      std::vector<ConfigResource> requested;
+      for (size_t i = begin; i < end; ++i) requested.push_back((*all)[places[i]].resource);
+      const std::string query = requests::EncodeDescribeConfigs(requests::ToRequest(requested));
       auto described = Results(Decoded(
-          calls_.AskUntil(servers, requests::kDescribeConfigs, question, Effect::kNone, calls_.timeout(), nullptr),
+          calls_.SendUntil(servers, requests::kDescribeConfigs, query, Effect::kNone, calls_.timeout(), nullptr),
           &requests::DecodeConfigs));
       if (!described.ok()) return described.status();
-      if (described->size() != asked.size()) {
+      if (described->size() != requested.size()) {
         return MakeError(Reason::kCorruption, Outcome::kNotApplied, "the server's answer doesn't match the question");
       }
       for (size_t i = begin; i < end; ++i) (*all)[places[i]] = std::move((*described)[i - begin]);
@@ -193,8 +194,8 @@ class RpcAdminClient final : public AdminClient {
     return absl::OkStatus();
   }
 
-  absl::StatusOr<std::string> Ask(const char* method, const std::string& payload, Effect effect) {
-    return calls_.Ask(method, payload, effect);
+  absl::StatusOr<std::string> Send(const char* method, const std::string& payload, Effect effect) {
+    return calls_.Send(method, payload, effect);
   }
 
   absl::Status Change(const char* method, const std::string& payload, const QuorumChangeOptions& options,
@@ -203,13 +204,13 @@ class RpcAdminClient final : public AdminClient {
       return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a timeout must be positive and finite");
     }
     if (options.dry_run) {
-      absl::StatusOr<std::string> answer =
-          calls_.AskUntil(calls_.servers(), method, payload, Effect::kNone, options.timeout, nullptr);
-      return answer.ok() ? requests::DecodeNothing(*answer).status() : answer.status();
+      absl::StatusOr<std::string> reply =
+          calls_.SendUntil(calls_.servers(), method, payload, Effect::kNone, options.timeout, nullptr);
+      return reply.ok() ? requests::DecodeNothing(*reply).status() : reply.status();
     }
-    absl::StatusOr<std::string> answer =
-        calls_.AskUntil(calls_.servers(), method, payload, effect, options.timeout, options.on_progress);
-    return answer.ok() ? requests::DecodeNothing(*answer).status() : answer.status();
+    absl::StatusOr<std::string> reply =
+        calls_.SendUntil(calls_.servers(), method, payload, effect, options.timeout, options.on_progress);
+    return reply.ok() ? requests::DecodeNothing(*reply).status() : reply.status();
   }
 
   const requests::ServerCalls calls_;

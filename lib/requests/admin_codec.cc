@@ -143,13 +143,13 @@ std::string EncodeCreated(const controller::CreateTopicsResponse& response, cons
 }
 
 std::string EncodeDeleted(const controller::DeleteTopicsResponse& response,
-                          const controller::DeleteTopicsRequest& asked) {
+                          const controller::DeleteTopicsRequest& requested) {
   v1::DeleteTopicsResponse out;
   for (size_t i = 0; i < response.topics.size(); ++i) {
     const controller::DeleteTopicsResponse::Topic& topic = response.topics[i];
     v1::TopicOutcome* to = out.add_topics();
-    const bool unnamed = topic.name.empty() && i < asked.topics.size();
-    to->set_name(unnamed ? asked.topics[i].name.value_or("") : topic.name);
+    const bool unnamed = topic.name.empty() && i < requested.topics.size();
+    to->set_name(unnamed ? requested.topics[i].name.value_or("") : topic.name);
     if (!topic.status.ok()) ToWire(topic.status, to->mutable_error());
     if (!topic.id.is_zero()) to->set_topic_id(topic.id.ToString());
   }
@@ -169,7 +169,7 @@ absl::StatusOr<TopicId> IdFromWire(const v1::TopicOutcome& topic) {
 
 absl::StatusOr<controller::CreateTopicsResponse> DecodeCreated(absl::string_view bytes) {
   v1::CreateTopicsResponse in;
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   controller::CreateTopicsResponse response;
   for (const v1::TopicOutcome& topic : in.topics()) {
     absl::StatusOr<TopicId> id = IdFromWire(topic);
@@ -186,7 +186,7 @@ absl::StatusOr<controller::CreateTopicsResponse> DecodeCreated(absl::string_view
 
 absl::StatusOr<controller::DeleteTopicsResponse> DecodeDeleted(absl::string_view bytes) {
   v1::DeleteTopicsResponse in;
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   controller::DeleteTopicsResponse response;
   for (const v1::TopicOutcome& topic : in.topics()) {
     absl::StatusOr<TopicId> id = IdFromWire(topic);

@@ -71,10 +71,10 @@ absl::StatusOr<TransferLeadershipRequest> DecodeTransferLeadership(absl::string_
 
 // A response may repeat parts of its request.
 std::string EncodeCreated(const controller::CreateTopicsResponse& response,
-                          const controller::CreateTopicsRequest& asked);
+                          const controller::CreateTopicsRequest& requested);
 absl::StatusOr<controller::CreateTopicsResponse> DecodeCreated(absl::string_view bytes);
 std::string EncodeDeleted(const controller::DeleteTopicsResponse& response,
-                          const controller::DeleteTopicsRequest& asked);
+                          const controller::DeleteTopicsRequest& requested);
 absl::StatusOr<controller::DeleteTopicsResponse> DecodeDeleted(absl::string_view bytes);
 
 std::string EncodePartitionsCreated(const controller::CreatePartitionsResponse& response);

@@ -39,7 +39,7 @@ std::string EncodeCluster(const MetadataImage& image, const ClusterId& cluster, 
 
 absl::StatusOr<ClusterDescription> DecodeCluster(absl::string_view bytes) {
   v1::DescribeClusterResponse in;
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   absl::StatusOr<ClusterId> cluster = ClusterId::Parse(in.cluster_id());
   if (!cluster.ok()) return cluster.status();
   ClusterDescription out;
@@ -94,7 +94,7 @@ std::string EncodeFeaturesUpdated(const controller::UpdateFeaturesResponse&) { r
 
 absl::StatusOr<controller::UpdateFeaturesResponse> DecodeFeaturesUpdated(absl::string_view bytes) {
   v1::UpdateFeaturesResponse in;
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   return controller::UpdateFeaturesResponse{};
 }
 

@@ -67,7 +67,7 @@ std::string EncodePartitionsCreated(const controller::CreatePartitionsResponse& 
 
 absl::StatusOr<controller::CreatePartitionsResponse> DecodePartitionsCreated(absl::string_view bytes) {
   v1::CreatePartitionsResponse in;
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   controller::CreatePartitionsResponse response;
   for (const v1::TopicOutcome& topic : in.topics()) {
     response.topics.push_back({topic.name(), topic.has_error() ? FromWire(topic.error()) : absl::OkStatus()});
@@ -124,7 +124,7 @@ std::string EncodeElected(const controller::ElectLeadersResponse& response) {
 
 absl::StatusOr<controller::ElectLeadersResponse> DecodeElected(absl::string_view bytes) {
   v1::ElectLeadersResponse in;
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   controller::ElectLeadersResponse response;
   for (const v1::ElectionOutcome& outcome : in.partitions()) {
     response.partitions.push_back({outcome.partition().topic(), outcome.partition().partition(),

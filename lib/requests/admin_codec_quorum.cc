@@ -163,7 +163,7 @@ std::string EncodeQuorum(const QuorumDescription& quorum) {
 
 absl::StatusOr<QuorumDescription> DecodeQuorum(absl::string_view bytes) {
   v1::DescribeQuorumResponse in;
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   QuorumDescription out;
   absl::StatusOr<ClusterId> cluster = ClusterId::Parse(in.cluster_id());
   if (!cluster.ok()) return cluster.status();
@@ -312,7 +312,7 @@ absl::StatusOr<TransferLeadershipRequest> DecodeTransferLeadership(absl::string_
 
 absl::StatusOr<Nothing> DecodeNothing(absl::string_view bytes) {
   v1::AddControllerResponse in;  // as empty as the others
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   return Nothing{};
 }
 

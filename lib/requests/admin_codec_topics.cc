@@ -17,8 +17,8 @@ namespace {
 
 // A partition with three replicas takes about this many bytes, so a response stays far below kRpcMessageBytesMax.
 constexpr size_t kPartitionBytes = 30;
-constexpr size_t kPartitionsPerAnswer = 50'000;
-constexpr size_t kNameBytesPerAnswer = 1u << 20;
+constexpr size_t kPartitionsPerResponse = 50'000;
+constexpr size_t kNameBytesPerResponse = 1u << 20;
 
 }  // namespace
 
@@ -41,7 +41,7 @@ std::string EncodeTopicNames(const MetadataImage& image, const ListTopicsCall& c
   size_t bytes = 0;
   image.ForEachTopicFrom(call.after, [&](const TopicInfo& topic) {
     if (!call.after.empty() && topic.name == call.after) return true;
-    if (call.in_pages && bytes >= kNameBytesPerAnswer) {
+    if (call.in_pages && bytes >= kNameBytesPerResponse) {
       out.set_continue_after(out.names(out.names_size() - 1));
       return false;
     }
@@ -54,7 +54,7 @@ std::string EncodeTopicNames(const MetadataImage& image, const ListTopicsCall& c
 
 absl::StatusOr<TopicNamesPage> DecodeTopicNames(absl::string_view bytes) {
   v1::ListTopicsResponse in;
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   return TopicNamesPage{{{in.names().begin(), in.names().end()}, in.stale()}, in.continue_after()};
 }
 
@@ -136,7 +136,7 @@ std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& c
   size_t partitions = 0;
   // A topic is never split between pages. A page has at least one topic, so that the client makes progress.
   const auto has_room = [&](const TopicInfo& topic) {
-    return out.topics_size() == 0 || partitions + static_cast<size_t>(topic.partition_count) <= kPartitionsPerAnswer;
+    return out.topics_size() == 0 || partitions + static_cast<size_t>(topic.partition_count) <= kPartitionsPerResponse;
   };
   const auto add = [&](const TopicInfo& topic) {
     v1::TopicState* to = out.add_topics();
@@ -182,7 +182,7 @@ std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& c
 
 absl::StatusOr<TopicsPage> DecodeTopics(absl::string_view bytes) {
   v1::DescribeTopicsResponse in;
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   TopicsPage page;
   page.continue_after = in.continue_after();
   for (const v1::TopicState& topic : in.topics()) {

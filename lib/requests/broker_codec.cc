@@ -126,7 +126,7 @@ std::string EncodeRegistered(const controller::BrokerRegistrationResponse& respo
 
 absl::StatusOr<controller::BrokerRegistrationResponse> DecodeRegistered(absl::string_view bytes) {
   v1::RegisterBrokerResponse in;
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   if (!in.has_broker_epoch() || in.broker_epoch() < 0) return Invalid("the controller sent no broker epoch");
   return controller::BrokerRegistrationResponse{BrokerEpoch(in.broker_epoch())};
 }
@@ -167,7 +167,7 @@ std::string EncodeHeartbeatReply(const controller::BrokerHeartbeatResponse& resp
 
 absl::StatusOr<controller::BrokerHeartbeatResponse> DecodeHeartbeatReply(absl::string_view bytes) {
   v1::BrokerHeartbeatResponse in;
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   return controller::BrokerHeartbeatResponse{in.is_caught_up(), in.is_fenced(), in.should_shut_down()};
 }
 
@@ -251,7 +251,7 @@ std::string EncodeIsrOutcomes(const controller::AlterPartitionResponse& response
 
 absl::StatusOr<controller::AlterPartitionResponse> DecodeIsrOutcomes(absl::string_view bytes) {
   v1::AlterPartitionResponse in;
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   controller::AlterPartitionResponse response;
   response.controller_epoch = Epoch(in.controller_epoch());
   for (const v1::AlteredPartition& partition : in.partitions()) {
@@ -297,7 +297,7 @@ std::string EncodeAllocatedIds(const controller::AllocateProducerIdsResponse& re
 
 absl::StatusOr<controller::AllocateProducerIdsResponse> DecodeAllocatedIds(absl::string_view bytes) {
   v1::AllocateProducerIdsResponse in;
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   if (!in.has_first() || in.first() < 0 || in.count() < 1) return Invalid("the controller sent no producer ids");
   return controller::AllocateProducerIdsResponse{in.first(), in.count()};
 }
@@ -345,7 +345,7 @@ std::string EncodeLogsReported(const controller::ReportLogsResponse&) {
 
 absl::StatusOr<controller::ReportLogsResponse> DecodeLogsReported(absl::string_view bytes) {
   v1::ReportLogsResponse in;
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   return controller::ReportLogsResponse{};
 }
 
@@ -387,7 +387,7 @@ std::string EncodeBrokerFenced(const controller::BrokerGoneResponse& response) {
 
 absl::StatusOr<controller::BrokerGoneResponse> DecodeBrokerFenced(absl::string_view bytes) {
   v1::BrokerGoneResponse in;
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   return controller::BrokerGoneResponse{in.fenced()};
 }
 

@@ -106,7 +106,7 @@ std::string EncodeConfigOutcomes(const controller::AlterConfigsResponse& respons
 
 absl::StatusOr<controller::AlterConfigsResponse> DecodeConfigOutcomes(absl::string_view bytes) {
   v1::AlterConfigsResponse in;
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   controller::AlterConfigsResponse response;
   for (const v1::ConfigOutcome& resource : in.resources()) {
     controller::AlterConfigsResponse::Resource& to = response.resources.emplace_back();
@@ -176,7 +176,7 @@ std::string EncodeConfigs(const DescribeConfigsResponse& response) {
 
 absl::StatusOr<DescribeConfigsResponse> DecodeConfigs(absl::string_view bytes) {
   v1::DescribeConfigsResponse in;
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   DescribeConfigsResponse response;
   response.stale = in.stale();
   for (const v1::ConfigsOutcome& resource : in.resources()) {

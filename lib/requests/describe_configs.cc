@@ -101,26 +101,26 @@ DescribeConfigsResponse DescribeConfigs(const DescribeConfigsRequest& request, c
                                         const config::Values& file) {
   DescribeConfigsResponse response;
   const config::Layers node = {nullptr, &image.BrokerConfigs(self), &image.ClusterConfigs(), &file};
-  for (const DescribeConfigsRequest::Resource& asked : request.resources) {
+  for (const DescribeConfigsRequest::Resource& requested : request.resources) {
     DescribeConfigsResponse::Resource& to = response.resources.emplace_back();
-    to.resource = asked.resource;
-    const std::string& name = asked.resource.name;
-    if (asked.resource.type == ConfigResourceType::kTopic) {
-      if (!asked.as_if.has_value() && !image.FindTopic(name).has_value()) {
+    to.resource = requested.resource;
+    const std::string& name = requested.resource.name;
+    if (requested.resource.type == ConfigResourceType::kTopic) {
+      if (!requested.as_if.has_value() && !image.FindTopic(name).has_value()) {
         to.status = MakeKafkaError(kafka_errors::kUnknownTopicOrPartition, "");
         continue;
       }
       config::Layers layers = node;
-      layers.topic = asked.as_if.has_value() ? &*asked.as_if : &image.TopicConfigs(name);
-      to.configs = OfTopic(asked.keys, layers);
-    } else if (asked.resource.type != ConfigResourceType::kBroker) {
-      to.status =
-          MakeKafkaError(kafka_errors::kInvalidRequest,
-                         absl::StrCat("Resource type ", static_cast<int>(asked.resource.type), " isn't known here."));
+      layers.topic = requested.as_if.has_value() ? &*requested.as_if : &image.TopicConfigs(name);
+      to.configs = OfTopic(requested.keys, layers);
+    } else if (requested.resource.type != ConfigResourceType::kBroker) {
+      to.status = MakeKafkaError(
+          kafka_errors::kInvalidRequest,
+          absl::StrCat("Resource type ", static_cast<int>(requested.resource.type), " isn't known here."));
     } else if (name.empty()) {
-      to.configs = OfAllBrokers(asked.keys, *node.cluster);
+      to.configs = OfAllBrokers(requested.keys, *node.cluster);
     } else if (name == absl::StrCat(self.value())) {
-      to.configs = OfBroker(asked.keys, node);
+      to.configs = OfBroker(requested.keys, node);
     } else {
       int32_t id = 0;
       to.status = MakeKafkaError(

@@ -105,7 +105,7 @@ void Forwarder::Try(const PendingPtr& pending) {
   }
   if (way == Way::kNone) return;
   const absl::Duration left = pending->deadline - clock_->Now();
-  auto answer = [self = shared_from_this(), pending, generation, attempt](absl::StatusOr<ControllerAnswer> answer) {
+  auto answer = [self = shared_from_this(), pending, generation, attempt](absl::StatusOr<ControllerResponse> answer) {
     if (self->EndAttempt(pending, attempt)) self->OnAnswer(pending, generation, std::move(answer));
   };
   if (left <= absl::ZeroDuration()) {
@@ -120,7 +120,7 @@ void Forwarder::Try(const PendingPtr& pending) {
     client_->Call(there, pending->call.method, std::move(payload), left,
                   [answer = std::move(answer)](absl::StatusOr<std::string> bytes) mutable {
                     if (bytes.ok()) {
-                      answer(ControllerAnswer{nullptr, *std::move(bytes)});
+                      answer(ControllerResponse{nullptr, *std::move(bytes)});
                     } else {
                       answer(bytes.status());
                     }
@@ -138,9 +138,10 @@ bool Forwarder::EndAttempt(const PendingPtr& pending, uint64_t attempt) {
   return true;
 }
 
-void Forwarder::OnAnswer(const PendingPtr& pending, uint64_t generation, absl::StatusOr<ControllerAnswer> answer) {
+void Forwarder::OnAnswer(const PendingPtr& pending, uint64_t generation, absl::StatusOr<ControllerResponse> answer) {
   if (answer.ok() || pending->call.here_or_nowhere ||
-      !MayTryAgain(answer.status(), pending->call.idempotent, {Cure::kPlace, Cure::kOther})) {
+      !MayTryAgain(answer.status(), pending->call.idempotent,
+                   {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode})) {
     Finish(pending, std::move(answer));
     return;
   }
@@ -242,7 +243,7 @@ void Forwarder::OnDeadline(const PendingPtr& pending) {
   });
 }
 
-void Forwarder::Finish(const PendingPtr& pending, absl::StatusOr<ControllerAnswer> answer) {
+void Forwarder::Finish(const PendingPtr& pending, absl::StatusOr<ControllerResponse> answer) {
   ControllerReply reply;
   {
     const std::lock_guard<std::mutex> lock(mutex_);

@@ -49,11 +49,11 @@ struct ControllerCall {
 };
 
 // The struct if the answer was made on this node, else its bytes as they came.
-struct ControllerAnswer {
+struct ControllerResponse {
   std::shared_ptr<void> value;
   std::string bytes;
 };
-using ControllerReply = absl::AnyInvocable<void(absl::StatusOr<ControllerAnswer>) &&>;
+using ControllerReply = absl::AnyInvocable<void(absl::StatusOr<ControllerResponse>) &&>;
 
 class Forwarder : public std::enable_shared_from_this<Forwarder> {
  public:
@@ -102,11 +102,11 @@ class Forwarder : public std::enable_shared_from_this<Forwarder> {
             NoLeaderText no_leader_text);
 
   void Try(const PendingPtr& pending);
-  void OnAnswer(const PendingPtr& pending, uint64_t generation, absl::StatusOr<ControllerAnswer> answer);
+  void OnAnswer(const PendingPtr& pending, uint64_t generation, absl::StatusOr<ControllerResponse> answer);
   // False: the attempt has ended before.
   bool EndAttempt(const PendingPtr& pending, uint64_t attempt);
   void OnDeadline(const PendingPtr& pending);
-  void Finish(const PendingPtr& pending, absl::StatusOr<ControllerAnswer> answer);
+  void Finish(const PendingPtr& pending, absl::StatusOr<ControllerResponse> answer);
   // Both with mutex_ held. False when too many wait already.
   bool WaitLocked(const PendingPtr& pending, absl::Duration retry_in);
   absl::Status NotHereError() const;

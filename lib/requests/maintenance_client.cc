@@ -27,12 +27,12 @@ class RpcMaintenanceClient final : public MaintenanceClient {
     }
     // Safe to retry: electing the current leader again changes nothing.
     const absl::StatusOr<std::string> bytes =
-        calls_.Ask(requests::kElectLeaders, requests::EncodeElectLeaders(request), requests::Effect::kIdempotent);
+        calls_.Send(requests::kElectLeaders, requests::EncodeElectLeaders(request), requests::Effect::kIdempotent);
     if (!bytes.ok()) return bytes.status();
-    absl::StatusOr<controller::ElectLeadersResponse> answer = requests::DecodeElected(*bytes);
-    if (!answer.ok()) return answer.status();
+    absl::StatusOr<controller::ElectLeadersResponse> response = requests::DecodeElected(*bytes);
+    if (!response.ok()) return response.status();
     std::vector<ElectionResult> results;
-    for (auto& partition : answer->partitions) {
+    for (auto& partition : response->partitions) {
       results.push_back({{std::move(partition.topic), partition.partition}, std::move(partition.status)});
     }
     return results;
@@ -40,7 +40,7 @@ class RpcMaintenanceClient final : public MaintenanceClient {
 
   absl::Status UnregisterBroker(NodeId broker) override {
     const absl::StatusOr<std::string> bytes =
-        calls_.Ask(requests::kUnregisterBroker, requests::EncodeUnregisterBroker({broker}), requests::Effect::kOnce);
+        calls_.Send(requests::kUnregisterBroker, requests::EncodeUnregisterBroker({broker}), requests::Effect::kOnce);
     return bytes.ok() ? requests::DecodeUnregistered(*bytes).status() : bytes.status();
   }
 

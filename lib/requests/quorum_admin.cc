@@ -19,8 +19,8 @@ namespace quorate {
 namespace {
 
 using requests::AddControllerRequest;
-using requests::AnyAnswer;
 using requests::AnyRequest;
+using requests::AnyResponse;
 using requests::DescribeQuorumRequest;
 using requests::Nothing;
 using requests::RemoveControllerRequest;
@@ -56,7 +56,7 @@ class Core {
     if (!now.has_value()) return std::move(reply)(Stopped());
     if (now->role != ReplicaRole::kLeader) return PassOn(row, *now, forwarded, std::move(call), std::move(reply));
     if (row.tag == requests::TagOf<DescribeQuorumRequest>()) {
-      return std::move(reply)(row.encode_answer(&*now, request->get()));
+      return std::move(reply)(row.encode_response(&*now, request->get()));
     }
     Change(row, *request, BeforeTheDeadline(call.timeout), std::move(reply));
   }
@@ -75,7 +75,8 @@ class Core {
   void Change(const Row& row, const AnyRequest& request, absl::Duration timeout, RpcReply reply) {
     auto done = [&row, request, reply = std::move(reply)](absl::Status status) mutable {
       const Nothing nothing;
-      status.ok() ? std::move(reply)(row.encode_answer(&nothing, request.get())) : std::move(reply)(std::move(status));
+      status.ok() ? std::move(reply)(row.encode_response(&nothing, request.get()))
+                  : std::move(reply)(std::move(status));
     };
     std::unique_lock<std::mutex> lock(mutex_);  // none of the calls below completes before it returns
     if (node_ == nullptr) {

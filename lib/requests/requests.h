@@ -41,51 +41,51 @@ using Done = absl::AnyInvocable<void(absl::StatusOr<Response>) &&>;
 // ---- The response type of each request ---------------------------------------------------------------------
 
 template <typename Request>
-struct AnswerTo;
+struct ResponseTypeOf;
 template <typename Response>
 struct Is {
   using type = Response;
 };
 // Decided by the active controller.
 template <>
-struct AnswerTo<controller::CreateTopicsRequest> : Is<controller::CreateTopicsResponse> {};
+struct ResponseTypeOf<controller::CreateTopicsRequest> : Is<controller::CreateTopicsResponse> {};
 template <>
-struct AnswerTo<controller::DeleteTopicsRequest> : Is<controller::DeleteTopicsResponse> {};
+struct ResponseTypeOf<controller::DeleteTopicsRequest> : Is<controller::DeleteTopicsResponse> {};
 template <>
-struct AnswerTo<controller::CreatePartitionsRequest> : Is<controller::CreatePartitionsResponse> {};
+struct ResponseTypeOf<controller::CreatePartitionsRequest> : Is<controller::CreatePartitionsResponse> {};
 template <>
-struct AnswerTo<controller::AlterConfigsRequest> : Is<controller::AlterConfigsResponse> {};
+struct ResponseTypeOf<controller::AlterConfigsRequest> : Is<controller::AlterConfigsResponse> {};
 template <>
-struct AnswerTo<controller::ElectLeadersRequest> : Is<controller::ElectLeadersResponse> {};
+struct ResponseTypeOf<controller::ElectLeadersRequest> : Is<controller::ElectLeadersResponse> {};
 template <>
-struct AnswerTo<controller::UpdateFeaturesRequest> : Is<controller::UpdateFeaturesResponse> {};
+struct ResponseTypeOf<controller::UpdateFeaturesRequest> : Is<controller::UpdateFeaturesResponse> {};
 template <>
-struct AnswerTo<controller::BrokerRegistrationRequest> : Is<controller::BrokerRegistrationResponse> {};
+struct ResponseTypeOf<controller::BrokerRegistrationRequest> : Is<controller::BrokerRegistrationResponse> {};
 template <>
-struct AnswerTo<controller::BrokerHeartbeatRequest> : Is<controller::BrokerHeartbeatResponse> {};
+struct ResponseTypeOf<controller::BrokerHeartbeatRequest> : Is<controller::BrokerHeartbeatResponse> {};
 template <>
-struct AnswerTo<controller::AlterPartitionRequest> : Is<controller::AlterPartitionResponse> {};
+struct ResponseTypeOf<controller::AlterPartitionRequest> : Is<controller::AlterPartitionResponse> {};
 template <>
-struct AnswerTo<controller::AllocateProducerIdsRequest> : Is<controller::AllocateProducerIdsResponse> {};
+struct ResponseTypeOf<controller::AllocateProducerIdsRequest> : Is<controller::AllocateProducerIdsResponse> {};
 template <>
-struct AnswerTo<controller::BrokerGoneRequest> : Is<controller::BrokerGoneResponse> {};
+struct ResponseTypeOf<controller::BrokerGoneRequest> : Is<controller::BrokerGoneResponse> {};
 template <>
-struct AnswerTo<controller::ReportLogsRequest> : Is<controller::ReportLogsResponse> {};
+struct ResponseTypeOf<controller::ReportLogsRequest> : Is<controller::ReportLogsResponse> {};
 // Handled by this node, from its own state.
 template <>
-struct AnswerTo<DescribeConfigsRequest> : Is<DescribeConfigsResponse> {};
+struct ResponseTypeOf<DescribeConfigsRequest> : Is<DescribeConfigsResponse> {};
 // Decided by the leader of the quorum.
 template <>
-struct AnswerTo<DescribeQuorumRequest> : Is<QuorumDescription> {};
+struct ResponseTypeOf<DescribeQuorumRequest> : Is<QuorumDescription> {};
 template <>
-struct AnswerTo<AddControllerRequest> : Is<Nothing> {};
+struct ResponseTypeOf<AddControllerRequest> : Is<Nothing> {};
 template <>
-struct AnswerTo<RemoveControllerRequest> : Is<Nothing> {};
+struct ResponseTypeOf<RemoveControllerRequest> : Is<Nothing> {};
 template <>
-struct AnswerTo<TransferLeadershipRequest> : Is<Nothing> {};
+struct ResponseTypeOf<TransferLeadershipRequest> : Is<Nothing> {};
 
 template <typename Request>
-using ResponseTo = typename AnswerTo<Request>::type;
+using ResponseTo = typename ResponseTypeOf<Request>::type;
 
 // One address for each type of request, by which its row is found.
 template <typename Request>
@@ -111,11 +111,11 @@ class Requests {
   void Call(Request request, const CallContext& context, Done<ResponseTo<Request>> done) {
     using Response = ResponseTo<Request>;
     Send(TagOf<Request>(), std::make_shared<const Request>(std::move(request)), context,
-         [done = std::move(done)](absl::StatusOr<std::shared_ptr<void>> answer) mutable {
-           if (answer.ok()) {
-             std::move(done)(std::move(*static_cast<Response*>(answer->get())));
+         [done = std::move(done)](absl::StatusOr<std::shared_ptr<void>> response) mutable {
+           if (response.ok()) {
+             std::move(done)(std::move(*static_cast<Response*>(response->get())));
            } else {
-             std::move(done)(answer.status());
+             std::move(done)(response.status());
            }
          });
   }

@@ -22,8 +22,8 @@ template <typename Request>
 struct Codec {
   std::string (*encode)(const Request&);
   absl::StatusOr<Request> (*decode)(absl::string_view, bool* forwarded);
-  std::string (*encode_answer)(const ResponseTo<Request>&, const Request& asked);
-  absl::StatusOr<ResponseTo<Request>> (*decode_answer)(absl::string_view);
+  std::string (*encode_response)(const ResponseTo<Request>&, const Request& requested);
+  absl::StatusOr<ResponseTo<Request>> (*decode_response)(absl::string_view);
 };
 
 // Fills in everything except the handler.
@@ -43,13 +43,13 @@ Row Begin(const char* method, const Codec<Request>& codec) {
     if (!request.ok()) return request.status();
     return std::make_shared<const Request>(*std::move(request));
   };
-  row.encode_answer = [codec, typed](const void* answer, const void* request) {
-    return codec.encode_answer(*static_cast<const Response*>(answer), typed(request));
+  row.encode_response = [codec, typed](const void* response, const void* request) {
+    return codec.encode_response(*static_cast<const Response*>(response), typed(request));
   };
-  row.decode_answer = [codec](absl::string_view bytes) -> absl::StatusOr<AnyAnswer> {
-    absl::StatusOr<Response> answer = codec.decode_answer(bytes);
-    if (!answer.ok()) return answer.status();
-    return std::make_shared<Response>(*std::move(answer));
+  row.decode_response = [codec](absl::string_view bytes) -> absl::StatusOr<AnyResponse> {
+    absl::StatusOr<Response> response = codec.decode_response(bytes);
+    if (!response.ok()) return response.status();
+    return std::make_shared<Response>(*std::move(response));
   };
   return row;
 }
@@ -63,14 +63,15 @@ Row Make(const char* method, const Codec<Request>& codec, Decide<Request> decide
   const auto typed = [](const void* request) -> const Request& { return *static_cast<const Request*>(request); };
   Row row = Begin<Request>(method, codec);
   row.decide = [decide = std::move(decide), typed](const Deciders& deciders, const AnyRequest& request,
-                                                   absl::Duration timeout, Done<AnyAnswer> done) {
-    decide(deciders, typed(request.get()), timeout, [done = std::move(done)](absl::StatusOr<Response> answer) mutable {
-      if (answer.ok()) {
-        std::move(done)(std::make_shared<Response>(*std::move(answer)));
-      } else {
-        std::move(done)(answer.status());
-      }
-    });
+                                                   absl::Duration timeout, Done<AnyResponse> done) {
+    decide(deciders, typed(request.get()), timeout,
+           [done = std::move(done)](absl::StatusOr<Response> response) mutable {
+             if (response.ok()) {
+               std::move(done)(std::make_shared<Response>(*std::move(response)));
+             } else {
+               std::move(done)(response.status());
+             }
+           });
   };
   return row;
 }
@@ -78,11 +79,11 @@ Row Make(const char* method, const Codec<Request>& codec, Decide<Request> decide
 // Handled by the node that receives the request.
 template <typename Request>
 Row ByAnyNode(const char* method, const Codec<Request>& codec,
-              ResponseTo<Request> (*answer)(const ImageView&, const Request&)) {
+              ResponseTo<Request> (*serve)(const ImageView&, const Request&)) {
   Row row = Begin<Request>(method, codec);
   row.repeatable = [](const void*) { return true; };
-  row.answer = [answer](const ImageView& view, const void* request) -> AnyAnswer {
-    return std::make_shared<ResponseTo<Request>>(answer(view, *static_cast<const Request*>(request)));
+  row.serve = [serve](const ImageView& view, const void* request) -> AnyResponse {
+    return std::make_shared<ResponseTo<Request>>(serve(view, *static_cast<const Request*>(request)));
   };
   return row;
 }
@@ -139,8 +140,8 @@ absl::StatusOr<Request> Unmarked(absl::string_view bytes, bool* forwarded) {
 }
 // Most responses are encoded without their request.
 template <typename Request, std::string (*kEncode)(const ResponseTo<Request>&)>
-std::string Alone(const ResponseTo<Request>& answer, const Request&) {
-  return kEncode(answer);
+std::string Alone(const ResponseTo<Request>& response, const Request&) {
+  return kEncode(response);
 }
 template <typename Request>
 std::string NoFields(const Request&) {

@@ -25,7 +25,7 @@
 namespace quorate::requests {
 
 using AnyRequest = std::shared_ptr<const void>;
-using AnyAnswer = std::shared_ptr<void>;
+using AnyResponse = std::shared_ptr<void>;
 
 // The components that decide requests on the leader.
 struct Deciders {
@@ -58,15 +58,16 @@ struct Row {
   std::function<std::string(const void* request)> encode;
   // Sets `forwarded` if another node has forwarded the request.
   std::function<absl::StatusOr<AnyRequest>(absl::string_view bytes, bool* forwarded)> decode;
-  std::function<std::string(const void* answer, const void* request)> encode_answer;
-  std::function<absl::StatusOr<AnyAnswer>(absl::string_view bytes)> decode_answer;
+  std::function<std::string(const void* response, const void* request)> encode_response;
+  std::function<absl::StatusOr<AnyResponse>(absl::string_view bytes)> decode_response;
 
   // Either `decide` or `answer` is set. `decide` runs on the node that believes it leads; the decider checks that.
   // `timeout` is the time that remains.
-  std::function<void(const Deciders& deciders, const AnyRequest& request, absl::Duration timeout, Done<AnyAnswer> done)>
+  std::function<void(const Deciders& deciders, const AnyRequest& request, absl::Duration timeout,
+                     Done<AnyResponse> done)>
       decide;
   // Runs on the node that received the request, from its own state.
-  std::function<AnyAnswer(const ImageView& view, const void* request)> answer;
+  std::function<AnyResponse(const ImageView& view, const void* request)> serve;
 };
 
 absl::Span<const Row> Rows();

@@ -19,20 +19,22 @@
 namespace quorate::requests {
 namespace {
 
-constexpr absl::Duration kRetryPause = absl::Milliseconds(100);
-constexpr absl::Duration kRetryPauseMax = absl::Seconds(2);  // even if a server suggests a longer backoff
+constexpr absl::Duration kRetryBackoff = absl::Milliseconds(100);
+constexpr absl::Duration kRetryBackoffMax = absl::Seconds(2);  // even if a server suggests a longer backoff
 constexpr absl::Duration kProgressInterval = absl::Milliseconds(500);
 // With less than this left (or a quarter of the timeout), a caller that already has an error doesn't retry, because the
 // retry would only time out.
 constexpr absl::Duration kLastTryMin = absl::Seconds(1);
 
 bool MayRepeat(const absl::Status& error, Effect effect) {
-  if (MayTryAgain(error, effect != Effect::kOnce, {Cure::kPlace, Cure::kOther, Cure::kRoom})) return true;
+  if (MayTryAgain(error, effect != Effect::kOnce,
+                  {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode, RetryCondition::kQueueSpace}))
+    return true;
   // A dry run reports the obstacle instead of waiting for it to clear.
   if (effect == Effect::kNone) return false;
-  if (MayTryAgain(error, effect == Effect::kIdempotent, {Cure::kTurn})) return true;
+  if (MayTryAgain(error, effect == Effect::kIdempotent, {RetryCondition::kPendingOperation})) return true;
   // Only one attempt timed out; a change may take longer than the longest attempt.
-  return effect == Effect::kIdempotent && CureOf(error) == Cure::kTime;
+  return effect == Effect::kIdempotent && RetryConditionOf(error) == RetryCondition::kLongerTimeout;
 }
 
 absl::Status Explain(const Endpoint& server, const absl::Status& error) {
@@ -67,7 +69,7 @@ absl::Status Failure(const std::vector<absl::Status>& errors, absl::Duration tim
 struct ServerCalls::Flight {
   std::mutex mutex;
   std::condition_variable changed;
-  std::optional<absl::StatusOr<std::string>> answer;
+  std::optional<absl::StatusOr<std::string>> response;
   bool asking = false;  // a progress request is in flight
   std::optional<PendingVoterChange> progress;
 };
@@ -95,12 +97,12 @@ ServerCalls::ServerCalls(AdminClientOptions options)
       rpc_(options.rpc != nullptr ? std::move(options.rpc) : NewGrpcRpcClient()) {}
 
 // Tries the servers round-robin until one responds or the timeout passes.
-absl::StatusOr<std::string> ServerCalls::AskUntil(const std::vector<Endpoint>& servers, const char* method,
-                                                  const std::string& payload, Effect effect, absl::Duration timeout,
-                                                  const Progress& on_progress) const {
+absl::StatusOr<std::string> ServerCalls::SendUntil(const std::vector<Endpoint>& servers, const char* method,
+                                                   const std::string& payload, Effect effect, absl::Duration timeout,
+                                                   const Progress& on_progress) const {
   const Instant deadline = SystemClock()->Now() + timeout;
   std::vector<absl::Status> errors(servers.size());  // each server's last error
-  absl::Duration pause = kRetryPause;
+  absl::Duration backoff = kRetryBackoff;
   for (size_t attempt = 0;; ++attempt) {
     const size_t index = attempt % servers.size();
     const Endpoint& server = servers[index];
@@ -109,20 +111,21 @@ absl::StatusOr<std::string> ServerCalls::AskUntil(const std::vector<Endpoint>& s
     if (left <= absl::ZeroDuration() || (heard && left < std::min(timeout / 4, kLastTryMin))) {
       return Failure(errors, timeout);
     }
-    absl::StatusOr<std::string> answer = CallOnce(server, method, payload, left, on_progress);
-    if (answer.ok()) return answer;
+    absl::StatusOr<std::string> response = CallOnce(server, method, payload, left, on_progress);
+    if (response.ok()) return response;
     const bool is_over = deadline - SystemClock()->Now() <= absl::ZeroDuration();
-    if (!MayRepeat(answer.status(), effect) || (is_over && ReasonOf(answer.status()) == Reason::kDeadlineExceeded)) {
-      if (ReasonOf(answer.status()) != Reason::kDeadlineExceeded) return answer;
-      return Explain(server, answer.status());
+    if (!MayRepeat(response.status(), effect) ||
+        (is_over && ReasonOf(response.status()) == Reason::kDeadlineExceeded)) {
+      if (ReasonOf(response.status()) != Reason::kDeadlineExceeded) return response;
+      return Explain(server, response.status());
     }
-    if (const std::optional<StatusDetail> detail = DetailOf(answer.status()); detail.has_value()) {
-      pause = std::clamp(detail->retry_after, pause, kRetryPauseMax);
+    if (const std::optional<StatusDetail> detail = DetailOf(response.status()); detail.has_value()) {
+      backoff = std::clamp(detail->retry_after, backoff, kRetryBackoffMax);
     }
-    errors[index] = Explain(server, answer.status());
+    errors[index] = Explain(server, response.status());
     // Back off after each round: all servers were tried, and something has to change first.
     if (index + 1 == servers.size()) {
-      const absl::Duration rest = std::min(std::exchange(pause, kRetryPause), deadline - SystemClock()->Now());
+      const absl::Duration rest = std::min(std::exchange(backoff, kRetryBackoff), deadline - SystemClock()->Now());
       if (rest <= absl::ZeroDuration()) return Failure(errors, timeout);
       std::mutex mutex;
       std::unique_lock<std::mutex> lock(mutex);
@@ -137,27 +140,27 @@ absl::StatusOr<std::string> ServerCalls::CallOnce(const Endpoint& server, const 
   auto flight = std::make_shared<Flight>();
   rpc_->Call(server, method, payload, timeout, [flight](absl::StatusOr<std::string> bytes) {
     const std::lock_guard<std::mutex> lock(flight->mutex);
-    flight->answer = std::move(bytes);
+    flight->response = std::move(bytes);
     flight->changed.notify_one();
   });
   std::unique_lock<std::mutex> lock(flight->mutex);
-  const auto is_answered = [&flight] { return flight->answer.has_value(); };
+  const auto has_response = [&flight] { return flight->response.has_value(); };
   if (!on_progress) {
-    flight->changed.wait(lock, is_answered);
-    return *std::move(flight->answer);
+    flight->changed.wait(lock, has_response);
+    return *std::move(flight->response);
   }
-  while (!flight->changed.wait_for(lock, absl::ToChronoNanoseconds(kProgressInterval), is_answered)) {
+  while (!flight->changed.wait_for(lock, absl::ToChronoNanoseconds(kProgressInterval), has_response)) {
     const std::optional<PendingVoterChange> progress = std::exchange(flight->progress, std::nullopt);
     const bool ask = !std::exchange(flight->asking, true);
     lock.unlock();  // the callbacks below may run in place
     if (progress.has_value()) on_progress(*progress);
-    if (ask) AskForProgress(server, flight);
+    if (ask) RequestProgress(server, flight);
     lock.lock();
   }
-  return *std::move(flight->answer);
+  return *std::move(flight->response);
 }
 
-void ServerCalls::AskForProgress(const Endpoint& server, const std::shared_ptr<Flight>& flight) const {
+void ServerCalls::RequestProgress(const Endpoint& server, const std::shared_ptr<Flight>& flight) const {
   rpc_->Call(server, kDescribeQuorum, "", kProgressInterval * 4, [flight](const absl::StatusOr<std::string>& bytes) {
     absl::StatusOr<QuorumDescription> quorum =
         bytes.ok() ? DecodeQuorum(*bytes) : absl::StatusOr<QuorumDescription>(bytes.status());

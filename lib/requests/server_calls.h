@@ -35,13 +35,13 @@ class ServerCalls {
   static absl::Status Check(const AdminClientOptions& options);
   explicit ServerCalls(AdminClientOptions options);  // `options` must have passed Check
 
-  absl::StatusOr<std::string> Ask(const char* method, const std::string& payload, Effect effect) const {
-    return AskUntil(servers_, method, payload, effect, timeout_, nullptr);
+  absl::StatusOr<std::string> Send(const char* method, const std::string& payload, Effect effect) const {
+    return SendUntil(servers_, method, payload, effect, timeout_, nullptr);
   }
   // `on_progress` reports on a quorum change, which may take long. Null for all other calls.
-  absl::StatusOr<std::string> AskUntil(const std::vector<Endpoint>& servers, const char* method,
-                                       const std::string& payload, Effect effect, absl::Duration timeout,
-                                       const Progress& on_progress) const;
+  absl::StatusOr<std::string> SendUntil(const std::vector<Endpoint>& servers, const char* method,
+                                        const std::string& payload, Effect effect, absl::Duration timeout,
+                                        const Progress& on_progress) const;
 
   [[nodiscard]] const std::vector<Endpoint>& servers() const { return servers_; }
   [[nodiscard]] absl::Duration timeout() const { return timeout_; }
@@ -50,7 +50,7 @@ class ServerCalls {
   struct Flight;
   absl::StatusOr<std::string> CallOnce(const Endpoint& server, const char* method, const std::string& payload,
                                        absl::Duration timeout, const Progress& on_progress) const;
-  void AskForProgress(const Endpoint& server, const std::shared_ptr<Flight>& flight) const;
+  void RequestProgress(const Endpoint& server, const std::shared_ptr<Flight>& flight) const;
 
   const std::vector<Endpoint> servers_;
   const absl::Duration timeout_;

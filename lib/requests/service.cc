@@ -48,13 +48,13 @@ void Service::OnLeadership(const Leadership& leadership, bool active_here) {
 
 // ---- Requests that a leader decides ------------------------------------------------------------------------
 
-void Service::Send(const void* tag, AnyRequest request, const CallContext& context, Done<AnyAnswer> done) {
+void Service::Send(const void* tag, AnyRequest request, const CallContext& context, Done<AnyResponse> done) {
   const Row& row = *FindRow(tag);
   const absl::Duration timeout =
       context.deadline == Instant::Infinite() ? kTimeoutDefault : context.deadline - parts_.clock->Now();
   Dispatch(row, std::move(request), timeout, context.forwarded,
-           [&row, done = std::move(done)](absl::StatusOr<ControllerAnswer> answer) mutable {
-             std::move(done)(Value(row, std::move(answer)));
+           [&row, done = std::move(done)](absl::StatusOr<ControllerResponse> response) mutable {
+             std::move(done)(Value(row, std::move(response)));
            });
 }
 
@@ -71,7 +71,7 @@ void Service::Dispatch(const Row& row, AnyRequest request, absl::Duration timeou
       return;
     }
   }
-  if (row.answer != nullptr) {
+  if (row.serve != nullptr) {
     Answer(row, std::move(request), timeout, std::move(reply));
     return;
   }
@@ -90,7 +90,7 @@ void Service::Answer(const Row& row, AnyRequest request, absl::Duration timeout,
   ReadFresh(timeout, [this, &row, request = std::move(request),
                       reply = std::move(reply)](absl::StatusOr<requests::FreshImage> now) mutable {
     if (now.ok()) {
-      std::move(reply)(ControllerAnswer{row.answer(View(*now), request.get()), ""});
+      std::move(reply)(ControllerResponse{row.serve(View(*now), request.get()), ""});
     } else {
       std::move(reply)(now.status());
     }
@@ -104,19 +104,19 @@ ImageView Service::View(const requests::FreshImage& now) const {
 void Service::Decide(ControllerCall call, ControllerReply reply) {
   const Row& row = *FindMethod(call.method);
   row.decide({parts_.controller, engine_}, call.request, call.timeout,
-             [reply = std::move(reply)](absl::StatusOr<AnyAnswer> answer) mutable {
-               if (answer.ok()) {
-                 std::move(reply)(ControllerAnswer{*std::move(answer), ""});
+             [reply = std::move(reply)](absl::StatusOr<AnyResponse> response) mutable {
+               if (response.ok()) {
+                 std::move(reply)(ControllerResponse{*std::move(response), ""});
                } else {
-                 std::move(reply)(answer.status());
+                 std::move(reply)(response.status());
                }
              });
 }
 
-absl::StatusOr<AnyAnswer> Service::Value(const Row& row, absl::StatusOr<ControllerAnswer> answer) {
-  if (!answer.ok()) return answer.status();
-  if (answer->value != nullptr) return std::move(answer->value);
-  return row.decode_answer(answer->bytes);
+absl::StatusOr<AnyResponse> Service::Value(const Row& row, absl::StatusOr<ControllerResponse> response) {
+  if (!response.ok()) return response.status();
+  if (response->value != nullptr) return std::move(response->value);
+  return row.decode_response(response->bytes);
 }
 
 // ---- Ports -------------------------------------------------------------------------------------------------
@@ -158,18 +158,19 @@ void Service::Serve(RpcServer* server, const Row& row) {
       std::move(reply)(request.status());
       return;
     }
-    auto answered = [&row, request = *request,
-                     reply = std::move(reply)](absl::StatusOr<ControllerAnswer> answer) mutable {
-      if (!answer.ok()) {
-        std::move(reply)(answer.status());
-      } else if (answer->value != nullptr) {
-        std::move(reply)(row.encode_answer(answer->value.get(), request.get()));
+    auto responded = [&row, request = *request,
+                      reply = std::move(reply)](absl::StatusOr<ControllerResponse> response) mutable {
+      if (!response.ok()) {
+        std::move(reply)(response.status());
+      } else if (response->value != nullptr) {
+        std::move(reply)(row.encode_response(response->value.get(), request.get()));
       } else {
-        std::move(reply)(std::move(answer->bytes));
+        std::move(reply)(std::move(response->bytes));
       }
     };
     // Brokers look for the active controller themselves.
-    Dispatch(row, *std::move(request), WithoutWayBack(bytes.timeout), forwarded || row.of_brokers, std::move(answered));
+    Dispatch(row, *std::move(request), WithoutWayBack(bytes.timeout), forwarded || row.of_brokers,
+             std::move(responded));
   });
 }
 

@@ -68,8 +68,8 @@ class Service final : public Requests {
   void CallWithin(absl::Duration timeout, Request request, Done<ResponseTo<Request>> done) {
     const Row& row = *FindRow(TagOf<Request>());
     Dispatch(row, std::make_shared<const Request>(std::move(request)), timeout, false,
-             [&row, done = std::move(done)](absl::StatusOr<ControllerAnswer> answer) mutable {
-               absl::StatusOr<AnyAnswer> value = Value(row, std::move(answer));
+             [&row, done = std::move(done)](absl::StatusOr<ControllerResponse> response) mutable {
+               absl::StatusOr<AnyResponse> value = Value(row, std::move(response));
                if (value.ok()) {
                  std::move(done)(std::move(*static_cast<ResponseTo<Request>*>(value->get())));
                } else {
@@ -79,7 +79,7 @@ class Service final : public Requests {
   }
 
  private:
-  void Send(const void* tag, AnyRequest request, const CallContext& context, Done<AnyAnswer> done) override;
+  void Send(const void* tag, AnyRequest request, const CallContext& context, Done<AnyResponse> done) override;
   void Serve(RpcServer* server, const Row& row);
   void Dispatch(const Row& row, AnyRequest request, absl::Duration timeout, bool here_or_nowhere,
                 ControllerReply reply);
@@ -89,7 +89,7 @@ class Service final : public Requests {
   void Decide(ControllerCall call, ControllerReply reply);
   [[nodiscard]] ImageView View(const requests::FreshImage& now) const;
   void ReadFresh(absl::Duration timeout, Done<requests::FreshImage> done);
-  static absl::StatusOr<AnyAnswer> Value(const Row& row, absl::StatusOr<ControllerAnswer> answer);
+  static absl::StatusOr<AnyResponse> Value(const Row& row, absl::StatusOr<ControllerResponse> response);
 
   const ServiceParts parts_;
   quorum::Engine* engine_ = nullptr;

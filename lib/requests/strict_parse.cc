@@ -42,7 +42,7 @@ absl::Status Refuse(const google::protobuf::Message& message, absl::string_view 
 
 }  // namespace
 
-absl::Status ParseAnswer(absl::string_view bytes, google::protobuf::Message* message) {
+absl::Status ParseResponse(absl::string_view bytes, google::protobuf::Message* message) {
   if (bytes.size() > limits::kRpcMessageBytesMax) {
     return Refuse(*message,
                   absl::StrCat(bytes.size(), " bytes are more than the limit of ", limits::kRpcMessageBytesMax));
@@ -57,7 +57,7 @@ absl::Status ParseAnswer(absl::string_view bytes, google::protobuf::Message* mes
 }
 
 absl::Status ParseStrictly(absl::string_view bytes, google::protobuf::Message* message) {
-  if (absl::Status parsed = ParseAnswer(bytes, message); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, message); !parsed.ok()) return parsed;
   if (const int number = FindUnknownField(*message); number != 0) {
     return Refuse(*message, absl::StrCat("this version doesn't know field ", number));
   }

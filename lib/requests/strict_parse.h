@@ -26,7 +26,7 @@ inline absl::Status Invalid(absl::string_view message) {
 absl::Status ParseStrictly(absl::string_view bytes, google::protobuf::Message* message);
 
 // The same, and unknown fields are ignored.
-absl::Status ParseAnswer(absl::string_view bytes, google::protobuf::Message* message);
+absl::Status ParseResponse(absl::string_view bytes, google::protobuf::Message* message);
 
 }  // namespace quorate::requests
 

@@ -25,7 +25,7 @@ std::string EncodeUnregistered(const controller::UnregisterBrokerResponse&) { re
 
 absl::StatusOr<controller::UnregisterBrokerResponse> DecodeUnregistered(absl::string_view bytes) {
   v1::UnregisterBrokerResponse in;
-  if (absl::Status parsed = ParseAnswer(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   return controller::UnregisterBrokerResponse{};
 }
 

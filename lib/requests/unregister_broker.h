@@ -17,7 +17,7 @@
 namespace quorate::requests {
 
 template <>
-struct AnswerTo<controller::UnregisterBrokerRequest> : Is<controller::UnregisterBrokerResponse> {};
+struct ResponseTypeOf<controller::UnregisterBrokerRequest> : Is<controller::UnregisterBrokerResponse> {};
 
 std::string EncodeUnregisterBroker(const controller::UnregisterBrokerRequest& request);
 absl::StatusOr<controller::UnregisterBrokerRequest> DecodeUnregisterBroker(absl::string_view bytes, bool* forwarded);

@@ -286,7 +286,9 @@ void ProposalClientImpl::AttemptByUnaryCall(const CallPtr& call, absl::Duration 
 bool ProposalClientImpl::MayRepeat(const Call& call, const absl::Status& error) const {
   // Who expected an epoch wants to hear that it is over. Else it was the leader's own, which ended before the append.
   if (ReasonOf(error) == Reason::kEpochMismatch && call.options.expected_epoch.has_value()) return false;
-  return MayTryAgain(error, call.options.idempotent, {Cure::kPlace, Cure::kOther, Cure::kRoom, Cure::kConnection});
+  return MayTryAgain(error, call.options.idempotent,
+                     {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode, RetryCondition::kQueueSpace,
+                      RetryCondition::kConnection});
 }
 
 void ProposalClientImpl::OnFailure(const CallPtr& call, uint64_t generation, const absl::Status& error) {

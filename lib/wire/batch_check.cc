@@ -137,15 +137,15 @@ BatchError TakeProducedBatch(std::optional<absl::string_view> records, int16_t v
 BatchError CheckBatch(const Batch& batch, const BatchRules& rules, int64_t now_ms, AcceptedBatch* accepted) {
   if (BatchError error = CheckHeader(batch, rules); !error.ok()) return error;
   const auto codec = static_cast<Compression>(batch.header.codec());
-  std::string unpacked;
+  std::string decompressed;
   absl::string_view plain = batch.records();
   if (codec != Compression::kNone) {
     const size_t max =
-        UnpackedBytesMax(plain.size(), rules.max_decompressed_message_bytes, rules.decompression_ratio_max);
+        DecompressedBytesMax(plain.size(), rules.max_decompressed_message_bytes, rules.decompression_ratio_max);
     absl::StatusOr<std::string> result = Decompress(codec, plain, max);
     if (!result.ok()) return FromUnpacking(result.status());
-    unpacked = *std::move(result);
-    plain = unpacked;
+    decompressed = *std::move(result);
+    plain = decompressed;
   }
   Findings findings;
   if (BatchError error = CheckRecords(batch.header, plain, rules, now_ms, &findings); !error.ok()) return error;

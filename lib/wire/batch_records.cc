@@ -9,12 +9,12 @@
 
 namespace quorate::wire {
 
-absl::StatusOr<absl::string_view> UnpackRecords(const Batch& batch, std::string* memory) {
+absl::StatusOr<absl::string_view> DecompressRecords(const Batch& batch, std::string* memory) {
   const auto codec = static_cast<Compression>(batch.header.codec());
-  const absl::string_view packed = batch.records();
-  if (codec == Compression::kNone) return packed;
+  const absl::string_view compressed = batch.records();
+  if (codec == Compression::kNone) return compressed;
   // A stored batch passed the limits that applied when it was written, which may have been higher than today's.
-  absl::StatusOr<std::string> records = Decompress(codec, packed, INT32_MAX);
+  absl::StatusOr<std::string> records = Decompress(codec, compressed, INT32_MAX);
   if (!records.ok()) return records.status();
   *memory = *std::move(records);
   return absl::string_view(*memory);
@@ -25,7 +25,7 @@ std::optional<std::string> MakePortable(const Batch& batch) {
   // A damaged batch must not get a right CRC.
   if (IsPortable(codec, batch.records()) || !HasRightCrc(batch.bytes)) return std::nullopt;
   std::string memory;
-  const absl::StatusOr<absl::string_view> plain = UnpackRecords(batch, &memory);
+  const absl::StatusOr<absl::string_view> plain = DecompressRecords(batch, &memory);
   if (!plain.ok()) return std::nullopt;
   const std::string records = Compress(codec, *plain);
   BatchHeader header = batch.header;

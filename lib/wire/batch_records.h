@@ -3,7 +3,7 @@
 // Reads the records of a stored batch, compressed or not, for consumers, compaction and the group coordinator.
 //
 //   std::string memory;
-//   const absl::StatusOr<absl::string_view> records = UnpackRecords(*batch, &memory);
+//   const absl::StatusOr<absl::string_view> records = DecompressRecords(*batch, &memory);
 //   RecordReader reader(*records);
 //
 // Pure functions; any thread.
@@ -22,7 +22,7 @@ namespace quorate::wire {
 
 // Returns the records for a RecordReader. They point into the batch, or into `*memory` if they were compressed;
 // otherwise `*memory` stays empty.
-absl::StatusOr<absl::string_view> UnpackRecords(const Batch& batch, std::string* memory);
+absl::StatusOr<absl::string_view> DecompressRecords(const Batch& batch, std::string* memory);
 
 // The batch compressed anew, if Kafka's Java client can't read it (IsPortable). None: it can, or the batch is damaged.
 std::optional<std::string> MakePortable(const Batch& batch);

@@ -28,7 +28,7 @@ absl::Status TooLarge(size_t max) {
 // The decompression buffer. It doubles as it fills, up to the limit plus one byte, which detects an overflow.
 class Output {
  public:
-  Output(size_t packed, size_t max) : max_(max) { bytes_.resize(std::min(max + 1, packed * 4 + 64)); }
+  Output(size_t compressed, size_t max) : max_(max) { bytes_.resize(std::min(max + 1, compressed * 4 + 64)); }
 
   char* at() { return bytes_.data() + used_; }
   [[nodiscard]] size_t room() const { return bytes_.size() - used_; }
@@ -52,13 +52,13 @@ class Output {
 
 constexpr int kGzipWindow = 15 + 16;  // the largest window, and gzip's header
 
-absl::StatusOr<std::string> GzipUnpack(absl::string_view packed, size_t max) {
+absl::StatusOr<std::string> GzipDecompress(absl::string_view compressed, size_t max) {
   z_stream stream{};
   if (inflateInit2(&stream, kGzipWindow) != Z_OK) return absl::ResourceExhaustedError("zlib has no memory");
   const std::unique_ptr<z_stream, decltype(&inflateEnd)> ended(&stream, &inflateEnd);
-  stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(packed.data()));
-  stream.avail_in = static_cast<uInt>(packed.size());
-  Output out(packed.size(), max);
+  stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(compressed.data()));
+  stream.avail_in = static_cast<uInt>(compressed.size());
+  Output out(compressed.size(), max);
   while (true) {
     const auto room = static_cast<uInt>(std::min<size_t>(out.room(), std::numeric_limits<uInt>::max()));
     stream.next_out = reinterpret_cast<Bytef*>(out.at());
@@ -74,18 +74,18 @@ absl::StatusOr<std::string> GzipUnpack(absl::string_view packed, size_t max) {
   }
 }
 
-std::string GzipPack(absl::string_view bytes, int level) {
+std::string GzipCompress(absl::string_view bytes, int level) {
   z_stream stream{};
   deflateInit2(&stream, level, Z_DEFLATED, kGzipWindow, 8, Z_DEFAULT_STRATEGY);
-  std::string packed(deflateBound(&stream, bytes.size()), '\0');
+  std::string compressed(deflateBound(&stream, bytes.size()), '\0');
   stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(bytes.data()));
   stream.avail_in = static_cast<uInt>(bytes.size());
-  stream.next_out = reinterpret_cast<Bytef*>(packed.data());
-  stream.avail_out = static_cast<uInt>(packed.size());
+  stream.next_out = reinterpret_cast<Bytef*>(compressed.data());
+  stream.avail_out = static_cast<uInt>(compressed.size());
   deflate(&stream, Z_FINISH);
-  packed.resize(stream.total_out);
+  compressed.resize(stream.total_out);
   deflateEnd(&stream);
-  return packed;
+  return compressed;
 }
 
 // The framing of Java's snappy library: this magic, two versions, then length-prefixed blocks.
@@ -106,62 +106,62 @@ absl::Status AppendSnappyBlock(absl::string_view block, size_t max, std::string*
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::string> SnappyUnpack(absl::string_view packed, size_t max) {
+absl::StatusOr<std::string> SnappyDecompress(absl::string_view compressed, size_t max) {
   std::string out;
-  if (packed.substr(0, kSnappyMagic.size()) != kSnappyMagic) {
-    if (absl::Status status = AppendSnappyBlock(packed, max, &out); !status.ok()) return status;
+  if (compressed.substr(0, kSnappyMagic.size()) != kSnappyMagic) {
+    if (absl::Status status = AppendSnappyBlock(compressed, max, &out); !status.ok()) return status;
     return out;
   }
-  if (packed.size() < kSnappyFrameHeader) return Broken(Compression::kSnappy);
-  packed.remove_prefix(kSnappyFrameHeader);
-  while (!packed.empty()) {
-    if (packed.size() < sizeof(uint32_t)) return Broken(Compression::kSnappy);
-    const auto length = ReadBigEndian<uint32_t>(packed.data());
-    packed.remove_prefix(sizeof(uint32_t));
-    if (length > packed.size()) return Broken(Compression::kSnappy);
-    if (absl::Status status = AppendSnappyBlock(packed.substr(0, length), max, &out); !status.ok()) return status;
-    packed.remove_prefix(length);
+  if (compressed.size() < kSnappyFrameHeader) return Broken(Compression::kSnappy);
+  compressed.remove_prefix(kSnappyFrameHeader);
+  while (!compressed.empty()) {
+    if (compressed.size() < sizeof(uint32_t)) return Broken(Compression::kSnappy);
+    const auto length = ReadBigEndian<uint32_t>(compressed.data());
+    compressed.remove_prefix(sizeof(uint32_t));
+    if (length > compressed.size()) return Broken(Compression::kSnappy);
+    if (absl::Status status = AppendSnappyBlock(compressed.substr(0, length), max, &out); !status.ok()) return status;
+    compressed.remove_prefix(length);
   }
   return out;
 }
 
-std::string SnappyPack(absl::string_view bytes) {
-  std::string packed(snappy::MaxCompressedLength(bytes.size()), '\0');
+std::string SnappyCompress(absl::string_view bytes) {
+  std::string compressed(snappy::MaxCompressedLength(bytes.size()), '\0');
   size_t length = 0;
-  snappy::RawCompress(bytes.data(), bytes.size(), packed.data(), &length);
-  packed.resize(length);
-  return packed;
+  snappy::RawCompress(bytes.data(), bytes.size(), compressed.data(), &length);
+  compressed.resize(length);
+  return compressed;
 }
 
-absl::StatusOr<std::string> Lz4Unpack(absl::string_view packed, size_t max) {
+absl::StatusOr<std::string> Lz4Decompress(absl::string_view compressed, size_t max) {
   LZ4F_dctx* context = nullptr;
   if (LZ4F_isError(LZ4F_createDecompressionContext(&context, LZ4F_VERSION))) {
     return absl::ResourceExhaustedError("lz4 has no memory");
   }
   const std::unique_ptr<LZ4F_dctx, decltype(&LZ4F_freeDecompressionContext)> freed(context,
                                                                                    &LZ4F_freeDecompressionContext);
-  Output out(packed.size(), max);
+  Output out(compressed.size(), max);
   size_t wanted = 1;
   while (true) {
     size_t written = out.room();
-    size_t read = packed.size();
-    wanted = LZ4F_decompress(context, out.at(), &written, packed.data(), &read, nullptr);
+    size_t read = compressed.size();
+    wanted = LZ4F_decompress(context, out.at(), &written, compressed.data(), &read, nullptr);
     if (LZ4F_isError(wanted)) return Broken(Compression::kLz4);
-    packed.remove_prefix(read);
+    compressed.remove_prefix(read);
     if (!out.Advance(written)) return TooLarge(max);
-    if (packed.empty() && wanted == 0) return out.Take();
+    if (compressed.empty() && wanted == 0) return out.Take();
     if (read == 0 && written == 0) return Broken(Compression::kLz4);  // truncated
   }
 }
 
-std::string Lz4Pack(absl::string_view bytes, int level) {
+std::string Lz4Compress(absl::string_view bytes, int level) {
   LZ4F_preferences_t preferences{};
   preferences.frameInfo.blockMode = LZ4F_blockIndependent;
   // As in Kafka, the default level means the fast compressor, and any other one the high-compression one.
   preferences.compressionLevel = level == CompressionLevels().lz4 ? 0 : std::max(level, LZ4HC_CLEVEL_MIN);
-  std::string packed(LZ4F_compressFrameBound(bytes.size(), &preferences), '\0');
-  packed.resize(LZ4F_compressFrame(packed.data(), packed.size(), bytes.data(), bytes.size(), &preferences));
-  return packed;
+  std::string compressed(LZ4F_compressFrameBound(bytes.size(), &preferences), '\0');
+  compressed.resize(LZ4F_compressFrame(compressed.data(), compressed.size(), bytes.data(), bytes.size(), &preferences));
+  return compressed;
 }
 
 // The flags of an LZ4 frame, in its fifth byte.
@@ -172,81 +172,81 @@ constexpr uint8_t kLz4BlockChecksums = 0x10;
 constexpr uint8_t kLz4IndependentBlocks = 0x20;
 
 // Java stops at the first block without bytes, and ignores all that follows it.
-bool IsPortableLz4(absl::string_view packed) {
-  if (!HasPortableLz4Prefix(packed)) return false;
-  const auto flags = static_cast<uint8_t>(packed[kLz4PrefixBytes - 1]);
+bool IsPortableLz4(absl::string_view compressed) {
+  if (!HasPortableLz4Prefix(compressed)) return false;
+  const auto flags = static_cast<uint8_t>(compressed[kLz4PrefixBytes - 1]);
   const auto bytes_if = [flags](uint8_t flag, size_t bytes) { return (flags & flag) != 0 ? bytes : 0; };
   size_t at = LZ4F_HEADER_SIZE_MIN + bytes_if(kLz4ContentSize, sizeof(uint64_t));
-  while (at + sizeof(uint32_t) <= packed.size()) {
-    const uint32_t length = ReadLittleEndian<uint32_t>(packed.data() + at) & INT32_MAX;
+  while (at + sizeof(uint32_t) <= compressed.size()) {
+    const uint32_t length = ReadLittleEndian<uint32_t>(compressed.data() + at) & INT32_MAX;
     at += sizeof(uint32_t);
-    if (length == 0) return at + bytes_if(kLz4ContentChecksum, sizeof(uint32_t)) == packed.size();
+    if (length == 0) return at + bytes_if(kLz4ContentChecksum, sizeof(uint32_t)) == compressed.size();
     at += length + bytes_if(kLz4BlockChecksums, sizeof(uint32_t));
   }
   return false;
 }
 
 // Java refuses its own framing with a version below 1.
-bool IsPortableSnappy(absl::string_view packed) {
-  if (packed.size() < kSnappyFrameHeader || packed.substr(0, kSnappyMagic.size()) != kSnappyMagic) return true;
-  return ReadBigEndian<int32_t>(packed.data() + kSnappyMagic.size()) >= 1;
+bool IsPortableSnappy(absl::string_view compressed) {
+  if (compressed.size() < kSnappyFrameHeader || compressed.substr(0, kSnappyMagic.size()) != kSnappyMagic) return true;
+  return ReadBigEndian<int32_t>(compressed.data() + kSnappyMagic.size()) >= 1;
 }
 
-absl::StatusOr<std::string> ZstdUnpack(absl::string_view packed, size_t max) {
+absl::StatusOr<std::string> ZstdDecompress(absl::string_view compressed, size_t max) {
   const std::unique_ptr<ZSTD_DStream, decltype(&ZSTD_freeDStream)> stream(ZSTD_createDStream(), &ZSTD_freeDStream);
   if (stream == nullptr) return absl::ResourceExhaustedError("zstd has no memory");
-  ZSTD_inBuffer in{packed.data(), packed.size(), 0};
-  Output out(packed.size(), max);
+  ZSTD_inBuffer in{compressed.data(), compressed.size(), 0};
+  Output out(compressed.size(), max);
   while (true) {
-    ZSTD_outBuffer piece{out.at(), out.room(), 0};
+    ZSTD_outBuffer slice{out.at(), out.room(), 0};
     const size_t read_before = in.pos;
-    const size_t wanted = ZSTD_decompressStream(stream.get(), &piece, &in);
+    const size_t wanted = ZSTD_decompressStream(stream.get(), &slice, &in);
     if (ZSTD_isError(wanted)) return Broken(Compression::kZstd);
-    if (!out.Advance(piece.pos)) return TooLarge(max);
+    if (!out.Advance(slice.pos)) return TooLarge(max);
     if (in.pos == in.size && wanted == 0) return out.Take();
-    if (in.pos == read_before && piece.pos == 0) return Broken(Compression::kZstd);  // truncated
+    if (in.pos == read_before && slice.pos == 0) return Broken(Compression::kZstd);  // truncated
   }
 }
 
-std::string ZstdPack(absl::string_view bytes, int level) {
-  std::string packed(ZSTD_compressBound(bytes.size()), '\0');
-  packed.resize(ZSTD_compress(packed.data(), packed.size(), bytes.data(), bytes.size(), level));
-  return packed;
+std::string ZstdCompress(absl::string_view bytes, int level) {
+  std::string compressed(ZSTD_compressBound(bytes.size()), '\0');
+  compressed.resize(ZSTD_compress(compressed.data(), compressed.size(), bytes.data(), bytes.size(), level));
+  return compressed;
 }
 
 }  // namespace
 
-size_t UnpackedBytesMax(size_t packed, int64_t configured_max, int32_t ratio_max) {
+size_t DecompressedBytesMax(size_t compressed, int64_t configured_max, int32_t ratio_max) {
   constexpr size_t kAlways = size_t{16} << 20;
   return std::min(static_cast<size_t>(std::max<int64_t>(configured_max, 0)),
-                  std::max(kAlways, packed * static_cast<size_t>(ratio_max)));
+                  std::max(kAlways, compressed * static_cast<size_t>(ratio_max)));
 }
 
-absl::StatusOr<std::string> Decompress(Compression compression, absl::string_view packed, size_t max) {
+absl::StatusOr<std::string> Decompress(Compression compression, absl::string_view compressed, size_t max) {
   switch (compression) {
     case Compression::kNone:
-      return std::string(packed);
+      return std::string(compressed);
     case Compression::kGzip:
-      return GzipUnpack(packed, max);
+      return GzipDecompress(compressed, max);
     case Compression::kSnappy:
-      return SnappyUnpack(packed, max);
+      return SnappyDecompress(compressed, max);
     case Compression::kLz4:
-      return Lz4Unpack(packed, max);
+      return Lz4Decompress(compressed, max);
     case Compression::kZstd:
-      return ZstdUnpack(packed, max);
+      return ZstdDecompress(compressed, max);
   }
   return absl::InvalidArgumentError("an unknown codec");
 }
 
-bool HasPortableLz4Prefix(absl::string_view packed) {
+bool HasPortableLz4Prefix(absl::string_view compressed) {
   constexpr absl::string_view kMagic = "\x04\x22\x4d\x18";
-  if (packed.size() < kLz4PrefixBytes || packed.substr(0, kMagic.size()) != kMagic) return false;
-  return (packed[kMagic.size()] & (kLz4IndependentBlocks | kLz4Dictionary)) == kLz4IndependentBlocks;
+  if (compressed.size() < kLz4PrefixBytes || compressed.substr(0, kMagic.size()) != kMagic) return false;
+  return (compressed[kMagic.size()] & (kLz4IndependentBlocks | kLz4Dictionary)) == kLz4IndependentBlocks;
 }
 
-bool IsPortable(Compression compression, absl::string_view packed) {
-  if (compression == Compression::kLz4) return IsPortableLz4(packed);
-  return compression != Compression::kSnappy || IsPortableSnappy(packed);
+bool IsPortable(Compression compression, absl::string_view compressed) {
+  if (compression == Compression::kLz4) return IsPortableLz4(compressed);
+  return compression != Compression::kSnappy || IsPortableSnappy(compressed);
 }
 
 std::string Compress(Compression compression, absl::string_view bytes, const CompressionLevels& levels) {
@@ -254,13 +254,13 @@ std::string Compress(Compression compression, absl::string_view bytes, const Com
     case Compression::kNone:
       return std::string(bytes);
     case Compression::kGzip:
-      return GzipPack(bytes, levels.gzip);
+      return GzipCompress(bytes, levels.gzip);
     case Compression::kSnappy:
-      return SnappyPack(bytes);
+      return SnappyCompress(bytes);
     case Compression::kLz4:
-      return Lz4Pack(bytes, levels.lz4);
+      return Lz4Compress(bytes, levels.lz4);
     case Compression::kZstd:
-      return ZstdPack(bytes, levels.zstd);
+      return ZstdCompress(bytes, levels.zstd);
   }
   return std::string(bytes);
 }

@@ -23,11 +23,11 @@ inline constexpr int32_t kDecompressionRatioDefault = 200;
 
 // The limit on the decompressed size of `packed` bytes: `ratio_max` times as many, or 16 MiB if that is more, and never
 // more than `configured_max`. Text compresses to a tenth, and repetitive logs to a hundredth.
-size_t UnpackedBytesMax(size_t packed, int64_t configured_max, int32_t ratio_max = kDecompressionRatioDefault);
+size_t DecompressedBytesMax(size_t compressed, int64_t configured_max, int32_t ratio_max = kDecompressionRatioDefault);
 
 // kResourceExhausted if the output exceeds `max` bytes; kInvalidArgument if the block is malformed or has trailing
 // bytes. kNone returns the bytes unchanged.
-absl::StatusOr<std::string> Decompress(Compression compression, absl::string_view packed, size_t max);
+absl::StatusOr<std::string> Decompress(Compression compression, absl::string_view compressed, size_t max);
 
 // compression.*.level, with Kafka's defaults.
 struct CompressionLevels {
@@ -41,10 +41,10 @@ std::string Compress(Compression compression, absl::string_view bytes, const Com
 
 // Whether Kafka's Java client can read `packed`, which Decompress can. Of LZ4 it reads only a single frame of
 // independent blocks.
-bool IsPortable(Compression compression, absl::string_view packed);
+bool IsPortable(Compression compression, absl::string_view compressed);
 // The part of that check which needs only the first kLz4PrefixBytes of an LZ4 frame.
 inline constexpr size_t kLz4PrefixBytes = 5;
-bool HasPortableLz4Prefix(absl::string_view packed);
+bool HasPortableLz4Prefix(absl::string_view compressed);
 
 }  // namespace quorate::wire
 

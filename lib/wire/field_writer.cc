@@ -97,7 +97,7 @@ class FieldWriter final : public Fields {
 
   [[gnu::noinline]] void WriteRecords(const Records& records) {
     WriteLength(static_cast<int64_t>(SizeOf(records)), false);
-    for (const Piece& piece : records) out_.Append(piece);
+    for (const BufferSlice& slice : records) out_.Append(slice);
   }
 
   [[gnu::noinline]] void WriteArray(Value array) {

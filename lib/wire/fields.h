@@ -20,8 +20,8 @@
 
 #include "absl/strings/string_view.h"
 #include "quorate/types.h"
-#include "wire/rule.h"
 #include "wire/errors.h"
+#include "wire/rule.h"
 
 namespace quorate::wire {
 

@@ -72,7 +72,7 @@ void BeginResponseFrame(const RequestHeader& request, Writer* out) {
   if (HasTagsInResponseHeader(*request.api, request.api_version)) out->Uvarint(0);
 }
 
-std::vector<Piece> FinishFrame(Writer* out) {
+std::vector<BufferSlice> FinishFrame(Writer* out) {
   QUORATE_INVARIANT(out->size() >= kFrameLengthBytes && out->size() - kFrameLengthBytes <= INT32_MAX,
                     "bytes=", out->size());
   out->PatchInt32(0, static_cast<int32_t>(out->size() - kFrameLengthBytes));

@@ -4,9 +4,9 @@
 // version; a response's names only the request that it belongs to.
 //
 //   absl::StatusOr<RequestFrame> frame = DecodeRequestFrame(bytes);           // a server
-//   std::vector<Piece> answer = EncodeResponseFrame(frame->header, response);
+//   std::vector<BufferSlice> answer = EncodeResponseFrame(frame->header, response);
 //
-//   std::vector<Piece> request = EncodeRequestFrame(header, message);         // a client
+//   std::vector<BufferSlice> request = EncodeRequestFrame(header, message);         // a client
 //   absl::StatusOr<ResponseFrame> frame = DecodeResponseFrame(bytes, header.api, header.api_version);
 //
 // Pure functions; any thread.
@@ -52,11 +52,11 @@ absl::StatusOr<ResponseFrame> DecodeResponseFrame(absl::string_view frame, const
 // The length, yet to be patched by FinishFrame, and the header.
 void BeginRequestFrame(const RequestHeader& header, Writer* out);
 void BeginResponseFrame(const RequestHeader& request, Writer* out);
-std::vector<Piece> FinishFrame(Writer* out);
+std::vector<BufferSlice> FinishFrame(Writer* out);
 
 // A whole frame, length included.
 template <typename Message>
-std::vector<Piece> EncodeRequestFrame(const RequestHeader& header, const Message& request) {
+std::vector<BufferSlice> EncodeRequestFrame(const RequestHeader& header, const Message& request) {
   Writer out;
   BeginRequestFrame(header, &out);
   Encode(request, header.api_version, &out);
@@ -64,7 +64,7 @@ std::vector<Piece> EncodeRequestFrame(const RequestHeader& header, const Message
 }
 
 template <typename Message>
-std::vector<Piece> EncodeResponseFrame(const RequestHeader& request, const Message& response) {
+std::vector<BufferSlice> EncodeResponseFrame(const RequestHeader& request, const Message& response) {
   Writer out;
   BeginResponseFrame(request, &out);
   Encode(response, request.api_version, &out);

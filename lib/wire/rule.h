@@ -11,7 +11,7 @@
 #include <limits>
 #include <vector>
 
-#include "base/piece.h"
+#include "base/buffer_slice.h"
 
 namespace quorate::wire {
 
@@ -57,7 +57,7 @@ struct Tag {
   int64_t default_value;  // of a number
 };
 
-using Records = std::vector<Piece>;
+using Records = std::vector<BufferSlice>;
 
 }  // namespace quorate::wire
 

@@ -17,39 +17,39 @@ constexpr size_t kSpareBytes = 128;
 
 void Writer::ZigZag(int64_t value) { Varint((static_cast<uint64_t>(value) << 1) ^ static_cast<uint64_t>(value >> 63)); }
 
-void Writer::Append(const Piece& piece) {
-  if (piece.size() == 0) return;
-  if (piece.file == nullptr && piece.size() <= kCopiedBytesMax) {
-    Bytes(piece.memory);
+void Writer::Append(const BufferSlice& slice) {
+  if (slice.size() == 0) return;
+  if (slice.file == nullptr && slice.size() <= kCopiedBytesMax) {
+    Bytes(slice.memory);
     return;
   }
-  foreign_.push_back({used_, piece});
-  foreign_bytes_ += piece.size();
+  foreign_.push_back({used_, slice});
+  foreign_bytes_ += slice.size();
 }
 
-std::vector<Piece> Writer::Finish() {
+std::vector<BufferSlice> Writer::Finish() {
   own_.resize(used_);
   auto own = std::make_shared<const std::string>(std::move(own_));
-  std::vector<Piece> pieces;
-  pieces.reserve(2 * foreign_.size() + 1);
+  std::vector<BufferSlice> slices;
+  slices.reserve(2 * foreign_.size() + 1);
   size_t done = 0;
   const auto own_up_to = [&](size_t position) {
     if (position == done) return;
-    pieces.push_back({.owner = own, .memory = absl::string_view(*own).substr(done, position - done)});
+    slices.push_back({.owner = own, .memory = absl::string_view(*own).substr(done, position - done)});
     done = position;
   };
   for (Foreign& foreign : foreign_) {
     own_up_to(foreign.position);
-    pieces.push_back(std::move(foreign.piece));
+    slices.push_back(std::move(foreign.slice));
   }
   own_up_to(own->size());
   *this = Writer();
-  return pieces;
+  return slices;
 }
 
-std::string Join(const std::vector<Piece>& pieces) {
+std::string Join(const std::vector<BufferSlice>& slices) {
   std::string bytes;
-  for (const Piece& piece : pieces) bytes.append(piece.memory.data(), piece.memory.size());
+  for (const BufferSlice& slice : slices) bytes.append(slice.memory.data(), slice.memory.size());
   return bytes;
 }
 

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
-#include "base/piece.h"
+#include "base/buffer_slice.h"
 #include "wire/big_endian.h"
 
 namespace quorate::wire {
@@ -28,7 +28,7 @@ class Writer {
   void Uvarint(uint32_t value) { Varint(value); }
   void ZigZag(int64_t value);
   void Bytes(absl::string_view bytes) { std::copy(bytes.begin(), bytes.end(), Extend(bytes.size())); }
-  void Append(const Piece& piece);
+  void Append(const BufferSlice& slice);
 
   [[nodiscard]] size_t size() const { return used_ + foreign_bytes_; }
   // The bytes that were copied, without the foreign slices. Valid until the next write.
@@ -37,12 +37,12 @@ class Writer {
   void PatchInt32(size_t position, int32_t value) { WriteBigEndian(value, own_.data() + position); }
 
   // All of it, in order. The writer is empty afterwards.
-  std::vector<Piece> Finish();
+  std::vector<BufferSlice> Finish();
 
  private:
   struct Foreign {
     size_t position;  // how much of own_ comes before it
-    Piece piece;
+    BufferSlice slice;
   };
 
   // Reserves the next `bytes`. Appending to a string instead costs two calls for each number.
@@ -63,7 +63,7 @@ class Writer {
 };
 
 // Concatenates slices that are all in memory.
-std::string Join(const std::vector<Piece>& pieces);
+std::string Join(const std::vector<BufferSlice>& slices);
 
 }  // namespace quorate::wire
 

@@ -26,41 +26,42 @@ TEST_CASE("An error is retriable when the same call may succeed later, at the sa
 
 TEST_CASE("What may have happened is repeated only by who may do it twice") {
   const absl::Status lost = Error(Reason::kLeadershipLost, Outcome::kUnknown);
-  CHECK_FALSE(MayTryAgain(lost, false, {Cure::kPlace}));
-  CHECK(MayTryAgain(lost, true, {Cure::kPlace}));
-  CHECK(MayTryAgain(Error(Reason::kLeadershipLost), false, {Cure::kPlace}));
+  CHECK_FALSE(MayTryAgain(lost, false, {RetryCondition::kOtherNode}));
+  CHECK(MayTryAgain(lost, true, {RetryCondition::kOtherNode}));
+  CHECK(MayTryAgain(Error(Reason::kLeadershipLost), false, {RetryCondition::kOtherNode}));
 }
 
 TEST_CASE("A call is repeated if its caller can do what it needs") {
-  CHECK(MayTryAgain(Error(Reason::kOverloaded), false, {Cure::kPlace, Cure::kRoom}));
-  CHECK_FALSE(MayTryAgain(Error(Reason::kOverloaded), false, {Cure::kPlace}));
+  CHECK(MayTryAgain(Error(Reason::kOverloaded), false, {RetryCondition::kOtherNode, RetryCondition::kQueueSpace}));
+  CHECK_FALSE(MayTryAgain(Error(Reason::kOverloaded), false, {RetryCondition::kOtherNode}));
   // Here it never will, elsewhere it may.
-  CHECK(MayTryAgain(Error(Reason::kHalted), false, {Cure::kOther}));
-  CHECK_FALSE(MayTryAgain(Error(Reason::kInvalidArgument), true, {Cure::kPlace, Cure::kOther, Cure::kRoom}));
+  CHECK(MayTryAgain(Error(Reason::kHalted), false, {RetryCondition::kNeverThisNode}));
+  CHECK_FALSE(MayTryAgain(Error(Reason::kInvalidArgument), true,
+                          {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode, RetryCondition::kQueueSpace}));
 }
 
 TEST_CASE("A node that couldn't be asked isn't one that says whom it can't reach") {
   StatusDetail detail;
   detail.reason = Reason::kUnreachable;
   detail.outcome = Outcome::kNotApplied;
-  CHECK(CureOf(MakeError(detail, "connection refused")) == Cure::kPlace);
+  CHECK(RetryConditionOf(MakeError(detail, "connection refused")) == RetryCondition::kOtherNode);
   detail.kafka_error = 7;
-  CHECK(CureOf(MakeError(detail, "nobody answers at the newcomer's endpoint")) == Cure::kPerson);
+  CHECK(RetryConditionOf(MakeError(detail, "nobody answers at the newcomer's endpoint")) == RetryCondition::kOperator);
 }
 
 TEST_CASE("An error that quorate didn't make is the connection's, or says that nobody serves the method") {
-  CHECK(CureOf(absl::UnavailableError("reset")) == Cure::kConnection);
-  CHECK(CureOf(absl::UnimplementedError("no such method")) == Cure::kNone);
+  CHECK(RetryConditionOf(absl::UnavailableError("reset")) == RetryCondition::kConnection);
+  CHECK(RetryConditionOf(absl::UnimplementedError("no such method")) == RetryCondition::kNone);
 }
 
 TEST_CASE("Kafka's errors of the moment") {
   for (const int16_t error : {3, 5, 6, 7, 13, 14, 15, 16, 19, 20, 35, 56, 74, 75, 78, 88}) {
     INFO(error);
-    CHECK(CureOfKafkaError(error) != Cure::kNone);
+    CHECK(RetryConditionOfKafkaError(error) != RetryCondition::kNone);
   }
   for (const int16_t error : {-1, 0, 1, 2, 10, 17, 18, 22, 25, 36, 42, 45, 47, 87}) {
     INFO(error);
-    CHECK(CureOfKafkaError(error) == Cure::kNone);
+    CHECK(RetryConditionOfKafkaError(error) == RetryCondition::kNone);
   }
 }
 

@@ -21,7 +21,7 @@ Received<Response> Carry(const Response& response, int16_t version) {
   wire::Writer out;
   wire::Encode(response, version, &out);
   auto frame = std::make_shared<std::string>();
-  for (const Piece& piece : out.Finish()) {
+  for (const BufferSlice& piece : out.Finish()) {
     if (piece.file == nullptr) {
       absl::StrAppend(frame.get(), piece.memory);
       continue;

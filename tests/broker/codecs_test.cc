@@ -49,7 +49,7 @@ void CheckPortableLz4(absl::string_view bytes, const std::string& records) {
   CHECK(batch->records().substr(0, 5) == "\x04\x22\x4d\x18\x60");
   CHECK(wire::IsPortable(wire::Compression::kLz4, batch->records()));
   std::string memory;
-  CHECK((wire::UnpackRecords(*batch, &memory).value_or("") == records));
+  CHECK((wire::DecompressRecords(*batch, &memory).value_or("") == records));
 }
 
 TEST_CASE("LZ4 that Java can't read is compressed anew before it is stored", "[codecs]") {

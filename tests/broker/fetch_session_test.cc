@@ -47,7 +47,7 @@ FetchSession Opened() {
   CHECK(Show(*first.request) == "0/0: +1.0@5 +1.1@6 +2.0@7");
   CHECK(first.request->max_wait_ms == 0);
   CHECK(session.is_opening());
-  CHECK(session.OnAnswer(first.number, 0, 9) == Verdict::kGood);
+  CHECK(session.OnAnswer(first.number, wire::kNone, 9) == Verdict::kGood);
   CHECK(session.is_open());
   return session;
 }
@@ -117,7 +117,7 @@ TEST_CASE("K-F11: a request that was overtaken ends with an error that means not
   const uint64_t newer = session.Next(kLimits).number;
   CHECK(session.OnAnswer(parked, wire::kInvalidFetchSessionEpoch, 0) == Verdict::kOvertaken);
   CHECK(session.is_open());
-  CHECK(session.OnAnswer(newer, 0, 9) == Verdict::kGood);
+  CHECK(session.OnAnswer(newer, wire::kNone, 9) == Verdict::kGood);
   CHECK(Next(session) == "9/3:");
 }
 
@@ -137,11 +137,11 @@ TEST_CASE("A session that the leader forgot, or whose thread was lost, is opened
     CHECK(session.AskedFor({kOrders, 0}, asked) == At(5));
     CHECK(session.OnAnswer(asked, wire::kFetchSessionIdNotFound, 0) == Verdict::kOvertaken);
     CHECK(session.is_opening());
-    CHECK(session.OnAnswer(anew.number, 0, 10) == Verdict::kGood);
+    CHECK(session.OnAnswer(anew.number, wire::kNone, 10) == Verdict::kGood);
     CHECK(Next(session) == "10/1:");
   }
   SECTION("closed, since nothing was left in it for a moment") {
-    CHECK(session.OnAnswer(asked, 0, 0) == Verdict::kGood);
+    CHECK(session.OnAnswer(asked, wire::kNone, 0) == Verdict::kGood);
     CHECK(Next(session) == "0/0: +1.0@5 +1.1@6 +2.0@7");
   }
   SECTION("refused as a whole") {
@@ -153,7 +153,7 @@ TEST_CASE("K-F10: a leader without room for sessions hears everything each time,
   FetchSession session;
   session.Set({kOrders, 0}, At(5), Offset(4));
   const FetchSession::Question first = session.Next(kLimits);
-  CHECK(session.OnAnswer(first.number, 0, 0) == Verdict::kGood);
+  CHECK(session.OnAnswer(first.number, wire::kNone, 0) == Verdict::kGood);
   const FetchSession::Question second = session.Next(kLimits);
   CHECK(Show(*second.request) == "0/0: +1.0@5");
   CHECK(second.request->max_wait_ms == 500);

@@ -73,17 +73,19 @@ struct FetchersFixture : Hosts {
     if (!records.empty()) data.records = {journal::ToPiece(std::move(records))};
     return data;
   }
-  static PartitionData Error(int32_t partition, int16_t error) {
+  static PartitionData Error(int32_t partition, wire::ErrorCode error) {
     PartitionData data = Data(partition);
     data.error_code = error;
     return data;
   }
-  void Answer(ScriptedLeaders::Asked asked, std::vector<PartitionData> partitions, int16_t error = 0) {
+  void Answer(ScriptedLeaders::Asked asked, std::vector<PartitionData> partitions,
+              wire::ErrorCode error = wire::kNone) {
     Deliver(std::move(asked), std::move(partitions), error);
     machine.Run();
   }
   // The records aren't durable afterwards.
-  static void Deliver(ScriptedLeaders::Asked asked, std::vector<PartitionData> partitions, int16_t error = 0) {
+  static void Deliver(ScriptedLeaders::Asked asked, std::vector<PartitionData> partitions,
+                      wire::ErrorCode error = wire::kNone) {
     auto response = std::make_shared<wire::FetchResponse>();
     response->error_code = error;
     response->session_id = error == 0 ? 5 : 0;
@@ -276,7 +278,7 @@ TEST_CASE("K-R32: a follower that is out of range asks where the leader's log li
     CHECK(topic.partitions.at(0).timestamp == expected);
     CHECK(topic.partitions.at(0).current_leader_epoch == 4);
     auto response = std::make_shared<wire::ListOffsetsResponse>();
-    response->topics.push_back({"orders", {{0, 0, -1, offset, 4}}});
+    response->topics.push_back({"orders", {{0, wire::kNone, -1, offset, 4}}});
     std::move(asked.done)(Received<wire::ListOffsetsResponse>{response, nullptr});
     f.machine.Run();
   };

@@ -39,30 +39,31 @@ class Numbers final : public groups::Coordinator {
   void Ask(groups::Now now, const groups::Caller& /*caller*/, uint64_t token, groups::Request request,
            groups::Effects* out) override {
     std::visit(
-        Overloaded{
-            [&](const wire::OffsetCommitRequest& commit) {
-              const int64_t number = commit.topics.at(0).partitions.at(0).committed_offset;
-              numbers_[commit.group_id] = number;
-              out->append.push_back({commit.group_id, absl::StrCat(number)});
-              out->answers.push_back({token, groups::Refuse(commit, 8, 0), true});
-            },
-            [&](const wire::OffsetFetchRequest& fetch) {
-              wire::OffsetFetchResponse response;
-              const auto found = numbers_.find(fetch.group_id);
-              response.topics.push_back({"t", {{0, found == numbers_.end() ? kNothing : found->second, -1, "", 0}}});
-              out->answers.push_back({token, std::move(response), true});
-            },
-            [&](const wire::JoinGroupRequest&) {
-              if (joining_.empty()) join_end_ = now.time + kJoinTime;
-              joining_.push_back(token);
-            },
-            [&](const wire::HeartbeatRequest& beat) {
-              const int16_t error = beat.group_instance_id.has_value() ? wire::kFencedInstanceId : wire::kNone;
-              out->answers.push_back({token, groups::Refuse(beat, 3, error), false});
-            },
-            [&](const auto& other) {
-              out->answers.push_back({token, groups::Refuse(groups::Request(other), 0, 0), false});
-            }},
+        Overloaded{[&](const wire::OffsetCommitRequest& commit) {
+                     const int64_t number = commit.topics.at(0).partitions.at(0).committed_offset;
+                     numbers_[commit.group_id] = number;
+                     out->append.push_back({commit.group_id, absl::StrCat(number)});
+                     out->responses.push_back({token, groups::Refuse(commit, 8, wire::kNone), true});
+                   },
+                   [&](const wire::OffsetFetchRequest& fetch) {
+                     wire::OffsetFetchResponse response;
+                     const auto found = numbers_.find(fetch.group_id);
+                     response.topics.push_back(
+                         {"t", {{0, found == numbers_.end() ? kNothing : found->second, -1, "", wire::kNone}}});
+                     out->responses.push_back({token, std::move(response), true});
+                   },
+                   [&](const wire::JoinGroupRequest&) {
+                     if (joining_.empty()) join_end_ = now.time + kJoinTime;
+                     joining_.push_back(token);
+                   },
+                   [&](const wire::HeartbeatRequest& beat) {
+                     const wire::ErrorCode error =
+                         beat.group_instance_id.has_value() ? wire::kFencedInstanceId : wire::kNone;
+                     out->responses.push_back({token, groups::Refuse(beat, 3, error), false});
+                   },
+                   [&](const auto& other) {
+                     out->responses.push_back({token, groups::Refuse(groups::Request(other), 0, wire::kNone), false});
+                   }},
         request);
   }
   void OnTime(groups::Now now, groups::Effects* out) override {
@@ -71,7 +72,7 @@ class Numbers final : public groups::Coordinator {
     for (const uint64_t token : std::exchange(joining_, {})) {
       wire::JoinGroupResponse response;
       response.generation_id = 1;
-      out->answers.push_back({token, response, false});
+      out->responses.push_back({token, response, false});
     }
   }
   [[nodiscard]] Instant next_deadline() const override { return join_end_; }
@@ -194,7 +195,7 @@ TEST_CASE("groups load around a damaged batch only if no other replica may have 
   if (is_sole) CHECK(groups.Fetched() == (is_last ? 2222 : 3333));
   const auto commit = groups.Commit(4444);
   groups.machine.RunFor(absl::Seconds(2));
-  CHECK(Groups::ErrorOf(commit) == (is_sole ? 0 : wire::kCoordinatorNotAvailable));
+  CHECK(Groups::ErrorOf(commit) == (is_sole ? wire::kNone : wire::kCoordinatorNotAvailable));
 }
 
 TEST_CASE("max.message.bytes of the offsets topic limits what a group stores") {

@@ -29,7 +29,7 @@ struct Hosts {
     context->log_sink = NullLogSink();
   }
   ~Hosts() {
-    for (auto& [index, host] : all) host->Close(6, false);
+    for (auto& [index, host] : all) host->Close(wire::kNotLeaderOrFollower, false);
     machine.Run();
   }
 

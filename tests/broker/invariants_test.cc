@@ -14,7 +14,7 @@ namespace {
 TEST_CASE("A fetch session refuses positions and answers that can't be") {
   CHECK(Breaks("position.start <= position.from",
                [] { FetchSession().Set(PartitionId(), {.from = Offset(1), .start = Offset(2)}, Offset(0)); }));
-  CHECK(Breaks("number <= last_number_", [] { (void)FetchSession().OnAnswer(1, 0, 0); }));
+  CHECK(Breaks("number <= last_number_", [] { (void)FetchSession().OnAnswer(1, wire::kNone, 0); }));
 }
 
 TEST_CASE("A request is answered once, also when its parts report too often") {
@@ -27,11 +27,11 @@ TEST_CASE("A request is answered once, also when its parts report too often") {
 }
 
 TEST_CASE("A walk over pieces reads and cuts only at a batch that it has found") {
-  std::vector<Piece> pieces;
-  const PieceWalk walk(pieces);
+  std::vector<BufferSlice> pieces;
+  const BatchWalk walk(pieces);
   std::string bytes;
   CHECK(Breaks("size_ > 0", [&] { CHECK_FALSE(walk.ReadBatch(&bytes).ok()); }));
-  CHECK(Breaks("at.in_piece_ <", [&] { PieceWalk::CutBefore(walk, &pieces); }));
+  CHECK(Breaks("at.in_slice_ <", [&] { BatchWalk::CutBefore(walk, &pieces); }));
 }
 
 }  // namespace

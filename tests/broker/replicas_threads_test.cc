@@ -138,7 +138,7 @@ bool ProduceAll(Threads* broker, int producer) {
 std::vector<std::string> ValuesOf(const wire::Records& records) {
   std::vector<std::string> values;
   std::string bytes;
-  for (const Piece& piece : records) {
+  for (const BufferSlice& piece : records) {
     std::string part(piece.memory);
     if (piece.file != nullptr && !piece.file->ReadAt(piece.position, piece.length, &part).ok()) return {"unreadable"};
     bytes += part;

@@ -72,7 +72,7 @@ void CheckRows(absl::string_view bytes) {
     };
     const auto encode = [&row](const requests::AnyRequest& request) { return row.encode(request.get()); };
     CheckStable(bytes, decode, encode, "a request is read as it was written");
-    (void)row.decode_answer(bytes);
+    (void)row.decode_response(bytes);
   }
 }
 

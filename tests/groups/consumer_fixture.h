@@ -84,7 +84,7 @@ class OneGroup {
     call(&event);
     largest_event = std::max(largest_event, event.appended_bytes);
     log.insert(log.end(), effects.append.begin(), effects.append.end());
-    answers_.insert(answers_.end(), effects.answers.begin(), effects.answers.end());
+    answers_.insert(answers_.end(), effects.responses.begin(), effects.responses.end());
   }
 
   ConsumerGroup& group() { return *group_; }

@@ -68,10 +68,10 @@ void ConsumerWorld::Send(const Request& request, const std::string& from) {
   if (Chance(world_.lost_percent)) return;
   Effects effects =
       With([&](Event* event) { group_->Ask(event, {.version = 1, .client_id = "c", .host = "/h"}, token, request); });
-  if (effects.answers.size() != 1) stage_.violations.emplace_back("a request without an answer");
-  const bool waits = effects.answers.front().after_log;
-  if (!waits) Deliver(effects.answers.front());
-  uncommitted_.push_back({std::move(effects.append), waits ? std::move(effects.answers) : std::vector<Answer>()});
+  if (effects.responses.size() != 1) stage_.violations.emplace_back("a request without an answer");
+  const bool waits = effects.responses.front().after_log;
+  if (!waits) Deliver(effects.responses.front());
+  uncommitted_.push_back({std::move(effects.append), waits ? std::move(effects.responses) : std::vector<Answer>()});
   if (Chance(world_.failed_percent)) Restart();
   if (!Chance(world_.uncommitted_percent)) Commit();
 }
@@ -91,7 +91,7 @@ void ConsumerWorld::RunFor(absl::Duration time) {
     stage_.now.wall_ms += absl::ToInt64Milliseconds(step);
     if (group_->due() <= stage_.now.time) {
       Effects effects = With([&](Event* event) { group_->OnTime(event); });
-      uncommitted_.push_back({std::move(effects.append), std::move(effects.answers)});
+      uncommitted_.push_back({std::move(effects.append), std::move(effects.responses)});
     }
     for (ModelConsumer& consumer : consumers_) {
       if (const std::optional<Request> request = consumer.Poll()) Send(*request, consumer.settings().id);
@@ -211,7 +211,7 @@ std::string ConsumerWorld::Text(ConsumerGroup* group) {
     group->Ask(event, Caller{.version = 1, .client_id = "", .host = ""}, 0,
                wire::ConsumerGroupDescribeRequest{.group_ids = {"g"}});
   });
-  return wire::ToText(std::get<wire::ConsumerGroupDescribeResponse>(effects.answers.at(0).response), 1);
+  return wire::ToText(std::get<wire::ConsumerGroupDescribeResponse>(effects.responses.at(0).response), 1);
 }
 
 std::string ConsumerWorld::Describe() { return Text(group_.get()); }

@@ -69,7 +69,7 @@ TEST_CASE("damaged records do no harm", "[groups]") {
     coordinator->Ask(now, caller, 2, wire::ListGroupsRequest(), &effects);
     coordinator->Ask(now, caller, 3, wire::DescribeGroupsRequest{{"g"}}, &effects);
     coordinator->Ask(now, caller, 4, wire::DeleteGroupsRequest{{"new"}}, &effects);
-    REQUIRE(effects.answers.size() >= 2);
+    REQUIRE(effects.responses.size() >= 2);
   }
   CHECK(refused > 1000);
 }

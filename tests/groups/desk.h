@@ -104,7 +104,7 @@ class Desk {
     for (const Record& record : effects.append) bytes += record.key.size() + record.value.value_or("").size();
     largest_batch = std::max(largest_batch, bytes);
     log.insert(log.end(), effects.append.begin(), effects.append.end());
-    for (const auto& answer : effects.answers) {
+    for (const auto& answer : effects.responses) {
       INFO("token " << answer.token);
       REQUIRE(answers_.emplace(answer.token, answer.response).second);
     }

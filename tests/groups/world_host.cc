@@ -30,7 +30,7 @@ void WorldHost::Carry(Effects effects) {
       if (life == life_) OnAppended(number);
     });
   }
-  for (auto& answer : effects.answers) {
+  for (auto& answer : effects.responses) {
     if (answer.after_log && committed_ < appended_) {
       held_.push_back({.batch = appended_, .token = answer.token, .response = std::move(answer.response)});
     } else {

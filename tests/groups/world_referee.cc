@@ -17,7 +17,7 @@ template <typename Answered, typename Asked>
 Answered Probe(Coordinator* coordinator, Now now, Asked request, int16_t version) {
   Effects effects;
   coordinator->Ask(now, {.version = version, .client_id = "", .host = ""}, UINT64_MAX, std::move(request), &effects);
-  return std::get<Answered>(effects.answers.at(0).response);
+  return std::get<Answered>(effects.responses.at(0).response);
 }
 
 // Everything that has to survive, as text.

@@ -53,7 +53,7 @@ TEST_CASE("Whoever still sends from a file that was truncated sends what it was 
   machine.Stop();
   REQUIRE(machine.Start() == absl::OkStatus());
   const std::string all = machine.ReadAll(Key(0), 0, 1 << 20).value();  // checked once, then it is a range of the file
-  const std::vector<Piece> held = machine.Read(Key(0), 0, 1 << 20).value();
+  const std::vector<BufferSlice> held = machine.Read(Key(0), 0, 1 << 20).value();
   REQUIRE(held.size() == 1);
   REQUIRE(held[0].file != nullptr);
   REQUIRE(machine.Truncate(Key(0), 3).value() == Offset(3));

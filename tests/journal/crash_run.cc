@@ -33,9 +33,9 @@ std::string BatchOfValues(int64_t base, int32_t epoch, int records, const std::s
 }
 
 // An error: the disk says no, as the run wants it to.
-absl::StatusOr<std::string> JoinPieces(const std::vector<Piece>& pieces) {
+absl::StatusOr<std::string> JoinPieces(const std::vector<BufferSlice>& pieces) {
   std::string out;
-  for (const Piece& piece : pieces) {
+  for (const BufferSlice& piece : pieces) {
     std::string part(piece.memory);
     if (piece.file != nullptr) {
       if (absl::Status status = piece.file->ReadAt(piece.position, piece.length, &part); !status.ok()) return status;
@@ -263,7 +263,7 @@ void CrashRun::Append() {
         batch.epoch = epoch_;
         batch.bytes = BatchOfValues(batch.base, epoch_, records, value);
         const auto owner = std::make_shared<const std::string>(batch.bytes);
-        append.batches.push_back(Piece{owner, *owner});
+        append.batches.push_back(BufferSlice{owner, *owner});
         partition.Append(batch);
       }
       append.high_watermark = Offset(static_cast<int64_t>(Below(static_cast<uint64_t>(partition.end) + 1)));
@@ -353,11 +353,11 @@ absl::StatusOr<std::string> CrashRun::ReadAll(const PartitionKey& key, int64_t f
   std::string all;
   const size_t step = 500 + Below(8000);
   while (true) {
-    std::optional<std::vector<Piece>> tail;
+    std::optional<std::vector<BufferSlice>> tail;
     // What isn't durable yet is only in memory.
     if (options_.flush == FlushMode::kNone || Below(2) == 0) tail = journal_->ReadTail(key, Offset(from), step);
     if (!tail.has_value()) {
-      std::optional<absl::StatusOr<std::vector<Piece>>> answer;
+      std::optional<absl::StatusOr<std::vector<BufferSlice>>> answer;
       journal_->Read(key, Offset(from), step, [&](auto pieces) { answer = std::move(pieces); });
       executor_.RunUntilIdle();
       if (!answer->ok()) return answer->status();

@@ -39,7 +39,7 @@ class CrashRun {
  private:
   // Something that a reader was given, and what it held then.
   struct Held {
-    std::vector<Piece> pieces;
+    std::vector<BufferSlice> pieces;
     std::string bytes;
   };
 

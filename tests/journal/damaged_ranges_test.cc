@@ -63,7 +63,7 @@ struct SettledLog {
   Ranges Refused(int end = kBatches) {
     Ranges refused;
     for (int i = 0; i < end; ++i) {
-      const absl::StatusOr<std::vector<Piece>> pieces = machine.Read(Key(0), i, 1 << 20);
+      const absl::StatusOr<std::vector<BufferSlice>> pieces = machine.Read(Key(0), i, 1 << 20);
       if (ReasonOf(pieces.status()) == Reason::kCorruption) {
         AddRange({Offset(i), Offset(i + 1)}, &refused);
         continue;

@@ -39,14 +39,14 @@ inline std::string MakeBatch(int64_t base, int32_t epoch, int records, size_t by
   return builder.Build();
 }
 
-inline Piece ToPiece(std::string bytes) {
+inline BufferSlice ToPiece(std::string bytes) {
   const auto owner = std::make_shared<const std::string>(std::move(bytes));
-  return Piece{owner, *owner};
+  return BufferSlice{owner, *owner};
 }
 
-inline std::string Join(const std::vector<Piece>& pieces) {
+inline std::string Join(const std::vector<BufferSlice>& pieces) {
   std::string out;
-  for (const Piece& piece : pieces) {
+  for (const BufferSlice& piece : pieces) {
     if (piece.file == nullptr) {
       absl::StrAppend(&out, piece.memory);
     } else {
@@ -125,14 +125,15 @@ class Machine {
   absl::StatusOr<PartitionState> Open(PartitionKey key) {
     return Ask<PartitionState>([&](auto done) { journal->Open(key, std::move(done)); });
   }
-  absl::StatusOr<std::vector<Piece>> Read(PartitionKey key, int64_t from, size_t max_bytes) {
-    return Ask<std::vector<Piece>>([&](auto done) { journal->Read(key, Offset(from), max_bytes, std::move(done)); });
+  absl::StatusOr<std::vector<BufferSlice>> Read(PartitionKey key, int64_t from, size_t max_bytes) {
+    return Ask<std::vector<BufferSlice>>(
+        [&](auto done) { journal->Read(key, Offset(from), max_bytes, std::move(done)); });
   }
   // All batches from `from` to the end, read in steps.
   absl::StatusOr<std::string> ReadAll(PartitionKey key, int64_t from, size_t step = 3000) {
     std::string all;
     while (true) {
-      absl::StatusOr<std::vector<Piece>> pieces = Read(key, from, step);
+      absl::StatusOr<std::vector<BufferSlice>> pieces = Read(key, from, step);
       if (!pieces.ok()) return pieces.status();
       const std::string part = Join(*pieces);
       if (part.empty()) return all;

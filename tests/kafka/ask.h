@@ -20,11 +20,11 @@ namespace quorate::kafka::testing {
 
 class RecordedExchange final : public Exchange {
  public:
-  void Answer(std::vector<Piece> frame) override {
+  void Respond(std::vector<BufferSlice> frame) override {
     ++ends;
     answer = wire::Join(frame);
   }
-  void AnswerNothing() override { ++ends; }
+  void RespondWithNothing() override { ++ends; }
   void Close(absl::string_view why) override {
     ++ends;
     closed = std::string(why);

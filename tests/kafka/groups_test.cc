@@ -23,7 +23,7 @@ namespace {
 class PartitionsOfGroups final : public broker::GroupCoordinators {
  public:
   void Ask(int32_t partition, groups::Caller caller, groups::Request request,
-           broker::Answer<groups::Response> answer) override {
+           broker::ResponseCallback<groups::Response> answer) override {
     callers.push_back(caller);
     const bool leads = std::count(led.begin(), led.end(), partition) > 0;
     groups::Response response = groups::Refuse(request, caller.version, leads ? error : wire::kNotCoordinator);
@@ -45,7 +45,7 @@ class PartitionsOfGroups final : public broker::GroupCoordinators {
   }
 
   std::vector<int32_t> led;
-  int16_t error = 0;
+  wire::ErrorCode error = wire::kNone;
   bool at_once = true;
   std::vector<groups::Caller> callers;
   std::vector<Task> answers;

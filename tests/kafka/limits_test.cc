@@ -263,7 +263,7 @@ TEST_CASE("Consumers that stop reading are evicted, and others are served", "[ka
   table.Serve<wire::FetchRequest, wire::FetchResponse>(
       {}, [records](const Call&, wire::FetchRequest, Reply<wire::FetchResponse> reply) {
         wire::FetchResponse response;
-        response.responses.emplace_back().partitions.emplace_back().records = {Piece{records, *records}};
+        response.responses.emplace_back().partitions.emplace_back().records = {BufferSlice{records, *records}};
         std::move(reply)(std::move(response));
       });
   const auto budget = std::make_shared<ResponseBudget>(3 * kResponseBytes, 0);

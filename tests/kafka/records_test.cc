@@ -21,7 +21,7 @@ namespace {
 class EchoingReplicas final : public broker::Replicas {
  public:
   void Produce(const CallContext&, int16_t, wire::ProduceRequest request, std::shared_ptr<const void> frame,
-               broker::Answer<wire::ProduceResponse> answer) override {
+               broker::ResponseCallback<wire::ProduceResponse> answer) override {
     CHECK(frame != nullptr);
     wire::ProduceResponse response;
     for (const auto& topic : request.topic_data) {
@@ -36,25 +36,25 @@ class EchoingReplicas final : public broker::Replicas {
     std::move(answer)(std::move(response));
   }
   void Fetch(const CallContext&, int16_t, wire::FetchRequest request,
-             broker::Answer<wire::FetchResponse> answer) override {
+             broker::ResponseCallback<wire::FetchResponse> answer) override {
     wire::FetchResponse response;
     response.session_id = request.session_id;
     std::move(answer)(std::move(response));
   }
   void ListOffsets(const CallContext&, int16_t, wire::ListOffsetsRequest,
-                   broker::Answer<wire::ListOffsetsResponse> answer) override {
+                   broker::ResponseCallback<wire::ListOffsetsResponse> answer) override {
     std::move(answer)({});
   }
   void OffsetForLeaderEpoch(const CallContext&, int16_t, wire::OffsetForLeaderEpochRequest,
-                            broker::Answer<wire::OffsetForLeaderEpochResponse> answer) override {
+                            broker::ResponseCallback<wire::OffsetForLeaderEpochResponse> answer) override {
     std::move(answer)({});
   }
   void DeleteRecords(const CallContext&, int16_t, wire::DeleteRecordsRequest,
-                     broker::Answer<wire::DeleteRecordsResponse> answer) override {
+                     broker::ResponseCallback<wire::DeleteRecordsResponse> answer) override {
     std::move(answer)({});
   }
   void InitProducerId(const CallContext&, int16_t, wire::InitProducerIdRequest,
-                      broker::Answer<wire::InitProducerIdResponse> answer) override {
+                      broker::ResponseCallback<wire::InitProducerIdResponse> answer) override {
     std::move(answer)({});
   }
   void OnMetadata(MetadataImagePtr, const MetadataDelta&) override {}
@@ -63,7 +63,7 @@ class EchoingReplicas final : public broker::Replicas {
   void OnControllerChanged() override {}
   void Stop(absl::AnyInvocable<void()> done) override { done(); }
 
-  int16_t error = wire::kNone;
+  wire::ErrorCode error = wire::kNone;
 };
 
 wire::ProduceRequest OneRecord(int16_t acks) {

@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "base/piece.h"
+#include "base/buffer_slice.h"
 
 namespace quorate::net {
 
@@ -20,9 +20,9 @@ inline std::string Framed(const std::string& body) {
          body;
 }
 
-inline Piece InMemory(std::string text) {
+inline BufferSlice InMemory(std::string text) {
   auto owner = std::make_shared<const std::string>(std::move(text));
-  Piece piece;
+  BufferSlice piece;
   piece.memory = *owner;
   piece.owner = owner;
   return piece;

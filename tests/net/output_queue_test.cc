@@ -52,8 +52,8 @@ class ForeignFile final : public File {
   const std::string bytes_;
 };
 
-Piece InFile(File* file, uint64_t position, uint64_t length) {
-  Piece piece;
+BufferSlice InFile(File* file, uint64_t position, uint64_t length) {
+  BufferSlice piece;
   piece.file = file;
   piece.position = position;
   piece.length = length;
@@ -147,7 +147,7 @@ TEST_CASE("A detached queue releases the buffers of which it held slices", "[net
   auto buffer = std::make_shared<std::string>("a large frame");
   const std::weak_ptr<std::string> watched = buffer;
   OutputQueue queue;
-  queue.Add({Piece{buffer, absl::string_view(*buffer).substr(2, 5)}});
+  queue.Add({BufferSlice{buffer, absl::string_view(*buffer).substr(2, 5)}});
   buffer.reset();
   CHECK_FALSE(watched.expired());
   queue.Detach();

@@ -31,7 +31,7 @@ TEST_CASE("invariants of a replica's log") {
   CHECK(Breaks("open_", [&] { LogState().Reset(Offset(0), &out); }));
   CHECK(Breaks("offset >= Offset(0)", [&] { OpenLog().log.Reset(kNoOffset, &out); }));
   CHECK(Breaks("epoch > last_epoch()", [] { EpochList({{3, Offset(0)}}).Begin(3, Offset(7)); }));
-  CHECK(Breaks("error != 0", [&] { Replica(ReplicaOptions()).Close(0, &out); }));
+  CHECK(Breaks("error != wire::kNone", [&] { Replica(ReplicaOptions()).Close(wire::kNone, &out); }));
 }
 
 TEST_CASE("a wrong step leaves offsets in a disorder that is noticed after the event, too") {

@@ -221,7 +221,7 @@ TEST_CASE("a leader whose resignation a controller of release 0.2 refuses goes o
   LeaderOfThree leader;
   leader.replica.Resign(leader.now, &leader.effects);
   const IsrProposal resignation = leader.replica.ProposeIsr(leader.now, &leader.effects).value();
-  leader.replica.OnIsrAnswer(leader.now, resignation, wire::kInvalidRequest, &leader.effects);
+  leader.replica.OnIsrResponse(leader.now, resignation, wire::kInvalidRequest, &leader.effects);
   leader.Append();
   leader.Catch({1, 2});
   CHECK(leader.Pass(absl::Seconds(1)) == Ids{1, 2});

@@ -155,7 +155,7 @@ void WorldBrokers::Publish() {
 }
 
 void WorldBrokers::OnIsrProposal(int from, const IsrProposal& proposal) {
-  const int16_t error = controller_.AlterIsr(proposal);
+  const wire::ErrorCode error{controller_.AlterIsr(proposal)};
   if (error == 0) {
     for (const IsrMember& member : proposal.isr) referee_.CheckMember(member.id);
     Publish();
@@ -165,7 +165,7 @@ void WorldBrokers::OnIsrProposal(int from, const IsrProposal& proposal) {
   if (stage_.random.Below(1000) < static_cast<uint64_t>(stage_.options.drop_permille)) return;
   stage_.OnNode(from, stage_.Below(stage_.options.metadata_delay_max), [=, this](WorldNode& me) {
     me.proposing_until = stage_.now();
-    Do(from, [&](Replica& replica, Effects* out) { replica.OnIsrAnswer(stage_.now(), proposal, error, out); });
+    Do(from, [&](Replica& replica, Effects* out) { replica.OnIsrResponse(stage_.now(), proposal, error, out); });
   });
 }
 
@@ -233,7 +233,7 @@ void WorldBrokers::Fetch(int id) {
   self.fetching = true;
   const uint64_t token = ++stage_.last_token;
   const int leader = asked->leader.value();
-  if (asked->ask_offsets) {
+  if (asked->request_offsets) {
     AskOffsets(id, *asked);
   } else {
     ParkedFetch request{id, {}, *asked, self.replica->high_watermark()};

@@ -32,7 +32,7 @@ struct Sent {
 RpcReply InBytes(ControllerReply reply) {
   return [reply = std::move(reply)](absl::StatusOr<std::string> answer) mutable {
     if (answer.ok()) {
-      std::move(reply)(ControllerAnswer{nullptr, *std::move(answer)});
+      std::move(reply)(ControllerResponse{nullptr, *std::move(answer)});
     } else {
       std::move(reply)(answer.status());
     }
@@ -86,7 +86,7 @@ struct Fixture {
     call.here_or_nowhere = here_or_nowhere;
     call.mark = !idempotent;
     call.idempotent = idempotent;
-    forwarder->Send(std::move(call), [this](absl::StatusOr<ControllerAnswer> a) {
+    forwarder->Send(std::move(call), [this](absl::StatusOr<ControllerResponse> a) {
       answers.push_back(a.ok() ? absl::StatusOr<std::string>(std::move(a->bytes)) : a.status());
     });
     executor.RunUntilIdle();
@@ -298,7 +298,7 @@ TEST_CASE("Drain waits for a call that Stop overtook on its way into the handler
         entered.set_value();
         leave.get_future().wait();
         left = true;
-        std::move(reply)(ControllerAnswer{nullptr, "too late"});
+        std::move(reply)(ControllerResponse{nullptr, "too late"});
       },
       [](absl::AnyInvocable<void(std::string) &&> done) { std::move(done)("no leader"); });
   Leadership leadership;
@@ -309,7 +309,8 @@ TEST_CASE("Drain waits for a call that Stop overtook on its way into the handler
     ControllerCall call;
     call.method = "/m";
     call.timeout = absl::Seconds(5);
-    forwarder->Send(std::move(call), [&](const absl::StatusOr<ControllerAnswer>& a) { answers.push_back(a.status()); });
+    forwarder->Send(std::move(call),
+                    [&](const absl::StatusOr<ControllerResponse>& a) { answers.push_back(a.status()); });
   });
   entered.get_future().wait();
   forwarder->Stop(Reason::kShuttingDown, "the test is over");

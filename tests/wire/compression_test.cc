@@ -35,11 +35,11 @@ TEST_CASE("a small block that holds gigabytes is given up at the limit", "[wire]
   const std::string zeros(size_t{64} << 20, '\0');
   for (const Compression codec : {Compression::kGzip, Compression::kZstd}) {
     const std::string packed = Compress(codec, zeros);
-    const size_t max = UnpackedBytesMax(packed.size(), INT32_MAX);
+    const size_t max = DecompressedBytesMax(packed.size(), INT32_MAX);
     CHECK(max < zeros.size());
     CHECK(Decompress(codec, packed, max).status().code() == absl::StatusCode::kResourceExhausted);
   }
-  CHECK(UnpackedBytesMax(100, 50) == 50);
+  CHECK(DecompressedBytesMax(100, 50) == 50);
 }
 
 TEST_CASE("a snappy block that lies about its length costs nothing", "[wire][compression]") {

@@ -117,7 +117,7 @@ TEST_CASE("what a builder makes is read back, with every codec", "[wire][batch]"
     CHECK_FALSE(TakeBatch(&rest).has_value());
 
     std::string memory;
-    RecordReader reader(*UnpackRecords(*batch, &memory));
+    RecordReader reader(*DecompressRecords(*batch, &memory));
     CHECK(memory.empty() == (compression == Compression::kNone));
     const std::optional<RecordView> first = reader.Next();
     const std::optional<RecordView> second = reader.Next();

@@ -35,13 +35,13 @@ absl::StatusOr<Change> ToController(const wire::IncrementalAlterConfigsRequest::
 }
 
 template <typename Resource>
-absl::StatusOr<controller::AlterConfigsRequest::Resource> ResourceToController(const Resource& asked) {
-  if (asked.resource_type != kTopicResource && asked.resource_type != kBrokerResource) {
-    return UnknownResourceType(asked.resource_type);
+absl::StatusOr<controller::AlterConfigsRequest::Resource> ResourceToController(const Resource& requested) {
+  if (requested.resource_type != kTopicResource && requested.resource_type != kBrokerResource) {
+    return UnknownResourceType(requested.resource_type);
   }
   controller::AlterConfigsRequest::Resource to;
-  to.resource = {static_cast<metadata::ConfigResourceType>(asked.resource_type), asked.resource_name};
-  for (const auto& config : asked.configs) {
+  to.resource = {static_cast<metadata::ConfigResourceType>(requested.resource_type), requested.resource_name};
+  for (const auto& config : requested.configs) {
     absl::StatusOr<Change> change = ToController(config);
     if (!change.ok()) return change.status();
     to.changes.push_back(*std::move(change));
@@ -52,9 +52,9 @@ absl::StatusOr<controller::AlterConfigsRequest::Resource> ResourceToController(c
 // Results are in request order. Malformed resources are refused here; the rest go to the controller.
 template <typename Request, typename Response>
 void Alter(const Backend& backend, const Call& call, const Request& request, bool replace, Reply<Response> reply) {
-  controller::AlterConfigsRequest asked;
-  asked.replace = replace;
-  asked.validate_only = request.validate_only;
+  controller::AlterConfigsRequest requested;
+  requested.replace = replace;
+  requested.validate_only = request.validate_only;
   Response response;
   std::vector<size_t> places;  // of the forwarded resources, in the response
   for (const auto& resource : request.resources) {
@@ -64,20 +64,20 @@ void Alter(const Backend& backend, const Call& call, const Request& request, boo
     absl::StatusOr<controller::AlterConfigsRequest::Resource> to = ResourceToController(resource);
     if (to.ok()) {
       places.push_back(response.responses.size() - 1);
-      asked.resources.push_back(*std::move(to));
+      requested.resources.push_back(*std::move(to));
     } else {
       result.error_code = ErrorCodeOf(to.status());
       result.error_message = ErrorMessageOf(to.status());
     }
   }
   if (places.empty()) return std::move(reply)(std::move(response));
-  backend.requests->Call(std::move(asked), call.context,
+  backend.requests->Call(std::move(requested), call.context,
                          [response = std::move(response), places = std::move(places), reply = std::move(reply)](
-                             const absl::StatusOr<controller::AlterConfigsResponse>& answer) mutable {
+                             const absl::StatusOr<controller::AlterConfigsResponse>& altered) mutable {
                            for (size_t i = 0; i < places.size(); ++i) {
-                             const absl::Status status = !answer.ok()                   ? answer.status()
-                                                         : i < answer->resources.size() ? answer->resources[i].status
-                                                                                        : absl::OkStatus();
+                             const absl::Status status = !altered.ok()                   ? altered.status()
+                                                         : i < altered->resources.size() ? altered->resources[i].status
+                                                                                         : absl::OkStatus();
                              response.responses[places[i]].error_code = ErrorCodeOf(status);
                              response.responses[places[i]].error_message = ErrorMessageOf(status);
                            }

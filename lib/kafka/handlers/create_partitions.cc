@@ -42,26 +42,26 @@ void ServeCreatePartitions(const Backend& backend, ApiTable* table) {
   table->Serve<CreatePartitionsRequest, CreatePartitionsResponse>(
       {.listeners = kAllListeners},
       [backend](const Call& call, const CreatePartitionsRequest& request, Reply<CreatePartitionsResponse> reply) {
-        controller::CreatePartitionsRequest asked;
-        asked.validate_only = request.validate_only;
+        controller::CreatePartitionsRequest requested;
+        requested.validate_only = request.validate_only;
         std::vector<std::string> names;
         for (const CreatePartitionsRequest::CreatePartitionsTopic& topic : request.topics) {
-          asked.topics.push_back(ToController(topic));
+          requested.topics.push_back(ToController(topic));
           names.push_back(topic.name);
         }
-        backend.requests->Call(std::move(asked), WithTimeout(backend, call, request.timeout_ms),
+        backend.requests->Call(std::move(requested), WithTimeout(backend, call, request.timeout_ms),
                                [names = std::move(names), reply = std::move(reply)](
-                                   const absl::StatusOr<controller::CreatePartitionsResponse>& answer) mutable {
+                                   const absl::StatusOr<controller::CreatePartitionsResponse>& result) mutable {
                                  CreatePartitionsResponse response;
-                                 if (answer.ok()) {
-                                   absl::flat_hash_set<std::string> answered;  // a topic named twice gets one error
-                                   for (const auto& topic : answer->topics) {
-                                     if (!answered.insert(topic.name).second) continue;
+                                 if (result.ok()) {
+                                   absl::flat_hash_set<std::string> responded;  // a topic named twice gets one error
+                                   for (const auto& topic : result->topics) {
+                                     if (!responded.insert(topic.name).second) continue;
                                      response.results.push_back(Show(topic.name, topic.status));
                                    }
                                  } else {
                                    for (const std::string& name : names) {
-                                     response.results.push_back(Show(name, answer.status()));
+                                     response.results.push_back(Show(name, result.status()));
                                    }
                                  }
                                  std::move(reply)(std::move(response));

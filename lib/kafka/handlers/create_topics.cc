@@ -22,10 +22,10 @@ using Result = CreateTopicsResponse::CreatableTopicResult;
 constexpr int16_t kVersionWithConfigs = 5;  // in the response
 
 controller::CreateTopicsRequest ToController(const CreateTopicsRequest& request) {
-  controller::CreateTopicsRequest asked;
-  asked.validate_only = request.validate_only;
+  controller::CreateTopicsRequest requested;
+  requested.validate_only = request.validate_only;
   for (const CreateTopicsRequest::CreatableTopic& topic : request.topics) {
-    controller::CreateTopicsRequest::Topic& to = asked.topics.emplace_back();
+    controller::CreateTopicsRequest::Topic& to = requested.topics.emplace_back();
     to.name = topic.name;
     to.partitions = topic.num_partitions;
     to.replication_factor = topic.replication_factor;
@@ -38,7 +38,7 @@ controller::CreateTopicsRequest ToController(const CreateTopicsRequest& request)
       to.configs.push_back({config.name, config.value});
     }
   }
-  return asked;
+  return requested;
 }
 
 // The effective configuration of the new topic (KIP-525).
@@ -72,13 +72,13 @@ Result FromController(const controller::CreateTopicsResponse::Topic& topic) {
 }
 
 CreateTopicsResponse Answer(const Backend& backend, int16_t version, const std::vector<ConfigMap>& configs,
-                            const controller::CreateTopicsResponse& answer) {
+                            const controller::CreateTopicsResponse& reply) {
   const MetadataImagePtr image = backend.requests->Image();
   CreateTopicsResponse response;
-  absl::flat_hash_set<std::string> answered;  // a topic named twice gets one error
-  for (size_t i = 0; i < answer.topics.size(); ++i) {
-    if (!answered.insert(answer.topics[i].name).second) continue;
-    Result& result = response.topics.emplace_back(FromController(answer.topics[i]));
+  absl::flat_hash_set<std::string> responded;  // a topic named twice gets one error
+  for (size_t i = 0; i < reply.topics.size(); ++i) {
+    if (!responded.insert(reply.topics[i].name).second) continue;
+    Result& result = response.topics.emplace_back(FromController(reply.topics[i]));
     if (version < kVersionWithConfigs || result.error_code != wire::kNone || i >= configs.size()) continue;
     result.configs = ShowConfigs(backend, *image, result.name, configs[i]);
   }
@@ -101,13 +101,13 @@ void ServeCreateTopics(const Backend& backend, ApiTable* table) {
         backend.requests->Call(
             ToController(request), WithTimeout(backend, call, request.timeout_ms),
             [backend, version = call.version(), names = std::move(names), configs = std::move(configs),
-             reply = std::move(reply)](const absl::StatusOr<controller::CreateTopicsResponse>& answer) mutable {
-              if (answer.ok()) {
-                return std::move(reply)(Answer(backend, version, configs, *answer));
+             reply = std::move(reply)](const absl::StatusOr<controller::CreateTopicsResponse>& result) mutable {
+              if (result.ok()) {
+                return std::move(reply)(Answer(backend, version, configs, *result));
               }
               CreateTopicsResponse response;
               for (const std::string& name : names) {
-                response.topics.push_back(Refused(name, answer.status()));
+                response.topics.push_back(Refused(name, result.status()));
               }
               std::move(reply)(std::move(response));
             });

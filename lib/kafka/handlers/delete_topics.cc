@@ -24,17 +24,17 @@ controller::DeleteTopicsRequest ToController(const DeleteTopicsRequest& request,
     return to;
   }
   for (const DeleteTopicsRequest::DeleteTopicState& topic : request.topics) {
-    controller::DeleteTopicsRequest::Topic& asked = to.topics.emplace_back();
-    asked.name = topic.name;
-    if (!topic.topic_id.is_zero()) asked.id = TopicId(topic.topic_id);
+    controller::DeleteTopicsRequest::Topic& requested = to.topics.emplace_back();
+    requested.name = topic.name;
+    if (!topic.topic_id.is_zero()) requested.id = TopicId(topic.topic_id);
   }
   return to;
 }
 
 // Gives each requested topic the same error, because the response has no top-level error code.
-DeleteTopicsResponse Refuse(const controller::DeleteTopicsRequest& asked, const absl::Status& status) {
+DeleteTopicsResponse Refuse(const controller::DeleteTopicsRequest& requested, const absl::Status& status) {
   DeleteTopicsResponse response;
-  for (const controller::DeleteTopicsRequest::Topic& topic : asked.topics) {
+  for (const controller::DeleteTopicsRequest::Topic& topic : requested.topics) {
     DeleteTopicsResponse::DeletableTopicResult& result = response.responses.emplace_back();
     result.name = topic.name;
     result.topic_id = topic.id.value_or(TopicId()).value();
@@ -44,18 +44,18 @@ DeleteTopicsResponse Refuse(const controller::DeleteTopicsRequest& asked, const 
   return response;
 }
 
-DeleteTopicsResponse FromController(const controller::DeleteTopicsRequest& asked,
-                                    const controller::DeleteTopicsResponse& answer) {
+DeleteTopicsResponse FromController(const controller::DeleteTopicsRequest& requested,
+                                    const controller::DeleteTopicsResponse& reply) {
   DeleteTopicsResponse response;
-  absl::flat_hash_set<std::pair<std::string, TopicId>> answered;  // a topic named twice gets one error
-  for (size_t i = 0; i < answer.topics.size() && i < asked.topics.size(); ++i) {
-    const controller::DeleteTopicsRequest::Topic& named = asked.topics[i];
-    if (!answered.emplace(named.name.value_or(""), named.id.value_or(TopicId())).second) continue;
-    const controller::DeleteTopicsResponse::Topic& topic = answer.topics[i];
+  absl::flat_hash_set<std::pair<std::string, TopicId>> responded;  // a topic named twice gets one error
+  for (size_t i = 0; i < reply.topics.size() && i < requested.topics.size(); ++i) {
+    const controller::DeleteTopicsRequest::Topic& named = requested.topics[i];
+    if (!responded.emplace(named.name.value_or(""), named.id.value_or(TopicId())).second) continue;
+    const controller::DeleteTopicsResponse::Topic& topic = reply.topics[i];
     DeleteTopicsResponse::DeletableTopicResult& result = response.responses.emplace_back();
-    result.name = asked.topics[i].name;
+    result.name = requested.topics[i].name;
     if (!topic.name.empty()) result.name = topic.name;
-    result.topic_id = topic.id.is_zero() ? asked.topics[i].id.value_or(TopicId()).value() : topic.id.value();
+    result.topic_id = topic.id.is_zero() ? requested.topics[i].id.value_or(TopicId()).value() : topic.id.value();
     result.error_code = ErrorCodeOf(topic.status);
     result.error_message = ErrorMessageOf(topic.status);
   }
@@ -68,12 +68,13 @@ void ServeDeleteTopics(const Backend& backend, ApiTable* table) {
   table->Serve<DeleteTopicsRequest, DeleteTopicsResponse>(
       {.listeners = kAllListeners},
       [backend](const Call& call, const DeleteTopicsRequest& request, Reply<DeleteTopicsResponse> reply) {
-        controller::DeleteTopicsRequest asked = ToController(request, call.version());
-        backend.requests->Call(
-            asked, WithTimeout(backend, call, request.timeout_ms),
-            [asked, reply = std::move(reply)](const absl::StatusOr<controller::DeleteTopicsResponse>& answer) mutable {
-              std::move(reply)(answer.ok() ? FromController(asked, *answer) : Refuse(asked, answer.status()));
-            });
+        controller::DeleteTopicsRequest requested = ToController(request, call.version());
+        backend.requests->Call(requested, WithTimeout(backend, call, request.timeout_ms),
+                               [requested, reply = std::move(reply)](
+                                   const absl::StatusOr<controller::DeleteTopicsResponse>& response) mutable {
+                                 std::move(reply)(response.ok() ? FromController(requested, *response)
+                                                                : Refuse(requested, response.status()));
+                               });
       });
 }
 

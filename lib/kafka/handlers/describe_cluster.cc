@@ -45,17 +45,17 @@ void AddBrokers(const MetadataImage& image, const ListenerView& view, absl::stri
 }
 
 // The refusal of an endpoint type that this port doesn't describe.
-DescribeClusterResponse Refuse(int8_t asked, EndpointType ours) {
+DescribeClusterResponse Refuse(int8_t requested, EndpointType ours) {
   DescribeClusterResponse response;
-  if (asked != kBrokers && asked != kControllers) {
+  if (requested != kBrokers && requested != kControllers) {
     response.error_code = wire::kUnsupportedEndpointType;
-    response.error_message = absl::StrCat("Unsupported endpoint type ", asked);
+    response.error_message = absl::StrCat("Unsupported endpoint type ", requested);
     return response;
   }
   response.error_code = wire::kMismatchedEndpointType;
   response.error_message =
       absl::StrCat("The request was sent to an endpoint of type ", ours == kBrokers ? "BROKER" : "CONTROLLER",
-                   ", but we wanted an endpoint of type ", asked == kBrokers ? "BROKER" : "CONTROLLER");
+                   ", but we wanted an endpoint of type ", requested == kBrokers ? "BROKER" : "CONTROLLER");
   return response;
 }
 

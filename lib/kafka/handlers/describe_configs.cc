@@ -43,17 +43,17 @@ DescribeConfigsResponse::DescribeConfigsResourceResult Show(const requests::Conf
 }
 
 DescribeConfigsResponse::DescribeConfigsResult Describe(const Backend& backend, const MetadataImage& image,
-                                                        const DescribeConfigsRequest& request, const Asked& asked) {
+                                                        const DescribeConfigsRequest& request, const Asked& requested) {
   DescribeConfigsResponse::DescribeConfigsResult result;
-  result.resource_type = asked.resource_type;
-  result.resource_name = asked.resource_name;
+  result.resource_type = requested.resource_type;
+  result.resource_name = requested.resource_name;
   absl::Status status;
-  if (asked.resource_type != kTopicResource && asked.resource_type != kBrokerResource) {
-    status = UnknownResourceType(asked.resource_type);
+  if (requested.resource_type != kTopicResource && requested.resource_type != kBrokerResource) {
+    status = UnknownResourceType(requested.resource_type);
   } else {
-    const metadata::ConfigResource resource{static_cast<metadata::ConfigResourceType>(asked.resource_type),
-                                            asked.resource_name};
-    const std::vector<std::string> keys = asked.configuration_keys.value_or(std::vector<std::string>());
+    const metadata::ConfigResource resource{static_cast<metadata::ConfigResourceType>(requested.resource_type),
+                                            requested.resource_name};
+    const std::vector<std::string> keys = requested.configuration_keys.value_or(std::vector<std::string>());
     const requests::DescribeConfigsResponse::Resource found = DescribeOne(backend, image, {resource, keys});
     status = found.status;
     for (const requests::ConfigState& config : found.configs) result.configs.push_back(Show(config, request));
@@ -66,7 +66,8 @@ DescribeConfigsResponse::DescribeConfigsResult Describe(const Backend& backend, 
 DescribeConfigsResponse Answer(const Backend& backend, const MetadataImage& image,
                                const DescribeConfigsRequest& request) {
   DescribeConfigsResponse response;
-  for (const Asked& asked : request.resources) response.results.push_back(Describe(backend, image, request, asked));
+  for (const Asked& requested : request.resources)
+    response.results.push_back(Describe(backend, image, request, requested));
   return response;
 }
 

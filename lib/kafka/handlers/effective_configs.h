@@ -15,10 +15,10 @@
 namespace quorate::kafka {
 
 inline requests::DescribeConfigsResponse::Resource DescribeOne(const Backend& backend, const MetadataImage& image,
-                                                               requests::DescribeConfigsRequest::Resource asked) {
+                                                               requests::DescribeConfigsRequest::Resource requested) {
   static const auto* const nothing = new config::Values;
   requests::DescribeConfigsRequest request;
-  request.resources.push_back(std::move(asked));
+  request.resources.push_back(std::move(requested));
   const config::Values& file = backend.properties == nullptr ? *nothing : *backend.properties;
   return std::move(requests::DescribeConfigs(request, image, backend.self, file).resources.front());
 }

@@ -37,10 +37,10 @@ void Add(const std::string& topic, int32_t partition, const absl::Status& status
 }
 
 // The first version has no top-level error code, so each partition gets the error, too.
-ElectLeadersResponse Refuse(const std::optional<Partitions>& asked, const absl::Status& status) {
+ElectLeadersResponse Refuse(const std::optional<Partitions>& requested, const absl::Status& status) {
   ElectLeadersResponse response;
   response.error_code = ErrorCodeOf(status);
-  for (const auto& partition : asked.value_or(Partitions())) {
+  for (const auto& partition : requested.value_or(Partitions())) {
     Add(partition.topic, partition.partition, status, &response);
   }
   return response;
@@ -52,19 +52,19 @@ void ServeElectLeaders(const Backend& backend, ApiTable* table) {
   table->Serve<ElectLeadersRequest, ElectLeadersResponse>(
       {.listeners = kAllListeners},
       [backend](const Call& call, const ElectLeadersRequest& request, Reply<ElectLeadersResponse> reply) {
-        std::optional<Partitions> asked = ToController(request);
+        std::optional<Partitions> requested = ToController(request);
         if (request.election_type != kPreferred && request.election_type != kUnclean) {
           return std::move(reply)(Refuse(
-              asked,
+              requested,
               MakeKafkaError(wire::kInvalidRequest, absl::StrCat("Unknown election type ", request.election_type))));
         }
-        controller::ElectLeadersRequest to{request.election_type == kUnclean, asked};
+        controller::ElectLeadersRequest to{request.election_type == kUnclean, requested};
         backend.requests->Call(std::move(to), WithTimeout(backend, call, request.timeout_ms),
-                               [asked = std::move(asked), reply = std::move(reply)](
-                                   const absl::StatusOr<controller::ElectLeadersResponse>& answer) mutable {
-                                 if (!answer.ok()) return std::move(reply)(Refuse(asked, answer.status()));
+                               [requested = std::move(requested), reply = std::move(reply)](
+                                   const absl::StatusOr<controller::ElectLeadersResponse>& result) mutable {
+                                 if (!result.ok()) return std::move(reply)(Refuse(requested, result.status()));
                                  ElectLeadersResponse response;
-                                 for (const auto& partition : answer->partitions) {
+                                 for (const auto& partition : result->partitions) {
                                    Add(partition.topic, partition.partition, partition.status, &response);
                                  }
                                  std::move(reply)(std::move(response));

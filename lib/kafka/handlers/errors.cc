@@ -7,7 +7,7 @@ namespace quorate::kafka {
 
 wire::ErrorCode ErrorCodeOf(const absl::Status& status) {
   if (status.ok()) return wire::kNone;
-  if (const int16_t known = KafkaErrorOf(status); known != wire::kNone) return known;
+  if (const wire::ErrorCode known{KafkaErrorOf(status)}; known != wire::kNone) return known;
   switch (ReasonOf(status)) {
     case Reason::kNoLeader:
     case Reason::kLeadershipLost:

@@ -33,18 +33,18 @@ groups::Caller CallerOf(const Call& call) {
 
 // Sends the request to the coordinator of the group that it names.
 template <typename Response, typename Request, typename Answer>
-void AskOne(const Backend& backend, const Call& call, Request request, Answer answer) {
-  groups::Request asked(std::move(request));
+void AskOne(const Backend& backend, const Call& call, Request request, Answer reply) {
+  groups::Request requested(std::move(request));
   const MetadataImagePtr image = backend.requests->Image();
   const std::optional<TopicInfo> topic = image->FindTopic(broker::kGroupsTopic);
   if (!topic.has_value()) {
-    const groups::Response refused = groups::Refuse(asked, call.version(), wire::kCoordinatorNotAvailable);
-    return std::move(answer)(std::get<Response>(refused));
+    const groups::Response refused = groups::Refuse(requested, call.version(), wire::kCoordinatorNotAvailable);
+    return std::move(reply)(std::get<Response>(refused));
   }
-  const int32_t partition = CoordinatorPartition(groups::GroupOf(asked), topic->partition_count);
-  backend.groups->Ask(partition, CallerOf(call), std::move(asked),
-                      [answer = std::move(answer)](groups::Response response) mutable {
-                        std::move(answer)(std::get<Response>(std::move(response)));
+  const int32_t partition = CoordinatorPartition(groups::GroupOf(requested), topic->partition_count);
+  backend.groups->Ask(partition, CallerOf(call), std::move(requested),
+                      [reply = std::move(reply)](groups::Response response) mutable {
+                        std::move(reply)(std::get<Response>(std::move(response)));
                       });
 }
 
@@ -63,19 +63,19 @@ bool WantsOperations(const Message& request) {
 
 // `asked` is the list of groups in the request, and `told` the list of their results in the response.
 template <typename Request, typename Response, typename Asked, typename Told>
-void AskEach(const Backend& backend, const Call& call, Request request, std::vector<Asked> Request::*asked,
-             std::vector<Told> Response::*told, Reply<Response> reply) {
+void AskEach(const Backend& backend, const Call& call, Request request, std::vector<Asked> Request::*requested,
+             std::vector<Told> Response::*reported, Reply<Response> reply) {
   const bool wants_operations = WantsOperations(request);
-  std::vector<Asked> items = std::exchange(request.*asked, {});
+  std::vector<Asked> items = std::exchange(request.*requested, {});
   const auto pending = broker::PendingAnswer<Response>::Make(std::move(reply));
-  std::vector<Told>& results = pending->response.*told;
+  std::vector<Told>& results = pending->response.*reported;
   results.resize(items.size());
   for (size_t i = 0; i < items.size(); ++i) {
     Request part = request;
-    (part.*asked).push_back(std::move(items[i]));
+    (part.*requested).push_back(std::move(items[i]));
     pending->Expect();
     AskOne<Response>(backend, call, std::move(part), [=, slot = &results[i]](Response response) {
-      std::vector<Told>& one = response.*told;
+      std::vector<Told>& one = response.*reported;
       if (!one.empty()) *slot = std::move(one.front());
       if constexpr (requires { slot->authorized_operations; }) {
         if (wants_operations && slot->error_code == wire::kNone) slot->authorized_operations = kAllGroupOperations;
@@ -87,10 +87,10 @@ void AskEach(const Backend& backend, const Call& call, Request request, std::vec
 }
 
 template <typename Request, typename Response, typename Asked, typename Told>
-void ServeEach(const Backend& backend, std::vector<Asked> Request::*asked, std::vector<Told> Response::*told,
+void ServeEach(const Backend& backend, std::vector<Asked> Request::*requested, std::vector<Told> Response::*reported,
                ApiTable* table) {
   table->Serve<Request, Response>({}, [=](const Call& call, Request request, Reply<Response> reply) {
-    AskEach(backend, call, std::move(request), asked, told, std::move(reply));
+    AskEach(backend, call, std::move(request), requested, reported, std::move(reply));
   });
 }
 

@@ -51,9 +51,9 @@ wire::ListPartitionReassignmentsResponse ListReassignments(const MetadataImage& 
     });
     return response;
   }
-  for (const auto& asked : *request.topics) {
-    if (const std::optional<TopicInfo> topic = image.FindTopic(asked.name))
-      AddReassignments(image, *topic, &asked.partition_indexes, response);
+  for (const auto& requested : *request.topics) {
+    if (const std::optional<TopicInfo> topic = image.FindTopic(requested.name))
+      AddReassignments(image, *topic, &requested.partition_indexes, response);
   }
   return response;
 }

@@ -52,23 +52,23 @@ MetadataResponse::Topic ShowTopic(const MetadataImage& image, const ListenerView
 }
 
 // Describes a requested topic, or gives the error that prevents it (K-M2).
-MetadataResponse::Topic ShowAsked(const MetadataImage& image, const ListenerView& view,
-                                  const MetadataRequest::Topic& asked, int16_t version) {
-  const bool by_id = !asked.name.has_value();
+MetadataResponse::Topic ShowRequested(const MetadataImage& image, const ListenerView& view,
+                                      const MetadataRequest::Topic& requested, int16_t version) {
+  const bool by_id = !requested.name.has_value();
   const std::optional<TopicInfo> topic =
-      by_id ? image.FindTopic(TopicId(asked.topic_id)) : image.FindTopic(*asked.name);
+      by_id ? image.FindTopic(TopicId(requested.topic_id)) : image.FindTopic(*requested.name);
   MetadataResponse::Topic missing;
-  missing.name = asked.name;
-  missing.topic_id = by_id ? asked.topic_id : Uuid();
-  if (by_id && (asked.topic_id.is_zero() || version < kVersionWithTopicIds)) {
+  missing.name = requested.name;
+  missing.topic_id = by_id ? requested.topic_id : Uuid();
+  if (by_id && (requested.topic_id.is_zero() || version < kVersionWithTopicIds)) {
     missing.error_code = wire::kInvalidRequest;
   } else if (topic.has_value()) {
     return ShowTopic(image, view, *topic, version);
   } else if (by_id) {
     missing.error_code = wire::kUnknownTopicId;
   } else {
-    missing.error_code =
-        controller::CheckTopicName(*asked.name).ok() ? wire::kUnknownTopicOrPartition : wire::kInvalidTopicException;
+    missing.error_code = controller::CheckTopicName(*requested.name).ok() ? wire::kUnknownTopicOrPartition
+                                                                          : wire::kInvalidTopicException;
   }
   return missing;
 }
@@ -98,8 +98,8 @@ MetadataResponse Answer(const Backend& backend, const MetadataImage& image, cons
       return true;
     });
   } else {
-    for (const MetadataRequest::Topic& asked : *request.topics) {
-      response.topics.push_back(ShowAsked(image, view, asked, call.version()));
+    for (const MetadataRequest::Topic& requested : *request.topics) {
+      response.topics.push_back(ShowRequested(image, view, requested, call.version()));
     }
   }
   if (request.include_topic_authorized_operations) {

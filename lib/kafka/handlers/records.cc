@@ -28,7 +28,7 @@ bool HasError(const ProduceResponse& response) {
 
 // A producer with acks=0 reads no response. Closing the connection is the only way to signal an error, and makes the
 // client look up the leader again (K-P1).
-broker::Answer<ProduceResponse> WithoutAnswer(Reply<ProduceResponse> reply) {
+broker::ResponseCallback<ProduceResponse> WithoutResponse(Reply<ProduceResponse> reply) {
   return [reply = std::move(reply)](const ProduceResponse& response) mutable {
     if (HasError(response)) {
       std::move(reply).Close("a record that was sent with acks=0 isn't taken");
@@ -55,10 +55,10 @@ void ServeRecords(const Backend& backend, ApiTable* table) {
   table->Serve<ProduceRequest, ProduceResponse>(
       {.pipelined = true},
       [replicas = backend.replicas](const Call& call, ProduceRequest request, Reply<ProduceResponse> reply) {
-        const bool wants_answer = request.acks != 0;
-        replicas->Produce(
-            call.context, call.version(), std::move(request), call.frame,
-            wants_answer ? broker::Answer<ProduceResponse>(std::move(reply)) : WithoutAnswer(std::move(reply)));
+        const bool wants_response = request.acks != 0;
+        replicas->Produce(call.context, call.version(), std::move(request), call.frame,
+                          wants_response ? broker::ResponseCallback<ProduceResponse>(std::move(reply))
+                                         : WithoutResponse(std::move(reply)));
       });
   // A follower that adds a partition doesn't wait for its parked fetch: the new fetch completes the old one (K-F11).
   Pass<wire::FetchRequest, wire::FetchResponse>(backend, &Replicas::Fetch, table, {.pipelined_for_brokers = true});

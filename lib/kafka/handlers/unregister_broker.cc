@@ -16,10 +16,10 @@ void ServeUnregisterBroker(const Backend& backend, ApiTable* table) {
       [backend](const Call& call, const UnregisterBrokerRequest& request, Reply<UnregisterBrokerResponse> reply) {
         backend.requests->Call(
             controller::UnregisterBrokerRequest{NodeId(request.broker_id)}, call.context,
-            [reply = std::move(reply)](const absl::StatusOr<controller::UnregisterBrokerResponse>& answer) mutable {
+            [reply = std::move(reply)](const absl::StatusOr<controller::UnregisterBrokerResponse>& result) mutable {
               UnregisterBrokerResponse response;
-              response.error_code = ErrorCodeOf(answer.status());
-              response.error_message = ErrorMessageOf(answer.status());
+              response.error_code = ErrorCodeOf(result.status());
+              response.error_message = ErrorMessageOf(result.status());
               std::move(reply)(std::move(response));
             });
       });

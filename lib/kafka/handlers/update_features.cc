@@ -23,22 +23,22 @@ void ServeUpdateFeatures(const Backend& backend, ApiTable* table) {
   table->Serve<UpdateFeaturesRequest, UpdateFeaturesResponse>(
       {.listeners = kAllListeners},
       [backend](const Call& call, const UpdateFeaturesRequest& request, Reply<UpdateFeaturesResponse> reply) {
-        controller::UpdateFeaturesRequest asked;
-        asked.validate_only = request.validate_only;
+        controller::UpdateFeaturesRequest requested;
+        requested.validate_only = request.validate_only;
         std::vector<std::string> names;
         for (const auto& update : request.feature_updates) {
           const bool downgrade =
               call.version() < kVersionWithUpgradeType ? update.allow_downgrade : update.upgrade_type != kUpgrade;
-          asked.features.push_back({update.feature, update.max_version_level, downgrade});
+          requested.features.push_back({update.feature, update.max_version_level, downgrade});
           names.push_back(update.feature);
         }
-        backend.requests->Call(std::move(asked), WithTimeout(backend, call, request.timeout_ms),
+        backend.requests->Call(std::move(requested), WithTimeout(backend, call, request.timeout_ms),
                                [names = std::move(names), reply = std::move(reply)](
-                                   const absl::StatusOr<controller::UpdateFeaturesResponse>& answer) mutable {
+                                   const absl::StatusOr<controller::UpdateFeaturesResponse>& result) mutable {
                                  UpdateFeaturesResponse response;
-                                 response.error_code = ErrorCodeOf(answer.status());
-                                 response.error_message = ErrorMessageOf(answer.status());
-                                 if (answer.ok()) {
+                                 response.error_code = ErrorCodeOf(result.status());
+                                 response.error_message = ErrorMessageOf(result.status());
+                                 if (result.ok()) {
                                    for (const std::string& name : names) {
                                      response.results.push_back({name, wire::kNone, "NONE"});  // as in Kafka
                                    }

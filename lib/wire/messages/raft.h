@@ -13,8 +13,8 @@
 
 #include "quorate/types.h"
 #include "wire/api.h"
-#include "wire/rule.h"
 #include "wire/errors.h"
+#include "wire/rule.h"
 
 namespace quorate::wire {
 

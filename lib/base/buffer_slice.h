@@ -1,12 +1,12 @@
-// File: base/piece.h
+// File: base/buffer_slice.h
 //
 // A buffer slice: shared, immutable bytes. Record batches pass from a socket to the journal, to followers and to
 // consumers as slices, without being copied. A slice is in memory, or is a range of a file that the kernel can send
 // directly.
 //
 // Plain values; thread-safe as their owner is.
-#ifndef QUORATE_BASE_PIECE_H_
-#define QUORATE_BASE_PIECE_H_
+#ifndef QUORATE_BASE_BUFFER_SLICE_H_
+#define QUORATE_BASE_BUFFER_SLICE_H_
 
 #include <cstdint>
 #include <memory>
@@ -17,7 +17,7 @@
 
 namespace quorate {
 
-struct Piece {
+struct BufferSlice {
   std::shared_ptr<const void> owner;  // keeps what follows alive
   absl::string_view memory;           // or, if empty:
   File* file = nullptr;
@@ -27,12 +27,12 @@ struct Piece {
   [[nodiscard]] uint64_t size() const { return file == nullptr ? memory.size() : length; }
 };
 
-inline uint64_t SizeOf(const std::vector<Piece>& pieces) {
+inline uint64_t SizeOf(const std::vector<BufferSlice>& slices) {
   uint64_t size = 0;
-  for (const Piece& piece : pieces) size += piece.size();
+  for (const BufferSlice& slice : slices) size += slice.size();
   return size;
 }
 
 }  // namespace quorate
 
-#endif  // QUORATE_BASE_PIECE_H_
+#endif  // QUORATE_BASE_BUFFER_SLICE_H_
