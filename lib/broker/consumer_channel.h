@@ -1,8 +1,8 @@
 // File: broker/consumer_channel.h
 //
 // The requests of an in-process consumer to other brokers: records of partitions that have no replica here, and its
-// group's offsets at the coordinator. It is an interface for the same reasons as broker/replica_channel.h, with the
-// same guarantees.
+// group's offsets at the coordinator. It is an interface for the same reasons as broker/replication/replica_channel.h,
+// with the same guarantees.
 //
 // Implementations are thread-safe. `done` runs exactly once, on any thread, also inside the call.
 #ifndef QUORATE_BROKER_CONSUMER_CHANNEL_H_
@@ -11,7 +11,7 @@
 #include <memory>
 
 #include "absl/time/time.h"
-#include "broker/replica_channel.h"
+#include "broker/replication/replica_channel.h"
 #include "quorate/types.h"
 
 namespace quorate::wire {

@@ -1,6 +1,6 @@
 #include "broker/dormant_isrs.h"
 
-#include "broker/isr_keeper.h"
+#include "broker/replication/isr_keeper.h"
 
 namespace quorate::broker {
 

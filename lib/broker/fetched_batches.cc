@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "broker/replicas_log.h"
+#include "broker/batch_walk.h"
 #include "wire/record_batch.h"
 
 namespace quorate::broker {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/invariant.h"
-#include "broker/replicas_log.h"
+#include "broker/batch_walk.h"
 #include "wire/batch_builder.h"
 
 namespace quorate::broker {

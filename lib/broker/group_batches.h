@@ -13,7 +13,7 @@
 #include <optional>
 #include <vector>
 
-#include "broker/replicas_host.h"
+#include "broker/partition.h"
 #include "groups/coordinator.h"
 
 namespace quorate::broker {

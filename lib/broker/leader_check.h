@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
-#include "broker/metadata_lease.h"
+#include "broker/lifecycle/metadata_lease.h"
 #include "broker/partition_table.h"
 #include "broker/peer_contact.h"
 

@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/replica_channel.h"
-#include "broker/replicas_host.h"
+#include "broker/partition.h"
+#include "broker/replication/replica_channel.h"
 
 namespace quorate::broker {
 

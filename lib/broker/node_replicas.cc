@@ -7,7 +7,7 @@
 #include "broker/damage_relay.h"
 #include "broker/leader_check.h"
 #include "broker/pending_answer.h"
-#include "broker/replicas_offsets.h"
+#include "broker/serve/offset_handlers.h"
 #include "wire/errors.h"
 #include "wire/messages/delete_records.h"
 #include "wire/messages/init_producer_id.h"

@@ -9,19 +9,19 @@
 
 #include <memory>
 
-#include "broker/fetchers.h"
-#include "broker/group_hosts.h"
-#include "broker/isr_proposals.h"
+#include "broker/coordinator/coordinator_shards.h"
+#include "broker/housekeeping.h"
 #include "broker/lent_executor.h"
-#include "broker/metadata_lease.h"
+#include "broker/lifecycle/metadata_lease.h"
+#include "broker/lifecycle/strays.h"
 #include "broker/partition_table.h"
-#include "broker/producer_id_pool.h"
-#include "broker/read_sessions.h"
-#include "broker/record_intake.h"
 #include "broker/replicas.h"
-#include "broker/strays.h"
-#include "broker/upkeep.h"
-#include "broker/wakeups.h"
+#include "broker/replication/fetchers.h"
+#include "broker/replication/isr_proposals.h"
+#include "broker/replication/wakeups.h"
+#include "broker/serve/fetch_session_cache.h"
+#include "broker/serve/produce_handler.h"
+#include "broker/serve/producer_id_pool.h"
 
 namespace quorate::broker {
 

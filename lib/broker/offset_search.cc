@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/replicas_log.h"
+#include "broker/batch_walk.h"
 #include "wire/batch_records.h"
 #include "wire/record_batch.h"
 #include "wire/records.h"

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/replicas_log.h"
+#include "broker/batch_walk.h"
 #include "journal/catalog.h"
 #include "quorate/status.h"
 

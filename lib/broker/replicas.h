@@ -28,7 +28,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "base/call_context.h"
-#include "broker/controller_channel.h"
+#include "broker/lifecycle/controller_channel.h"
 #include "partition/adaptive_timeout.h"
 #include "partition/settings.h"
 #include "quorate/environment.h"

@@ -17,9 +17,9 @@
 #include "absl/status/statusor.h"
 #include "controller/config.h"
 #include "controller/draft.h"
+#include "controller/partition_sweeper.h"
 #include "controller/requests.h"
 #include "controller/sessions.h"
-#include "controller/upkeep.h"
 
 namespace quorate::controller {
 

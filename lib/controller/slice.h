@@ -4,7 +4,7 @@
 // whose turn outlasts its followers' timeout loses its leadership. So work that may affect more partitions than fit
 // into a slice is split into several decisions, with other events in between:
 //
-//   * a broker is unfenced, fenced or removed: upkeep.h;
+//   * a broker is unfenced, fenced or removed: partition_sweeper.h;
 //   * a request with a long list: it is decided up to some element, and resubmitted from there (Portion).
 //
 // Constants and values.

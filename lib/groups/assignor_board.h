@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "absl/types/span.h"
-#include "groups/assignor.h"
+#include "groups/consumer/assignor.h"
 
 namespace quorate::groups {
 

@@ -11,8 +11,8 @@
 #include <queue>
 #include <utility>
 
-#include "groups/assignor.h"
 #include "groups/assignor_board.h"
+#include "groups/consumer/assignor.h"
 
 namespace quorate::groups {
 namespace {

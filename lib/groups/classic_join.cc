@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/simulation.h"
-#include "groups/classic_protocol.h"
+#include "groups/classic/classic_protocol.h"
 #include "groups/consumer_protocol.h"
 #include "groups/member_ids.h"
 #include "wire/errors.h"

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "groups/classic_members.h"
-#include "groups/classic_rebalance.h"
+#include "groups/classic/classic_members.h"
+#include "groups/classic/classic_rebalance.h"
 #include "wire/errors.h"
 
 namespace quorate::groups {

@@ -15,8 +15,8 @@
 #include <cstdint>
 
 #include "absl/functional/function_ref.h"
-#include "groups/assignor.h"
-#include "groups/consumer_records.h"
+#include "groups/consumer/assignor.h"
+#include "groups/consumer/consumer_records.h"
 
 namespace quorate::groups {
 

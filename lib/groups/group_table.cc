@@ -7,9 +7,9 @@
 #include "base/invariant.h"
 #include "base/overloaded.h"
 #include "base/simulation.h"
-#include "groups/classic_group.h"
-#include "groups/consumer_group.h"
-#include "groups/consumer_heartbeat.h"
+#include "groups/classic/classic_group.h"
+#include "groups/consumer/consumer_group.h"
+#include "groups/consumer/consumer_heartbeat.h"
 #include "wire/errors.h"
 
 namespace quorate::groups {

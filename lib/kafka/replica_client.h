@@ -19,7 +19,7 @@
 
 #include "absl/time/time.h"
 #include "broker/consumer_channel.h"
-#include "broker/replica_channel.h"
+#include "broker/replication/replica_channel.h"
 #include "net/io_threads.h"
 #include "quorate/metadata.h"
 #include "quorate/types.h"

@@ -16,7 +16,7 @@ namespace quorate::metadata {
 
 // After each batch everything holds. After each record within one (fault F-B07) a partition may still
 // wait for the election that its batch brings. While a broker's going leaves more partitions to be changed than
-// fit into one batch (controller/upkeep.h), they may have a leader and members that are out of service.
+// fit into one batch (controller/partition_sweeper.h), they may have a leader and members that are out of service.
 enum class CheckMoment { kAfterBatch, kAfterRecord, kWithUpkeep };
 
 // One image by itself. A leader is in the ISR, registered, unfenced; an ISR is a subset of the replicas

@@ -18,7 +18,7 @@
 
 #include "absl/time/time.h"
 #include "broker/peer_contact.h"
-#include "broker/replica_channel.h"
+#include "broker/replication/replica_channel.h"
 #include "partition/adaptive_timeout.h"
 #include "quorate/environment.h"
 #include "quorate/log_sink.h"

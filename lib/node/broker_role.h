@@ -1,7 +1,7 @@
 // File: node/broker_role.h
 //
-// The part of a node that makes it a broker. It connects the broker's lifecycle (broker/lifecycle.h) with the data
-// plane, notifies both of new metadata and controllers, and shuts the broker down when the disk has failed.
+// The part of a node that makes it a broker. It connects the broker's lifecycle (broker/lifecycle/lifecycle.h) with the
+// data plane, notifies both of new metadata and controllers, and shuts the broker down when the disk has failed.
 //
 // Threads: OnMetadata and OnControllerChanged on the engine's strand, LeaveBecause on the executor, the others on any.
 #ifndef QUORATE_NODE_BROKER_ROLE_H_
@@ -15,8 +15,8 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "broker/isr_keeper.h"
-#include "broker/lifecycle.h"
+#include "broker/lifecycle/lifecycle.h"
+#include "broker/replication/isr_keeper.h"
 #include "node/broker_probes.h"
 #include "node/data_plane.h"
 #include "node/image_slot.h"

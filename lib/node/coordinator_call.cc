@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/retry.h"
 #include "broker/consumer_channel.h"
-#include "broker/group_coordinators.h"
+#include "broker/coordinator/group_coordinators.h"
 #include "kafka/handlers/coordinator_key.h"
 #include "node/record_errors.h"
 #include "wire/errors.h"

@@ -6,7 +6,7 @@
 #ifndef QUORATE_NODE_FORWARDING_CHANNEL_H_
 #define QUORATE_NODE_FORWARDING_CHANNEL_H_
 
-#include "broker/controller_channel.h"
+#include "broker/lifecycle/controller_channel.h"
 #include "requests/service.h"
 
 namespace quorate::node {

@@ -13,7 +13,7 @@
 #include "absl/time/time.h"
 #include "config/fields.h"
 #include "config/listener_security.h"
-#include "kafka/handlers/groups_topic.h"
+#include "kafka/handlers/find_coordinator.h"
 #include "quorate/status.h"
 #include "requests/admin_types.h"
 

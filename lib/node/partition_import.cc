@@ -8,7 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "broker/replicas_log.h"
+#include "broker/batch_walk.h"
 #include "journal/catalog.h"
 #include "journal/log_copy.h"
 #include "node/records_directory.h"

@@ -23,8 +23,8 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "broker/consumer_channel.h"
-#include "broker/replica_channel.h"
 #include "broker/replicas.h"
+#include "broker/replication/replica_channel.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
 

@@ -9,7 +9,7 @@
 
 #include "absl/time/time.h"
 #include "base/xoshiro.h"
-#include "broker/lifecycle.h"
+#include "broker/lifecycle/lifecycle.h"
 #include "broker/replicas.h"
 #include "journal/journal.h"
 #include "quorate/testing/manual_executor.h"

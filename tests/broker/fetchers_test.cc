@@ -1,11 +1,11 @@
 // What followers ask their leaders, and what they make of each answer. The leader is the test.
-#include "broker/fetchers.h"
+#include "broker/replication/fetchers.h"
 
 #include <algorithm>
 #include <deque>
 #include <optional>
 
-#include "broker/hosts_fixture.h"
+#include "broker/partitions_fixture.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 #include "wire/messages/fetch.h"

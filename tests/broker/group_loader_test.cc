@@ -1,5 +1,5 @@
 // What is read of a partition of __consumer_offsets, whoever wrote it.
-#include "broker/group_loader.h"
+#include "broker/coordinator/group_loader.h"
 
 #include <memory>
 #include <optional>

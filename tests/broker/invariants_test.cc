@@ -2,9 +2,9 @@
 #include <string>
 #include <vector>
 
-#include "broker/fetch_session.h"
+#include "broker/batch_walk.h"
 #include "broker/pending_answer.h"
-#include "broker/replicas_log.h"
+#include "broker/replication/fetch_session_client.h"
 #include "support/broken_invariant.h"
 #include "support/catch.h"
 

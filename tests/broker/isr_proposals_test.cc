@@ -1,8 +1,8 @@
 // What leaders propose for their ISRs, and what becomes of each answer. The controller is the test, and so are the
 // followers.
-#include "broker/isr_proposals.h"
+#include "broker/replication/isr_proposals.h"
 
-#include "broker/hosts_fixture.h"
+#include "broker/partitions_fixture.h"
 #include "broker/scripted_controller.h"
 #include "quorate/status.h"
 #include "wire/errors.h"

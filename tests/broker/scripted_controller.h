@@ -5,7 +5,7 @@
 #include <deque>
 #include <utility>
 
-#include "broker/controller_channel.h"
+#include "broker/lifecycle/controller_channel.h"
 
 namespace quorate::broker {
 

@@ -1,5 +1,5 @@
 // Both assignors against what Kafka's say, and against rules that a slow check can decide.
-#include "groups/assignor.h"
+#include "groups/consumer/assignor.h"
 
 #include <algorithm>
 #include <cstdlib>

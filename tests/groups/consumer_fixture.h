@@ -19,7 +19,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/xoshiro.h"
-#include "groups/consumer_group.h"
+#include "groups/consumer/consumer_group.h"
 #include "groups/topics.h"
 #include "support/catch.h"
 

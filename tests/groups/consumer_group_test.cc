@@ -1,5 +1,5 @@
 // Groups of KIP-848: what members hear, in the words of Kafka 4.4 where it was asked.
-#include "groups/consumer_group.h"
+#include "groups/consumer/consumer_group.h"
 
 #include <string>
 

@@ -1,5 +1,5 @@
 // Records of KIP-848 as Kafka 4.4 wrote them.
-#include "groups/consumer_records.h"
+#include "groups/consumer/consumer_records.h"
 
 #include <string>
 

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "groups/consumer_group.h"
+#include "groups/consumer/consumer_group.h"
 #include "groups/model_consumer.h"
 
 namespace quorate::groups {

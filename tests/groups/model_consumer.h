@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/xoshiro.h"
-#include "groups/consumer_group.h"
+#include "groups/consumer/consumer_group.h"
 #include "groups/topics.h"
 
 namespace quorate::groups {

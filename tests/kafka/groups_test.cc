@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/overloaded.h"
-#include "broker/group_coordinators.h"
+#include "broker/coordinator/group_coordinators.h"
 #include "kafka/ask.h"
 #include "kafka/handlers/coordinator_key.h"
 #include "kafka/small_cluster.h"

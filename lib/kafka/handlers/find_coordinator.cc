@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "broker/group_coordinators.h"
+#include "broker/coordinator/group_coordinators.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/coordinator_key.h"
-#include "kafka/handlers/groups_topic.h"
+#include "kafka/handlers/find_coordinator.h"
 #include "kafka/handlers/listener_view.h"
 #include "wire/errors.h"
 

@@ -10,7 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "broker/group_coordinators.h"
+#include "broker/coordinator/group_coordinators.h"
 #include "broker/pending_answer.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/coordinator_key.h"

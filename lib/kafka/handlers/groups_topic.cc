@@ -1,12 +1,11 @@
-#include "kafka/handlers/groups_topic.h"
-
 #include <algorithm>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/group_coordinators.h"
+#include "broker/coordinator/group_coordinators.h"
 #include "config/fields.h"
+#include "kafka/handlers/find_coordinator.h"
 
 namespace quorate::kafka {
 namespace {

@@ -1,0 +1,187 @@
+#include "broker/affected_partitions.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "metadata/image_state.h"
+
+namespace quorate::broker {
+namespace {
+
+bool HasReplica(const metadata::PartitionState& partition, NodeId broker) {
+  for (size_t i = 0; i < partition.replica_count(); ++i) {
+    if (partition.replica(i) == broker) return true;
+  }
+  return false;
+}
+
+// Checks the partitions of one image in place. Neighbours usually share a topic, which is looked up once.
+class PartitionSieve {
+ public:
+  PartitionSieve(const MetadataImage& image, NodeId self, const PartitionNews::IsUsed& is_used)
+      : image_(image),
+        topics_(image.state().topics()),
+        self_(self),
+        level_(image.quorate_version()),
+        is_used_(is_used) {}
+
+  // Null: there is no such partition, or not on this node.
+  const metadata::PartitionState* FindOurs(const PartitionId& id) {
+    if (id.topic != found_) {
+      found_ = id.topic;
+      const std::optional<metadata::Slot> slot = topics_.FindTopicSlot(id.topic);
+      topic_ = slot.has_value() ? &topics_.topics[*slot] : nullptr;
+    }
+    if (topic_ == nullptr || id.partition >= topic_->partition_count) return nullptr;
+    const metadata::PartitionState& partition = topics_.partitions[topic_->SlotOf(id.partition)];
+    return HasReplica(partition, self_) ? &partition : nullptr;
+  }
+
+  bool Matters(const metadata::PartitionState& partition) {
+    if (partition.topic() != requested_) {
+      requested_ = partition.topic();
+      used_ = is_used_(topics_.topics[partition.topic()].id);
+    }
+    if (used_ || !MayBeDormant(level_, partition.replica_count(), partition.recovery())) return true;
+    if (partition.leader() != self_) return false;
+    for (size_t i = 0; i < partition.replica_count(); ++i) {
+      const BrokerInfo* outside = partition.in_isr(i) ? nullptr : image_.FindBroker(partition.replica(i));
+      if (outside != nullptr && outside->active()) return true;
+    }
+    return false;
+  }
+
+ private:
+  const MetadataImage& image_;
+  const metadata::TopicsState& topics_;
+  const NodeId self_;
+  const int16_t level_;
+  const PartitionNews::IsUsed& is_used_;
+  TopicId found_;
+  const metadata::TopicState* topic_ = nullptr;  // of found_
+  std::optional<metadata::Slot> requested_;
+  bool used_ = false;  // of requested_
+};
+
+}  // namespace
+
+void PartitionNews::Add(const MetadataImagePtr& before, const MetadataImagePtr& now, const MetadataDelta& delta) {
+  Changed changed{before, now, delta.partitions};
+  const std::lock_guard<std::mutex> lock(mutex_);
+  newest_ = now;
+  if (delta.everything) {
+    // Slots of the previous image don't apply to this one.
+    sweep_ = {.everything = true};
+    again_ = {};
+    ++round_;
+    return;
+  }
+  if (!changed.partitions.empty()) changed_.push_back(std::move(changed));
+  for (const MetadataDelta::Topic& topic : delta.topics_deleted) gone_.push_back({before, topic.id});
+  for (const NodeId broker : delta.brokers) {
+    if (broker != self_) (sweep_.has_begun ? again_ : sweep_).brokers.insert(broker);
+  }
+}
+
+bool PartitionNews::empty() const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return changed_.empty() && gone_.empty() && !sweep_.is_due();
+}
+
+void PartitionNews::Take(size_t checks, std::vector<PartitionId>* found) {
+  // The entry being scanned is out of its list, so that other threads may append meanwhile. Its rest returns to the
+  // front.
+  const auto go_on = [&](auto& list) {
+    std::unique_lock<std::mutex> lock(mutex_);
+    if (list.empty()) return false;
+    auto first = std::move(list.front());
+    list.pop_front();
+    lock.unlock();
+    checks -= std::min(checks, LookAt(first, checks, found));
+    if (checks > 0) return true;
+    lock.lock();
+    list.push_front(std::move(first));
+    return true;
+  };
+  while (checks > 0 && (go_on(changed_) || go_on(gone_))) {
+  }
+  while (checks > 0) {
+    const size_t taken = GoOnWithSweep(checks, found);
+    if (taken == 0) return;
+    checks -= std::min(checks, taken);
+  }
+}
+
+size_t PartitionNews::LookAt(Changed& changed, size_t checks, std::vector<PartitionId>* found) const {
+  const size_t begin = changed.next;
+  const size_t end = std::min(changed.partitions.size(), begin + checks);
+  PartitionSieve now(*changed.now, self_, is_used_);
+  PartitionSieve before(*changed.before, self_, is_used_);
+  for (; changed.next < end; ++changed.next) {
+    const PartitionId& id = changed.partitions[changed.next];
+    const metadata::PartitionState* ours = now.FindOurs(id);
+    if (ours != nullptr ? now.Matters(*ours) : before.FindOurs(id) != nullptr) found->push_back(id);
+  }
+  return end - begin;
+}
+
+size_t PartitionNews::LookAt(Gone& gone, size_t checks, std::vector<PartitionId>* found) const {
+  const metadata::TopicsState& topics = gone.before->state().topics();
+  const std::optional<metadata::Slot> slot = topics.FindTopicSlot(gone.topic);
+  if (!slot.has_value()) return 0;
+  const metadata::TopicState& topic = topics.topics[*slot];
+  const int32_t begin = gone.next;
+  const auto most = static_cast<int32_t>(std::min<size_t>(checks, INT32_MAX / 2));
+  const int32_t end = std::min(topic.partition_count, begin + most);
+  for (; gone.next < end; ++gone.next) {
+    if (HasReplica(topics.partitions[topic.SlotOf(gone.next)], self_)) found->push_back({gone.topic, gone.next});
+  }
+  return static_cast<size_t>(end - begin);
+}
+
+size_t PartitionNews::GoOnWithSweep(size_t checks, std::vector<PartitionId>* found) {
+  std::unique_lock<std::mutex> lock(mutex_);
+  if (!sweep_.is_due()) return 0;
+  sweep_.has_begun = true;
+  const MetadataImagePtr image = newest_;
+  const Sweep sweep = sweep_;
+  const uint64_t round = round_;
+  lock.unlock();
+
+  const metadata::TopicsState& topics = image->state().topics();
+  PartitionSieve sieve(*image, self_, is_used_);
+  const auto is_concerned = [&](const metadata::PartitionState& partition) {
+    if (!sieve.Matters(partition)) return false;
+    // A healthy partition with a single replica stays dormant until a request arrives for it.
+    if (sweep.everything)
+      return partition.replica_count() > 1 || partition.recovery() != LeaderRecoveryState::kRecovered;
+    return std::any_of(sweep.brokers.begin(), sweep.brokers.end(),
+                       [&](NodeId broker) { return HasReplica(partition, broker); });
+  };
+  size_t taken = 0;
+  std::optional<metadata::Slot> stopped;
+  if (const metadata::Holdings* held = topics.holdings.Find(self_); held != nullptr) {
+    held->replicates.ForEachFrom(sweep.next, [&](metadata::Slot slot) {
+      if (taken == checks) {
+        stopped = slot;
+        return false;
+      }
+      ++taken;
+      const metadata::PartitionState& partition = topics.partitions[slot];
+      if (is_concerned(partition)) found->push_back(topics.IdOf(partition));
+      return true;
+    });
+  }
+  lock.lock();
+  const size_t progress = std::max<size_t>(taken, 1);
+  if (round_ != round) return progress;
+  if (stopped.has_value()) {
+    sweep_.next = *stopped;
+  } else {
+    sweep_ = std::exchange(again_, {});
+  }
+  return progress;
+}
+
+}  // namespace quorate::broker

@@ -1,0 +1,94 @@
+// File: broker/affected_partitions.h
+//
+// Finds the local partitions that a metadata change affects, a few thousand checks per call. In a large cluster one
+// change may list thousands of partitions, a broker that comes or goes affects all that it shares with this one, and a
+// deleted topic may have had a hundred thousand. So the thread that applies metadata only leaves two images here, and
+// the thread that acts on the change does the scanning.
+//
+// Changed partitions come first, because clients may be waiting for their new leaders; then those of deleted topics;
+// then those with another replica on a broker that came or went. A partition may be found more than once.
+//
+// A topic of which this node has opened nothing is skipped, except for partitions that can't stay dormant, and those
+// whose ISR this node has to complete. That costs nanoseconds per partition.
+//
+// Add and empty() from any thread; Take from one at a time.
+#ifndef QUORATE_BROKER_AFFECTED_PARTITIONS_H_
+#define QUORATE_BROKER_AFFECTED_PARTITIONS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "absl/container/btree_set.h"
+#include "metadata/slot_set.h"
+#include "quorate/metadata.h"
+
+namespace quorate::broker {
+
+// The first level of quorate.version at which leaders wake their followers.
+inline constexpr int16_t kDormancyLevel = 2;
+
+// Whether a replica that has no log on this node can stay closed until a request arrives for it.
+inline bool MayBeDormant(int16_t level, size_t replicas, LeaderRecoveryState recovery) {
+  return recovery == LeaderRecoveryState::kRecovered && (replicas == 1 || level >= kDormancyLevel);
+}
+
+class PartitionNews {
+ public:
+  // Whether this node has a PartitionHost or a log for any partition of the topic. Called inside Take, without a lock
+  // held.
+  using IsUsed = std::function<bool(const TopicId&)>;
+
+  PartitionNews(NodeId self, IsUsed is_used) : self_(self), is_used_(std::move(is_used)) {}
+
+  // `now` follows `before`, and `delta` is the difference. Costs a copy of the delta's lists.
+  void Add(const MetadataImagePtr& before, const MetadataImagePtr& now, const MetadataDelta& delta);
+  // Makes about `looks` checks, and appends the affected partitions to `found`.
+  void Take(size_t checks, std::vector<PartitionId>* found);
+  // Whether nothing is left to scan.
+  [[nodiscard]] bool empty() const;
+
+ private:
+  struct Changed {
+    MetadataImagePtr before;
+    MetadataImagePtr now;
+    std::vector<PartitionId> partitions;
+    size_t next = 0;
+  };
+  struct Gone {
+    MetadataImagePtr before;
+    TopicId topic;
+    int32_t next = 0;
+  };
+  // A scan of all partitions that this node replicates.
+  struct Sweep {
+    bool everything = false;
+    absl::btree_set<NodeId> brokers = {};  // or only the partitions shared with these brokers
+    bool has_begun = false;
+    metadata::Slot next = 0;
+    [[nodiscard]] bool is_due() const { return everything || !brokers.empty(); }
+  };
+
+  // Each returns how many checks it made.
+  size_t LookAt(Changed& changed, size_t checks, std::vector<PartitionId>* found) const;
+  size_t LookAt(Gone& gone, size_t checks, std::vector<PartitionId>* found) const;
+  size_t GoOnWithSweep(size_t checks, std::vector<PartitionId>* found);
+
+  const NodeId self_;
+  const IsUsed is_used_;
+  mutable std::mutex mutex_;  // guards what follows
+  std::deque<Changed> changed_;
+  std::deque<Gone> gone_;
+  MetadataImagePtr newest_;
+  Sweep sweep_;
+  Sweep again_;         // changes that arrived during the current sweep
+  uint64_t round_ = 0;  // counts the images that restarted the sweep
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_AFFECTED_PARTITIONS_H_

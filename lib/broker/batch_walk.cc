@@ -1,0 +1,177 @@
+#include "broker/batch_walk.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "base/invariant.h"
+#include "journal/damaged_ranges.h"
+#include "journal/errors.h"
+#include "quorate/status.h"
+#include "wire/batch_records.h"
+#include "wire/compression.h"
+
+namespace quorate::broker {
+namespace {
+
+constexpr size_t kStepBytes = 1 << 20;
+
+absl::Status ReadSlice(const BufferSlice& slice, uint64_t at, size_t length, std::string* out) {
+  if (slice.file == nullptr) {
+    *out = std::string(slice.memory.substr(at, length));
+    return absl::OkStatus();
+  }
+  return slice.file->ReadAt(slice.position + at, length, out);
+}
+
+// Replaces the slices by one in memory, in which every batch is portable. Leaves them if they can't be read.
+void RecompressSlices(std::vector<BufferSlice>* slices) {
+  auto all = std::make_shared<std::string>();
+  BatchWalk walk(*slices);
+  wire::BatchHeader header;
+  std::string bytes;
+  while (walk.Next(&header)) {
+    if (!walk.ReadBatch(&bytes).ok() || bytes.size() != header.size()) return;
+    all->append(wire::MakePortable({header, bytes}).value_or(bytes));
+  }
+  if (!all->empty()) *slices = {BufferSlice{all, *all}};
+}
+
+// The state of WalkLog between its steps.
+struct Walk {
+  journal::Journal* journal;
+  journal::PartitionKey key;
+  Offset from;
+  Offset to;
+  Visitor visit;
+  absl::AnyInvocable<void(absl::Status) &&> done;
+  std::function<void(journal::OffsetRange)> on_skip;
+};
+
+void Step(std::shared_ptr<Walk> walk) {
+  if (walk->from >= walk->to) return std::move(walk->done)(absl::OkStatus());
+  journal::Journal* journal = walk->journal;
+  journal->Read(walk->key, walk->from, kStepBytes, [walk](absl::StatusOr<std::vector<BufferSlice>> slices) mutable {
+    if (!slices.ok()) {
+      const Offset damaged = journal::DamagedOffsetOf(slices.status());
+      if (damaged >= walk->to) return std::move(walk->done)(absl::OkStatus());
+      if (damaged == kNoOffset || walk->on_skip == nullptr) return std::move(walk->done)(slices.status());
+      const std::vector<journal::OffsetRange> ranges = walk->journal->DamagedRanges(walk->key);
+      // The scrubber may have cleared the range since the read.
+      if (const auto* range = journal::NextRange(ranges, damaged); range != nullptr && range->begin <= damaged) {
+        walk->on_skip(*range);
+        walk->from = range->end;
+      }
+      return Step(std::move(walk));
+    }
+    BatchWalk batches(*slices);
+    wire::BatchHeader header;
+    bool moved = false;
+    while (batches.Next(&header)) {
+      if (Offset(header.base_offset) >= walk->to || !walk->visit(header, batches)) {
+        return std::move(walk->done)(absl::OkStatus());
+      }
+      moved = moved || Offset(header.next_offset()) > walk->from;
+      walk->from = std::max(walk->from, Offset(header.next_offset()));
+    }
+    if (!moved) return std::move(walk->done)(absl::OkStatus());
+    Step(std::move(walk));
+  });
+}
+
+}  // namespace
+
+bool BatchWalk::Next(wire::BatchHeader* header) {
+  while (slice_ < slices_.size() && next_ >= slices_[slice_].size()) {
+    ++slice_;
+    next_ = 0;
+  }
+  if (slice_ == slices_.size()) return false;
+  const BufferSlice& slice = slices_[slice_];
+  if (slice.size() - next_ < wire::kBatchHeaderBytes) return false;
+  const size_t wanted = std::min<uint64_t>(wire::kBatchHeaderBytes + wire::kLz4PrefixBytes, slice.size() - next_);
+  std::string bytes;
+  if (slice.file != nullptr && (!ReadSlice(slice, next_, wanted, &bytes).ok() || bytes.size() < wanted)) return false;
+  const absl::string_view head = slice.file == nullptr ? slice.memory.substr(next_, wanted) : absl::string_view(bytes);
+  *header = wire::ReadBatchHeader(head.data());
+  is_linked_lz4_ = header->codec() == static_cast<int8_t>(wire::Compression::kLz4) &&
+                   !wire::HasPortableLz4Prefix(head.substr(wire::kBatchHeaderBytes));
+  if (header->batch_length < 0 || header->size() < wire::kBatchHeaderBytes || header->size() > slice.size() - next_) {
+    return false;
+  }
+  in_slice_ = slice_;
+  position_ = next_;
+  size_ = header->size();
+  next_ += size_;
+  return true;
+}
+
+absl::Status BatchWalk::ReadBatch(std::string* bytes) const {
+  if (!QUORATE_INVARIANT(size_ > 0 && in_slice_ < slices_.size(), "piece=", in_slice_, " of=", slices_.size())) {
+    return absl::InternalError("no batch was found before it is read");
+  }
+  return ReadSlice(slices_[in_slice_], position_, size_, bytes);
+}
+
+void BatchWalk::CutBefore(const BatchWalk& at, std::vector<BufferSlice>* slices) {
+  if (!QUORATE_INVARIANT(at.in_slice_ < slices->size(), "piece=", at.in_slice_, " of=", slices->size())) return;
+  slices->resize(at.in_slice_ + 1);
+  BufferSlice& last = slices->back();
+  if (last.file == nullptr) {
+    last.memory = last.memory.substr(0, at.position_);
+  } else {
+    last.length = at.position_;
+  }
+  if (last.size() == 0) slices->pop_back();
+}
+
+partition::BatchInfo ToInfo(const wire::BatchHeader& header) {
+  partition::BatchInfo info;
+  info.base = Offset(header.base_offset);
+  info.last_delta = header.last_offset_delta;
+  info.leader_epoch = header.partition_leader_epoch;
+  info.producer_id = header.producer_id;
+  info.producer_epoch = header.producer_epoch;
+  info.first_sequence = header.base_sequence;
+  info.transactional = header.is_transactional();
+  info.max_timestamp = header.max_timestamp;
+  return info;
+}
+
+partition::BatchInfo ToInfo(const wire::BatchHeader& header, const BatchWalk& walk) {
+  partition::BatchInfo info = ToInfo(header);
+  std::string bytes;
+  if (!header.is_control() || !walk.ReadBatch(&bytes).ok()) return info;
+  const std::optional<bool> commits = wire::CommitsTransaction({header, bytes});
+  if (commits.has_value()) info.marker = *commits ? partition::Marker::kCommit : partition::Marker::kAbort;
+  return info;
+}
+
+void CutAt(Offset limit, std::vector<BufferSlice>* slices) {
+  BatchWalk walk(*slices);
+  wire::BatchHeader header;
+  while (walk.Next(&header)) {
+    if (Offset(header.base_offset) >= limit) return BatchWalk::CutBefore(walk, slices);
+  }
+}
+
+void CutForConsumer(Offset limit, std::vector<BufferSlice>* slices) {
+  BatchWalk walk(*slices);
+  wire::BatchHeader header;
+  bool recompress = false;
+  while (walk.Next(&header)) {
+    if (Offset(header.base_offset) >= limit) {
+      BatchWalk::CutBefore(walk, slices);
+      break;
+    }
+    recompress = recompress || walk.is_linked_lz4();
+  }
+  if (recompress) RecompressSlices(slices);
+}
+
+void WalkLog(journal::Journal* journal, journal::PartitionKey key, Offset from, Offset to, Visitor visit,
+             absl::AnyInvocable<void(absl::Status) &&> done, std::function<void(journal::OffsetRange)> on_skip) {
+  Step(std::make_shared<Walk>(Walk{journal, key, from, to, std::move(visit), std::move(done), std::move(on_skip)}));
+}
+
+}  // namespace quorate::broker

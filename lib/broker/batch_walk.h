@@ -1,0 +1,66 @@
+// File: broker/batch_walk.h
+//
+// Iterates over a partition's log, batch by batch, and reads only the headers where the bytes are in files. It serves
+// to rebuild the producer state, and to find an offset by timestamp.
+//
+// Thread-safe, except where it says otherwise.
+#ifndef QUORATE_BROKER_BATCH_WALK_H_
+#define QUORATE_BROKER_BATCH_WALK_H_
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "journal/journal.h"
+#include "partition/batch_info.h"
+#include "wire/record_batch.h"
+
+namespace quorate::broker {
+
+// Iterates over the batches in a list of buffer slices. One thread at a time.
+class BatchWalk {
+ public:
+  explicit BatchWalk(const std::vector<BufferSlice>& slices) : slices_(slices) {}
+
+  // The next batch's header; false at the end, or when the rest is no whole batch.
+  bool Next(wire::BatchHeader* header);
+  // Reads the whole batch that Next returned last.
+  absl::Status ReadBatch(std::string* bytes) const;
+  // Whether the batch that Next returned last is an LZ4 frame that Kafka's Java client refuses.
+  [[nodiscard]] bool is_linked_lz4() const { return is_linked_lz4_; }
+  // Truncates the slices before the batch that Next returned last.
+  static void CutBefore(const BatchWalk& at, std::vector<BufferSlice>* slices);
+
+ private:
+  const std::vector<BufferSlice>& slices_;
+  size_t slice_ = 0;
+  uint64_t next_ = 0;    // in that slice
+  size_t in_slice_ = 0;  // of the last batch
+  uint64_t position_ = 0;
+  uint64_t size_ = 0;
+  bool is_linked_lz4_ = false;
+};
+
+partition::BatchInfo ToInfo(const wire::BatchHeader& header);
+// The same, including the marker of a control batch.
+partition::BatchInfo ToInfo(const wire::BatchHeader& header, const BatchWalk& walk);
+
+// Keeps the whole batches that begin below `limit`.
+void CutAt(Offset limit, std::vector<BufferSlice>* slices);
+// The same for a consumer. Logs of release 0.2.0 may hold LZ4 frames that Kafka's Java client refuses; those are
+// compressed anew, so the result may be a little larger or smaller.
+void CutForConsumer(Offset limit, std::vector<BufferSlice>* slices);
+
+// Calls `visit` for each batch that ends above `from` and begins below `to`, until it returns false. Then `done`. A
+// damaged range ends the walk with kCorruption, unless `on_skip` is set: that is called, and the walk goes on behind
+// it.
+using Visitor = absl::AnyInvocable<bool(const wire::BatchHeader& header, const BatchWalk& walk)>;
+void WalkLog(journal::Journal* journal, journal::PartitionKey key, Offset from, Offset to, Visitor visit,
+             absl::AnyInvocable<void(absl::Status) &&> done,
+             std::function<void(journal::OffsetRange)> on_skip = nullptr);
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_BATCH_WALK_H_

@@ -1,0 +1,370 @@
+#include "broker/coordinator/coordinator_shard.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/invariant.h"
+#include "broker/group_refusal.h"
+#include "wire/batch_check.h"
+#include "wire/errors.h"
+
+namespace quorate::broker {
+namespace {
+
+using partition::ReadLimit;
+using partition::Replica;
+
+constexpr size_t kHeldMax = 10'000;
+constexpr size_t kRequestsMax = 100'000;  // members that wait for others
+constexpr size_t kUncommittedBytesMax = 32 << 20;
+constexpr absl::Duration kLoadingWait = absl::Seconds(1);  // then clients are told to retry
+constexpr absl::Duration kDropBackoff = absl::Seconds(1);
+constexpr absl::Duration kTimerStep = absl::Milliseconds(1);
+constexpr absl::Duration kLimitLogInterval = absl::Seconds(30);
+// The smallest batch limit, whatever max.message.bytes says. It suffices to delete a group.
+constexpr size_t kGroupBatchBytesMin = 4096;
+
+}  // namespace
+
+GroupHost::GroupHost(std::shared_ptr<const GroupContext> context, PartitionId id)
+    : context_(std::move(context)),
+      id_(id),
+      strand_(context_->hosts->executor, nullptr, nullptr, [this] { return shared_from_this(); }) {}
+
+groups::Now GroupHost::Now() const { return {context_->hosts->clock->Now(), context_->hosts->WallMs()}; }
+
+// ---- Metadata changes ----
+
+void GroupHost::Lead(int32_t leader_epoch) {
+  Enter([this, leader_epoch] {
+    if (state_ == State::kResigned || leader_epoch <= leader_epoch_) return;
+    leader_epoch_ = leader_epoch;
+    backoff_until_ = Instant();
+    Drop(wire::kCoordinatorLoadInProgress);
+    if (!held_.empty()) BeginLoading();
+  });
+}
+
+void GroupHost::Load() {
+  Enter([this] {
+    if (state_ == State::kIdle) BeginLoading();
+  });
+}
+
+void GroupHost::Resign(wire::ErrorCode error) {
+  Enter([this, error] {
+    if (state_ == State::kResigned) return;
+    Drop(error);
+    state_ = State::kResigned;
+    resigned_with_ = error;
+    RefuseHeld(error);
+  });
+}
+
+void GroupHost::OnTopicsChanged() {
+  Enter([this] {
+    if (state_ != State::kActive) return;
+    coordinator_->OnMetadata(Now(), context_->table->image(), &effects_);
+    CarryOut();
+  });
+}
+
+// ---- Requests ----
+
+void GroupHost::Ask(groups::Caller caller, groups::Request request, ResponseCallback<groups::Response> respond) {
+  Enter([this, query = Question{std::move(caller), std::move(request), std::move(respond), Instant()}]() mutable {
+    Take(std::move(query));
+  });
+}
+
+void GroupHost::Take(Question request) {
+  if (state_ == State::kResigned) return Refuse(std::move(request), resigned_with_);
+  if (state_ != State::kActive) {
+    const Instant now = context_->hosts->clock->Now();
+    if (state_ == State::kIdle && now < backoff_until_)
+      return Refuse(std::move(request), wire::kCoordinatorNotAvailable);
+    if (held_.size() >= kHeldMax) return Refuse(std::move(request), wire::kCoordinatorLoadInProgress);
+    request.deadline = now + kLoadingWait;
+    held_.push_back(std::move(request));
+    if (state_ == State::kIdle) BeginLoading();
+    return ArmTimer();
+  }
+  RefreshRules();
+  const bool is_full = requested_.size() >= kRequestsMax || batches_.uncommitted_bytes() >= kUncommittedBytesMax;
+  if (is_full || (OnlyWrites(request.request) && !HasMinIsr())) {
+    return Refuse(std::move(request), wire::kCoordinatorNotAvailable);
+  }
+  QUORATE_INVARIANT(coordinator_ != nullptr && partition_ != nullptr, "leader_epoch=", leader_epoch_);
+  const uint64_t token = ++last_token_;
+  requested_.emplace(token, Asked{OutlineOf(request.request), request.caller.version, std::move(request.respond)});
+  coordinator_->Ask(Now(), request.caller, token, std::move(request.request), &effects_);
+  CarryOut();
+}
+
+void GroupHost::RefreshRules() {
+  if (std::shared_ptr<const TopicRules> rules = context_->table->RulesOf(id_.topic)) rules_ = std::move(rules);
+  const int64_t bytes = rules_->settings.max_message_bytes - static_cast<int64_t>(wire::kBatchHeaderBytes);
+  coordinator_->SetBatchBytesMax(
+      std::clamp(static_cast<size_t>(std::max<int64_t>(bytes, 0)), kGroupBatchBytesMin, kUncommittedBytesMax));
+}
+
+void GroupHost::LogLimit(absl::string_view key) {
+  const Instant now = context_->hosts->clock->Now();
+  if (now < log_limit_at_) return;
+  log_limit_at_ = now + kLimitLogInterval;
+  context_->hosts->log_sink->Write(LogLevel::kWarning, "groups",
+                                   absl::StrCat("event=limit_reached partition=", id_.partition, " key=", key));
+}
+
+bool GroupHost::HasMinIsr() const {
+  const std::optional<PartitionInfo> info = context_->table->image()->FindPartition(id_.topic, id_.partition);
+  if (!info.has_value()) return false;
+  if (info->isr.size() == info->replicas.size()) return true;
+  const auto min = static_cast<size_t>(std::max(rules_->settings.min_insync_replicas, 1));
+  return info->isr.size() >= std::min(min, info->replicas.size());
+}
+
+void GroupHost::CarryOut() {
+  const absl::Status broken = InvariantScope::Take();
+  if (!broken.ok()) return Fail(wire::kCoordinatorNotAvailable, broken.message());
+  groups::Effects effects = std::exchange(effects_, {});
+  QUORATE_INVARIANT(effects.append.empty() || state_ == State::kActive, "records=", effects.append.size());
+  if (effects.limit_reached != nullptr) LogLimit(effects.limit_reached);
+  if (!effects.append.empty()) Append(effects.append);
+  const Instant deadline = context_->hosts->clock->Now() + context_->hosts->options.groups_commit_timeout;
+  for (groups::Answer& response : effects.responses) {
+    if (response.after_log && batches_.committed() < batches_.appended()) {
+      due_.push_back({batches_.appended(), response.token, std::move(response.response), deadline});
+    } else {
+      Send(response.token, std::move(response.response));
+    }
+  }
+  ArmTimer();
+}
+
+void GroupHost::Send(uint64_t token, groups::Response response) {
+  auto node = requested_.extract(token);
+  if (!QUORATE_INVARIANT(!node.empty(), "token=", token, " last=", last_token_)) return;  // each is answered once
+  Asked& requested = node.mapped();
+  const auto& confirm_leader = context_->hosts->confirm_leader;
+  if (!FencesInstance(response) || confirm_leader == nullptr) return std::move(requested.respond)(std::move(response));
+  // A deposed coordinator doesn't know the member id that its successor gave this instance.
+  confirm_leader(id_, leader_epoch_,
+                 [self = shared_from_this(), requested = std::move(requested),
+                  response = std::move(response)](bool leads) mutable {
+                   if (!leads)
+                     response = RefuseGroupRequest(requested.outline, requested.version, wire::kNotCoordinator);
+                   self->Enter([respond = std::move(requested.respond), response = std::move(response)]() mutable {
+                     std::move(respond)(std::move(response));
+                   });
+                 });
+}
+
+void GroupHost::RefuseAsked(uint64_t token, wire::ErrorCode error) {
+  const auto requested = requested_.find(token);
+  if (requested == requested_.end()) return;
+  Send(token, RefuseGroupRequest(requested->second.outline, requested->second.version, error));
+}
+
+void GroupHost::Refuse(Question request, wire::ErrorCode error) {
+  std::move(request.respond)(RefuseGroupRequest(request.request, request.caller.version, error));
+}
+
+void GroupHost::RefuseHeld(wire::ErrorCode error) {
+  for (Question& request : std::exchange(held_, {})) Refuse(std::move(request), error);
+}
+
+// ---- Loading ----
+
+void GroupHost::BeginLoading() {
+  state_ = State::kLoading;
+  ++generation_;
+  PartitionTable::Found found = context_->table->Find(id_.topic, id_.partition);
+  if (found.host == nullptr) return Fail(wire::kNotCoordinator, "this broker doesn't have the partition");
+  partition_ = std::move(found.host);
+  rules_ = std::move(found.rules);
+  LookAtLog();
+}
+
+// The partition may learn of its leadership later than we do. And its records above the high watermark aren't committed
+// yet, so loading waits until the high watermark reaches the log end.
+void GroupHost::LookAtLog() {
+  auto again = InThisGeneration([](GroupHost& host) { host.LookAtLog(); });
+  auto read = InThisGeneration(
+      [](GroupHost& host, Offset start, Offset end, bool is_sole) { host.ReadLog(start, end, is_sole); });
+  auto closed = InThisGeneration([](GroupHost& host) { host.Fail(wire::kNotCoordinator, "the partition is closed"); });
+  partition_->Do([partition = partition_.get(), epoch = leader_epoch_, again = std::move(again), read = std::move(read),
+                  closed = std::move(closed)](Replica& replica, partition::Effects* /*out*/) mutable {
+    if (!replica.open()) return closed();
+    const bool leads = replica.CheckLeader(epoch) == 0;
+    if (leads && replica.high_watermark() >= replica.end()) {
+      return read(replica.start(), replica.end(), replica.assignment().replicas.size() == 1);
+    }
+    // A change of its role ends this wait, too.
+    const Offset after = leads ? replica.end() - 1 : Offset(INT64_MAX);
+    partition->WaitForData(ReadLimit::kHighWatermark, after, std::move(again));
+  });
+}
+
+// Another replica may still have the commits in a damaged range. A sole replica has nothing to wait for.
+void GroupHost::ReadLog(Offset start, Offset end, bool is_sole) {
+  cancel_loading_ = std::make_shared<std::atomic<bool>>(false);
+  LoadGroups(
+      context_->hosts->journal, partition_->key(), start, end, context_->make_coordinator(), cancel_loading_,
+      InThisGeneration([](GroupHost& host, absl::StatusOr<LoadedGroups> loaded) { host.OnLoaded(std::move(loaded)); }),
+      /*skips_damage=*/is_sole);
+}
+
+void GroupHost::OnLoaded(absl::StatusOr<LoadedGroups> loaded) {
+  if (!loaded.ok()) return Fail(wire::kCoordinatorNotAvailable, loaded.status().message());
+  if (!loaded->skipped.empty()) {
+    context_->hosts->log_sink->Write(
+        LogLevel::kError, "groups",
+        absl::StrCat("event=group_records_lost partition=", id_.partition, " ranges=", loaded->skipped.size(),
+                     " first=", loaded->skipped.front().begin.value(), " last=", loaded->skipped.back().end.value() - 1,
+                     " effect=\"groups may resume from an earlier commit, or from none\""));
+  }
+  if (loaded->records > 0) {
+    std::string line = absl::StrCat("event=groups_loaded partition=", id_.partition, " leader_epoch=", leader_epoch_,
+                                    " records=", loaded->records);
+    if (loaded->unreadable > 0) {
+      absl::StrAppend(&line, " ignored=", loaded->unreadable, " reason=\"", loaded->first_reason, "\"");
+    }
+    context_->hosts->log_sink->Write(loaded->unreadable > 0 ? LogLevel::kWarning : LogLevel::kInfo, "groups", line);
+  }
+  cancel_loading_.reset();
+  QUORATE_INVARIANT(state_ == State::kLoading && coordinator_ == nullptr, "leader_epoch=", leader_epoch_);
+  coordinator_ = std::move(loaded->coordinator);
+  state_ = State::kActive;
+  RefreshRules();
+  coordinator_->Start(Now(), context_->table->image(), &effects_);
+  CarryOut();
+  for (Question& request : std::exchange(held_, {})) Take(std::move(request));
+}
+
+// ---- Appending ----
+
+void GroupHost::Append(const std::vector<groups::Record>& records) {
+  // With acks=0 the result is the batch's offset. The high watermark later shows that it is committed.
+  partition::Write write;
+  write.acks = 0;
+  write.wall_ms = context_->hosts->WallMs();
+  partition_->Append(
+      batches_.Make(records, write.wall_ms), write,
+      InThisGeneration([](GroupHost& host, wire::ErrorCode error, Offset base) { host.OnAppended(error, base); }));
+}
+
+void GroupHost::OnAppended(wire::ErrorCode error, Offset base) {
+  if (error == wire::kNotLeaderOrFollower) return Fail(wire::kNotCoordinator, "another broker leads the partition");
+  if (error != wire::kNone)
+    return Fail(wire::kCoordinatorNotAvailable, absl::StrCat("an append was refused with error ", error));
+  batches_.Placed(base);
+  Watch();
+}
+
+void GroupHost::Watch() {
+  if (watching_ || !batches_.needed().has_value()) return;
+  watching_ = true;
+  auto again = InThisGeneration([](GroupHost& host) {
+    host.watching_ = false;
+    host.Watch();
+  });
+  auto look =
+      InThisGeneration([](GroupHost& host, bool leads, Offset watermark) { host.OnWatermark(leads, watermark); });
+  partition_->Do([partition = partition_.get(), epoch = leader_epoch_, needed = *batches_.needed(),
+                  again = std::move(again),
+                  look = std::move(look)](Replica& replica, partition::Effects* /*out*/) mutable {
+    const bool leads = replica.open() && replica.CheckLeader(epoch) == 0;
+    if (!leads || replica.high_watermark() >= needed) return look(leads, replica.high_watermark());
+    partition->WaitForData(ReadLimit::kHighWatermark, needed - 1, std::move(again));
+  });
+}
+
+void GroupHost::OnWatermark(bool leads, Offset watermark) {
+  watching_ = false;
+  if (!leads) return Fail(wire::kNotCoordinator, "another broker leads the partition");
+  batches_.CommitUpTo(watermark);
+  while (!due_.empty() && due_.front().batch <= batches_.committed()) {
+    Due due = std::move(due_.front());
+    due_.pop_front();
+    Send(due.token, std::move(due.response));
+  }
+  Watch();
+}
+
+// ---- Unloading ----
+
+void GroupHost::Drop(wire::ErrorCode error) {
+  ++generation_;
+  state_ = State::kIdle;
+  if (cancel_loading_ != nullptr) cancel_loading_->store(true, std::memory_order_relaxed);
+  cancel_loading_.reset();
+  coordinator_.reset();
+  partition_.reset();
+  effects_ = {};
+  batches_ = {};
+  due_.clear();
+  watching_ = false;
+  while (!requested_.empty()) RefuseAsked(requested_.begin()->first, error);
+}
+
+void GroupHost::Fail(wire::ErrorCode error, absl::string_view why) {
+  context_->hosts->log_sink->Write(
+      LogLevel::kWarning, "groups",
+      absl::StrCat("event=coordinator_dropped partition=", id_.partition, " reason=\"", why, "\""));
+  backoff_until_ = context_->hosts->clock->Now() + kDropBackoff;
+  Drop(error);
+  RefuseHeld(wire::kCoordinatorNotAvailable);
+}
+
+// ---- Time ----
+
+Instant GroupHost::NextDeadline() const {
+  Instant next = Instant::Infinite();
+  if (coordinator_ != nullptr) next = coordinator_->next_deadline();
+  if (!due_.empty()) next = std::min(next, due_.front().deadline);
+  if (!held_.empty()) next = std::min(next, held_.front().deadline);
+  return next;
+}
+
+void GroupHost::ArmTimer() {
+  const Instant next = NextDeadline();
+  if (next >= timer_at_) return;
+  const Instant due = std::max(next, context_->hosts->clock->Now() + kTimerStep);
+  if (due >= timer_at_) return;
+  timer_at_ = due;
+  context_->hosts->executor->PostAt(due, [weak = weak_from_this(), due] {
+    const std::shared_ptr<GroupHost> self = weak.lock();
+    if (self == nullptr) return;
+    self->Enter([host = self.get(), due] {
+      if (host->timer_at_ == due) host->timer_at_ = Instant::Infinite();
+      host->OnTime();
+    });
+  });
+}
+
+void GroupHost::OnTime() {
+  if (state_ == State::kResigned) return;
+  const Instant now = context_->hosts->clock->Now();
+  const auto waits =
+      std::find_if(held_.begin(), held_.end(), [now](const Question& held) { return held.deadline > now; });
+  std::vector<Question> late(std::make_move_iterator(held_.begin()), std::make_move_iterator(waits));
+  held_.erase(held_.begin(), waits);
+  for (Question& request : late) Refuse(std::move(request), wire::kCoordinatorLoadInProgress);
+  while (!due_.empty() && due_.front().deadline <= now) {
+    const uint64_t token = due_.front().token;
+    due_.pop_front();
+    // The record is in the log, and may still be committed.
+    RefuseAsked(token, wire::kCoordinatorNotAvailable);
+  }
+  if (coordinator_ != nullptr && coordinator_->next_deadline() <= now) {
+    RefreshRules();
+    coordinator_->OnTime(Now(), &effects_);
+  }
+  CarryOut();
+}
+
+}  // namespace quorate::broker

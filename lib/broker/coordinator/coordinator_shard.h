@@ -1,0 +1,165 @@
+// File: broker/coordinator/coordinator_shard.h
+//
+// One partition of __consumer_offsets that this broker leads: the coordinator of its groups, and a strand that runs it.
+// The coordinator's decisions are appended to the partition. Responses that depend on them go out in order, once the
+// in-sync replicas have the records.
+//
+//   idle → loading: the log is read, from its start to the end that it had when this broker began to lead
+//        → active: requests, time and metadata changes go to the coordinator
+//        → idle, when an append fails: memory was ahead of the log, so the log is loaded again
+//
+// A coordinator that breaks an invariant (base/invariant.h) is reloaded in the same way. No output of its last event
+// leaves, and the log is still authoritative. The node keeps running, because the next coordinator would get the same
+// requests, and one bug would take down broker after broker.
+//
+// Requests that arrive during loading wait briefly. Records are appended even while too few replicas are in sync: they
+// commit when there are enough again, and requests that wait for that time out. So the log never lacks the
+// coordinator's state, and a slow follower doesn't force a reload.
+//
+// Thread-safe. Response callbacks run on the strand, and may send further requests.
+#ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARD_H_
+#define QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARD_H_
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "base/strand.h"
+#include "broker/coordinator/group_coordinators.h"
+#include "broker/coordinator/group_loader.h"
+#include "broker/group_batches.h"
+#include "broker/partition_table.h"
+#include "groups/coordinator.h"
+#include "wire/errors.h"
+
+namespace quorate::broker {
+
+// State shared by all GroupHosts of a node.
+struct GroupContext {
+  std::shared_ptr<HostContext> hosts;
+  std::shared_ptr<PartitionTable> table;
+  std::function<std::unique_ptr<groups::Coordinator>()> make_coordinator;
+};
+
+class GroupHost : public std::enable_shared_from_this<GroupHost> {
+ public:
+  GroupHost(std::shared_ptr<const GroupContext> context, PartitionId id);
+
+  // This broker leads the partition since `leader_epoch`. Epochs that were already reported are ignored.
+  void Lead(int32_t leader_epoch);
+  // Loads the log unless that is done, so that the first request needn't wait and old offsets expire.
+  void Load();
+  // This broker no longer leads the partition. Pending and later requests fail with `error`.
+  void Resign(wire::ErrorCode error);
+  // Topics were created, deleted or extended.
+  void OnTopicsChanged();
+  void Ask(groups::Caller caller, groups::Request request, ResponseCallback<groups::Response> respond);
+
+ private:
+  enum class State : uint8_t { kIdle, kLoading, kActive, kResigned };
+
+  // A request that the coordinator hasn't got yet.
+  struct Question {
+    groups::Caller caller;
+    groups::Request request;
+    ResponseCallback<groups::Response> respond;
+    Instant deadline;
+  };
+  // A request that the coordinator is handling.
+  struct Asked {
+    groups::Request outline;
+    int16_t version = 0;
+    ResponseCallback<groups::Response> respond;
+  };
+  // A response that waits for its batch to be committed.
+  struct Due {
+    uint64_t batch = 0;
+    uint64_t token = 0;
+    groups::Response response;
+    Instant deadline;
+  };
+
+  template <typename F>
+  void Enter(F task) {
+    const std::shared_ptr<GroupHost> self = shared_from_this();
+    strand_.Enter(std::move(task));
+  }
+  // Wraps a callback so that it runs on the strand, and only if the coordinator hasn't been dropped since. `run` gets
+  // this object as an argument, because the callback may outlive it.
+  template <typename F>
+  auto InThisGeneration(F run) {
+    return [weak = weak_from_this(), generation = generation_, run = std::move(run)](auto... arguments) mutable {
+      const std::shared_ptr<GroupHost> self = weak.lock();
+      if (self == nullptr) return;
+      self->Enter(
+          [host = self.get(), generation, run = std::move(run), ... arguments = std::move(arguments)]() mutable {
+            if (host->generation_ == generation) run(*host, std::move(arguments)...);
+          });
+    };
+  }
+
+  // ---- On the strand: loading ----
+  void BeginLoading();
+  void LookAtLog();
+  void ReadLog(Offset start, Offset end, bool is_sole);
+  void OnLoaded(absl::StatusOr<LoadedGroups> loaded);
+
+  // ---- On the strand: appending ----
+  void Append(const std::vector<groups::Record>& records);
+  void OnAppended(wire::ErrorCode error, Offset base);
+  void Watch();
+  void OnWatermark(bool leads, Offset watermark);
+
+  // ---- On the strand: requests ----
+  void Take(Question query);
+  // The topic's settings may change while the coordinator runs.
+  void RefreshRules();
+  void LogLimit(absl::string_view key);
+  void CarryOut();
+  void Send(uint64_t token, groups::Response response);
+  void RefuseAsked(uint64_t token, wire::ErrorCode error);
+  static void Refuse(Question query, wire::ErrorCode error);
+  void RefuseHeld(wire::ErrorCode error);
+  // Drops the coordinator, and fails the requests that wait for it.
+  void Drop(wire::ErrorCode error);
+  // The same after a failure, with a backoff before the next load.
+  void Fail(wire::ErrorCode error, absl::string_view why);
+  void OnTime();
+  void ArmTimer();
+  [[nodiscard]] Instant NextDeadline() const;
+  [[nodiscard]] bool HasMinIsr() const;
+  [[nodiscard]] groups::Now Now() const;
+
+  const std::shared_ptr<const GroupContext> context_;
+  const PartitionId id_;
+  Strand strand_;
+
+  // ---- On the strand. ----
+  State state_ = State::kIdle;
+  wire::ErrorCode resigned_with_ = wire::kNone;
+  int32_t leader_epoch_ = -1;
+  uint64_t generation_ = 0;
+  Instant backoff_until_;
+  Instant log_limit_at_;
+  std::shared_ptr<PartitionHost> partition_;  // while loading or active
+  std::shared_ptr<const TopicRules> rules_;   // likewise
+  std::shared_ptr<std::atomic<bool>> cancel_loading_;
+  std::unique_ptr<groups::Coordinator> coordinator_;  // while active
+  groups::Effects effects_;
+  std::vector<Question> held_;  // until the log is loaded
+  uint64_t last_token_ = 0;
+  std::map<uint64_t, Asked> requested_;  // by token
+  GroupBatches batches_;                 // of the current coordinator
+  bool watching_ = false;
+  std::deque<Due> due_;  // in the order of their batches, and of their deadlines
+  Instant timer_at_ = Instant::Infinite();
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARD_H_

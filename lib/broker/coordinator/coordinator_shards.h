@@ -1,0 +1,64 @@
+// File: broker/coordinator/coordinator_shards.h
+//
+// The partitions of __consumer_offsets that this broker leads according to the metadata. Each has its own GroupHost, so
+// they don't wait for each other. A partition with followers is loaded as soon as this broker leads it, since clients
+// are about to arrive. A sole replica is loaded when it is first needed. All are loaded eventually, because old offsets
+// must expire even without requests.
+//
+// Thread-safe. Each GroupHost is called without the lock held.
+#ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARDS_H_
+#define QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARDS_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "broker/coordinator/coordinator_shard.h"
+
+namespace quorate::broker {
+
+class GroupHosts final : public GroupCoordinators, public std::enable_shared_from_this<GroupHosts> {
+ public:
+  explicit GroupHosts(GroupContext context) : context_(std::make_shared<const GroupContext>(std::move(context))) {}
+
+  void Ask(int32_t partition, groups::Caller caller, groups::Request request,
+           ResponseCallback<groups::Response> respond) override;
+  [[nodiscard]] std::vector<int32_t> Led() const override;
+
+  void Start() { LoadAllLater(); }
+  // Call after the partition table has received the delta.
+  void OnMetadata(const MetadataDelta& delta);
+  // Our registration. Until it is unfenced, the image may lack topics that groups have offsets of.
+  void SetBrokerEpoch(BrokerEpoch epoch);
+  // Pending and later requests fail with NOT_COORDINATOR.
+  void Stop();
+
+ private:
+  using Hosts = std::map<int32_t, std::shared_ptr<GroupHost>>;
+  struct News {
+    std::shared_ptr<GroupHost> host;
+    int32_t leader_epoch = -1;  // -1: this broker doesn't lead it any more
+    bool has_followers = false;
+  };
+
+  // ---- With mutex_ held ----
+  [[nodiscard]] bool IsComplete(const MetadataImage& image) const;
+  void Note(int32_t partition, const PartitionInfo* info, std::vector<News>* news);
+  void LoadAllLater();
+
+  const std::shared_ptr<const GroupContext> context_;
+
+  mutable std::mutex mutex_;  // guards what follows
+  BrokerEpoch epoch_ = kNoBrokerEpoch;
+  bool complete_ = false;  // IsComplete has held for some image
+  TopicId topic_;          // none: there is no such topic
+  Hosts hosts_;
+  bool stopped_ = false;
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARDS_H_

@@ -1,0 +1,115 @@
+#include "broker/coordinator/group_loader.h"
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "broker/batch_walk.h"
+#include "quorate/status.h"
+#include "wire/batch_records.h"
+#include "wire/record_batch.h"
+#include "wire/records.h"
+
+namespace quorate::broker {
+namespace {
+
+// A record of a transaction that may still be aborted.
+struct HeldRecord {
+  int64_t offset = 0;
+  std::optional<std::string> value;
+};
+
+struct Load {
+  LoadedGroups groups;
+  absl::Status status;
+  std::shared_ptr<const std::atomic<bool>> cancelled;
+  // The newest record of each key, by producer. Transactions still open at the end are ignored like aborted ones.
+  std::map<int64_t, std::map<std::string, HeldRecord, std::less<>>> open;
+
+  void ReplayRecord(int64_t offset, std::optional<absl::string_view> key, std::optional<absl::string_view> value);
+  absl::Status ReplayBatch(const wire::BatchHeader& header, const BatchWalk& walk);
+  void EndTransaction(const wire::BatchHeader& header, const BatchWalk& walk);
+};
+
+void Load::ReplayRecord(int64_t offset, std::optional<absl::string_view> key, std::optional<absl::string_view> value) {
+  ++groups.records;
+  // An offset committed here overrides an earlier one, even if that one's transaction ends later.
+  for (auto transaction = open.begin(); key.has_value() && transaction != open.end(); ++transaction) {
+    const auto older = transaction->second.find(*key);
+    if (older != transaction->second.end() && older->second.offset < offset) transaction->second.erase(older);
+  }
+  const absl::Status replayed = key.has_value()
+                                    ? groups.coordinator->Replay(*key, value)
+                                    : MakeError(Reason::kCorruption, Outcome::kNotApplied, "the record has no key");
+  if (replayed.ok()) return;
+  if (groups.unreadable++ == 0) groups.first_reason = absl::StrCat("offset ", offset, ": ", replayed.message());
+}
+
+absl::Status Load::ReplayBatch(const wire::BatchHeader& header, const BatchWalk& walk) {
+  std::string batch;
+  if (absl::Status read = walk.ReadBatch(&batch); !read.ok()) return read;
+  std::string memory;
+  const absl::StatusOr<absl::string_view> records = wire::DecompressRecords({header, batch}, &memory);
+  if (!records.ok()) return records.status();
+  wire::RecordReader reader(*records);
+  while (const std::optional<wire::RecordView> record = reader.Next()) {
+    const int64_t offset = header.base_offset + record->offset_delta;
+    if (header.is_transactional() && record->key.has_value()) {
+      HeldRecord& held = open[header.producer_id][std::string(*record->key)];
+      held.offset = offset;
+      held.value.reset();
+      if (record->value.has_value()) held.value = std::string(*record->value);
+    } else {
+      ReplayRecord(offset, record->key, record->value);
+    }
+  }
+  if (reader.ok()) return absl::OkStatus();
+  return MakeError(Reason::kCorruption, Outcome::kNotApplied,
+                   absl::StrCat("the batch at offset ", header.base_offset, " has a record that isn't whole"));
+}
+
+void Load::EndTransaction(const wire::BatchHeader& header, const BatchWalk& walk) {
+  const auto transaction = open.extract(header.producer_id);
+  if (transaction.empty() || ToInfo(header, walk).marker != partition::Marker::kCommit) return;
+  for (const auto& [key, held] : transaction.mapped()) ReplayRecord(held.offset, key, held.value);
+}
+
+}  // namespace
+
+void LoadGroups(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset end,
+                std::unique_ptr<groups::Coordinator> coordinator, std::shared_ptr<const std::atomic<bool>> cancelled,
+                absl::AnyInvocable<void(absl::StatusOr<LoadedGroups>) &&> done, bool skips_damage) {
+  auto load = std::make_shared<Load>();
+  load->groups.coordinator = std::move(coordinator);
+  load->cancelled = std::move(cancelled);
+  std::function<void(journal::OffsetRange)> on_skip;
+  if (skips_damage) {
+    on_skip = [load](journal::OffsetRange range) {
+      load->groups.skipped.push_back(range);
+      load->open.clear();  // their markers may be lost, and a later one must not commit them
+    };
+  }
+  WalkLog(
+      journal, key, start, end,
+      [load](const wire::BatchHeader& header, const BatchWalk& walk) {
+        if (load->cancelled->load(std::memory_order_relaxed)) {
+          load->status = absl::CancelledError("nobody needs these groups any more");
+        } else if (header.is_control()) {
+          load->EndTransaction(header, walk);
+        } else {
+          load->status = load->ReplayBatch(header, walk);
+        }
+        return load->status.ok();
+      },
+      [load, done = std::move(done)](absl::Status status) mutable {
+        if (status.ok()) status = load->status;
+        if (!status.ok()) return std::move(done)(std::move(status));
+        std::move(done)(std::move(load->groups));
+      },
+      std::move(on_skip));
+}
+
+}  // namespace quorate::broker

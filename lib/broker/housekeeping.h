@@ -1,0 +1,61 @@
+// File: broker/housekeeping.h
+//
+// Housekeeping for a node's partitions: retention by age and size (K-L33), compaction (K-L40), and the expiry of idle
+// producers (K-I6). All of it needs the metadata lease, and uses the settings of the image that the lease covers. A
+// compaction is cancelled when the lease ends or its settings change.
+//
+// Thread-safe.
+#ifndef QUORATE_BROKER_HOUSEKEEPING_H_
+#define QUORATE_BROKER_HOUSEKEEPING_H_
+
+#include <atomic>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "broker/lifecycle/metadata_lease.h"
+#include "broker/partition_table.h"
+
+namespace quorate::broker {
+
+class Upkeep : public std::enable_shared_from_this<Upkeep> {
+ public:
+  Upkeep(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table,
+         std::shared_ptr<MetadataLease> lease)
+      : context_(std::move(context)), table_(std::move(table)), lease_(std::move(lease)) {}
+
+  void Start();
+  void Stop() { stopped_ = true; }
+
+ private:
+  void After(absl::Duration interval, void (Upkeep::*run)());
+
+  // Each retention_check_interval: checks all partitions of the journal, including those unused since the start.
+  void LookAtAll();
+  void LookAtSome(std::shared_ptr<std::vector<journal::KnownPartition>> partitions);
+  void LookAt(const journal::KnownPartition& known, const partition::Settings& settings);
+  void ForgetProducers(PartitionHost* host, const partition::Settings& settings);
+  void Retain(const journal::PartitionKey& key, const partition::Settings& settings);
+
+  // Each compaction_check_interval, or its dynamic override: checks the partitions that are in use.
+  void LookAtCompacted();
+  void CompactAll();
+  void Compact(const journal::PartitionKey& key, const partition::Settings& settings, Offset last_stable);
+  [[nodiscard]] bool MayCompact(const TopicId& topic, const partition::Settings& settings) const;
+  // Renews the lease for as long as compactions are queued or running.
+  void KeepLease();
+  [[nodiscard]] journal::CompactionLimits LimitsOf(const partition::Settings& settings) const;
+  [[nodiscard]] absl::Duration ProducerExpiration(const partition::Settings& settings) const;
+
+  const std::shared_ptr<HostContext> context_;
+  const std::shared_ptr<PartitionTable> table_;
+  const std::shared_ptr<MetadataLease> lease_;
+  std::atomic<bool> stopped_{false};
+  std::atomic<int64_t> compactions_{0};  // queued or running in the journal
+  std::atomic<bool> keeps_lease_{false};
+  Instant compacted_at_;  // of the task that compacts
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_HOUSEKEEPING_H_

@@ -1,0 +1,75 @@
+#include "broker/lifecycle/metadata_lease.h"
+
+namespace quorate::broker {
+
+MetadataImagePtr MetadataLease::ImageWithin(absl::Duration age) const {
+  std::optional<Grant> grant;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    grant = grant_;
+  }
+  if (!grant.has_value() || context_->clock->Now() - grant->since >= age ||
+      absl::AbsDuration(context_->clock->WallNow() - grant->wall_since) >= age) {
+    return nullptr;
+  }
+  MetadataImagePtr image = table_->ImageIfUnfenced();
+  return image != nullptr && image->provenance().end >= grant->barrier ? image : nullptr;
+}
+
+void MetadataLease::WhenCurrent(Task task) {
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (stopped_) return;
+    waiting_.push_back(std::move(task));
+    if (waiting_.size() > 1) return;
+  }
+  context_->executor->Post([self = shared_from_this()] { self->Renew(); });
+}
+
+void MetadataLease::Stop() {
+  std::vector<Task> dropped;
+  const std::lock_guard<std::mutex> lock(mutex_);
+  stopped_ = true;
+  grant_.reset();
+  dropped.swap(waiting_);
+}
+
+void MetadataLease::Renew() {
+  if (ImageWithin(kRenewInterval) != nullptr) return RunWaiting();
+  const Grant grant{context_->clock->Now(), context_->clock->WallNow(), Offset(0)};
+  if (table_->ImageIfUnfenced() == nullptr) return OnBarrier(grant, absl::UnavailableError("the broker is fenced"));
+  if (barrier_ == nullptr) return OnBarrier(grant, Offset(0));
+  barrier_([weak = weak_from_this(), grant](absl::StatusOr<Offset> barrier) {
+    const std::shared_ptr<MetadataLease> self = weak.lock();
+    if (self == nullptr) return;
+    self->context_->executor->Post([self, grant, barrier = std::move(barrier)] { self->OnBarrier(grant, barrier); });
+  });
+}
+
+void MetadataLease::OnBarrier(Grant grant, const absl::StatusOr<Offset>& barrier) {
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (stopped_) return;
+    if (barrier.ok()) {
+      grant.barrier = *barrier;
+      grant_ = grant;
+    }
+  }
+  if (barrier.ok() && CurrentImage() != nullptr) return RunWaiting();
+  // Half the interval, so that a grant whose barrier the image reaches meanwhile is still young enough.
+  const absl::Duration backoff = barrier.ok() ? kRenewInterval / 2 : kRenewInterval;
+  context_->executor->PostAt(context_->clock->Now() + backoff, [weak = weak_from_this()] {
+    if (const std::shared_ptr<MetadataLease> self = weak.lock()) self->Renew();
+  });
+}
+
+void MetadataLease::RunWaiting() {
+  std::vector<Task> tasks;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    tasks.swap(waiting_);
+  }
+  for (Task& task : tasks) std::move(task)();
+}
+
+}  // namespace quorate::broker

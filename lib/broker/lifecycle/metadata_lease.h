@@ -1,0 +1,67 @@
+// File: broker/lifecycle/metadata_lease.h
+//
+// Proof that this broker's metadata are current. Retention, compaction, the expiry of producers and the removal of
+// strays need it: a broker that starts from an old snapshot, is cut off or wakes from a pause would otherwise delete
+// by settings that have long been changed.
+//
+// The lease begins when a read barrier is sent to the quorum. It holds for a few seconds, once the image has reached
+// the barrier and shows this broker unfenced under its present registration.
+//
+// Thread-safe.
+#ifndef QUORATE_BROKER_LIFECYCLE_METADATA_LEASE_H_
+#define QUORATE_BROKER_LIFECYCLE_METADATA_LEASE_H_
+
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "broker/partition_table.h"
+
+namespace quorate::broker {
+
+class MetadataLease : public std::enable_shared_from_this<MetadataLease> {
+ public:
+  using Barrier = std::function<void(ChannelDone<Offset>)>;  // as ReplicasDependencies::metadata_barrier
+
+  static constexpr absl::Duration kDuration = absl::Seconds(5);
+  // A lease younger than this isn't renewed. A failed renewal is retried after the same time.
+  static constexpr absl::Duration kRenewInterval = absl::Seconds(1);
+
+  MetadataLease(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table, Barrier barrier)
+      : context_(std::move(context)), table_(std::move(table)), barrier_(std::move(barrier)) {}
+
+  // The newest image. Null: the lease doesn't hold.
+  [[nodiscard]] MetadataImagePtr CurrentImage() const { return ImageWithin(kDuration); }
+  // Runs `task` on the executor once the lease has been renewed, however long that takes. Stop drops it. Each caller
+  // has one task waiting at most.
+  void WhenCurrent(Task task);
+  void Stop();
+
+ private:
+  struct Grant {
+    Instant since;
+    absl::Time wall_since;  // the monotonic clock stands still while a machine is suspended
+    Offset barrier;
+  };
+
+  [[nodiscard]] MetadataImagePtr ImageWithin(absl::Duration age) const;
+  void Renew();
+  void OnBarrier(Grant grant, const absl::StatusOr<Offset>& barrier);
+  void RunWaiting();
+
+  const std::shared_ptr<HostContext> context_;
+  const std::shared_ptr<PartitionTable> table_;
+  const Barrier barrier_;
+
+  mutable std::mutex mutex_;  // guards what follows
+  std::optional<Grant> grant_;
+  std::vector<Task> waiting_;  // not empty: a renewal is in flight or scheduled
+  bool stopped_ = false;
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_LIFECYCLE_METADATA_LEASE_H_

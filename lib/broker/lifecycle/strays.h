@@ -1,0 +1,54 @@
+// File: broker/lifecycle/strays.h
+//
+// A stray is a partition that the journal has and the metadata don't assign to this broker, although the broker saw no
+// deletion. Its topic may have been deleted during a long absence, or the metadata log may have been formatted anew.
+// The broker can't tell which, so it sets the records aside, says so, and deletes them only after a delay.
+//
+// The delay counts this process's running time, so a wall clock that jumps deletes nothing.
+//
+// Thread-safe.
+#ifndef QUORATE_BROKER_LIFECYCLE_STRAYS_H_
+#define QUORATE_BROKER_LIFECYCLE_STRAYS_H_
+
+#include <atomic>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "broker/lifecycle/metadata_lease.h"
+#include "broker/partition_table.h"
+
+namespace quorate::broker {
+
+class Strays : public std::enable_shared_from_this<Strays> {
+ public:
+  Strays(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table,
+         std::shared_ptr<MetadataLease> lease)
+      : context_(std::move(context)), table_(std::move(table)), lease_(std::move(lease)) {}
+
+  // Call it whenever the broker may have become unfenced. It acts only the first time that the broker is.
+  void OnMetadata();
+
+ private:
+  void After(absl::Duration delay, void (Strays::*run)());
+  void SetAside();
+  void OnSetAside(const absl::Status& status);
+  void Sweep();
+  bool IsDue(const journal::PartitionKey& key, const std::string& path);
+  void Log(LogLevel level, absl::string_view line) const { context_->log_sink->Write(level, "broker", line); }
+
+  const std::shared_ptr<HostContext> context_;
+  const std::shared_ptr<PartitionTable> table_;
+  const std::shared_ptr<MetadataLease> lease_;
+  std::atomic<bool> started_{false};
+
+  // One step runs at a time, and each step starts the next.
+  int failures_ = 0;
+  std::map<std::string, Instant> found_at_;  // by path
+  bool some_wait_ = false;                   // some strays wait for their deletion, as of the last sweep
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_LIFECYCLE_STRAYS_H_

@@ -1,0 +1,425 @@
+#include "broker/partition.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/simulation.h"
+#include "base/text.h"
+#include "broker/batch_walk.h"
+#include "broker/replica_incidents.h"
+#include "quorate/status.h"
+#include "wire/errors.h"
+
+namespace quorate::broker {
+namespace {
+
+constexpr absl::Duration kReopenBackoffMin = absl::Milliseconds(10);
+constexpr int kReopenDoublingsMax = 8;
+constexpr int kOpenRetriesMax = 5;
+constexpr absl::Duration kReportInterval = absl::Minutes(1);
+constexpr size_t kWaitingToOpenMax = 10'000;
+
+// A deposed leader lacks the batches that its successor took, and would judge their producers wrongly.
+bool FollowsFromProducerState(wire::ErrorCode error) {
+  return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
+         error == wire::kInvalidTxnState || error == wire::kPolicyViolation;
+}
+
+}  // namespace
+
+absl::Duration HostContext::BackoffAfter(int tries) const {
+  constexpr absl::Duration kMin = absl::Milliseconds(2);
+  return std::min(kMin * (1 << std::min(tries, 16)), std::max(options.fetch_backoff, kMin));
+}
+
+void HostContext::OnBroken(absl::string_view where, absl::Status broken) {
+  log_sink->Write(LogLevel::kError, "broker",
+                  absl::StrCat("event=invariant_broken where=\"", where, "\" cause=\"", broken.message(), "\""));
+  if (on_broken) on_broken(std::move(broken));
+}
+
+PartitionHost::PartitionHost(std::shared_ptr<HostContext> context, PartitionId id, std::string topic,
+                             int32_t min_insync_replicas, bool compacted)
+    : context_(std::move(context)),
+      id_(id),
+      topic_(std::move(topic)),
+      strand_(
+          context_->executor,
+          [this] {
+            if (StopIfBroken()) CarryOut();
+          },
+          nullptr, [this] { return shared_from_this(); }),
+      replica_options_{context_->options.self, context_->options.replica_lag_time_max, min_insync_replicas,
+                       context_->options.silence},
+      replica_(replica_options_) {
+  replica_.SetCompacted(compacted);
+}
+
+void PartitionHost::Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers,
+                            std::optional<partition::IsrProposal> proposed) {
+  if (proposed.has_value()) replica_.InheritProposal(*std::move(proposed));
+  replica_.SetKnowsLossyElections(context_->knows_lossy_elections);
+  replica_.OnAssignment(context_->clock->Now(), partition, std::move(peers), &effects_);
+  effects_.clear();  // its role begins when the log is open
+}
+
+bool PartitionHost::MustWait() const {
+  return state_ != State::kOpen && state_ != State::kFailed && !closed_ && waiting_to_open_.size() < kWaitingToOpenMax;
+}
+
+void PartitionHost::Postpone(Action action) {
+  waiting_to_open_.push_back(std::move(action));
+  OpenLog();
+}
+
+void PartitionHost::Assign(const PartitionInfo& partition, std::vector<partition::Peer> peers) {
+  Enter([this, partition, peers = std::move(peers)]() mutable {
+    if (closed_) return;
+    replica_.SetKnowsLossyElections(context_->knows_lossy_elections);
+    // A sole replica's log isn't needed before its first request.
+    if (partition.replicas.size() > 1) OpenLog();
+    replica_.OnAssignment(context_->clock->Now(), partition, std::move(peers), &effects_);
+    CarryOut();
+  });
+}
+
+void PartitionHost::SetMinInsyncReplicas(int32_t min) {
+  Tell([this, min](Replica& replica, Effects* out) {
+    replica_options_.min_insync_replicas = min;
+    replica.SetMinInsyncReplicas(context_->clock->Now(), min, out);
+  });
+}
+
+void PartitionHost::SetCompacted(bool compacted) {
+  Tell([compacted](Replica& replica, Effects* /*out*/) { replica.SetCompacted(compacted); });
+}
+
+// ---- Effects ----
+
+void PartitionHost::CarryOut() {
+  StopIfBroken();
+  log_start_.store(replica_.start().value(), std::memory_order_relaxed);
+  // Callbacks come back through the strand, so nothing is added here meanwhile.
+  for (const partition::LogChange& change : effects_.log) CarryOutChange(change);
+  StoreNow();
+  for (const partition::Finished& finished : effects_.finished) {
+    auto node = finishes_.extract(finished.token);
+    // Each write finishes exactly once, so its sender gets exactly one result.
+    if (!QUORATE_INVARIANT(!node.empty(), "token=", finished.token, " error=", finished.error)) continue;
+    std::move(node.mapped())(finished.error, finished.offset);
+  }
+  for (const uint64_t token : effects_.wake) {
+    auto node = wakes_.extract(token);
+    if (!node.empty()) std::move(node.mapped())();
+  }
+  for (const partition::Incident& incident : effects_.incidents) {
+    const bool is_repair = incident.kind == partition::Incident::Kind::kRepairStarted;
+    context_->log_sink->Write(is_repair ? LogLevel::kWarning : LogLevel::kError, "broker",
+                              DescribeIncident(topic_, id_.partition, incident));
+  }
+  if (state_ == State::kOpen && !closed_ && replica_.high_watermark() > last_sent_watermark_) {
+    last_sent_watermark_ = replica_.high_watermark();
+    context_->journal->RaiseWatermark(key(), last_sent_watermark_);
+  }
+  const bool fetch = effects_.fetch;
+  const bool isr = effects_.isr;
+  effects_.clear();
+  if (fetch && context_->on_fetch) context_->on_fetch(shared_from_this(), replica_);
+  if (isr && context_->on_isr) context_->on_isr(shared_from_this());
+  if (isr && context_->on_followers) context_->on_followers(shared_from_this(), replica_);
+  ArmTimer();
+}
+
+// After a broken invariant the state machine can't be trusted. Its pending effects are dropped, and a fresh one, which
+// starts out closed, refuses all further requests.
+bool PartitionHost::StopIfBroken() {
+  absl::Status broken = InvariantScope::Take();
+  if (broken.ok()) return false;
+  context_->OnBroken(absl::StrCat(topic_, "-", id_.partition), std::move(broken));
+  ++generation_;
+  closed_ = true;
+  to_store_.clear();
+  effects_.clear();
+  replica_.Forget(replica_options_);
+  replica_.Close(wire::kKafkaStorageError, &effects_);
+  for (auto& [token, finish] : std::exchange(finishes_, {})) std::move(finish)(wire::kKafkaStorageError, kNoOffset);
+  for (auto& [token, wake] : std::exchange(wakes_, {})) std::move(wake)();
+  for (Action& action : std::exchange(waiting_to_open_, {})) Run(std::move(action));
+  return true;
+}
+
+void PartitionHost::CarryOutChange(const partition::LogChange& change) {
+  using Kind = partition::LogChange::Kind;
+  journal::Journal* journal = context_->journal;
+  const auto written = [this, generation = generation_](Action then) {
+    return [self = shared_from_this(), generation, then = std::move(then)](absl::Status status) mutable {
+      self->OnWritten(std::move(status), generation, std::move(then));
+    };
+  };
+  Clock* clock = context_->clock;
+  const Offset offset = change.offset;
+  switch (change.kind) {
+    case Kind::kStartEpoch:
+      journal->StartEpoch(key(), Epoch(change.epoch), written([clock, epoch = change.epoch](Replica& r, Effects* out) {
+                            r.OnEpochDurable(clock->Now(), epoch, out);
+                          }));
+      return;
+    case Kind::kRaiseStart:
+      if (to_store_.empty()) snapshots_.Flush(replica_);
+      journal->RaiseStart(key(), offset, written([clock, offset](Replica& r, Effects* out) {
+                            r.OnStartDurable(clock->Now(), offset, out);
+                          }));
+      return;
+    case Kind::kReset:
+      stored_end_ = last_sent_watermark_ = offset;
+      journal->Reset(key(), offset,
+                     written([clock, offset](Replica& r, Effects* out) { r.OnDurable(clock->Now(), offset, out); }));
+      return;
+    case Kind::kTruncate:
+      state_ = State::kOpening;
+      journal->Truncate(key(), offset,
+                        [self = shared_from_this(), generation = generation_](const absl::StatusOr<Offset>& end) {
+                          self->Enter([&host = *self, generation, status = end.status()] {
+                            if (generation != host.generation_ || host.closed_) return;
+                            if (!status.ok()) return host.Fail(status);
+                            host.ReadLog();
+                          });
+                        });
+      return;
+  }
+}
+
+void PartitionHost::OnWritten(absl::Status status, uint64_t generation, Action then) {
+  Enter([this, status = std::move(status), generation, then = std::move(then)]() mutable {
+    if (generation != generation_ || closed_) return;
+    if (!status.ok()) return Fail(status);
+    Run(std::move(then));
+  });
+}
+
+void PartitionHost::ArmTimer() {
+  const Instant due = replica_.next_deadline();
+  if (due >= timer_at_) return;
+  timer_at_ = due;
+  context_->executor->PostAt(due, [weak = weak_from_this(), due] {
+    const std::shared_ptr<PartitionHost> self = weak.lock();
+    if (self == nullptr) return;
+    self->Tell([&host = *self, due](Replica& replica, Effects* out) {
+      if (host.timer_at_ == due) host.timer_at_ = Instant::Infinite();
+      replica.SetIsolated(host.context_->contact->isolated());
+      replica.OnTime(host.context_->clock->Now(), out);
+    });
+  });
+}
+
+// ---- Writing ----
+
+void PartitionHost::Append(NewBatch batch, partition::Write write, Finish finish) {
+  Do([this, batch = std::move(batch), write, finish = std::move(finish)](Replica& replica, Effects* out) mutable {
+    if (write.refused == wire::kNone && !context_->journal->CheckAppendTo(key()).ok())
+      write.refused = wire::kKafkaStorageError;
+    write.token = ++context_->last_token;
+    if (write.refused == wire::kKafkaStorageError) replica.HandOver(context_->clock->Now(), out);
+    replica.SetIsolated(context_->contact->isolated());
+    const partition::Admission admission = replica.Append(context_->clock->Now(), batch.info, write, out);
+    if (FollowsFromProducerState(admission.error)) {
+      ConfirmError(admission.error, [finish = std::move(finish)](wire::ErrorCode error) mutable {
+        std::move(finish)(error, kNoOffset);
+      });
+    } else if (admission.error != wire::kNone || write.acks == 0) {
+      std::move(finish)(admission.error, admission.base);
+    } else {
+      finishes_.emplace(write.token, std::move(finish));
+    }
+    if (!admission.append) return;
+    if (!QUORATE_INVARIANT(batch.bytes != nullptr && batch.size >= wire::kBatchHeaderBytes, "size=", batch.size))
+      return;
+    wire::SetBaseOffset(admission.base.value(), batch.bytes);
+    wire::SetLeaderEpoch(replica.assignment().leader_epoch, batch.bytes);
+    BufferSlice& slice = to_store_.emplace_back();
+    slice.owner = std::move(batch.owner);
+    slice.memory = absl::string_view(batch.bytes, batch.size);
+    to_store_end_ = admission.base + batch.info.last_delta + 1;
+  });
+}
+
+void PartitionHost::ConfirmError(wire::ErrorCode error, absl::AnyInvocable<void(wire::ErrorCode) &&> done) {
+  if (context_->confirm_leader == nullptr) return std::move(done)(error);
+  context_->confirm_leader(id_, replica_.assignment().leader_epoch,
+                           [error, done = std::move(done)](bool leads) mutable {
+                             std::move(done)(leads ? error : wire::kNotLeaderOrFollower);
+                           });
+}
+
+void PartitionHost::Store(std::vector<BufferSlice> batches, Offset end) {
+  QUORATE_INVARIANT(to_store_.empty(), "batches=", to_store_.size(), " end=", end.value());
+  to_store_ = std::move(batches);
+  to_store_end_ = end;
+}
+
+void PartitionHost::StoreNow() {
+  if (to_store_.empty()) return;
+  std::vector<BufferSlice> batches = std::exchange(to_store_, {});
+  const Offset end = to_store_end_;
+  // The written batches must match the state machine's count. One batch more or less would shift all later offsets.
+  QUORATE_INVARIANT(end == replica_.end(), "writes_up_to=", end.value(), " log_end=", replica_.end().value());
+  const size_t size = SizeOf(batches);
+  QUORATE_INVARIANT(size > 0 && replica_.open(), "size=", size, " open=", replica_.open());
+  std::vector<journal::PartitionAppend> appends(1);
+  appends[0] = {key(), std::move(batches), replica_.high_watermark(), std::exchange(stored_end_, end)};
+  context_->journal->Append(
+      std::move(appends), [self = shared_from_this(), generation = generation_, end](absl::Status status) {
+        self->OnWritten(std::move(status), generation, [&host = *self, end](Replica& replica, Effects* out) {
+          host.failures_ = 0;
+          replica.OnDurable(host.context_->clock->Now(), end, out);
+        });
+      });
+  snapshots_.OnAppended(replica_, size);
+}
+
+// ---- Waiting ----
+
+uint64_t PartitionHost::WaitForFinish(Finish finish) {
+  QUORATE_INVARIANT(strand_.RunsHere(), "topic=", topic_, " partition=", id_.partition);
+  const uint64_t token = ++context_->last_token;
+  finishes_.emplace(token, std::move(finish));
+  return token;
+}
+
+uint64_t PartitionHost::WaitForData(partition::ReadLimit limit, Offset after, Task wake) {
+  QUORATE_INVARIANT(strand_.RunsHere(), "topic=", topic_, " partition=", id_.partition);
+  const uint64_t token = ++context_->last_token;
+  wakes_.emplace(token, std::move(wake));
+  replica_.WaitForData(token, limit, after);
+  return token;
+}
+
+void PartitionHost::StopWaiting(uint64_t token) {
+  Enter([this, token] { ForgetWait(token); });
+}
+
+void PartitionHost::ForgetWait(uint64_t token) {
+  replica_.StopWaiting(token);
+  wakes_.erase(token);
+}
+
+void PartitionHost::Close(wire::ErrorCode error, bool remove) {
+  Enter([this, error, remove] {
+    if (!closed_) {
+      closed_ = true;
+      if (!remove) snapshots_.Flush(replica_);
+      replica_.Close(error, &effects_);
+      CarryOut();
+      for (Action& action : std::exchange(waiting_to_open_, {})) Run(std::move(action));
+    }
+    if (remove) context_->journal->Remove(key(), [](const absl::Status& /*status*/) {});
+  });
+}
+
+// ---- Opening ----
+
+void PartitionHost::OpenLog() {
+  if (state_ != State::kUnopened) return;
+  QUORATE_INVARIANT(!replica_.open() && !closed_, "end=", replica_.end().value());
+  state_ = State::kOpening;
+  // The log may exist already; then this call does nothing.
+  context_->journal->Create(key(), topic_, [self = shared_from_this(), generation = generation_](absl::Status status) {
+    if (!status.ok()) self->OnWritten(std::move(status), generation, nullptr);
+  });
+  ReadLog();
+}
+
+void PartitionHost::ReadLog() {
+  ReadStoredLog(context_->journal, key(), context_->WallMs(),
+                [self = shared_from_this(), generation = generation_](absl::StatusOr<partition::StoredLog> log) {
+                  self->Enter([&host = *self, generation, log = std::move(log)]() mutable {
+                    if (generation == host.generation_) host.OnLogRead(std::move(log));
+                  });
+                });
+}
+
+void PartitionHost::OnLogRead(absl::StatusOr<partition::StoredLog> log) {
+  if (closed_) return;
+  // Retention may have deleted the segment that was being read.
+  if (absl::IsInvalidArgument(log.status()) && ++open_retries_ <= kOpenRetriesMax) return ReadLog();
+  open_retries_ = 0;
+  if (!log.ok()) return Fail(log.status());
+  log->damaged = DamagedRanges();
+  stored_end_ = log->end;
+  QUORATE_INVARIANT(state_ == State::kOpening, "end=", log->end.value());
+  state_ = State::kOpen;
+  last_sent_watermark_ = log->high_watermark;
+  const uint64_t replayed_bytes = log->replayed_bytes;
+  replica_.OnOpened(context_->clock->Now(), *std::move(log), &effects_);
+  snapshots_.OnOpened(replica_, replayed_bytes);
+  CarryOut();
+  ReportDamage();
+  for (Action& action : std::exchange(waiting_to_open_, {})) Run(std::move(action));
+}
+
+// ---- Failures ----
+
+// The state machine may count batches that the journal refused, so it starts again from the stored log.
+void PartitionHost::Fail(const absl::Status& why) {
+  if (closed_) return;
+  ReportFailure(why);
+  ++generation_;
+  state_ = State::kFailed;
+  const Instant now = context_->clock->Now();
+  replica_.OnFailed(now, &effects_);
+  CarryOut();
+  for (Action& action : std::exchange(waiting_to_open_, {})) Run(std::move(action));
+  const absl::Duration backoff = kReopenBackoffMin * (1 << failures_);
+  failures_ = std::min(failures_ + 1, kReopenDoublingsMax);
+  context_->executor->PostAt(now + backoff, [weak = weak_from_this()] {
+    const std::shared_ptr<PartitionHost> self = weak.lock();
+    if (self == nullptr) return;
+    self->Enter([&host = *self] {
+      if (host.closed_) return;
+      host.state_ = State::kUnopened;
+      host.OpenLog();
+    });
+  });
+}
+
+void PartitionHost::OnReadFailed(absl::Status why) {
+  Tell([this, why = std::move(why)](Replica& replica, Effects* out) {
+    if (closed_) return;
+    ReportFailure(why);
+    replica.HandOver(context_->clock->Now(), out);
+  });
+}
+
+void PartitionHost::OnDamage() {
+  Tell([this](Replica& replica, Effects* out) {
+    replica.OnDamage(context_->clock->Now(), DamagedRanges(), out);
+    ReportDamage();
+  });
+}
+
+std::vector<partition::OffsetRange> PartitionHost::DamagedRanges() const {
+  std::vector<partition::OffsetRange> ranges;
+  for (const journal::OffsetRange& range : context_->journal->DamagedRanges(key())) {
+    ranges.push_back({range.begin, range.end});
+  }
+  return ranges;
+}
+
+void PartitionHost::ReportFailure(const absl::Status& why) {
+  const Instant now = context_->clock->Now();
+  if (now < report_failure_at_) return;
+  report_failure_at_ = now + kReportInterval;
+  context_->log_sink->Write(LogLevel::kError, "broker",
+                            absl::StrCat("event=replica_failed topic=", topic_, " partition=", id_.partition,
+                                         " cause=\"", ShownStatus(why), "\""));
+}
+
+void PartitionHost::ReportDamage() {
+  const Instant now = context_->clock->Now();
+  if (!replica_.open() || replica_.damaged().empty() || now < report_damage_at_) return;
+  report_damage_at_ = now + kReportInterval;
+  context_->log_sink->Write(LogLevel::kError, "broker", DescribeDamage(topic_, id_.partition, replica_));
+}
+
+}  // namespace quorate::broker

@@ -1,0 +1,225 @@
+// File: broker/partition.h
+//
+// One replica of this node: the state machine of the `partition` module, a strand that runs it, and the journal that
+// holds its bytes. A caller passes in a function, which runs with the state machine. Its effects (writes, responses and
+// notifications) are carried out before the next function runs.
+//
+// The log is opened when it is first needed. Calls that arrive meanwhile wait, in order.
+//
+// When the log fails, requests get KAFKA_STORAGE_ERROR, a leader hands over, and the log is opened again after a
+// backoff.
+//
+// When an invariant of the state machine breaks (base/invariant.h), no output of the event leaves. Pending requests
+// fail, the replica is closed for good, and the node hands over its leaderships and stops.
+//
+// Thread-safe. Functions and callbacks run on the strand: they must not block, and may call this object again. Close it
+// before the last reference is released, because the destructor doesn't complete pending requests.
+#ifndef QUORATE_BROKER_PARTITION_H_
+#define QUORATE_BROKER_PARTITION_H_
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/functional/any_invocable.h"
+#include "base/invariant.h"
+#include "base/strand.h"
+#include "broker/peer_contact.h"
+#include "broker/producer_snapshots.h"
+#include "broker/replicas.h"
+#include "journal/journal.h"
+#include "partition/replica.h"
+#include "wire/errors.h"
+
+namespace quorate::broker {
+
+class PartitionHost;
+
+// State shared by all PartitionHosts of a node.
+struct HostContext {
+  ReplicasOptions options;
+  Clock* clock = nullptr;
+  Executor* executor = nullptr;
+  journal::Journal* journal = nullptr;
+  std::shared_ptr<LogSink> log_sink;
+  // A follower's fetch position may have changed; a leader may have an ISR to propose. On the partition's strand.
+  std::function<void(const std::shared_ptr<PartitionHost>&, const partition::Replica&)> on_fetch;
+  std::function<void(const std::shared_ptr<PartitionHost>&)> on_isr;
+  // A leader may have followers to wake. On the partition's strand.
+  std::function<void(const std::shared_ptr<PartitionHost>&, const partition::Replica&)> on_followers;
+  // Dormant partitions may have ISRs to propose. On the executor.
+  std::function<void()> on_dormant_isrs;
+  // An invariant of the data path broke: the node has to stop. From any thread, perhaps more than once.
+  std::function<void(absl::Status)> on_broken;
+  // As LeaderCheck::Confirm. Null: the metadata are always current.
+  std::function<void(const PartitionId&, int32_t leader_epoch, absl::AnyInvocable<void(bool) &&>)> confirm_leader;
+  std::shared_ptr<PeerContact> contact = std::make_shared<PeerContact>();
+  std::atomic<uint64_t> last_token{0};
+  std::atomic<bool> knows_lossy_elections{false};  // by the level of quorate.version
+
+  [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
+  // The backoff before the next request to another broker, after this many failed attempts (K-R36).
+  [[nodiscard]] absl::Duration BackoffAfter(int tries) const;
+  // Whether an invariant broke in this thread's scope. If so, notifies the node and logs `where`.
+  bool StopIfBroken(absl::string_view where) {
+    absl::Status broken = InvariantScope::Take();
+    if (broken.ok()) return false;
+    OnBroken(where, std::move(broken));
+    return true;
+  }
+  void OnBroken(absl::string_view where, absl::Status broken);
+};
+
+// Guards code that runs on no strand: the node stops if an invariant breaks in it.
+class InvariantWatch {
+ public:
+  InvariantWatch(HostContext* context, absl::string_view where) : context_(context), where_(where) {}
+  ~InvariantWatch() { context_->StopIfBroken(where_); }
+  InvariantWatch(const InvariantWatch&) = delete;
+  InvariantWatch& operator=(const InvariantWatch&) = delete;
+
+ private:
+  HostContext* const context_;
+  const absl::string_view where_;
+  const InvariantScope scope_;
+};
+
+// A batch to be stored, in memory that nothing else reads yet. Its offset and leader epoch are still to be set.
+struct NewBatch {
+  std::shared_ptr<const void> owner;
+  char* bytes = nullptr;
+  size_t size = 0;
+  partition::BatchInfo info;
+};
+
+class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
+ public:
+  using Replica = partition::Replica;
+  using Effects = partition::Effects;
+  using Action = absl::AnyInvocable<void(Replica&, Effects*) &&>;
+  using Finish = absl::AnyInvocable<void(wire::ErrorCode error, Offset offset) &&>;
+
+  PartitionHost(std::shared_ptr<HostContext> context, PartitionId id, std::string topic, int32_t min_insync_replicas,
+                bool compacted = false);
+
+  [[nodiscard]] const PartitionId& id() const { return id_; }
+  [[nodiscard]] const std::string& topic() const { return topic_; }
+  [[nodiscard]] journal::PartitionKey key() const { return {id_.topic.value(), id_.partition}; }
+
+  // Sets the partition's metadata before this object is shared, so that no request finds it without. `proposed`: the
+  // ISR that was proposed while the partition was dormant.
+  void Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers,
+               std::optional<partition::IsrProposal> proposed = std::nullopt);
+
+  // Runs `action` once the log is open. If the replica is closed, the action gets an error from the state machine.
+  template <typename F>
+  void Do(F action) {
+    Enter([this, action = std::move(action)]() mutable {
+      MustWait() ? Postpone(Action(std::move(action))) : Run(std::move(action));
+    });
+  }
+  // Runs `action` now, even if the log isn't open: for updates that the state machine keeps until then.
+  template <typename F>
+  void Tell(F action) {
+    Enter([this, action = std::move(action)]() mutable { Run(std::move(action)); });
+  }
+  // The metadata assigns this replica to the node. Opens the log at once if the partition has other replicas.
+  void Assign(const PartitionInfo& partition, std::vector<partition::Peer> peers);
+  void SetMinInsyncReplicas(int32_t min);
+  void SetCompacted(bool compacted);
+  // The journal's list of this log's damaged ranges has changed.
+  void OnDamage();
+  // The disk refused a read. The replica stays open, because the rest of its log may be readable.
+  void OnReadFailed(absl::Status why);
+
+  // Writes a batch as this partition's leader. `finish` runs once, with the error and the base offset, when the write
+  // is acknowledged as `write` requires. This class chooses the write's token.
+  void Append(NewBatch batch, partition::Write write, Finish finish);
+  // Inside an action: stores whole batches from a leader's response, which the state machine has accepted, up to `end`.
+  // They are written once the action's other effects are carried out.
+  void Store(std::vector<BufferSlice> batches, Offset end);
+
+  // Inside an action: `done` gets `error` once the quorum has confirmed this leader, or else NOT_LEADER_OR_FOLLOWER.
+  // For errors that follow from the log and that clients don't retry. `done` runs on any thread.
+  void ConfirmError(wire::ErrorCode error, absl::AnyInvocable<void(wire::ErrorCode) &&> done);
+
+  // Inside an action: `finish` runs with what the state machine says of the token; `wake` when there is something to
+  // read.
+  uint64_t WaitForFinish(Finish finish);
+  uint64_t WaitForData(partition::ReadLimit limit, Offset after, Task wake);
+  void ForgetWait(uint64_t token);
+  // The same from anywhere.
+  void StopWaiting(uint64_t token);
+
+  // The log start offset, for responses. From any thread.
+  [[nodiscard]] Offset log_start() const { return Offset(log_start_.load(std::memory_order_relaxed)); }
+
+  // Pending and later requests fail with `error`. `remove`: also delete the log.
+  void Close(wire::ErrorCode error, bool remove);
+
+ private:
+  enum class State : uint8_t { kUnopened, kOpening, kOpen, kFailed };
+
+  // Runs `task` on the strand. The caller and the strand's runner keep this object alive, so tasks needn't.
+  template <typename F>
+  void Enter(F task) {
+    const std::shared_ptr<PartitionHost> self = shared_from_this();
+    strand_.Enter(std::move(task));
+  }
+  template <typename F>
+  void Run(F action) {
+    std::move(action)(replica_, &effects_);
+    CarryOut();
+  }
+  [[nodiscard]] bool MustWait() const;
+  void Postpone(Action action);
+  void CarryOut();
+  bool StopIfBroken();
+  void StoreNow();
+  void CarryOutChange(const partition::LogChange& change);
+  void ArmTimer();
+
+  void OpenLog();
+  void ReadLog();
+  void OnLogRead(absl::StatusOr<partition::StoredLog> log);
+  void OnWritten(absl::Status status, uint64_t generation, Action then);
+  void Fail(const absl::Status& why);
+  void ReportFailure(const absl::Status& why);
+  void ReportDamage();
+  [[nodiscard]] std::vector<partition::OffsetRange> DamagedRanges() const;
+
+  const std::shared_ptr<HostContext> context_;
+  const PartitionId id_;
+  const std::string topic_;
+  Strand strand_;
+
+  // ---- On the strand. ----
+  partition::ReplicaOptions replica_options_;
+  Replica replica_;
+  Effects effects_;
+  std::vector<BufferSlice> to_store_;
+  Offset to_store_end_;
+  Offset stored_end_;  // of the batches that the journal was given
+  int failures_ = 0;   // since the last append that succeeded
+  int open_retries_ = 0;
+  Instant report_failure_at_;  // the earliest time for the next log line
+  Instant report_damage_at_;   // likewise
+  State state_ = State::kUnopened;
+  bool closed_ = false;
+  uint64_t generation_ = 0;  // the log's generation; the journal's callbacks for an earlier one are ignored
+  std::vector<Action> waiting_to_open_;
+  absl::flat_hash_map<uint64_t, Finish> finishes_;
+  absl::flat_hash_map<uint64_t, Task> wakes_;
+  Instant timer_at_ = Instant::Infinite();
+  Offset last_sent_watermark_;  // as last reported to the journal
+  std::atomic<int64_t> log_start_{0};
+  ProducerSnapshots snapshots_{context_->journal, key()};
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_PARTITION_H_

@@ -1,0 +1,140 @@
+#include "broker/replication/fetch_session_client.h"
+
+#include <utility>
+
+#include "base/invariant.h"
+#include "wire/errors.h"
+
+namespace quorate::broker {
+namespace {
+
+// Whether both request the same records. The follower's log start offset only informs the leader.
+bool SameRecords(const FetchSession::Position& a, const FetchSession::Position& b) {
+  return a.leader_epoch == b.leader_epoch && a.last_epoch == b.last_epoch && a.from == b.from &&
+         (a.start == kNoOffset) == (b.start == kNoOffset);
+}
+
+// Returns the topic's entry at the end of a list that is built in topic order, adding it if needed.
+template <typename Topic>
+Topic& TopicOf(const PartitionId& id, std::vector<Topic>* topics) {
+  if (topics->empty() || topics->back().topic_id != id.topic.value()) {
+    topics->emplace_back().topic_id = id.topic.value();
+  }
+  return topics->back();
+}
+
+}  // namespace
+
+void FetchSession::Set(const PartitionId& id, const Position& position, Offset high_watermark) {
+  QUORATE_INVARIANT(position.from >= Offset(0) && position.start <= position.from, "from=", position.from.value(),
+                    " start=", position.start.value());
+  const auto [found, is_new] = partitions_.try_emplace(id);
+  Partition& partition = found->second;
+  partition.high_watermark = high_watermark;
+  if (!is_new && partition.position == position) return;
+  if (is_new || !SameRecords(partition.position, position)) partition.valid_from = 0;
+  partition.position = position;
+  news_.insert(id);
+  forgotten_.erase(id);
+}
+
+void FetchSession::Remove(const PartitionId& id) {
+  const auto found = partitions_.find(id);
+  if (found == partitions_.end()) return;
+  if (found->second.told) forgotten_.insert(id);
+  partitions_.erase(found);
+  news_.erase(id);
+}
+
+void FetchSession::NameAllAgain() {
+  for (const auto& [id, partition] : partitions_) news_.insert(news_.end(), id);
+}
+
+void FetchSession::Name(const PartitionId& id, Partition& partition, int32_t max_bytes,
+                        wire::FetchRequest* request) const {
+  partition.told = true;
+  if (partition.valid_from == 0) partition.valid_from = last_number_;
+  wire::FetchRequest::FetchPartition& requested = TopicOf(id, &request->topics).partitions.emplace_back();
+  requested.partition = id.partition;
+  requested.current_leader_epoch = partition.position.leader_epoch;
+  requested.fetch_offset = partition.position.from.value();
+  requested.last_fetched_epoch = partition.position.last_epoch;
+  requested.log_start_offset = partition.position.start.value();
+  requested.partition_max_bytes = max_bytes;
+  requested.high_watermark = partition.high_watermark.value();
+}
+
+FetchSession::Question FetchSession::Next(const Limits& limits) {
+  Question query{++last_number_, std::make_shared<wire::FetchRequest>()};
+  wire::FetchRequest& request = *query.request;
+  request.max_wait_ms = is_open() || refused_ ? limits.wait_ms : 0;
+  request.min_bytes = limits.min_bytes;
+  request.max_bytes = limits.max_bytes;
+  request.session_id = id_;
+  request.session_epoch = next_epoch_;
+  if (!is_open()) {
+    opened_by_ = last_number_;
+    opening_ = true;
+    for (auto& [id, partition] : partitions_) Name(id, partition, limits.partition_max_bytes, &request);
+  } else {
+    for (const PartitionId& id : news_) {
+      const auto partition = partitions_.find(id);
+      if (!QUORATE_INVARIANT(partition != partitions_.end(), "partition=", id.partition)) continue;
+      Name(id, partition->second, limits.partition_max_bytes, &request);
+    }
+    for (const PartitionId& id : forgotten_) {
+      TopicOf(id, &request.forgotten_topics_data).partitions.push_back(id.partition);
+    }
+    next_epoch_ = next_epoch_ == INT32_MAX ? 1 : next_epoch_ + 1;
+  }
+  news_.clear();
+  forgotten_.clear();
+  return query;
+}
+
+FetchSession::Verdict FetchSession::OnAnswer(uint64_t number, wire::ErrorCode error, int32_t session_id) {
+  QUORATE_INVARIANT(number > 0 && number <= last_number_, "answered=", number, " last_asked=", last_number_);
+  // A request from before the last full fetch belongs to a session that is gone.
+  const bool is_old = number < opened_by_;
+  if (number == opened_by_) opening_ = false;
+  switch (error) {
+    case wire::kNone:
+      break;
+    case wire::kFetchSessionIdNotFound:
+    case wire::kInvalidFetchSessionEpoch:
+    case wire::kFetchSessionTopicIdError:
+      if (is_old || number != last_number_) return Verdict::kOvertaken;
+      id_ = 0;
+      BeginAnew();
+      return Verdict::kForgotten;
+    default:
+      return is_old ? Verdict::kOvertaken : Verdict::kRefused;
+  }
+  if (is_old) return Verdict::kGood;
+  if (number == opened_by_) {
+    id_ = session_id;
+    refused_ = session_id == 0;
+    next_epoch_ = refused_ ? 0 : 1;
+  } else if (session_id != id_) {
+    // The leader has closed the session, because it was empty for a moment.
+    id_ = 0;
+    BeginAnew();
+  }
+  return Verdict::kGood;
+}
+
+void FetchSession::OnLost(uint64_t number) {
+  if (number < opened_by_) return;
+  opening_ = false;
+  BeginAnew();
+}
+
+std::optional<FetchSession::Position> FetchSession::AskedFor(const PartitionId& id, uint64_t number) const {
+  const auto found = partitions_.find(id);
+  if (found == partitions_.end()) return std::nullopt;
+  const Partition& partition = found->second;
+  if (partition.valid_from == 0 || partition.valid_from > number) return std::nullopt;
+  return partition.position;
+}
+
+}  // namespace quorate::broker

@@ -1,0 +1,101 @@
+// File: broker/replication/fetch_session_client.h
+//
+// The follower's side of a fetch session with one leader (KIP-227). The first request names every partition and its
+// fetch offset, and each later one only the changes. So a request's cost depends on the changes, not on the number of
+// partitions.
+//
+//   session.Set(id, position, high_watermark);            // as often as it changes
+//   const FetchSession::Question question = session.Next(limits);
+//   … the response: session.OnAnswer(question.number, error, session_id), and for each partition in it
+//   session.AskedFor(id, question.number)                 // the position that the leader responded to
+//
+// One request may supersede another: while the leader keeps a request parked, the next one can name new partitions. The
+// new request then waits for all of them, and the older one completes empty (K-F11).
+//
+// A leader's session cache may be full, or may evict the session. Then every request is a full fetch.
+//
+// Not thread-safe.
+#ifndef QUORATE_BROKER_REPLICATION_FETCH_SESSION_CLIENT_H_
+#define QUORATE_BROKER_REPLICATION_FETCH_SESSION_CLIENT_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
+#include "partition/replica.h"
+#include "quorate/metadata.h"
+#include "wire/errors.h"
+#include "wire/messages/fetch.h"
+
+namespace quorate::broker {
+
+class FetchSession {
+ public:
+  using Position = partition::FetchPosition;
+
+  struct Limits {
+    int32_t wait_ms = 0;  // while the leader has less than min_bytes; 0 when opening a session
+    int32_t min_bytes = 1;
+    int32_t max_bytes = 0;
+    int32_t partition_max_bytes = 0;
+  };
+  struct Question {
+    uint64_t number = 0;
+    std::shared_ptr<wire::FetchRequest> request;  // without the follower's identity
+  };
+  enum class Verdict : uint8_t {
+    kGood,
+    kOvertaken,  // a later request has superseded it, so it is empty
+    kForgotten,  // the leader doesn't know the session: the next request is a full fetch
+    kRefused,    // the whole request failed, with the response's error
+  };
+
+  // `high_watermark`: as the follower knows it.
+  void Set(const PartitionId& id, const Position& position, Offset high_watermark);
+  void Remove(const PartitionId& id);
+  // The next request names every partition. A leader counts a position only when it is named.
+  void NameAllAgain();
+
+  [[nodiscard]] bool empty() const { return partitions_.empty(); }
+  // Whether there are partitions or positions that the leader doesn't know yet.
+  [[nodiscard]] bool has_news() const { return !news_.empty(); }
+  // Whether the next request is incremental.
+  [[nodiscard]] bool is_open() const { return next_epoch_ != 0; }
+  // Whether a full fetch is in flight, whose response has to come first.
+  [[nodiscard]] bool is_opening() const { return opening_; }
+
+  Question Next(const Limits& limits);
+  Verdict OnAnswer(uint64_t number, wire::ErrorCode error, int32_t session_id);
+  // The request or its response was lost, so the leader may have reported changes that we missed.
+  void OnLost(uint64_t number);
+
+  // The position that request `number` fetched from; none if the partition's position has changed since.
+  [[nodiscard]] std::optional<Position> AskedFor(const PartitionId& id, uint64_t number) const;
+
+ private:
+  struct Partition {
+    Position position;
+    Offset high_watermark;
+    bool told = false;        // the leader's session has it
+    uint64_t valid_from = 0;  // the first request that asked for these records; 0: none yet
+  };
+
+  void BeginAnew() { next_epoch_ = 0; }
+  void Name(const PartitionId& id, Partition& partition, int32_t max_bytes, wire::FetchRequest* request) const;
+
+  absl::btree_map<PartitionId, Partition> partitions_;
+  absl::btree_set<PartitionId> news_;       // of partitions_: to name in the next request
+  absl::btree_set<PartitionId> forgotten_;  // removed here, but still in the leader's session
+  uint64_t last_number_ = 0;
+  uint64_t opened_by_ = 0;  // the last full fetch
+  bool opening_ = false;    // that request is in flight
+  bool refused_ = false;    // the leader's session cache was full
+  int32_t id_ = 0;
+  int32_t next_epoch_ = 0;  // 0: the next request is a full fetch
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_REPLICATION_FETCH_SESSION_CLIENT_H_

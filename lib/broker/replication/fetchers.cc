@@ -1,0 +1,346 @@
+#include "broker/replication/fetchers.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/text.h"
+#include "broker/fetched_batches.h"
+#include "broker/leader_range.h"
+#include "quorate/status.h"
+#include "wire/errors.h"
+#include "wire/messages/fetch.h"
+
+namespace quorate::broker {
+namespace {
+
+using partition::Effects;
+using partition::Replica;
+
+// The limit on requests parked at one leader. Each further one gathers changes for eight times as long before it is
+// sent.
+constexpr int kInFlightMax = 4;
+constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
+
+absl::Duration GatherFor(int in_flight) { return kGatherMin * (1 << (3 * (in_flight - 1))); }
+
+FetchSession::Limits LimitsOf(const ReplicasOptions& options) {
+  FetchSession::Limits limits;
+  limits.wait_ms = static_cast<int32_t>(absl::ToInt64Milliseconds(options.fetch_wait_max));
+  limits.min_bytes = options.fetch_min_bytes;
+  limits.max_bytes = options.fetch_response_max_bytes;
+  limits.partition_max_bytes = options.fetch_partition_max_bytes;
+  return limits;
+}
+
+bool HasBytes(const wire::Records& records) {
+  return std::any_of(records.begin(), records.end(), [](const BufferSlice& slice) { return slice.size() > 0; });
+}
+
+}  // namespace
+
+std::shared_ptr<Fetchers> Fetchers::Make(std::shared_ptr<HostContext> context, ReplicaChannel* channel) {
+  return std::shared_ptr<Fetchers>(new Fetchers(std::move(context), channel));
+}
+
+void Fetchers::SetBrokerEpoch(BrokerEpoch epoch) {
+  std::vector<NodeId> leaders;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (epoch == kNoBrokerEpoch) return;
+    const bool is_new = std::exchange(epoch_, epoch) != epoch;
+    for (const auto& [id, leader] : leaders_) {
+      // A position that was reported under the former registration doesn't admit a follower to the ISR.
+      if (is_new) leader->session.NameAllAgain();
+      leaders.push_back(id);
+    }
+  }
+  for (const NodeId id : leaders) SendDue(id);
+}
+
+void Fetchers::Stop() {
+  absl::btree_map<PartitionId, Follower> followers;  // releases the partitions without the lock
+  const std::lock_guard<std::mutex> lock(mutex_);
+  stopped_ = true;
+  followers.swap(followers_);
+}
+
+// ---- Changes of replicas ----
+
+Fetchers::Leader& Fetchers::LeaderOf(NodeId id) {
+  std::unique_ptr<Leader>& leader = leaders_[id];
+  if (leader == nullptr) leader = std::make_unique<Leader>();
+  return *leader;
+}
+
+void Fetchers::OnChange(const std::shared_ptr<PartitionHost>& host, const Replica& replica) {
+  const bool follows = replica.role() == Replica::Role::kFollower;
+  NodeId former_leader;
+  NodeId leader;
+  bool is_lost = false;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (stopped_) return;
+    auto found = followers_.find(host->id());
+    if (found == followers_.end()) {
+      if (!follows) return;
+      found = followers_.try_emplace(host->id()).first;
+      found->second.host = host;
+    }
+    Follower& follower = found->second;
+    former_leader = leader = follower.leader;
+    if (!follows || leader != replica.assignment().leader) Leave(follower, host->id());
+    if (follows) {
+      leader = replica.assignment().leader;
+      Update(follower, host->id(), replica);
+      is_lost = !LeaderOf(leader).lost.empty();
+    } else {
+      followers_.erase(found);
+    }
+  }
+  if (is_lost) AskOffsets(leader);
+  SendDue(leader);
+  // The next request to the former leader may have waited for this replica's write.
+  if (former_leader != leader && former_leader != kNoNode) SendDue(former_leader);
+}
+
+void Fetchers::Leave(Follower& follower, const PartitionId& id) {
+  if (follower.leader == kNoNode) return;
+  SetWriting(follower, false);
+  Leader& leader = LeaderOf(follower.leader);
+  leader.session.Remove(id);
+  leader.lost.erase(id);
+  follower.leader = kNoNode;
+}
+
+void Fetchers::SetWriting(Follower& follower, bool writing) {
+  if (follower.writing == writing) return;
+  follower.writing = writing;
+  int& count = LeaderOf(follower.leader).writing;
+  count += writing ? 1 : -1;
+  // If the count were too high, no request would ever go to that leader again.
+  QUORATE_INVARIANT(count >= 0, "leader=", follower.leader.value(), " writing=", count);
+}
+
+void Fetchers::Update(Follower& follower, const PartitionId& id, const Replica& replica) {
+  const Instant now = context_->clock->Now();
+  const std::optional<Position> next = replica.NextFetch(now);
+  follower.leader = replica.assignment().leader;
+  Leader& leader = LeaderOf(follower.leader);
+  if (follower.leader_epoch != replica.assignment().leader_epoch) {
+    follower.leader_epoch = replica.assignment().leader_epoch;
+    follower.errors = 0;
+    // A leader that was just elected is alive, so reset the backoff.
+    leader.not_before = Instant();
+    leader.failures = 0;
+  }
+  leader.lost.erase(id);
+  const bool writing = !next.has_value() && replica.open() && replica.durable() != replica.end();
+  SetWriting(follower, writing);
+  if (next.has_value() && !next->request_offsets) {
+    leader.session.Set(id, *next, replica.high_watermark());
+  } else if (next.has_value()) {
+    leader.session.Remove(id);
+    leader.lost.emplace(id, *next);
+  } else if (!writing) {
+    leader.session.Remove(id);
+  }
+  if (replica.paused_until() > now && replica.paused_until() != follower.paused_until) {
+    follower.paused_until = replica.paused_until();
+    ResumeAt(follower.paused_until, follower.host);
+  }
+}
+
+void Fetchers::ResumeAt(Instant when, const std::shared_ptr<PartitionHost>& host) {
+  context_->executor->PostAt(when, [weak = std::weak_ptr<PartitionHost>(host)] {
+    const std::shared_ptr<PartitionHost> self = weak.lock();
+    if (self != nullptr) self->Tell([](Replica&, Effects* out) { out->fetch = true; });
+  });
+}
+
+// ---- Requests ----
+
+Instant Fetchers::NextRequestAt(const Leader& leader) const {
+  const bool must_wait = stopped_ || epoch_ == kNoBrokerEpoch || waiting_for_room_ || leader.sending ||
+                         leader.writing > 0 || leader.session.is_opening();
+  if (must_wait || leader.session.empty() || leader.in_flight == kInFlightMax) return Instant::Infinite();
+  if (leader.in_flight == 0 || !leader.session.is_open()) return leader.not_before;
+  if (!leader.session.has_news()) return Instant::Infinite();
+  return std::max(leader.not_before, leader.last_sent + GatherFor(leader.in_flight));
+}
+
+void Fetchers::SendDue(NodeId id) {
+  const InvariantWatch watch(context_.get(), "fetchers");
+  while (true) {
+    FetchSession::Question request;
+    {
+      const std::lock_guard<std::mutex> lock(mutex_);
+      Leader& leader = LeaderOf(id);
+      const Instant now = context_->clock->Now();
+      const Instant when = NextRequestAt(leader);
+      if (when > now) return ArmTimer(id, leader, when);
+      if (!context_->journal->HasRoom()) return WaitForRoom();
+      QUORATE_INVARIANT(!leader.sending && leader.in_flight < kInFlightMax, "in_flight=", leader.in_flight);
+      request = leader.session.Next(LimitsOf(context_->options));
+      request.request->replica_id = context_->options.self.value();
+      request.request->replica_state = {context_->options.self.value(), epoch_.value()};
+      leader.sending = true;
+      leader.last_sent = now;
+      ++leader.in_flight;
+    }
+    channel_->Fetch(id, std::move(request.request),
+                    context_->options.fetch_wait_max + context_->options.request_timeout,
+                    [self = shared_from_this(), id, number = request.number](auto response) {
+                      self->OnAnswer(id, number, std::move(response));
+                    });
+    const std::lock_guard<std::mutex> lock(mutex_);
+    LeaderOf(id).sending = false;
+  }
+}
+
+void Fetchers::ArmTimer(NodeId id, Leader& leader, Instant when) {
+  if (when >= leader.timer_at) return;
+  leader.timer_at = when;
+  context_->executor->PostAt(when, [weak = weak_from_this(), id, when] {
+    const std::shared_ptr<Fetchers> self = weak.lock();
+    if (self == nullptr) return;
+    {
+      const std::lock_guard<std::mutex> lock(self->mutex_);
+      Instant& timer_at = self->LeaderOf(id).timer_at;
+      if (timer_at == when) timer_at = Instant::Infinite();
+    }
+    self->SendDue(id);
+  });
+}
+
+void Fetchers::WaitForRoom() {
+  waiting_for_room_ = true;
+  context_->journal->WhenRoom([weak = weak_from_this()] {
+    const std::shared_ptr<Fetchers> self = weak.lock();
+    if (self == nullptr) return;
+    std::vector<NodeId> leaders;
+    {
+      const std::lock_guard<std::mutex> lock(self->mutex_);
+      self->waiting_for_room_ = false;
+      for (const auto& [id, leader] : self->leaders_) leaders.push_back(id);
+    }
+    for (const NodeId id : leaders) self->SendDue(id);
+  });
+}
+
+void Fetchers::AskOffsets(NodeId id) {
+  std::vector<LeaderRangeLookup::Entry> entries;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    Leader& leader = LeaderOf(id);
+    if (stopped_ || leader.requesting_offsets || leader.lost.empty()) return;
+    leader.requesting_offsets = true;
+    for (const auto& [partition, position] : leader.lost) {
+      const auto follower = followers_.find(partition);
+      if (!QUORATE_INVARIANT(follower != followers_.end(), "partition=", partition.partition)) continue;
+      entries.push_back({follower->second.host, position, context_->BackoffAfter(follower->second.errors)});
+    }
+    leader.lost.clear();
+  }
+  LeaderRangeLookup::Hooks hooks;
+  hooks.is_stopped = [self = shared_from_this()] {
+    const std::lock_guard<std::mutex> lock(self->mutex_);
+    return self->stopped_;
+  };
+  hooks.done = [self = shared_from_this(), id] {
+    {
+      const std::lock_guard<std::mutex> lock(self->mutex_);
+      self->LeaderOf(id).requesting_offsets = false;
+    }
+    self->AskOffsets(id);
+  };
+  std::make_shared<LeaderRangeLookup>(context_, channel_, id, std::move(entries))->Begin(std::move(hooks));
+}
+
+// ---- Responses ----
+
+void Fetchers::OnAnswer(NodeId id, uint64_t number, absl::StatusOr<Received<wire::FetchResponse>> reply) {
+  const InvariantWatch watch(context_.get(), "fetchers");
+  std::vector<Delivery> deliveries;
+  absl::Status problem = reply.status();
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    Leader& leader = LeaderOf(id);
+    QUORATE_INVARIANT(leader.in_flight > 0, "leader=", id.value(), " request=", number);
+    --leader.in_flight;
+    if (stopped_) return;
+    using Verdict = FetchSession::Verdict;
+    Verdict verdict = Verdict::kRefused;
+    if (reply.ok()) {
+      const wire::FetchResponse& response = *reply->response;
+      verdict = leader.session.OnAnswer(number, response.error_code, response.session_id);
+      if (verdict == Verdict::kRefused)
+        problem = MakeKafkaError(response.error_code, "the leader refuses to be followed");
+      if (verdict == Verdict::kGood) deliveries = Sort(id, leader, number, response);
+    } else {
+      leader.session.OnLost(number);
+    }
+    if (verdict == Verdict::kGood) leader.failures = 0;
+    if (verdict == Verdict::kRefused || verdict == Verdict::kForgotten) {
+      leader.not_before = context_->clock->Now() + context_->BackoffAfter(leader.failures);
+      if (++leader.failures > 1) problem = absl::OkStatus();  // one line for each outage
+    }
+  }
+  if (!problem.ok()) {
+    context_->log_sink->Write(
+        LogLevel::kWarning, "broker",
+        absl::StrCat("event=fetch_failed leader=", id.value(), " cause=\"", ShownStatus(problem), "\""));
+  }
+  for (Delivery& delivery : deliveries) Deliver(std::move(delivery));
+  SendDue(id);
+}
+
+std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64_t number,
+                                               const wire::FetchResponse& response) {
+  std::vector<Delivery> deliveries;
+  for (const wire::FetchResponse::FetchableTopicResponse& topic : response.responses) {
+    for (const wire::FetchResponse::PartitionData& data : topic.partitions) {
+      const PartitionId partition{TopicId(topic.topic_id), data.partition_index};
+      const std::optional<Position> requested = leader.session.AskedFor(partition, number);
+      const auto follower = followers_.find(partition);
+      if (!requested.has_value() || follower == followers_.end() || follower->second.leader != id) continue;
+      Follower& to = follower->second;
+      // Records that the replica can't accept, and a truncation that it refuses, recur like an error, and back off like
+      // one.
+      const bool is_quiet =
+          data.error_code == wire::kNone && !HasBytes(data.records) && data.diverging_epoch.end_offset < 0;
+      if (std::exchange(to.responded_from, requested->from) != requested->from) to.errors = 0;
+      to.errors = is_quiet ? 0 : to.errors + 1;
+      if (HasBytes(data.records)) SetWriting(to, true);  // until the partition reports the outcome
+      deliveries.push_back({to.host, *requested, &data, context_->BackoffAfter(std::max(to.errors - 1, 0))});
+    }
+  }
+  return deliveries;
+}
+
+void Fetchers::Deliver(Delivery delivery) {
+  const wire::FetchResponse::PartitionData& data = *delivery.data;
+  FetchedBatches batches = ReadFetched(data.records);
+  partition::Fetched response;
+  response.error = batches.damaged && batches.infos.empty() ? wire::kCorruptMessage : data.error_code;
+  if (data.diverging_epoch != wire::FetchResponse::EpochEndOffset()) {
+    response.diverging = {data.diverging_epoch.epoch, Offset(data.diverging_epoch.end_offset)};
+  }
+  response.high_watermark = Offset(data.high_watermark);
+  response.start = Offset(data.log_start_offset);
+  PartitionHost& host = *delivery.host;
+  host.Tell([context = context_, &host, requested = delivery.requested, backoff = delivery.backoff,
+             response = std::move(response), batches = std::move(batches)](Replica& replica, Effects* out) mutable {
+    const Instant now = context->clock->Now();
+    response.batches = batches.infos;
+    const size_t taken = replica.OnFetched(now, requested, response, context->WallMs(), out);
+    if (taken > 0) host.Store(batches.First(taken), replica.end());
+    // Without a backoff the leader would send the same batches again at once.
+    const bool in_vain = taken == 0 && !batches.infos.empty() && replica.NextFetch(now) == requested;
+    if (in_vain || replica.paused_until() > now) replica.Pause(now + backoff);
+    out->fetch = true;
+  });
+}
+
+}  // namespace quorate::broker

@@ -1,0 +1,118 @@
+// File: broker/replication/fetchers.h
+//
+// The followers' side of replication: one fetch session per leader, for all partitions of this node that follow it.
+// Replicas decide where to fetch from and which batches to accept (partition/replica.h). This class carries their
+// positions to the leader, and the responses back.
+//
+//   auto fetchers = Fetchers::Make(context, channel);
+//   context->on_fetch = …                    // OnChange
+//   fetchers->SetBrokerEpoch(epoch);         // nothing is fetched before this incarnation's first registration
+//
+// The leader parks a request until it has data. A response's records are written to disk before the next request is
+// sent, because its fetch offsets acknowledge them. All partitions of a response share the journal's flush. A partition
+// that starts following while a request is parked doesn't wait for it: the next request names the partition and
+// supersedes the parked one (fetch_session_client.h).
+//
+// A request's cost depends on the changes since the last one. Responses are bounded in bytes, and nothing is fetched
+// while the journal is full. An error of one partition backs off only that one: 2 ms at first, doubling up to
+// replica.fetch.backoff.ms (K-R36), because after an election the other brokers often need only a moment to learn of
+// it. An unreachable leader is retried with the same backoff, and at once when the metadata gives it a new leadership.
+//
+// Thread-safe. Partitions and the channel are called without a lock held.
+#ifndef QUORATE_BROKER_REPLICATION_FETCHERS_H_
+#define QUORATE_BROKER_REPLICATION_FETCHERS_H_
+
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "absl/container/btree_map.h"
+#include "broker/partition.h"
+#include "broker/replication/fetch_session_client.h"
+#include "broker/replication/replica_channel.h"
+#include "quorate/environment.h"
+
+namespace quorate::broker {
+
+class Fetchers : public std::enable_shared_from_this<Fetchers> {
+ public:
+  using Position = partition::FetchPosition;
+
+  // `channel` outlives the responses to its calls.
+  static std::shared_ptr<Fetchers> Make(std::shared_ptr<HostContext> context, ReplicaChannel* channel);
+
+  // The replica's fetch position may have changed. On the partition's strand.
+  void OnChange(const std::shared_ptr<PartitionHost>& host, const partition::Replica& replica);
+  // Our registration. kNoBrokerEpoch changes nothing: a broker that shuts down keeps following.
+  void SetBrokerEpoch(BrokerEpoch epoch);
+  // Sends no more requests, and drops later responses.
+  void Stop();
+
+ private:
+  // A partition that follows.
+  struct Follower {
+    std::shared_ptr<PartitionHost> host;
+    NodeId leader = kNoNode;
+    bool writing = false;  // the fetched records are being written to disk
+    int32_t leader_epoch = -1;
+    Offset responded_from = kNoOffset;  // the fetch offset of the last response
+    int errors = 0;                     // responses in a row that left the replica at that offset
+    Instant paused_until;
+  };
+  struct Leader {
+    FetchSession session;
+    int in_flight = 0;
+    int writing = 0;       // followers whose `writing` is set
+    bool sending = false;  // a thread is calling the channel
+    Instant last_sent;
+    Instant not_before;  // after failures
+    int failures = 0;    // in a row
+    Instant timer_at = Instant::Infinite();
+    absl::btree_map<PartitionId, Position> lost;  // out of range: they need the leader's start and end offsets
+    bool requesting_offsets = false;
+  };
+  // One partition's part of a response.
+  struct Delivery {
+    std::shared_ptr<PartitionHost> host;
+    Position requested;
+    const wire::FetchResponse::PartitionData* data = nullptr;
+    absl::Duration backoff;  // the backoff, in case of an error
+  };
+
+  Fetchers(std::shared_ptr<HostContext> context, ReplicaChannel* channel)
+      : context_(std::move(context)), channel_(channel) {}
+
+  // ---- With mutex_ held ----
+  Leader& LeaderOf(NodeId id);
+  void Update(Follower& follower, const PartitionId& id, const partition::Replica& replica);
+  void Leave(Follower& follower, const PartitionId& id);
+  void SetWriting(Follower& follower, bool writing);
+  void ResumeAt(Instant when, const std::shared_ptr<PartitionHost>& host);
+  // When the next request may be sent; infinite while none is needed.
+  [[nodiscard]] Instant NextRequestAt(const Leader& leader) const;
+  void ArmTimer(NodeId id, Leader& leader, Instant when);
+  void WaitForRoom();
+  // Splits a response into one delivery per partition.
+  std::vector<Delivery> Sort(NodeId id, Leader& leader, uint64_t number, const wire::FetchResponse& response);
+
+  // ---- Without mutex_ ----
+  void SendDue(NodeId id);
+  void OnAnswer(NodeId id, uint64_t number, absl::StatusOr<Received<wire::FetchResponse>> reply);
+  void Deliver(Delivery delivery);
+  void AskOffsets(NodeId id);
+
+  const std::shared_ptr<HostContext> context_;
+  ReplicaChannel* const channel_;
+
+  std::mutex mutex_;  // guards what follows
+  absl::btree_map<PartitionId, Follower> followers_;
+  absl::btree_map<NodeId, std::unique_ptr<Leader>> leaders_;
+  BrokerEpoch epoch_ = kNoBrokerEpoch;
+  bool waiting_for_room_ = false;
+  bool stopped_ = false;
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_REPLICATION_FETCHERS_H_

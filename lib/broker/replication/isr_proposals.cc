@@ -1,0 +1,313 @@
+#include "broker/replication/isr_proposals.h"
+
+#include <algorithm>
+#include <atomic>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "base/text.h"
+#include "quorate/status.h"
+#include "wire/errors.h"
+
+namespace quorate::broker {
+namespace {
+
+using partition::Effects;
+using partition::Replica;
+
+constexpr absl::Duration kResendBackoffMin = absl::Milliseconds(50);
+constexpr absl::Duration kResendBackoffMax = absl::Seconds(1);
+constexpr absl::Duration kRequestTimeoutMax = absl::Seconds(5);
+
+absl::Duration BackoffAfter(int failures) {
+  return std::min(kResendBackoffMin * (1 << std::min(failures, 5)), kResendBackoffMax);
+}
+
+// Only these errors guarantee that nothing changed.
+bool IsRefusal(wire::ErrorCode error) {
+  return error == wire::kIneligibleReplica || error == wire::kOperationNotAttempted;
+}
+
+// The partition has changed, by this proposal or before it, and the metadata will show how.
+bool IsOvertaken(wire::ErrorCode error) {
+  return error == wire::kNone || error == wire::kInvalidUpdateVersion || error == wire::kFencedLeaderEpoch ||
+         error == wire::kUnknownTopicId;
+}
+
+void AddChange(const PartitionId& id, const partition::IsrProposal& proposal, IsrChangeRequest* request) {
+  IsrChange& change = request->changes.emplace_back();
+  change.id = id;
+  change.leader_epoch = proposal.leader_epoch;
+  change.partition_epoch = proposal.partition_epoch;
+  change.isr.reserve(proposal.isr.size());
+  for (const partition::IsrMember& member : proposal.isr) {
+    change.isr.push_back({member.id, member.id == request->broker ? request->epoch : member.epoch});
+  }
+}
+
+}  // namespace
+
+struct IsrProposals::Round {
+  struct Entry {
+    std::shared_ptr<PartitionHost> host;
+    bool leads = false;  // and has followers
+    std::optional<Proposal> proposal;
+  };
+  std::vector<Entry> entries;
+  std::vector<DormantIsrs::Entry> dormant;  // they follow `entries` in the request
+  std::atomic<size_t> unanswered{0};        // entries whose partition hasn't replied yet
+  BrokerEpoch epoch;
+  Instant sent_at;
+
+  [[nodiscard]] size_t size() const { return entries.size() + dormant.size(); }
+};
+
+std::shared_ptr<IsrProposals> IsrProposals::Make(std::shared_ptr<HostContext> context, ControllerChannel* channel,
+                                                 std::shared_ptr<PartitionTable> table) {
+  return std::shared_ptr<IsrProposals>(new IsrProposals(std::move(context), channel, std::move(table)));
+}
+
+IsrProposals::IsrProposals(std::shared_ptr<HostContext> context, ControllerChannel* channel,
+                           std::shared_ptr<PartitionTable> table)
+    : context_(std::move(context)),
+      channel_(channel),
+      table_(std::move(table)),
+      request_timeout_(std::min(context_->options.request_timeout, kRequestTimeoutMax)) {}
+
+void IsrProposals::OnChange(const std::shared_ptr<PartitionHost>& host) {
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (stopped_) return;
+    leaders_[host->id()].host = host;
+    due_.insert(host->id());
+  }
+  SendDue();
+}
+
+void IsrProposals::SetBrokerEpoch(BrokerEpoch epoch) {
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (epoch_ == epoch) return;
+    epoch_ = epoch;
+    not_before_ = Instant();
+    AskAll();
+  }
+  SendDue();
+}
+
+void IsrProposals::OnControllerChanged() {
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    not_before_ = Instant();
+    failures_ = 0;
+  }
+  SendDue();
+}
+
+void IsrProposals::Stop() {
+  absl::btree_map<PartitionId, Leader> leaders;  // releases the partitions without the lock
+  const std::lock_guard<std::mutex> lock(mutex_);
+  stopped_ = true;
+  leaders.swap(leaders_);
+  due_.clear();
+  later_.clear();
+}
+
+// ---- Time ----
+
+void IsrProposals::AskAll() {
+  for (const auto& [id, leader] : leaders_) due_.insert(due_.end(), id);
+}
+
+void IsrProposals::ArmTimer(Instant when) {
+  if (when >= timer_at_) return;
+  timer_at_ = when;
+  context_->executor->PostAt(when, [weak = weak_from_this(), when] {
+    if (const std::shared_ptr<IsrProposals> self = weak.lock()) self->OnTimer(when);
+  });
+}
+
+void IsrProposals::OnTimer(Instant when) {
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (timer_at_ == when) timer_at_ = Instant::Infinite();
+    const Instant now = context_->clock->Now();
+    while (!later_.empty() && later_.begin()->first <= now) due_.insert(later_.extract(later_.begin()).value().second);
+    if (!later_.empty()) ArmTimer(later_.begin()->first);
+  }
+  SendDue();
+}
+
+void IsrProposals::CheckLag() {
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    checks_lag_ = false;
+    AskAll();
+  }
+  SendDue();
+}
+
+// ---- A round: leaders make their proposals, and the controller decides ----
+
+void IsrProposals::SendDue() {
+  auto round = std::make_shared<Round>();
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (stopped_ || busy_ || epoch_ == kNoBrokerEpoch) return;
+    const Instant now = context_->clock->Now();
+    if (due_.empty() && !HasDormantDue(now)) return;
+    if (not_before_ > now) return ArmTimer(not_before_);
+    if (!checks_lag_) {
+      checks_lag_ = true;
+      context_->executor->PostAt(now + context_->options.replica_lag_time_max / 2, [weak = weak_from_this()] {
+        if (const std::shared_ptr<IsrProposals> self = weak.lock()) self->CheckLag();
+      });
+    }
+    while (!due_.empty() && round->entries.size() < kChangesPerRequest) {
+      const auto leader = leaders_.find(*due_.begin());
+      due_.erase(due_.begin());
+      if (leader != leaders_.end()) round->entries.push_back({leader->second.host, false, std::nullopt});
+    }
+    busy_ = true;
+    round->epoch = epoch_;
+  }
+  if (round->entries.empty())
+    return context_->executor->Post([self = shared_from_this(), round] { self->Send(round); });
+  round->unanswered = round->entries.size();
+  for (Round::Entry& entry : round->entries) {
+    entry.host->Tell([self = shared_from_this(), round, &entry](Replica& replica, Effects* out) {
+      entry.proposal = replica.ProposeIsr(self->context_->clock->Now(), out);
+      entry.leads = entry.proposal.has_value() ||  // a replica without a log may resign
+                    (replica.role() == Replica::Role::kLeader && replica.assignment().replicas.size() > 1);
+      if (--round->unanswered == 0) self->context_->executor->Post([self, round] { self->Send(round); });
+    });
+  }
+}
+
+bool IsrProposals::HasDormantDue(Instant now) {
+  if (table_ == nullptr || !table_->HasDormantIsrs()) return false;
+  if (dormant_not_before_ > now) ArmTimer(dormant_not_before_);
+  return dormant_not_before_ <= now;
+}
+
+bool IsrProposals::MayPropose(const PartitionId& id, const Proposal& proposal, Instant now) {
+  const Leader& leader = leaders_[id];
+  const bool has_response =
+      leader.leader_epoch == proposal.leader_epoch && leader.partition_epoch == proposal.partition_epoch;
+  if (!has_response || leader.again_at <= now) return true;
+  later_.emplace(leader.again_at, id);
+  ArmTimer(leader.again_at);
+  return false;
+}
+
+void IsrProposals::Send(const std::shared_ptr<Round>& round) {
+  const InvariantWatch watch(context_.get(), "ISR proposals");
+  IsrChangeRequest request{.broker = context_->options.self, .epoch = round->epoch, .changes = {}};
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (stopped_) return;
+    QUORATE_INVARIANT(busy_ && round->unanswered == 0, "partitions=", round->entries.size());
+    round->sent_at = context_->clock->Now();
+    std::erase_if(round->entries, [&](const Round::Entry& entry) {
+      const PartitionId& id = entry.host->id();
+      // If it is due again, it may have begun to lead meanwhile.
+      if (!entry.leads && !due_.contains(id)) leaders_.erase(id);
+      return !entry.proposal.has_value() || !MayPropose(id, *entry.proposal, round->sent_at);
+    });
+    if (HasDormantDue(round->sent_at)) round->dormant = table_->TakeDormantIsrs(kChangesPerRequest - round->size());
+    if (round->size() == 0) busy_ = false;
+  }
+  if (round->size() == 0) return SendDue();
+  for (const Round::Entry& entry : round->entries) AddChange(entry.host->id(), *entry.proposal, &request);
+  for (const DormantIsrs::Entry& entry : round->dormant) AddChange(entry.id, entry.proposal, &request);
+  channel_->AlterPartition(std::move(request), request_timeout_,
+                           [self = shared_from_this(), round](absl::StatusOr<IsrChangeReply> reply) {
+                             self->OnAnswer(round, std::move(reply));
+                           });
+}
+
+void IsrProposals::OnAnswer(const std::shared_ptr<Round>& round, absl::StatusOr<IsrChangeReply> reply) {
+  if (reply.ok() && reply->outcomes.size() != round->size()) {
+    reply = MakeError(
+        Reason::kCorruption, Outcome::kUnknown,
+        absl::StrCat("the controller answered ", reply->outcomes.size(), " of ", round->size(), " ISR changes"));
+  }
+  if (!reply.ok()) {
+    OnFailure(*round, reply.status());
+    return SendDue();
+  }
+  const InvariantWatch watch(context_.get(), "ISR proposals");
+  const Instant now = context_->clock->Now();
+  std::vector<bool> tells(round->entries.size());
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    QUORATE_INVARIANT(busy_, "answered=", round->entries.size());  // one request at a time
+    busy_ = false;
+    failures_ = 0;
+    OnDormantOutcomes(*round, *reply, now);
+    for (size_t i = 0; i < round->entries.size(); ++i) {
+      const Round::Entry& entry = round->entries[i];
+      const auto found = leaders_.find(entry.host->id());
+      if (found == leaders_.end()) continue;
+      Leader& leader = found->second;
+      const bool is_refusal = IsRefusal(wire::ErrorCode{reply->outcomes[i].kafka_error});
+      leader.leader_epoch = entry.proposal->leader_epoch;
+      leader.partition_epoch = entry.proposal->partition_epoch;
+      leader.again_at = now + (is_refusal ? BackoffAfter(leader.refusals) : kResendBackoffMax);
+      leader.refusals = is_refusal ? leader.refusals + 1 : 0;
+      tells[i] = !is_refusal || std::max(leader.uncertain_until, dormant_uncertain_until_) <= now;
+      later_.emplace(leader.again_at, entry.host->id());
+    }
+    if (!later_.empty()) ArmTimer(later_.begin()->first);
+  }
+  for (size_t i = 0; i < round->entries.size(); ++i) {
+    if (!tells[i]) continue;
+    const Round::Entry& entry = round->entries[i];
+    entry.host->Tell([now, proposal = *entry.proposal, error = wire::ErrorCode{reply->outcomes[i].kafka_error}](
+                         Replica& replica, Effects* out) { replica.OnIsrResponse(now, proposal, error, out); });
+  }
+  SendDue();
+}
+
+void IsrProposals::OnDormantOutcomes(const Round& round, const IsrChangeReply& reply, Instant now) {
+  if (round.dormant.empty()) return;
+  bool repeats = false;
+  for (size_t i = 0; i < round.dormant.size(); ++i) {
+    const wire::ErrorCode error{reply.outcomes[round.entries.size() + i].kafka_error};
+    if (IsOvertaken(error)) continue;
+    table_->RepeatDormantIsr(round.dormant[i].id, /*is_void=*/IsRefusal(error) && dormant_uncertain_until_ <= now);
+    repeats = true;
+  }
+  if (repeats) dormant_not_before_ = now + BackoffAfter(dormant_refusals_);
+  dormant_refusals_ = repeats ? dormant_refusals_ + 1 : 0;
+}
+
+void IsrProposals::OnFailure(const Round& round, const absl::Status& why) {
+  const Instant now = context_->clock->Now();
+  bool is_first = false;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    busy_ = false;
+    if (stopped_) return;
+    for (const Round::Entry& entry : round.entries) {
+      const auto leader = leaders_.find(entry.host->id());
+      if (leader == leaders_.end()) continue;
+      due_.insert(leader->first);
+      if (OutcomeOf(why) == Outcome::kUnknown) leader->second.uncertain_until = round.sent_at + 2 * request_timeout_;
+    }
+    for (const DormantIsrs::Entry& entry : round.dormant) table_->RepeatDormantIsr(entry.id, /*is_void=*/false);
+    if (!round.dormant.empty() && OutcomeOf(why) == Outcome::kUnknown) {
+      dormant_uncertain_until_ = round.sent_at + 2 * request_timeout_;
+    }
+    // Until we are registered again, every proposal would get the same error.
+    if (KafkaErrorOf(why) == wire::kStaleBrokerEpoch && epoch_ == round.epoch) epoch_ = kNoBrokerEpoch;
+    not_before_ = now + BackoffAfter(failures_);
+    is_first = ++failures_ == 1;
+  }
+  if (!is_first) return;  // one line for each outage
+  context_->log_sink->Write(LogLevel::kWarning, "broker",
+                            absl::StrCat("event=alter_partition_failed broker=", context_->options.self.value(),
+                                         " partitions=", round.size(), " cause=\"", ShownStatus(why), "\""));
+}
+
+}  // namespace quorate::broker

@@ -1,0 +1,118 @@
+// File: broker/replication/isr_proposals.h
+//
+// Sends the ISR changes of this node's leaders to the controller (AlterPartition, KIP-497), and returns the results.
+// The replica decides which members to propose, and how a pending proposal counts (partition/replica.h, K-R20 to
+// K-R24).
+//
+//   auto proposals = IsrProposals::Make(context, controller);
+//   context->on_isr = …                       // OnChange
+//   proposals->SetBrokerEpoch(epoch);
+//
+// One request is in flight at a time, with at most kChangesPerRequest partitions. The outcomes of a proposal:
+//
+//   success, or an error about stale metadata     wait for the metadata; propose again if it takes a second
+//   INELIGIBLE_REPLICA, OPERATION_NOT_ATTEMPTED   certainly not applied: the leader reconsiders after a backoff
+//   STALE_BROKER_EPOCH, for the whole request     wait for our new registration
+//   lost, or no controller                        retry after a backoff, which a new controller cuts short
+//
+// A request whose response was lost may still be in flight. Until that is impossible, a refusal of the same proposal is
+// withheld from the leader, which would stop waiting for a follower that the first request may yet add.
+//
+// The remaining space in a request goes to dormant partitions (dormant_isrs.h), by the same rules.
+//
+// All leaders are also polled every half of replica.lag.time.max.ms, because an inactive follower causes no event.
+//
+// Thread-safe. Partitions and the channel are called without a lock held.
+#ifndef QUORATE_BROKER_REPLICATION_ISR_PROPOSALS_H_
+#define QUORATE_BROKER_REPLICATION_ISR_PROPOSALS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
+#include "broker/lifecycle/controller_channel.h"
+#include "broker/partition.h"
+#include "broker/partition_table.h"
+#include "quorate/environment.h"
+
+namespace quorate::broker {
+
+class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
+ public:
+  using Proposal = partition::IsrProposal;
+  static constexpr size_t kChangesPerRequest = 1000;
+
+  // `channel` outlives the responses to its calls. Without a `table` no partition is dormant.
+  static std::shared_ptr<IsrProposals> Make(std::shared_ptr<HostContext> context, ControllerChannel* channel,
+                                            std::shared_ptr<PartitionTable> table = nullptr);
+
+  // The replica leads and may have something to propose. From anywhere.
+  void OnChange(const std::shared_ptr<PartitionHost>& host);
+  // The table may have something to propose.
+  void OnDormantIsrs() { SendDue(); }
+  // Our registration; kNoBrokerEpoch while there is none or we are leaving: then nothing is proposed.
+  void SetBrokerEpoch(BrokerEpoch epoch);
+  void OnControllerChanged();
+  void Stop();
+
+ private:
+  struct Leader {
+    std::shared_ptr<PartitionHost> host;
+    // The last proposal that got a response. It isn't repeated before `again_at`.
+    int32_t leader_epoch = -1;
+    int32_t partition_epoch = -1;
+    Instant again_at;
+    int refusals = 0;         // in a row
+    Instant uncertain_until;  // a request whose response was lost may be in flight until then
+  };
+  // The leaders that are polled for one request.
+  struct Round;
+
+  IsrProposals(std::shared_ptr<HostContext> context, ControllerChannel* channel, std::shared_ptr<PartitionTable> table);
+
+  // ---- With mutex_ held ----
+  void AskAll();
+  void ArmTimer(Instant when);
+  bool HasDormantDue(Instant now);
+  void OnDormantOutcomes(const Round& round, const IsrChangeReply& reply, Instant now);
+  // False if it has to wait.
+  bool MayPropose(const PartitionId& id, const Proposal& proposal, Instant now);
+
+  // ---- Without mutex_ ----
+  void SendDue();
+  void OnTimer(Instant when);
+  void CheckLag();
+  void Send(const std::shared_ptr<Round>& round);
+  void OnAnswer(const std::shared_ptr<Round>& round, absl::StatusOr<IsrChangeReply> reply);
+  void OnFailure(const Round& round, const absl::Status& why);
+
+  const std::shared_ptr<HostContext> context_;
+  ControllerChannel* const channel_;
+  const std::shared_ptr<PartitionTable> table_;
+  const absl::Duration request_timeout_;
+
+  std::mutex mutex_;  // guards what follows
+  absl::btree_map<PartitionId, Leader> leaders_;
+  absl::btree_set<PartitionId> due_;  // leaders to poll for a proposal
+  std::set<std::pair<Instant, PartitionId>> later_;
+  Instant timer_at_ = Instant::Infinite();
+  bool checks_lag_ = false;  // its timer runs
+  BrokerEpoch epoch_ = kNoBrokerEpoch;
+  bool busy_ = false;  // with a round
+  Instant not_before_;
+  int failures_ = 0;  // in a row
+  Instant dormant_not_before_;
+  int dormant_refusals_ = 0;         // consecutive requests with refusals
+  Instant dormant_uncertain_until_;  // as in Leader, and for every leader, since any may have inherited its proposal
+  bool stopped_ = false;
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_REPLICATION_ISR_PROPOSALS_H_

@@ -1,0 +1,66 @@
+// File: broker/replication/replica_channel.h
+//
+// The interface for a follower's requests to a partition's leader. The broker module decides what to fetch and
+// interprets the responses. The implementation finds the leader's endpoint, connects and encodes: the kafka module over
+// sockets, tests without them.
+//
+// A call's error concerns the whole request: no connection, no response within the timeout, or a malformed response. An
+// implementation reports a broken connection at once, so that no caller waits for a dead broker.
+//
+// Implementations are thread-safe. `done` runs exactly once, on any thread, also inside the call.
+#ifndef QUORATE_BROKER_REPLICATION_REPLICA_CHANNEL_H_
+#define QUORATE_BROKER_REPLICATION_REPLICA_CHANNEL_H_
+
+#include <memory>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "quorate/status.h"
+#include "quorate/types.h"
+
+namespace quorate::wire {
+struct ProduceRequest;
+struct ProduceResponse;
+struct FetchRequest;
+struct FetchResponse;
+struct ListOffsetsRequest;
+struct ListOffsetsResponse;
+}  // namespace quorate::wire
+
+namespace quorate::broker {
+
+// A response together with the bytes that its views point into.
+template <typename Response>
+struct Received {
+  std::shared_ptr<const Response> response;
+  std::shared_ptr<const void> frame;
+};
+
+class ReplicaChannel {
+ public:
+  template <typename Response>
+  using Done = absl::AnyInvocable<void(absl::StatusOr<Received<Response>>) &&>;
+
+  virtual ~ReplicaChannel() = default;
+  // In the newest version that both sides know; 13 or above, because partitions are named by topic id.
+  virtual void Fetch(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
+                     Done<wire::FetchResponse> done) = 0;
+  virtual void ListOffsets(NodeId leader, std::shared_ptr<const wire::ListOffsetsRequest> request,
+                           absl::Duration timeout, Done<wire::ListOffsetsResponse> done) = 0;
+  // A request without partitions that shows whether the broker responds. It should not wait behind other requests.
+  virtual void Probe(NodeId broker, std::shared_ptr<const wire::ListOffsetsRequest> request, absl::Duration timeout,
+                     Done<wire::ListOffsetsResponse> done) {
+    ListOffsets(broker, std::move(request), timeout, std::move(done));
+  }
+  // Sends an in-process producer's records to the partitions' `leader`. Not with acks=0, which has no response.
+  virtual void Produce(NodeId /*leader*/, std::shared_ptr<const wire::ProduceRequest> /*request*/,
+                       absl::Duration /*timeout*/, Done<wire::ProduceResponse> done) {
+    std::move(done)(MakeError(Reason::kUnreachable, Outcome::kNotApplied, "records can't be sent to other brokers"));
+  }
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_REPLICATION_REPLICA_CHANNEL_H_

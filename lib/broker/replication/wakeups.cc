@@ -1,0 +1,113 @@
+#include "broker/replication/wakeups.h"
+
+#include <algorithm>
+
+#include "wire/messages/list_offsets.h"
+
+namespace quorate::broker {
+namespace {
+
+constexpr size_t kWakeupsPerRequest = 1000;
+// A follower needs this long to open each partition. With thousands pending, repeating the call only slows it down.
+constexpr absl::Duration kTimeToWake = absl::Microseconds(100);
+constexpr absl::Duration kTimeToWakeAllMax = absl::Seconds(5);
+
+}  // namespace
+
+void Wakeups::OnChange(const std::shared_ptr<PartitionHost>& host, const partition::Replica& replica) {
+  for (const NodeId id : replica.FollowersToWake()) {
+    {
+      const std::lock_guard<std::mutex> lock(mutex_);
+      if (stopped_) return;
+      Follower& follower = followers_[id];
+      if (!follower.called.insert(host->id()).second) continue;
+      follower.due.push_back({host});
+    }
+    SendDue(id);
+  }
+}
+
+void Wakeups::Start() {
+  std::vector<NodeId> ids;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    started_ = true;
+    for (const auto& [id, follower] : followers_) ids.push_back(id);
+  }
+  for (const NodeId id : ids) SendDue(id);
+}
+
+void Wakeups::Stop() {
+  absl::btree_map<NodeId, Follower> followers;  // releases the partitions without the lock
+  const std::lock_guard<std::mutex> lock(mutex_);
+  stopped_ = true;
+  followers.swap(followers_);
+}
+
+void Wakeups::SendDue(NodeId id) {
+  std::vector<Call> calls;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (!started_ || stopped_) return;
+    Follower& follower = followers_[id];
+    if (follower.busy || follower.due.empty()) return;
+    follower.busy = true;
+    for (; !follower.due.empty() && calls.size() < kWakeupsPerRequest; follower.due.pop_front()) {
+      calls.push_back(std::move(follower.due.front()));
+    }
+  }
+  auto request = std::make_shared<wire::ListOffsetsRequest>();
+  request->replica_id = context_->options.self.value();
+  for (const Call& call : calls) {
+    if (request->topics.empty() || request->topics.back().name != call.host->topic()) {
+      request->topics.emplace_back().name = call.host->topic();
+    }
+    request->topics.back().partitions.push_back({call.host->id().partition, -1, wire::kEarliestTimestamp});
+  }
+  channel_->ListOffsets(id, std::move(request), context_->options.request_timeout,
+                        [self = shared_from_this(), id, calls = std::move(calls)](const auto& /*answer*/) mutable {
+                          // Posted, because a channel may respond inside the call, and the next request would nest in
+                          // it.
+                          self->context_->executor->Post(
+                              [self, id, calls = std::move(calls)]() mutable { self->OnAnswer(id, std::move(calls)); });
+                        });
+}
+
+void Wakeups::OnAnswer(NodeId id, std::vector<Call> calls) {
+  absl::Duration needed;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (stopped_) return;
+    Follower& follower = followers_[id];
+    follower.busy = false;
+    needed = std::min(kTimeToWake * follower.called.size(), kTimeToWakeAllMax);
+  }
+  int tries = calls.front().tries;
+  for (const Call& call : calls) tries = std::min(tries, call.tries);
+  const Instant when = context_->clock->Now() + std::max(context_->BackoffAfter(tries), needed);
+  context_->executor->PostAt(when, [self = shared_from_this(), id, calls = std::move(calls)] {
+    for (const Call& call : calls) {
+      call.host->Tell([self, id, call](partition::Replica& replica, partition::Effects* /*out*/) {
+        self->RepeatIfSilent(id, call, replica);
+      });
+    }
+  });
+  SendDue(id);
+}
+
+void Wakeups::RepeatIfSilent(NodeId id, Call call, const partition::Replica& replica) {
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (stopped_) return;
+    Follower& follower = followers_[id];
+    if (!partition::Contains(replica.FollowersToWake(), id)) {
+      follower.called.erase(call.host->id());
+      return;
+    }
+    ++call.tries;
+    follower.due.push_back(std::move(call));
+  }
+  SendDue(id);
+}
+
+}  // namespace quorate::broker

@@ -1,0 +1,67 @@
+// File: broker/replication/wakeups.h
+//
+// A leader's wake-up calls to followers whose replicas may be dormant (docs/internals/data-path.md). Any request for a
+// partition opens its replica, which then fetches by itself. So the call is an ordinary ListOffsets, the cheapest
+// request.
+//
+// The response proves nothing: the follower may not know the topic yet, or know an older one of that name. Only its
+// fetch is proof. So a call is repeated until the leader has seen a fetch: after 2 ms at first, doubling up to
+// replica.fetch.backoff.ms, and later if many are pending. Each broker has one request in flight, for up to a thousand
+// partitions.
+//
+// Thread-safe. Partitions and the channel are called without a lock held.
+#ifndef QUORATE_BROKER_REPLICATION_WAKEUPS_H_
+#define QUORATE_BROKER_REPLICATION_WAKEUPS_H_
+
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
+#include "broker/partition.h"
+#include "broker/replication/replica_channel.h"
+
+namespace quorate::broker {
+
+class Wakeups : public std::enable_shared_from_this<Wakeups> {
+ public:
+  // `channel` outlives the responses to its calls.
+  Wakeups(std::shared_ptr<HostContext> context, ReplicaChannel* channel)
+      : context_(std::move(context)), channel_(channel) {}
+
+  // The replica may have followers to wake. On the partition's strand.
+  void OnChange(const std::shared_ptr<PartitionHost>& host, const partition::Replica& replica);
+  // Nothing is sent before this call: until this broker may lead, the others may run a release that stores no records.
+  void Start();
+  void Stop();
+
+ private:
+  struct Call {
+    std::shared_ptr<PartitionHost> host;
+    int tries = 0;
+  };
+  struct Follower {
+    std::deque<Call> due;
+    absl::btree_set<PartitionId> called;  // due, in flight, or waiting to be rechecked
+    bool busy = false;                    // with a request
+  };
+
+  void SendDue(NodeId id);
+  void OnAnswer(NodeId id, std::vector<Call> calls);
+  void RepeatIfSilent(NodeId id, Call call, const partition::Replica& replica);
+
+  const std::shared_ptr<HostContext> context_;
+  ReplicaChannel* const channel_;
+
+  std::mutex mutex_;  // guards what follows
+  absl::btree_map<NodeId, Follower> followers_;
+  bool started_ = false;
+  bool stopped_ = false;
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_REPLICATION_WAKEUPS_H_

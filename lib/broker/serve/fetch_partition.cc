@@ -1,0 +1,273 @@
+#include "broker/serve/fetch_partition.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/response_budget.h"
+#include "broker/batch_walk.h"
+#include "broker/replica_selector.h"
+#include "journal/errors.h"
+#include "quorate/status.h"
+#include "wire/batch_builder.h"
+#include "wire/errors.h"
+
+namespace quorate::broker {
+namespace {
+
+using partition::ReadLimit;
+using PartitionData = wire::FetchResponse::PartitionData;
+
+PartitionData Failure(int32_t partition, wire::ErrorCode error) {
+  PartitionData data;
+  data.partition_index = partition;
+  data.error_code = error;
+  data.high_watermark = -1;
+  data.aborted_transactions.reset();
+  return data;
+}
+
+wire::ErrorCode ErrorOf(const absl::Status& status) {
+  if (ReasonOf(status) == Reason::kCorruption) return wire::kCorruptMessage;
+  // Retention has deleted the start of the range since the replica planned the read.
+  if (status.code() == absl::StatusCode::kInvalidArgument) return wire::kOffsetOutOfRange;
+  return wire::kKafkaStorageError;
+}
+
+Offset EndOfSlices(const std::vector<BufferSlice>& slices) {
+  Offset end = kNoOffset;
+  BatchWalk walk(slices);
+  for (wire::BatchHeader header; walk.Next(&header);) end = Offset(header.next_offset());
+  return end;
+}
+
+// A follower passes a hole with the batch behind it. A hole at the end of the log has none, and below
+// min.insync.replicas none can be written before that follower has caught up.
+BufferSlice EmptyBatchBelow(Offset end, const partition::Replica& replica) {
+  int32_t epoch = -1;
+  for (const partition::EpochStart& entry : replica.epochs().entries()) {
+    if (entry.start < end) epoch = entry.epoch;
+  }
+  const auto batch = std::make_shared<const std::string>(wire::EmptyBatch(end.value() - 1, epoch));
+  return {batch, *batch};
+}
+
+// A range of a file keeps the file open until it is sent. Ranges that the budget has no descriptor for are read now.
+absl::Status PinOrReadFiles(ResponseBudget* budget, std::vector<BufferSlice>* slices) {
+  for (BufferSlice& slice : *slices) {
+    if (budget == nullptr || slice.file == nullptr) continue;
+    if (std::shared_ptr<const void> pinned = budget->PinFile(slice.owner)) {
+      slice.owner = std::move(pinned);
+      continue;
+    }
+    const auto copy = std::make_shared<std::string>();
+    if (absl::Status read = slice.file->ReadAt(slice.position, slice.length, copy.get()); !read.ok()) return read;
+    if (copy->size() != slice.length) return absl::DataLossError("a segment ends before the range that was to be sent");
+    slice = BufferSlice{copy, *copy};
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+bool ReadEntry::FindHost(PartitionTable& table) {
+  if (place_ != nullptr) return true;
+  const int32_t partition = requested.partition;
+  PartitionTable::Found found =
+      by_id ? table.Find(topic_id, partition) : table.Find(absl::string_view(topic), partition);
+  if (found.host == nullptr) {
+    result = Failure(partition, found.error != wire::kNone ? found.error : wire::kNotLeaderOrFollower);
+    return false;
+  }
+  place_ = std::make_shared<Place>();
+  place_->host = std::move(found.host);
+  return true;
+}
+
+void ReadEntry::Read(OwnerPtr owner, Budget budget) {
+  place_->host->Do(
+      [self = shared_from_this(), owner = std::move(owner), budget](
+          partition::Replica& replica, partition::Effects* out) { self->ReadHere(owner, budget, replica, out); });
+}
+
+void ReadEntry::LeaveHost() {
+  StopWaiting();
+  place_.reset();
+}
+
+void ReadEntry::StopWaiting() {
+  if (place_ == nullptr) return;
+  place_->host->Tell([place = place_](partition::Replica&, partition::Effects*) {
+    if (place->data_wait != 0) place->host->ForgetWait(std::exchange(place->data_wait, 0));
+    if (place->watermark_wait != 0) place->host->ForgetWait(std::exchange(place->watermark_wait, 0));
+  });
+}
+
+// ---- On the partition's strand ----
+
+void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica, partition::Effects* out) {
+  const ReadTerms& terms = owner->terms();
+  Offset from(requested.fetch_offset);
+  partition::ReadPlan plan;
+  // Behind a gap the reader stands at the damage, and the replica decides as it would there.
+  const Offset gap_end = std::exchange(gap_end_, kNoOffset);
+  const auto meets_damage = [&] { return gap_end > from && plan.error == wire::kNone && !plan.diverging.has_value(); };
+  if (terms.follower != kNoNode) {
+    partition::FollowerFetch fetch{terms.follower,
+                                   terms.follower_epoch,
+                                   from,
+                                   Offset(requested.log_start_offset),
+                                   requested.current_leader_epoch,
+                                   requested.last_fetched_epoch};
+    if (requested.high_watermark != INT64_MAX) fetch.high_watermark = Offset(requested.high_watermark);
+    if (named) replica.OnFollowerFetch(owner->context().clock->Now(), fetch, out);
+    plan = replica.PlanFollowerRead(fetch);
+    // A refused position wasn't counted, so keep it pending: if the next request supersedes this one, the follower
+    // never sees the error.
+    named = named && plan.error != wire::kNone;
+    if (meets_damage()) {
+      fetch.from = gap_end;
+      fetch.last_epoch = -1;
+      plan = replica.PlanFollowerRead(fetch);
+    }
+  } else {
+    plan = replica.PlanRead(
+        {from, requested.current_leader_epoch, requested.last_fetched_epoch, terms.stable_only, terms.may_follow});
+    if (meets_damage())
+      plan = replica.PlanRead({gap_end, requested.current_leader_epoch, -1, terms.stable_only, terms.may_follow});
+  }
+  // The consumer may have read further from a newer leader, and would reset its position.
+  if (plan.error == wire::kOffsetOutOfRange && terms.follower == kNoNode && from > replica.end()) {
+    return place_->host->ConfirmError(plan.error, [self = shared_from_this(), owner](wire::ErrorCode error) {
+      self->result = Failure(self->requested.partition, error);
+      owner->OnEntryRead();
+    });
+  }
+  if (plan.error != wire::kNone) {
+    result = Failure(requested.partition, plan.error);
+    return owner->OnEntryRead();
+  }
+  PartitionData& data = result;
+  data.partition_index = requested.partition;
+  data.high_watermark = plan.high_watermark.value();
+  data.last_stable_offset = plan.last_stable.value();
+  data.log_start_offset = plan.start.value();
+  data.aborted_transactions.reset();
+  has_more = false;
+  if (plan.diverging.has_value()) {
+    data.diverging_epoch = {plan.diverging->epoch, plan.diverging->end.value()};
+    return owner->OnEntryRead();
+  }
+  if (terms.image != nullptr) {
+    data.preferred_read_replica = SelectReadReplica(*terms.image, replica, terms.client_rack, from).value();
+    if (data.preferred_read_replica >= 0) return owner->OnEntryRead();
+  }
+  if (terms.follower != kNoNode && plan.skip_to >= plan.limit && plan.limit > from) {
+    TakeSlices(terms, budget, plan.limit, {EmptyBatchBelow(plan.limit, replica)});
+    return owner->OnEntryRead();
+  }
+  read_from_ = from = std::max(from, plan.skip_to);
+  if (terms.stable_only) {
+    data.aborted_transactions.emplace();
+    for (const partition::Producers::Aborted& aborted : replica.producers().AbortedIn(from, plan.limit)) {
+      data.aborted_transactions->push_back({aborted.producer_id, aborted.first.value()});
+    }
+  }
+  if (plan.limit <= from || plan.limit <= nothing_below) {
+    WaitHere(owner, plan);
+    return owner->OnEntryRead();
+  }
+  // The wait begins before the read, so that records which arrive during a disk read aren't missed.
+  if (terms.accumulates) WaitHere(owner, plan);
+  const auto wanted = static_cast<uint64_t>(std::max(requested.partition_max_bytes, 0));
+  budget.bytes = std::min(budget.bytes, wanted);
+  if (budget.bytes == 0 && !budget.first) {
+    has_more = is_full = true;
+    return owner->OnEntryRead();
+  }
+  std::optional<std::vector<BufferSlice>> slices =
+      owner->context().journal->ReadTail(place_->host->key(), from, budget.bytes);
+  if (!slices.has_value()) return ReadFromDisk(owner, budget, plan.limit);
+  if (terms.follower == kNoNode) {
+    CutForConsumer(plan.limit, &*slices);
+  } else if (plan.limit < replica.end()) {
+    CutAt(plan.limit, &*slices);
+  }
+  TakeSlices(terms, budget, plan.limit, *std::move(slices));
+  if (bytes == 0 && !has_more) WaitHere(owner, plan);
+  owner->OnEntryRead();
+}
+
+void ReadEntry::TakeSlices(const ReadTerms& terms, Budget budget, Offset limit, std::vector<BufferSlice> slices) {
+  const uint64_t size = SizeOf(slices);
+  QUORATE_INVARIANT(bytes == 0, "partition=", requested.partition, " bytes=", bytes);
+  if (size > budget.bytes && !budget.first) {
+    has_more = is_full = true;  // the first batch alone is too large
+    available = budget.bytes;
+    return;
+  }
+  bytes = size;
+  // Kafka fills the budget with a part of the next batch, and counts that part. Whole batches alone might never reach a
+  // min_bytes that is near the limit.
+  is_full = terms.accumulates && size > 0 && EndOfSlices(slices) < limit;
+  available = is_full ? std::max(size, budget.bytes) : size;
+  result.records = std::move(slices);
+}
+
+void ReadEntry::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit) {
+  owner->context().journal->Read(
+      place_->host->key(), read_from_, budget.bytes,
+      [self = shared_from_this(), owner, budget, limit,
+       is_follower = owner->terms().follower != kNoNode](absl::StatusOr<std::vector<BufferSlice>> slices) {
+        if (slices.ok()) {
+          const absl::Status pinned = PinOrReadFiles(owner->context().options.response_budget.get(), &*slices);
+          if (!pinned.ok()) slices = pinned;
+        }
+        if (!slices.ok()) {
+          if (self->ReportReadError(slices.status())) return self->Read(owner, budget);
+          self->result = Failure(self->requested.partition, ErrorOf(slices.status()));
+          return owner->OnEntryRead();
+        }
+        is_follower ? CutAt(limit, &*slices) : CutForConsumer(limit, &*slices);
+        if (!slices->empty()) {
+          self->TakeSlices(owner->terms(), budget, limit, *std::move(slices));
+          return owner->OnEntryRead();
+        }
+        // The range up to the limit is a gap. Plan the read again: it waits, unless there are more records by now.
+        self->nothing_below = limit;
+        self->Read(owner, budget);
+      });
+}
+
+bool ReadEntry::ReportReadError(const absl::Status& error) {
+  PartitionHost& host = *place_->host;
+  if (const Offset damaged = journal::DamagedOffsetOf(error); damaged != kNoOffset) {
+    gap_end_ = damaged;
+    host.OnDamage();
+    return true;
+  }
+  if (ErrorOf(error) != wire::kOffsetOutOfRange) host.OnReadFailed(error);
+  return false;
+}
+
+void ReadEntry::WaitHere(const OwnerPtr& owner, const partition::ReadPlan& plan) {
+  const ReadTerms& terms = owner->terms();
+  if (!terms.waits) return;
+  const std::shared_ptr<Place>& place = place_;
+  const auto wait = [&](ReadLimit limit, Offset after, uint64_t Place::*token) {
+    if ((*place).*token != 0) place->host->ForgetWait((*place).*token);
+    (*place).*token = place->host->WaitForData(
+        limit, after, [weak = std::weak_ptr<Owner>(owner), self = shared_from_this(), place, token] {
+          (*place).*token = 0;
+          if (const OwnerPtr alive = weak.lock()) alive->OnEntryWakes(self);
+        });
+  };
+  if (terms.follower != kNoNode) {
+    wait(ReadLimit::kEnd, plan.limit, &Place::data_wait);
+    wait(ReadLimit::kHighWatermark, plan.high_watermark, &Place::watermark_wait);
+  } else {
+    wait(terms.stable_only ? ReadLimit::kLastStable : ReadLimit::kHighWatermark, plan.limit, &Place::data_wait);
+  }
+}
+
+}  // namespace quorate::broker

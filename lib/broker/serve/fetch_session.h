@@ -1,0 +1,130 @@
+// File: broker/serve/fetch_session.h
+//
+// A consumer or follower that reads from this node's partitions. It lives as long as its fetch session (KIP-227) or,
+// without one, for one request.
+//
+// Its cost depends on the activity, not on the number of partitions: an idle partition is checked once, and then waits
+// for a wake-up. Partitions with data or changes are queued. A request takes as many as fit into its response, and the
+// rest goes with the next one. A partition that was served moves to the end of the queue, so each gets its turn (K-F1).
+//
+// A request that finds too little is parked. It completes when there is enough, at its deadline, or when the same
+// client sends its next request. In that case the response is empty, since the new request was made without it.
+//
+// Threads: a strand. Partitions are read one after the other, because they share the response's byte limit.
+#ifndef QUORATE_BROKER_SERVE_FETCH_SESSION_H_
+#define QUORATE_BROKER_SERVE_FETCH_SESSION_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "absl/container/btree_map.h"
+#include "base/response_budget.h"
+#include "base/strand.h"
+#include "broker/partition_table.h"
+#include "broker/replicas.h"
+#include "broker/serve/fetch_partition.h"
+#include "wire/messages/fetch.h"
+
+namespace quorate::broker {
+
+// The first versions that name topics by id, and that identify the follower in ReplicaState.
+inline constexpr int16_t kFetchVersionWithTopicIds = 13;
+inline constexpr int16_t kFetchVersionWithReplicaState = 15;
+
+class Reader final : public ReadEntry::Owner, public std::enable_shared_from_this<Reader> {
+ public:
+  struct Question {
+    int16_t version = 0;
+    wire::FetchRequest request;
+    std::string listener;
+    Instant deadline;          // of the wait
+    int32_t session_id = 0;    // for the response; 0: the reader ends with this request
+    bool incremental = false;  // request and response hold only changes
+    ResponseCallback<wire::FetchResponse> respond;
+  };
+
+  // `on_end`: the last partition was removed from the session, or too many of its requests are waiting.
+  Reader(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table, std::function<void()> on_end);
+
+  void Ask(Question query);
+  // Completes the pending requests, and cancels the waits at the partitions.
+  void Close();
+  // How many partitions it reads.
+  [[nodiscard]] size_t size() const { return size_.load(std::memory_order_relaxed); }
+
+ private:
+  using Key = std::tuple<std::string, TopicId, int32_t>;  // as the client names the topic: by name or by id
+  using EntryPtr = std::shared_ptr<ReadEntry>;
+  using Budget = ReadEntry::Budget;
+
+  template <typename F>
+  void Enter(F task) {
+    const std::shared_ptr<Reader> self = shared_from_this();
+    strand_.Enter(std::move(task));
+  }
+
+  // ---- Requests ----
+  void Begin(Question query);
+  void TakeNames(wire::FetchRequest* request);
+  void Turn();
+  void Decide();
+  [[nodiscard]] bool IsComplete() const;
+  void ArmTimer();
+  void SendResponse();
+  Question EndRequest();
+  [[nodiscard]] wire::FetchResponse MakeResponse();
+
+  // ---- Partitions ----
+  void Queue(const EntryPtr& entry);
+  // Null if the queue is empty, or the response is full.
+  EntryPtr TakeFromQueue();
+  [[nodiscard]] Budget Left() const;
+  void Read(const EntryPtr& entry);
+  void OnRead(const EntryPtr& entry);
+  void DropResult(ReadEntry* entry);
+  // Null for followers: they are few, and producers wait for their progress.
+  [[nodiscard]] ResponseBudget* response_budget() const;
+
+  // ---- For the entries ----
+  [[nodiscard]] const HostContext& context() const override { return *context_; }
+  [[nodiscard]] const ReadTerms& terms() const override { return terms_; }
+  void OnEntryRead() override;
+  void OnEntryWakes(const EntryPtr& entry) override;
+
+  const std::shared_ptr<HostContext> context_;
+  const std::shared_ptr<PartitionTable> table_;
+  const std::function<void()> on_end_;
+  std::atomic<size_t> size_{0};
+  Strand strand_;
+
+  // ---- On the strand ----
+  absl::btree_map<Key, EntryPtr> entries_;  // ordered, so that a seed repeats
+  std::vector<EntryPtr> queue_;             // those before `queue_begin_` are spent
+  size_t queue_begin_ = 0;
+  std::optional<Question> request_;  // the current request
+  std::vector<Question> next_;       // requests that wait for the read in flight
+  std::vector<EntryPtr> read_;       // the partitions read for the current request, in order
+  uint64_t bytes_ = 0;               // their record bytes
+  uint64_t available_ = 0;           // the sum of their ReadEntry::available
+  size_t full_ = 0;                  // how many of them can add nothing more
+  bool throttled_ = false;           // the response budget granted the current read less than the request allows
+  ResponseBudget::Charge charge_;    // for `bytes_` and the current read
+  size_t unknown_ = 0;               // how many of them don't exist
+  bool urgent_ = false;              // the response must go out at once
+  EntryPtr busy_;                    // the partition being read, or null
+  bool closed_ = false;
+  uint64_t number_ = 0;           // of the current request
+  std::shared_ptr<Reader> self_;  // keeps this object alive while a request is parked
+  Executor::TimerId timer_ = Executor::kNoTimer;
+  ReadTerms terms_;  // of the current request; they change only while no entry is busy
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_SERVE_FETCH_SESSION_H_

@@ -1,0 +1,159 @@
+#include "broker/serve/fetch_session_cache.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "wire/errors.h"
+
+namespace quorate::broker {
+namespace {
+
+constexpr int16_t kFetchVersionWithSessions = 7;
+constexpr absl::Duration kIdleMin = absl::Minutes(2);  // before a session may be evicted as idle
+constexpr absl::Duration kWaitMax = absl::Minutes(5);  // the client may be gone
+constexpr size_t kSessionPartitionsMax = 100'000;      // in one session
+// A frame holds 2 GiB, and the first batch and the partitions' headers come on top of this limit.
+constexpr int32_t kFetchBytesMax = 1 << 30;
+constexpr int32_t kLastEpoch = INT32_MAX;
+
+// kNoNode for a consumer.
+NodeId FollowerOf(int16_t version, const wire::FetchRequest& request) {
+  const int32_t id = version >= kFetchVersionWithReplicaState ? request.replica_state.replica_id : request.replica_id;
+  return id >= 0 ? NodeId(id) : kNoNode;
+}
+
+size_t CountPartitions(const wire::FetchRequest& request) {
+  size_t count = 0;
+  for (const wire::FetchRequest::FetchTopic& topic : request.topics) count += topic.partitions.size();
+  return count;
+}
+
+}  // namespace
+
+void ReadSessions::Fetch(const CallContext& context, int16_t version, wire::FetchRequest request,
+                         ResponseCallback<wire::FetchResponse> respond) {
+  const Instant now = context_->clock->Now();
+  Reader::Question query;
+  query.version = version;
+  query.listener = context.listener;
+  const absl::Duration wait = std::min(absl::Milliseconds(std::max(request.max_wait_ms, 0)), kWaitMax);
+  query.deadline = std::min(context.deadline, now + wait);
+  const NodeId follower = FollowerOf(version, request);
+  request.max_bytes = std::min(request.max_bytes, kFetchBytesMax);
+  if (follower == kNoNode) request.max_bytes = std::min(request.max_bytes, context_->options.client_fetch_max_bytes);
+  const int32_t epoch = version < kFetchVersionWithSessions ? -1 : request.session_epoch;
+  std::shared_ptr<Reader> reader;
+  std::shared_ptr<Reader> closed;
+  std::shared_ptr<Reader> evicted;
+  wire::ErrorCode error = wire::kNone;
+  {
+    std::lock_guard<std::mutex> lock(mutex_);
+    if (epoch > 0) {
+      query.incremental = true;
+      query.session_id = request.session_id;
+      error = Continue(version, request, &reader);
+    } else {
+      const auto old = version < kFetchVersionWithSessions ? sessions_.end() : sessions_.find(request.session_id);
+      if (old != sessions_.end()) {
+        closed = std::move(old->second.reader);
+        sessions_.erase(old);
+      }
+      if (epoch == 0) {
+        query.session_id = Begin(version >= kFetchVersionWithTopicIds, follower, CountPartitions(request), &reader);
+      }
+    }
+    evicted = std::move(evicted_);
+  }
+  if (closed != nullptr) closed->Close();
+  if (evicted != nullptr) evicted->Close();
+  if (error != wire::kNone) {
+    wire::FetchResponse response;
+    response.error_code = error;
+    return std::move(respond)(std::move(response));
+  }
+  if (reader == nullptr) reader = MakeReader(0);
+  query.request = std::move(request);
+  query.respond = std::move(respond);
+  reader->Ask(std::move(query));
+}
+
+wire::ErrorCode ReadSessions::Continue(int16_t version, const wire::FetchRequest& request,
+                                       std::shared_ptr<Reader>* reader) {
+  const auto found = sessions_.find(request.session_id);
+  if (found == sessions_.end()) return wire::kFetchSessionIdNotFound;
+  Session& session = found->second;
+  if (session.by_id != (version >= kFetchVersionWithTopicIds)) return wire::kFetchSessionTopicIdError;
+  if (session.next_epoch != request.session_epoch) return wire::kInvalidFetchSessionEpoch;
+  if (session.reader->size() + CountPartitions(request) > 2 * kSessionPartitionsMax)
+    return wire::kFetchSessionIdNotFound;
+  session.next_epoch = request.session_epoch == kLastEpoch ? 1 : request.session_epoch + 1;
+  session.last_used = context_->clock->Now();
+  *reader = session.reader;
+  return wire::kNone;
+}
+
+int32_t ReadSessions::Begin(bool by_id, NodeId follower, size_t partitions, std::shared_ptr<Reader>* reader) {
+  if (follower != kNoNode) EvictSessionOf(follower);
+  if (stopped_ || partitions == 0 || partitions > kSessionPartitionsMax) return 0;
+  if (!MakeRoom(follower != kNoNode, partitions)) return 0;
+  int32_t id = 0;
+  while (id == 0 || sessions_.contains(id)) id = static_cast<int32_t>(random_->Next() & INT32_MAX);
+  *reader = MakeReader(id);
+  sessions_[id] = {*reader, 1, by_id, follower, context_->clock->Now()};
+  return id;
+}
+
+// A follower names each position once. A delayed request of a session that it has given up would take the leader back
+// to an older position, which no later request corrects.
+void ReadSessions::EvictSessionOf(NodeId follower) {
+  const auto found = std::find_if(sessions_.begin(), sessions_.end(),
+                                  [follower](const auto& entry) { return entry.second.follower == follower; });
+  if (found == sessions_.end()) return;
+  evicted_ = std::move(found->second.reader);
+  sessions_.erase(found);
+}
+
+// One that is idle goes first, then a smaller one; a follower's only for another follower (K-F13).
+bool ReadSessions::MakeRoom(bool follower, size_t partitions) {
+  if (sessions_.size() < context_->options.fetch_sessions_max) return true;
+  if (sessions_.empty()) return false;
+  const Instant now = context_->clock->Now();
+  const auto is_idle = [&](const Session& session) { return now - session.last_used >= kIdleMin; };
+  const auto worth = [&](const auto& entry) {
+    const Session& session = entry.second;
+    return std::make_tuple(!is_idle(session), session.follower != kNoNode, session.reader->size());
+  };
+  const auto least = std::min_element(sessions_.begin(), sessions_.end(),
+                                      [&](const auto& a, const auto& b) { return worth(a) < worth(b); });
+  if (worth(*least) >= std::make_tuple(true, follower, partitions)) return false;
+  evicted_ = std::move(least->second.reader);
+  sessions_.erase(least);
+  return true;
+}
+
+std::shared_ptr<Reader> ReadSessions::MakeReader(int32_t id) {
+  std::function<void()> on_end;
+  if (id != 0) {
+    on_end = [weak = weak_from_this(), id] {
+      if (const std::shared_ptr<ReadSessions> self = weak.lock()) self->Remove(id);
+    };
+  }
+  return std::make_shared<Reader>(context_, table_, std::move(on_end));
+}
+
+void ReadSessions::Remove(int32_t id) {
+  std::lock_guard<std::mutex> lock(mutex_);
+  sessions_.erase(id);
+}
+
+void ReadSessions::Stop() {
+  absl::btree_map<int32_t, Session> sessions;
+  {
+    std::lock_guard<std::mutex> lock(mutex_);
+    stopped_ = true;
+    sessions.swap(sessions_);
+  }
+  for (auto& [id, session] : sessions) session.reader->Close();
+}
+
+}  // namespace quorate::broker

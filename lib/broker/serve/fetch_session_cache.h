@@ -1,0 +1,63 @@
+// File: broker/serve/fetch_session_cache.h
+//
+// This broker's cache of fetch sessions (KIP-227). A client that reads many partitions names them once, and then only
+// the changes. A session belongs to no connection. The cache is bounded; a client that gets no session sends full
+// fetches, which always works.
+//
+// Thread-safe. Readers are called without the lock held.
+#ifndef QUORATE_BROKER_SERVE_FETCH_SESSION_CACHE_H_
+#define QUORATE_BROKER_SERVE_FETCH_SESSION_CACHE_H_
+
+#include <cstdint>
+#include <memory>
+#include <mutex>
+
+#include "absl/container/btree_map.h"
+#include "broker/serve/fetch_session.h"
+#include "quorate/environment.h"
+
+namespace quorate::broker {
+
+class ReadSessions : public std::enable_shared_from_this<ReadSessions> {
+ public:
+  ReadSessions(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table, Random* random)
+      : context_(std::move(context)), table_(std::move(table)), random_(random) {}
+
+  // As Replicas::Fetch.
+  void Fetch(const CallContext& context, int16_t version, wire::FetchRequest request,
+             ResponseCallback<wire::FetchResponse> respond);
+  void Stop();
+
+ private:
+  struct Session {
+    std::shared_ptr<Reader> reader;
+    int32_t next_epoch = 1;
+    bool by_id = false;         // its partitions are named by topic id
+    NodeId follower = kNoNode;  // followers are the last to lose theirs
+    Instant last_used;
+  };
+
+  // ---- With mutex_ held ----
+  // Finds the session of an incremental request, or returns the error.
+  wire::ErrorCode Continue(int16_t version, const wire::FetchRequest& request, std::shared_ptr<Reader>* reader);
+  // 0: there is no room.
+  int32_t Begin(bool by_id, NodeId follower, size_t partitions, std::shared_ptr<Reader>* reader);
+  void EvictSessionOf(NodeId follower);
+  bool MakeRoom(bool follower, size_t partitions);
+
+  [[nodiscard]] std::shared_ptr<Reader> MakeReader(int32_t id);
+  void Remove(int32_t id);
+
+  const std::shared_ptr<HostContext> context_;
+  const std::shared_ptr<PartitionTable> table_;
+  Random* const random_;
+
+  std::mutex mutex_;  // guards what follows
+  absl::btree_map<int32_t, Session> sessions_;
+  std::shared_ptr<Reader> evicted_;  // to be closed without the lock
+  bool stopped_ = false;
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_SERVE_FETCH_SESSION_CACHE_H_

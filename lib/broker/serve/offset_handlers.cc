@@ -1,0 +1,189 @@
+#include "broker/serve/offset_handlers.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <set>
+#include <utility>
+
+#include "broker/offset_search.h"
+#include "broker/pending_answer.h"
+#include "wire/errors.h"
+#include "wire/messages/list_offsets.h"
+#include "wire/messages/offset_for_leader_epoch.h"
+
+namespace quorate::broker {
+namespace {
+
+using partition::Replica;
+using OffsetSlot = wire::ListOffsetsResponse::ListOffsetsPartitionResponse;
+
+// More of Kafka's special timestamps; IsKnown has the first version that supports each (K-O1, O3, O4).
+constexpr int64_t kOfLargestTime = -3;
+constexpr int64_t kEarliestLocal = -4;
+constexpr int64_t kLatestTiered = -5;
+constexpr int64_t kEarliestToUpload = -6;
+
+constexpr int16_t kVersionWithUnavailable = 5;
+
+bool IsKnown(int64_t timestamp, int16_t version) {
+  switch (timestamp) {
+    case kOfLargestTime:
+      return version >= 7;
+    case kEarliestLocal:
+      return version >= 8;
+    case kLatestTiered:
+      return version >= 9;
+    case kEarliestToUpload:
+      return version >= 11;
+    default:
+      return timestamp >= wire::kEarliestTimestamp;
+  }
+}
+
+int32_t EpochAt(const partition::EpochList& epochs, Offset offset) {
+  int32_t epoch = -1;
+  for (const partition::EpochStart& entry : epochs.entries()) {
+    if (entry.start <= offset) epoch = entry.epoch;
+  }
+  return epoch;
+}
+
+struct Question {
+  int16_t version = 0;
+  bool stable_only = false;
+  bool from_replica = false;
+  int64_t timestamp = 0;
+  int32_t leader_epoch = -1;
+};
+
+// True: `slot` has the result. False: the log must be searched up to `*limit`.
+bool AnswerFromState(const Question& request, const Replica& replica, OffsetSlot* slot, Offset* limit) {
+  slot->error_code = replica.CheckLeader(request.leader_epoch);
+  if (slot->error_code != wire::kNone) return true;
+  *limit = request.stable_only ? replica.last_stable() : replica.high_watermark();
+  const auto response = [slot](Offset offset, int32_t epoch) {
+    slot->offset = offset.value();
+    slot->leader_epoch = epoch;
+    return true;
+  };
+  switch (request.timestamp) {
+    case wire::kLatestTimestamp:
+      // A follower gets the log end offset, committed or not (K-R32).
+      if (request.from_replica) return response(replica.end(), replica.epochs().last_epoch());
+      if (replica.KnowsLatest()) return response(*limit, replica.epochs().last_epoch());
+      slot->error_code =
+          request.version >= kVersionWithUnavailable ? wire::kOffsetNotAvailable : wire::kLeaderNotAvailable;
+      return true;
+    case wire::kEarliestTimestamp:
+    case kEarliestLocal:
+      return response(replica.start(), EpochAt(replica.epochs(), replica.start()));
+    case kLatestTiered:
+    case kEarliestToUpload:
+      return true;  // there is no tiered storage
+    default:
+      return false;
+  }
+}
+
+// Partitions that are named more than once get a single error (K-B6). The value says whether it was added already.
+using Twice = std::map<std::pair<std::string, int32_t>, bool>;
+
+Twice FindTwice(const wire::ListOffsetsRequest& request) {
+  std::set<std::pair<std::string, int32_t>> seen;
+  Twice twice;
+  for (const auto& topic : request.topics) {
+    for (const auto& partition : topic.partitions) {
+      std::pair<std::string, int32_t> name(topic.name, partition.partition_index);
+      if (!seen.insert(name).second) twice.emplace(std::move(name), false);
+    }
+  }
+  return twice;
+}
+
+wire::ErrorCode ErrorOf(const PartitionTable::Found& found) {
+  return found.error == wire::kNone && found.host == nullptr ? wire::kNotLeaderOrFollower : found.error;
+}
+
+}  // namespace
+
+void AnswerListOffsets(PartitionTable& table, journal::Journal* journal, int16_t version,
+                       const wire::ListOffsetsRequest& request, ResponseCallback<wire::ListOffsetsResponse> respond) {
+  auto pending = PendingAnswer<wire::ListOffsetsResponse>::Make(std::move(respond));
+  Twice twice = FindTwice(request);
+  pending->response.topics.resize(request.topics.size());
+  for (size_t t = 0; t < request.topics.size(); ++t) {
+    const wire::ListOffsetsRequest::ListOffsetsTopic& topic = request.topics[t];
+    wire::ListOffsetsResponse::ListOffsetsTopicResponse& out = pending->response.topics[t];
+    out.name = topic.name;
+    out.partitions.reserve(topic.partitions.size());  // slots don't move
+    for (const wire::ListOffsetsRequest::ListOffsetsPartition& requested : topic.partitions) {
+      const auto named_twice = twice.find({topic.name, requested.partition_index});
+      if (named_twice != twice.end() && std::exchange(named_twice->second, true)) continue;
+      OffsetSlot* slot = &out.partitions.emplace_back();
+      slot->partition_index = requested.partition_index;
+      const PartitionTable::Found found = table.Find(absl::string_view(topic.name), requested.partition_index);
+      slot->error_code = ErrorOf(found);
+      if (named_twice != twice.end()) slot->error_code = wire::kInvalidRequest;
+      if (slot->error_code == wire::kNone && !IsKnown(requested.timestamp, version))
+        slot->error_code = wire::kUnsupportedVersion;
+      if (slot->error_code != wire::kNone) continue;
+      const Question query{version, request.isolation_level == 1, request.replica_id >= 0, requested.timestamp,
+                           requested.current_leader_epoch};
+      pending->Expect();
+      found.host->Do(
+          [pending, slot, query, journal, key = found.host->key()](Replica& replica, partition::Effects* /*out*/) {
+            Offset limit;
+            if (AnswerFromState(query, replica, slot, &limit)) return pending->Done();
+            const std::optional<int64_t> time =
+                query.timestamp == kOfLargestTime ? std::nullopt : std::make_optional(query.timestamp);
+            const bool is_sole = replica.assignment().replicas.size() == 1;  // its consumers skip damage, too
+            SearchOffset(journal, key, replica.start(), limit, time, is_sole,
+                         [pending, slot](absl::StatusOr<FoundOffset> found) {
+                           if (found.ok()) {
+                             slot->offset = found->offset.value();
+                             slot->timestamp = found->timestamp;
+                             slot->leader_epoch = found->leader_epoch;
+                           } else {
+                             slot->error_code = wire::kKafkaStorageError;
+                           }
+                           pending->Done();
+                         });
+          });
+    }
+  }
+  pending->Done();
+}
+
+void AnswerOffsetForLeaderEpoch(PartitionTable& table, const wire::OffsetForLeaderEpochRequest& request,
+                                ResponseCallback<wire::OffsetForLeaderEpochResponse> respond) {
+  auto pending = PendingAnswer<wire::OffsetForLeaderEpochResponse>::Make(std::move(respond));
+  pending->response.topics.resize(request.topics.size());
+  for (size_t t = 0; t < request.topics.size(); ++t) {
+    const wire::OffsetForLeaderEpochRequest::OffsetForLeaderTopic& topic = request.topics[t];
+    wire::OffsetForLeaderEpochResponse::OffsetForLeaderTopicResult& out = pending->response.topics[t];
+    out.topic = topic.topic;
+    out.partitions.resize(topic.partitions.size());
+    for (size_t p = 0; p < topic.partitions.size(); ++p) {
+      const wire::OffsetForLeaderEpochRequest::OffsetForLeaderPartition& requested = topic.partitions[p];
+      wire::OffsetForLeaderEpochResponse::EpochEndOffset* slot = &out.partitions[p];
+      slot->partition = requested.partition;
+      const PartitionTable::Found found = table.Find(absl::string_view(topic.topic), requested.partition);
+      slot->error_code = ErrorOf(found);
+      if (slot->error_code != wire::kNone) continue;
+      pending->Expect();
+      found.host->Do([pending, slot, requested](Replica& replica, partition::Effects* /*out*/) {
+        slot->error_code = replica.CheckLeader(requested.current_leader_epoch);
+        if (slot->error_code == wire::kNone && requested.leader_epoch >= 0) {
+          const partition::EpochEnd end = replica.epochs().EndOf(requested.leader_epoch, replica.end());
+          slot->leader_epoch = end.epoch;
+          slot->end_offset = end.end.value();
+        }
+        pending->Done();
+      });
+    }
+  }
+  pending->Done();
+}
+
+}  // namespace quorate::broker

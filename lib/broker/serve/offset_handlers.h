@@ -1,0 +1,23 @@
+// File: broker/serve/offset_handlers.h
+//
+// ListOffsets and OffsetForLeaderEpoch: the offset of a timestamp, or the end of a leader epoch.
+//
+// Thread-safe. Each behaves like the corresponding method of Replicas.
+#ifndef QUORATE_BROKER_SERVE_OFFSET_HANDLERS_H_
+#define QUORATE_BROKER_SERVE_OFFSET_HANDLERS_H_
+
+#include <cstdint>
+
+#include "broker/partition_table.h"
+#include "broker/replicas.h"
+
+namespace quorate::broker {
+
+void AnswerListOffsets(PartitionTable& table, journal::Journal* journal, int16_t version,
+                       const wire::ListOffsetsRequest& request, ResponseCallback<wire::ListOffsetsResponse> respond);
+void AnswerOffsetForLeaderEpoch(PartitionTable& table, const wire::OffsetForLeaderEpochRequest& request,
+                                ResponseCallback<wire::OffsetForLeaderEpochResponse> respond);
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_SERVE_OFFSET_HANDLERS_H_

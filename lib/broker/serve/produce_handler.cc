@@ -1,0 +1,261 @@
+#include "broker/serve/produce_handler.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/container/inlined_vector.h"
+#include "absl/hash/hash.h"
+#include "broker/batch_walk.h"
+#include "broker/serve/leader_hints.h"
+#include "metadata/version_gate.h"
+#include "wire/batch_check.h"
+#include "wire/errors.h"
+
+namespace quorate::broker {
+namespace {
+
+using wire::ProduceRequest;
+using wire::ProduceResponse;
+using Slot = ProduceResponse::PartitionProduceResponse;
+
+constexpr int16_t kProduceVersionWithAbortableErrors = 11;
+constexpr int16_t kProduceVersionWithTopicIds = 13;
+
+void Refuse(wire::BatchError error, Slot* slot) {
+  slot->error_code = error.code;
+  slot->base_offset = -1;
+  if (!error.message.empty()) slot->error_message = std::move(error.message);
+  for (wire::BatchError::Record& record : error.records) {
+    slot->record_errors.push_back({record.index, std::move(record.message)});
+  }
+}
+
+// The checks of a batch that come before the leadership check (K-L2, K-L1, K-P9, K-T9, K-T10).
+wire::BatchError CheckRequest(const ProduceRequest& request, int16_t version, const TopicRules& rules,
+                              std::optional<absl::string_view> records, wire::Batch* batch) {
+  if (wire::BatchError error = wire::TakeProducedBatch(records, version, batch); !error.ok()) return error;
+  if (request.acks < -1 || request.acks > 1) return {wire::kInvalidRequiredAcks, "acks is 0, 1 or -1", {}};
+  if (rules.internal) return {wire::kInvalidTopicException, "only brokers write to internal topics", {}};
+  if (!batch->header.is_transactional()) return {};
+  if (!request.transactional_id.has_value()) {
+    return {wire::kTransactionalIdAuthorizationFailed, "a transactional batch without a transactional id", {}};
+  }
+  const bool knows_abortable = version >= kProduceVersionWithAbortableErrors;
+  return {knows_abortable ? wire::kTransactionAbortable : wire::kInvalidTxnState,
+          "the partition isn't in a transaction of this producer",
+          {}};
+}
+
+// Whether the response includes the log start offset. Kafka omits it with errors that it finds before it looks at the
+// log, or that say nothing about the log.
+bool TellsLogStart(wire::ErrorCode error) {
+  switch (error) {
+    case wire::kUnknownTopicOrPartition:
+    case wire::kNotLeaderOrFollower:
+    case wire::kNotEnoughReplicas:
+    case wire::kCorruptMessage:
+    case wire::kMessageTooLarge:
+    case wire::kRecordListTooLarge:
+    case wire::kKafkaStorageError:
+      return false;
+    default:
+      return true;
+  }
+}
+
+// A replica on a broker of the previous release stores no records, and would lose them as a leader.
+wire::BatchError TooEarly(const MetadataImage& image) {
+  const absl::Status early = metadata::RequireQuorateVersion(image, kRecordsLevel, "Taking records");
+  return {wire::kUnsupportedVersion, std::string(early.message()), {}};
+}
+
+// The batch as it is to be stored. It stays in the request's frame, unless the topic requires another codec.
+NewBatch ToStore(const wire::Batch& batch, const wire::AcceptedBatch& accepted, std::shared_ptr<const void> frame) {
+  NewBatch out;
+  out.info = ToInfo(accepted.header);
+  if (accepted.repacked != nullptr) {
+    auto bytes = std::make_shared<std::string>(wire::kBatchHeaderBytes, '\0');
+    bytes->append(*accepted.repacked);
+    out.bytes = bytes->data();
+    out.size = bytes->size();
+    out.owner = std::move(bytes);
+  } else {
+    // Nothing else reads the frame any more, so its bytes may be changed in place.
+    out.bytes = const_cast<char*>(batch.bytes.data());
+    out.size = batch.bytes.size();
+    out.owner = std::move(frame);
+  }
+  if (!accepted.as_sent) wire::WriteBatchHeader(accepted.header, out.bytes);
+  return out;
+}
+
+}  // namespace
+
+// One partition's batch, and its slot in the response.
+struct RecordIntake::Part {
+  Pending* pending = nullptr;
+  Slot* slot = nullptr;
+  PartitionTable::Found found;
+
+  void Finish(wire::ErrorCode error, Offset base);
+};
+
+// A request that waits for the slowest of its partitions. The common case of one batch needs a single allocation.
+struct RecordIntake::Pending {
+  ProduceResponse response;
+  absl::InlinedVector<Part, 1> parts;
+  std::atomic<int> expected{1};
+  std::shared_ptr<PartitionTable> table;
+  std::string listener;
+  ResponseCallback<ProduceResponse> respond;
+
+  void Done() {
+    const int left = expected.fetch_sub(1, std::memory_order_acq_rel) - 1;
+    if (!QUORATE_INVARIANT(left >= 0, "answered too often by=", -left) || left > 0) return;
+    TellLeaders(*table, listener, &response);
+    std::move(respond)(std::move(response));
+  }
+};
+
+void RecordIntake::Part::Finish(wire::ErrorCode error, Offset base) {
+  if (error != slot->error_code) {
+    slot->record_errors.clear();
+    slot->error_message.reset();
+  }
+  if (error == wire::kPolicyViolation) {
+    slot->error_message =
+        "the partition has as many idempotent producers as quorate.partition.producers.max allows; reuse producers, "
+        "or lower producer.id.expiration.ms";
+  }
+  slot->error_code = error;
+  slot->base_offset = base.value();
+  slot->log_start_offset = TellsLogStart(error) ? found.host->log_start().value() : -1;
+  if (error != wire::kNone) slot->log_append_time_ms = -1;
+  pending->Done();
+}
+
+void RecordIntake::Produce(const CallContext& context, int16_t version, ProduceRequest request,
+                           std::shared_ptr<const void> frame, ResponseCallback<ProduceResponse> respond) {
+  const Instant now = context_->clock->Now();
+  const Instant deadline = std::min(context.deadline, now + absl::Milliseconds(std::max(request.timeout_ms, 0)));
+  const Instant flush_deadline = std::min(context.deadline, now + context_->options.request_timeout);
+  Call call{context.listener,   deadline,         flush_deadline,    version,
+            std::move(request), std::move(frame), std::move(respond)};
+  if (!holds_.load(std::memory_order_acquire) && context_->journal->HasRoom()) return Take(std::move(call));
+  {
+    std::lock_guard<std::mutex> lock(mutex_);
+    held_.push_back(std::move(call));
+    if (holds_.exchange(true, std::memory_order_acq_rel)) return;
+  }
+  TakeHeld();
+}
+
+void RecordIntake::TakeHeld() {
+  while (true) {
+    std::optional<Call> next;
+    {
+      std::lock_guard<std::mutex> lock(mutex_);
+      if (held_.empty()) {
+        holds_.store(false, std::memory_order_release);
+        return;
+      }
+      if (stopped_ || context_->journal->HasRoom()) {
+        next = std::move(held_.front());
+        held_.pop_front();
+      }
+    }
+    if (!next.has_value()) return context_->journal->WhenRoom([self = shared_from_this()] { self->TakeHeld(); });
+    Take(*std::move(next));
+  }
+}
+
+void RecordIntake::Stop() {
+  std::deque<Call> held;
+  {
+    std::lock_guard<std::mutex> lock(mutex_);
+    stopped_ = true;
+    held.swap(held_);
+  }
+  for (Call& call : held) Take(std::move(call));
+}
+
+void RecordIntake::Take(Call call) {
+  const InvariantWatch watch(context_.get(), "produce");
+  auto pending = std::make_shared<Pending>();
+  pending->table = table_;
+  pending->listener = std::move(call.listener);
+  pending->respond = std::move(call.respond);
+  ProduceResponse& response = pending->response;
+  response.responses.resize(call.request.topic_data.size());
+  size_t count = 0;
+  for (const ProduceRequest::TopicProduceData& topic : call.request.topic_data) count += topic.partition_data.size();
+  pending->parts.resize(count);  // so that pointers to them stay valid
+  Part* part = pending->parts.data();
+  for (size_t t = 0; t < call.request.topic_data.size(); ++t) {
+    ProduceRequest::TopicProduceData& topic = call.request.topic_data[t];
+    ProduceResponse::TopicProduceResponse& out = response.responses[t];
+    out.partition_responses.resize(topic.partition_data.size());
+    for (size_t p = 0; p < topic.partition_data.size(); ++p, ++part) {
+      const int32_t index = topic.partition_data[p].index;
+      part->pending = pending.get();
+      part->slot = &out.partition_responses[p];
+      part->slot->index = index;
+      part->found = call.version >= kProduceVersionWithTopicIds ? table_->Find(TopicId(topic.topic_id), index)
+                                                                : table_->Find(topic.name, index);
+      TakeBatch(call, pending, part, topic, topic.partition_data[p].records);
+    }
+    out.name = std::move(topic.name);
+    out.topic_id = topic.topic_id;
+  }
+  QUORATE_INVARIANT(part == pending->parts.data() + count, "parts=", count);
+  pending->Done();
+}
+
+void RecordIntake::TakeBatch(const Call& call, const std::shared_ptr<Pending>& pending, Part* part,
+                             const ProduceRequest::TopicProduceData& topic, std::optional<absl::string_view> records) {
+  Slot* slot = part->slot;
+  const auto place = [&] { return absl::HashOf(topic.name, topic.topic_id, slot->index); };
+  const auto refuse_for_now = [&](wire::ErrorCode error) {
+    wire::Batch batch;
+    if (wire::TakeProducedBatch(records, call.version, &batch).ok()) {
+      refused_.Add(context_->clock->Now(), place(), batch.header);
+    }
+    Refuse({error, "", {}}, slot);
+  };
+  if (part->found.error != wire::kNone) return refuse_for_now(part->found.error);
+  if (!table_->takes_records()) return Refuse(TooEarly(*table_->image()), slot);
+  const TopicRules& rules = *part->found.rules;
+  wire::Batch sent;
+  if (wire::BatchError error = CheckRequest(call.request, call.version, rules, records, &sent); !error.ok()) {
+    return Refuse(std::move(error), slot);
+  }
+  if (part->found.host == nullptr) return refuse_for_now(wire::kNotLeaderOrFollower);
+  wire::AcceptedBatch accepted;
+  partition::Write write;
+  write.acks = call.request.acks;
+  write.deadline = call.deadline;
+  write.flush_deadline = call.flush_deadline;
+  write.follows_refusal = refused_.active() && refused_.HasPredecessor(context_->clock->Now(), place(), sent.header);
+  write.producers_max = static_cast<size_t>(rules.settings.producers_max);
+  write.wall_ms = context_->WallMs();
+  wire::BatchError error = wire::CheckBatch(sent, rules.batch, write.wall_ms, &accepted);
+  if (error.ok() && static_cast<int64_t>(accepted.header.size()) > rules.settings.segment_bytes) {
+    error = {wire::kRecordListTooLarge, "the batch is larger than segment.bytes", {}};
+  }
+  write.refused = error.code;
+  NewBatch to_store;
+  if (error.ok()) {
+    if (rules.batch.log_append_time) slot->log_append_time_ms = write.wall_ms;
+    to_store = ToStore(sent, accepted, call.frame);
+  } else {
+    // The client sees this error only if this broker leads (K-P8).
+    Refuse(std::move(error), slot);
+  }
+  pending->expected.fetch_add(1, std::memory_order_relaxed);
+  part->found.host->Append(std::move(to_store), write,
+                           [shared = std::shared_ptr<Part>(pending, part)](wire::ErrorCode result, Offset base) {
+                             shared->Finish(result, base);
+                           });
+}
+
+}  // namespace quorate::broker

@@ -1,0 +1,69 @@
+// File: broker/serve/produce_handler.h
+//
+// Handles Produce requests: validates each batch, and passes it to its partition. The calling thread validates the
+// contents before it enters the partition's strand, so that producers of one partition don't wait for each other's
+// CRCs. A batch is stored from the request's frame; only its offset and leader epoch are written into it.
+//
+// While the disk can't keep up, requests wait here, in order. The connections' limits on requests in flight bound them.
+//
+// Thread-safe.
+#ifndef QUORATE_BROKER_SERVE_PRODUCE_HANDLER_H_
+#define QUORATE_BROKER_SERVE_PRODUCE_HANDLER_H_
+
+#include <atomic>
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "broker/partition_table.h"
+#include "broker/refused_batches.h"
+#include "broker/replicas.h"
+#include "wire/messages/produce.h"
+
+namespace quorate::broker {
+
+class RecordIntake : public std::enable_shared_from_this<RecordIntake> {
+ public:
+  RecordIntake(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table)
+      : context_(std::move(context)), table_(std::move(table)) {}
+
+  // As Replicas::Produce.
+  void Produce(const CallContext& context, int16_t version, wire::ProduceRequest request,
+               std::shared_ptr<const void> frame, ResponseCallback<wire::ProduceResponse> respond);
+  // Releases the requests that wait for the disk. The table is closed already, so all of them are refused.
+  void Stop();
+
+ private:
+  struct Call {
+    std::string listener;
+    Instant deadline;
+    Instant flush_deadline;  // as partition::Write
+    int16_t version = 0;
+    wire::ProduceRequest request;
+    std::shared_ptr<const void> frame;
+    ResponseCallback<wire::ProduceResponse> respond;
+  };
+  struct Pending;
+  struct Part;
+
+  void Take(Call call);
+  void TakeHeld();
+  void TakeBatch(const Call& call, const std::shared_ptr<Pending>& pending, Part* part,
+                 const wire::ProduceRequest::TopicProduceData& topic, std::optional<absl::string_view> records);
+
+  const std::shared_ptr<HostContext> context_;
+  const std::shared_ptr<PartitionTable> table_;
+  RefusedBatches refused_;
+
+  std::atomic<bool> holds_{false};  // held_ isn't empty, or is being drained; written with the lock held
+  std::mutex mutex_;                // guards what follows
+  std::deque<Call> held_;
+  bool stopped_ = false;
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_SERVE_PRODUCE_HANDLER_H_

@@ -1,0 +1,78 @@
+#include "broker/serve/producer_id_pool.h"
+
+#include <utility>
+
+#include "wire/errors.h"
+
+namespace quorate::broker {
+
+void ProducerIdPool::Next(Done done) {
+  int64_t id = -1;
+  {
+    std::lock_guard<std::mutex> lock(mutex_);
+    if (now_.count == 0) std::swap(now_, next_);
+    if (now_.count > 0) {
+      id = now_.first++;
+      --now_.count;
+    } else if (!stopped_ && source_ != nullptr && epoch_ != kNoBrokerEpoch && waiting_.size() < kWaitingMax) {
+      waiting_.push_back(std::exchange(done, nullptr));
+    }
+  }
+  if (done) std::move(done)(id < 0 ? wire::kCoordinatorLoadInProgress : wire::kNone, id);
+  Ask();
+}
+
+void ProducerIdPool::SetBrokerEpoch(BrokerEpoch epoch) {
+  {
+    std::lock_guard<std::mutex> lock(mutex_);
+    epoch_ = epoch;
+    if (waiting_.empty()) return;  // no block is taken for producers that may never come
+  }
+  Ask();
+}
+
+void ProducerIdPool::Ask() {
+  BrokerEpoch epoch;
+  {
+    std::lock_guard<std::mutex> lock(mutex_);
+    const bool enough = waiting_.empty() && now_.count + next_.count >= kLow;
+    if (enough || source_ == nullptr || stopped_ || epoch_ == kNoBrokerEpoch || requesting_) return;
+    requesting_ = true;
+    epoch = epoch_;
+  }
+  source_->NextBlock(self_, epoch, timeout_, [self = shared_from_this()](absl::StatusOr<ProducerIdBlock> block) {
+    self->OnBlock(std::move(block));
+  });
+}
+
+void ProducerIdPool::OnBlock(absl::StatusOr<ProducerIdBlock> block) {
+  const bool has_some = block.ok() && block->count > 0;
+  std::vector<Done> waiting;
+  {
+    std::lock_guard<std::mutex> lock(mutex_);
+    requesting_ = false;
+    if (has_some) next_ = *block;
+    waiting.swap(waiting_);
+  }
+  // After a failure, no block is requested until the next producer comes.
+  for (Done& done : waiting) {
+    if (has_some) {
+      Next(std::move(done));
+    } else {
+      std::move(done)(wire::kCoordinatorLoadInProgress, -1);
+    }
+  }
+}
+
+void ProducerIdPool::Stop() {
+  std::vector<Done> waiting;
+  {
+    std::lock_guard<std::mutex> lock(mutex_);
+    stopped_ = true;
+    now_ = next_ = {};
+    waiting.swap(waiting_);
+  }
+  for (Done& done : waiting) std::move(done)(wire::kCoordinatorLoadInProgress, -1);
+}
+
+}  // namespace quorate::broker

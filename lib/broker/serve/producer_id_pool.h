@@ -1,0 +1,58 @@
+// File: broker/serve/producer_id_pool.h
+//
+// Ids for idempotent producers, from blocks that the controller has committed before we use them (K-I9). The next block
+// is requested before the current one is used up, so that producers hardly ever wait for the controller. While there is
+// no id, a limited number of requests wait. If no block arrives, they get COORDINATOR_LOAD_IN_PROGRESS, and clients
+// retry.
+//
+// Thread-safe. The source is called without the lock held.
+#ifndef QUORATE_BROKER_SERVE_PRODUCER_ID_POOL_H_
+#define QUORATE_BROKER_SERVE_PRODUCER_ID_POOL_H_
+
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "broker/replicas.h"
+#include "wire/errors.h"
+
+namespace quorate::broker {
+
+class ProducerIdPool : public std::enable_shared_from_this<ProducerIdPool> {
+ public:
+  // Runs once: with an id, or with Kafka's error and -1.
+  using Done = absl::AnyInvocable<void(wire::ErrorCode error, int64_t id) &&>;
+
+  // `source` outlives the responses to its calls.
+  ProducerIdPool(ProducerIdSource* source, NodeId self, absl::Duration timeout)
+      : source_(source), self_(self), timeout_(timeout) {}
+
+  void Next(Done done);
+  void SetBrokerEpoch(BrokerEpoch epoch);
+  // Pending and later requests fail with COORDINATOR_LOAD_IN_PROGRESS.
+  void Stop();
+
+ private:
+  static constexpr size_t kWaitingMax = 10'000;
+  static constexpr int32_t kLow = 100;  // with fewer ids left, the next block is requested
+
+  void Ask();  // requests a block, if one is needed and none is in flight
+  void OnBlock(absl::StatusOr<ProducerIdBlock> block);
+
+  ProducerIdSource* const source_;
+  const NodeId self_;
+  const absl::Duration timeout_;
+
+  std::mutex mutex_;  // guards what follows
+  BrokerEpoch epoch_ = kNoBrokerEpoch;
+  ProducerIdBlock now_;   // the rest of the current block
+  ProducerIdBlock next_;  // used when `now_` is used up
+  std::vector<Done> waiting_;
+  bool requesting_ = false;
+  bool stopped_ = false;
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_SERVE_PRODUCER_ID_POOL_H_

@@ -1,0 +1,211 @@
+#include "controller/partition_sweeper.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/container/flat_hash_set.h"
+#include "base/invariant.h"
+#include "controller/partition_change.h"
+#include "controller/slice.h"
+#include "controller/unclean_elections.h"
+#include "metadata/image_state.h"
+
+namespace quorate::controller {
+namespace {
+
+using metadata::PartitionChangeRecord;
+using metadata::PartitionState;
+using metadata::Slot;
+using metadata::SlotSet;
+using metadata::TopicsState;
+
+}  // namespace
+
+bool FitsOneSlice(const ControllerConfig& config, const MetadataImage& image, const std::vector<NodeId>& brokers) {
+  size_t in_sync = 0;
+  size_t replicas = 0;
+  for (const NodeId broker : brokers) {
+    in_sync += image.IsrCount(broker);
+    replicas += image.ReplicaCount(broker);
+  }
+  return in_sync <= config.slice_records && replicas <= config.slice_records * kLooksPerRecord;
+}
+
+bool DropFitsOneSlice(const ControllerConfig& config, const MetadataImage& image, NodeId broker) {
+  if (!FitsOneSlice(config, image, {broker})) return false;
+  const TopicsState& topics = image.state().topics();
+  const metadata::Holdings* held = topics.holdings.Find(broker);
+  if (held == nullptr) return true;
+  size_t changes = held->in_isr;
+  held->replicates.ForEachFrom(0, [&](Slot slot) {
+    if (topics.partitions[slot].InElr(broker)) ++changes;
+    return changes <= config.slice_records;
+  });
+  return changes <= config.slice_records;
+}
+
+// Scans the packed partitions in place, because most of them need no change.
+class Upkeep::Look {
+ public:
+  Look(const ControllerConfig& config, const LogReports& reports, const MetadataImage& image)
+      : image_(image), reports_(reports), topics_(image.state().topics()), unclean_(config, image) {
+    image.ForEachBroker([this](const BrokerInfo& broker) {
+      if (broker.active()) active_.insert(broker.id);
+      return true;
+    });
+    left_ = config.slice_records * kLooksPerRecord;
+  }
+
+  // take(slot, record) -> false to stop, for each partition from sweep.next on that needs a record. Returns where it
+  // stopped; nullopt if it reached the end.
+  std::optional<Slot> Walk(const Sweep& sweep, absl::FunctionRef<bool(Slot, PartitionChangeRecord)> take) {
+    std::optional<Slot> stopped;
+    const SlotSet* slots = SlotsOf(sweep);
+    if (slots == nullptr) return stopped;
+    slots->ForEachFrom(sweep.next, [&](Slot slot) {
+      const PartitionState& partition = topics_.partitions[slot];
+      const bool concerned = Concerns(sweep, partition);
+      const size_t cost = concerned ? kLooksPerRecord / 2 : 1;
+      const bool goes_on = left_ >= cost && (!concerned || Change(sweep, slot, partition, take));
+      left_ -= std::min(left_, cost);
+      if (!goes_on) stopped = slot;
+      return goes_on;
+    });
+    return stopped;
+  }
+
+ private:
+  [[nodiscard]] const SlotSet* SlotsOf(const Sweep& sweep) const {
+    if (sweep.kind == Kind::kLeaderless) return &topics_.leaderless;
+    const metadata::Holdings* held = topics_.holdings.Find(sweep.broker);
+    return held == nullptr ? nullptr : &held->replicates;
+  }
+
+  [[nodiscard]] bool Concerns(const Sweep& sweep, const PartitionState& partition) const {
+    switch (sweep.kind) {
+      case Kind::kLeads:
+        return partition.leader() == sweep.broker;
+      case Kind::kLeaderless:
+        for (size_t i = 0; i < partition.replica_count(); ++i) {
+          if (active_.contains(partition.replica(i))) return true;
+        }
+        return false;
+      case Kind::kIsDropped:
+        return partition.InIsr(sweep.broker) || partition.InElr(sweep.broker);
+      case Kind::kIsInSync:
+        return partition.leader() != kNoNode && partition.InIsr(sweep.broker);
+    }
+    return false;
+  }
+
+  bool Change(const Sweep& sweep, Slot slot, const PartitionState& partition,
+              absl::FunctionRef<bool(Slot, PartitionChangeRecord)> take) {
+    const PartitionId id = topics_.IdOf(partition);
+    partition.UnpackInto(current_);
+    target_.isr = current_.isr;
+    target_.mode = unclean_.ModeOf(id.topic);
+    target_.distrusted = sweep.kind == Kind::kIsDropped ? sweep.broker : kNoNode;
+    target_.best_log = reports_.BestActive(image_, id, current_);
+    auto record = BuildPartitionChange(
+        id, current_, target_, [this](NodeId replica) { return active_.contains(replica); }, RulesOf(image_, id.topic));
+    return !record.has_value() || take(slot, *std::move(record));
+  }
+
+  const MetadataImage& image_;
+  const LogReports& reports_;
+  const TopicsState& topics_;
+  UncleanElections unclean_;
+  absl::flat_hash_set<NodeId> active_;
+  size_t left_ = 0;  // checks left in this slice
+  // Scratch space for the current partition. They are members, so that their lists are allocated once.
+  PartitionInfo current_;
+  PartitionTarget target_;
+};
+
+void Upkeep::Clear() {
+  sweeps_.clear();
+  dropped_.clear();
+}
+
+void Upkeep::Begin(const MetadataImage& image) {
+  Clear();
+  NoteRules(image);
+  image.state().topics().holdings.ForEach([&](NodeId broker, const metadata::Holdings&) {
+    Note(image, broker);
+    return true;
+  });
+}
+
+void Upkeep::NoteRules(const MetadataImage& image) {
+  if (image.leaderless_count() > 0) Add(Kind::kLeaderless, kNoNode);
+}
+
+void Upkeep::Note(const MetadataImage& image, NodeId broker) {
+  dropped_.erase(broker);
+  const BrokerInfo* info = image.FindBroker(broker);
+  if (info != nullptr && info->active()) {
+    Remove(broker);
+    NoteRules(image);
+    return;
+  }
+  if (image.LeaderCount(broker) > 0) Add(Kind::kLeads, broker);
+  if (info == nullptr && image.ReplicaCount(broker) > 0) Add(Kind::kIsDropped, broker);
+  if (info != nullptr && image.IsrCount(broker) > 0) Add(Kind::kIsInSync, broker);
+}
+
+bool Upkeep::Drop(const MetadataImage& image, NodeId broker) {
+  if (dropped_.contains(broker)) return true;
+  const BrokerInfo* info = image.FindBroker(broker);
+  if (info == nullptr || info->fenced) Add(Kind::kIsDropped, broker);
+  return false;
+}
+
+// A running sweep restarts only if the partitions that it has passed may need a change again.
+void Upkeep::Add(Kind kind, NodeId broker) {
+  const auto same = [&](const Sweep& sweep) { return sweep.kind == kind && sweep.broker == broker; };
+  const auto known = std::find_if(sweeps_.begin(), sweeps_.end(), same);
+  if (known != sweeps_.end()) {
+    if (kind == Kind::kLeaderless) known->next = 0;
+    return;
+  }
+  const auto behind =
+      std::find_if(sweeps_.begin(), sweeps_.end(), [&](const Sweep& sweep) { return sweep.kind > kind; });
+  sweeps_.insert(behind, {kind, broker, 0});
+}
+
+void Upkeep::Remove(NodeId broker) {
+  std::erase_if(sweeps_, [&](const Sweep& sweep) { return sweep.broker == broker && sweep.kind != Kind::kLeaderless; });
+}
+
+bool Upkeep::IsLeaving(NodeId broker) const {
+  return std::any_of(sweeps_.begin(), sweeps_.end(), [&](const Sweep& sweep) { return sweep.broker == broker; });
+}
+
+// Decides one sweep only, because the next one may concern the same partitions.
+void Upkeep::Decide(Draft& draft) const {
+  if (sweeps_.empty() || !QUORATE_INVARIANT(draft.is_settled(), "records=", draft.size())) return;
+  const size_t end = draft.size() + config_.slice_records;
+  draft.Reserve(end);
+  Look(config_, reports_, draft.image()).Walk(sweeps_.front(), [&](Slot, PartitionChangeRecord record) {
+    draft.Add(std::move(record));
+    return draft.size() < end;
+  });
+}
+
+void Upkeep::Advance(const MetadataImage& image) {
+  if (sweeps_.empty()) return;
+  Look look(config_, reports_, image);
+  while (!sweeps_.empty()) {
+    Sweep& first = sweeps_.front();
+    const std::optional<Slot> left = look.Walk(first, [](Slot, const PartitionChangeRecord&) { return false; });
+    if (left.has_value()) {
+      first.next = *left;
+      return;
+    }
+    if (first.kind == Kind::kIsDropped) dropped_.insert(first.broker);
+    sweeps_.erase(sweeps_.begin());
+  }
+}
+
+}  // namespace quorate::controller

@@ -1,0 +1,89 @@
+// File: controller/partition_sweeper.h
+//
+// Makes the partition changes that follow when a broker is unfenced, fenced or removed, a slice at a time. The broker's
+// own record comes first, and takes effect for all its partitions: a fenced broker joins no ISR and gains no
+// leadership. The partitions' records follow, starting with those that it leads.
+//
+// The image itself shows the remaining work: a fenced leader or ISR member, or a leaderless partition that could have a
+// leader. So a new controller resumes where the previous one stopped, and a slice that the log refused is decided
+// again. This class keeps only the positions up to which the work is done, so that a scan needn't start from the
+// beginning each time.
+//
+// When few partitions are concerned there is nothing to do here: registry.h changes them in the decision itself.
+//
+// Not thread-safe; owned by the controller.
+#ifndef QUORATE_CONTROLLER_PARTITION_SWEEPER_H_
+#define QUORATE_CONTROLLER_PARTITION_SWEEPER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "absl/container/btree_set.h"
+#include "absl/functional/function_ref.h"
+#include "controller/config.h"
+#include "controller/draft.h"
+#include "controller/log_recovery.h"
+#include "metadata/records.h"
+#include "metadata/slot_set.h"
+#include "quorate/metadata.h"
+
+namespace quorate::controller {
+
+// Whether the partitions that these brokers replicate can be changed in one decision.
+bool FitsOneSlice(const ControllerConfig& config, const MetadataImage& image, const std::vector<NodeId>& brokers);
+
+// The same for taking one broker out of its ISRs and ELRs.
+bool DropFitsOneSlice(const ControllerConfig& config, const MetadataImage& image, NodeId broker);
+
+class Upkeep {
+ public:
+  Upkeep(const ControllerConfig& config, const LogReports& reports) : config_(config), reports_(reports) {}
+
+  void Clear();
+  // Picks up the work that a previous controller left.
+  void Begin(const MetadataImage& image);
+  // This broker registered, was removed, or changed its state.
+  void Note(const MetadataImage& image, NodeId broker);
+  // The rules for electing leaders may have changed.
+  void NoteRules(const MetadataImage& image);
+
+  // Removes a fenced broker, which may have lost acknowledged records, from every ISR and ELR. False: not done yet;
+  // call again.
+  bool Drop(const MetadataImage& image, NodeId broker);
+
+  // Adds the records of the next slice. The draft must be settled.
+  void Decide(Draft& draft) const;
+  // Advances past the finished work. Call after each change of the image; it scans at most one slice.
+  void Advance(const MetadataImage& image);
+  [[nodiscard]] bool pending() const { return !sweeps_.empty(); }
+  // Whether this broker still has to be removed from some partitions.
+  [[nodiscard]] bool IsLeaving(NodeId broker) const;
+
+ private:
+  // In the order of their urgency.
+  enum class Kind : uint8_t {
+    kLeads,       // partitions that the broker leads get another leader
+    kLeaderless,  // those without one, of any broker, get one
+    kIsDropped,   // see Drop
+    kIsInSync,    // it leaves the ISRs of others
+  };
+  struct Sweep {
+    Kind kind = Kind::kLeads;
+    NodeId broker = kNoNode;
+    metadata::Slot next = 0;  // the slots below are done
+  };
+  class Look;
+
+  void Add(Kind kind, NodeId broker);
+  void Remove(NodeId broker);
+
+  const ControllerConfig& config_;
+  const LogReports& reports_;
+  std::vector<Sweep> sweeps_;  // the most urgent one first
+  absl::btree_set<NodeId> dropped_;
+};
+
+}  // namespace quorate::controller
+
+#endif  // QUORATE_CONTROLLER_PARTITION_SWEEPER_H_

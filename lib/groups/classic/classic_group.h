@@ -1,0 +1,73 @@
+// File: groups/classic/classic_group.h
+//
+// A group on the classic protocol, whose members assign partitions themselves. Each member sends its subscription
+// (JoinGroup), the group's leader receives them all and distributes the assignment (SyncGroup), and all members keep
+// their sessions alive (Heartbeat).
+//
+// This class handles the requests. classic_members.h keeps the members, and classic_rebalance.h the generations.
+//
+// No member can block a group for ever. The join phase ends after the members' largest rebalance timeout. A member is
+// removed if it doesn't fetch its assignment within that time, or is silent for its session timeout. An issued member
+// id that is never used also expires after the session timeout.
+//
+// Rules: K-C1 to K-C37. One thread at a time.
+#ifndef QUORATE_GROUPS_CLASSIC_CLASSIC_GROUP_H_
+#define QUORATE_GROUPS_CLASSIC_CLASSIC_GROUP_H_
+
+#include <cstdint>
+#include <optional>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "groups/classic/classic_members.h"
+#include "groups/classic/classic_rebalance.h"
+#include "groups/group.h"
+#include "groups/records.h"
+#include "wire/errors.h"
+
+namespace quorate::groups {
+
+class ClassicGroup final : public Group {
+ public:
+  using Group::Group;
+  [[nodiscard]] GroupKind kind() const override { return GroupKind::kClassic; }
+
+  absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value) override;
+  void Start(Event* event) override;
+
+  void Ask(Event* event, const Caller& caller, uint64_t token, const Request& request) override;
+  void OnTime(Event* event) override;
+
+  wire::ErrorCode CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) override;
+  [[nodiscard]] wire::ErrorCode CheckFetch(const wire::OffsetFetchRequest::Group& /*request*/) const override {
+    return wire::kNone;
+  }
+  [[nodiscard]] wire::ErrorCode CheckDelete(absl::string_view topic) const override;
+  [[nodiscard]] std::optional<int64_t> UnusedSince(absl::string_view topic, int64_t committed_ms) const override;
+
+  [[nodiscard]] wire::ListGroupsResponse::ListedGroup List() const override;
+  [[nodiscard]] bool has_members() const override { return !members_.empty(); }
+  [[nodiscard]] size_t member_count() const override { return members_.size() + members_.reserved(); }
+  [[nodiscard]] bool logged() const override { return rebalance_.logged(); }
+  [[nodiscard]] bool busy() const override { return !members_.empty() || members_.has_reserved(); }
+  void Delete(Event* event) override { rebalance_.Delete(event); }
+
+  // The group's current state as a record, for converting it into a group of the other kind.
+  [[nodiscard]] GroupValue Value() const { return rebalance_.Value(); }
+  // Ends the group although it has members. Members with a pending request are told to rejoin.
+  void Dissolve(Event* event);
+
+ private:
+  void Sync(Event* event, const Caller& caller, uint64_t token, const wire::SyncGroupRequest& request);
+  [[nodiscard]] wire::ErrorCode CheckSync(const Caller& caller, const wire::SyncGroupRequest& request) const;
+  wire::ErrorCode Heartbeat(Event* event, const wire::HeartbeatRequest& request);
+  wire::LeaveGroupResponse Leave(Event* event, const Caller& caller, const wire::LeaveGroupRequest& request);
+  [[nodiscard]] wire::DescribeGroupsResponse::DescribedGroup DescribeGroup() const;
+
+  ClassicMembers members_{alarm()};
+  ClassicRebalance rebalance_{id(), &members_, alarm()};
+};
+
+}  // namespace quorate::groups
+
+#endif  // QUORATE_GROUPS_CLASSIC_CLASSIC_GROUP_H_

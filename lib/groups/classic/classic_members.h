@@ -1,0 +1,119 @@
+// File: groups/classic/classic_members.h
+//
+// The members of a classic group: their sessions, protocols, leader and pending requests, and the member ids that were
+// issued but not used yet. Generations are in classic_rebalance.h.
+//
+// One thread at a time.
+#ifndef QUORATE_GROUPS_CLASSIC_CLASSIC_MEMBERS_H_
+#define QUORATE_GROUPS_CLASSIC_CLASSIC_MEMBERS_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "groups/group.h"
+#include "groups/records.h"
+#include "groups/static_members.h"
+#include "wire/errors.h"
+
+namespace quorate::groups {
+
+struct ClassicMember {
+  using Protocols = std::vector<wire::JoinGroupRequest::Protocol>;
+
+  std::string id;
+  std::optional<std::string> instance_id;  // set for a static member, which keeps its place across restarts
+  std::string client_id;
+  std::string host;
+  int32_t session_timeout_ms = 0;
+  int32_t rebalance_timeout_ms = 0;
+  Protocols protocols;  // in the order of its preference
+  std::string assignment;
+
+  Instant alive_until;
+  std::optional<uint64_t> join;  // the token of its pending JoinGroup
+  std::optional<uint64_t> sync;  // the token of its pending SyncGroup
+  bool owes_sync = false;        // it has joined this generation, but hasn't sent SyncGroup yet
+  bool newcomer = true;          // it hasn't been part of a generation yet
+};
+
+// The metadata that a member has sent for one protocol; empty if it doesn't support that protocol.
+const std::string& MetadataFor(const ClassicMember& member, absl::string_view protocol);
+
+class ClassicMembers {
+ public:
+  explicit ClassicMembers(Alarm* alarm) : alarm_(alarm) {}
+
+  // ---- Joining and leaving ----
+  // Replaces all members with those of the record.
+  void Load(const GroupValue& group);
+  // Reserves an issued member id until the deadline. The join phase waits for it.
+  void Reserve(const std::string& id, Instant until);
+  // False: the id wasn't reserved.
+  bool Release(const std::string& id) { return pending_.erase(id) > 0; }
+  ClassicMember* Add(const std::string& id, const std::optional<std::string>& instance_id);
+  ClassicMember* Rename(Event* event, const std::string& old_id, const std::string& new_id);
+  void SetProtocols(ClassicMember* member, ClassicMember::Protocols protocols);
+  void Remove(Event* event, const std::string& id);
+  // Removes the members that haven't joined again and aren't static.
+  void DropAbsent(Event* event);
+  // Removes members whose session expired and, with `sync_is_over`, those that sent no SyncGroup. True if any was
+  // removed.
+  bool DropLate(Event* event, bool sync_is_over);
+  void KeepAlive(Event* event, ClassicMember* member);
+  void ScheduleWake();
+
+  // ---- Waiting ----
+  void WaitForJoin(Event* event, uint64_t token, ClassicMember* member);
+  // Each completes the member's pending request, if it has one.
+  void AnswerJoin(Event* event, ClassicMember* member, wire::JoinGroupResponse response);
+  void AnswerSync(Event* event, ClassicMember* member, wire::SyncGroupResponse response, bool after_log = false);
+  void RefuseSync(Event* event, ClassicMember* member, wire::ErrorCode error);
+
+  // ---- The members together ----
+  void ChooseLeader();
+  [[nodiscard]] std::string ChooseProtocol() const;
+  [[nodiscard]] absl::Duration RebalanceTimeout() const;
+  // Whether all members except `known`, which may be null, support one of these protocols.
+  [[nodiscard]] bool OthersKnowOneOf(const ClassicMember::Protocols& protocols, const ClassicMember* known) const;
+
+  // ---- Looking up ----
+  // The member that the request refers to, by instance id or member id. Null for a new member.
+  [[nodiscard]] const ClassicMember* Known(const wire::JoinGroupRequest& request) const;
+  // Returns NONE, UNKNOWN_MEMBER_ID or FENCED_INSTANCE_ID.
+  [[nodiscard]] wire::ErrorCode CheckMember(const std::string& id, const std::optional<std::string>& instance_id) const;
+  // Null: there is no such member.
+  [[nodiscard]] ClassicMember* Find(const std::string& id);
+  [[nodiscard]] bool IsReserved(const std::string& id) const { return pending_.contains(id); }
+  [[nodiscard]] size_t reserved() const { return pending_.size(); }
+  [[nodiscard]] bool has_reserved() const { return !pending_.empty(); }
+  [[nodiscard]] const StaticMembers& instances() const { return instances_; }
+  [[nodiscard]] const std::string& leader() const { return leader_; }
+  [[nodiscard]] size_t joins() const { return joins_; }
+  [[nodiscard]] size_t metadata_bytes() const { return metadata_bytes_; }
+  [[nodiscard]] size_t size() const { return members_.size(); }
+  [[nodiscard]] bool empty() const { return members_.empty(); }
+  [[nodiscard]] auto begin() { return members_.begin(); }
+  [[nodiscard]] auto end() { return members_.end(); }
+  [[nodiscard]] auto begin() const { return members_.begin(); }
+  [[nodiscard]] auto end() const { return members_.end(); }
+
+ private:
+  Alarm* alarm_;
+  std::map<std::string, ClassicMember> members_;
+  StaticMembers instances_;
+  std::string leader_;
+  std::map<std::string, size_t, std::less<>> supporters_;  // protocol → how many members support it
+  size_t metadata_bytes_ = 0;                              // of all members and protocols
+  size_t joins_ = 0;                                       // members that wait for the end of the join phase
+  std::map<std::string, Instant> pending_;                 // issued member ids, and when they expire
+};
+
+}  // namespace quorate::groups
+
+#endif  // QUORATE_GROUPS_CLASSIC_CLASSIC_MEMBERS_H_

@@ -1,0 +1,62 @@
+// File: groups/classic/classic_protocol.h
+//
+// The parts of JoinGroup and LeaveGroup that are the same in both kinds of groups.
+//
+// Pure functions; any thread.
+#ifndef QUORATE_GROUPS_CLASSIC_CLASSIC_PROTOCOL_H_
+#define QUORATE_GROUPS_CLASSIC_CLASSIC_PROTOCOL_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "absl/time/time.h"
+#include "groups/coordinator.h"
+#include "groups/requests.h"
+#include "wire/errors.h"
+
+namespace quorate::groups {
+
+// From this version of JoinGroup on, a new client first gets a member id and then joins with it. Otherwise each lost
+// response would leave a stale member behind (KIP-394).
+inline constexpr int16_t kJoinWithId = 4;
+
+inline wire::JoinGroupResponse RefuseJoin(wire::ErrorCode error, const std::string& member_id) {
+  wire::JoinGroupResponse response;
+  response.error_code = error;
+  response.member_id = member_id;
+  return response;
+}
+
+inline bool HasValidSession(const Options& options, const wire::JoinGroupRequest& request) {
+  const absl::Duration session = absl::Milliseconds(request.session_timeout_ms);
+  return session >= options.session_timeout_min && session <= options.session_timeout_max;
+}
+
+// Version 0 has only one timeout.
+inline int32_t RebalanceTimeoutMs(const wire::JoinGroupRequest& request) {
+  return request.rebalance_timeout_ms > 0 ? request.rebalance_timeout_ms : request.session_timeout_ms;
+}
+
+// Up to version 2 the request names one member. Later versions name several, and tools may send them. `leave` takes a
+// member id and an instance id, and returns an error code.
+inline wire::LeaveGroupResponse LeaveEach(
+    const Caller& caller, const wire::LeaveGroupRequest& request,
+    absl::FunctionRef<wire::ErrorCode(const std::string&, const std::optional<std::string>&)> leave) {
+  wire::LeaveGroupResponse response;
+  if (caller.version < 3) {
+    response.error_code = leave(request.member_id, std::nullopt);
+    return response;
+  }
+  for (const auto& member : request.members) {
+    response.members.push_back({.member_id = member.member_id,
+                                .group_instance_id = member.group_instance_id,
+                                .error_code = leave(member.member_id, member.group_instance_id)});
+  }
+  return response;
+}
+
+}  // namespace quorate::groups
+
+#endif  // QUORATE_GROUPS_CLASSIC_CLASSIC_PROTOCOL_H_

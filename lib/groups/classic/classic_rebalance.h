@@ -1,0 +1,94 @@
+// File: groups/classic/classic_rebalance.h
+//
+// The generations of a classic group: the rebalance from the first change to the next assignment, and the group's
+// record in the log.
+//
+//   Empty ──join──▶ Preparing ──all members joined──▶ Completing ──the leader's assignment──▶ Stable
+//     ▲                 │ ▲                               │                                      │
+//     └── no members ───┘ └──────── a member joins, leaves or changes its subscription ──────────┘
+//
+// A new generation begins whenever the join phase ends, and requests of older generations are refused. The log has the
+// last generation that got its assignment; a new coordinator resumes from there.
+//
+// One thread at a time.
+#ifndef QUORATE_GROUPS_CLASSIC_CLASSIC_REBALANCE_H_
+#define QUORATE_GROUPS_CLASSIC_CLASSIC_REBALANCE_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "absl/strings/string_view.h"
+#include "groups/classic/classic_members.h"
+
+namespace quorate::groups {
+
+enum class ClassicState : uint8_t { kEmpty, kPreparing, kCompleting, kStable };
+
+class ClassicRebalance {
+ public:
+  // The arguments are the group's, and outlive this.
+  ClassicRebalance(const std::string& group_id, ClassicMembers* members, Alarm* alarm)
+      : group_id_(group_id), members_(*members), alarm_(alarm) {}
+
+  // ---- Generations ----
+  void OnNewcomer(Event* event);
+  void OnChange(Event* event);  // a member joined, left, or changed its subscription
+  void OnTime(Event* event);
+  void EndJoinPhase(Event* event);  // if it is over
+  void TakeAssignment(Event* event, const wire::SyncGroupRequest& request);
+  [[nodiscard]] wire::JoinGroupResponse Joined(const ClassicMember& member) const;
+  [[nodiscard]] wire::SyncGroupResponse Synced(const ClassicMember& member) const;
+  void ReadSubscriptions();
+  void set_protocol_type(const std::string& type) { protocol_type_ = type; }
+
+  // ---- The log ----
+  void Load(const GroupValue& group, bool logged);
+  [[nodiscard]] GroupValue Value() const;
+  // False: it doesn't fit into a batch, and nothing is appended.
+  [[nodiscard]] bool Log(Event* event);
+  void Delete(Event* event);
+
+  [[nodiscard]] ClassicState state() const { return state_; }
+  [[nodiscard]] int64_t state_ms() const { return state_ms_; }
+  [[nodiscard]] int32_t generation() const { return generation_; }
+  [[nodiscard]] const std::string& protocol_type() const { return protocol_type_; }
+  [[nodiscard]] const std::string& protocol() const { return protocol_; }
+  [[nodiscard]] bool logged() const { return logged_; }
+  // False only if it is certain that no member of this generation reads the topic.
+  [[nodiscard]] bool MayRead(absl::string_view topic) const {
+    return !subscribed_.has_value() || subscribed_->contains(topic);
+  }
+
+ private:
+  void Rebalance(Event* event);
+  void BeginGeneration(Event* event);
+  void SetState(const Event& event, ClassicState state);
+
+  const std::string& group_id_;
+  ClassicMembers& members_;
+  Alarm* const alarm_;
+
+  ClassicState state_ = ClassicState::kEmpty;
+  int64_t state_ms_ = -1;  // since when, by the wall clock
+  int32_t generation_ = 0;
+  std::string protocol_type_;  // empty while the group only stores offsets and no member has joined
+  std::string protocol_;
+  // The topics whose offsets are in use; nullopt if that is unknown.
+  std::optional<std::set<std::string, std::less<>>> subscribed_;
+  bool logged_ = false;
+
+  // ---- Preparing ----
+  Instant join_ends_;
+  // The limit of the initial rebalance delay, which is extended as long as new members arrive.
+  std::optional<Instant> gather_until_;
+  bool somebody_came_ = false;
+  // ---- Completing and Stable ----
+  Instant sync_ends_ = Instant::Infinite();
+};
+
+}  // namespace quorate::groups
+
+#endif  // QUORATE_GROUPS_CLASSIC_CLASSIC_REBALANCE_H_

@@ -1,0 +1,62 @@
+// File: groups/consumer/assignor.h
+//
+// Server-side assignors for groups on the consumer protocol (KIP-848). There are two, with Kafka's names and results:
+//
+//   uniform  The members' partition counts differ by at most one, as far as subscriptions allow. It is sticky:
+//            partitions move only as far as the balance requires. The default.
+//   range    Each topic's partitions are split into ranges, one per subscriber, in a stable order. Topics with equal
+//            partition counts and the same subscribers are thus co-partitioned: one member reads partition 3 of
+//            both. It ignores the previous assignment.
+//
+// Both take time in proportion to subscriptions and partitions: a thousand members and ten thousand partitions take
+// milliseconds (assignor_uniform.cc says how, when subscriptions differ).
+//
+// Pure functions; any thread.
+#ifndef QUORATE_GROUPS_CONSUMER_ASSIGNOR_H_
+#define QUORATE_GROUPS_CONSUMER_ASSIGNOR_H_
+
+#include <cstdint>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "absl/types/span.h"
+#include "quorate/metadata.h"
+
+namespace quorate::groups {
+
+using Partitions = std::vector<PartitionId>;  // ascending, without duplicates
+
+struct SubscribedTopic {
+  TopicId id;
+  int32_t partition_count = 0;
+};
+
+struct Subscriber {
+  absl::string_view member_id;
+  absl::string_view instance_id;         // empty: none
+  std::vector<uint32_t> topics;          // indexes into the list of topics; ascending
+  const Partitions* assigned = nullptr;  // its current assignment; null: none
+};
+
+// Returns each subscriber's assignment, in their order. `topics` ascend by id. Each partition goes to exactly one
+// subscriber of its topic. The result is deterministic.
+using Assign = std::vector<Partitions> (*)(absl::Span<const SubscribedTopic> topics,
+                                           absl::Span<const Subscriber> subscribers);
+std::vector<Partitions> AssignUniformly(absl::Span<const SubscribedTopic> topics,
+                                        absl::Span<const Subscriber> subscribers);
+std::vector<Partitions> AssignRanges(absl::Span<const SubscribedTopic> topics,
+                                     absl::Span<const Subscriber> subscribers);
+
+struct Assignor {
+  absl::string_view name;
+  Assign assign;
+};
+
+// The first is the default.
+absl::Span<const Assignor> Assignors();
+// Null for a name that isn't among them.
+const Assignor* FindAssignor(absl::string_view name);
+
+}  // namespace quorate::groups
+
+#endif  // QUORATE_GROUPS_CONSUMER_ASSIGNOR_H_

@@ -1,0 +1,166 @@
+#include "groups/consumer/consumer_epochs.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "absl/container/flat_hash_map.h"
+#include "base/invariant.h"
+#include "groups/consumer_group_step.h"
+
+namespace quorate::groups {
+
+absl::Status ConsumerEpochs::Replay(RecordType type, std::optional<absl::string_view> value) {
+  logged_ = value.has_value() || (logged_ && type != RecordType::kConsumerGroup);
+  if (!value.has_value()) return absl::OkStatus();
+  if (type == RecordType::kConsumerGroup) return TakeDecoded(DecodeGroupEpoch(*value), &epoch_);
+  if (type == RecordType::kConsumerTargetAssignment) return TakeDecoded(DecodeTargetEpoch(*value), &target_epoch_);
+  return absl::OkStatus();
+}
+
+void ConsumerEpochs::BeginAssigned(Event* event, int32_t epoch) {
+  epoch_.epoch = epoch - 1;
+  BeginEpoch(event);
+  LogTargetEpoch(event);
+}
+
+// A group without members has nothing to assign. The target's timestamp then starts the retention of its offsets.
+void ConsumerEpochs::BeginEpoch(Event* event) {
+  ++epoch_.epoch;
+  if (members_.empty()) {
+    epoch_.topics_hash = 0;
+  } else if (topics_.KnowsTopics()) {
+    epoch_.topics_hash = topics_.HashTopics(*event->image);
+  }
+  event->Append(EncodeConsumerKey(RecordType::kConsumerGroup, members_.group_id()), EncodeGroupEpoch(epoch_));
+  logged_ = true;
+  if (!members_.empty()) return;
+  next_target_ = event->now.time;
+  LogTargetEpoch(event);
+}
+
+void ConsumerEpochs::LogTargetEpoch(Event* event) {
+  target_epoch_ = {.epoch = epoch_.epoch, .computed_ms = event->now.wall_ms};
+  event->Append(EncodeConsumerKey(RecordType::kConsumerTargetAssignment, members_.group_id()),
+                EncodeTargetEpoch(target_epoch_));
+}
+
+void ConsumerEpochs::Refresh(Event* event, bool members_changed) {
+  if (topics_.TopicsChanged(event, epoch_.topics_hash) || members_changed) BeginEpoch(event);
+  AssignIfDue(event);
+}
+
+void ConsumerEpochs::Advance(Event* event, ConsumerMember* member, MemberValue said, bool members_changed,
+                             const Partitions* owned) {
+  Refresh(event, members_.Say(event, member, std::move(said)) || members_changed);
+  members_.SetAssignment(event, member, StepOf(*member, owned));
+}
+
+MemberAssignmentValue ConsumerEpochs::StepOf(const ConsumerMember& member, const Partitions* owned) const {
+  const Target target{.partitions = member.target, .epoch = target_epoch_.epoch};
+  return NextStep(member.has, target, owned, [this](const PartitionId& id) { return members_.IsFree(id); });
+}
+
+void ConsumerEpochs::OnTime(Event* event) {
+  if (members_.DropLate(event)) BeginEpoch(event);
+  if (topics_.IsSearching()) {
+    topics_.GoOnSearching(event);
+    if (!topics_.IsSearching() && topics_.HashTopics(*event->image) != epoch_.topics_hash) BeginEpoch(event);
+  }
+  if (assigns_alone_) AssignIfDue(event);
+}
+
+void ConsumerEpochs::Delete(Event* event) {
+  for (const RecordType type : {RecordType::kConsumerTargetAssignment, RecordType::kConsumerGroup}) {
+    event->Append(EncodeConsumerKey(type, members_.group_id()), std::nullopt);
+  }
+  logged_ = false;
+}
+
+const char* ConsumerEpochs::State() const {
+  if (members_.empty()) return "Empty";
+  if (epoch_.epoch > target_epoch_.epoch) return "Assigning";
+  const bool stable = std::all_of(members_.begin(), members_.end(), [&](const auto& entry) {
+    return entry.second.has.state == MemberState::kStable && entry.second.has.epoch == target_epoch_.epoch;
+  });
+  return stable ? "Stable" : "Reconciling";
+}
+
+// The assignor that most members request. Members may have no preference.
+const Assignor& ConsumerEpochs::ChosenAssignor() const {
+  const Assignor* chosen = &Assignors().front();
+  int64_t most = 0;
+  for (const Assignor& assignor : Assignors()) {
+    const int64_t votes = std::count_if(members_.begin(), members_.end(), [&](const auto& entry) {
+      return entry.second.said.assignor.has_value() && *entry.second.said.assignor == assignor.name;
+    });
+    if (votes > most) {
+      most = votes;
+      chosen = &assignor;
+    }
+  }
+  return *chosen;
+}
+
+std::vector<Partitions> ConsumerEpochs::ComputeTargets(const MetadataImage& image) const {
+  std::vector<SubscribedTopic> topics;
+  absl::flat_hash_map<absl::string_view, uint32_t> places;
+  for (const TopicInfo& topic : topics_.SubscribedTopics(image)) {
+    places.emplace(topic.name, static_cast<uint32_t>(topics.size()));
+    topics.push_back({.id = topic.id, .partition_count = topic.partition_count});
+  }
+  std::vector<Subscriber> subscribers;
+  subscribers.reserve(members_.size());
+  const MemberValue* last = nullptr;
+  for (const auto& [member_id, member] : members_) {
+    Subscriber& added = subscribers.emplace_back();
+    added.member_id = member_id;
+    if (member.said.instance_id.has_value()) added.instance_id = *member.said.instance_id;
+    added.assigned = &member.target;
+    // Most members have the same subscription, so reuse the previous member's list.
+    if (last != nullptr && last->topics == member.said.topics && last->expression == member.said.expression) {
+      added.topics = subscribers[subscribers.size() - 2].topics;
+      continue;
+    }
+    last = &member.said;
+    const auto add = [&](const std::vector<std::string>& names) {
+      for (const std::string& name : names) {
+        const auto place = places.find(name);
+        if (place != places.end()) added.topics.push_back(place->second);
+      }
+    };
+    add(member.said.topics);
+    if (!member.said.expression.empty()) add(topics_.Matches(member.said.expression));
+    std::sort(added.topics.begin(), added.topics.end());
+    added.topics.erase(std::unique(added.topics.begin(), added.topics.end()), added.topics.end());
+  }
+  return ChosenAssignor().assign(topics, subscribers);
+}
+
+void ConsumerEpochs::AssignIfDue(Event* event) {
+  if (target_epoch_.epoch == epoch_.epoch || event->now.time < next_target_ || !topics_.KnowsTopics()) return;
+  std::vector<Partitions> targets = ComputeTargets(*event->image);
+  if (!QUORATE_INVARIANT(targets.size() == members_.size(), "targets=", targets.size(), " members=", members_.size())) {
+    return;
+  }
+  size_t bytes = 0;
+  size_t at = 0;
+  for (const auto& [member_id, member] : members_) {
+    const Partitions& target = targets[at++];
+    if (target != member.target) {
+      bytes += RecordBytes(members_.group_id().size() + member_id.size(), 32 + target.size() * (sizeof(int32_t) + 1));
+    }
+  }
+  // The targets must go into one batch. If the current batch lacks space, they go into the next. If they fit into no
+  // batch, every member keeps its assignment, and other groups are unaffected.
+  const bool fits = event->appended_bytes + bytes <= event->RecordBytesMax();
+  assigns_alone_ = !fits && event->appended_bytes > 0;
+  if (assigns_alone_) return alarm_->WakeAt(event->now.time);
+  next_target_ = event->now.time + event->options.consumer_assignment_interval;
+  if (!fits) return;
+  at = 0;
+  for (auto& [member_id, member] : members_) members_.SetTarget(event, &member, std::move(targets[at++]));
+  LogTargetEpoch(event);
+}
+
+}  // namespace quorate::groups

@@ -1,0 +1,70 @@
+// File: groups/consumer/consumer_group.h
+//
+// A group on the consumer protocol (KIP-848), in which the broker assigns partitions. Members need only the heartbeat:
+// it joins, leaves, and reports the subscription and the owned partitions. Its response carries the new assignment.
+//
+// A group consists of its topics, its members and its epochs (consumer_topics.h, consumer_members.h,
+// consumer_epochs.h). This class routes requests and records to them, validates offset requests and serves tools.
+//
+// A member is removed if its session expires, or if it doesn't revoke partitions within its rebalance timeout. A static
+// member may leave temporarily (epoch -2); the next member with the same instance id takes its place.
+//
+// Targets are computed during heartbeats, so an idle group costs nothing. Only regular expressions over many topics are
+// resolved in the background (subscription.h).
+//
+// Rules: K-G1 to K-G11. One thread at a time.
+#ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_GROUP_H_
+#define QUORATE_GROUPS_CONSUMER_CONSUMER_GROUP_H_
+
+#include <cstdint>
+#include <optional>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "groups/consumer/consumer_epochs.h"
+#include "groups/consumer/consumer_members.h"
+#include "groups/consumer/consumer_topics.h"
+#include "groups/group.h"
+#include "wire/errors.h"
+
+namespace quorate::groups {
+
+class ConsumerGroup final : public Group {
+ public:
+  using Group::Group;
+
+  [[nodiscard]] GroupKind kind() const override { return GroupKind::kConsumer; }
+
+  absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value) override;
+  void Start(Event* event) override { members_.Start(event); }
+
+  void Ask(Event* event, const Caller& caller, uint64_t token, const Request& request) override;
+  void OnTime(Event* event) override;
+
+  wire::ErrorCode CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) override;
+  [[nodiscard]] bool HadAlready(const wire::OffsetCommitRequest& request, const PartitionId& id) const override;
+  [[nodiscard]] wire::ErrorCode CheckFetch(const wire::OffsetFetchRequest::Group& request) const override;
+  [[nodiscard]] wire::ErrorCode CheckDelete(absl::string_view topic) const override;
+  [[nodiscard]] std::optional<int64_t> UnusedSince(absl::string_view topic, int64_t committed_ms) const override;
+
+  [[nodiscard]] wire::ListGroupsResponse::ListedGroup List() const override;
+  [[nodiscard]] bool has_members() const override { return !members_.empty(); }
+  [[nodiscard]] size_t member_count() const override { return members_.size(); }
+  [[nodiscard]] bool logged() const override { return epochs_.logged(); }
+  [[nodiscard]] bool busy() const override { return !members_.empty(); }
+  void Delete(Event* event) override { epochs_.Delete(event); }
+
+  // Imports the members of a classic group into this new group. False: that is impossible, and nothing has changed.
+  bool Adopt(Event* event, const GroupValue& classic);
+
+ private:
+  [[nodiscard]] wire::ConsumerGroupDescribeResponse::DescribedGroup Describe(const MetadataImage& image) const;
+
+  ConsumerTopics topics_{id(), alarm()};
+  ConsumerMembers members_{id(), &topics_, alarm()};
+  ConsumerEpochs epochs_{&members_, &topics_, alarm()};
+};
+
+}  // namespace quorate::groups
+
+#endif  // QUORATE_GROUPS_CONSUMER_CONSUMER_GROUP_H_

@@ -1,0 +1,29 @@
+// File: groups/consumer/consumer_heartbeat.h
+//
+// ConsumerGroupHeartbeat, the only request that KIP-848 members need. The error messages are Kafka's, because users
+// search for them.
+//
+// One thread at a time.
+#ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_HEARTBEAT_H_
+#define QUORATE_GROUPS_CONSUMER_CONSUMER_HEARTBEAT_H_
+
+#include <optional>
+
+#include "groups/consumer/consumer_epochs.h"
+#include "groups/consumer/consumer_members.h"
+#include "groups/requests.h"
+
+namespace quorate::groups {
+
+// Returns the refusal of a request that is invalid for any group, or nullopt if it is valid.
+std::optional<wire::ConsumerGroupHeartbeatResponse> RefuseHeartbeat(const Caller& caller,
+                                                                    const wire::ConsumerGroupHeartbeatRequest& request);
+
+// For a request that RefuseHeartbeat has let through, and that has a member id.
+wire::ConsumerGroupHeartbeatResponse AnswerHeartbeat(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
+                                                     const Caller& caller,
+                                                     const wire::ConsumerGroupHeartbeatRequest& request);
+
+}  // namespace quorate::groups
+
+#endif  // QUORATE_GROUPS_CONSUMER_CONSUMER_HEARTBEAT_H_

@@ -1,0 +1,118 @@
+// File: groups/consumer/consumer_members.h
+//
+// The members of a consumer group: each one's subscription, current and target assignments, and deadlines. This class
+// appends a record for each change. Epochs are in consumer_epochs.h.
+//
+// One thread at a time.
+#ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_MEMBERS_H_
+#define QUORATE_GROUPS_CONSUMER_CONSUMER_MEMBERS_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "groups/consumer/assignor.h"
+#include "groups/consumer/consumer_records.h"
+#include "groups/consumer/consumer_topics.h"
+#include "groups/group.h"
+#include "groups/static_members.h"
+#include "wire/errors.h"
+
+namespace quorate::groups {
+
+// Special values of the member epoch. A member that leaves for good sends -1.
+inline constexpr int32_t kEpochOfJoin = 0;
+inline constexpr int32_t kEpochOfAbsence = -2;  // a static member leaves temporarily
+
+struct ConsumerMember {
+  std::string id;
+  MemberValue said;
+  MemberAssignmentValue has;
+  Partitions target;
+  Instant alive_until;
+  // The deadline by which the member must revoke partitions or, on the classic protocol, rejoin or fetch its
+  // assignment.
+  Instant done_by = Instant::Infinite();
+  bool is_logged = false;  // whether the log has `said`
+};
+
+class ConsumerMembers {
+ public:
+  struct Newcomer {
+    const std::string& id;
+    const std::optional<std::string>& instance_id;
+    bool is_classic = false;
+  };
+
+  struct Refusal {
+    wire::ErrorCode error = wire::kNone;
+    std::string message;
+  };
+
+  // The arguments are the group's, and outlive this.
+  ConsumerMembers(const std::string& group_id, ConsumerTopics* topics, Alarm* alarm)
+      : group_id_(group_id), topics_(*topics), alarm_(alarm) {}
+
+  // Replays one member's record. A departed member may have left an incomplete set of records, which Start discards.
+  absl::Status Replay(RecordType type, const std::string& member_id, std::optional<absl::string_view> value);
+  void Start(Event* event);
+
+  // ---- Joining and leaving ----
+  // Returns null if the member is refused.
+  ConsumerMember* Join(Event* event, const Newcomer& newcomer, Refusal* refusal);
+  // Adds a member regardless of the limits.
+  ConsumerMember* Add(const std::string& id, const std::optional<std::string>& instance_id);
+  void Remove(Event* event, const std::string& id);
+  // True: a member was removed.
+  bool DropLate(Event* event);
+  void KeepAlive(const Event& event, ConsumerMember* member);
+  void SetTask(const Event& event, ConsumerMember* member);  // starts the member's rebalance timeout
+
+  // ---- Subscriptions and partitions ----
+  // Updates a member's description. True: the group needs a new assignment.
+  bool Say(Event* event, ConsumerMember* member, MemberValue said);
+  void SetTarget(Event* event, ConsumerMember* member, Partitions target);
+  void SetAssignment(Event* event, ConsumerMember* member, MemberAssignmentValue next);
+  // Whether no member owns the partition, or has yet to revoke it.
+  [[nodiscard]] bool IsFree(const PartitionId& id) const { return !held_.contains({id.topic, id.partition}); }
+
+  // ---- Looking up ----
+  // Null: there is no such member.
+  [[nodiscard]] const ConsumerMember* Find(const std::string& id) const;
+  [[nodiscard]] ConsumerMember* Find(const std::string& id) {
+    return const_cast<ConsumerMember*>(std::as_const(*this).Find(id));
+  }
+  [[nodiscard]] const std::string& group_id() const { return group_id_; }
+  [[nodiscard]] const StaticMembers& instances() const { return instances_; }
+  [[nodiscard]] size_t size() const { return members_.size(); }
+  [[nodiscard]] bool empty() const { return members_.empty(); }
+  [[nodiscard]] auto begin() { return members_.begin(); }
+  [[nodiscard]] auto end() { return members_.end(); }
+  [[nodiscard]] auto begin() const { return members_.begin(); }
+  [[nodiscard]] auto end() const { return members_.end(); }
+
+ private:
+  ConsumerMember* Admit(const Event& event, const Newcomer& newcomer, Refusal* refusal);
+  ConsumerMember* TakeOver(Event* event, ConsumerMember* old, const std::string& id);
+  void LogEnd(Event* event, const std::string& id) const;
+  // Removes from the target the partitions that the member no longer subscribes to.
+  void TrimTarget(Event* event, ConsumerMember* member);
+  void Hold(const MemberAssignmentValue& assignment, int32_t by);
+
+  const std::string& group_id_;
+  ConsumerTopics& topics_;
+  Alarm* const alarm_;
+  std::map<std::string, ConsumerMember> members_;
+  StaticMembers instances_;
+  // How many members own each partition, or have yet to revoke it: one, if the log is consistent.
+  absl::flat_hash_map<std::pair<TopicId, int32_t>, int32_t> held_;
+};
+
+}  // namespace quorate::groups
+
+#endif  // QUORATE_GROUPS_CONSUMER_CONSUMER_MEMBERS_H_

@@ -1,0 +1,127 @@
+// File: groups/consumer/consumer_records.h
+//
+// The records of __consumer_offsets that hold a KIP-848 group, in Kafka's format: the group epoch, the members, their
+// target and current assignments, and the resolved regular expressions. All keys begin with the group id. records.h has
+// the topic's other records.
+//
+// The group keeps these same structs in memory (consumer_group.h), so nothing is translated.
+//
+// Pure functions; any thread.
+#ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_RECORDS_H_
+#define QUORATE_GROUPS_CONSUMER_CONSUMER_RECORDS_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "groups/consumer/assignor.h"
+#include "groups/records.h"
+#include "quorate/metadata.h"
+
+namespace quorate::groups {
+
+// Type 3. The epoch rises whenever the group needs a new assignment.
+struct GroupEpochValue {
+  int32_t epoch = 0;
+  int64_t topics_hash = 0;  // of the subscribed topics, at the start of the epoch
+  friend bool operator==(const GroupEpochValue&, const GroupEpochValue&) = default;
+};
+
+// Type 5: a member's description of itself.
+struct MemberValue {
+  struct Protocol {
+    std::string name;
+    std::string metadata;
+    friend bool operator==(const Protocol&, const Protocol&) = default;
+  };
+  // A member that speaks the classic protocol (JoinGroup, SyncGroup) in a group of KIP-848.
+  struct Classic {
+    int32_t session_timeout_ms = 0;
+    std::vector<Protocol> protocols;
+    friend bool operator==(const Classic&, const Classic&) = default;
+  };
+
+  std::optional<std::string> instance_id;
+  std::optional<std::string> rack_id;
+  std::string client_id;
+  std::string client_host;
+  std::vector<std::string> topics;  // ascending, without duplicates
+  std::string expression;           // empty: none
+  int32_t rebalance_timeout_ms = -1;
+  std::optional<std::string> assignor;
+  std::optional<Classic> classic;
+  friend bool operator==(const MemberValue&, const MemberValue&) = default;
+};
+
+// Type 6: the epoch of the group for which the targets of its members were computed.
+struct TargetEpochValue {
+  int32_t epoch = 0;
+  int64_t computed_ms = 0;
+  friend bool operator==(const TargetEpochValue&, const TargetEpochValue&) = default;
+};
+
+// Kafka's numbers.
+enum class MemberState : int8_t {
+  kStable = 0,      // it has its whole assignment for its epoch
+  kUnrevoked = 1,   // it has yet to revoke some partitions
+  kUnreleased = 2,  // it waits for other members to revoke partitions
+};
+
+struct OwnedPartition {
+  PartitionId id;
+  int32_t epoch = 0;  // the member's epoch when it received the partition
+  friend auto operator<=>(const OwnedPartition&, const OwnedPartition&) = default;
+};
+
+// Type 8: how far a member has come towards its target. Both lists ascend.
+struct MemberAssignmentValue {
+  int32_t epoch = 0;
+  int32_t previous_epoch = 0;
+  MemberState state = MemberState::kStable;
+  std::vector<OwnedPartition> assigned;
+  std::vector<OwnedPartition> revoking;  // pending revocation
+  friend bool operator==(const MemberAssignmentValue&, const MemberAssignmentValue&) = default;
+};
+
+// Type 16: the topics whose names match a regular expression.
+struct ExpressionValue {
+  std::vector<std::string> topics;  // ascending
+  int64_t metadata_offset = 0;      // of the image in which they were looked up
+  int64_t resolved_ms = 0;
+  friend bool operator==(const ExpressionValue&, const ExpressionValue&) = default;
+};
+
+// Types 3, 4 and 6.
+std::string EncodeConsumerKey(RecordType type, const std::string& group);
+// Types 5, 7, 8 and 16. `item` is a member id or a regular expression.
+std::string EncodeConsumerKey(RecordType type, const std::string& group, const std::string& item);
+std::string EncodeGroupEpoch(const GroupEpochValue& value);
+std::string EncodeMember(const MemberValue& value);
+std::string EncodeTargetEpoch(const TargetEpochValue& value);
+std::string EncodeTarget(const Partitions& value);  // type 7
+std::string EncodeMemberAssignment(const MemberAssignmentValue& value);
+std::string EncodeExpression(const ExpressionValue& value);
+
+// Returns the member id or regular expression in a key of type 5, 7, 8 or 16.
+absl::StatusOr<std::string> DecodeConsumerItem(absl::string_view key);
+absl::StatusOr<GroupEpochValue> DecodeGroupEpoch(absl::string_view value);
+absl::StatusOr<MemberValue> DecodeMember(absl::string_view value);
+absl::StatusOr<TargetEpochValue> DecodeTargetEpoch(absl::string_view value);
+absl::StatusOr<Partitions> DecodeTarget(absl::string_view value);
+absl::StatusOr<MemberAssignmentValue> DecodeMemberAssignment(absl::string_view value);
+absl::StatusOr<ExpressionValue> DecodeExpression(absl::string_view value);
+
+// Moves a decoded value into `into`, unless it is an error.
+template <typename Value>
+absl::Status TakeDecoded(absl::StatusOr<Value> decoded, Value* into) {
+  if (decoded.ok()) *into = std::move(*decoded);
+  return decoded.status();
+}
+
+}  // namespace quorate::groups
+
+#endif  // QUORATE_GROUPS_CONSUMER_CONSUMER_RECORDS_H_

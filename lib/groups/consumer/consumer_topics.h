@@ -1,0 +1,76 @@
+// File: groups/consumer/consumer_topics.h
+//
+// The topics that the members of a consumer group subscribe to, by name or by regular expression. A regular expression
+// over many topics is resolved in slices (subscription.h).
+//
+// One thread at a time.
+#ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_TOPICS_H_
+#define QUORATE_GROUPS_CONSUMER_CONSUMER_TOPICS_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "groups/consumer/consumer_records.h"
+#include "groups/group.h"
+#include "groups/subscription.h"
+
+namespace quorate::groups {
+
+class ConsumerTopics {
+ public:
+  // The arguments are the group's, and outlive this.
+  ConsumerTopics(const std::string& group_id, Alarm* alarm) : group_id_(group_id), alarm_(alarm) {}
+
+  // To load: Replay the regular expressions' records, Count each member, then Start.
+  absl::Status Replay(const std::string& text, std::optional<absl::string_view> value);
+  void Count(const MemberValue& said);
+  void Start(Instant now);
+
+  void Subscribe(Event* event, const MemberValue& said);
+  void Unsubscribe(Event* event, const MemberValue& said);
+  // Whether the topics no longer have this hash. The check is rate-limited.
+  bool TopicsChanged(Event* event, int64_t hash);
+  void GoOnSearching(Event* event);  // for a few milliseconds
+  [[nodiscard]] bool IsSearching() const;
+
+  [[nodiscard]] bool Wants(const MemberValue& said, absl::string_view topic) const;
+  [[nodiscard]] bool IsSubscribed(absl::string_view topic) const;
+  [[nodiscard]] bool KnowsTopics() const;  // whether every regular expression is resolved
+  [[nodiscard]] std::vector<TopicInfo> SubscribedTopics(const MetadataImage& image) const;  // by id
+  [[nodiscard]] int64_t HashTopics(const MetadataImage& image) const;
+  // The topics that match a regular expression. A member must be using it.
+  [[nodiscard]] const std::vector<std::string>& Matches(const std::string& text) const {
+    return expressions_.at(text).value.topics;
+  }
+
+ private:
+  struct Expression {
+    ExpressionValue value;
+    bool known = false;   // whether `value` is resolved
+    bool logged = false;  // a very long list of topics isn't logged
+    int32_t members = 0;  // that use it
+    bool is_old = false;  // it must be resolved again
+    std::unique_ptr<TopicSearch> search;
+    [[nodiscard]] bool waits() const { return is_old || search != nullptr; }
+  };
+
+  void Search(Event* event, const std::string& text, Expression* expression);
+
+  const std::string& group_id_;
+  Alarm* const alarm_;
+  std::map<std::string, int32_t, std::less<>> topics_;  // topic name → how many members subscribe to it
+  std::map<std::string, Expression> expressions_;
+  Instant next_check_;                            // the earliest time for the next check of the topics
+  std::optional<MetadataProvenance> checked_at_;  // the image of the last check
+};
+
+}  // namespace quorate::groups
+
+#endif  // QUORATE_GROUPS_CONSUMER_CONSUMER_TOPICS_H_

@@ -1,0 +1,36 @@
+// File: kafka/handlers/config_resources.h
+//
+// Kafka's codes for the types of configuration resources. In quorate only topics and brokers have a configuration.
+//
+// Constants and pure functions.
+#ifndef QUORATE_KAFKA_HANDLERS_CONFIG_RESOURCES_H_
+#define QUORATE_KAFKA_HANDLERS_CONFIG_RESOURCES_H_
+
+#include <cstdint>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "quorate/status.h"
+#include "wire/errors.h"
+
+namespace quorate::kafka {
+
+inline constexpr int8_t kTopicResource = 2;
+inline constexpr int8_t kBrokerResource = 4;
+inline constexpr int8_t kBrokerLoggerResource = 8;
+inline constexpr int8_t kClientMetricsResource = 16;
+inline constexpr int8_t kGroupResource = 32;
+
+inline bool IsResourceType(int8_t type) {
+  return type == kTopicResource || type == kBrokerResource || type == kBrokerLoggerResource ||
+         type == kClientMetricsResource || type == kGroupResource;
+}
+
+// For all but topics and brokers.
+inline absl::Status UnknownResourceType(int8_t type) {
+  return MakeKafkaError(wire::kInvalidRequest, absl::StrCat("Unknown resource type ", type));
+}
+
+}  // namespace quorate::kafka
+
+#endif  // QUORATE_KAFKA_HANDLERS_CONFIG_RESOURCES_H_

@@ -1,0 +1,146 @@
+// What a node has to look at after each image, against a comparison of all partitions.
+#include "broker/affected_partitions.h"
+
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "metadata/image_builder.h"
+#include "support/catch.h"
+
+namespace quorate::broker {
+namespace {
+
+constexpr NodeId kSelf{1};
+
+TopicId Topic(uint64_t number) { return TopicId(Uuid(7, number)); }
+
+metadata::Record Partition(uint64_t topic, int32_t partition, std::vector<int32_t> replicas) {
+  PartitionInfo info;
+  for (const int32_t id : replicas) info.replicas.push_back(NodeId(id));
+  info.isr = info.replicas;
+  info.leader = info.replicas.front();
+  return metadata::PartitionRecord{{Topic(topic), partition}, info};
+}
+
+metadata::Record Fenced(int32_t broker, bool fenced) {
+  return metadata::BrokerRegistrationChangeRecord{NodeId(broker), BrokerEpoch(broker), fenced, std::nullopt};
+}
+
+struct Node {
+  Node() {
+    std::vector<metadata::Record> records;
+    for (int32_t id = 1; id <= 3; ++id) {
+      metadata::RegisterBrokerRecord record;
+      record.broker.id = NodeId(id);
+      record.broker.epoch = BrokerEpoch(id);
+      record.broker.fenced = false;
+      records.emplace_back(record);
+    }
+    Apply(records);
+  }
+
+  void Apply(const std::vector<metadata::Record>& records, bool everything = false) {
+    metadata::ImageBuilder builder(image);
+    for (const metadata::Record& record : records) REQUIRE(builder.Replay(record).ok());
+    metadata::BuiltImage built = std::move(builder).Build({image->provenance().end + 1, Epoch(1)});
+    if (everything) {
+      built.delta = {};
+      built.delta.everything = true;
+    }
+    news.Add(image, built.image, built.delta);
+    image = built.image;
+  }
+
+  // In slices of `looks`, none of which may find more than that.
+  std::set<PartitionId> All(size_t looks) {
+    std::set<PartitionId> all;
+    for (int slices = 0; !news.empty(); ++slices) {
+      REQUIRE(slices < 100'000);
+      std::vector<PartitionId> found;
+      news.Take(looks, &found);
+      CHECK(found.size() <= looks);
+      all.insert(found.begin(), found.end());
+    }
+    return all;
+  }
+
+  MetadataImagePtr image = MetadataImage::Empty();
+  std::set<TopicId> used;
+  PartitionNews news{kSelf, [this](const TopicId& topic) { return used.contains(topic); }};
+};
+
+// Of topic 1 this node has all, of topic 2 none; brokers 1 and 2 share it, broker 3 has one of them.
+std::vector<metadata::Record> TwoTopics() {
+  std::vector<metadata::Record> records = {metadata::TopicRecord{Topic(1), "ours"},
+                                           metadata::TopicRecord{Topic(2), "theirs"}};
+  for (int32_t p = 0; p < 500; ++p) records.push_back(Partition(1, p, {1, p == 7 ? 3 : 2}));
+  for (int32_t p = 0; p < 500; ++p) records.push_back(Partition(2, p, {2, 3}));
+  return records;
+}
+
+TEST_CASE("A node looks at what changed of its own, in slices of any size") {
+  const size_t looks = GENERATE(1u, 10u, 64u, 100'000u);
+  Node node;
+  node.Apply(TwoTopics());
+  const std::set<PartitionId> created = node.All(looks);
+  CHECK(created.size() == 500);
+  CHECK(created.count({Topic(2), 0}) == 0);
+
+  SECTION("another broker goes") {
+    node.Apply({Fenced(2, true)});
+    CHECK(node.All(looks).size() == 499);
+    node.Apply({Fenced(3, true)});
+    CHECK(node.All(looks) == std::set<PartitionId>{{Topic(1), 7}});
+    node.Apply({Fenced(1, true)});
+    CHECK(node.All(looks).empty());
+  }
+  SECTION("topics are deleted") {
+    node.Apply({metadata::RemoveTopicRecord{Topic(1)}, metadata::RemoveTopicRecord{Topic(2)}});
+    CHECK(node.All(looks) == created);
+  }
+  SECTION("an image of which nothing is known") {
+    node.Apply({metadata::TopicRecord{Topic(3), "alone"}, Partition(3, 0, {1})}, true);
+    CHECK(node.All(looks) == created);  // one that nobody shares sleeps
+  }
+}
+
+TEST_CASE("A broker that goes while a former change is looked at is missed nowhere, and new leaders come first") {
+  Node node;
+  node.Apply(TwoTopics());
+  (void)node.All(100'000);
+  node.Apply({Fenced(2, true)});
+  std::vector<PartitionId> found;
+  node.news.Take(100, &found);
+  REQUIRE(found.size() < 500);
+  node.Apply({Fenced(3, true)});
+  metadata::PartitionChangeRecord change;
+  change.id = {Topic(1), 499};
+  change.leader = NodeId(1);
+  node.Apply({change});
+  found.clear();
+  node.news.Take(1, &found);
+  CHECK(found == std::vector<PartitionId>{{Topic(1), 499}});
+  CHECK(node.All(100).count({Topic(1), 7}) == 1);
+}
+
+TEST_CASE("Of a dormant topic a node looks only at the ISRs that it has to complete") {
+  Node node;
+  node.Apply({metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kDormancyLevel}});
+  node.Apply(TwoTopics());
+  CHECK(node.All(64).empty());
+  metadata::PartitionChangeRecord change;
+  change.id = {Topic(1), 3};
+  change.isr = ReplicaList{kSelf};
+  node.Apply({Fenced(2, true), change});
+  CHECK(node.All(64).empty());
+  node.Apply({Fenced(2, false)});
+  CHECK(node.All(64) == std::set<PartitionId>{change.id});
+  node.used.insert(Topic(1));
+  node.Apply({Fenced(2, true)});
+  CHECK(node.All(64).size() == 499);
+}
+
+}  // namespace
+}  // namespace quorate::broker

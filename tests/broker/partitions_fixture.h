@@ -1,0 +1,72 @@
+// The replicas of one broker over a journal on a simulated disk, under virtual time, without anybody else.
+#ifndef QUORATE_TESTS_BROKER_PARTITIONS_FIXTURE_H_
+#define QUORATE_TESTS_BROKER_PARTITIONS_FIXTURE_H_
+
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/partition.h"
+#include "journal/fixtures.h"
+
+namespace quorate::broker {
+
+inline const TopicId kTopic(Uuid(1, 1000));  // journal::Key's
+
+// Broker 1 holds partitions of one topic.
+struct Hosts {
+  explicit Hosts(uint64_t reserve_bytes = 0) {
+    machine.options.reserve_bytes = reserve_bytes;
+    REQUIRE(machine.Start().ok());
+    context->options.self = NodeId(1);
+    context->options.request_timeout = absl::Seconds(1);
+    context->options.fetch_backoff = absl::Milliseconds(100);
+    context->clock = &machine.clock;
+    context->executor = &machine.executor;
+    context->journal = machine.journal.get();
+    context->log_sink = NullLogSink();
+  }
+  ~Hosts() {
+    for (auto& [index, host] : all) host->Close(wire::kNotLeaderOrFollower, false);
+    machine.Run();
+  }
+
+  // Replicas on brokers 1, 2 and 3; `leader` leads.
+  void Assign(int32_t partition, int leader, int32_t leader_epoch, std::vector<int> isr = {1, 2, 3}) {
+    std::shared_ptr<PartitionHost>& host = all[partition];
+    if (host == nullptr) {
+      host = std::make_shared<PartitionHost>(context, PartitionId{kTopic, partition}, "orders", 1);
+    }
+    PartitionInfo info;
+    info.replicas = {NodeId(1), NodeId(2), NodeId(3)};
+    for (const int member : isr) info.isr.push_back(NodeId(member));
+    info.leader = NodeId(leader);
+    info.leader_epoch = leader_epoch;
+    info.partition_epoch = ++partition_epoch;
+    host->Assign(info, {{NodeId(2), BrokerEpoch(20), true}, {NodeId(3), BrokerEpoch(30), true}});
+    machine.Run();
+  }
+
+  // What the replica knows of itself.
+  template <typename F>
+  auto Ask(int32_t partition, F ask) {
+    std::optional<decltype(ask(std::declval<const partition::Replica&>()))> answer;
+    all.at(partition)->Tell([&](partition::Replica& replica, partition::Effects*) { answer = ask(replica); });
+    machine.Run();
+    return answer.value();
+  }
+  int64_t End(int32_t partition) {
+    return Ask(partition, [](const partition::Replica& replica) { return replica.end().value(); });
+  }
+
+  journal::Machine machine;
+  std::shared_ptr<HostContext> context = std::make_shared<HostContext>();
+  std::map<int32_t, std::shared_ptr<PartitionHost>> all;
+  int32_t partition_epoch = 0;
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_TESTS_BROKER_PARTITIONS_FIXTURE_H_

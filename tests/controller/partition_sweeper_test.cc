@@ -1,0 +1,219 @@
+// Events that concern more partitions than one decision may change: how much is done at once, and that nothing is
+// forgotten when the controller, or the broker, changes in between.
+#include "controller/partition_sweeper.h"
+
+#include <string>
+
+#include "controller/cluster.h"
+#include "controller/errors.h"
+#include "support/broken_invariant.h"
+
+namespace quorate::controller {
+namespace {
+
+constexpr int kPartitions = 300;
+constexpr size_t kSlice = 20;
+
+BrokerRegistrationRequest Back(int id, bool proves) {
+  BrokerRegistrationRequest request = Registration(id, 2);
+  if (proves) request.previous_epoch = BrokerEpoch(INT64_MAX);
+  return request;
+}
+
+// Three brokers, each with a replica of every partition, and leading a third of them.
+struct Large {
+  Cluster cluster;
+
+  Large() : cluster(Config()) {
+    cluster.Start({1, 2, 3});
+    for (int i = 0; i < kPartitions / 10; ++i) REQUIRE(cluster.Create({"t" + std::to_string(i), 10, 3}).status.ok());
+    REQUIRE(image().LeaderCount(NodeId(1)) > 2 * kSlice);
+    cluster.TakeLargest();
+  }
+  static ControllerConfig Config() {
+    ControllerConfig config = TestConfig();
+    config.slice_records = kSlice;
+    return config;
+  }
+  const MetadataImage& image() const { return *cluster.image(); }
+  void Die(int id) {
+    for (int second = 0; second < 10; ++second) {
+      for (int other : {1, 2, 3}) {
+        if (other != id && !image().FindBroker(NodeId(other))->fenced) cluster.Send(cluster.Beat(other));
+      }
+      cluster.Pass(absl::Seconds(1));
+    }
+    REQUIRE(cluster.Take(cluster.controller().Tick(cluster.ctx())).ok());
+    REQUIRE(image().FindBroker(NodeId(id))->fenced);
+  }
+  int Slices(int records) const { return (records + static_cast<int>(kSlice) - 1) / static_cast<int>(kSlice); }
+  void CheckEach(absl::FunctionRef<bool(const PartitionInfo&)> condition) const {
+    int seen = 0;
+    image().ForEachTopic([&](const TopicInfo& topic) {
+      image().ForEachPartition(topic.id, [&](const PartitionId&, const PartitionInfo& partition) {
+        ++seen;
+        CHECK(condition(partition));
+        return true;
+      });
+      return true;
+    });
+    CHECK(seen == kPartitions);
+  }
+};
+
+TEST_CASE("a dead broker is out of service at once, and what it led is led by others before anything else") {
+  Large large;
+  const int led = static_cast<int>(large.image().LeaderCount(NodeId(1)));
+  large.Die(1);
+  CHECK(large.cluster.log().size() > 0);
+  int slices = 0;
+  for (; large.image().LeaderCount(NodeId(1)) > 0; ++slices) {
+    REQUIRE(large.cluster.Take(large.cluster.controller().Tick(large.cluster.ctx())).ok());
+  }
+  CHECK(slices == large.Slices(led));
+  CHECK(large.image().IsrCount(NodeId(1)) == static_cast<size_t>(kPartitions - led));
+  // One more: a slice isn't filled up with partitions of another kind.
+  CHECK(large.cluster.Upkeep() <= large.Slices(kPartitions - led) + 1);
+  CHECK(large.image().IsrCount(NodeId(1)) == 0);
+  CHECK(large.cluster.TakeLargest() <= kSlice);
+}
+
+TEST_CASE("F-B07: a new controller goes on in the middle of a fence, and the dead broker gets into no ISR") {
+  Large large;
+  large.Die(1);
+  REQUIRE(large.cluster.Take(large.cluster.controller().Tick(large.cluster.ctx())).ok());
+  large.cluster.Elect();
+  REQUIRE(large.cluster.controller().has_upkeep());
+  // A leader that hasn't heard of it takes it back in.
+  PartitionId id;
+  PartitionInfo info;
+  large.image().ForEachLedBy(NodeId(2), [&](const PartitionId& led, const PartitionInfo& partition) {
+    id = led;
+    info = partition;
+    return partition.InIsr(NodeId(1));
+  });
+  AlterPartitionRequest request{NodeId(2), large.image().FindBroker(NodeId(2))->epoch, {}};
+  request.partitions = {
+      {id, info.leader_epoch, {{NodeId(1)}, {NodeId(2)}, {NodeId(3)}}, info.recovery, info.partition_epoch}};
+  const auto refused = large.cluster.Take(large.cluster.controller().AlterPartition(request, large.cluster.ctx()));
+  REQUIRE(refused.ok());
+  CHECK(KafkaErrorOf(refused->partitions[0].status) == kIneligibleReplica);
+  large.cluster.Upkeep();
+  large.CheckEach([](const PartitionInfo& p) { return p.leader != NodeId(1) && p.isr.size() == 2; });
+  CHECK(large.cluster.TakeLargest() <= kSlice);
+}
+
+TEST_CASE("who returns in the middle leads again only in new leader epochs") {
+  Large large;
+  large.Die(1);
+  REQUIRE(large.cluster.Take(large.cluster.controller().RegisterBroker(Back(1, true), large.cluster.ctx())).ok());
+  CHECK(large.cluster.Send(large.cluster.Beat(1)).is_fenced);
+  while (large.cluster.Send(large.cluster.Beat(1)).is_fenced) {
+    REQUIRE(large.cluster.Take(large.cluster.controller().Tick(large.cluster.ctx())).ok());
+  }
+  CHECK(large.image().LeaderCount(NodeId(1)) == 0);
+  large.cluster.Upkeep();
+  // It has all that was acknowledged, so what it only followed needn't change at all.
+  large.CheckEach([](const PartitionInfo& p) { return p.leader_epoch == (p.replicas[0] == NodeId(1) ? 1 : 0); });
+}
+
+TEST_CASE("F-B03: who lost its disk leaves all ISRs before it is registered") {
+  Large large;
+  for (int id : {1, 2, 3}) {
+    large.Die(id);
+    large.cluster.Upkeep();
+  }
+  REQUIRE(large.image().IsrCount(NodeId(3)) == kPartitions);
+  // The last one died alone, so it is alone in the ISRs and stays there.
+  REQUIRE(large.cluster.Take(large.cluster.controller().RegisterBroker(Back(1, false), large.cluster.ctx())).ok());
+
+  Large together;
+  together.cluster.Pass(absl::Seconds(10));
+  REQUIRE(together.cluster.Take(together.cluster.controller().Tick(together.cluster.ctx())).ok());
+  together.cluster.Upkeep();
+  together.CheckEach([](const PartitionInfo& p) { return p.leader == kNoNode && p.isr.size() == 3; });
+  int tries = 0;
+  for (bool registered = false; !registered; ++tries) {
+    const auto back = together.cluster.controller().RegisterBroker(Back(1, false), together.cluster.ctx());
+    registered = back.ok();
+    if (!registered) CHECK(KafkaErrorOf(back.status()) == kDuplicateBrokerRegistration);
+    if (registered) together.cluster.Commit(back->records, back->number);
+    if (!registered) REQUIRE(together.cluster.Take(together.cluster.controller().Tick(together.cluster.ctx())).ok());
+  }
+  CHECK(tries > 10);
+  CHECK(together.image().IsrCount(NodeId(1)) == 0);
+  CHECK_FALSE(together.cluster.Send(together.cluster.Beat(1)).is_fenced);
+  together.cluster.Upkeep();
+  together.CheckEach([](const PartitionInfo& p) { return p.leader == kNoNode && p.isr.size() == 2; });
+}
+
+TEST_CASE("F-B06: after a power cut, whoever comes back first leads, slice by slice") {
+  Large large;
+  large.cluster.Pass(absl::Seconds(10));
+  REQUIRE(large.cluster.Take(large.cluster.controller().Tick(large.cluster.ctx())).ok());
+  CHECK(large.cluster.TakeLargest() == 3);
+  REQUIRE(large.cluster.Take(large.cluster.controller().RegisterBroker(Back(2, true), large.cluster.ctx())).ok());
+  while (large.cluster.Send(large.cluster.Beat(2)).is_fenced) {
+    REQUIRE(large.cluster.Take(large.cluster.controller().Tick(large.cluster.ctx())).ok());
+  }
+  large.cluster.Upkeep();
+  large.CheckEach([](const PartitionInfo& p) { return p.leader == NodeId(2) && p.isr.size() == 1; });
+  CHECK(large.cluster.TakeLargest() <= kSlice);
+  CHECK(large.cluster.controller().unclean_elections() == 0);
+}
+
+TEST_CASE("a broker in controlled shutdown may stop once it has left everything, and the others know") {
+  for (const bool changes_controller : {false, true}) {
+    Large large;
+    const auto beat = [&](int id, bool shuts_down = false) {
+      BrokerHeartbeatRequest request = large.cluster.Beat(id);
+      request.want_shut_down = shuts_down;
+      return large.cluster.Send(request);
+    };
+    CHECK_FALSE(beat(1, true).should_shut_down);
+    CHECK(large.image().FindBroker(NodeId(1))->in_controlled_shutdown);
+    for (int turn = 0; large.cluster.controller().has_upkeep(); ++turn) {
+      beat(2);
+      beat(3);
+      CHECK_FALSE(beat(1, true).should_shut_down);
+      if (changes_controller && turn == 5) large.cluster.Elect();
+      REQUIRE(large.cluster.Take(large.cluster.controller().Tick(large.cluster.ctx())).ok());
+    }
+    CHECK(large.image().IsrCount(NodeId(1)) == 0);
+    CHECK_FALSE(beat(1, true).should_shut_down);
+    beat(2);
+    CHECK_FALSE(beat(1, true).should_shut_down);
+    beat(3);
+    CHECK(beat(1, true).should_shut_down);
+    CHECK(large.cluster.TakeLargest() <= kSlice);
+  }
+}
+
+TEST_CASE("a broker with many partitions is removed, and its id is free once it has left the ISRs") {
+  Large large;
+  REQUIRE(large.cluster.Take(large.cluster.controller().UnregisterBroker({NodeId(1)}, large.cluster.ctx())).ok());
+  CHECK(large.image().FindBroker(NodeId(1)) == nullptr);
+  const auto early = large.cluster.controller().RegisterBroker(Back(1, false), large.cluster.ctx());
+  CHECK(KafkaErrorOf(early.status()) == kDuplicateBrokerRegistration);
+  large.cluster.Upkeep();
+  large.CheckEach([](const PartitionInfo& p) { return p.leader != NodeId(1) && p.isr.size() == 2; });
+  CHECK(large.cluster.Take(large.cluster.controller().RegisterBroker(Back(1, false), large.cluster.ctx())).ok());
+  CHECK(large.cluster.TakeLargest() <= kSlice);
+}
+
+TEST_CASE("a slice isn't decided on a draft whose records its image lacks", "[controller][invariant]") {
+  Large large;
+  large.Die(1);
+  const ControllerConfig config = Large::Config();
+  const LogReports reports;
+  Upkeep upkeep(config, reports);
+  upkeep.Begin(large.image());
+  REQUIRE(upkeep.pending());
+  Draft draft(large.cluster.image(), large.image().provenance().end);
+  draft.Add(metadata::NoOpRecord{});
+  CHECK(Breaks("draft.is_settled()", [&] { upkeep.Decide(draft); }));
+  CHECK(draft.size() == 1);
+}
+
+}  // namespace
+}  // namespace quorate::controller
