@@ -1,13 +1,29 @@
-#include "broker/node_replicas.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
 #include <utility>
 
+#include "absl/functional/any_invocable.h"
+#include "broker/coordinator/coordinator_shards.h"
 #include "broker/damage_relay.h"
-#include "broker/leader_check.h"
-#include "broker/pending_answer.h"
+#include "broker/housekeeping.h"
+#include "broker/lifecycle/metadata_lease.h"
+#include "broker/lifecycle/strays.h"
+#include "broker/partition_table.h"
+#include "broker/peer_contact.h"
+#include "broker/replicas.h"
+#include "broker/replication/fetchers.h"
+#include "broker/replication/isr_proposals.h"
+#include "broker/replication/wakeups.h"
+#include "broker/serve/fetch_session_cache.h"
 #include "broker/serve/offset_handlers.h"
+#include "broker/serve/produce_handler.h"
+#include "broker/serve/producer_id_pool.h"
+#include "quorate/environment.h"
 #include "wire/errors.h"
 #include "wire/messages/delete_records.h"
 #include "wire/messages/init_producer_id.h"
@@ -16,6 +32,80 @@
 
 namespace quorate::broker {
 namespace {
+
+// Confirms with the quorum that this broker still leads a partition. A leader that was paused or cut off may have been
+// deposed without knowing it. Clients give up or reset their position on some errors, so those need this proof first.
+// A lease wouldn't do: a new leader is elected without waiting for one to end.
+//
+// Thread-safe.
+class LeaderCheck {
+ public:
+  LeaderCheck(std::weak_ptr<PartitionTable> table, MetadataLease::Barrier barrier, std::shared_ptr<PeerContact> contact)
+      : table_(std::move(table)), barrier_(std::move(barrier)), contact_(std::move(contact)) {}
+
+  // `done` runs once, on any thread, also inside the call. True: no leader epoch after `leader_epoch` had begun at the
+  // time of the call, or the partition has no other replica.
+  void Confirm(const PartitionId& id, int32_t leader_epoch, absl::AnyInvocable<void(bool) &&> done) const;
+
+ private:
+  const std::weak_ptr<PartitionTable> table_;  // the table's partitions own this object
+  const MetadataLease::Barrier barrier_;
+  const std::shared_ptr<PeerContact> contact_;
+};
+
+void LeaderCheck::Confirm(const PartitionId& id, int32_t leader_epoch, absl::AnyInvocable<void(bool) &&> done) const {
+  const std::shared_ptr<PartitionTable> table = table_.lock();
+  if (table == nullptr) return std::move(done)(false);
+  const std::optional<PartitionInfo> known = table->image()->FindPartition(id.topic, id.partition);
+  if (barrier_ == nullptr || (known.has_value() && known->replicas.size() == 1)) return std::move(done)(true);
+  if (contact_->isolated() || table->ImageIfUnfenced() == nullptr) return std::move(done)(false);
+  barrier_([table, id, leader_epoch, done = std::move(done)](const absl::StatusOr<Offset>& barrier) mutable {
+    const MetadataImagePtr image = table->image();
+    const std::optional<PartitionInfo> now = image->FindPartition(id.topic, id.partition);
+    const bool is_current = barrier.ok() && image->provenance().end >= *barrier;
+    std::move(done)(is_current && now.has_value() && now->leader_epoch == leader_epoch);
+  });
+}
+
+// An executor for objects that may outlive its owner, such as a PartitionHost that the journal holds until its callback
+// has run. After End nothing runs in the background: posted tasks run at once, and timers never.
+//
+// Thread-safe.
+class LentExecutor final : public Executor {
+ public:
+  explicit LentExecutor(std::unique_ptr<Executor> executor) : executor_(std::move(executor)) {}
+
+  void Post(Task task) override {
+    {
+      std::lock_guard<std::mutex> lock(mutex_);
+      if (executor_ != nullptr) return executor_->Post(std::move(task));
+    }
+    std::move(task)();
+  }
+  TimerId PostAt(Instant when, Task task) override {
+    std::lock_guard<std::mutex> lock(mutex_);
+    return executor_ == nullptr ? kNever : executor_->PostAt(when, std::move(task));
+  }
+  bool Cancel(TimerId id) override {
+    std::lock_guard<std::mutex> lock(mutex_);
+    return executor_ != nullptr && executor_->Cancel(id);
+  }
+
+  // Returns when the posted tasks have run. Don't call it from one of them.
+  void End() {
+    std::unique_ptr<Executor> ended;
+    {
+      std::lock_guard<std::mutex> lock(mutex_);
+      ended = std::move(executor_);
+    }
+  }
+
+ private:
+  static constexpr TimerId kNever = 1;
+
+  std::mutex mutex_;
+  std::unique_ptr<Executor> executor_;  // guarded by mutex_
+};
 
 std::shared_ptr<LogSink> SinkOrNone(std::shared_ptr<LogSink> sink) { return sink != nullptr ? sink : NullLogSink(); }
 
@@ -26,6 +116,64 @@ auto CallWeakly(const std::shared_ptr<Part>& part, void (Part::*method)(Argument
     if (const std::shared_ptr<Part> alive = weak.lock()) (*alive.*method)(arguments...);
   };
 }
+
+// A node's implementation of Replicas: it assembles the parts that do the work. A part that may be called back after
+// the node has released its replicas, by the journal for example, is shared and owns its dependencies.
+//
+// Thread-safe.
+class NodeReplicas final : public Replicas {
+ public:
+  NodeReplicas(ReplicasOptions options, ReplicasDependencies dependencies);
+  ~NodeReplicas() override;
+  NodeReplicas(const NodeReplicas&) = delete;
+  NodeReplicas& operator=(const NodeReplicas&) = delete;
+
+  void Produce(const CallContext& context, int16_t version, wire::ProduceRequest request,
+               std::shared_ptr<const void> frame, ResponseCallback<wire::ProduceResponse> respond) override;
+  void Fetch(const CallContext& context, int16_t version, wire::FetchRequest request,
+             ResponseCallback<wire::FetchResponse> respond) override;
+  void ListOffsets(const CallContext& context, int16_t version, wire::ListOffsetsRequest request,
+                   ResponseCallback<wire::ListOffsetsResponse> respond) override;
+  void OffsetForLeaderEpoch(const CallContext& context, int16_t version, wire::OffsetForLeaderEpochRequest request,
+                            ResponseCallback<wire::OffsetForLeaderEpochResponse> respond) override;
+  void DeleteRecords(const CallContext& context, int16_t version, wire::DeleteRecordsRequest request,
+                     ResponseCallback<wire::DeleteRecordsResponse> respond) override;
+  void InitProducerId(const CallContext& context, int16_t version, wire::InitProducerIdRequest request,
+                      ResponseCallback<wire::InitProducerIdResponse> respond) override;
+
+  GroupCoordinators* groups() override { return groups_.get(); }
+
+  void OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) override;
+  void OnSettingsChanged() override;
+  void SetBrokerEpoch(BrokerEpoch epoch) override;
+  void OnControllerChanged() override;
+  void Stop(absl::AnyInvocable<void()> done) override;
+
+ private:
+  // The executor is destroyed with the last PartitionHost.
+  struct Context : HostContext {
+    explicit Context(std::unique_ptr<Executor> executor) : lent(std::move(executor)) {}
+    LentExecutor lent;
+  };
+
+  static std::shared_ptr<Context> MakeContext(const ReplicasOptions& options, const ReplicasDependencies& dependencies);
+  // Completes all pending requests, and accepts no more.
+  void End();
+
+  const ReplicasDependencies dependencies_;
+  const std::shared_ptr<Context> context_;
+  const std::shared_ptr<PartitionTable> table_;
+  const std::shared_ptr<ProducerIdPool> producer_ids_;
+  const std::shared_ptr<RecordIntake> intake_;
+  const std::shared_ptr<ReadSessions> sessions_;
+  const std::shared_ptr<MetadataLease> lease_;
+  const std::shared_ptr<Strays> strays_;
+  const std::shared_ptr<Upkeep> upkeep_;
+  std::shared_ptr<GroupHosts> groups_;           // null: this node coordinates no groups
+  std::shared_ptr<Fetchers> fetchers_;           // null without a channel to other brokers
+  std::shared_ptr<Wakeups> wakeups_;             // likewise
+  std::shared_ptr<IsrProposals> isr_proposals_;  // null without one to the controller
+};
 
 }  // namespace
 

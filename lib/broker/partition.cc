@@ -1,13 +1,17 @@
 #include "broker/partition.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
 #include "base/simulation.h"
 #include "base/text.h"
 #include "broker/batch_walk.h"
-#include "broker/replica_incidents.h"
+#include "partition/replica.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 
@@ -24,6 +28,45 @@ constexpr size_t kWaitingToOpenMax = 10'000;
 bool FollowsFromProducerState(wire::ErrorCode error) {
   return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
          error == wire::kInvalidTxnState || error == wire::kPolicyViolation;
+}
+
+// The log lines in which a replica reports damage, and its decisions to keep or give up records.
+
+std::string DescribeIncident(absl::string_view topic, int32_t partition, const partition::Incident& incident) {
+  using Kind = partition::Incident::Kind;
+  const auto line = [&](absl::string_view event, absl::string_view peer, absl::string_view effect) {
+    return absl::StrCat("event=", event, " topic=", topic, " partition=", partition, " ", peer, "=",
+                        incident.peer.value(), " offset=", incident.offset.value(), " effect=\"", effect, "\"");
+  };
+  switch (incident.kind) {
+    case Kind::kTruncationRefused:
+      return line("truncation_refused", "leader",
+                  "the leader lacks committed records from this offset on; this replica keeps them and doesn't follow");
+    case Kind::kFollowerAhead:
+      return line("leader_lacks_records", "follower",
+                  "the follower has committed records from this offset on that this replica lacks, so it stops "
+                  "leading; if no other replica takes over, stop this broker, and if the partition then stays offline, "
+                  "run an unclean election, which gives up this replica's newer records");
+    case Kind::kRepairStarted:
+      return line("replica_repair_started", "leader", "this replica copies the log again from this offset on");
+    case Kind::kRepairImpossible:
+      return line("replica_repair_postponed", "leader",
+                  "the leader lacks records at this offset; this replica keeps its damaged log until the next leader");
+  }
+  return {};
+}
+
+// The replica has at least one damaged range.
+std::string DescribeDamage(absl::string_view topic, int32_t partition, const partition::Replica& replica) {
+  const std::vector<partition::OffsetRange>& ranges = replica.damaged();
+  return absl::StrCat(
+      "event=replica_damaged topic=", topic, " partition=", partition, " ranges=", ranges.size(),
+      " first_offset=", ranges.front().begin.value(), " last_offset=", ranges.back().end.value() - 1, " effect=\"",
+      replica.assignment().replicas.size() <= 1
+          ? "no other replica exists; the damaged records are lost, and consumers skip them"
+          : "consumers wait at the damaged records until another replica leads; followers that lack them "
+            "wait until every registered replica has shown its log",
+      "\"");
 }
 
 }  // namespace

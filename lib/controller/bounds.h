@@ -4,6 +4,9 @@
 #ifndef QUORATE_CONTROLLER_BOUNDS_H_
 #define QUORATE_CONTROLLER_BOUNDS_H_
 
+#include <cstddef>
+#include <optional>
+
 #include "absl/status/status.h"
 #include "controller/errors.h"
 #include "quorate/status.h"
@@ -14,6 +17,22 @@ namespace quorate::controller {
 inline absl::Status TooManyRecords() {
   return MakeKafkaError(kPolicyViolation, "Unable to perform excessively large batch operation.");
 }
+
+// Bounds the size of one decision. A decision is made, encoded and replayed in one turn of Raft's strand, and a leader
+// whose turn outlasts its followers' timeout loses its leadership. So work that may affect more partitions than fit
+// into a slice is split into several decisions, with other events in between:
+//
+//   * a broker is unfenced, fenced or removed: partition_sweeper.h;
+//   * a request with a long list: it is decided up to some element, and resubmitted from there (Portion).
+
+// How many partitions may be scanned for each that may be changed: a check costs a hundredth of a change.
+inline constexpr size_t kLooksPerRecord = 100;
+
+// The part of a request's list that one decision is about.
+struct Portion {
+  size_t from = 0;
+  std::optional<size_t> next;  // where the rest begins; absent: there is none
+};
 
 }  // namespace quorate::controller
 

@@ -5,9 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "controller/broker_epoch.h"
+#include "controller/configs.h"
 #include "controller/errors.h"
-#include "controller/min_isr.h"
 #include "controller/registry.h"
 #include "quorate/status.h"
 

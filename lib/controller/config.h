@@ -20,13 +20,13 @@ struct ControllerConfig {
   int32_t default_replication_factor = 1;                    // default.replication.factor
   bool delete_topic_enable = true;                           // delete.topic.enable
   bool unclean_leader_election_enable = false;               // unclean.leader.election.enable
-  int32_t min_insync_replicas = 1;                           // min.insync.replicas (controller/min_isr.h)
+  int32_t min_insync_replicas = 1;                           // min.insync.replicas (controller/configs.h)
   int32_t offsets_replication_factor = 3;                    // offsets.topic.replication.factor
   // leader.imbalance.check.interval.seconds; infinite: auto.leader.rebalance.enable is off.
   absl::Duration leader_balance_interval = absl::Minutes(1);
   int16_t bootstrap_metadata_version = kMetadataVersionMax;  // of a new cluster
   int16_t quorate_version_max = kQuorateVersionMax;          // quorate.version.max: it is raised no further
-  size_t slice_records = 500;                                // of partitions, in one decision (controller/slice.h)
+  size_t slice_records = 500;                                // of partitions, in one decision (controller/bounds.h)
   NodeId self = kNoNode;  // node.id: a broker in the same process is no second witness
 };
 

@@ -7,10 +7,13 @@
 #ifndef QUORATE_CONTROLLER_CONFIGS_H_
 #define QUORATE_CONTROLLER_CONFIGS_H_
 
+#include <cstddef>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
 #include "controller/admin_requests.h"
+#include "controller/config.h"
 #include "controller/draft.h"
 #include "controller/requests.h"
 #include "quorate/metadata.h"
@@ -24,6 +27,22 @@ absl::StatusOr<ConfigMap> ConfigsOfNewTopic(const CreateTopicsRequest::Topic& to
 // An error refuses the whole request: UNSUPPORTED_VERSION, as above; POLICY_VIOLATION: too many changes. Adds the
 // records to the draft even if the request only validates.
 absl::StatusOr<AlterConfigsResponse> AlterConfigs(const AlterConfigsRequest& request, Draft& draft);
+
+// min.insync.replicas as the controller uses it. A replica is eligible to lead only because the leader's high watermark
+// stands still below this value (KIP-966), so the value comes from the metadata, and a leader never uses a lower one.
+
+inline constexpr absl::string_view kMinIsrKey = "min.insync.replicas";
+
+// The topic's value, else that of all brokers, else 1.
+size_t MinIsrOf(const MetadataImage& image, const TopicId& topic);
+
+// Whether the controller's file has a value for all brokers that the metadata lacks.
+bool MustPublishMinIsr(const ControllerConfig& config, const MetadataImage& image);
+void PublishMinIsr(const ControllerConfig& config, Draft& draft);
+
+// Empties the ELRs that rest on a value that is about to change. Call it before adding the ConfigRecord.
+// `topic` is empty for the value of all brokers. Partitions that the draft has cleared already are cleared again.
+void ClearElrs(absl::string_view topic, Draft& draft);
 
 }  // namespace quorate::controller
 

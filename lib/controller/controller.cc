@@ -7,21 +7,17 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "controller/bounds.h"
 #include "controller/broker_gone.h"
 #include "controller/configs.h"
+#include "controller/election.h"
 #include "controller/errors.h"
 #include "controller/features.h"
 #include "controller/isr.h"
 #include "controller/leader_elections.h"
-#include "controller/min_isr.h"
 #include "controller/new_partitions.h"
-#include "controller/offsets_replicas.h"
-#include "controller/producer_ids.h"
 #include "controller/registry.h"
-#include "controller/slice.h"
 #include "controller/topics.h"
-#include "controller/unclean_elections.h"
-#include "controller/version.h"
 #include "metadata/image_builder.h"
 #include "quorate/status.h"
 

@@ -52,7 +52,7 @@
 #include "controller/admin_requests.h"
 #include "controller/config.h"
 #include "controller/draft.h"
-#include "controller/leader_balance.h"
+#include "controller/leader_elections.h"
 #include "controller/log_recovery.h"
 #include "controller/partition_sweeper.h"
 #include "controller/requests.h"
@@ -112,8 +112,8 @@ class Controller {
   // A heartbeat of this broker arrived at `when`, and waits for its turn: it lives.
   void Hear(NodeId broker, BrokerEpoch epoch, Instant when);
 
-  // The feature quorate.version, one level up, if everybody knows the next one (controller/version.h). To be asked from
-  // time to time while MayRaiseVersion.
+  // The feature quorate.version, one level up, if everybody knows the next one (controller/features.h). To be asked
+  // from time to time while MayRaiseVersion.
   absl::StatusOr<Decision<RaiseVersionResponse>> RaiseVersion(const RaiseVersionRequest& request,
                                                               const RequestContext& ctx);
   [[nodiscard]] bool MayRaiseVersion() const;

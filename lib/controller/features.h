@@ -9,12 +9,22 @@
 
 #include "absl/status/statusor.h"
 #include "controller/admin_requests.h"
+#include "controller/config.h"
 #include "controller/draft.h"
+#include "controller/requests.h"
 
 namespace quorate::controller {
 
 // INVALID_UPDATE_VERSION, with a message that says why, if a feature can't have the requested level.
 absl::StatusOr<UpdateFeaturesResponse> UpdateFeatures(const UpdateFeaturesRequest& request, Draft& draft);
+
+// Raises the feature quorate.version, one level at a time, once every registered broker, voter and observer supports
+// the next one (docs/manual/operations.md). It is never lowered.
+
+// Whether this controller would raise it at all.
+bool MayRiseFurther(const ControllerConfig& config, const MetadataImage& image);
+
+RaiseVersionResponse RaiseVersion(const RaiseVersionRequest& request, const ControllerConfig& config, Draft& draft);
 
 }  // namespace quorate::controller
 

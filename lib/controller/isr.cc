@@ -7,10 +7,10 @@
 
 #include "absl/container/btree_set.h"
 #include "absl/strings/str_cat.h"
-#include "controller/broker_epoch.h"
+#include "controller/election.h"
 #include "controller/errors.h"
 #include "controller/partition_change.h"
-#include "controller/unclean_elections.h"
+#include "controller/registry.h"
 #include "quorate/status.h"
 
 namespace quorate::controller {

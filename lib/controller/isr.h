@@ -11,10 +11,10 @@
 #include "absl/container/btree_set.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "controller/bounds.h"
 #include "controller/config.h"
 #include "controller/draft.h"
 #include "controller/requests.h"
-#include "controller/slice.h"
 #include "controller/suspicions.h"
 
 namespace quorate::controller {

@@ -7,12 +7,18 @@
 #ifndef QUORATE_CONTROLLER_LEADER_ELECTIONS_H_
 #define QUORATE_CONTROLLER_LEADER_ELECTIONS_H_
 
+#include <optional>
+#include <string>
+
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "controller/admin_requests.h"
+#include "controller/bounds.h"
 #include "controller/config.h"
 #include "controller/draft.h"
 #include "controller/log_recovery.h"
-#include "controller/slice.h"
+#include "controller/suspicions.h"
+#include "quorate/environment.h"
 
 namespace quorate::controller {
 
@@ -20,6 +26,36 @@ namespace quorate::controller {
 // one request may have.
 absl::StatusOr<ElectLeadersResponse> ElectLeaders(const ElectLeadersRequest& request, const ControllerConfig& config,
                                                   const LogReports& reports, Portion& portion, Draft& draft);
+
+// Moves leaderships back to the preferred replicas automatically (auto.leader.rebalance.enable). Without that, the
+// broker that was restarted last leads nothing after a rolling restart, and the others do its work.
+//
+// All partitions are scanned periodically, unless nothing has changed since the last clean pass. A scan runs in slices,
+// so that heartbeats are handled in between. A leadership moves only to a preferred replica that is unfenced and in
+// sync. The interval between passes keeps a flapping broker from taking its partitions back each time.
+//
+// Not thread-safe; no clock of its own.
+class LeaderBalance {
+ public:
+  // Infinite: leaderships stay where they are.
+  explicit LeaderBalance(absl::Duration interval) : interval_(interval) {}
+
+  // This controller has become active. The first pass waits, so that brokers that were cut off with the previous
+  // controller can come back.
+  void Begin(Instant now);
+  // Partitions or brokers have changed.
+  void OnChanged() { changed_ = true; }
+
+  [[nodiscard]] Instant next_deadline() const { return due_; }
+  // Runs one slice, at or after the deadline. The next one is due at once if the pass isn't complete.
+  void OnTime(Instant now, const Suspicions& suspicions, Draft& draft);
+
+ private:
+  const absl::Duration interval_;
+  Instant due_ = Instant::Infinite();
+  bool changed_ = true;
+  std::optional<std::string> at_;  // during a pass: the topic at which it resumes
+};
 
 }  // namespace quorate::controller
 

@@ -8,8 +8,8 @@
 
 #include "absl/container/btree_set.h"
 #include "absl/strings/str_cat.h"
-#include "controller/broker_epoch.h"
 #include "controller/partition_change.h"
+#include "controller/registry.h"
 #include "metadata/version_gate.h"
 
 namespace quorate::controller {

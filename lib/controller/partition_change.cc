@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "controller/min_isr.h"
+#include "controller/configs.h"
 
 namespace quorate::controller {
 namespace {

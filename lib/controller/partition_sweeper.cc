@@ -6,9 +6,9 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "base/invariant.h"
+#include "controller/bounds.h"
+#include "controller/election.h"
 #include "controller/partition_change.h"
-#include "controller/slice.h"
-#include "controller/unclean_elections.h"
 #include "metadata/image_state.h"
 
 namespace quorate::controller {

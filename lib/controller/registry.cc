@@ -9,7 +9,9 @@
 #include "controller/errors.h"
 #include "controller/isr.h"
 #include "controller/registration_check.h"
+#include "metadata/version_gate.h"
 #include "quorate/status.h"
+#include "wire/errors.h"
 
 namespace quorate::controller {
 namespace {
@@ -239,6 +241,29 @@ absl::StatusOr<UnregisterBrokerResponse> UnregisterBroker(const UnregisterBroker
   if (DropFitsOneSlice(config, draft.image(), removal.broker)) DropFromIsrs(config, removal.broker, draft);
   draft.Add(removal);
   return UnregisterBrokerResponse{};
+}
+
+absl::Status RequireBrokerEpoch(const MetadataImage& image, NodeId broker, BrokerEpoch epoch) {
+  const BrokerInfo* registered = image.FindBroker(broker);
+  if (registered != nullptr && registered->epoch == epoch) return absl::OkStatus();
+  return MakeKafkaError(kStaleBrokerEpoch,
+                        absl::StrCat("Broker ", broker.value(), " asks in its epoch ", epoch.value(),
+                                     registered == nullptr ? ", but isn't registered."
+                                                           : absl::StrCat(", but is registered in epoch ",
+                                                                          registered->epoch.value(), ".")));
+}
+
+absl::StatusOr<AllocateProducerIdsResponse> AllocateProducerIds(const AllocateProducerIdsRequest& request,
+                                                                Draft& draft) {
+  const MetadataImage& image = draft.image();
+  if (absl::Status stale = RequireBrokerEpoch(image, request.broker, request.epoch); !stale.ok()) return stale;
+  if (absl::Status old = metadata::RequireQuorateVersion(image, 1, "Giving ids to producers"); !old.ok()) return old;
+  const int64_t first = image.NextProducerId();
+  if (first > INT64_MAX - kProducerIdBlockSize) {
+    return MakeKafkaError(wire::kUnknownServerError, "All producer ids were given away.");
+  }
+  draft.Add(metadata::ProducerIdsRecord{request.broker, request.epoch, first + kProducerIdBlockSize});
+  return AllocateProducerIdsResponse{first, kProducerIdBlockSize};
 }
 
 }  // namespace quorate::controller

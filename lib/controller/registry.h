@@ -12,14 +12,17 @@
 #ifndef QUORATE_CONTROLLER_REGISTRY_H_
 #define QUORATE_CONTROLLER_REGISTRY_H_
 
+#include <cstdint>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "controller/config.h"
 #include "controller/draft.h"
 #include "controller/partition_sweeper.h"
 #include "controller/requests.h"
 #include "controller/sessions.h"
+#include "quorate/metadata.h"
 
 namespace quorate::controller {
 
@@ -38,6 +41,23 @@ void Fence(const ControllerConfig& config, const std::vector<NodeId>& brokers, D
 
 // Takes the brokers whose sessions ended out of service, together; returns them, the longest silent first.
 std::vector<NodeId> FenceSilent(const ControllerConfig& config, Instant now, const Sessions& sessions, Draft& draft);
+
+// Checks that the broker that sent a request still has the registration that it names. A process that was replaced or
+// unregistered can no longer change anything (KIP-631, fault F-B01).
+
+// STALE_BROKER_EPOCH unless `broker` is registered in `epoch`.
+absl::Status RequireBrokerEpoch(const MetadataImage& image, NodeId broker, BrokerEpoch epoch);
+
+// Ids for idempotent producers. A broker gets them in blocks of a thousand, and only after the block's record is
+// committed, so no id goes to two producers even across controller failovers (KIP-730). The ids that a broker had left
+// when it stopped are lost; there are 2^63 of them.
+
+inline constexpr int32_t kProducerIdBlockSize = 1000;  // Kafka's
+
+// STALE_BROKER_EPOCH if the broker isn't registered in that epoch; UNSUPPORTED_VERSION while nodes of the first release
+// may be in the cluster.
+absl::StatusOr<AllocateProducerIdsResponse> AllocateProducerIds(const AllocateProducerIdsRequest& request,
+                                                                Draft& draft);
 
 }  // namespace quorate::controller
 

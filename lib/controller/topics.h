@@ -1,18 +1,19 @@
 // File: controller/topics.h
 //
 // Creating and deleting topics. Each topic of a request succeeds or fails by itself, and is there as a whole or not at
-// all. Those of one decision are one atomic change; a long list takes several (controller/slice.h).
+// all. Those of one decision are one atomic change; a long list takes several (controller/bounds.h).
 //
 // Stateless; works on a Draft.
 #ifndef QUORATE_CONTROLLER_TOPICS_H_
 #define QUORATE_CONTROLLER_TOPICS_H_
 
 #include "absl/status/statusor.h"
+#include "controller/bounds.h"
 #include "controller/config.h"
 #include "controller/draft.h"
 #include "controller/requests.h"
-#include "controller/slice.h"
 #include "quorate/environment.h"
+#include "quorate/metadata.h"
 
 namespace quorate::controller {
 
@@ -22,6 +23,14 @@ absl::StatusOr<CreateTopicsResponse> CreateTopics(const CreateTopicsRequest& req
                                                   Random& random, Portion& portion, Draft& draft);
 absl::StatusOr<DeleteTopicsResponse> DeleteTopics(const DeleteTopicsRequest& request, const ControllerConfig& config,
                                                   Portion& portion, Draft& draft);
+
+// Adds replicas to __consumer_offsets as brokers are unfenced, up to offsets.topic.replication.factor. The topic is
+// created with the brokers that exist when the first consumer arrives, which may be a single one.
+
+// Whether AddOffsetsReplicas would add a record.
+bool OffsetsNeedReplicas(const ControllerConfig& config, const MetadataImage& image);
+// Adds one replica to each partition that lacks one, for at most a slice of partitions. The draft must be settled.
+void AddOffsetsReplicas(const ControllerConfig& config, Draft& draft);
 
 }  // namespace quorate::controller
 

@@ -6,6 +6,6 @@ quorate_room(kafka
           handlers/coordinator_key.cc handlers/create_partitions.cc handlers/create_topics.cc handlers/delete_topics.cc
           handlers/describe_cluster.cc handlers/describe_configs.cc handlers/describe_log_dirs.cc
           handlers/describe_quorum.cc handlers/describe_topic_partitions.cc handlers/elect_leaders.cc
-          handlers/find_coordinator.cc handlers/groups_topic.cc handlers/list_reassignments.cc handlers/raft_voters.cc
+          handlers/find_coordinator.cc handlers/list_reassignments.cc handlers/raft_voters.cc
           handlers/unregister_broker.cc handlers/update_features.cc
   DEPENDS quorate::broker quorate::config quorate::io quorate::requests quorate::system quorate::wire)

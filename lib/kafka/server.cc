@@ -9,6 +9,7 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -16,7 +17,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "kafka/connection.h"
-#include "kafka/connection_quota.h"
 #include "net/descriptor_budget.h"
 #include "net/monotonic.h"
 #include "net/sockets.h"
@@ -24,6 +24,37 @@
 
 namespace quorate::kafka {
 namespace {
+
+// Counts the connections of Kafka clients against max.connections and max.connections.per.ip.
+//
+// Not thread-safe: the server guards it.
+class ConnectionQuota {
+ public:
+  ConnectionQuota(int total_max, int per_address_max) : total_max_(total_max), per_address_max_(per_address_max) {}
+
+  // False: a limit is reached, and nothing was counted.
+  bool Acquire(const std::string& address) {
+    const auto found = per_address_.find(address);
+    if (total_ >= total_max_ || (found != per_address_.end() && found->second >= per_address_max_)) return false;
+    ++total_;
+    ++per_address_[address];
+    return true;
+  }
+  void Release(const std::string& address) {
+    --total_;
+    if (--per_address_[address] == 0) per_address_.erase(address);
+  }
+
+  [[nodiscard]] int total() const { return total_; }
+  [[nodiscard]] int total_max() const { return total_max_; }
+  [[nodiscard]] int per_address_max() const { return per_address_max_; }
+
+ private:
+  const int total_max_;
+  const int per_address_max_;
+  int total_ = 0;
+  std::map<std::string, int> per_address_;
+};
 
 ConnectionQuota ClientQuotaOf(const ServerOptions& options) {
   const int total = net::CapByDescriptors(options.connections_max);

@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/retry.h"
-#include "broker/consumer_channel.h"
 #include "broker/coordinator/group_coordinators.h"
+#include "broker/replication/consumer_channel.h"
 #include "kafka/handlers/coordinator_key.h"
 #include "node/record_errors.h"
 #include "wire/errors.h"

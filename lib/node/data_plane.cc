@@ -13,7 +13,6 @@
 #include "config/listener_security.h"
 #include "journal/journal.h"
 #include "kafka/handlers/backend.h"
-#include "kafka/handlers/cluster_text.h"
 #include "net/descriptor_budget.h"
 #include "node/broker_probes.h"
 #include "node/group_options.h"

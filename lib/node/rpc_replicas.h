@@ -17,8 +17,8 @@
 
 #include "absl/status/statusor.h"
 #include "base/buffer_slice.h"
-#include "broker/consumer_channel.h"
 #include "broker/replicas.h"
+#include "broker/replication/consumer_channel.h"
 #include "broker/replication/replica_channel.h"
 #include "quorate/metadata.h"
 #include "quorate/transport.h"

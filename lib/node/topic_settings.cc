@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "config/topic_settings.h"
-#include "controller/min_isr.h"
+#include "controller/configs.h"
 
 namespace quorate::node {
 namespace {

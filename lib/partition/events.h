@@ -15,7 +15,6 @@
 #include "partition/epoch_list.h"
 #include "partition/followers.h"
 #include "partition/producers.h"
-#include "partition/waits.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
 #include "wire/errors.h"
@@ -71,6 +70,17 @@ struct LogChange {
   Offset offset = kNoOffset;
   friend bool operator==(const LogChange&, const LogChange&) = default;
 };
+
+// The result of a write, or of a deletion of records.
+struct Finished {
+  uint64_t token = 0;
+  wire::ErrorCode error = wire::kNone;  // a Kafka error code
+  Offset offset;  // a write's base offset, also with an error; after a deletion the log's new start
+  friend bool operator==(const Finished&, const Finished&) = default;
+};
+
+// How far a reader may read: followers to the log end, consumers to the high watermark or the last stable offset.
+enum class ReadLimit : uint8_t { kEnd, kHighWatermark, kLastStable };
 
 // The work that follows an event. `log` comes first and in order, before any later append.
 struct Effects {

@@ -13,7 +13,7 @@
 // leadership stays, the images after it rest on records that will never exist; then it renounces as
 // well, and claims again once nothing of it is on its way any more.
 //
-// Nothing keeps the strand for long: a decision that concerns many partitions comes in slices (controller/slice.h),
+// Nothing keeps the strand for long: a decision that concerns many partitions comes in slices (controller/bounds.h),
 // each in a turn of its own, and messages and timers of the quorum have theirs in between. Slices that nobody waits for
 // don't run far ahead of the commits, so that whoever asks for something then doesn't wait behind all of them.
 //

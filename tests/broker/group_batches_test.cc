@@ -1,5 +1,4 @@
-#include "broker/group_batches.h"
-
+#include "broker/coordinator/coordinator_shard.h"
 #include "support/broken_invariant.h"
 #include "support/catch.h"
 

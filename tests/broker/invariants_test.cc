@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "broker/batch_walk.h"
-#include "broker/pending_answer.h"
+#include "broker/replicas.h"
 #include "broker/replication/fetch_session_client.h"
 #include "support/broken_invariant.h"
 #include "support/catch.h"

@@ -1,11 +1,10 @@
 // Leaderships go back to the preferred replicas by themselves.
-#include "controller/leader_balance.h"
-
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "controller/cluster.h"
+#include "controller/leader_elections.h"
 
 namespace quorate::controller {
 namespace {

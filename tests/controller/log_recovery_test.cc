@@ -8,7 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
 #include "controller/cluster.h"
-#include "controller/min_isr.h"
+#include "controller/configs.h"
 
 namespace quorate::controller {
 namespace {

@@ -1,8 +1,7 @@
 // Adding replicas, and its use for __consumer_offsets.
-#include "controller/offsets_replicas.h"
-
 #include "controller/cluster.h"
 #include "controller/partition_change.h"
+#include "controller/topics.h"
 
 namespace quorate::controller {
 namespace {

@@ -1,8 +1,7 @@
 // Producer ids are given away in blocks, each of them once.
-#include "controller/producer_ids.h"
-
 #include "controller/cluster.h"
 #include "controller/errors.h"
+#include "controller/registry.h"
 
 namespace quorate::controller {
 namespace {

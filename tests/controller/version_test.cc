@@ -1,9 +1,8 @@
-#include "controller/version.h"
-
 #include <string>
 
 #include "absl/strings/match.h"
 #include "controller/cluster.h"
+#include "controller/features.h"
 
 namespace quorate::controller {
 namespace {

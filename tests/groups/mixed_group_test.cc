@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "groups/consumer_protocol.h"
+#include "groups/classic/classic_protocol.h"
 #include "groups/member.h"
 #include "support/catch.h"
 #include "wire/errors.h"

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "groups/consumer_protocol.h"
+#include "groups/classic/classic_protocol.h"
 #include "wire/errors.h"
 #include "wire/writer.h"
 

@@ -1,10 +1,9 @@
 // Which topics an expression stands for.
-#include "groups/subscription.h"
-
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "groups/consumer/consumer_topics.h"
 #include "groups/topics.h"
 #include "support/catch.h"
 

@@ -1,13 +1,17 @@
 #include "broker/coordinator/coordinator_shard.h"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
-#include "broker/group_refusal.h"
+#include "base/overloaded.h"
+#include "broker/batch_walk.h"
+#include "wire/batch_builder.h"
 #include "wire/batch_check.h"
 #include "wire/errors.h"
 
@@ -28,6 +32,45 @@ constexpr absl::Duration kLimitLogInterval = absl::Seconds(30);
 constexpr size_t kGroupBatchBytesMin = 4096;
 
 }  // namespace
+
+NewBatch GroupBatches::Make(const std::vector<groups::Record>& records, int64_t now_ms) {
+  wire::BatchBuilder builder({});
+  for (const groups::Record& record : records) {
+    wire::NewRecord added{.timestamp = now_ms, .key = record.key};
+    if (record.value.has_value()) added.value = *record.value;
+    builder.Add(added);
+  }
+  auto bytes = std::make_shared<std::string>(builder.Build());
+  NewBatch batch;
+  batch.info = ToInfo(wire::ReadBatchHeader(bytes->data()));
+  batch.bytes = bytes->data();
+  batch.size = bytes->size();
+  batch.owner = std::move(bytes);
+  open_.push_back({batch.info.last_delta + 1, batch.size, kNoOffset});
+  bytes_ += batch.size;
+  return batch;
+}
+
+void GroupBatches::Placed(Offset base) {
+  if (!QUORATE_INVARIANT(placed_ < open_.size(), "base=", base.value(), " open=", open_.size())) return;
+  // Responses go out in the order of the batches that they depend on.
+  QUORATE_INVARIANT(placed_ == 0 || base >= open_[placed_ - 1].end, "base=", base.value());
+  Open& batch = open_[placed_++];
+  batch.end = base + batch.records;
+}
+
+void GroupBatches::CommitUpTo(Offset watermark) {
+  for (; placed_ > 0 && open_.front().end <= watermark; open_.pop_front()) {
+    --placed_;
+    ++committed_;
+    bytes_ -= open_.front().bytes;
+  }
+}
+
+std::optional<Offset> GroupBatches::needed() const {
+  if (placed_ == 0) return std::nullopt;
+  return open_.front().end;
+}
 
 GroupHost::GroupHost(std::shared_ptr<const GroupContext> context, PartitionId id)
     : context_(std::move(context)),
@@ -365,6 +408,63 @@ void GroupHost::OnTime() {
     coordinator_->OnTime(Now(), &effects_);
   }
   CarryOut();
+}
+
+groups::Request OutlineOf(const groups::Request& request) {
+  return std::visit(Overloaded{[](const wire::JoinGroupRequest& join) -> groups::Request {
+                                 wire::JoinGroupRequest outline;
+                                 outline.group_id = join.group_id;
+                                 outline.member_id = join.member_id;
+                                 return outline;
+                               },
+                               [](const wire::SyncGroupRequest& sync) -> groups::Request {
+                                 wire::SyncGroupRequest outline;
+                                 outline.group_id = sync.group_id;
+                                 outline.member_id = sync.member_id;
+                                 return outline;
+                               },
+                               [](const wire::ConsumerGroupHeartbeatRequest& beat) -> groups::Request {
+                                 wire::ConsumerGroupHeartbeatRequest outline;
+                                 outline.group_id = beat.group_id;
+                                 outline.member_id = beat.member_id;
+                                 return outline;
+                               },
+                               [](const auto& other) -> groups::Request { return other; }},
+                    request);
+}
+
+groups::Response RefuseGroupRequest(const groups::Request& request, int16_t version, wire::ErrorCode error) {
+  if (error == wire::kCoordinatorLoadInProgress) {
+    // A rebalance in progress is forgotten, so its members have to rejoin. Members that send heartbeats stay members.
+    if (std::holds_alternative<wire::SyncGroupRequest>(request)) error = wire::kRebalanceInProgress;
+    if (std::holds_alternative<wire::HeartbeatRequest>(request)) error = wire::kNone;
+  }
+  return groups::Refuse(request, version, error);
+}
+
+bool FencesInstance(const groups::Response& response) {
+  const auto fences = [](const auto& part) {
+    return part.error_code == wire::kFencedInstanceId || part.error_code == wire::kUnreleasedInstanceId;
+  };
+  if (const auto* commit = std::get_if<wire::OffsetCommitResponse>(&response)) {
+    return std::ranges::any_of(commit->topics,
+                               [&](const auto& topic) { return std::ranges::any_of(topic.partitions, fences); });
+  }
+  return std::visit(
+      [&](const auto& other) {
+        if constexpr (requires { other.error_code; }) {
+          return fences(other);
+        } else {
+          return false;
+        }
+      },
+      response);
+}
+
+bool OnlyWrites(const groups::Request& request) {
+  return std::holds_alternative<wire::OffsetCommitRequest>(request) ||
+         std::holds_alternative<wire::OffsetDeleteRequest>(request) ||
+         std::holds_alternative<wire::DeleteGroupsRequest>(request);
 }
 
 }  // namespace quorate::broker

@@ -21,23 +21,57 @@
 #define QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARD_H_
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "base/strand.h"
 #include "broker/coordinator/group_coordinators.h"
 #include "broker/coordinator/group_loader.h"
-#include "broker/group_batches.h"
+#include "broker/partition.h"
 #include "broker/partition_table.h"
 #include "groups/coordinator.h"
+#include "groups/requests.h"
 #include "wire/errors.h"
 
 namespace quorate::broker {
+
+// The batches that one coordinator instance appends. This class builds them from records, numbers them, and tracks
+// which are committed. A response that depends on batch n goes out once committed() is n or more.
+//
+// Not thread-safe.
+class GroupBatches {
+ public:
+  // The next batch. It counts as appended from now on.
+  NewBatch Make(const std::vector<groups::Record>& records, int64_t now_ms);
+  // The oldest batch without offsets got the base offset `base`.
+  void Placed(Offset base);
+  void CommitUpTo(Offset watermark);
+
+  // The high watermark that commits the next batch; none if no placed batch is waiting.
+  [[nodiscard]] std::optional<Offset> needed() const;
+  [[nodiscard]] uint64_t appended() const { return committed_ + open_.size(); }
+  [[nodiscard]] uint64_t committed() const { return committed_; }
+  [[nodiscard]] size_t uncommitted_bytes() const { return bytes_; }
+
+ private:
+  struct Open {
+    int32_t records = 0;
+    size_t bytes = 0;
+    Offset end;  // once it is placed
+  };
+
+  std::deque<Open> open_;  // not committed yet
+  size_t placed_ = 0;      // of them, from the front
+  size_t bytes_ = 0;
+  uint64_t committed_ = 0;
+};
 
 // State shared by all GroupHosts of a node.
 struct GroupContext {
@@ -159,6 +193,21 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
   std::deque<Due> due_;  // in the order of their batches, and of their deadlines
   Instant timer_at_ = Instant::Infinite();
 };
+
+// The responses to group requests when there is no coordinator. Each makes the client take the right next step.
+
+// The parts of a request that RefuseGroupRequest needs, without the subscriptions and assignments, which may be large.
+groups::Request OutlineOf(const groups::Request& request);
+
+// Like groups::Refuse. While the groups are loading, members get Kafka's substitutes for COORDINATOR_LOAD_IN_PROGRESS,
+// which some clients don't expect there.
+groups::Response RefuseGroupRequest(const groups::Request& request, int16_t version, wire::ErrorCode error);
+
+// Whether the request only writes. Such a request is refused at once while too few replicas are in sync.
+bool OnlyWrites(const groups::Request& request);
+
+// Whether the response says that another member has the caller's group.instance.id. Clients end on that.
+[[nodiscard]] bool FencesInstance(const groups::Response& response);
 
 }  // namespace quorate::broker
 

@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "broker/group_refusal.h"
+#include "broker/coordinator/coordinator_shard.h"
 #include "wire/errors.h"
 
 namespace quorate::broker {

@@ -1,16 +1,27 @@
 #include "broker/replication/fetchers.h"
 
 #include <algorithm>
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/buffer_slice.h"
 #include "base/text.h"
-#include "broker/fetched_batches.h"
-#include "broker/leader_range.h"
+#include "broker/batch_walk.h"
+#include "broker/partition.h"
+#include "broker/replication/replica_channel.h"
+#include "partition/batch_info.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 #include "wire/messages/fetch.h"
+#include "wire/messages/list_offsets.h"
+#include "wire/record_batch.h"
+#include "wire/rule.h"
 
 namespace quorate::broker {
 namespace {
@@ -36,6 +47,160 @@ FetchSession::Limits LimitsOf(const ReplicasOptions& options) {
 
 bool HasBytes(const wire::Records& records) {
   return std::any_of(records.begin(), records.end(), [](const BufferSlice& slice) { return slice.size() > 0; });
+}
+
+// Splits a leader's records for one partition into batches: the metadata that the replica needs, and the bytes to
+// store. The bytes stay in the response's frame.
+
+struct FetchedBatches {
+  std::vector<partition::BatchInfo> infos;
+  std::vector<BufferSlice> bytes;  // of each
+  bool damaged = false;            // a CRC is wrong: nothing from there on is in the lists
+
+  // The bytes of the first `count` batches, with adjacent ones merged into one slice.
+  [[nodiscard]] std::vector<BufferSlice> First(size_t count) const;
+};
+
+partition::BatchInfo InfoOf(const wire::BatchHeader& header, const BufferSlice& batch) {
+  if (!header.is_control()) return ToInfo(header);
+  const std::vector<BufferSlice> alone = {batch};
+  BatchWalk walk(alone);
+  wire::BatchHeader same;
+  walk.Next(&same);
+  return ToInfo(header, walk);
+}
+
+// No checksum covers the base offset, and the replica would continue from any value.
+bool HasOffsets(const wire::BatchHeader& header) {
+  constexpr int64_t kOffsetMax = INT64_MAX - INT32_MAX - 1;  // so that the next offset doesn't overflow
+  return header.base_offset >= 0 && header.base_offset <= kOffsetMax && header.last_offset_delta >= 0;
+}
+
+// A Kafka leader cuts a response by bytes, so a partial batch at the end is dropped (K-F2). `records` must be in
+// memory.
+FetchedBatches ReadFetched(const wire::Records& records) {
+  FetchedBatches out;
+  for (const BufferSlice& slice : records) {
+    absl::string_view rest = slice.memory;
+    while (const std::optional<wire::Batch> batch = wire::TakeBatch(&rest)) {
+      if (!wire::HasRightCrc(batch->bytes) || !HasOffsets(batch->header)) {
+        out.damaged = true;
+        return out;
+      }
+      BufferSlice bytes;
+      bytes.owner = slice.owner;
+      bytes.memory = batch->bytes;
+      out.infos.push_back(InfoOf(batch->header, bytes));
+      out.bytes.push_back(std::move(bytes));
+    }
+  }
+  return out;
+}
+
+std::vector<BufferSlice> FetchedBatches::First(size_t count) const {
+  std::vector<BufferSlice> out;
+  for (size_t i = 0; i < count; ++i) {
+    const BufferSlice& next = bytes[i];
+    if (!out.empty()) {
+      BufferSlice& last = out.back();
+      const bool are_neighbours = last.owner == next.owner && last.memory.end() == next.memory.begin();
+      if (are_neighbours) {
+        last.memory = absl::string_view(last.memory.data(), last.memory.size() + next.memory.size());
+        continue;
+      }
+    }
+    out.push_back(next);
+  }
+  return out;
+}
+
+// Looks up the start and end offsets of a leader's logs, for replicas whose own end is out of that range (K-R32). One
+// lookup serves all partitions that are out of range at the same moment. It requests the ends first, then the starts.
+// Then each replica gets its result, or backs off.
+//
+// Used once. The channel's callbacks keep it alive.
+class LeaderRangeLookup : public std::enable_shared_from_this<LeaderRangeLookup> {
+ public:
+  struct Entry {
+    std::shared_ptr<PartitionHost> host;
+    partition::FetchPosition requested;
+    absl::Duration backoff;
+    Offset start = kNoOffset;
+    Offset end = kNoOffset;
+  };
+  struct Hooks {
+    absl::AnyInvocable<bool()> is_stopped;  // if true, responses are dropped, and the channel isn't used any more
+    Task done;
+  };
+
+  // `entries` are grouped by topic.
+  LeaderRangeLookup(std::shared_ptr<HostContext> context, ReplicaChannel* channel, NodeId leader,
+                    std::vector<Entry> entries)
+      : context_(std::move(context)), channel_(channel), leader_(leader), entries_(std::move(entries)) {}
+
+  void Begin(Hooks hooks);
+
+ private:
+  void Ask(int64_t timestamp);
+  void OnAnswer(int64_t timestamp, const absl::StatusOr<Received<wire::ListOffsetsResponse>>& response);
+
+  const std::shared_ptr<HostContext> context_;
+  ReplicaChannel* const channel_;
+  const NodeId leader_;
+  std::vector<Entry> entries_;
+  Hooks hooks_;
+};
+
+using partition::Effects;
+using partition::Replica;
+
+void LeaderRangeLookup::Begin(Hooks hooks) {
+  hooks_ = std::move(hooks);
+  Ask(wire::kLatestTimestamp);
+}
+
+void LeaderRangeLookup::Ask(int64_t timestamp) {
+  auto request = std::make_shared<wire::ListOffsetsRequest>();
+  request->replica_id = context_->options.self.value();
+  for (const Entry& entry : entries_) {
+    if (request->topics.empty() || request->topics.back().name != entry.host->topic()) {
+      request->topics.emplace_back().name = entry.host->topic();
+    }
+    request->topics.back().partitions.push_back({entry.host->id().partition, entry.requested.leader_epoch, timestamp});
+  }
+  channel_->ListOffsets(
+      leader_, std::move(request), context_->options.request_timeout,
+      [self = shared_from_this(), timestamp](const auto& response) { self->OnAnswer(timestamp, response); });
+}
+
+void LeaderRangeLookup::OnAnswer(int64_t timestamp,
+                                 const absl::StatusOr<Received<wire::ListOffsetsResponse>>& response) {
+  if (hooks_.is_stopped()) return;
+  if (response.ok()) {
+    std::map<std::pair<absl::string_view, int32_t>, Offset> offsets;
+    for (const auto& topic : response->response->topics) {
+      for (const auto& partition : topic.partitions) {
+        if (partition.error_code == wire::kNone)
+          offsets[{topic.name, partition.partition_index}] = Offset(partition.offset);
+      }
+    }
+    for (Entry& entry : entries_) {
+      const auto found = offsets.find({entry.host->topic(), entry.host->id().partition});
+      if (found != offsets.end()) (timestamp == wire::kLatestTimestamp ? entry.end : entry.start) = found->second;
+    }
+    if (timestamp == wire::kLatestTimestamp) return Ask(wire::kEarliestTimestamp);
+  }
+  for (const Entry& entry : entries_) {
+    entry.host->Tell([context = context_, entry](Replica& replica, Effects* out) {
+      const Instant now = context->clock->Now();
+      const bool known = entry.start != kNoOffset && entry.end != kNoOffset;
+      if (known) replica.OnLeaderOffsets(now, entry.requested, entry.start, entry.end, out);
+      const bool is_still_lost = replica.NextFetch(now) == entry.requested;
+      if (is_still_lost || replica.paused_until() > now) replica.Pause(now + entry.backoff);
+      out->fetch = true;
+    });
+  }
+  std::move(hooks_.done)();
 }
 
 }  // namespace

@@ -18,7 +18,7 @@
 // A request whose response was lost may still be in flight. Until that is impossible, a refusal of the same proposal is
 // withheld from the leader, which would stop waiting for a follower that the first request may yet add.
 //
-// The remaining space in a request goes to dormant partitions (dormant_isrs.h), by the same rules.
+// The remaining space in a request goes to dormant partitions (partition_table.h), by the same rules.
 //
 // All leaders are also polled every half of replica.lag.time.max.ms, because an inactive follower causes no event.
 //

@@ -4,10 +4,12 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/string_view.h"
 #include "base/response_budget.h"
 #include "broker/batch_walk.h"
-#include "broker/replica_selector.h"
 #include "journal/errors.h"
+#include "partition/replica.h"
+#include "quorate/metadata.h"
 #include "quorate/status.h"
 #include "wire/batch_builder.h"
 #include "wire/errors.h"
@@ -66,6 +68,26 @@ absl::Status PinOrReadFiles(ResponseBudget* budget, std::vector<BufferSlice>* sl
     slice = BufferSlice{copy, *copy};
   }
   return absl::OkStatus();
+}
+
+// Chooses the replica from which a consumer reads, as Kafka's RackAwareReplicaSelector does (KIP-392).
+
+// The in-sync follower in `client_rack` with the longest log, among those that hold `from`. kNoNode: `replica` serves
+// the consumer itself, because it doesn't lead, is in that rack, or has no such follower.
+NodeId SelectReadReplica(const MetadataImage& image, const partition::Replica& replica, absl::string_view client_rack,
+                         Offset from) {
+  const auto serves_rack = [&](NodeId id) {
+    const BrokerInfo* broker = image.FindBroker(id);
+    return broker != nullptr && broker->active() && broker->rack.has_value() && *broker->rack == client_rack;
+  };
+  if (serves_rack(replica.assignment().leader)) return kNoNode;
+  const partition::Follower* best = nullptr;
+  for (const NodeId id : replica.assignment().isr) {
+    const partition::Follower* follower = replica.FindFollower(id);
+    if (follower == nullptr || from < follower->start || from > follower->end || !serves_rack(id)) continue;
+    if (best == nullptr || follower->end > best->end) best = follower;
+  }
+  return best == nullptr ? kNoNode : best->id;
 }
 
 }  // namespace

@@ -18,7 +18,6 @@
 #include "absl/time/time.h"
 #include "groups/group.h"
 #include "groups/records.h"
-#include "groups/static_members.h"
 #include "wire/errors.h"
 
 namespace quorate::groups {

@@ -1,12 +1,15 @@
+#include "groups/classic/classic_protocol.h"
+
 #include <algorithm>
 #include <utility>
 
-#include "groups/consumer_protocol.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "groups/records.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
 
 namespace quorate::groups {
-
 namespace {
 
 // The newest version that exists.
@@ -71,6 +74,16 @@ std::vector<NamedPartitions> ReadAssignment(absl::string_view assignment) {
   wire::Reader in(assignment);
   in.Int<int16_t>();
   return TakePartitions(&in);
+}
+
+std::string MakeMemberId(absl::string_view prefix, Random* random) {
+  constexpr size_t kUuidBytes = 36;
+  // A random UUID, version 4.
+  const uint64_t high = (random->Next() & ~uint64_t{0xf000}) | 0x4000;
+  const uint64_t low = (random->Next() >> 2) | (uint64_t{1} << 63);
+  return absl::StrCat(prefix.substr(0, kRecordTextMax - kUuidBytes - 1),
+                      absl::StrFormat("-%08x-%04x-%04x-%04x-%012x", high >> 32, (high >> 16) & 0xffff, high & 0xffff,
+                                      low >> 48, low & 0xffffffffffff));
 }
 
 }  // namespace quorate::groups

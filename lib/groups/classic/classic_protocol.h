@@ -9,11 +9,14 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "groups/coordinator.h"
 #include "groups/requests.h"
+#include "quorate/environment.h"
 #include "wire/errors.h"
 
 namespace quorate::groups {
@@ -56,6 +59,38 @@ inline wire::LeaveGroupResponse LeaveEach(
   }
   return response;
 }
+
+// The subscriptions and assignments that members of protocol type "consumer" exchange. In a classic group the broker
+// relays them, and reads only the subscribed topics, whose offsets must not expire. In a KIP-848 group the broker acts
+// as the group's leader (mixed_group.h).
+
+inline constexpr absl::string_view kConsumerProtocolType = "consumer";
+
+// The topics of a member's subscription; nullopt if it can't be parsed. Only the beginning is read, because clients
+// omit trailing fields whatever version they declare.
+std::optional<std::vector<std::string>> SubscribedTopics(absl::string_view subscription);
+
+struct NamedPartitions {
+  std::string topic;
+  std::vector<int32_t> partitions;
+  friend bool operator==(const NamedPartitions&, const NamedPartitions&) = default;
+};
+
+struct ConsumerSubscription {
+  int16_t version = 0;
+  std::vector<std::string> topics;
+  std::vector<NamedPartitions> owned;  // the partitions that the member still owns; none before version 1
+};
+// Like SubscribedTopics, but also reads the owned partitions.
+std::optional<ConsumerSubscription> ReadSubscription(absl::string_view subscription);
+
+std::string WriteAssignment(int16_t version, const std::vector<NamedPartitions>& partitions);
+// An assignment that can't be parsed counts as empty.
+std::vector<NamedPartitions> ReadAssignment(absl::string_view assignment);
+
+// Generates member ids in Kafka's form, "client-3b6f0c1e-…", so that operators recognise the client.
+
+std::string MakeMemberId(absl::string_view prefix, Random* random);
 
 }  // namespace quorate::groups
 

@@ -7,7 +7,7 @@
 #include "absl/time/time.h"
 #include "base/invariant.h"
 #include "base/simulation.h"
-#include "groups/consumer_protocol.h"
+#include "groups/classic/classic_protocol.h"
 #include "wire/errors.h"
 
 namespace quorate::groups {

@@ -9,7 +9,7 @@
 //            both. It ignores the previous assignment.
 //
 // Both take time in proportion to subscriptions and partitions: a thousand members and ten thousand partitions take
-// milliseconds (assignor_uniform.cc says how, when subscriptions differ).
+// milliseconds (assignor.cc says how, when subscriptions differ).
 //
 // Pure functions; any thread.
 #ifndef QUORATE_GROUPS_CONSUMER_ASSIGNOR_H_

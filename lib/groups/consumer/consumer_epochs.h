@@ -6,7 +6,7 @@
 //
 //   group epoch    rises when members join, leave or change their subscription, and when their topics change
 //   target epoch   the group epoch at the assignor's last run (assignor.h). It runs at most once a second
-//   member epoch   the epoch of the target that the member has reached (consumer_group_step.h)
+//   member epoch   the epoch of the target that the member has reached (consumer_epochs.h)
 //
 //   Assigning: the target is behind the group. Reconciling: a member is behind the target. Stable: neither is.
 //
@@ -18,12 +18,37 @@
 #include <optional>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
+#include "groups/consumer/assignor.h"
 #include "groups/consumer/consumer_members.h"
+#include "groups/consumer/consumer_records.h"
 #include "groups/consumer/consumer_topics.h"
 
 namespace quorate::groups {
+
+// Reconciles a member's assignment with its target. The member first revokes the partitions outside the target, then
+// receives those that other members have released. So no partition has two owners at a time (KIP-848).
+//
+//   kStable ──a new target──▶ kUnrevoked ──the member has revoked──▶ kUnreleased ──the others have revoked──▶ kStable
+//
+// States with nothing to do are skipped. A member reaches the target's epoch as soon as it has revoked all that it
+// must, so that its commits for the revoked partitions are refused from then on.
+
+// A member's target assignment, and the group epoch in which it was computed.
+struct Target {
+  const Partitions& partitions;
+  int32_t epoch = 0;
+};
+
+// The next state of a member. `owned` are the partitions that it reports; null if it sent none. `is_free` returns
+// whether no member owns a partition, this one included.
+MemberAssignmentValue NextStep(const MemberAssignmentValue& now, const Target& target, const Partitions* owned,
+                               absl::FunctionRef<bool(const PartitionId&)> is_free);
+
+// Whether all of `owned` is assigned to the member.
+bool HasAll(const MemberAssignmentValue& member, const Partitions& owned);
 
 class ConsumerEpochs {
  public:

@@ -10,7 +10,7 @@
 // member may leave temporarily (epoch -2); the next member with the same instance id takes its place.
 //
 // Targets are computed during heartbeats, so an idle group costs nothing. Only regular expressions over many topics are
-// resolved in the background (subscription.h).
+// resolved in the background (consumer_topics.h).
 //
 // Rules: K-G1 to K-G11. One thread at a time.
 #ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_GROUP_H_

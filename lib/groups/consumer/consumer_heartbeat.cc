@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "groups/consumer_group_step.h"
+#include "groups/consumer/consumer_epochs.h"
 #include "wire/errors.h"
 
 namespace quorate::groups {

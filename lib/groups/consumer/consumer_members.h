@@ -20,7 +20,6 @@
 #include "groups/consumer/consumer_records.h"
 #include "groups/consumer/consumer_topics.h"
 #include "groups/group.h"
-#include "groups/static_members.h"
 #include "wire/errors.h"
 
 namespace quorate::groups {

@@ -5,8 +5,6 @@
 #include <vector>
 
 #include "groups/classic/classic_protocol.h"
-#include "groups/consumer_protocol.h"
-#include "groups/member_ids.h"
 #include "wire/errors.h"
 
 namespace quorate::groups {

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "kafka/handlers/unregister_broker.h"
 
 namespace quorate::kafka {
 

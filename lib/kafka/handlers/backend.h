@@ -20,6 +20,7 @@
 #include "absl/status/status.h"
 #include "config/keys.h"
 #include "kafka/handlers.h"
+#include "kafka/handlers/backend.h"
 #include "quorate/environment.h"
 #include "quorate/types.h"
 #include "requests/requests.h"
@@ -79,6 +80,7 @@ void ServeElectLeaders(const Backend& backend, ApiTable* table);
 void ServeDescribeConfigs(const Backend& backend, ApiTable* table);  // and ListConfigResources
 void ServeAlterConfigs(const Backend& backend, ApiTable* table);     // and IncrementalAlterConfigs
 void ServeUpdateFeatures(const Backend& backend, ApiTable* table);
+void ServeUnregisterBroker(const Backend& backend, ApiTable* table);
 void ServeFindCoordinator(const Backend& backend, ApiTable* table);
 void ServeDescribeLogDirs(const Backend& backend, ApiTable* table);
 void ServeListReassignments(const Backend& backend, ApiTable* table);
@@ -91,6 +93,19 @@ void ServeGroups(const Backend& backend, ApiTable* table);
 
 // Registers all of the above.
 void ServeBrokerApis(const Backend& backend, ApiTable* table);
+
+// The cluster id as the operator typed it. A node that was formatted with a text id puts it among its properties, under
+// a name that no configuration key has.
+
+inline constexpr char kClusterIdProperty[] = "cluster.id";
+
+inline std::string ClusterText(const Backend& backend) {
+  if (backend.properties != nullptr) {
+    const auto text = backend.properties->find(kClusterIdProperty);
+    if (text != backend.properties->end()) return text->second;
+  }
+  return backend.cluster_id.ToString();
+}
 
 }  // namespace quorate::kafka
 

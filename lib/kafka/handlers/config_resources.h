@@ -7,10 +7,13 @@
 #define QUORATE_KAFKA_HANDLERS_CONFIG_RESOURCES_H_
 
 #include <cstdint>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "kafka/handlers/backend.h"
 #include "quorate/status.h"
+#include "requests/describe_configs.h"
 #include "wire/errors.h"
 
 namespace quorate::kafka {
@@ -29,6 +32,18 @@ inline bool IsResourceType(int8_t type) {
 // For all but topics and brokers.
 inline absl::Status UnknownResourceType(int8_t type) {
   return MakeKafkaError(wire::kInvalidRequest, absl::StrCat("Unknown resource type ", type));
+}
+
+// The effective configuration of one topic or broker, for responses that show it (requests/describe_configs.h has the
+// rules).
+
+inline requests::DescribeConfigsResponse::Resource DescribeOne(const Backend& backend, const MetadataImage& image,
+                                                               requests::DescribeConfigsRequest::Resource requested) {
+  static const auto* const nothing = new config::Values;
+  requests::DescribeConfigsRequest request;
+  request.resources.push_back(std::move(requested));
+  const config::Values& file = backend.properties == nullptr ? *nothing : *backend.properties;
+  return std::move(requests::DescribeConfigs(request, image, backend.self, file).resources.front());
 }
 
 }  // namespace quorate::kafka

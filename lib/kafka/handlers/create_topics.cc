@@ -7,7 +7,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "kafka/handlers/backend.h"
-#include "kafka/handlers/effective_configs.h"
+#include "kafka/handlers/config_resources.h"
 #include "kafka/handlers/errors.h"
 #include "wire/errors.h"
 #include "wire/messages/topics.h"

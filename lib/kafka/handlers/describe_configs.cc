@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/config_resources.h"
-#include "kafka/handlers/effective_configs.h"
 #include "kafka/handlers/errors.h"
 #include "wire/errors.h"
 #include "wire/messages/configs.h"

@@ -1,6 +1,7 @@
 // FindCoordinator: the broker that coordinates a group. The first request creates the offsets topic.
 #include "wire/messages/find_coordinator.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -9,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/coordinator/group_coordinators.h"
+#include "config/fields.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/coordinator_key.h"
 #include "kafka/handlers/find_coordinator.h"
@@ -17,6 +19,8 @@
 
 namespace quorate::kafka {
 namespace {
+
+constexpr absl::string_view kReplicasKey = "offsets.topic.replication.factor";
 
 using wire::FindCoordinatorRequest;
 using wire::FindCoordinatorResponse;
@@ -73,6 +77,26 @@ controller::CreateTopicsRequest GroupsTopicOf(const Backend& backend) {
 }
 
 }  // namespace
+
+controller::CreateTopicsRequest GroupsTopic(const config::Values& properties, const MetadataImage& image) {
+  const auto number = [&](absl::string_view key) { return config::BrokerNumber(properties, key); };
+  controller::CreateTopicsRequest::Topic topic;
+  topic.name = std::string(broker::kGroupsTopic);
+  topic.partitions = static_cast<int32_t>(number("offsets.topic.num.partitions"));
+  topic.replication_factor = static_cast<int32_t>(number(kReplicasKey));
+  // Kafka's default is three, and with fewer brokers no group would ever work. An explicit value is kept.
+  if (!properties.contains(kReplicasKey)) {
+    topic.replication_factor = std::min(topic.replication_factor, static_cast<int32_t>(image.broker_count()));
+  }
+  // The broker's key allows sizes that the topic's key refuses, and the topic could then never be created.
+  const int64_t segment_bytes =
+      std::max(number("offsets.topic.segment.bytes"), config::FindKey(config::Resource::kTopic, "segment.bytes")->min);
+  topic.configs = {
+      {"cleanup.policy", "compact"}, {"compression.type", "producer"}, {"segment.bytes", absl::StrCat(segment_bytes)}};
+  controller::CreateTopicsRequest request;
+  request.topics.push_back(std::move(topic));
+  return request;
+}
 
 void ServeFindCoordinator(const Backend& backend, ApiTable* table) {
   table->Serve<FindCoordinatorRequest, FindCoordinatorResponse>(

@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "broker/coordinator/group_coordinators.h"
-#include "broker/pending_answer.h"
+#include "broker/replicas.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/coordinator_key.h"
 #include "kafka/handlers/listener_view.h"

@@ -12,7 +12,6 @@
 #include "absl/container/flat_hash_set.h"
 #include "controller/topic_name.h"
 #include "kafka/handlers/backend.h"
-#include "kafka/handlers/cluster_text.h"
 #include "kafka/handlers/listener_view.h"
 #include "wire/errors.h"
 

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "kafka/handlers/backend.h"
-#include "kafka/handlers/cluster_text.h"
 #include "kafka/handlers/errors.h"
 #include "quorate/status.h"
 #include "wire/errors.h"

@@ -1,9 +1,10 @@
-#include "kafka/handlers/unregister_broker.h"
+// UnregisterBroker (KIP-631): the active controller removes a broker's registration.
+#include "requests/unregister_broker.h"
 
 #include <utility>
 
+#include "kafka/handlers/backend.h"
 #include "kafka/handlers/errors.h"
-#include "requests/unregister_broker.h"
 #include "wire/messages/quorum.h"
 
 namespace quorate::kafka {

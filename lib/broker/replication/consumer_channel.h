@@ -1,12 +1,12 @@
-// File: broker/consumer_channel.h
+// File: broker/replication/consumer_channel.h
 //
 // The requests of an in-process consumer to other brokers: records of partitions that have no replica here, and its
 // group's offsets at the coordinator. It is an interface for the same reasons as broker/replication/replica_channel.h,
 // with the same guarantees.
 //
 // Implementations are thread-safe. `done` runs exactly once, on any thread, also inside the call.
-#ifndef QUORATE_BROKER_CONSUMER_CHANNEL_H_
-#define QUORATE_BROKER_CONSUMER_CHANNEL_H_
+#ifndef QUORATE_BROKER_REPLICATION_CONSUMER_CHANNEL_H_
+#define QUORATE_BROKER_REPLICATION_CONSUMER_CHANNEL_H_
 
 #include <memory>
 
@@ -39,4 +39,4 @@ class ConsumerChannel {
 
 }  // namespace quorate::broker
 
-#endif  // QUORATE_BROKER_CONSUMER_CHANNEL_H_
+#endif  // QUORATE_BROKER_REPLICATION_CONSUMER_CHANNEL_H_
