@@ -19,7 +19,7 @@ bool HasReplica(const metadata::PartitionState& partition, NodeId broker) {
 // Checks the partitions of one image in place. Neighbours usually share a topic, which is looked up once.
 class PartitionSieve {
  public:
-  PartitionSieve(const MetadataImage& image, NodeId self, const PartitionNews::IsUsed& is_used)
+  PartitionSieve(const MetadataImage& image, NodeId self, const AffectedPartitions::IsUsed& is_used)
       : image_(image),
         topics_(image.state().topics()),
         self_(self),
@@ -57,7 +57,7 @@ class PartitionSieve {
   const metadata::TopicsState& topics_;
   const NodeId self_;
   const int16_t level_;
-  const PartitionNews::IsUsed& is_used_;
+  const AffectedPartitions::IsUsed& is_used_;
   TopicId found_;
   const metadata::TopicState* topic_ = nullptr;  // of found_
   std::optional<metadata::Slot> requested_;
@@ -66,7 +66,7 @@ class PartitionSieve {
 
 }  // namespace
 
-void PartitionNews::Add(const MetadataImagePtr& before, const MetadataImagePtr& now, const MetadataDelta& delta) {
+void AffectedPartitions::Add(const MetadataImagePtr& before, const MetadataImagePtr& now, const MetadataDelta& delta) {
   Changed changed{before, now, delta.partitions};
   const std::lock_guard<std::mutex> lock(mutex_);
   newest_ = now;
@@ -84,12 +84,12 @@ void PartitionNews::Add(const MetadataImagePtr& before, const MetadataImagePtr& 
   }
 }
 
-bool PartitionNews::empty() const {
+bool AffectedPartitions::empty() const {
   const std::lock_guard<std::mutex> lock(mutex_);
   return changed_.empty() && gone_.empty() && !sweep_.is_due();
 }
 
-void PartitionNews::Take(size_t checks, std::vector<PartitionId>* found) {
+void AffectedPartitions::Take(size_t checks, std::vector<PartitionId>* found) {
   // The entry being scanned is out of its list, so that other threads may append meanwhile. Its rest returns to the
   // front.
   const auto go_on = [&](auto& list) {
@@ -98,7 +98,7 @@ void PartitionNews::Take(size_t checks, std::vector<PartitionId>* found) {
     auto first = std::move(list.front());
     list.pop_front();
     lock.unlock();
-    checks -= std::min(checks, LookAt(first, checks, found));
+    checks -= std::min(checks, Scan(first, checks, found));
     if (checks > 0) return true;
     lock.lock();
     list.push_front(std::move(first));
@@ -107,13 +107,13 @@ void PartitionNews::Take(size_t checks, std::vector<PartitionId>* found) {
   while (checks > 0 && (go_on(changed_) || go_on(gone_))) {
   }
   while (checks > 0) {
-    const size_t taken = GoOnWithSweep(checks, found);
+    const size_t taken = ContinueSweep(checks, found);
     if (taken == 0) return;
     checks -= std::min(checks, taken);
   }
 }
 
-size_t PartitionNews::LookAt(Changed& changed, size_t checks, std::vector<PartitionId>* found) const {
+size_t AffectedPartitions::Scan(Changed& changed, size_t checks, std::vector<PartitionId>* found) const {
   const size_t begin = changed.next;
   const size_t end = std::min(changed.partitions.size(), begin + checks);
   PartitionSieve now(*changed.now, self_, is_used_);
@@ -126,7 +126,7 @@ size_t PartitionNews::LookAt(Changed& changed, size_t checks, std::vector<Partit
   return end - begin;
 }
 
-size_t PartitionNews::LookAt(Gone& gone, size_t checks, std::vector<PartitionId>* found) const {
+size_t AffectedPartitions::Scan(Gone& gone, size_t checks, std::vector<PartitionId>* found) const {
   const metadata::TopicsState& topics = gone.before->state().topics();
   const std::optional<metadata::Slot> slot = topics.FindTopicSlot(gone.topic);
   if (!slot.has_value()) return 0;
@@ -140,7 +140,7 @@ size_t PartitionNews::LookAt(Gone& gone, size_t checks, std::vector<PartitionId>
   return static_cast<size_t>(end - begin);
 }
 
-size_t PartitionNews::GoOnWithSweep(size_t checks, std::vector<PartitionId>* found) {
+size_t AffectedPartitions::ContinueSweep(size_t checks, std::vector<PartitionId>* found) {
   std::unique_lock<std::mutex> lock(mutex_);
   if (!sweep_.is_due()) return 0;
   sweep_.has_begun = true;

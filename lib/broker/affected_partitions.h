@@ -37,17 +37,17 @@ inline bool MayBeDormant(int16_t level, size_t replicas, LeaderRecoveryState rec
   return recovery == LeaderRecoveryState::kRecovered && (replicas == 1 || level >= kDormancyLevel);
 }
 
-class PartitionNews {
+class AffectedPartitions {
  public:
-  // Whether this node has a PartitionHost or a log for any partition of the topic. Called inside Take, without a lock
+  // Whether this node has a Partition or a log for any partition of the topic. Called inside Take, without a lock
   // held.
   using IsUsed = std::function<bool(const TopicId&)>;
 
-  PartitionNews(NodeId self, IsUsed is_used) : self_(self), is_used_(std::move(is_used)) {}
+  AffectedPartitions(NodeId self, IsUsed is_used) : self_(self), is_used_(std::move(is_used)) {}
 
   // `now` follows `before`, and `delta` is the difference. Costs a copy of the delta's lists.
   void Add(const MetadataImagePtr& before, const MetadataImagePtr& now, const MetadataDelta& delta);
-  // Makes about `looks` checks, and appends the affected partitions to `found`.
+  // Makes about `checks` checks, and appends the affected partitions to `found`.
   void Take(size_t checks, std::vector<PartitionId>* found);
   // Whether nothing is left to scan.
   [[nodiscard]] bool empty() const;
@@ -74,9 +74,9 @@ class PartitionNews {
   };
 
   // Each returns how many checks it made.
-  size_t LookAt(Changed& changed, size_t checks, std::vector<PartitionId>* found) const;
-  size_t LookAt(Gone& gone, size_t checks, std::vector<PartitionId>* found) const;
-  size_t GoOnWithSweep(size_t checks, std::vector<PartitionId>* found);
+  size_t Scan(Changed& changed, size_t checks, std::vector<PartitionId>* found) const;
+  size_t Scan(Gone& gone, size_t checks, std::vector<PartitionId>* found) const;
+  size_t ContinueSweep(size_t checks, std::vector<PartitionId>* found);
 
   const NodeId self_;
   const IsUsed is_used_;

@@ -113,7 +113,7 @@ absl::Status BatchWalk::ReadBatch(std::string* bytes) const {
   return ReadSlice(slices_[in_slice_], position_, size_, bytes);
 }
 
-void BatchWalk::CutBefore(const BatchWalk& at, std::vector<BufferSlice>* slices) {
+void BatchWalk::TruncateBefore(const BatchWalk& at, std::vector<BufferSlice>* slices) {
   if (!QUORATE_INVARIANT(at.in_slice_ < slices->size(), "piece=", at.in_slice_, " of=", slices->size())) return;
   slices->resize(at.in_slice_ + 1);
   BufferSlice& last = slices->back();
@@ -147,21 +147,21 @@ partition::BatchInfo ToInfo(const wire::BatchHeader& header, const BatchWalk& wa
   return info;
 }
 
-void CutAt(Offset limit, std::vector<BufferSlice>* slices) {
+void TruncateAt(Offset limit, std::vector<BufferSlice>* slices) {
   BatchWalk walk(*slices);
   wire::BatchHeader header;
   while (walk.Next(&header)) {
-    if (Offset(header.base_offset) >= limit) return BatchWalk::CutBefore(walk, slices);
+    if (Offset(header.base_offset) >= limit) return BatchWalk::TruncateBefore(walk, slices);
   }
 }
 
-void CutForConsumer(Offset limit, std::vector<BufferSlice>* slices) {
+void TruncateForConsumer(Offset limit, std::vector<BufferSlice>* slices) {
   BatchWalk walk(*slices);
   wire::BatchHeader header;
   bool recompress = false;
   while (walk.Next(&header)) {
     if (Offset(header.base_offset) >= limit) {
-      BatchWalk::CutBefore(walk, slices);
+      BatchWalk::TruncateBefore(walk, slices);
       break;
     }
     recompress = recompress || walk.is_linked_lz4();

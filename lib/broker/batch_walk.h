@@ -31,7 +31,7 @@ class BatchWalk {
   // Whether the batch that Next returned last is an LZ4 frame that Kafka's Java client refuses.
   [[nodiscard]] bool is_linked_lz4() const { return is_linked_lz4_; }
   // Truncates the slices before the batch that Next returned last.
-  static void CutBefore(const BatchWalk& at, std::vector<BufferSlice>* slices);
+  static void TruncateBefore(const BatchWalk& at, std::vector<BufferSlice>* slices);
 
  private:
   const std::vector<BufferSlice>& slices_;
@@ -48,10 +48,10 @@ partition::BatchInfo ToInfo(const wire::BatchHeader& header);
 partition::BatchInfo ToInfo(const wire::BatchHeader& header, const BatchWalk& walk);
 
 // Keeps the whole batches that begin below `limit`.
-void CutAt(Offset limit, std::vector<BufferSlice>* slices);
+void TruncateAt(Offset limit, std::vector<BufferSlice>* slices);
 // The same for a consumer. Logs of release 0.2.0 may hold LZ4 frames that Kafka's Java client refuses; those are
 // compressed anew, so the result may be a little larger or smaller.
-void CutForConsumer(Offset limit, std::vector<BufferSlice>* slices);
+void TruncateForConsumer(Offset limit, std::vector<BufferSlice>* slices);
 
 // Calls `visit` for each batch that ends above `from` and begins below `to`, until it returns false. Then `done`. A
 // damaged range ends the walk with kCorruption, unless `on_skip` is set: that is called, and the walk goes on behind

@@ -13,84 +13,84 @@ constexpr absl::Duration kCheckMax = absl::Seconds(15);  // a newly shortened in
 
 }  // namespace
 
-void Upkeep::Start() {
-  After(context_->options.retention_check_interval, &Upkeep::LookAtAll);
+void Housekeeping::Start() {
+  After(context_->options.retention_check_interval, &Housekeeping::CheckAll);
   compacted_at_ = context_->clock->Now();
-  After(std::min(context_->options.compaction_check_interval, kCheckMax), &Upkeep::LookAtCompacted);
+  After(std::min(context_->options.compaction_check_interval, kCheckMax), &Housekeeping::CheckCompacted);
 }
 
-void Upkeep::After(absl::Duration interval, void (Upkeep::*run)()) {
+void Housekeeping::After(absl::Duration interval, void (Housekeeping::*run)()) {
   if (stopped_) return;
   interval = std::max(interval, kIntervalMin);
   context_->executor->PostAt(context_->clock->Now() + interval, [weak = weak_from_this(), run] {
-    const std::shared_ptr<Upkeep> self = weak.lock();
+    const std::shared_ptr<Housekeeping> self = weak.lock();
     if (self != nullptr && !self->stopped_) (*self.*run)();
   });
 }
 
-void Upkeep::LookAtAll() {
+void Housekeeping::CheckAll() {
   lease_->WhenCurrent([self = shared_from_this()] {
-    self->LookAtSome(std::make_shared<std::vector<journal::KnownPartition>>(self->context_->journal->Partitions()));
+    self->CheckSome(std::make_shared<std::vector<journal::KnownPartition>>(self->context_->journal->Partitions()));
   });
 }
 
-void Upkeep::LookAtSome(std::shared_ptr<std::vector<journal::KnownPartition>> partitions) {
+void Housekeeping::CheckSome(std::shared_ptr<std::vector<journal::KnownPartition>> partitions) {
   TopicId topic;
   std::optional<partition::Settings> settings;  // of `topic`
   for (int i = 0; i < kPartitionsPerSlice; ++i) {
     if (stopped_) return;
-    if (partitions->empty()) return After(context_->options.retention_check_interval, &Upkeep::LookAtAll);
+    if (partitions->empty()) return After(context_->options.retention_check_interval, &Housekeeping::CheckAll);
     const MetadataImagePtr image = lease_->CurrentImage();
     if (image == nullptr) break;
     const journal::KnownPartition& known = partitions->back();
     if (std::exchange(topic, TopicId(known.key.topic)) != TopicId(known.key.topic)) {
       settings = table_->SettingsIn(*image, topic);
     }
-    if (settings.has_value()) LookAt(known, *settings);
+    if (settings.has_value()) Check(known, *settings);
     partitions->pop_back();
   }
   lease_->WhenCurrent([self = shared_from_this(), partitions = std::move(partitions)]() mutable {
-    self->LookAtSome(std::move(partitions));
+    self->CheckSome(std::move(partitions));
   });
 }
 
-void Upkeep::LookAt(const journal::KnownPartition& known, const partition::Settings& settings) {
-  const std::shared_ptr<PartitionHost> host = table_->HostIfAny({TopicId(known.key.topic), known.key.partition});
-  if (host != nullptr) ForgetProducers(host.get(), settings);
+void Housekeeping::Check(const journal::KnownPartition& known, const partition::Settings& settings) {
+  const std::shared_ptr<Partition> partition = table_->FindIfOpen({TopicId(known.key.topic), known.key.partition});
+  if (partition != nullptr) ForgetProducers(partition.get(), settings);
   if (settings.delete_old) Retain(known.key, settings);
   // The partition hasn't been opened, but records from before the start may be due by now. Compaction finds its open
   // transactions in the segments.
-  if (settings.compact && host == nullptr) Compact(known.key, settings, known.high_watermark);
+  if (settings.compact && partition == nullptr) Compact(known.key, settings, known.high_watermark);
 }
 
-void Upkeep::ForgetProducers(PartitionHost* host, const partition::Settings& settings) {
-  host->Tell(
+void Housekeeping::ForgetProducers(Partition* partition, const partition::Settings& settings) {
+  partition->Notify(
       [now_ms = context_->WallMs(), after_ms = absl::ToInt64Milliseconds(ProducerExpiration(settings)),
        max = static_cast<size_t>(settings.producers_max)](partition::Replica& replica, partition::Effects* /*out*/) {
         replica.producers().Expire(now_ms, after_ms, max);
       });
 }
 
-void Upkeep::Retain(const journal::PartitionKey& key, const partition::Settings& settings) {
+void Housekeeping::Retain(const journal::PartitionKey& key, const partition::Settings& settings) {
   journal::RetentionLimits limits;
   limits.age = settings.retention;
   if (settings.retention_bytes >= 0) limits.bytes = static_cast<uint64_t>(settings.retention_bytes);
   context_->journal->Retain(key, limits, [self = shared_from_this(), key](absl::StatusOr<Offset> start) {
     const PartitionId id{TopicId(key.topic), key.partition};
-    const std::shared_ptr<PartitionHost> host = start.ok() ? self->table_->HostIfAny(id) : nullptr;
-    if (host == nullptr) return;
+    const std::shared_ptr<Partition> partition = start.ok() ? self->table_->FindIfOpen(id) : nullptr;
+    if (partition == nullptr) return;
     // A replica that is just being opened may have read the old start.
-    host->Do([start = *start](partition::Replica& replica, partition::Effects* out) {
+    partition->Do([start = *start](partition::Replica& replica, partition::Effects* out) {
       if (replica.open()) replica.RaiseStart(start, out);
     });
   });
 }
 
-absl::Duration Upkeep::ProducerExpiration(const partition::Settings& settings) const {
+absl::Duration Housekeeping::ProducerExpiration(const partition::Settings& settings) const {
   return settings.producer_id_expiration.value_or(context_->options.producer_id_expiration);
 }
 
-journal::CompactionLimits Upkeep::LimitsOf(const partition::Settings& settings) const {
+journal::CompactionLimits Housekeeping::LimitsOf(const partition::Settings& settings) const {
   journal::CompactionLimits limits;
   limits.min_dirty_ratio = settings.min_cleanable_dirty_ratio;
   limits.min_lag = settings.min_compaction_lag;
@@ -100,8 +100,8 @@ journal::CompactionLimits Upkeep::LimitsOf(const partition::Settings& settings) 
   return limits;
 }
 
-void Upkeep::LookAtCompacted() {
-  const std::vector<PartitionTable::Compacted> all = table_->CompactedHosts();
+void Housekeeping::CheckCompacted() {
+  const std::vector<PartitionTable::Compacted> all = table_->CompactedPartitions();
   absl::Duration interval = context_->options.compaction_check_interval;
   if (!all.empty()) interval = all.front().rules->settings.compaction_interval.value_or(interval);
   const Instant now = context_->clock->Now();
@@ -109,43 +109,43 @@ void Upkeep::LookAtCompacted() {
     if (!all.empty()) return lease_->WhenCurrent([self = shared_from_this()] { self->CompactAll(); });
     compacted_at_ = now;
   }
-  After(std::min(compacted_at_ + interval - now, kCheckMax), &Upkeep::LookAtCompacted);
+  After(std::min(compacted_at_ + interval - now, kCheckMax), &Housekeeping::CheckCompacted);
 }
 
-void Upkeep::CompactAll() {
+void Housekeeping::CompactAll() {
   const MetadataImagePtr image = table_->image();
   TopicId topic;
   std::optional<partition::Settings> settings;  // of `topic`
-  for (const PartitionTable::Compacted& one : table_->CompactedHosts()) {
-    if (std::exchange(topic, one.host->id().topic) != one.host->id().topic)
+  for (const PartitionTable::Compacted& one : table_->CompactedPartitions()) {
+    if (std::exchange(topic, one.partition->id().topic) != one.partition->id().topic)
       settings = table_->SettingsIn(*image, topic);
     if (!settings.has_value() || !settings->compact) continue;
-    one.host->Tell([self = shared_from_this(), key = one.host->key(), settings = *settings](
-                       partition::Replica& replica, partition::Effects* /*out*/) {
+    one.partition->Notify([self = shared_from_this(), key = one.partition->key(), settings = *settings](
+                              partition::Replica& replica, partition::Effects* /*out*/) {
       if (replica.open()) self->Compact(key, settings, replica.last_stable());
     });
   }
   compacted_at_ = context_->clock->Now();
   const absl::Duration interval = context_->options.compaction_check_interval;
   After(std::min(settings.has_value() ? settings->compaction_interval.value_or(interval) : interval, kCheckMax),
-        &Upkeep::LookAtCompacted);
+        &Housekeeping::CheckCompacted);
 }
 
-void Upkeep::Compact(const journal::PartitionKey& key, const partition::Settings& settings, Offset last_stable) {
+void Housekeeping::Compact(const journal::PartitionKey& key, const partition::Settings& settings, Offset last_stable) {
   journal::CompactionLimits limits = LimitsOf(settings);
   limits.last_stable = last_stable;
   limits.permitted = [weak = weak_from_this(), topic = TopicId(key.topic), settings] {
-    const std::shared_ptr<Upkeep> self = weak.lock();
+    const std::shared_ptr<Housekeeping> self = weak.lock();
     return self != nullptr && self->MayCompact(topic, settings);
   };
   ++compactions_;
   context_->journal->Compact(key, std::move(limits), [weak = weak_from_this()](const absl::Status& /*status*/) {
-    if (const std::shared_ptr<Upkeep> self = weak.lock()) --self->compactions_;
+    if (const std::shared_ptr<Housekeeping> self = weak.lock()) --self->compactions_;
   });
-  if (!keeps_lease_.exchange(true)) After(MetadataLease::kRenewInterval, &Upkeep::KeepLease);
+  if (!keeps_lease_.exchange(true)) After(MetadataLease::kRenewInterval, &Housekeeping::KeepLease);
 }
 
-bool Upkeep::MayCompact(const TopicId& topic, const partition::Settings& settings) const {
+bool Housekeeping::MayCompact(const TopicId& topic, const partition::Settings& settings) const {
   const MetadataImagePtr image = lease_->CurrentImage();
   if (image == nullptr) return false;
   const std::optional<partition::Settings> now = table_->SettingsIn(*image, topic);
@@ -153,10 +153,11 @@ bool Upkeep::MayCompact(const TopicId& topic, const partition::Settings& setting
          now->delete_retention <= settings.delete_retention && ProducerExpiration(*now) <= ProducerExpiration(settings);
 }
 
-void Upkeep::KeepLease() {
+void Housekeeping::KeepLease() {
   keeps_lease_ = false;
   if (compactions_ == 0 || keeps_lease_.exchange(true)) return;
-  lease_->WhenCurrent([self = shared_from_this()] { self->After(MetadataLease::kRenewInterval, &Upkeep::KeepLease); });
+  lease_->WhenCurrent(
+      [self = shared_from_this()] { self->After(MetadataLease::kRenewInterval, &Housekeeping::KeepLease); });
 }
 
 }  // namespace quorate::broker

@@ -18,27 +18,27 @@
 
 namespace quorate::broker {
 
-class Upkeep : public std::enable_shared_from_this<Upkeep> {
+class Housekeeping : public std::enable_shared_from_this<Housekeeping> {
  public:
-  Upkeep(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table,
-         std::shared_ptr<MetadataLease> lease)
+  Housekeeping(std::shared_ptr<BrokerContext> context, std::shared_ptr<PartitionTable> table,
+               std::shared_ptr<MetadataLease> lease)
       : context_(std::move(context)), table_(std::move(table)), lease_(std::move(lease)) {}
 
   void Start();
   void Stop() { stopped_ = true; }
 
  private:
-  void After(absl::Duration interval, void (Upkeep::*run)());
+  void After(absl::Duration interval, void (Housekeeping::*run)());
 
   // Each retention_check_interval: checks all partitions of the journal, including those unused since the start.
-  void LookAtAll();
-  void LookAtSome(std::shared_ptr<std::vector<journal::KnownPartition>> partitions);
-  void LookAt(const journal::KnownPartition& known, const partition::Settings& settings);
-  void ForgetProducers(PartitionHost* host, const partition::Settings& settings);
+  void CheckAll();
+  void CheckSome(std::shared_ptr<std::vector<journal::KnownPartition>> partitions);
+  void Check(const journal::KnownPartition& known, const partition::Settings& settings);
+  void ForgetProducers(Partition* partition, const partition::Settings& settings);
   void Retain(const journal::PartitionKey& key, const partition::Settings& settings);
 
   // Each compaction_check_interval, or its dynamic override: checks the partitions that are in use.
-  void LookAtCompacted();
+  void CheckCompacted();
   void CompactAll();
   void Compact(const journal::PartitionKey& key, const partition::Settings& settings, Offset last_stable);
   [[nodiscard]] bool MayCompact(const TopicId& topic, const partition::Settings& settings) const;
@@ -47,7 +47,7 @@ class Upkeep : public std::enable_shared_from_this<Upkeep> {
   [[nodiscard]] journal::CompactionLimits LimitsOf(const partition::Settings& settings) const;
   [[nodiscard]] absl::Duration ProducerExpiration(const partition::Settings& settings) const;
 
-  const std::shared_ptr<HostContext> context_;
+  const std::shared_ptr<BrokerContext> context_;
   const std::shared_ptr<PartitionTable> table_;
   const std::shared_ptr<MetadataLease> lease_;
   std::atomic<bool> stopped_{false};

@@ -67,7 +67,7 @@ void LeaderCheck::Confirm(const PartitionId& id, int32_t leader_epoch, absl::Any
   });
 }
 
-// An executor for objects that may outlive its owner, such as a PartitionHost that the journal holds until its callback
+// An executor for objects that may outlive its owner, such as a Partition that the journal holds until its callback
 // has run. After End nothing runs in the background: posted tasks run at once, and timers never.
 //
 // Thread-safe.
@@ -150,8 +150,8 @@ class NodeReplicas final : public Replicas {
   void Stop(absl::AnyInvocable<void()> done) override;
 
  private:
-  // The executor is destroyed with the last PartitionHost.
-  struct Context : HostContext {
+  // The executor is destroyed with the last Partition.
+  struct Context : BrokerContext {
     explicit Context(std::unique_ptr<Executor> executor) : lent(std::move(executor)) {}
     LentExecutor lent;
   };
@@ -164,12 +164,12 @@ class NodeReplicas final : public Replicas {
   const std::shared_ptr<Context> context_;
   const std::shared_ptr<PartitionTable> table_;
   const std::shared_ptr<ProducerIdPool> producer_ids_;
-  const std::shared_ptr<RecordIntake> intake_;
-  const std::shared_ptr<ReadSessions> sessions_;
+  const std::shared_ptr<ProduceHandler> produce_;
+  const std::shared_ptr<FetchSessionCache> sessions_;
   const std::shared_ptr<MetadataLease> lease_;
   const std::shared_ptr<Strays> strays_;
-  const std::shared_ptr<Upkeep> upkeep_;
-  std::shared_ptr<GroupHosts> groups_;           // null: this node coordinates no groups
+  const std::shared_ptr<Housekeeping> housekeeping_;
+  std::shared_ptr<CoordinatorShards> groups_;    // null: this node coordinates no groups
   std::shared_ptr<Fetchers> fetchers_;           // null without a channel to other brokers
   std::shared_ptr<Wakeups> wakeups_;             // likewise
   std::shared_ptr<IsrProposals> isr_proposals_;  // null without one to the controller
@@ -200,11 +200,11 @@ NodeReplicas::NodeReplicas(ReplicasOptions options, ReplicasDependencies depende
       table_(std::make_shared<PartitionTable>(context_, dependencies_.settings)),
       producer_ids_(
           std::make_shared<ProducerIdPool>(dependencies_.producer_ids, options.self, options.request_timeout)),
-      intake_(std::make_shared<RecordIntake>(context_, table_)),
-      sessions_(std::make_shared<ReadSessions>(context_, table_, dependencies_.random)),
+      produce_(std::make_shared<ProduceHandler>(context_, table_)),
+      sessions_(std::make_shared<FetchSessionCache>(context_, table_, dependencies_.random)),
       lease_(std::make_shared<MetadataLease>(context_, table_, dependencies_.metadata_barrier)),
       strays_(std::make_shared<Strays>(context_, table_, lease_)),
-      upkeep_(std::make_shared<Upkeep>(context_, table_, lease_)) {
+      housekeeping_(std::make_shared<Housekeeping>(context_, table_, lease_)) {
   context_->confirm_leader =
       std::bind_front(&LeaderCheck::Confirm, LeaderCheck(table_, dependencies_.metadata_barrier, context_->contact));
   if (dependencies_.channel != nullptr) {
@@ -222,14 +222,14 @@ NodeReplicas::NodeReplicas(ReplicasOptions options, ReplicasDependencies depende
     dependencies_.damage->Connect([weak = std::weak_ptr<PartitionTable>(table_)](journal::PartitionKey key) {
       const std::shared_ptr<PartitionTable> table = weak.lock();
       if (table == nullptr) return;
-      if (const auto host = table->HostIfAny({TopicId(key.topic), key.partition})) host->OnDamage();
+      if (const auto partition = table->FindIfOpen({TopicId(key.topic), key.partition})) partition->OnDamage();
     });
   }
   if (dependencies_.make_coordinator != nullptr) {
-    groups_ = std::make_shared<GroupHosts>(GroupContext{context_, table_, dependencies_.make_coordinator});
+    groups_ = std::make_shared<CoordinatorShards>(GroupContext{context_, table_, dependencies_.make_coordinator});
     groups_->Start();
   }
-  upkeep_->Start();
+  housekeeping_->Start();
 }
 
 NodeReplicas::~NodeReplicas() {
@@ -239,7 +239,7 @@ NodeReplicas::~NodeReplicas() {
 
 void NodeReplicas::Produce(const CallContext& context, int16_t version, wire::ProduceRequest request,
                            std::shared_ptr<const void> frame, ResponseCallback<wire::ProduceResponse> respond) {
-  intake_->Produce(context, version, std::move(request), std::move(frame), std::move(respond));
+  produce_->Produce(context, version, std::move(request), std::move(frame), std::move(respond));
 }
 
 void NodeReplicas::Fetch(const CallContext& context, int16_t version, wire::FetchRequest request,
@@ -253,18 +253,18 @@ void NodeReplicas::ListOffsets(const CallContext& /*context*/, int16_t version, 
   if (request.topics.empty() && table_->image()->FindBroker(sender) != nullptr) {
     context_->contact->OnProbe(sender, dependencies_.clock->Now());
   }
-  AnswerListOffsets(*table_, dependencies_.journal, version, request, std::move(respond));
+  HandleListOffsets(*table_, dependencies_.journal, version, request, std::move(respond));
 }
 
 void NodeReplicas::OffsetForLeaderEpoch(const CallContext& /*context*/, int16_t /*version*/,
                                         wire::OffsetForLeaderEpochRequest request,
                                         ResponseCallback<wire::OffsetForLeaderEpochResponse> respond) {
-  AnswerOffsetForLeaderEpoch(*table_, request, std::move(respond));
+  HandleOffsetForLeaderEpoch(*table_, request, std::move(respond));
 }
 
 void NodeReplicas::DeleteRecords(const CallContext& context, int16_t /*version*/, wire::DeleteRecordsRequest request,
                                  ResponseCallback<wire::DeleteRecordsResponse> respond) {
-  auto pending = PendingAnswer<wire::DeleteRecordsResponse>::Make(std::move(respond));
+  auto pending = PendingResponse<wire::DeleteRecordsResponse>::Make(std::move(respond));
   const Instant now = dependencies_.clock->Now();
   const Instant deadline = std::min(context.deadline, now + absl::Milliseconds(std::max(request.timeout_ms, 0)));
   pending->response.topics.resize(request.topics.size());
@@ -276,25 +276,26 @@ void NodeReplicas::DeleteRecords(const CallContext& context, int16_t /*version*/
       wire::DeleteRecordsResponse::DeleteRecordsPartitionResult* slot = &pending->response.topics[t].partitions[p];
       slot->partition_index = topic.partitions[p].partition_index;
       slot->low_watermark = -1;
-      const PartitionTable::Found found = table_->Find(absl::string_view(topic.name), slot->partition_index);
+      const PartitionTable::LookupResult found = table_->Find(absl::string_view(topic.name), slot->partition_index);
       slot->error_code = found.error;
       if (slot->error_code == wire::kNone && found.rules->internal) slot->error_code = wire::kInvalidTopicException;
       if (slot->error_code == wire::kNone && !found.rules->settings.delete_old)
         slot->error_code = wire::kPolicyViolation;
-      if (slot->error_code == wire::kNone && found.host == nullptr) slot->error_code = wire::kNotLeaderOrFollower;
+      if (slot->error_code == wire::kNone && found.partition == nullptr) slot->error_code = wire::kNotLeaderOrFollower;
       if (slot->error_code != wire::kNone) continue;
       pending->Expect();
-      PartitionHost* host = found.host.get();
-      host->Do([pending, slot, host, now, deadline, offset = Offset(topic.partitions[p].offset)](
-                   partition::Replica& replica, partition::Effects* out) {
-        const uint64_t token = host->WaitForFinish([pending, slot, host](wire::ErrorCode error, Offset start) {
-          const auto finish = [pending, slot, start](wire::ErrorCode result) {
-            slot->error_code = result;
-            slot->low_watermark = result == wire::kNone ? start.value() : -1;
-            pending->Done();
-          };
-          error == wire::kOffsetOutOfRange ? host->ConfirmError(error, finish) : finish(error);
-        });
+      Partition* partition = found.partition.get();
+      partition->Do([pending, slot, partition, now, deadline, offset = Offset(topic.partitions[p].offset)](
+                        partition::Replica& replica, partition::Effects* out) {
+        const uint64_t token =
+            partition->WaitForFinish([pending, slot, partition](wire::ErrorCode error, Offset start) {
+              const auto finish = [pending, slot, start](wire::ErrorCode result) {
+                slot->error_code = result;
+                slot->low_watermark = result == wire::kNone ? start.value() : -1;
+                pending->Done();
+              };
+              error == wire::kOffsetOutOfRange ? partition->ConfirmError(error, finish) : finish(error);
+            });
         replica.DeleteRecords(now, offset, token, deadline, out);
       });
     }
@@ -344,7 +345,7 @@ void NodeReplicas::OnControllerChanged() {
 }
 
 void NodeReplicas::End() {
-  upkeep_->Stop();
+  housekeeping_->Stop();
   lease_->Stop();
   if (groups_ != nullptr) groups_->Stop();
   if (fetchers_ != nullptr) fetchers_->Stop();
@@ -352,7 +353,7 @@ void NodeReplicas::End() {
   if (isr_proposals_ != nullptr) isr_proposals_->Stop();
   producer_ids_->Stop();
   table_->Close();
-  intake_->Stop();
+  produce_->Stop();
   sessions_->Stop();
 }
 

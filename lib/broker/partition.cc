@@ -71,19 +71,19 @@ std::string DescribeDamage(absl::string_view topic, int32_t partition, const par
 
 }  // namespace
 
-absl::Duration HostContext::BackoffAfter(int tries) const {
+absl::Duration BrokerContext::BackoffAfter(int tries) const {
   constexpr absl::Duration kMin = absl::Milliseconds(2);
   return std::min(kMin * (1 << std::min(tries, 16)), std::max(options.fetch_backoff, kMin));
 }
 
-void HostContext::OnBroken(absl::string_view where, absl::Status broken) {
+void BrokerContext::OnBroken(absl::string_view where, absl::Status broken) {
   log_sink->Write(LogLevel::kError, "broker",
                   absl::StrCat("event=invariant_broken where=\"", where, "\" cause=\"", broken.message(), "\""));
   if (on_broken) on_broken(std::move(broken));
 }
 
-PartitionHost::PartitionHost(std::shared_ptr<HostContext> context, PartitionId id, std::string topic,
-                             int32_t min_insync_replicas, bool compacted)
+Partition::Partition(std::shared_ptr<BrokerContext> context, PartitionId id, std::string topic,
+                     int32_t min_insync_replicas, bool compacted)
     : context_(std::move(context)),
       id_(id),
       topic_(std::move(topic)),
@@ -99,24 +99,24 @@ PartitionHost::PartitionHost(std::shared_ptr<HostContext> context, PartitionId i
   replica_.SetCompacted(compacted);
 }
 
-void PartitionHost::Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers,
-                            std::optional<partition::IsrProposal> proposed) {
+void Partition::Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers,
+                        std::optional<partition::IsrProposal> proposed) {
   if (proposed.has_value()) replica_.InheritProposal(*std::move(proposed));
   replica_.SetKnowsLossyElections(context_->knows_lossy_elections);
   replica_.OnAssignment(context_->clock->Now(), partition, std::move(peers), &effects_);
   effects_.clear();  // its role begins when the log is open
 }
 
-bool PartitionHost::MustWait() const {
+bool Partition::MustWait() const {
   return state_ != State::kOpen && state_ != State::kFailed && !closed_ && waiting_to_open_.size() < kWaitingToOpenMax;
 }
 
-void PartitionHost::Postpone(Action action) {
+void Partition::Postpone(Action action) {
   waiting_to_open_.push_back(std::move(action));
   OpenLog();
 }
 
-void PartitionHost::Assign(const PartitionInfo& partition, std::vector<partition::Peer> peers) {
+void Partition::Assign(const PartitionInfo& partition, std::vector<partition::Peer> peers) {
   Enter([this, partition, peers = std::move(peers)]() mutable {
     if (closed_) return;
     replica_.SetKnowsLossyElections(context_->knows_lossy_elections);
@@ -127,20 +127,20 @@ void PartitionHost::Assign(const PartitionInfo& partition, std::vector<partition
   });
 }
 
-void PartitionHost::SetMinInsyncReplicas(int32_t min) {
-  Tell([this, min](Replica& replica, Effects* out) {
+void Partition::SetMinInsyncReplicas(int32_t min) {
+  Notify([this, min](Replica& replica, Effects* out) {
     replica_options_.min_insync_replicas = min;
     replica.SetMinInsyncReplicas(context_->clock->Now(), min, out);
   });
 }
 
-void PartitionHost::SetCompacted(bool compacted) {
-  Tell([compacted](Replica& replica, Effects* /*out*/) { replica.SetCompacted(compacted); });
+void Partition::SetCompacted(bool compacted) {
+  Notify([compacted](Replica& replica, Effects* /*out*/) { replica.SetCompacted(compacted); });
 }
 
 // ---- Effects ----
 
-void PartitionHost::CarryOut() {
+void Partition::CarryOut() {
   StopIfBroken();
   log_start_.store(replica_.start().value(), std::memory_order_relaxed);
   // Callbacks come back through the strand, so nothing is added here meanwhile.
@@ -176,7 +176,7 @@ void PartitionHost::CarryOut() {
 
 // After a broken invariant the state machine can't be trusted. Its pending effects are dropped, and a fresh one, which
 // starts out closed, refuses all further requests.
-bool PartitionHost::StopIfBroken() {
+bool Partition::StopIfBroken() {
   absl::Status broken = InvariantScope::Take();
   if (broken.ok()) return false;
   context_->OnBroken(absl::StrCat(topic_, "-", id_.partition), std::move(broken));
@@ -192,7 +192,7 @@ bool PartitionHost::StopIfBroken() {
   return true;
 }
 
-void PartitionHost::CarryOutChange(const partition::LogChange& change) {
+void Partition::CarryOutChange(const partition::LogChange& change) {
   using Kind = partition::LogChange::Kind;
   journal::Journal* journal = context_->journal;
   const auto written = [this, generation = generation_](Action then) {
@@ -223,17 +223,17 @@ void PartitionHost::CarryOutChange(const partition::LogChange& change) {
       state_ = State::kOpening;
       journal->Truncate(key(), offset,
                         [self = shared_from_this(), generation = generation_](const absl::StatusOr<Offset>& end) {
-                          self->Enter([&host = *self, generation, status = end.status()] {
-                            if (generation != host.generation_ || host.closed_) return;
-                            if (!status.ok()) return host.Fail(status);
-                            host.ReadLog();
+                          self->Enter([&partition = *self, generation, status = end.status()] {
+                            if (generation != partition.generation_ || partition.closed_) return;
+                            if (!status.ok()) return partition.Fail(status);
+                            partition.ReadLog();
                           });
                         });
       return;
   }
 }
 
-void PartitionHost::OnWritten(absl::Status status, uint64_t generation, Action then) {
+void Partition::OnWritten(absl::Status status, uint64_t generation, Action then) {
   Enter([this, status = std::move(status), generation, then = std::move(then)]() mutable {
     if (generation != generation_ || closed_) return;
     if (!status.ok()) return Fail(status);
@@ -241,24 +241,24 @@ void PartitionHost::OnWritten(absl::Status status, uint64_t generation, Action t
   });
 }
 
-void PartitionHost::ArmTimer() {
+void Partition::ArmTimer() {
   const Instant due = replica_.next_deadline();
   if (due >= timer_at_) return;
   timer_at_ = due;
   context_->executor->PostAt(due, [weak = weak_from_this(), due] {
-    const std::shared_ptr<PartitionHost> self = weak.lock();
+    const std::shared_ptr<Partition> self = weak.lock();
     if (self == nullptr) return;
-    self->Tell([&host = *self, due](Replica& replica, Effects* out) {
-      if (host.timer_at_ == due) host.timer_at_ = Instant::Infinite();
-      replica.SetIsolated(host.context_->contact->isolated());
-      replica.OnTime(host.context_->clock->Now(), out);
+    self->Notify([&partition = *self, due](Replica& replica, Effects* out) {
+      if (partition.timer_at_ == due) partition.timer_at_ = Instant::Infinite();
+      replica.SetIsolated(partition.context_->contact->isolated());
+      replica.OnTime(partition.context_->clock->Now(), out);
     });
   });
 }
 
 // ---- Writing ----
 
-void PartitionHost::Append(NewBatch batch, partition::Write write, Finish finish) {
+void Partition::Append(NewBatch batch, partition::Write write, Finish finish) {
   Do([this, batch = std::move(batch), write, finish = std::move(finish)](Replica& replica, Effects* out) mutable {
     if (write.refused == wire::kNone && !context_->journal->CheckAppendTo(key()).ok())
       write.refused = wire::kKafkaStorageError;
@@ -287,7 +287,7 @@ void PartitionHost::Append(NewBatch batch, partition::Write write, Finish finish
   });
 }
 
-void PartitionHost::ConfirmError(wire::ErrorCode error, absl::AnyInvocable<void(wire::ErrorCode) &&> done) {
+void Partition::ConfirmError(wire::ErrorCode error, absl::AnyInvocable<void(wire::ErrorCode) &&> done) {
   if (context_->confirm_leader == nullptr) return std::move(done)(error);
   context_->confirm_leader(id_, replica_.assignment().leader_epoch,
                            [error, done = std::move(done)](bool leads) mutable {
@@ -295,13 +295,13 @@ void PartitionHost::ConfirmError(wire::ErrorCode error, absl::AnyInvocable<void(
                            });
 }
 
-void PartitionHost::Store(std::vector<BufferSlice> batches, Offset end) {
+void Partition::Store(std::vector<BufferSlice> batches, Offset end) {
   QUORATE_INVARIANT(to_store_.empty(), "batches=", to_store_.size(), " end=", end.value());
   to_store_ = std::move(batches);
   to_store_end_ = end;
 }
 
-void PartitionHost::StoreNow() {
+void Partition::StoreNow() {
   if (to_store_.empty()) return;
   std::vector<BufferSlice> batches = std::exchange(to_store_, {});
   const Offset end = to_store_end_;
@@ -313,9 +313,9 @@ void PartitionHost::StoreNow() {
   appends[0] = {key(), std::move(batches), replica_.high_watermark(), std::exchange(stored_end_, end)};
   context_->journal->Append(
       std::move(appends), [self = shared_from_this(), generation = generation_, end](absl::Status status) {
-        self->OnWritten(std::move(status), generation, [&host = *self, end](Replica& replica, Effects* out) {
-          host.failures_ = 0;
-          replica.OnDurable(host.context_->clock->Now(), end, out);
+        self->OnWritten(std::move(status), generation, [&partition = *self, end](Replica& replica, Effects* out) {
+          partition.failures_ = 0;
+          replica.OnDurable(partition.context_->clock->Now(), end, out);
         });
       });
   snapshots_.OnAppended(replica_, size);
@@ -323,14 +323,14 @@ void PartitionHost::StoreNow() {
 
 // ---- Waiting ----
 
-uint64_t PartitionHost::WaitForFinish(Finish finish) {
+uint64_t Partition::WaitForFinish(Finish finish) {
   QUORATE_INVARIANT(strand_.RunsHere(), "topic=", topic_, " partition=", id_.partition);
   const uint64_t token = ++context_->last_token;
   finishes_.emplace(token, std::move(finish));
   return token;
 }
 
-uint64_t PartitionHost::WaitForData(partition::ReadLimit limit, Offset after, Task wake) {
+uint64_t Partition::WaitForData(partition::ReadLimit limit, Offset after, Task wake) {
   QUORATE_INVARIANT(strand_.RunsHere(), "topic=", topic_, " partition=", id_.partition);
   const uint64_t token = ++context_->last_token;
   wakes_.emplace(token, std::move(wake));
@@ -338,16 +338,16 @@ uint64_t PartitionHost::WaitForData(partition::ReadLimit limit, Offset after, Ta
   return token;
 }
 
-void PartitionHost::StopWaiting(uint64_t token) {
+void Partition::StopWaiting(uint64_t token) {
   Enter([this, token] { ForgetWait(token); });
 }
 
-void PartitionHost::ForgetWait(uint64_t token) {
+void Partition::ForgetWait(uint64_t token) {
   replica_.StopWaiting(token);
   wakes_.erase(token);
 }
 
-void PartitionHost::Close(wire::ErrorCode error, bool remove) {
+void Partition::Close(wire::ErrorCode error, bool remove) {
   Enter([this, error, remove] {
     if (!closed_) {
       closed_ = true;
@@ -362,7 +362,7 @@ void PartitionHost::Close(wire::ErrorCode error, bool remove) {
 
 // ---- Opening ----
 
-void PartitionHost::OpenLog() {
+void Partition::OpenLog() {
   if (state_ != State::kUnopened) return;
   QUORATE_INVARIANT(!replica_.open() && !closed_, "end=", replica_.end().value());
   state_ = State::kOpening;
@@ -373,16 +373,16 @@ void PartitionHost::OpenLog() {
   ReadLog();
 }
 
-void PartitionHost::ReadLog() {
+void Partition::ReadLog() {
   ReadStoredLog(context_->journal, key(), context_->WallMs(),
                 [self = shared_from_this(), generation = generation_](absl::StatusOr<partition::StoredLog> log) {
-                  self->Enter([&host = *self, generation, log = std::move(log)]() mutable {
-                    if (generation == host.generation_) host.OnLogRead(std::move(log));
+                  self->Enter([&partition = *self, generation, log = std::move(log)]() mutable {
+                    if (generation == partition.generation_) partition.OnLogRead(std::move(log));
                   });
                 });
 }
 
-void PartitionHost::OnLogRead(absl::StatusOr<partition::StoredLog> log) {
+void Partition::OnLogRead(absl::StatusOr<partition::StoredLog> log) {
   if (closed_) return;
   // Retention may have deleted the segment that was being read.
   if (absl::IsInvalidArgument(log.status()) && ++open_retries_ <= kOpenRetriesMax) return ReadLog();
@@ -404,7 +404,7 @@ void PartitionHost::OnLogRead(absl::StatusOr<partition::StoredLog> log) {
 // ---- Failures ----
 
 // The state machine may count batches that the journal refused, so it starts again from the stored log.
-void PartitionHost::Fail(const absl::Status& why) {
+void Partition::Fail(const absl::Status& why) {
   if (closed_) return;
   ReportFailure(why);
   ++generation_;
@@ -416,32 +416,32 @@ void PartitionHost::Fail(const absl::Status& why) {
   const absl::Duration backoff = kReopenBackoffMin * (1 << failures_);
   failures_ = std::min(failures_ + 1, kReopenDoublingsMax);
   context_->executor->PostAt(now + backoff, [weak = weak_from_this()] {
-    const std::shared_ptr<PartitionHost> self = weak.lock();
+    const std::shared_ptr<Partition> self = weak.lock();
     if (self == nullptr) return;
-    self->Enter([&host = *self] {
-      if (host.closed_) return;
-      host.state_ = State::kUnopened;
-      host.OpenLog();
+    self->Enter([&partition = *self] {
+      if (partition.closed_) return;
+      partition.state_ = State::kUnopened;
+      partition.OpenLog();
     });
   });
 }
 
-void PartitionHost::OnReadFailed(absl::Status why) {
-  Tell([this, why = std::move(why)](Replica& replica, Effects* out) {
+void Partition::OnReadFailed(absl::Status why) {
+  Notify([this, why = std::move(why)](Replica& replica, Effects* out) {
     if (closed_) return;
     ReportFailure(why);
     replica.HandOver(context_->clock->Now(), out);
   });
 }
 
-void PartitionHost::OnDamage() {
-  Tell([this](Replica& replica, Effects* out) {
+void Partition::OnDamage() {
+  Notify([this](Replica& replica, Effects* out) {
     replica.OnDamage(context_->clock->Now(), DamagedRanges(), out);
     ReportDamage();
   });
 }
 
-std::vector<partition::OffsetRange> PartitionHost::DamagedRanges() const {
+std::vector<partition::OffsetRange> Partition::DamagedRanges() const {
   std::vector<partition::OffsetRange> ranges;
   for (const journal::OffsetRange& range : context_->journal->DamagedRanges(key())) {
     ranges.push_back({range.begin, range.end});
@@ -449,7 +449,7 @@ std::vector<partition::OffsetRange> PartitionHost::DamagedRanges() const {
   return ranges;
 }
 
-void PartitionHost::ReportFailure(const absl::Status& why) {
+void Partition::ReportFailure(const absl::Status& why) {
   const Instant now = context_->clock->Now();
   if (now < report_failure_at_) return;
   report_failure_at_ = now + kReportInterval;
@@ -458,7 +458,7 @@ void PartitionHost::ReportFailure(const absl::Status& why) {
                                          " cause=\"", ShownStatus(why), "\""));
 }
 
-void PartitionHost::ReportDamage() {
+void Partition::ReportDamage() {
   const Instant now = context_->clock->Now();
   if (!replica_.open() || replica_.damaged().empty() || now < report_damage_at_) return;
   report_damage_at_ = now + kReportInterval;

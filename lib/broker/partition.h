@@ -37,20 +37,20 @@
 
 namespace quorate::broker {
 
-class PartitionHost;
+class Partition;
 
-// State shared by all PartitionHosts of a node.
-struct HostContext {
+// State shared by all Partitions of a node.
+struct BrokerContext {
   ReplicasOptions options;
   Clock* clock = nullptr;
   Executor* executor = nullptr;
   journal::Journal* journal = nullptr;
   std::shared_ptr<LogSink> log_sink;
   // A follower's fetch position may have changed; a leader may have an ISR to propose. On the partition's strand.
-  std::function<void(const std::shared_ptr<PartitionHost>&, const partition::Replica&)> on_fetch;
-  std::function<void(const std::shared_ptr<PartitionHost>&)> on_isr;
+  std::function<void(const std::shared_ptr<Partition>&, const partition::Replica&)> on_fetch;
+  std::function<void(const std::shared_ptr<Partition>&)> on_isr;
   // A leader may have followers to wake. On the partition's strand.
-  std::function<void(const std::shared_ptr<PartitionHost>&, const partition::Replica&)> on_followers;
+  std::function<void(const std::shared_ptr<Partition>&, const partition::Replica&)> on_followers;
   // Dormant partitions may have ISRs to propose. On the executor.
   std::function<void()> on_dormant_isrs;
   // An invariant of the data path broke: the node has to stop. From any thread, perhaps more than once.
@@ -77,13 +77,13 @@ struct HostContext {
 // Guards code that runs on no strand: the node stops if an invariant breaks in it.
 class InvariantWatch {
  public:
-  InvariantWatch(HostContext* context, absl::string_view where) : context_(context), where_(where) {}
+  InvariantWatch(BrokerContext* context, absl::string_view where) : context_(context), where_(where) {}
   ~InvariantWatch() { context_->StopIfBroken(where_); }
   InvariantWatch(const InvariantWatch&) = delete;
   InvariantWatch& operator=(const InvariantWatch&) = delete;
 
  private:
-  HostContext* const context_;
+  BrokerContext* const context_;
   const absl::string_view where_;
   const InvariantScope scope_;
 };
@@ -96,15 +96,15 @@ struct NewBatch {
   partition::BatchInfo info;
 };
 
-class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
+class Partition : public std::enable_shared_from_this<Partition> {
  public:
   using Replica = partition::Replica;
   using Effects = partition::Effects;
   using Action = absl::AnyInvocable<void(Replica&, Effects*) &&>;
   using Finish = absl::AnyInvocable<void(wire::ErrorCode error, Offset offset) &&>;
 
-  PartitionHost(std::shared_ptr<HostContext> context, PartitionId id, std::string topic, int32_t min_insync_replicas,
-                bool compacted = false);
+  Partition(std::shared_ptr<BrokerContext> context, PartitionId id, std::string topic, int32_t min_insync_replicas,
+            bool compacted = false);
 
   [[nodiscard]] const PartitionId& id() const { return id_; }
   [[nodiscard]] const std::string& topic() const { return topic_; }
@@ -124,7 +124,7 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   }
   // Runs `action` now, even if the log isn't open: for updates that the state machine keeps until then.
   template <typename F>
-  void Tell(F action) {
+  void Notify(F action) {
     Enter([this, action = std::move(action)]() mutable { Run(std::move(action)); });
   }
   // The metadata assigns this replica to the node. Opens the log at once if the partition has other replicas.
@@ -167,7 +167,7 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   // Runs `task` on the strand. The caller and the strand's runner keep this object alive, so tasks needn't.
   template <typename F>
   void Enter(F task) {
-    const std::shared_ptr<PartitionHost> self = shared_from_this();
+    const std::shared_ptr<Partition> self = shared_from_this();
     strand_.Enter(std::move(task));
   }
   template <typename F>
@@ -192,7 +192,7 @@ class PartitionHost : public std::enable_shared_from_this<PartitionHost> {
   void ReportDamage();
   [[nodiscard]] std::vector<partition::OffsetRange> DamagedRanges() const;
 
-  const std::shared_ptr<HostContext> context_;
+  const std::shared_ptr<BrokerContext> context_;
   const PartitionId id_;
   const std::string topic_;
   Strand strand_;

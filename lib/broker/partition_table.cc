@@ -111,11 +111,11 @@ std::shared_ptr<const TopicRules> TopicRules::Make(const partition::Settings& se
   return rules;
 }
 
-PartitionTable::PartitionTable(std::shared_ptr<HostContext> context, SettingsOf settings)
+PartitionTable::PartitionTable(std::shared_ptr<BrokerContext> context, SettingsOf settings)
     : context_(std::move(context)),
       settings_(std::move(settings)),
       dormant_isrs_(context_->options.self),
-      news_(context_->options.self, [this](const TopicId& topic) { return IsUsed(topic); }) {
+      affected_(context_->options.self, [this](const TopicId& topic) { return IsUsed(topic); }) {
   for (const journal::KnownPartition& known : context_->journal->Partitions()) {
     if (stored_topics_.emplace(known.key.topic).second) stored_names_[known.topic].emplace(known.key.topic);
   }
@@ -123,36 +123,36 @@ PartitionTable::PartitionTable(std::shared_ptr<HostContext> context, SettingsOf 
 
 // ---- Finding ----
 
-PartitionTable::Found PartitionTable::Find(absl::string_view topic, int32_t partition) {
+PartitionTable::LookupResult PartitionTable::Find(absl::string_view topic, int32_t index) {
   std::lock_guard<std::mutex> lock(mutex_);
   if (closed_) return {.error = wire::kNotLeaderOrFollower};
   const auto known = names_.find(topic);
-  if (known != names_.end()) return FindIn(known->second, partition);
+  if (known != names_.end()) return FindIn(known->second, index);
   const std::optional<TopicInfo> info = image_->FindTopic(topic);
   if (!info.has_value()) return {.error = wire::kUnknownTopicOrPartition};
-  return FindIn(TopicOf(*info), partition);
+  return FindIn(TopicOf(*info), index);
 }
 
-PartitionTable::Found PartitionTable::Find(const TopicId& topic, int32_t partition) {
+PartitionTable::LookupResult PartitionTable::Find(const TopicId& topic, int32_t index) {
   std::lock_guard<std::mutex> lock(mutex_);
   if (closed_) return {.error = wire::kNotLeaderOrFollower};
   const auto known = topics_.find(topic);
-  if (known != topics_.end()) return FindIn(known->second, partition);
+  if (known != topics_.end()) return FindIn(known->second, index);
   const std::optional<TopicInfo> info = image_->FindTopic(topic);
   if (!info.has_value()) return {.error = wire::kUnknownTopicId};
-  return FindIn(TopicOf(*info), partition);
+  return FindIn(TopicOf(*info), index);
 }
 
-PartitionTable::Found PartitionTable::FindIn(const std::shared_ptr<Topic>& topic, int32_t partition) {
-  const bool has_host = partition >= 0 && static_cast<size_t>(partition) < topic->hosts.size() &&
-                        topic->hosts[static_cast<size_t>(partition)] != nullptr;
-  if (has_host) return {wire::kNone, topic->hosts[static_cast<size_t>(partition)], topic->rules};
-  const std::optional<PartitionInfo> info = image_->FindPartition(topic->id, partition);
+PartitionTable::LookupResult PartitionTable::FindIn(const std::shared_ptr<Topic>& topic, int32_t index) {
+  const bool is_open = index >= 0 && static_cast<size_t>(index) < topic->partitions.size() &&
+                       topic->partitions[static_cast<size_t>(index)] != nullptr;
+  if (is_open) return {wire::kNone, topic->partitions[static_cast<size_t>(index)], topic->rules};
+  const std::optional<PartitionInfo> info = image_->FindPartition(topic->id, index);
   if (!info.has_value()) return {.error = wire::kUnknownTopicOrPartition};
   if (!info->HasReplica(context_->options.self) || MustWaitToLead(*info) || MustWaitForStrays(topic->id, topic->name)) {
     return {.rules = topic->rules};
   }
-  return {wire::kNone, MakeHost(*topic, partition, *info), topic->rules};
+  return {wire::kNone, MakePartition(*topic, index, *info), topic->rules};
 }
 
 std::shared_ptr<PartitionTable::Topic> PartitionTable::TopicOf(const TopicInfo& info) {
@@ -167,23 +167,23 @@ std::shared_ptr<PartitionTable::Topic> PartitionTable::TopicOf(const TopicInfo& 
   return topic;
 }
 
-std::shared_ptr<PartitionHost> PartitionTable::MakeHost(Topic& topic, int32_t partition, const PartitionInfo& info) {
-  QUORATE_INVARIANT(partition >= 0 && info.HasReplica(context_->options.self), "topic=", topic.name,
-                    " partition=", partition);
+std::shared_ptr<Partition> PartitionTable::MakePartition(Topic& topic, int32_t index, const PartitionInfo& info) {
+  QUORATE_INVARIANT(index >= 0 && info.HasReplica(context_->options.self), "topic=", topic.name, " partition=", index);
   const partition::Settings& settings = topic.rules->settings;
-  const PartitionId id{topic.id, partition};
-  auto host = std::make_shared<PartitionHost>(context_, id, topic.name, settings.min_insync_replicas, settings.compact);
-  host->Prepare(info, PeersOf(info), dormant_isrs_.HandOver(id));
-  const auto index = static_cast<size_t>(partition);
-  if (topic.hosts.size() <= index) topic.hosts.resize(index + 1);
+  const PartitionId id{topic.id, index};
+  auto partition =
+      std::make_shared<Partition>(context_, id, topic.name, settings.min_insync_replicas, settings.compact);
+  partition->Prepare(info, PeersOf(info), dormant_isrs_.HandOver(id));
+  const auto slot = static_cast<size_t>(index);
+  if (topic.partitions.size() <= slot) topic.partitions.resize(slot + 1);
   // Two state machines over one log would give two records the same offset.
-  QUORATE_INVARIANT(topic.hosts[index] == nullptr, "topic=", topic.name, " partition=", partition);
-  ++topic.host_count;
-  topic.hosts[index] = host;
+  QUORATE_INVARIANT(topic.partitions[slot] == nullptr, "topic=", topic.name, " partition=", index);
+  ++topic.open_count;
+  topic.partitions[slot] = partition;
   const journal::FileLimits limits = LimitsOf(settings, id);
-  if (limits != journal::FileLimits()) context_->journal->SetFileLimits(host->key(), limits);
-  if (topic.rules->internal) context_->journal->AllowReserve(host->key());
-  return host;
+  if (limits != journal::FileLimits()) context_->journal->SetFileLimits(partition->key(), limits);
+  if (topic.rules->internal) context_->journal->AllowReserve(partition->key());
+  return partition;
 }
 
 std::vector<partition::Peer> PartitionTable::PeersOf(const PartitionInfo& info) const {
@@ -200,27 +200,27 @@ MetadataImagePtr PartitionTable::image() const {
   return image_;
 }
 
-std::vector<std::shared_ptr<PartitionHost>> PartitionTable::Hosts() const {
+std::vector<std::shared_ptr<Partition>> PartitionTable::Partitions() const {
   std::lock_guard<std::mutex> lock(mutex_);
-  std::vector<std::shared_ptr<PartitionHost>> hosts;
+  std::vector<std::shared_ptr<Partition>> partitions;
   for (const auto& [id, topic] : topics_) {
-    for (const std::shared_ptr<PartitionHost>& host : topic->hosts) {
-      if (host != nullptr) hosts.push_back(host);
+    for (const std::shared_ptr<Partition>& partition : topic->partitions) {
+      if (partition != nullptr) partitions.push_back(partition);
     }
   }
-  return hosts;
+  return partitions;
 }
 
-std::vector<PartitionTable::Compacted> PartitionTable::CompactedHosts() const {
+std::vector<PartitionTable::Compacted> PartitionTable::CompactedPartitions() const {
   std::lock_guard<std::mutex> lock(mutex_);
-  std::vector<Compacted> hosts;
+  std::vector<Compacted> partitions;
   for (const auto& [id, topic] : topics_) {
     if (!topic->rules->settings.compact) continue;
-    for (const std::shared_ptr<PartitionHost>& host : topic->hosts) {
-      if (host != nullptr) hosts.push_back({host, topic->rules});
+    for (const std::shared_ptr<Partition>& partition : topic->partitions) {
+      if (partition != nullptr) partitions.push_back({partition, topic->rules});
     }
   }
-  return hosts;
+  return partitions;
 }
 
 std::shared_ptr<const TopicRules> PartitionTable::RulesOf(const TopicId& topic) {
@@ -248,7 +248,7 @@ MetadataImagePtr PartitionTable::ImageIfUnfenced() const {
 bool PartitionTable::IsUnaccounted(const journal::PartitionKey& key) const {
   const PartitionId id{TopicId(key.topic), key.partition};
   const std::lock_guard<std::mutex> lock(mutex_);
-  return stored_topics_.contains(id.topic) && !seen_deleted_.contains(id.topic) && HostOf(id) == nullptr &&
+  return stored_topics_.contains(id.topic) && !seen_deleted_.contains(id.topic) && PartitionOf(id) == nullptr &&
          context_->journal->Has(key);
 }
 
@@ -291,7 +291,7 @@ bool PartitionTable::MustWaitToLead(const PartitionInfo& info) {
   return waits;
 }
 
-void PartitionTable::NoteRegistration() {
+void PartitionTable::CheckRegistration() {
   const BrokerInfo* self = image_->FindBroker(context_->options.self);
   if (registered_ || self == nullptr || self->epoch != epoch_) return;
   registered_ = true;
@@ -301,7 +301,7 @@ void PartitionTable::NoteRegistration() {
 void PartitionTable::UpdateAll() {
   MetadataDelta all;
   all.everything = true;
-  news_.Add(image_, image_, all);
+  affected_.Add(image_, image_, all);
 }
 
 bool PartitionTable::HasDormantIsrs() const {
@@ -311,7 +311,7 @@ bool PartitionTable::HasDormantIsrs() const {
 
 std::vector<DormantIsrs::Entry> PartitionTable::TakeDormantIsrs(size_t checks) {
   std::lock_guard<std::mutex> lock(mutex_);
-  return dormant_isrs_.Take(*image_, checks, [this](const PartitionId& id) { return HostOf(id) != nullptr; });
+  return dormant_isrs_.Take(*image_, checks, [this](const PartitionId& id) { return PartitionOf(id) != nullptr; });
 }
 
 void PartitionTable::RepeatDormantIsr(const PartitionId& id, bool is_void) {
@@ -331,7 +331,7 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
     takes_records_.store(level_ >= kRecordsLevel, std::memory_order_relaxed);
     if (delta.everything) {
       names_.swap(former_names);
-      check_all_hosts_ = true;
+      check_all_partitions_ = true;
     }
     // Another topic may have the name already, so lookups must not find the old one any more.
     for (const MetadataDelta::Topic& gone : delta.topics_deleted) {
@@ -339,8 +339,8 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
       const auto named = names_.find(gone.name);
       if (named != names_.end() && named->second->id == gone.id) names_.erase(named);
     }
-    news_.Add(before, image_, delta);
-    NoteRegistration();
+    affected_.Add(before, image_, delta);
+    CheckRegistration();
     Schedule();
   }
   // Destroy the names in the background: there may be a million.
@@ -356,7 +356,7 @@ void PartitionTable::OnSettingsChanged() {
 void PartitionTable::SetBrokerEpoch(BrokerEpoch epoch) {
   std::lock_guard<std::mutex> lock(mutex_);
   epoch_ = epoch;
-  NoteRegistration();
+  CheckRegistration();
   Schedule();
 }
 
@@ -365,7 +365,7 @@ void PartitionTable::Close() {
     std::lock_guard<std::mutex> lock(mutex_);
     closed_ = true;
   }
-  for (const std::shared_ptr<PartitionHost>& host : Hosts()) host->Close(wire::kNotLeaderOrFollower, false);
+  for (const std::shared_ptr<Partition>& partition : Partitions()) partition->Close(wire::kNotLeaderOrFollower, false);
 }
 
 void PartitionTable::Schedule() {
@@ -377,7 +377,7 @@ void PartitionTable::Schedule() {
 
 void PartitionTable::Work() {
   const InvariantWatch watch(context_.get(), "partition table");
-  TakeNews();
+  TakeAffected();
   const bool has_more = UpdateSome();
   if (context_->on_dormant_isrs && HasDormantIsrs()) context_->on_dormant_isrs();
   if (has_more) context_->executor->Post([self = shared_from_this()] { self->Work(); });
@@ -385,13 +385,13 @@ void PartitionTable::Work() {
 
 bool PartitionTable::UpdateSome() {
   for (int i = 0; i < kPartitionsPerSlice; ++i) {
-    PartitionId partition;
+    PartitionId id;
     TopicId topic;
     bool has_partition = false;
     {
       std::lock_guard<std::mutex> lock(mutex_);
       if (closed_ || (to_update_.empty() && to_set_.empty())) {
-        if (closed_ || (news_.empty() && !check_all_hosts_ && !check_all_settings_)) {
+        if (closed_ || (affected_.empty() && !check_all_partitions_ && !check_all_settings_)) {
           scheduled_ = false;
           return false;
         }
@@ -399,70 +399,70 @@ bool PartitionTable::UpdateSome() {
       }
       has_partition = !to_update_.empty();
       if (has_partition) {
-        partition = to_update_.front();
+        id = to_update_.front();
         to_update_.pop_front();
       } else {
         topic = to_set_.front();
         to_set_.pop_front();
       }
     }
-    has_partition ? Update(partition) : UpdateSettings(topic);
+    has_partition ? Update(id) : UpdateSettings(topic);
   }
   return true;
 }
 
 // Partitions found earlier are updated first, so the list stays short and a new leader waits for little else.
-void PartitionTable::TakeNews() {
-  bool check_all_hosts = false;
+void PartitionTable::TakeAffected() {
+  bool check_all_partitions = false;
   {
     std::lock_guard<std::mutex> lock(mutex_);
-    check_all_hosts = std::exchange(check_all_hosts_, false);
+    check_all_partitions = std::exchange(check_all_partitions_, false);
     if (std::exchange(check_all_settings_, false)) {
       to_set_.clear();
       for (const auto& [id, topic] : topics_) to_set_.push_back(id);
     }
-    if (!check_all_hosts && to_update_.size() >= static_cast<size_t>(kPartitionsPerSlice)) return;
+    if (!check_all_partitions && to_update_.size() >= static_cast<size_t>(kPartitionsPerSlice)) return;
   }
   std::vector<PartitionId> found;
-  if (check_all_hosts) {
-    for (const std::shared_ptr<PartitionHost>& host : Hosts()) found.push_back(host->id());
+  if (check_all_partitions) {
+    for (const std::shared_ptr<Partition>& partition : Partitions()) found.push_back(partition->id());
   }
-  news_.Take(kChecksPerSlice, &found);
+  affected_.Take(kChecksPerSlice, &found);
   std::lock_guard<std::mutex> lock(mutex_);
   to_update_.insert(to_update_.end(), found.begin(), found.end());
 }
 
 // Uses the newest image, whichever change caused the update.
 void PartitionTable::Update(const PartitionId& id) {
-  std::shared_ptr<PartitionHost> host;
+  std::shared_ptr<Partition> partition;
   std::optional<PartitionInfo> info;
   std::vector<partition::Peer> peers;
   bool is_ours = false;
   {
     std::lock_guard<std::mutex> lock(mutex_);
-    host = HostOf(id);
+    partition = PartitionOf(id);
     info = image_->FindPartition(id.topic, id.partition);
     is_ours = info.has_value() && info->HasReplica(context_->options.self);
     if (is_ours) {
       if (MustWaitToLead(*info)) return;
-      if (host == nullptr && StaysDormant(id, *info)) {
-        if (info->leader == context_->options.self && info->isr.size() < info->replicas.size()) dormant_isrs_.Note(id);
+      if (partition == nullptr && StaysDormant(id, *info)) {
+        if (info->leader == context_->options.self && info->isr.size() < info->replicas.size()) dormant_isrs_.Add(id);
         return;
       }
-      if (host == nullptr) {
+      if (partition == nullptr) {
         const std::optional<TopicInfo> topic = image_->FindTopic(id.topic);
         if (!QUORATE_INVARIANT(topic.has_value(), "topic=", id.topic.ToString(), " partition=", id.partition)) return;
-        host = FindIn(TopicOf(*topic), id.partition).host;
-        if (host == nullptr) return;  // it waits for strays
+        partition = FindIn(TopicOf(*topic), id.partition).partition;
+        if (partition == nullptr) return;  // it waits for strays
       }
       peers = PeersOf(*info);
     }
   }
   // The high watermark must stand still for eligible replicas, so a raised min.insync.replicas arrives first.
   if (is_ours && !info->elr.empty()) UpdateSettings(id.topic);
-  if (is_ours) return host->Assign(*info, std::move(peers));
-  if (host != nullptr) {
-    host->Close(info.has_value() ? wire::kNotLeaderOrFollower : wire::kUnknownTopicOrPartition, false);
+  if (is_ours) return partition->Assign(*info, std::move(peers));
+  if (partition != nullptr) {
+    partition->Close(info.has_value() ? wire::kNotLeaderOrFollower : wire::kUnknownTopicOrPartition, false);
   }
   std::lock_guard<std::mutex> lock(mutex_);
   Forget(id);
@@ -474,26 +474,26 @@ void PartitionTable::Update(const PartitionId& id) {
   if (context_->journal->Has(key)) context_->journal->Remove(key, [](const absl::Status& /*status*/) {});
 }
 
-std::shared_ptr<PartitionHost> PartitionTable::HostOf(const PartitionId& id) const {
+std::shared_ptr<Partition> PartitionTable::PartitionOf(const PartitionId& id) const {
   const auto topic = topics_.find(id.topic);
-  const auto index = static_cast<size_t>(id.partition);
-  return topic != topics_.end() && index < topic->second->hosts.size() ? topic->second->hosts[index] : nullptr;
+  const auto slot = static_cast<size_t>(id.partition);
+  return topic != topics_.end() && slot < topic->second->partitions.size() ? topic->second->partitions[slot] : nullptr;
 }
 
 void PartitionTable::Forget(const PartitionId& id) {
   const auto found = topics_.find(id.topic);
   if (found == topics_.end()) return;
   Topic& topic = *found->second;
-  const auto index = static_cast<size_t>(id.partition);
-  if (index < topic.hosts.size() && std::exchange(topic.hosts[index], nullptr) != nullptr) --topic.host_count;
-  if (topic.host_count > 0) return;
+  const auto slot = static_cast<size_t>(id.partition);
+  if (slot < topic.partitions.size() && std::exchange(topic.partitions[slot], nullptr) != nullptr) --topic.open_count;
+  if (topic.open_count > 0) return;
   const auto named = names_.find(topic.name);
   if (named != names_.end() && named->second == found->second) names_.erase(named);
   topics_.erase(found);
 }
 
 void PartitionTable::UpdateSettings(const TopicId& id) {
-  std::vector<std::shared_ptr<PartitionHost>> hosts;
+  std::vector<std::shared_ptr<Partition>> partitions;
   partition::Settings now;
   {
     std::lock_guard<std::mutex> lock(mutex_);
@@ -503,13 +503,13 @@ void PartitionTable::UpdateSettings(const TopicId& id) {
     now = settings_(*image_, *info);
     if (now == found->second->rules->settings) return;
     found->second->rules = TopicRules::Make(now, info->name);
-    hosts = found->second->hosts;
+    partitions = found->second->partitions;
   }
-  for (const std::shared_ptr<PartitionHost>& host : hosts) {
-    if (host == nullptr) continue;
-    context_->journal->SetFileLimits(host->key(), LimitsOf(now, host->id()));
-    host->SetMinInsyncReplicas(now.min_insync_replicas);
-    host->SetCompacted(now.compact);
+  for (const std::shared_ptr<Partition>& partition : partitions) {
+    if (partition == nullptr) continue;
+    context_->journal->SetFileLimits(partition->key(), LimitsOf(now, partition->id()));
+    partition->SetMinInsyncReplicas(now.min_insync_replicas);
+    partition->SetCompacted(now.compact);
   }
 }
 

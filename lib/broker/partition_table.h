@@ -1,9 +1,9 @@
 // File: broker/partition_table.h
 //
 // The partitions that this node holds according to the metadata. A request handler looks up each partition's
-// PartitionHost and topic settings here.
+// Partition and topic settings here.
 //
-// A partition is dormant, and costs nothing, until its first request creates its PartitionHost: a client's request, a
+// A partition is dormant, and costs nothing, until its first request creates its Partition: a client's request, a
 // follower's fetch or its leader's wake-up (wakeups.h). A partition that has a log here and other replicas is opened as
 // soon as the metadata names it, since it has to lead or follow. That work, and the removal of deleted partitions, runs
 // in the background in slices. A request always finds exactly the topics of the newest image.
@@ -44,7 +44,7 @@ namespace quorate::broker {
 // A partition may wake while its proposal is in flight, and from then on the proposed members have to count (K-R22). So
 // each proposal is kept until newer metadata supersedes it, and the replica inherits it.
 //
-// Not thread-safe: the partition table guards it with the lock under which it creates PartitionHosts.
+// Not thread-safe: the partition table guards it with the lock under which it creates Partitions.
 class DormantIsrs {
  public:
   using Proposal = partition::IsrProposal;
@@ -56,9 +56,9 @@ class DormantIsrs {
   explicit DormantIsrs(NodeId self) : self_(self) {}
 
   // The partition's ISR may lack an active broker.
-  void Note(const PartitionId& id) { due_.push_back(id); }
+  void Add(const PartitionId& id) { due_.push_back(id); }
   [[nodiscard]] bool has_due() const { return !due_.empty(); }
-  // Checks up to `looks` partitions, and returns their proposals. Each is returned once, unless Repeat requests it
+  // Checks up to `checks` partitions, and returns their proposals. Each is returned once, unless Repeat requests it
   // again.
   std::vector<Entry> Take(const MetadataImage& image, size_t checks,
                           absl::FunctionRef<bool(const PartitionId&)> is_awake);
@@ -103,33 +103,33 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
  public:
   using SettingsOf = std::function<partition::Settings(const MetadataImage& image, const TopicInfo& topic)>;
 
-  PartitionTable(std::shared_ptr<HostContext> context, SettingsOf settings);
+  PartitionTable(std::shared_ptr<BrokerContext> context, SettingsOf settings);
 
   // The result of a lookup. `error`: UNKNOWN_TOPIC_OR_PARTITION, or UNKNOWN_TOPIC_ID for an unknown id. No error and no
-  // `host` means that other brokers hold the partition.
-  struct Found {
+  // `partition` means that other brokers hold the partition.
+  struct LookupResult {
     wire::ErrorCode error = wire::kNone;
-    std::shared_ptr<PartitionHost> host = nullptr;
+    std::shared_ptr<Partition> partition = nullptr;
     std::shared_ptr<const TopicRules> rules = nullptr;
   };
-  Found Find(absl::string_view topic, int32_t partition);
-  Found Find(const TopicId& topic, int32_t partition);
+  LookupResult Find(absl::string_view topic, int32_t index);
+  LookupResult Find(const TopicId& topic, int32_t index);
 
   [[nodiscard]] MetadataImagePtr image() const;
   // Whether all brokers store records: level 1 of quorate.version (docs/manual/operations.md).
   [[nodiscard]] bool takes_records() const { return takes_records_.load(std::memory_order_relaxed); }
-  // All PartitionHosts that exist now.
-  [[nodiscard]] std::vector<std::shared_ptr<PartitionHost>> Hosts() const;
+  // All Partitions that exist now.
+  [[nodiscard]] std::vector<std::shared_ptr<Partition>> Partitions() const;
   // Those of compacted topics.
   struct Compacted {
-    std::shared_ptr<PartitionHost> host;
+    std::shared_ptr<Partition> partition;
     std::shared_ptr<const TopicRules> rules;
   };
-  [[nodiscard]] std::vector<Compacted> CompactedHosts() const;
+  [[nodiscard]] std::vector<Compacted> CompactedPartitions() const;
   // Null if the partition hasn't been needed yet.
-  [[nodiscard]] std::shared_ptr<PartitionHost> HostIfAny(const PartitionId& id) const {
+  [[nodiscard]] std::shared_ptr<Partition> FindIfOpen(const PartitionId& id) const {
     std::lock_guard<std::mutex> lock(mutex_);
-    return HostOf(id);
+    return PartitionOf(id);
   }
   [[nodiscard]] std::shared_ptr<const TopicRules> RulesOf(const TopicId& topic);
 
@@ -161,33 +161,33 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
     TopicId id;
     std::string name;
     std::shared_ptr<const TopicRules> rules;
-    std::vector<std::shared_ptr<PartitionHost>> hosts;  // by partition; null: not needed yet
-    size_t host_count = 0;                              // those that aren't null
+    std::vector<std::shared_ptr<Partition>> partitions;  // by partition; null: not needed yet
+    size_t open_count = 0;                               // those that aren't null
   };
 
   // ---- With mutex_ held ----
-  Found FindIn(const std::shared_ptr<Topic>& topic, int32_t partition);
+  LookupResult FindIn(const std::shared_ptr<Topic>& topic, int32_t index);
   std::shared_ptr<Topic> TopicOf(const TopicInfo& info);
-  std::shared_ptr<PartitionHost> MakeHost(Topic& topic, int32_t partition, const PartitionInfo& info);
-  [[nodiscard]] std::shared_ptr<PartitionHost> HostOf(const PartitionId& id) const;
+  std::shared_ptr<Partition> MakePartition(Topic& topic, int32_t index, const PartitionInfo& info);
+  [[nodiscard]] std::shared_ptr<Partition> PartitionOf(const PartitionId& id) const;
   void Forget(const PartitionId& id);
   [[nodiscard]] std::vector<partition::Peer> PeersOf(const PartitionInfo& info) const;
   [[nodiscard]] bool StaysDormant(const PartitionId& id, const PartitionInfo& info) const;
   bool MustWaitToLead(const PartitionInfo& info);
   bool MustWaitForStrays(const TopicId& id, absl::string_view name);
-  void NoteRegistration();
+  void CheckRegistration();
   void UpdateAll();
   void Schedule();
 
   // ---- In the background ----
   void Work();
   [[nodiscard]] bool IsUsed(const TopicId& topic) const;
-  void TakeNews();
+  void TakeAffected();
   bool UpdateSome();  // false: nothing is left
   void Update(const PartitionId& id);
   void UpdateSettings(const TopicId& id);
 
-  const std::shared_ptr<HostContext> context_;
+  const std::shared_ptr<BrokerContext> context_;
   const SettingsOf settings_;
   std::atomic<bool> takes_records_{false};
   absl::flat_hash_set<TopicId> stored_topics_;  // in the journal at the start; never changes
@@ -198,8 +198,8 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   absl::flat_hash_map<std::string, std::shared_ptr<Topic>> names_;
   int16_t level_ = 0;  // of quorate.version, in image_
   DormantIsrs dormant_isrs_;
-  PartitionNews news_;            // changes not scanned yet; has its own lock
-  bool check_all_hosts_ = false;  // their topics may be gone
+  AffectedPartitions affected_;        // changes not scanned yet; has its own lock
+  bool check_all_partitions_ = false;  // their topics may be gone
   bool check_all_settings_ = false;
   std::deque<PartitionId> to_update_;
   std::deque<TopicId> to_set_;  // settings

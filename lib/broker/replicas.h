@@ -13,9 +13,9 @@
 // Records are durable before they are acknowledged; all partitions share the journal's flush.
 //
 // Threads: every method may be called from any thread. The calling thread does the request's work as far as it needn't
-// wait. The response comes from that thread, or from the one that completes the last wait. An `Answer` runs exactly
-// once, perhaps inside the call, without a lock held; it must not block. One thread's calls about one partition take
-// effect in order, so a connection's records stay in order.
+// wait. The response comes from that thread, or from the one that completes the last wait. A ResponseCallback runs
+// exactly once, perhaps inside the call, without a lock held; it must not block. One thread's calls about one partition
+// take effect in order, so a connection's records stay in order.
 #ifndef QUORATE_BROKER_REPLICAS_H_
 #define QUORATE_BROKER_REPLICAS_H_
 
@@ -180,18 +180,18 @@ class Replicas {
 
 // The response to a request about several partitions, which waits for the slowest of them:
 //
-//   auto pending = PendingAnswer<Response>::Make(std::move(answer));
+//   auto pending = PendingResponse<Response>::Make(std::move(respond));
 //   for (…) { pending->Expect(); Ask(…, [pending, slot] { *slot = …; pending->Done(); }); }
 //   pending->Done();   // nothing more is expected
 //
 // Each partition has its own slot in the response, created before the first one starts. That makes it thread-safe.
 template <typename Response>
-class PendingAnswer {
+class PendingResponse {
  public:
-  static std::shared_ptr<PendingAnswer> Make(ResponseCallback<Response> respond) {
-    return std::make_shared<PendingAnswer>(std::move(respond));
+  static std::shared_ptr<PendingResponse> Make(ResponseCallback<Response> respond) {
+    return std::make_shared<PendingResponse>(std::move(respond));
   }
-  explicit PendingAnswer(ResponseCallback<Response> respond) : respond_(std::move(respond)) {}
+  explicit PendingResponse(ResponseCallback<Response> respond) : respond_(std::move(respond)) {}
 
   void Expect() { expected_.fetch_add(1, std::memory_order_relaxed); }
   void Done() {

@@ -26,7 +26,7 @@ inline absl::Status TooManyRecords() {
 //   * a request with a long list: it is decided up to some element, and resubmitted from there (Portion).
 
 // How many partitions may be scanned for each that may be changed: a check costs a hundredth of a change.
-inline constexpr size_t kLooksPerRecord = 100;
+inline constexpr size_t kChecksPerRecord = 100;
 
 // The part of a request's list that one decision is about.
 struct Portion {

@@ -147,25 +147,26 @@ absl::Status PrepareMinIsr(const ConfigResource& resource, const ConfigMap& pres
   return absl::OkStatus();
 }
 
-absl::Status AlterOne(const AlterConfigsRequest::Resource& asked, bool replace, Draft& draft) {
+absl::Status AlterOne(const AlterConfigsRequest::Resource& requested, bool replace, Draft& draft) {
   const MetadataImage& image = draft.image();
   const config::Resource kind =
-      asked.resource.type == ConfigResourceType::kTopic ? config::Resource::kTopic : config::Resource::kBroker;
-  if (absl::Status bad = CheckChanges(asked.changes); !bad.ok()) return bad;
-  const absl::StatusOr<ConfigMap> present = PresentConfigs(asked.resource, image);
+      requested.resource.type == ConfigResourceType::kTopic ? config::Resource::kTopic : config::Resource::kBroker;
+  if (absl::Status bad = CheckChanges(requested.changes); !bad.ok()) return bad;
+  const absl::StatusOr<ConfigMap> present = PresentConfigs(requested.resource, image);
   if (!present.ok()) return present.status();
   ConfigMap values = replace ? ConfigMap() : *present;
-  if (absl::Status bad = Apply(asked.changes, kind, values); !bad.ok()) return bad;
-  if (absl::Status bad = CheckValues(asked.resource, values); !bad.ok()) return bad;
-  if (absl::Status unknown = CheckExists(asked.resource, image); !unknown.ok()) return unknown;
-  if (absl::Status bad = PrepareMinIsr(asked.resource, *present, values, draft); !bad.ok()) return bad;
+  if (absl::Status bad = Apply(requested.changes, kind, values); !bad.ok()) return bad;
+  if (absl::Status bad = CheckValues(requested.resource, values); !bad.ok()) return bad;
+  if (absl::Status unknown = CheckExists(requested.resource, image); !unknown.ok()) return unknown;
+  if (absl::Status bad = PrepareMinIsr(requested.resource, *present, values, draft); !bad.ok()) return bad;
 
   for (const auto& [key, value] : *present) {
-    if (!values.contains(key)) draft.Add(metadata::ConfigRecord{asked.resource, key, std::nullopt});
+    if (!values.contains(key)) draft.Add(metadata::ConfigRecord{requested.resource, key, std::nullopt});
   }
   for (auto& [key, value] : values) {
     const auto old = present->find(key);
-    if (old == present->end() || old->second != value) draft.Add(metadata::ConfigRecord{asked.resource, key, value});
+    if (old == present->end() || old->second != value)
+      draft.Add(metadata::ConfigRecord{requested.resource, key, value});
   }
   return absl::OkStatus();
 }
@@ -192,12 +193,12 @@ absl::StatusOr<ConfigMap> ConfigsOfNewTopic(const CreateTopicsRequest::Topic& to
 absl::StatusOr<AlterConfigsResponse> AlterConfigs(const AlterConfigsRequest& request, Draft& draft) {
   if (absl::Status old = RequireConfigs(draft.image()); !old.ok()) return old;
   absl::btree_map<ConfigResource, int> times;
-  for (const AlterConfigsRequest::Resource& asked : request.resources) ++times[asked.resource];
+  for (const AlterConfigsRequest::Resource& requested : request.resources) ++times[requested.resource];
   AlterConfigsResponse response;
-  for (const AlterConfigsRequest::Resource& asked : request.resources) {
-    response.resources.push_back({asked.resource, times[asked.resource] > 1
-                                                      ? InvalidRequest("Each resource must appear at most once.")
-                                                      : AlterOne(asked, request.replace, draft)});
+  for (const AlterConfigsRequest::Resource& requested : request.resources) {
+    response.resources.push_back({requested.resource, times[requested.resource] > 1
+                                                          ? InvalidRequest("Each resource must appear at most once.")
+                                                          : AlterOne(requested, request.replace, draft)});
     if (draft.size() > limits::kRecordsPerOperationMax) return TooManyRecords();
   }
   return response;

@@ -65,8 +65,8 @@ void Controller::Claim(MetadataImagePtr committed, Epoch epoch, Instant now) {
     if (broker.in_controlled_shutdown) sessions_.SetShutdownOffset(broker.id, kStillLeaving);
     return true;
   });
-  upkeep_.Begin(*uncommitted_);
-  upkeep_.Advance(*uncommitted_);
+  sweeper_.Begin(*uncommitted_);
+  sweeper_.Advance(*uncommitted_);
   may_shut_down_ = true;
   NoteShutdowns();
   NoteDefaults();
@@ -75,7 +75,7 @@ void Controller::Claim(MetadataImagePtr committed, Epoch epoch, Instant now) {
 void Controller::Renounce() {
   uncommitted_ = nullptr;
   prospect_ = Prospect();
-  upkeep_.Clear();
+  sweeper_.Clear();
   reports_.Clear();
   sessions_.Clear();
 }
@@ -117,7 +117,7 @@ absl::StatusOr<Decision<BootstrapResponse>> Controller::Bootstrap(const RequestC
       }
       if (absl::Status status = draft.Settle(); !status.ok()) return status;
     }
-    upkeep_.Decide(draft);
+    sweeper_.Decide(draft);
     return BootstrapResponse{};
   });
 }
@@ -125,7 +125,7 @@ absl::StatusOr<Decision<BootstrapResponse>> Controller::Bootstrap(const RequestC
 absl::StatusOr<Decision<BrokerRegistrationResponse>> Controller::RegisterBroker(
     const BrokerRegistrationRequest& request, const RequestContext& ctx) {
   return Make<BrokerRegistrationResponse>(ctx, [&](Draft& draft) {
-    return controller::RegisterBroker(request, config_, ctx.now, sessions_, upkeep_, draft);
+    return controller::RegisterBroker(request, config_, ctx.now, sessions_, sweeper_, draft);
   });
 }
 
@@ -235,8 +235,8 @@ void Controller::Hear(NodeId broker, BrokerEpoch epoch, Instant when) {
 absl::StatusOr<Decision<TickResponse>> Controller::Tick(const RequestContext& ctx) {
   return Make<TickResponse>(ctx, [&](Draft& draft) -> absl::StatusOr<TickResponse> {
     TickResponse response{FenceSilent(config_, ctx.now, sessions_, draft)};
-    upkeep_.Advance(*uncommitted_);  // further than a slice's worth of looks, if nothing is to be done there
-    if (!upkeep_.pending()) {
+    sweeper_.Advance(*uncommitted_);  // further than a slice's worth of looks, if nothing is to be done there
+    if (!sweeper_.pending()) {
       // By itself: what a fenced broker led has a leader first.
       if (draft.size() == 0 && defaults_due_) {
         AddOffsetsReplicas(config_, draft);
@@ -246,14 +246,14 @@ absl::StatusOr<Decision<TickResponse>> Controller::Tick(const RequestContext& ct
       return response;
     }
     if (absl::Status status = draft.Settle(); !status.ok()) return status;
-    upkeep_.Decide(draft);
+    sweeper_.Decide(draft);
     return response;
   });
 }
 
 Instant Controller::NextDeadline() const {
   if (!active()) return Instant::Infinite();
-  return upkeep_.pending() || defaults_due_ ? Instant() : std::min(NextSessionEnd(), balance_.next_deadline());
+  return sweeper_.pending() || defaults_due_ ? Instant() : std::min(NextSessionEnd(), balance_.next_deadline());
 }
 
 Instant Controller::NextSessionEnd() const { return active() ? sessions_.NextDeadline() : Instant::Infinite(); }
@@ -279,7 +279,7 @@ absl::Status Controller::Replay(absl::Span<const metadata::Record> records, Offs
   }
   uncommitted_ = std::move(builder).Build({offset, epoch}).image;
   for (const metadata::Record& record : records) Note(record);
-  upkeep_.Advance(*uncommitted_);
+  sweeper_.Advance(*uncommitted_);
   NoteShutdowns();
   NoteDefaults();
   return absl::OkStatus();
@@ -299,7 +299,7 @@ void Controller::Note(const metadata::Record& record) {
   } else if (const auto* deletion = std::get_if<metadata::RemoveTopicRecord>(&record)) {
     reports_.ForgetTopic(deletion->id);
   } else if (const auto* setting = std::get_if<metadata::ConfigRecord>(&record)) {
-    if (setting->key == kUncleanElectionKey) upkeep_.NoteRules(*uncommitted_);
+    if (setting->key == kUncleanElectionKey) sweeper_.OnRulesChanged(*uncommitted_);
   } else if (const auto* registration = std::get_if<metadata::RegisterBrokerRecord>(&record)) {
     NoteBroker(registration->broker.id);
   } else if (const auto* state = std::get_if<metadata::BrokerRegistrationChangeRecord>(&record)) {
@@ -320,7 +320,7 @@ void Controller::NoteBroker(NodeId id) {
   } else {
     sessions_.Track(id);
   }
-  upkeep_.Note(*uncommitted_, id);
+  sweeper_.OnBrokerChanged(*uncommitted_, id);
   balance_.OnChanged();
 }
 
@@ -329,7 +329,7 @@ void Controller::NoteShutdowns() {
   if (!std::exchange(may_shut_down_, false)) return;
   uncommitted_->ForEachBroker([this](const BrokerInfo& broker) {
     if (!broker.in_controlled_shutdown || sessions_.ShutdownOffset(broker.id) != kStillLeaving) return true;
-    if (upkeep_.IsLeaving(broker.id)) {
+    if (sweeper_.IsLeaving(broker.id)) {
       may_shut_down_ = true;
     } else {
       sessions_.SetShutdownOffset(broker.id, uncommitted_->provenance().end - 1);

@@ -125,7 +125,7 @@ class Controller {
   [[nodiscard]] Instant NextDeadline() const;
   // The same, if what is left to be done at partitions can wait.
   [[nodiscard]] Instant NextSessionEnd() const;
-  [[nodiscard]] bool has_upkeep() const { return upkeep_.pending(); }
+  [[nodiscard]] bool has_upkeep() const { return sweeper_.pending(); }
 
   // The log took `records` of a decision, at `base_offset` in `epoch`. With the decision's number, and all its records,
   // nothing is worked out twice.
@@ -158,7 +158,7 @@ class Controller {
   Suspicions suspicions_{config_.leader_balance_interval};
   LeaderBalance balance_;
   LogReports reports_;
-  Upkeep upkeep_{config_, reports_};
+  PartitionSweeper sweeper_{config_, reports_};
   Epoch epoch_;
   MetadataImagePtr uncommitted_;
   Prospect prospect_;

@@ -10,36 +10,36 @@
 namespace quorate::controller {
 namespace {
 
-using AskedFeature = UpdateFeaturesRequest::Feature;
+using RequestedFeature = UpdateFeaturesRequest::Feature;
 
 std::string Levels(int16_t min, int16_t max) {
   return min == max ? absl::StrCat("level ", min) : absl::StrCat("levels ", min, " to ", max);
 }
 
 // Why the cluster can't be at that level; empty: it can.
-std::string ReasonAgainst(const AskedFeature& asked, const MetadataImage& image) {
-  const int16_t present = image.FeatureLevel(asked.name);
-  if (asked.level < 0) return "A feature version cannot be less than 0.";
-  if (asked.name != kMetadataVersionFeature && asked.name != kQuorateVersionFeature) {
+std::string ReasonAgainst(const RequestedFeature& requested, const MetadataImage& image) {
+  const int16_t present = image.FeatureLevel(requested.name);
+  if (requested.level < 0) return "A feature version cannot be less than 0.";
+  if (requested.name != kMetadataVersionFeature && requested.name != kQuorateVersionFeature) {
     return "The controller does not support this feature.";
   }
-  if (asked.level < present && !asked.allow_downgrade) {
+  if (requested.level < present && !requested.allow_downgrade) {
     return "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe "
            "downgrade.";
   }
-  if (asked.level > present && asked.allow_downgrade) return "Can't downgrade to a newer version.";
-  if (asked.name == kQuorateVersionFeature) {
-    if (asked.level == present) return {};
-    return asked.level < present ? "It never falls: the log may have records that the older level doesn't know."
-                                 : "It rises by itself, once all nodes know the next level.";
+  if (requested.level > present && requested.allow_downgrade) return "Can't downgrade to a newer version.";
+  if (requested.name == kQuorateVersionFeature) {
+    if (requested.level == present) return {};
+    return requested.level < present ? "It never falls: the log may have records that the older level doesn't know."
+                                     : "It rises by itself, once all nodes know the next level.";
   }
-  if (asked.level < kMetadataVersionMin || asked.level > kMetadataVersionMax) {
+  if (requested.level < kMetadataVersionMin || requested.level > kMetadataVersionMax) {
     return absl::StrCat("The controller only supports ", Levels(kMetadataVersionMin, kMetadataVersionMax), ".");
   }
   std::string against;
   image.ForEachBroker([&](const BrokerInfo& broker) {
     for (const FeatureRange& range : broker.features) {
-      if (range.name != asked.name || (range.min <= asked.level && asked.level <= range.max)) continue;
+      if (range.name != requested.name || (range.min <= requested.level && requested.level <= range.max)) continue;
       against = absl::StrCat("Broker ", broker.id.value(), " only supports ", Levels(range.min, range.max), ".");
     }
     return against.empty();
@@ -70,13 +70,13 @@ bool MayHaveMissedElection(const MetadataImage& image, NodeId broker) {
 
 absl::StatusOr<UpdateFeaturesResponse> UpdateFeatures(const UpdateFeaturesRequest& request, Draft& draft) {
   const MetadataImage& image = draft.image();
-  for (const AskedFeature& asked : request.features) {
-    if (const std::string against = ReasonAgainst(asked, image); !against.empty()) {
-      return MakeKafkaError(kInvalidUpdateVersion, absl::StrCat("Invalid update version ", asked.level, " for feature ",
-                                                                asked.name, ". ", against));
+  for (const RequestedFeature& requested : request.features) {
+    if (const std::string against = ReasonAgainst(requested, image); !against.empty()) {
+      return MakeKafkaError(kInvalidUpdateVersion, absl::StrCat("Invalid update version ", requested.level,
+                                                                " for feature ", requested.name, ". ", against));
     }
-    if (asked.level != image.FeatureLevel(asked.name)) {
-      draft.Add(metadata::FeatureLevelRecord{asked.name, asked.level});
+    if (requested.level != image.FeatureLevel(requested.name)) {
+      draft.Add(metadata::FeatureLevelRecord{requested.name, requested.level});
     }
   }
   return UpdateFeaturesResponse{};

@@ -52,27 +52,27 @@ absl::Status ElectOne(const PartitionId& id, const PartitionInfo& current, bool 
   return MakeKafkaError(wire::kPreferredLeaderNotAvailable, "The preferred leader was not available.");
 }
 
-absl::Status ElectAsked(const ElectLeadersRequest::Partition& asked, bool unclean, const LogReports& reports,
-                        Draft& draft) {
+absl::Status ElectRequested(const ElectLeadersRequest::Partition& requested, bool unclean, const LogReports& reports,
+                            Draft& draft) {
   const MetadataImage& image = draft.image();
-  const std::optional<TopicInfo> topic = image.FindTopic(asked.topic);
+  const std::optional<TopicInfo> topic = image.FindTopic(requested.topic);
   if (!topic.has_value()) {
-    return MakeKafkaError(kUnknownTopicOrPartition, absl::StrCat("No such topic as ", asked.topic));
+    return MakeKafkaError(kUnknownTopicOrPartition, absl::StrCat("No such topic as ", requested.topic));
   }
-  const std::optional<PartitionInfo> current = image.FindPartition(topic->id, asked.partition);
+  const std::optional<PartitionInfo> current = image.FindPartition(topic->id, requested.partition);
   if (!current.has_value()) {
     return MakeKafkaError(kUnknownTopicOrPartition,
-                          absl::StrCat("No such partition as ", asked.topic, "-", asked.partition));
+                          absl::StrCat("No such partition as ", requested.topic, "-", requested.partition));
   }
   if (!IsNeeded(*current, unclean)) return NotNeeded();
-  return ElectOne({topic->id, asked.partition}, *current, unclean, reports, draft);
+  return ElectOne({topic->id, requested.partition}, *current, unclean, reports, draft);
 }
 
 ElectLeadersResponse ElectAll(bool unclean, const ControllerConfig& config, const LogReports& reports, Portion& portion,
                               Draft& draft) {
   const metadata::TopicsState& topics = draft.image().state().topics();
   ElectLeadersResponse response;
-  size_t looks = config.slice_records * kLooksPerRecord;
+  size_t looks = config.slice_records * kChecksPerRecord;
   size_t partition = portion.from % (size_t{1} << kPartitionBits);
   for (size_t slot = portion.from >> kPartitionBits; slot < topics.topics.size(); ++slot, partition = 0) {
     const metadata::TopicState& topic = topics.topics[slot];
@@ -107,8 +107,8 @@ ElectLeadersResponse ElectListed(const ElectLeadersRequest& request, const Contr
       portion.next = i;
       break;
     }
-    response.partitions.push_back(
-        {all[i].topic, all[i].partition, first ? ElectAsked(all[i], request.unclean, reports, draft) : NotNeeded()});
+    response.partitions.push_back({all[i].topic, all[i].partition,
+                                   first ? ElectRequested(all[i], request.unclean, reports, draft) : NotNeeded()});
   }
   return response;
 }

@@ -62,48 +62,48 @@ absl::StatusOr<PartitionInfo> NewPartition(ReplicaList replicas, const MetadataI
 
 namespace {
 
-using AskedGrowth = CreatePartitionsRequest::Topic;
+using RequestedGrowth = CreatePartitionsRequest::Topic;
 
 // Returns the number of partitions to add.
-absl::StatusOr<int32_t> CheckCount(const AskedGrowth& asked, int32_t present) {
-  if (asked.count == present) {
+absl::StatusOr<int32_t> CheckCount(const RequestedGrowth& requested, int32_t present) {
+  if (requested.count == present) {
     return MakeKafkaError(kInvalidPartitions, absl::StrCat("Topic already has ", present, " partition(s)."));
   }
-  if (asked.count < present) {
+  if (requested.count < present) {
     return MakeKafkaError(kInvalidPartitions,
-                          absl::StrCat("The topic ", asked.name, " currently has ", present, " partition(s); ",
-                                       asked.count, " would not be an increase."));
+                          absl::StrCat("The topic ", requested.name, " currently has ", present, " partition(s); ",
+                                       requested.count, " would not be an increase."));
   }
-  if (asked.count > limits::kPartitionsPerTopicMax) {
+  if (requested.count > limits::kPartitionsPerTopicMax) {
     return MakeKafkaError(kInvalidPartitions,
-                          absl::StrCat("The topic ", asked.name, " can't have ", asked.count, " partitions; at most ",
-                                       limits::kPartitionsPerTopicMax, " are allowed."));
+                          absl::StrCat("The topic ", requested.name, " can't have ", requested.count,
+                                       " partitions; at most ", limits::kPartitionsPerTopicMax, " are allowed."));
   }
-  const int32_t more = asked.count - present;
-  if (asked.assignments.has_value() && asked.assignments->size() != static_cast<size_t>(more)) {
+  const int32_t more = requested.count - present;
+  if (requested.assignments.has_value() && requested.assignments->size() != static_cast<size_t>(more)) {
     return MakeKafkaError(kInvalidReplicaAssignment,
                           absl::StrCat("Attempted to add ", more, " additional partition(s), but only ",
-                                       asked.assignments->size(), " assignment(s) were specified."));
+                                       requested.assignments->size(), " assignment(s) were specified."));
   }
   return more;
 }
 
-absl::Status AddPartitions(const AskedGrowth& asked, Random& random, Draft& draft) {
+absl::Status AddPartitions(const RequestedGrowth& requested, Random& random, Draft& draft) {
   const MetadataImage& image = draft.image();
-  const std::optional<TopicInfo> topic = image.FindTopic(asked.name);
+  const std::optional<TopicInfo> topic = image.FindTopic(requested.name);
   if (!topic.has_value()) {
-    return MakeKafkaError(kUnknownTopicOrPartition, absl::StrCat("There is no topic named '", asked.name, "'."));
+    return MakeKafkaError(kUnknownTopicOrPartition, absl::StrCat("There is no topic named '", requested.name, "'."));
   }
   const int32_t present = topic->partition_count;
-  const absl::StatusOr<int32_t> more = CheckCount(asked, present);
+  const absl::StatusOr<int32_t> more = CheckCount(requested, present);
   if (!more.ok()) return more.status();
   if (draft.size() + static_cast<size_t>(*more) > limits::kRecordsPerOperationMax) return TooManyRecords();
 
   const std::optional<PartitionInfo> first = image.FindPartition(topic->id, 0);
   const size_t factor = first.has_value() ? first->replicas.size() : 1;
   std::vector<ReplicaList> placed;
-  if (asked.assignments.has_value()) {
-    placed = *asked.assignments;
+  if (requested.assignments.has_value()) {
+    placed = *requested.assignments;
     for (size_t i = 0; i < placed.size(); ++i) {
       const absl::Status bad = CheckAssignment(present + static_cast<int32_t>(i), placed[i], factor, image);
       if (!bad.ok()) return bad;
@@ -132,13 +132,13 @@ absl::Status AddPartitions(const AskedGrowth& asked, Random& random, Draft& draf
 absl::StatusOr<CreatePartitionsResponse> CreatePartitions(const CreatePartitionsRequest& request, Random& random,
                                                           Draft& draft) {
   absl::btree_map<std::string, int> times;
-  for (const AskedGrowth& asked : request.topics) ++times[asked.name];
+  for (const RequestedGrowth& requested : request.topics) ++times[requested.name];
   CreatePartitionsResponse response;
-  for (const AskedGrowth& asked : request.topics) {
-    absl::Status status = times[asked.name] > 1 ? MakeKafkaError(kInvalidRequest, "Duplicate topic name.")
-                                                : AddPartitions(asked, random, draft);
+  for (const RequestedGrowth& requested : request.topics) {
+    absl::Status status = times[requested.name] > 1 ? MakeKafkaError(kInvalidRequest, "Duplicate topic name.")
+                                                    : AddPartitions(requested, random, draft);
     if (KafkaErrorOf(status) == kPolicyViolation) return status;
-    response.topics.push_back({asked.name, std::move(status)});
+    response.topics.push_back({requested.name, std::move(status)});
   }
   return response;
 }

@@ -29,7 +29,7 @@ bool FitsOneSlice(const ControllerConfig& config, const MetadataImage& image, co
     in_sync += image.IsrCount(broker);
     replicas += image.ReplicaCount(broker);
   }
-  return in_sync <= config.slice_records && replicas <= config.slice_records * kLooksPerRecord;
+  return in_sync <= config.slice_records && replicas <= config.slice_records * kChecksPerRecord;
 }
 
 bool DropFitsOneSlice(const ControllerConfig& config, const MetadataImage& image, NodeId broker) {
@@ -46,15 +46,15 @@ bool DropFitsOneSlice(const ControllerConfig& config, const MetadataImage& image
 }
 
 // Scans the packed partitions in place, because most of them need no change.
-class Upkeep::Look {
+class PartitionSweeper::Scan {
  public:
-  Look(const ControllerConfig& config, const LogReports& reports, const MetadataImage& image)
+  Scan(const ControllerConfig& config, const LogReports& reports, const MetadataImage& image)
       : image_(image), reports_(reports), topics_(image.state().topics()), unclean_(config, image) {
     image.ForEachBroker([this](const BrokerInfo& broker) {
       if (broker.active()) active_.insert(broker.id);
       return true;
     });
-    left_ = config.slice_records * kLooksPerRecord;
+    left_ = config.slice_records * kChecksPerRecord;
   }
 
   // take(slot, record) -> false to stop, for each partition from sweep.next on that needs a record. Returns where it
@@ -66,7 +66,7 @@ class Upkeep::Look {
     slots->ForEachFrom(sweep.next, [&](Slot slot) {
       const PartitionState& partition = topics_.partitions[slot];
       const bool concerned = Concerns(sweep, partition);
-      const size_t cost = concerned ? kLooksPerRecord / 2 : 1;
+      const size_t cost = concerned ? kChecksPerRecord / 2 : 1;
       const bool goes_on = left_ >= cost && (!concerned || Change(sweep, slot, partition, take));
       left_ -= std::min(left_, cost);
       if (!goes_on) stopped = slot;
@@ -123,30 +123,30 @@ class Upkeep::Look {
   PartitionTarget target_;
 };
 
-void Upkeep::Clear() {
+void PartitionSweeper::Clear() {
   sweeps_.clear();
   dropped_.clear();
 }
 
-void Upkeep::Begin(const MetadataImage& image) {
+void PartitionSweeper::Begin(const MetadataImage& image) {
   Clear();
-  NoteRules(image);
+  OnRulesChanged(image);
   image.state().topics().holdings.ForEach([&](NodeId broker, const metadata::Holdings&) {
-    Note(image, broker);
+    OnBrokerChanged(image, broker);
     return true;
   });
 }
 
-void Upkeep::NoteRules(const MetadataImage& image) {
+void PartitionSweeper::OnRulesChanged(const MetadataImage& image) {
   if (image.leaderless_count() > 0) Add(Kind::kLeaderless, kNoNode);
 }
 
-void Upkeep::Note(const MetadataImage& image, NodeId broker) {
+void PartitionSweeper::OnBrokerChanged(const MetadataImage& image, NodeId broker) {
   dropped_.erase(broker);
   const BrokerInfo* info = image.FindBroker(broker);
   if (info != nullptr && info->active()) {
     Remove(broker);
-    NoteRules(image);
+    OnRulesChanged(image);
     return;
   }
   if (image.LeaderCount(broker) > 0) Add(Kind::kLeads, broker);
@@ -154,7 +154,7 @@ void Upkeep::Note(const MetadataImage& image, NodeId broker) {
   if (info != nullptr && image.IsrCount(broker) > 0) Add(Kind::kIsInSync, broker);
 }
 
-bool Upkeep::Drop(const MetadataImage& image, NodeId broker) {
+bool PartitionSweeper::Drop(const MetadataImage& image, NodeId broker) {
   if (dropped_.contains(broker)) return true;
   const BrokerInfo* info = image.FindBroker(broker);
   if (info == nullptr || info->fenced) Add(Kind::kIsDropped, broker);
@@ -162,7 +162,7 @@ bool Upkeep::Drop(const MetadataImage& image, NodeId broker) {
 }
 
 // A running sweep restarts only if the partitions that it has passed may need a change again.
-void Upkeep::Add(Kind kind, NodeId broker) {
+void PartitionSweeper::Add(Kind kind, NodeId broker) {
   const auto same = [&](const Sweep& sweep) { return sweep.kind == kind && sweep.broker == broker; };
   const auto known = std::find_if(sweeps_.begin(), sweeps_.end(), same);
   if (known != sweeps_.end()) {
@@ -174,31 +174,31 @@ void Upkeep::Add(Kind kind, NodeId broker) {
   sweeps_.insert(behind, {kind, broker, 0});
 }
 
-void Upkeep::Remove(NodeId broker) {
+void PartitionSweeper::Remove(NodeId broker) {
   std::erase_if(sweeps_, [&](const Sweep& sweep) { return sweep.broker == broker && sweep.kind != Kind::kLeaderless; });
 }
 
-bool Upkeep::IsLeaving(NodeId broker) const {
+bool PartitionSweeper::IsLeaving(NodeId broker) const {
   return std::any_of(sweeps_.begin(), sweeps_.end(), [&](const Sweep& sweep) { return sweep.broker == broker; });
 }
 
 // Decides one sweep only, because the next one may concern the same partitions.
-void Upkeep::Decide(Draft& draft) const {
+void PartitionSweeper::Decide(Draft& draft) const {
   if (sweeps_.empty() || !QUORATE_INVARIANT(draft.is_settled(), "records=", draft.size())) return;
   const size_t end = draft.size() + config_.slice_records;
   draft.Reserve(end);
-  Look(config_, reports_, draft.image()).Walk(sweeps_.front(), [&](Slot, PartitionChangeRecord record) {
+  Scan(config_, reports_, draft.image()).Walk(sweeps_.front(), [&](Slot, PartitionChangeRecord record) {
     draft.Add(std::move(record));
     return draft.size() < end;
   });
 }
 
-void Upkeep::Advance(const MetadataImage& image) {
+void PartitionSweeper::Advance(const MetadataImage& image) {
   if (sweeps_.empty()) return;
-  Look look(config_, reports_, image);
+  Scan scan(config_, reports_, image);
   while (!sweeps_.empty()) {
     Sweep& first = sweeps_.front();
-    const std::optional<Slot> left = look.Walk(first, [](Slot, const PartitionChangeRecord&) { return false; });
+    const std::optional<Slot> left = scan.Walk(first, [](Slot, const PartitionChangeRecord&) { return false; });
     if (left.has_value()) {
       first.next = *left;
       return;

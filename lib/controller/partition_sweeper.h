@@ -36,17 +36,17 @@ bool FitsOneSlice(const ControllerConfig& config, const MetadataImage& image, co
 // The same for taking one broker out of its ISRs and ELRs.
 bool DropFitsOneSlice(const ControllerConfig& config, const MetadataImage& image, NodeId broker);
 
-class Upkeep {
+class PartitionSweeper {
  public:
-  Upkeep(const ControllerConfig& config, const LogReports& reports) : config_(config), reports_(reports) {}
+  PartitionSweeper(const ControllerConfig& config, const LogReports& reports) : config_(config), reports_(reports) {}
 
   void Clear();
   // Picks up the work that a previous controller left.
   void Begin(const MetadataImage& image);
   // This broker registered, was removed, or changed its state.
-  void Note(const MetadataImage& image, NodeId broker);
+  void OnBrokerChanged(const MetadataImage& image, NodeId broker);
   // The rules for electing leaders may have changed.
-  void NoteRules(const MetadataImage& image);
+  void OnRulesChanged(const MetadataImage& image);
 
   // Removes a fenced broker, which may have lost acknowledged records, from every ISR and ELR. False: not done yet;
   // call again.
@@ -73,7 +73,7 @@ class Upkeep {
     NodeId broker = kNoNode;
     metadata::Slot next = 0;  // the slots below are done
   };
-  class Look;
+  class Scan;
 
   void Add(Kind kind, NodeId broker);
   void Remove(NodeId broker);

@@ -121,7 +121,7 @@ std::vector<NodeId> FenceSilent(const ControllerConfig& config, Instant now, con
 
 absl::StatusOr<BrokerRegistrationResponse> RegisterBroker(const BrokerRegistrationRequest& request,
                                                           const ControllerConfig& config, Instant now,
-                                                          Sessions& sessions, Upkeep& upkeep, Draft& draft) {
+                                                          Sessions& sessions, PartitionSweeper& sweeper, Draft& draft) {
   const MetadataImage& image = draft.image();
   const BrokerInfo* existing = image.FindBroker(request.broker);
   const bool same_process = existing != nullptr && existing->incarnation == request.incarnation;
@@ -173,7 +173,7 @@ absl::StatusOr<BrokerRegistrationResponse> RegisterBroker(const BrokerRegistrati
     if (absl::Status status = draft.Settle(); !status.ok()) return status;
     if (DropFitsOneSlice(config, draft.image(), request.broker)) {
       DropFromIsrs(config, request.broker, draft);
-    } else if (draft.size() > 0 || !upkeep.Drop(draft.image(), request.broker)) {
+    } else if (draft.size() > 0 || !sweeper.Drop(draft.image(), request.broker)) {
       // What the draft has, if anything, is that its session is over. The next tick says the same.
       return MakeKafkaError(
           kDuplicateBrokerRegistration,

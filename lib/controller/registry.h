@@ -6,7 +6,7 @@
 // Every function adds records to a draft in an order in which each of them leaves a legal state
 // (fault F-B07): a broker that goes first leaves the ISRs and its leaderships, then is marked; one that
 // comes is marked first, then may lead. With more partitions than one decision may change, the broker is marked here,
-// and Upkeep does the rest.
+// and PartitionSweeper does the rest.
 //
 // Stateless besides the sessions; works on a Draft.
 #ifndef QUORATE_CONTROLLER_REGISTRY_H_
@@ -28,7 +28,7 @@ namespace quorate::controller {
 
 absl::StatusOr<BrokerRegistrationResponse> RegisterBroker(const BrokerRegistrationRequest& request,
                                                           const ControllerConfig& config, Instant now,
-                                                          Sessions& sessions, Upkeep& upkeep, Draft& draft);
+                                                          Sessions& sessions, PartitionSweeper& sweeper, Draft& draft);
 
 absl::StatusOr<BrokerHeartbeatResponse> Heartbeat(const BrokerHeartbeatRequest& request, const ControllerConfig& config,
                                                   Instant now, Sessions& sessions, Draft& draft);

@@ -5,12 +5,12 @@
 // clock; its owner appends the records and sends the responses.
 //
 //   the broker becomes the partition's leader:  Replay every record up to the end, then Start
-//   a request arrives:                          Ask → append → commit → send the responses that waited
+//   a request arrives:                          Handle → append → commit → send the responses that waited
 //   next_deadline() passes:                     OnTime
 //   an append fails, or the leader changes:     discard the coordinator and fail its requests. Replay to resume
 //
-// Memory is ahead of the log: a decision of Ask applies at once to the next request, but no response reveals it before
-// it is committed. A failed append therefore needs no rollback, since the log is authoritative.
+// Memory is ahead of the log: a decision of Handle applies at once to the next request, but no response reveals it
+// before it is committed. A failed append therefore needs no rollback, since the log is authoritative.
 //
 // It holds two kinds of groups: classic ones, whose members assign partitions themselves (classic_group.h), and KIP-848
 // ones, in which the broker assigns them (consumer_group.h).
@@ -43,7 +43,7 @@ struct Record {
   friend bool operator==(const Record&, const Record&) = default;
 };
 
-struct Answer {
+struct Reply {
   uint64_t token = 0;  // identifies the request; chosen by the caller
   Response response;
   // True: the response reveals logged state, so it is sent once all records so far, including this event's, are
@@ -53,7 +53,7 @@ struct Answer {
 
 struct Effects {
   std::vector<Record> append;  // as one batch: all or nothing
-  std::vector<Answer> responses;
+  std::vector<Reply> responses;
   const char* limit_reached = nullptr;  // the key of a limit for which a request was refused
 };
 
@@ -96,7 +96,7 @@ class Coordinator {
 
   // ---- After Start ----
   // `token` gets exactly one response, perhaps from a later event.
-  virtual void Ask(Now now, const Caller& caller, uint64_t token, Request request, Effects* out) = 0;
+  virtual void Handle(Now now, const Caller& caller, uint64_t token, Request request, Effects* out) = 0;
   virtual void OnTime(Now now, Effects* out) = 0;
   [[nodiscard]] virtual Instant next_deadline() const = 0;
   // Topics were created, deleted or extended. Drops the offsets of deleted topics, and rechecks subscriptions.

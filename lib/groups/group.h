@@ -5,7 +5,7 @@
 // offsets, in the same way for both.
 //
 // A group is also a function of its inputs: an Event supplies the time and the metadata, and collects records and
-// responses. Each token passed to Ask gets exactly one response, at once or from a later event.
+// responses. Each token passed to Handle gets exactly one response, at once or from a later event.
 //
 // One thread at a time.
 #ifndef QUORATE_GROUPS_GROUP_H_
@@ -50,7 +50,7 @@ struct Event {
     appended_bytes += RecordBytes(key.size(), value.has_value() ? value->size() : 0);
     out.append.push_back({.key = std::move(key), .value = std::move(value)});
   }
-  void Answer(uint64_t token, Response response, bool after_log = false) {
+  void Respond(uint64_t token, Response response, bool after_log = false) {
     out.responses.push_back({.token = token, .response = std::move(response), .after_log = after_log});
   }
 };
@@ -86,7 +86,7 @@ class Group {
   // ---- Members ----
   // Handles every request except offset requests, ListGroups and DeleteGroups. Requests for the other kind of group are
   // refused as in Kafka.
-  virtual void Ask(Event* event, const Caller& caller, uint64_t token, const Request& request) = 0;
+  virtual void Handle(Event* event, const Caller& caller, uint64_t token, const Request& request) = 0;
   virtual void OnTime(Event* event) = 0;
   // Topics were created, deleted or extended. Appends nothing: work that needs records waits for OnTime, in which
   // groups take turns.

@@ -36,7 +36,7 @@ wire::ErrorCode CheckName(const std::string& id, const Request& request) {
 }
 
 // The response for an unknown group, if the request doesn't create groups; otherwise nullopt.
-std::optional<Response> AnswerForUnknown(const std::string& id, int16_t version, const Request& request) {
+std::optional<Response> ResponseForUnknown(const std::string& id, int16_t version, const Request& request) {
   Response response = Refuse(request, version, wire::kGroupIdNotFound);
   const std::string message = absl::StrCat("Group ", id, " not found.");
   if (auto* classic = std::get_if<wire::DescribeGroupsResponse>(&response)) {
@@ -95,7 +95,7 @@ class GroupTable final : public Coordinator {
 
   absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value) override;
   void Start(Now now, MetadataImagePtr image, Effects* out) override;
-  void Ask(Now now, const Caller& caller, uint64_t token, Request request, Effects* out) override;
+  void Handle(Now now, const Caller& caller, uint64_t token, Request request, Effects* out) override;
   void OnTime(Now now, Effects* out) override;
   [[nodiscard]] Instant next_deadline() const override;
   void OnMetadata(Now now, MetadataImagePtr image, Effects* out) override;
@@ -127,7 +127,7 @@ class GroupTable final : public Coordinator {
   // The refusal of a request that would add a group or a member beyond the limits. `known`: null for a new group.
   std::optional<Response> CheckLimits(Event* event, const Caller& caller, const Request& request,
                                       const Entry* known) const;
-  void Handle(Event* event, const Caller& caller, uint64_t token, const Request& request, Entry* entry);
+  void Route(Event* event, const Caller& caller, uint64_t token, const Request& request, Entry* entry);
   void FitKind(Event* event, const Request& request, Entry* entry);
   void List(Event* event, uint64_t token, const wire::ListGroupsRequest& request);
 
@@ -258,9 +258,9 @@ void GroupTable::Start(Now now, MetadataImagePtr image, Effects* out) {
 
 // --------------------------------------------------------------------------------------------------------- requests
 
-void GroupTable::Ask(Now now, const Caller& caller, uint64_t token, Request request, Effects* out) {
+void GroupTable::Handle(Now now, const Caller& caller, uint64_t token, Request request, Effects* out) {
   Event event = Begin(now, out);
-  if (!started_) return event.Answer(token, Refuse(request, caller.version, wire::kCoordinatorLoadInProgress));
+  if (!started_) return event.Respond(token, Refuse(request, caller.version, wire::kCoordinatorLoadInProgress));
   if (const auto* list = std::get_if<wire::ListGroupsRequest>(&request)) return List(&event, token, *list);
   const std::string& id = GroupOf(request);
   const auto known = entries_.find(id);
@@ -268,20 +268,20 @@ void GroupTable::Ask(Now now, const Caller& caller, uint64_t token, Request requ
   // An invalid heartbeat must neither change a group's kind nor create a group (K-G1).
   if (heartbeat != nullptr && (known == entries_.end() || known->second.group->kind() != GroupKind::kConsumer)) {
     std::optional<wire::ConsumerGroupHeartbeatResponse> refused = RefuseHeartbeat(caller, *heartbeat);
-    if (refused.has_value()) return event.Answer(token, *std::move(refused));
+    if (refused.has_value()) return event.Respond(token, *std::move(refused));
   }
   if (const wire::ErrorCode error = CheckName(id, request); error != wire::kNone) {
-    return event.Answer(token, Refuse(request, caller.version, error));
+    return event.Respond(token, Refuse(request, caller.version, error));
   }
   if (known == entries_.end()) {
-    std::optional<Response> response = AnswerForUnknown(id, caller.version, request);
-    if (response.has_value()) return event.Answer(token, *std::move(response), true);
+    std::optional<Response> response = ResponseForUnknown(id, caller.version, request);
+    if (response.has_value()) return event.Respond(token, *std::move(response), true);
   }
   std::optional<Response> refusal =
       CheckLimits(&event, caller, request, known == entries_.end() ? nullptr : &known->second);
-  if (refusal.has_value()) return event.Answer(token, *std::move(refusal));
+  if (refusal.has_value()) return event.Respond(token, *std::move(refusal));
   const auto entry = Enter(id);
-  Handle(&event, caller, token, request, &entry->second);
+  Route(&event, caller, token, request, &entry->second);
   Settle(now, entry);
 }
 
@@ -312,18 +312,18 @@ std::optional<Response> GroupTable::CheckLimits(Event* event, const Caller& call
   return response;
 }
 
-void GroupTable::Handle(Event* event, const Caller& caller, uint64_t token, const Request& request, Entry* entry) {
+void GroupTable::Route(Event* event, const Caller& caller, uint64_t token, const Request& request, Entry* entry) {
   CommittedOffsets& offsets = entry->offsets;
   std::visit(Overloaded{[&](const wire::OffsetCommitRequest& r) {
                           const size_t room =
                               options_.total_offsets_max - std::min(total_offsets_, options_.total_offsets_max);
-                          event->Answer(token, offsets.Commit(event, caller, entry->group.get(), r, room), true);
+                          event->Respond(token, offsets.Commit(event, caller, entry->group.get(), r, room), true);
                         },
                         [&](const wire::OffsetFetchRequest& r) {
-                          event->Answer(token, offsets.Fetch(*event, caller, *entry->group, r), true);
+                          event->Respond(token, offsets.Fetch(*event, caller, *entry->group, r), true);
                         },
                         [&](const wire::OffsetDeleteRequest& r) {
-                          event->Answer(token, offsets.Delete(event, *entry->group, r), true);
+                          event->Respond(token, offsets.Delete(event, *entry->group, r), true);
                         },
                         [&](const wire::DeleteGroupsRequest&) {
                           entry->deletions.push_back(token);
@@ -331,7 +331,7 @@ void GroupTable::Handle(Event* event, const Caller& caller, uint64_t token, cons
                         },
                         [&](const auto&) {
                           FitKind(event, request, entry);
-                          entry->group->Ask(event, caller, token, request);
+                          entry->group->Handle(event, caller, token, request);
                         }},
              request);
 }
@@ -349,7 +349,7 @@ void GroupTable::FitKind(Event* event, const Request& request, Entry* entry) {
     if (kind != GroupKind::kConsumer) return;
     auto& classic = static_cast<ClassicGroup&>(*entry->group);
     auto consumers = std::make_unique<ConsumerGroup>(classic.id());
-    if (!consumers->Adopt(event, classic.Value())) return;
+    if (!consumers->Import(event, classic.Value())) return;
     classic.Dissolve(event);
     entry->group = std::move(consumers);
     return;
@@ -367,7 +367,7 @@ void GroupTable::List(Event* event, uint64_t token, const wire::ListGroupsReques
     if (!Passes(request.states_filter, group.group_state) || !Passes(request.types_filter, group.group_type)) continue;
     response.groups.push_back(std::move(group));
   }
-  event->Answer(token, std::move(response), true);
+  event->Respond(token, std::move(response), true);
 }
 
 // ---- Background work: timers, deleted topics, expiry of offsets and groups ----
@@ -426,7 +426,7 @@ void GroupTable::Delete(Event* event, Entry* entry) {
   for (const uint64_t token : entry->deletions) {
     wire::DeleteGroupsResponse response;
     response.results.push_back({.group_id = id, .error_code = error, .error_message = std::nullopt});
-    event->Answer(token, std::move(response), true);
+    event->Respond(token, std::move(response), true);
   }
   entry->deletions.clear();
 }

@@ -53,9 +53,9 @@ OffsetFetchResponse RefuseFetch(const OffsetFetchRequest& request, int16_t versi
   return response;
 }
 
-template <typename Answer>
-Answer WithError(wire::ErrorCode error) {
-  Answer response;
+template <typename Message>
+Message WithError(wire::ErrorCode error) {
+  Message response;
   response.error_code = error;
   return response;
 }

@@ -86,7 +86,7 @@ void CoordinatorCall::LookLater(absl::Status why) {
 
 void CoordinatorCall::Ask(const RecordAccess::Parts& node, int32_t partition, NodeId coordinator) {
   if (coordinator == node.self) {
-    return node.replicas->groups()->Ask(
+    return node.replicas->groups()->Handle(
         partition, {kVersion, "", "/in-process"}, request_,
         [self = shared_from_this()](groups::Response response) { self->OnAnswer(std::move(response)); });
   }

@@ -58,7 +58,7 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
     return 0;
   }
   if (response.error != wire::kNone && !(requested.start == kNoOffset && response.error == wire::kCorruptMessage)) {
-    Pause(now + kBackoff);
+    BackOff(now + kBackoff);
     return 0;
   }
   if (response.diverging.has_value()) {
@@ -89,14 +89,14 @@ bool Following::MayHideRecords() const {
 }
 
 size_t Following::AppendBatches(Instant now, const Fetched& response, int64_t wall_ms, Effects* out) {
-  AdoptStart(response.start, out);
+  TakeLeaderStart(response.start, out);
   size_t taken = 0;
   for (const BatchInfo& batch : response.batches) {
     if (batch.leader_epoch > assignment_.leader_epoch) break;  // not written by this leader (K-R34)
     if (batch.base < log_.end()) {
       // A batch may begin below our end only if our log is empty and starts inside it. Then take the whole batch.
       if (taken > 0 || log_.start() != log_.end() || batch.end() <= log_.end()) {
-        Pause(now + kBackoff);
+        BackOff(now + kBackoff);
         break;
       }
       log_.Reset(batch.base, out);
@@ -110,7 +110,7 @@ size_t Following::AppendBatches(Instant now, const Fetched& response, int64_t wa
   return taken;
 }
 
-void Following::AdoptStart(Offset leader_start, Effects* out) {
+void Following::TakeLeaderStart(Offset leader_start, Effects* out) {
   // Everything below the leader's log start offset is committed.
   if (leader_start > log_.high_watermark() && leader_start <= log_.end()) log_.SetWatermark(leader_start, out);
   log_.RaiseStart(leader_start, out);
@@ -122,7 +122,7 @@ void Following::Discard(Instant now, Offset offset, Offset leader_start, Effects
     if (!std::exchange(refusal_reported_, true)) {
       out->incidents.push_back({Incident::Kind::kTruncationRefused, assignment_.leader, offset});
     }
-    return Pause(now + kBackoff);
+    return BackOff(now + kBackoff);
   }
   history_matches_ = false;
   verified_ = {};
@@ -142,8 +142,8 @@ void Following::OnLeaderOffsets(Instant now, const FetchPosition& requested, Off
     log_.Reset(leader_start, out);
     history_matches_ = true;
   } else {
-    if (history_matches_) AdoptStart(leader_start, out);  // the leader may have deleted the range that is verified
-    Pause(now + kBackoff);                                // the offset was in range after all, or will be
+    if (history_matches_) TakeLeaderStart(leader_start, out);  // the leader may have deleted the range that is verified
+    BackOff(now + kBackoff);                                   // the offset was in range after all, or will be
   }
 }
 
@@ -160,7 +160,7 @@ void Following::Verify(Instant now, const Fetched& response, Effects* out) {
   // The controller relies on the members of the ISR and the ELR to hold every committed record. Fetching from an
   // earlier offset takes the follower out of the ISR, and its broker's damage report takes it out of the ELR.
   if (Contains(assignment_.isr, options_.self) || Contains(assignment_.elr, options_.self))
-    return Pause(now + kBackoff);
+    return BackOff(now + kBackoff);
   const Offset first_damaged = log_.damaged().front().begin;
   Offset reached = VerifyFrom();
   bool leader_lacks = false;

@@ -35,15 +35,15 @@ class Following {
   size_t OnFetched(Instant now, const FetchPosition& requested, const Fetched& response, int64_t wall_ms, Effects* out);
   void OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
                        Effects* out);
-  void Pause(Instant until) { backoff_until_ = until; }
-  [[nodiscard]] Instant paused_until() const { return backoff_until_; }
+  void BackOff(Instant until) { backoff_until_ = until; }
+  [[nodiscard]] Instant backoff_until() const { return backoff_until_; }
   [[nodiscard]] bool stands_still() const { return stands_still_; }
 
  private:
   [[nodiscard]] bool IsCurrent(Instant now, const FetchPosition& requested) const;
   [[nodiscard]] bool MayHideRecords() const;
   size_t AppendBatches(Instant now, const Fetched& response, int64_t wall_ms, Effects* out);
-  void AdoptStart(Offset leader_start, Effects* out);
+  void TakeLeaderStart(Offset leader_start, Effects* out);
   // Drops the records from `offset` on, which the leader lacks, or refuses to.
   void Discard(Instant now, Offset offset, Offset leader_start, Effects* out);
 

@@ -16,7 +16,7 @@ constexpr absl::Duration kSuccessorsWait = absl::Seconds(5);
 
 }  // namespace
 
-wire::ErrorCode LastRefusal::Note(Instant now, wire::ErrorCode refused_with) {
+wire::ErrorCode LastRefusal::Remember(Instant now, wire::ErrorCode refused_with) {
   error = refused_with;
   successors_until = now + kSuccessorsWait;
   return error;
@@ -47,7 +47,7 @@ void Leading::Begin(Instant now, std::optional<IsrProposal> inherited, Effects* 
     out->log.push_back(
         {.kind = LogChange::Kind::kStartEpoch, .epoch = assignment_.leader_epoch, .offset = epoch_start_});
     // Batches that arrived under the previous leader were refused, perhaps by this very broker.
-    if (assignment_.leader_epoch > 0) refusal_.Note(now, wire::kNotLeaderOrFollower);
+    if (assignment_.leader_epoch > 0) refusal_.Remember(now, wire::kNotLeaderOrFollower);
   }
   AdvanceWatermark(now, out);
   out->isr = true;
@@ -112,9 +112,9 @@ bool Leading::HasMinIsr() const {
 }
 
 Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& write, Effects* out) {
-  if (write.acks == -1 && !HasMinIsr()) return {.error = refusal_.Note(now, wire::kNotEnoughReplicas)};
-  if (write.acks == -1 && IsCutOff(now)) return {.error = refusal_.Note(now, wire::kNotLeaderOrFollower)};
-  if (write.refused == wire::kKafkaStorageError) return {.error = refusal_.Note(now, write.refused)};
+  if (write.acks == -1 && !HasMinIsr()) return {.error = refusal_.Remember(now, wire::kNotEnoughReplicas)};
+  if (write.acks == -1 && IsCutOff(now)) return {.error = refusal_.Remember(now, wire::kNotLeaderOrFollower)};
+  if (write.refused == wire::kKafkaStorageError) return {.error = refusal_.Remember(now, write.refused)};
   if (write.refused != wire::kNone) return {.error = write.refused};
   QUORATE_INVARIANT(batch.last_delta >= 0, "last_delta=", batch.last_delta, " producer=", batch.producer_id);
   const Producers::Verdict verdict = log_.producers().Check(batch, write.producers_max);
@@ -428,7 +428,7 @@ void Leading::TrackRound(Instant now) {
 void Leading::CheckRound(Instant now, Effects* out) {
   if (!round_.has_value() || now < round_->next_check) return;
   round_->next_check = now + options_.silence.check_interval();
-  if (IsCutOff(now)) committed_writes_.FailAll(refusal_.Note(now, wire::kNotLeaderOrFollower), &out->finished);
+  if (IsCutOff(now)) committed_writes_.FailAll(refusal_.Remember(now, wire::kNotLeaderOrFollower), &out->finished);
   if (round_->others_done) round_->waited += options_.silence.check_interval();
   const absl::Duration timeout = timeout_.Get(now, options_.silence);
   const RoundProgress progress = ProgressOfRound(now);

@@ -33,7 +33,7 @@ struct LastRefusal {
   wire::ErrorCode error = wire::kNone;
   Instant successors_until;
 
-  wire::ErrorCode Note(Instant now, wire::ErrorCode refused_with);  // returns the error
+  wire::ErrorCode Remember(Instant now, wire::ErrorCode refused_with);  // returns the error
 };
 
 class Leading {

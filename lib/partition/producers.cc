@@ -254,10 +254,10 @@ std::string Producers::EncodeAs(bool varints, size_t batches_max) const {
   return bytes;
 }
 
-absl::StatusOr<Producers> Producers::Decode(absl::string_view note) {
-  if (note.size() < 2 * sizeof(uint32_t)) return Damaged("is too short");
-  const absl::string_view body = note.substr(0, note.size() - sizeof(uint32_t));
-  if (Crc32c(body) != ReadLittleEndian<uint32_t>(note.data() + body.size())) return Damaged("has a wrong checksum");
+absl::StatusOr<Producers> Producers::Decode(absl::string_view snapshot) {
+  if (snapshot.size() < 2 * sizeof(uint32_t)) return Damaged("is too short");
+  const absl::string_view body = snapshot.substr(0, snapshot.size() - sizeof(uint32_t));
+  if (Crc32c(body) != ReadLittleEndian<uint32_t>(snapshot.data() + body.size())) return Damaged("has a wrong checksum");
   ByteReader bytes(body);
   const auto magic = bytes.Take<uint32_t>();
   if (magic != kFixedMagic && magic != kVarintMagic) return Damaged("has another format than this build reads");

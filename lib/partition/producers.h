@@ -77,7 +77,7 @@ class Producers {
   // Encode uses the first form that fits into `bytes_max`: fixed fields, varints, varints with each producer's last
   // batch only.
   [[nodiscard]] std::string Encode(size_t bytes_max) const;
-  static absl::StatusOr<Producers> Decode(absl::string_view note);
+  static absl::StatusOr<Producers> Decode(absl::string_view snapshot);
 
  private:
   struct Sent {

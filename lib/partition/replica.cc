@@ -104,7 +104,7 @@ void Replica::OnFailed(Instant now, Effects* out) {
   if (leading() != nullptr) {
     resumable_epoch_ = assignment().leader_epoch;
     inherited_ = leading()->ProposeIsr(now, false, out);  // one in flight may still be committed
-    refusal_.Note(now, wire::kKafkaStorageError);
+    refusal_.Remember(now, wire::kKafkaStorageError);
   }
   failed_ = true;
   log_.Close();
@@ -164,8 +164,8 @@ void Replica::CheckInvariants() const {
 
 Admission Replica::Append(Instant now, const BatchInfo& batch, const Write& write, Effects* out) {
   if (closed_with_ != wire::kNone) return {.error = closed_with_};
-  if (failed_) return {.error = refusal_.Note(now, wire::kKafkaStorageError)};
-  if (leading() == nullptr) return {.error = refusal_.Note(now, wire::kNotLeaderOrFollower)};
+  if (failed_) return {.error = refusal_.Remember(now, wire::kKafkaStorageError)};
+  if (leading() == nullptr) return {.error = refusal_.Remember(now, wire::kNotLeaderOrFollower)};
   const Admission admission = leading()->Append(now, batch, write, out);
   CheckInvariants();
   return admission;
@@ -337,11 +337,11 @@ void Replica::OnLeaderOffsets(Instant now, const FetchPosition& requested, Offse
   CheckInvariants();
 }
 
-void Replica::Pause(Instant until) {
-  if (following() != nullptr) following()->Pause(until);
+void Replica::BackOff(Instant until) {
+  if (following() != nullptr) following()->BackOff(until);
 }
 
-Instant Replica::paused_until() const { return following() != nullptr ? following()->paused_until() : Instant(); }
+Instant Replica::backoff_until() const { return following() != nullptr ? following()->backoff_until() : Instant(); }
 
 bool Replica::stands_still() const { return following() != nullptr && following()->stands_still(); }
 

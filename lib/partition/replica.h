@@ -113,7 +113,7 @@ class Replica {
   // ---- Following ----
   // The position to fetch from; nullopt while a write is in flight, or during a backoff.
   [[nodiscard]] std::optional<FetchPosition> NextFetch(Instant now) const;
-  [[nodiscard]] Instant paused_until() const;
+  [[nodiscard]] Instant backoff_until() const;
   [[nodiscard]] bool stands_still() const;
 
   // Returns how many of the batches to append, after the effects. `asked` is the result of NextFetch.
@@ -121,7 +121,7 @@ class Replica {
   void OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
                        Effects* out);
   // A follower fetches nothing before `until`.
-  void Pause(Instant until);
+  void BackOff(Instant until);
 
   // ---- Its state ----
   [[nodiscard]] bool open() const { return log_.open(); }

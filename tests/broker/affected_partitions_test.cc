@@ -16,7 +16,7 @@ constexpr NodeId kSelf{1};
 
 TopicId Topic(uint64_t number) { return TopicId(Uuid(7, number)); }
 
-metadata::Record Partition(uint64_t topic, int32_t partition, std::vector<int32_t> replicas) {
+metadata::Record PartitionOn(uint64_t topic, int32_t partition, std::vector<int32_t> replicas) {
   PartitionInfo info;
   for (const int32_t id : replicas) info.replicas.push_back(NodeId(id));
   info.isr = info.replicas;
@@ -68,15 +68,15 @@ struct Node {
 
   MetadataImagePtr image = MetadataImage::Empty();
   std::set<TopicId> used;
-  PartitionNews news{kSelf, [this](const TopicId& topic) { return used.contains(topic); }};
+  AffectedPartitions news{kSelf, [this](const TopicId& topic) { return used.contains(topic); }};
 };
 
 // Of topic 1 this node has all, of topic 2 none; brokers 1 and 2 share it, broker 3 has one of them.
 std::vector<metadata::Record> TwoTopics() {
   std::vector<metadata::Record> records = {metadata::TopicRecord{Topic(1), "ours"},
                                            metadata::TopicRecord{Topic(2), "theirs"}};
-  for (int32_t p = 0; p < 500; ++p) records.push_back(Partition(1, p, {1, p == 7 ? 3 : 2}));
-  for (int32_t p = 0; p < 500; ++p) records.push_back(Partition(2, p, {2, 3}));
+  for (int32_t p = 0; p < 500; ++p) records.push_back(PartitionOn(1, p, {1, p == 7 ? 3 : 2}));
+  for (int32_t p = 0; p < 500; ++p) records.push_back(PartitionOn(2, p, {2, 3}));
   return records;
 }
 
@@ -101,7 +101,7 @@ TEST_CASE("A node looks at what changed of its own, in slices of any size") {
     CHECK(node.All(looks) == created);
   }
   SECTION("an image of which nothing is known") {
-    node.Apply({metadata::TopicRecord{Topic(3), "alone"}, Partition(3, 0, {1})}, true);
+    node.Apply({metadata::TopicRecord{Topic(3), "alone"}, PartitionOn(3, 0, {1})}, true);
     CHECK(node.All(looks) == created);  // one that nobody shares sleeps
   }
 }

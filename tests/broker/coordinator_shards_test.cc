@@ -36,8 +36,8 @@ class Numbers final : public groups::Coordinator {
     CHECK(now.wall_ms > 0);
     CHECK(image->FindTopic(kGroupsTopic).has_value());
   }
-  void Ask(groups::Now now, const groups::Caller& /*caller*/, uint64_t token, groups::Request request,
-           groups::Effects* out) override {
+  void Handle(groups::Now now, const groups::Caller& /*caller*/, uint64_t token, groups::Request request,
+              groups::Effects* out) override {
     std::visit(
         Overloaded{[&](const wire::OffsetCommitRequest& commit) {
                      const int64_t number = commit.topics.at(0).partitions.at(0).committed_offset;
@@ -114,10 +114,11 @@ struct Groups {
   template <typename Response, typename Request>
   Later<Response> AskGroups(Request request) {
     auto later = std::make_shared<std::optional<Response>>();
-    one.replicas->groups()->Ask(0, {7, "client", "/127.0.0.1"}, std::move(request), [later](groups::Response response) {
-      CHECK_FALSE(later->has_value());
-      *later = std::get<Response>(std::move(response));
-    });
+    one.replicas->groups()->Handle(0, {7, "client", "/127.0.0.1"}, std::move(request),
+                                   [later](groups::Response response) {
+                                     CHECK_FALSE(later->has_value());
+                                     *later = std::get<Response>(std::move(response));
+                                   });
     return later;
   }
   Later<wire::OffsetCommitResponse> Commit(int64_t number) {
@@ -211,8 +212,8 @@ TEST_CASE("max.message.bytes of the offsets topic limits what a group stores") {
     request.topics.push_back({"t", Uuid(), {}});
     for (int32_t i = 0; i < 100; ++i) request.topics[0].partitions.push_back({i, 1, -1, std::string(20'000, 'm')});
     std::optional<groups::Response> response;
-    one.replicas->groups()->Ask(0, {7, "client", "/127.0.0.1"}, std::move(request),
-                                [&](groups::Response given) { response = std::move(given); });
+    one.replicas->groups()->Handle(0, {7, "client", "/127.0.0.1"}, std::move(request),
+                                   [&](groups::Response given) { response = std::move(given); });
     one.machine.Run();
     return std::get<wire::OffsetCommitResponse>(response.value()).topics.at(0).partitions.at(0).error_code;
   };

@@ -11,13 +11,14 @@
 namespace quorate::broker {
 namespace {
 
-using Verdict = FetchSession::Verdict;
+using Verdict = FetchSessionClient::Verdict;
 
-constexpr FetchSession::Limits kLimits{.wait_ms = 500, .min_bytes = 1, .max_bytes = 1000, .partition_max_bytes = 100};
+constexpr FetchSessionClient::Limits kLimits{
+    .wait_ms = 500, .min_bytes = 1, .max_bytes = 1000, .partition_max_bytes = 100};
 const TopicId kOrders(Uuid(1, 1));
 const TopicId kTrades(Uuid(1, 2));
 
-FetchSession::Position At(int64_t from, int32_t leader_epoch = 3) {
+FetchSessionClient::Position At(int64_t from, int32_t leader_epoch = 3) {
   return {NodeId(2), leader_epoch, leader_epoch - 1, Offset(from), Offset(0), false};
 }
 
@@ -35,27 +36,27 @@ std::string Show(const wire::FetchRequest& request) {
   return text;
 }
 
-std::string Next(FetchSession& session) { return Show(*session.Next(kLimits).request); }
+std::string Next(FetchSessionClient& session) { return Show(*session.Next(kLimits).request); }
 
 // Two topics, known to the leader as session 9.
-FetchSession Opened() {
-  FetchSession session;
+FetchSessionClient Opened() {
+  FetchSessionClient session;
   session.Set({kOrders, 0}, At(5), Offset(4));
   session.Set({kOrders, 1}, At(6), Offset(4));
   session.Set({kTrades, 0}, At(7), Offset(4));
-  const FetchSession::Question first = session.Next(kLimits);
+  const FetchSessionClient::NumberedRequest first = session.Next(kLimits);
   CHECK(Show(*first.request) == "0/0: +1.0@5 +1.1@6 +2.0@7");
   CHECK(first.request->max_wait_ms == 0);
   CHECK(session.is_opening());
-  CHECK(session.OnAnswer(first.number, wire::kNone, 9) == Verdict::kGood);
+  CHECK(session.OnResponse(first.number, wire::kNone, 9) == Verdict::kGood);
   CHECK(session.is_open());
   return session;
 }
 
 TEST_CASE("After the first request, only what changed is named") {
-  FetchSession session = Opened();
-  CHECK_FALSE(session.has_news());
-  const FetchSession::Question idle = session.Next(kLimits);
+  FetchSessionClient session = Opened();
+  CHECK_FALSE(session.has_changes());
+  const FetchSessionClient::NumberedRequest idle = session.Next(kLimits);
   CHECK(Show(*idle.request) == "9/1:");
   CHECK(idle.request->max_wait_ms == 500);
   session.Set({kOrders, 1}, At(8), Offset(5));
@@ -67,7 +68,7 @@ TEST_CASE("After the first request, only what changed is named") {
 }
 
 TEST_CASE("A partition that comes back before the next request is named, not forgotten") {
-  FetchSession session = Opened();
+  FetchSessionClient session = Opened();
   session.Remove({kOrders, 0});
   session.Set({kOrders, 0}, At(5), Offset(4));
   session.Set({kTrades, 4}, At(1), Offset(0));
@@ -76,7 +77,7 @@ TEST_CASE("A partition that comes back before the next request is named, not for
 }
 
 TEST_CASE("A request fills in what a leader checks") {
-  FetchSession session;
+  FetchSessionClient session;
   session.Set({kOrders, 0}, {NodeId(2), 7, 6, Offset(50), Offset(10), false}, Offset(40));
   const auto request = session.Next(kLimits).request;
   const wire::FetchRequest::FetchPartition& asked = request->topics.at(0).partitions.at(0);
@@ -90,71 +91,71 @@ TEST_CASE("A request fills in what a leader checks") {
 }
 
 TEST_CASE("An answer belongs to the position that its request asked for") {
-  FetchSession session = Opened();
+  FetchSessionClient session = Opened();
   const uint64_t parked = session.Next(kLimits).number;
-  CHECK(session.AskedFor({kOrders, 0}, parked) == At(5));
-  CHECK(session.AskedFor({kOrders, 7}, parked) == std::nullopt);
+  CHECK(session.PositionIn({kOrders, 0}, parked) == At(5));
+  CHECK(session.PositionIn({kOrders, 7}, parked) == std::nullopt);
 
   // Where our own log begins is no other question.
-  FetchSession::Position raised = At(5);
+  FetchSessionClient::Position raised = At(5);
   raised.start = Offset(2);
   session.Set({kOrders, 0}, raised, Offset(4));
-  CHECK(session.AskedFor({kOrders, 0}, parked) == raised);
+  CHECK(session.PositionIn({kOrders, 0}, parked) == raised);
 
   // A new leader epoch is.
   session.Set({kOrders, 0}, At(5, 4), Offset(4));
-  CHECK(session.AskedFor({kOrders, 0}, parked) == std::nullopt);
+  CHECK(session.PositionIn({kOrders, 0}, parked) == std::nullopt);
   const uint64_t newer = session.Next(kLimits).number;
-  CHECK(session.AskedFor({kOrders, 0}, parked) == std::nullopt);
-  CHECK(session.AskedFor({kOrders, 0}, newer) == At(5, 4));
-  CHECK(session.AskedFor({kOrders, 1}, newer) == At(6));
+  CHECK(session.PositionIn({kOrders, 0}, parked) == std::nullopt);
+  CHECK(session.PositionIn({kOrders, 0}, newer) == At(5, 4));
+  CHECK(session.PositionIn({kOrders, 1}, newer) == At(6));
 }
 
 TEST_CASE("K-F11: a request that was overtaken ends with an error that means nothing") {
-  FetchSession session = Opened();
+  FetchSessionClient session = Opened();
   const uint64_t parked = session.Next(kLimits).number;
   session.Set({kTrades, 1}, At(0), Offset(0));
   const uint64_t newer = session.Next(kLimits).number;
-  CHECK(session.OnAnswer(parked, wire::kInvalidFetchSessionEpoch, 0) == Verdict::kOvertaken);
+  CHECK(session.OnResponse(parked, wire::kInvalidFetchSessionEpoch, 0) == Verdict::kOvertaken);
   CHECK(session.is_open());
-  CHECK(session.OnAnswer(newer, wire::kNone, 9) == Verdict::kGood);
+  CHECK(session.OnResponse(newer, wire::kNone, 9) == Verdict::kGood);
   CHECK(Next(session) == "9/3:");
 }
 
 TEST_CASE("A session that the leader forgot, or whose thread was lost, is opened anew") {
-  FetchSession session = Opened();
+  FetchSessionClient session = Opened();
   const uint64_t asked = session.Next(kLimits).number;
   SECTION("forgotten") {
-    CHECK(session.OnAnswer(asked, wire::kFetchSessionIdNotFound, 0) == Verdict::kForgotten);
+    CHECK(session.OnResponse(asked, wire::kFetchSessionIdNotFound, 0) == Verdict::kForgotten);
     CHECK(Next(session) == "0/0: +1.0@5 +1.1@6 +2.0@7");
   }
   SECTION("lost") {
     session.OnLost(asked);
     CHECK_FALSE(session.is_open());
-    const FetchSession::Question anew = session.Next(kLimits);
+    const FetchSessionClient::NumberedRequest anew = session.Next(kLimits);
     CHECK(Show(*anew.request) == "9/0: +1.0@5 +1.1@6 +2.0@7");  // the old one is closed with it
     // An answer to the old one still counts, an error doesn't.
-    CHECK(session.AskedFor({kOrders, 0}, asked) == At(5));
-    CHECK(session.OnAnswer(asked, wire::kFetchSessionIdNotFound, 0) == Verdict::kOvertaken);
+    CHECK(session.PositionIn({kOrders, 0}, asked) == At(5));
+    CHECK(session.OnResponse(asked, wire::kFetchSessionIdNotFound, 0) == Verdict::kOvertaken);
     CHECK(session.is_opening());
-    CHECK(session.OnAnswer(anew.number, wire::kNone, 10) == Verdict::kGood);
+    CHECK(session.OnResponse(anew.number, wire::kNone, 10) == Verdict::kGood);
     CHECK(Next(session) == "10/1:");
   }
   SECTION("closed, since nothing was left in it for a moment") {
-    CHECK(session.OnAnswer(asked, wire::kNone, 0) == Verdict::kGood);
+    CHECK(session.OnResponse(asked, wire::kNone, 0) == Verdict::kGood);
     CHECK(Next(session) == "0/0: +1.0@5 +1.1@6 +2.0@7");
   }
   SECTION("refused as a whole") {
-    CHECK(session.OnAnswer(asked, wire::kClusterAuthorizationFailed, 0) == Verdict::kRefused);
+    CHECK(session.OnResponse(asked, wire::kClusterAuthorizationFailed, 0) == Verdict::kRefused);
   }
 }
 
 TEST_CASE("K-F10: a leader without room for sessions hears everything each time, and may keep it waiting") {
-  FetchSession session;
+  FetchSessionClient session;
   session.Set({kOrders, 0}, At(5), Offset(4));
-  const FetchSession::Question first = session.Next(kLimits);
-  CHECK(session.OnAnswer(first.number, wire::kNone, 0) == Verdict::kGood);
-  const FetchSession::Question second = session.Next(kLimits);
+  const FetchSessionClient::NumberedRequest first = session.Next(kLimits);
+  CHECK(session.OnResponse(first.number, wire::kNone, 0) == Verdict::kGood);
+  const FetchSessionClient::NumberedRequest second = session.Next(kLimits);
   CHECK(Show(*second.request) == "0/0: +1.0@5");
   CHECK(second.request->max_wait_ms == 500);
 }

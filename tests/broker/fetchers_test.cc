@@ -39,10 +39,10 @@ class ScriptedLeaders final : public ReplicaChannel {
   std::deque<AskedOffsets> offsets;
 };
 
-struct FetchersFixture : Hosts {
-  explicit FetchersFixture(uint64_t reserve_bytes = 0) : Hosts(reserve_bytes) {
+struct FetchersFixture : Partitions {
+  explicit FetchersFixture(uint64_t reserve_bytes = 0) : Partitions(reserve_bytes) {
     fetchers = Fetchers::Make(context, &leaders);
-    context->on_fetch = [this](const std::shared_ptr<PartitionHost>& host, const partition::Replica& replica) {
+    context->on_fetch = [this](const std::shared_ptr<Partition>& host, const partition::Replica& replica) {
       fetchers->OnChange(host, replica);
     };
     fetchers->SetBrokerEpoch(BrokerEpoch(10));
@@ -110,10 +110,10 @@ std::string Named(const ScriptedLeaders::Asked& asked) {
 
 TEST_CASE("Nothing is fetched before the broker is registered") {
   FetchersFixture f;
-  Hosts unregistered;
+  Partitions unregistered;
   ScriptedLeaders leaders;
   const auto fetchers = Fetchers::Make(unregistered.context, &leaders);
-  unregistered.context->on_fetch = [&](const std::shared_ptr<PartitionHost>& host, const partition::Replica& replica) {
+  unregistered.context->on_fetch = [&](const std::shared_ptr<Partition>& host, const partition::Replica& replica) {
     fetchers->OnChange(host, replica);
   };
   unregistered.Assign(0, 2, 4);

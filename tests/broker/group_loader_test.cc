@@ -27,7 +27,7 @@ class Notes final : public groups::Coordinator {
     return absl::OkStatus();
   }
   void Start(groups::Now, MetadataImagePtr, groups::Effects*) override {}
-  void Ask(groups::Now, const groups::Caller&, uint64_t, groups::Request, groups::Effects*) override {}
+  void Handle(groups::Now, const groups::Caller&, uint64_t, groups::Request, groups::Effects*) override {}
   void OnTime(groups::Now, groups::Effects*) override {}
   [[nodiscard]] Instant next_deadline() const override { return Instant::Infinite(); }
   void OnMetadata(groups::Now, MetadataImagePtr, groups::Effects*) override {}

@@ -13,13 +13,13 @@ namespace {
 
 TEST_CASE("A fetch session refuses positions and answers that can't be") {
   CHECK(Breaks("position.start <= position.from",
-               [] { FetchSession().Set(PartitionId(), {.from = Offset(1), .start = Offset(2)}, Offset(0)); }));
-  CHECK(Breaks("number <= last_number_", [] { (void)FetchSession().OnAnswer(1, wire::kNone, 0); }));
+               [] { FetchSessionClient().Set(PartitionId(), {.from = Offset(1), .start = Offset(2)}, Offset(0)); }));
+  CHECK(Breaks("number <= last_number_", [] { (void)FetchSessionClient().OnResponse(1, wire::kNone, 0); }));
 }
 
 TEST_CASE("A request is answered once, also when its parts report too often") {
   int answers = 0;
-  PendingAnswer<int> pending([&answers](int) { ++answers; });
+  PendingResponse<int> pending([&answers](int) { ++answers; });
   pending.response = 0;
   pending.Done();
   CHECK(Breaks("left >= 0", [&] { pending.Done(); }));
@@ -31,7 +31,7 @@ TEST_CASE("A walk over pieces reads and cuts only at a batch that it has found")
   const BatchWalk walk(pieces);
   std::string bytes;
   CHECK(Breaks("size_ > 0", [&] { CHECK_FALSE(walk.ReadBatch(&bytes).ok()); }));
-  CHECK(Breaks("at.in_slice_ <", [&] { BatchWalk::CutBefore(walk, &pieces); }));
+  CHECK(Breaks("at.in_slice_ <", [&] { BatchWalk::TruncateBefore(walk, &pieces); }));
 }
 
 }  // namespace

@@ -11,11 +11,11 @@ namespace quorate::broker {
 namespace {
 
 // Broker 1 leads; 3 isn't in the ISR.
-struct ProposalsFixture : Hosts {
+struct ProposalsFixture : Partitions {
   ProposalsFixture() {
     context->options.replica_lag_time_max = absl::Seconds(30);
     proposals = IsrProposals::Make(context, &controller);
-    context->on_isr = [this](const std::shared_ptr<PartitionHost>& host) { proposals->OnChange(host); };
+    context->on_isr = [this](const std::shared_ptr<Partition>& host) { proposals->OnChange(host); };
     proposals->SetBrokerEpoch(BrokerEpoch(10));
     Assign(0, 1, 4, {1, 2});
     Follow(0, 2);
@@ -29,7 +29,7 @@ struct ProposalsFixture : Hosts {
 
   // Broker `id` has everything.
   void Follow(int32_t partition, int id) {
-    all.at(partition)->Tell([this, id](partition::Replica& replica, partition::Effects* out) {
+    all.at(partition)->Notify([this, id](partition::Replica& replica, partition::Effects* out) {
       const partition::FollowerFetch fetch{
           NodeId(id), BrokerEpoch(id * 10), replica.end(), replica.start(), replica.assignment().leader_epoch, -1};
       replica.OnFollowerFetch(machine.clock.Now(), fetch, out);

@@ -55,7 +55,7 @@ struct HostedLife {
     context->executor = &machine->executor;
     context->journal = machine->journal.get();
     context->log_sink = NullLogSink();
-    host = std::make_shared<PartitionHost>(context, kPartition, "orders", 1);
+    host = std::make_shared<Partition>(context, kPartition, "orders", 1);
     PartitionInfo info;
     for (const int id : replicas) info.replicas.push_back(NodeId(id));
     info.isr = info.replicas;
@@ -82,8 +82,8 @@ struct HostedLife {
   }
 
   Machine* const machine;
-  std::shared_ptr<HostContext> context = std::make_shared<HostContext>();
-  std::shared_ptr<PartitionHost> host;
+  std::shared_ptr<BrokerContext> context = std::make_shared<BrokerContext>();
+  std::shared_ptr<Partition> host;
 };
 
 TEST_CASE("records are acknowledged when they are on disk, and not before", "[replicas_host]") {
@@ -188,7 +188,7 @@ TEST_CASE("a replica that breaks an invariant answers whoever waits, and its nod
   machine.Run();
   CHECK_FALSE(waiting->has_value());
   const std::string broken = BrokenInvariant([&] {
-    life.host->Tell([](partition::Replica& replica, partition::Effects* out) {
+    life.host->Notify([](partition::Replica& replica, partition::Effects* out) {
       // None of this may be carried out.
       out->log.push_back({.kind = partition::LogChange::Kind::kReset, .offset = Offset(0)});
       QUORATE_INVARIANT(replica.end() == Offset(99), "end=", replica.end().value());
@@ -209,13 +209,13 @@ TEST_CASE("the last one who holds a host may be one of its own tasks", "[replica
   Machine machine;
   HostedLife life(&machine);
   int ran = 0;
-  std::shared_ptr<PartitionHost> host = std::move(life.host);
-  PartitionHost* const bare = host.get();
-  std::weak_ptr<PartitionHost> watched = host;
-  bare->Tell([&, host = std::move(host)](partition::Replica&, partition::Effects*) mutable {
+  std::shared_ptr<Partition> host = std::move(life.host);
+  Partition* const bare = host.get();
+  std::weak_ptr<Partition> watched = host;
+  bare->Notify([&, host = std::move(host)](partition::Replica&, partition::Effects*) mutable {
     // More than one turn of the strand: it goes on elsewhere, and still has its host.
     for (int i = 0; i < 100; ++i) {
-      host->Tell([&ran](partition::Replica&, partition::Effects*) { ++ran; });
+      host->Notify([&ran](partition::Replica&, partition::Effects*) { ++ran; });
     }
     host->Close(wire::kNotLeaderOrFollower, false);
     host.reset();

@@ -16,8 +16,8 @@ namespace quorate::broker {
 inline const TopicId kTopic(Uuid(1, 1000));  // journal::Key's
 
 // Broker 1 holds partitions of one topic.
-struct Hosts {
-  explicit Hosts(uint64_t reserve_bytes = 0) {
+struct Partitions {
+  explicit Partitions(uint64_t reserve_bytes = 0) {
     machine.options.reserve_bytes = reserve_bytes;
     REQUIRE(machine.Start().ok());
     context->options.self = NodeId(1);
@@ -28,16 +28,16 @@ struct Hosts {
     context->journal = machine.journal.get();
     context->log_sink = NullLogSink();
   }
-  ~Hosts() {
-    for (auto& [index, host] : all) host->Close(wire::kNotLeaderOrFollower, false);
+  ~Partitions() {
+    for (auto& [index, partition] : all) partition->Close(wire::kNotLeaderOrFollower, false);
     machine.Run();
   }
 
   // Replicas on brokers 1, 2 and 3; `leader` leads.
-  void Assign(int32_t partition, int leader, int32_t leader_epoch, std::vector<int> isr = {1, 2, 3}) {
-    std::shared_ptr<PartitionHost>& host = all[partition];
-    if (host == nullptr) {
-      host = std::make_shared<PartitionHost>(context, PartitionId{kTopic, partition}, "orders", 1);
+  void Assign(int32_t index, int leader, int32_t leader_epoch, std::vector<int> isr = {1, 2, 3}) {
+    std::shared_ptr<Partition>& partition = all[index];
+    if (partition == nullptr) {
+      partition = std::make_shared<Partition>(context, PartitionId{kTopic, index}, "orders", 1);
     }
     PartitionInfo info;
     info.replicas = {NodeId(1), NodeId(2), NodeId(3)};
@@ -45,25 +45,25 @@ struct Hosts {
     info.leader = NodeId(leader);
     info.leader_epoch = leader_epoch;
     info.partition_epoch = ++partition_epoch;
-    host->Assign(info, {{NodeId(2), BrokerEpoch(20), true}, {NodeId(3), BrokerEpoch(30), true}});
+    partition->Assign(info, {{NodeId(2), BrokerEpoch(20), true}, {NodeId(3), BrokerEpoch(30), true}});
     machine.Run();
   }
 
   // What the replica knows of itself.
   template <typename F>
-  auto Ask(int32_t partition, F ask) {
+  auto Ask(int32_t index, F ask) {
     std::optional<decltype(ask(std::declval<const partition::Replica&>()))> answer;
-    all.at(partition)->Tell([&](partition::Replica& replica, partition::Effects*) { answer = ask(replica); });
+    all.at(index)->Notify([&](partition::Replica& replica, partition::Effects*) { answer = ask(replica); });
     machine.Run();
     return answer.value();
   }
-  int64_t End(int32_t partition) {
-    return Ask(partition, [](const partition::Replica& replica) { return replica.end().value(); });
+  int64_t End(int32_t index) {
+    return Ask(index, [](const partition::Replica& replica) { return replica.end().value(); });
   }
 
   journal::Machine machine;
-  std::shared_ptr<HostContext> context = std::make_shared<HostContext>();
-  std::map<int32_t, std::shared_ptr<PartitionHost>> all;
+  std::shared_ptr<BrokerContext> context = std::make_shared<BrokerContext>();
+  std::map<int32_t, std::shared_ptr<Partition>> all;
   int32_t partition_epoch = 0;
 };
 

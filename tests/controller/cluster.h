@@ -90,7 +90,7 @@ class Cluster {
     }
   }
   // What brokers left to be done at partitions; returns in how many decisions.
-  int Upkeep() {
+  int PartitionSweeper() {
     int slices = 0;
     for (; controller_.has_upkeep(); ++slices) {
       REQUIRE(controller_.NextDeadline() <= now_);

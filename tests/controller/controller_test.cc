@@ -281,7 +281,7 @@ TEST_CASE("I-17, I-22: random histories in slices keep the metadata legal, and e
   for (int step = 0; step < 400; ++step) {
     storm.Step();
     if (step % 50 != 0) continue;
-    storm.cluster().Upkeep();
+    storm.cluster().PartitionSweeper();
     const absl::Status legal = metadata::CheckImage(*storm.cluster().image());
     INFO(legal.message());
     REQUIRE(legal.ok());

@@ -19,7 +19,7 @@ ControllerConfig Config(absl::Duration interval) {
 // One of these brokers leaves and comes back, and its partitions are in sync again.
 void Restart(Cluster& cluster, int broker, const std::vector<PartitionId>& partitions) {
   cluster.Fence(broker);
-  cluster.Upkeep();
+  cluster.PartitionSweeper();
   REQUIRE_FALSE(cluster.Send(cluster.Beat(broker)).is_fenced);
   for (const PartitionId& id : partitions) {
     const PartitionInfo now = cluster.At(id);

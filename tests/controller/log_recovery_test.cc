@@ -27,7 +27,7 @@ struct ProofCluster : Cluster {
   void Stop(std::initializer_list<int> brokers) {
     for (const int broker : brokers) {
       Fence(broker);
-      Upkeep();
+      PartitionSweeper();
     }
   }
   void Restart(int broker, bool has_proof) {
@@ -39,11 +39,11 @@ struct ProofCluster : Cluster {
     BrokerRegistrationRequest request = Registration(broker, ++incarnation);
     if (has_proof) request.previous_epoch = image()->FindBroker(NodeId(broker))->epoch;
     if (!Take(controller().RegisterBroker(request, ctx())).ok()) {
-      Upkeep();
+      PartitionSweeper();
       REQUIRE(Take(controller().RegisterBroker(request, ctx())).ok());
     }
     REQUIRE_FALSE(Send(Beat(broker)).is_fenced);
-    Upkeep();
+    PartitionSweeper();
   }
   void RestartAllWithoutProof() {
     Stop({3, 2, 1});
@@ -201,7 +201,7 @@ TEST_CASE("an unclean election takes the best log that was reported") {
   REQUIRE(c.At(c.id).leader == kNoNode);
   SECTION("by the setting") {
     REQUIRE(c.Configure(kProofTopic, "unclean.leader.election.enable", "true").ok());
-    c.Upkeep();
+    c.PartitionSweeper();
   }
   SECTION("by an operator") {
     ElectLeadersRequest request;

@@ -73,7 +73,7 @@ TEST_CASE("a dead broker is out of service at once, and what it led is led by ot
   CHECK(slices == large.Slices(led));
   CHECK(large.image().IsrCount(NodeId(1)) == static_cast<size_t>(kPartitions - led));
   // One more: a slice isn't filled up with partitions of another kind.
-  CHECK(large.cluster.Upkeep() <= large.Slices(kPartitions - led) + 1);
+  CHECK(large.cluster.PartitionSweeper() <= large.Slices(kPartitions - led) + 1);
   CHECK(large.image().IsrCount(NodeId(1)) == 0);
   CHECK(large.cluster.TakeLargest() <= kSlice);
 }
@@ -98,7 +98,7 @@ TEST_CASE("F-B07: a new controller goes on in the middle of a fence, and the dea
   const auto refused = large.cluster.Take(large.cluster.controller().AlterPartition(request, large.cluster.ctx()));
   REQUIRE(refused.ok());
   CHECK(KafkaErrorOf(refused->partitions[0].status) == kIneligibleReplica);
-  large.cluster.Upkeep();
+  large.cluster.PartitionSweeper();
   large.CheckEach([](const PartitionInfo& p) { return p.leader != NodeId(1) && p.isr.size() == 2; });
   CHECK(large.cluster.TakeLargest() <= kSlice);
 }
@@ -112,7 +112,7 @@ TEST_CASE("who returns in the middle leads again only in new leader epochs") {
     REQUIRE(large.cluster.Take(large.cluster.controller().Tick(large.cluster.ctx())).ok());
   }
   CHECK(large.image().LeaderCount(NodeId(1)) == 0);
-  large.cluster.Upkeep();
+  large.cluster.PartitionSweeper();
   // It has all that was acknowledged, so what it only followed needn't change at all.
   large.CheckEach([](const PartitionInfo& p) { return p.leader_epoch == (p.replicas[0] == NodeId(1) ? 1 : 0); });
 }
@@ -121,7 +121,7 @@ TEST_CASE("F-B03: who lost its disk leaves all ISRs before it is registered") {
   Large large;
   for (int id : {1, 2, 3}) {
     large.Die(id);
-    large.cluster.Upkeep();
+    large.cluster.PartitionSweeper();
   }
   REQUIRE(large.image().IsrCount(NodeId(3)) == kPartitions);
   // The last one died alone, so it is alone in the ISRs and stays there.
@@ -130,7 +130,7 @@ TEST_CASE("F-B03: who lost its disk leaves all ISRs before it is registered") {
   Large together;
   together.cluster.Pass(absl::Seconds(10));
   REQUIRE(together.cluster.Take(together.cluster.controller().Tick(together.cluster.ctx())).ok());
-  together.cluster.Upkeep();
+  together.cluster.PartitionSweeper();
   together.CheckEach([](const PartitionInfo& p) { return p.leader == kNoNode && p.isr.size() == 3; });
   int tries = 0;
   for (bool registered = false; !registered; ++tries) {
@@ -143,7 +143,7 @@ TEST_CASE("F-B03: who lost its disk leaves all ISRs before it is registered") {
   CHECK(tries > 10);
   CHECK(together.image().IsrCount(NodeId(1)) == 0);
   CHECK_FALSE(together.cluster.Send(together.cluster.Beat(1)).is_fenced);
-  together.cluster.Upkeep();
+  together.cluster.PartitionSweeper();
   together.CheckEach([](const PartitionInfo& p) { return p.leader == kNoNode && p.isr.size() == 2; });
 }
 
@@ -156,7 +156,7 @@ TEST_CASE("F-B06: after a power cut, whoever comes back first leads, slice by sl
   while (large.cluster.Send(large.cluster.Beat(2)).is_fenced) {
     REQUIRE(large.cluster.Take(large.cluster.controller().Tick(large.cluster.ctx())).ok());
   }
-  large.cluster.Upkeep();
+  large.cluster.PartitionSweeper();
   large.CheckEach([](const PartitionInfo& p) { return p.leader == NodeId(2) && p.isr.size() == 1; });
   CHECK(large.cluster.TakeLargest() <= kSlice);
   CHECK(large.cluster.controller().unclean_elections() == 0);
@@ -195,7 +195,7 @@ TEST_CASE("a broker with many partitions is removed, and its id is free once it 
   CHECK(large.image().FindBroker(NodeId(1)) == nullptr);
   const auto early = large.cluster.controller().RegisterBroker(Back(1, false), large.cluster.ctx());
   CHECK(KafkaErrorOf(early.status()) == kDuplicateBrokerRegistration);
-  large.cluster.Upkeep();
+  large.cluster.PartitionSweeper();
   large.CheckEach([](const PartitionInfo& p) { return p.leader != NodeId(1) && p.isr.size() == 2; });
   CHECK(large.cluster.Take(large.cluster.controller().RegisterBroker(Back(1, false), large.cluster.ctx())).ok());
   CHECK(large.cluster.TakeLargest() <= kSlice);
@@ -206,12 +206,12 @@ TEST_CASE("a slice isn't decided on a draft whose records its image lacks", "[co
   large.Die(1);
   const ControllerConfig config = Large::Config();
   const LogReports reports;
-  Upkeep upkeep(config, reports);
-  upkeep.Begin(large.image());
-  REQUIRE(upkeep.pending());
+  PartitionSweeper sweeper(config, reports);
+  sweeper.Begin(large.image());
+  REQUIRE(sweeper.pending());
   Draft draft(large.cluster.image(), large.image().provenance().end);
   draft.Add(metadata::NoOpRecord{});
-  CHECK(Breaks("draft.is_settled()", [&] { upkeep.Decide(draft); }));
+  CHECK(Breaks("draft.is_settled()", [&] { sweeper.Decide(draft); }));
   CHECK(draft.size() == 1);
 }
 

@@ -45,7 +45,7 @@ class OneGroup {
   Response AskAny(const Request& request, int16_t version) {
     const uint64_t token = ++last_token_;
     With([&](Event* event) {
-      group_->Ask(event, {.version = version, .client_id = "client", .host = "/127.0.0.1"}, token, request);
+      group_->Handle(event, {.version = version, .client_id = "client", .host = "/127.0.0.1"}, token, request);
     });
     REQUIRE(answers_.size() == 1);
     REQUIRE(answers_.front().token == token);
@@ -104,7 +104,7 @@ class OneGroup {
   std::unique_ptr<ConsumerGroup> group_;
   Now now_{.time = Instant::FromNanos(1'000'000'000), .wall_ms = 1'700'000'000'000};
   Xoshiro random_{3};
-  std::vector<Answer> answers_;
+  std::vector<Reply> answers_;
   uint64_t last_token_ = 0;
 };
 
@@ -112,7 +112,7 @@ class OneGroup {
 struct Words {
   std::optional<int32_t> epoch = {};
   std::optional<std::vector<std::string>> topics = {};
-  std::optional<std::string> expression = {};
+  std::optional<std::string> regex = {};
   std::optional<std::string> assignor = {};
   std::optional<std::string> owns = {};  // "t:0,1 u:3"
   int32_t rebalance_timeout_ms = -1;
@@ -141,7 +141,7 @@ class Consumer {
     request.member_epoch = words.epoch.value_or(epoch_);
     request.rebalance_timeout_ms = words.rebalance_timeout_ms;
     request.subscribed_topic_names = words.topics;
-    request.subscribed_topic_regex = words.expression;
+    request.subscribed_topic_regex = words.regex;
     request.server_assignor = words.assignor;
     if (words.owns.has_value()) request.topic_partitions = Owned(*words.owns);
     const auto response = world_.Ask(request);

@@ -177,7 +177,7 @@ TEST_CASE("an expression subscribes to topics that come later") {
   world.topics.Create("mails", 1);
   world.topics.Create("orders", 2);
   Consumer a(&world, "A");
-  Words words{.epoch = 0, .expression = "(orders|mails).*", .owns = "", .rebalance_timeout_ms = 1000};
+  Words words{.epoch = 0, .regex = "(orders|mails).*", .owns = "", .rebalance_timeout_ms = 1000};
   CHECK(a.Beat(words) == "2 mails:0 orders:0,1");
   world.topics.Create("mails-eu", 1);
   world.topics.Create("else", 1);
@@ -186,9 +186,9 @@ TEST_CASE("an expression subscribes to topics that come later") {
   CHECK(a.Beat() == "3 mails:0 orders:0,1 mails-eu:0");
   CHECK(world.group().CheckDelete("mails-eu") == wire::kGroupSubscribedToTopic);
   CHECK(world.group().CheckDelete("else") == 0);
-  CHECK(a.Beat({.expression = "("}) == "error 128");
-  CHECK(a.Beat({.topics = {{"orders"}}, .expression = ""}) == "3 orders:0,1");
-  words.expression = "";
+  CHECK(a.Beat({.regex = "("}) == "error 128");
+  CHECK(a.Beat({.topics = {{"orders"}}, .regex = ""}) == "3 orders:0,1");
+  words.regex = "";
   words.topics = {"else"};
   CHECK(Consumer(&world, "B").Beat(words) == "3 nothing");
 }
@@ -198,8 +198,8 @@ TEST_CASE("many expressions take turns, and cause one change") {
   std::vector<Consumer> members;
   for (int i = 0; i < 20; ++i) {
     members.emplace_back(&world, absl::StrCat("m", i));
-    const std::string expression = absl::StrCat("t.*", i % 10, i < 10 ? "" : ".*");
-    members.back().Beat({.epoch = 0, .expression = expression, .owns = "", .rebalance_timeout_ms = 1000});
+    const std::string regex = absl::StrCat("t.*", i % 10, i < 10 ? "" : ".*");
+    members.back().Beat({.epoch = 0, .regex = regex, .owns = "", .rebalance_timeout_ms = 1000});
   }
   world.Pass(absl::Seconds(2));
   for (Consumer& member : members) CHECK(member.Beat() == "21");

@@ -80,8 +80,8 @@ TEST_CASE("members of both protocols") {
 }
 
 TEST_CASE("what an expression stands for") {
-  const ExpressionValue value{.topics = {"t", "u"}, .metadata_offset = 99, .resolved_ms = 1797983400969};
-  const absl::StatusOr<ExpressionValue> read = DecodeExpression(EncodeExpression(value));
+  const RegexValue value{.topics = {"t", "u"}, .metadata_offset = 99, .resolved_ms = 1797983400969};
+  const absl::StatusOr<RegexValue> read = DecodeRegex(EncodeRegex(value));
   REQUIRE(read.ok());
   CHECK(*read == value);
 }

@@ -58,7 +58,7 @@ void ConsumerWorld::Commit() {
   uncommitted_.clear();
   for (Uncommitted& event : events) {
     log_.insert(log_.end(), event.records.begin(), event.records.end());
-    for (const Answer& answer : event.answers) Deliver(answer);
+    for (const Reply& answer : event.answers) Deliver(answer);
   }
 }
 
@@ -66,17 +66,17 @@ void ConsumerWorld::Send(const Request& request, const std::string& from) {
   const uint64_t token = sent_.size();
   sent_.push_back({from, stage_.now.time});
   if (Chance(world_.lost_percent)) return;
-  Effects effects =
-      With([&](Event* event) { group_->Ask(event, {.version = 1, .client_id = "c", .host = "/h"}, token, request); });
+  Effects effects = With(
+      [&](Event* event) { group_->Handle(event, {.version = 1, .client_id = "c", .host = "/h"}, token, request); });
   if (effects.responses.size() != 1) stage_.violations.emplace_back("a request without an answer");
   const bool waits = effects.responses.front().after_log;
   if (!waits) Deliver(effects.responses.front());
-  uncommitted_.push_back({std::move(effects.append), waits ? std::move(effects.responses) : std::vector<Answer>()});
+  uncommitted_.push_back({std::move(effects.append), waits ? std::move(effects.responses) : std::vector<Reply>()});
   if (Chance(world_.failed_percent)) Restart();
   if (!Chance(world_.uncommitted_percent)) Commit();
 }
 
-void ConsumerWorld::Deliver(const Answer& answer) {
+void ConsumerWorld::Deliver(const Reply& answer) {
   const Sent sent = sent_[answer.token];
   if (Chance(world_.lost_percent)) return;
   for (ModelConsumer& consumer : consumers_) {
@@ -117,13 +117,12 @@ void ConsumerWorld::Add(std::optional<std::string> instance) {
 
 void ConsumerWorld::Wish(ModelConsumer* consumer) {
   std::vector<std::string> topics;
-  std::string expression;
-  if (!world_.same_topics && stage_.random.Below(4) == 0)
-    expression = stage_.random.Below(2) == 0 ? "odd.*" : "e.*[02]";
+  std::string regex;
+  if (!world_.same_topics && stage_.random.Below(4) == 0) regex = stage_.random.Below(2) == 0 ? "odd.*" : "e.*[02]";
   for (uint64_t topic = 0; topic < 6; ++topic) {
     if (world_.same_topics || stage_.random.Below(2) == 0) topics.push_back(NameOf(topic));
   }
-  consumer->Subscribe(std::move(topics), std::move(expression));
+  consumer->Subscribe(std::move(topics), std::move(regex));
 }
 
 // ---- What happens to them ----
@@ -208,8 +207,8 @@ bool ConsumerWorld::Settled() {
 
 std::string ConsumerWorld::Text(ConsumerGroup* group) {
   const Effects effects = With([&](Event* event) {
-    group->Ask(event, Caller{.version = 1, .client_id = "", .host = ""}, 0,
-               wire::ConsumerGroupDescribeRequest{.group_ids = {"g"}});
+    group->Handle(event, Caller{.version = 1, .client_id = "", .host = ""}, 0,
+                  wire::ConsumerGroupDescribeRequest{.group_ids = {"g"}});
   });
   return wire::ToText(std::get<wire::ConsumerGroupDescribeResponse>(effects.responses.at(0).response), 1);
 }

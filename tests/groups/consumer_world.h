@@ -53,7 +53,7 @@ class ConsumerWorld {
   void Send(const Request& request, const std::string& from);
 
   void Commit();
-  void Deliver(const Answer& answer);
+  void Deliver(const Reply& answer);
   void Restart();
   void CheckReaders();
   std::unique_ptr<ConsumerGroup> Replayed();
@@ -73,7 +73,7 @@ class ConsumerWorld {
   };
   struct Uncommitted {
     std::vector<Record> records;
-    std::vector<Answer> answers;
+    std::vector<Reply> answers;
   };
   std::vector<Uncommitted> uncommitted_;
   std::vector<Sent> sent_;  // by token

@@ -65,10 +65,10 @@ TEST_CASE("damaged records do no harm", "[groups]") {
       coordinator->OnTime(now, &effects);
     }
     const Caller caller{.version = 3, .client_id = "c", .host = ""};
-    coordinator->Ask(now, caller, 1, JoinRequest({}), &effects);
-    coordinator->Ask(now, caller, 2, wire::ListGroupsRequest(), &effects);
-    coordinator->Ask(now, caller, 3, wire::DescribeGroupsRequest{{"g"}}, &effects);
-    coordinator->Ask(now, caller, 4, wire::DeleteGroupsRequest{{"new"}}, &effects);
+    coordinator->Handle(now, caller, 1, JoinRequest({}), &effects);
+    coordinator->Handle(now, caller, 2, wire::ListGroupsRequest(), &effects);
+    coordinator->Handle(now, caller, 3, wire::DescribeGroupsRequest{{"g"}}, &effects);
+    coordinator->Handle(now, caller, 4, wire::DeleteGroupsRequest{{"new"}}, &effects);
     REQUIRE(effects.responses.size() >= 2);
   }
   CHECK(refused > 1000);

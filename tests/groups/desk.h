@@ -34,7 +34,7 @@ class Desk {
     const Caller caller{
         .version = version < 0 ? latest : static_cast<int16_t>(version), .client_id = "me", .host = "/127.0.0.1"};
     Effects effects;
-    coordinator_->Ask(Time(), caller, token, std::move(request), &effects);
+    coordinator_->Handle(Time(), caller, token, std::move(request), &effects);
     Take(effects);
     return token;
   }

@@ -23,9 +23,9 @@ void PutText(wire::Writer* out, absl::string_view text) {
 
 }  // namespace
 
-void ModelConsumer::Subscribe(std::vector<std::string> topics, std::string expression) {
+void ModelConsumer::Subscribe(std::vector<std::string> topics, std::string regex) {
   topics_ = std::move(topics);
-  expression_ = std::move(expression);
+  expression_ = std::move(regex);
   says_all_ = true;
   next_ = Next::kJoin;
   beats_at_ = stage_->now.time;

@@ -47,7 +47,7 @@ class ModelConsumer {
  public:
   ModelConsumer(ConsumerStage* stage, ConsumerSettings settings) : stage_(stage), settings_(std::move(settings)) {}
 
-  void Subscribe(std::vector<std::string> topics, std::string expression);
+  void Subscribe(std::vector<std::string> topics, std::string regex);
   // Does the work that is due, and returns the request to send now.
   std::optional<Request> Poll();
   void OnAnswer(Instant sent, const Response& response);

@@ -10,9 +10,9 @@
 namespace quorate::groups {
 namespace {
 
-std::vector<std::string> Find(const std::string& expression, const MetadataImagePtr& image, int* slices = nullptr) {
-  REQUIRE(CheckExpression(expression).ok());
-  TopicSearch search(expression, image);
+std::vector<std::string> Find(const std::string& regex, const MetadataImagePtr& image, int* slices = nullptr) {
+  REQUIRE(CheckRegex(regex).ok());
+  TopicSearch search(regex, image);
   while (!search.Continue()) {
   }
   if (slices != nullptr) *slices = search.slices();
@@ -37,13 +37,13 @@ TEST_CASE("an expression stands for the topics whose whole name matches") {
 }
 
 TEST_CASE("expressions that can't be, or would take too much, are refused") {
-  CHECK(CheckExpression("(").message() == "missing ): (");
-  CHECK_FALSE(CheckExpression("(?=x)y").ok());  // RE2 never looks ahead
-  CHECK_FALSE(CheckExpression("((a{100}){100}){100}").ok());
-  CHECK_FALSE(CheckExpression(std::string(40'000, 'a')).ok());
+  CHECK(CheckRegex("(").message() == "missing ): (");
+  CHECK_FALSE(CheckRegex("(?=x)y").ok());  // RE2 never looks ahead
+  CHECK_FALSE(CheckRegex("((a{100}){100}){100}").ok());
+  CHECK_FALSE(CheckRegex(std::string(40'000, 'a')).ok());
   std::string list = "t0";
   for (int i = 1; i < 1000; ++i) absl::StrAppend(&list, "|some-topic-", i);
-  CHECK(CheckExpression(list).ok());
+  CHECK(CheckRegex(list).ok());
 }
 
 // Each step of this one takes as long as it can: what was read may still match in hundreds of ways.

@@ -106,7 +106,7 @@ void WorldHost::Receive(int number, const Request& request, int16_t version,
                   .acknowledged = referee_.acknowledged(),
                   .since = stage_.now()};
   const Caller caller{.version = version, .client_id = absl::StrCat("c", number), .host = "/127.0.0.1"};
-  Do([&](Coordinator& c, Effects* out) { c.Ask(stage_.Time(), caller, token, request, out); });
+  Do([&](Coordinator& c, Effects* out) { c.Handle(stage_.Time(), caller, token, request, out); });
 }
 
 void WorldHost::CheckReplay() {

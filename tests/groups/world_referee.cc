@@ -16,7 +16,7 @@ namespace {
 template <typename Answered, typename Asked>
 Answered Probe(Coordinator* coordinator, Now now, Asked request, int16_t version) {
   Effects effects;
-  coordinator->Ask(now, {.version = version, .client_id = "", .host = ""}, UINT64_MAX, std::move(request), &effects);
+  coordinator->Handle(now, {.version = version, .client_id = "", .host = ""}, UINT64_MAX, std::move(request), &effects);
   return std::get<Answered>(effects.responses.at(0).response);
 }
 

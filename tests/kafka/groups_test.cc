@@ -22,8 +22,8 @@ namespace {
 // Leads some partitions. Says of each group to which partition it was sent, and answers when it is told to.
 class PartitionsOfGroups final : public broker::GroupCoordinators {
  public:
-  void Ask(int32_t partition, groups::Caller caller, groups::Request request,
-           broker::ResponseCallback<groups::Response> answer) override {
+  void Handle(int32_t partition, groups::Caller caller, groups::Request request,
+              broker::ResponseCallback<groups::Response> answer) override {
     callers.push_back(caller);
     const bool leads = std::count(led.begin(), led.end(), partition) > 0;
     groups::Response response = groups::Refuse(request, caller.version, leads ? error : wire::kNotCoordinator);

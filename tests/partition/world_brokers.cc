@@ -224,8 +224,8 @@ void WorldBrokers::Fetch(int id) {
   WorldNode& self = stage_.node(id);
   const std::optional<FetchPosition> asked = self.replica->NextFetch(stage_.now());
   if (!asked.has_value()) {
-    if (self.replica->paused_until() > stage_.now()) {
-      stage_.OnNode(id, self.replica->paused_until() - stage_.now(), [this, id](WorldNode&) { Fetch(id); });
+    if (self.replica->backoff_until() > stage_.now()) {
+      stage_.OnNode(id, self.replica->backoff_until() - stage_.now(), [this, id](WorldNode&) { Fetch(id); });
     }
     return;
   }

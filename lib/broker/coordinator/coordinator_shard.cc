@@ -72,16 +72,16 @@ std::optional<Offset> GroupBatches::needed() const {
   return open_.front().end;
 }
 
-GroupHost::GroupHost(std::shared_ptr<const GroupContext> context, PartitionId id)
+CoordinatorShard::CoordinatorShard(std::shared_ptr<const GroupContext> context, PartitionId id)
     : context_(std::move(context)),
       id_(id),
-      strand_(context_->hosts->executor, nullptr, nullptr, [this] { return shared_from_this(); }) {}
+      strand_(context_->broker->executor, nullptr, nullptr, [this] { return shared_from_this(); }) {}
 
-groups::Now GroupHost::Now() const { return {context_->hosts->clock->Now(), context_->hosts->WallMs()}; }
+groups::Now CoordinatorShard::Now() const { return {context_->broker->clock->Now(), context_->broker->WallMs()}; }
 
 // ---- Metadata changes ----
 
-void GroupHost::Lead(int32_t leader_epoch) {
+void CoordinatorShard::Lead(int32_t leader_epoch) {
   Enter([this, leader_epoch] {
     if (state_ == State::kResigned || leader_epoch <= leader_epoch_) return;
     leader_epoch_ = leader_epoch;
@@ -91,13 +91,13 @@ void GroupHost::Lead(int32_t leader_epoch) {
   });
 }
 
-void GroupHost::Load() {
+void CoordinatorShard::Load() {
   Enter([this] {
     if (state_ == State::kIdle) BeginLoading();
   });
 }
 
-void GroupHost::Resign(wire::ErrorCode error) {
+void CoordinatorShard::Resign(wire::ErrorCode error) {
   Enter([this, error] {
     if (state_ == State::kResigned) return;
     Drop(error);
@@ -107,7 +107,7 @@ void GroupHost::Resign(wire::ErrorCode error) {
   });
 }
 
-void GroupHost::OnTopicsChanged() {
+void CoordinatorShard::OnTopicsChanged() {
   Enter([this] {
     if (state_ != State::kActive) return;
     coordinator_->OnMetadata(Now(), context_->table->image(), &effects_);
@@ -117,16 +117,17 @@ void GroupHost::OnTopicsChanged() {
 
 // ---- Requests ----
 
-void GroupHost::Ask(groups::Caller caller, groups::Request request, ResponseCallback<groups::Response> respond) {
-  Enter([this, query = Question{std::move(caller), std::move(request), std::move(respond), Instant()}]() mutable {
-    Take(std::move(query));
+void CoordinatorShard::Handle(groups::Caller caller, groups::Request request,
+                              ResponseCallback<groups::Response> respond) {
+  Enter([this, held = HeldRequest{std::move(caller), std::move(request), std::move(respond), Instant()}]() mutable {
+    Take(std::move(held));
   });
 }
 
-void GroupHost::Take(Question request) {
+void CoordinatorShard::Take(HeldRequest request) {
   if (state_ == State::kResigned) return Refuse(std::move(request), resigned_with_);
   if (state_ != State::kActive) {
-    const Instant now = context_->hosts->clock->Now();
+    const Instant now = context_->broker->clock->Now();
     if (state_ == State::kIdle && now < backoff_until_)
       return Refuse(std::move(request), wire::kCoordinatorNotAvailable);
     if (held_.size() >= kHeldMax) return Refuse(std::move(request), wire::kCoordinatorLoadInProgress);
@@ -136,33 +137,33 @@ void GroupHost::Take(Question request) {
     return ArmTimer();
   }
   RefreshRules();
-  const bool is_full = requested_.size() >= kRequestsMax || batches_.uncommitted_bytes() >= kUncommittedBytesMax;
+  const bool is_full = active_.size() >= kRequestsMax || batches_.uncommitted_bytes() >= kUncommittedBytesMax;
   if (is_full || (OnlyWrites(request.request) && !HasMinIsr())) {
     return Refuse(std::move(request), wire::kCoordinatorNotAvailable);
   }
   QUORATE_INVARIANT(coordinator_ != nullptr && partition_ != nullptr, "leader_epoch=", leader_epoch_);
   const uint64_t token = ++last_token_;
-  requested_.emplace(token, Asked{OutlineOf(request.request), request.caller.version, std::move(request.respond)});
-  coordinator_->Ask(Now(), request.caller, token, std::move(request.request), &effects_);
+  active_.emplace(token, ActiveRequest{OutlineOf(request.request), request.caller.version, std::move(request.respond)});
+  coordinator_->Handle(Now(), request.caller, token, std::move(request.request), &effects_);
   CarryOut();
 }
 
-void GroupHost::RefreshRules() {
+void CoordinatorShard::RefreshRules() {
   if (std::shared_ptr<const TopicRules> rules = context_->table->RulesOf(id_.topic)) rules_ = std::move(rules);
   const int64_t bytes = rules_->settings.max_message_bytes - static_cast<int64_t>(wire::kBatchHeaderBytes);
   coordinator_->SetBatchBytesMax(
       std::clamp(static_cast<size_t>(std::max<int64_t>(bytes, 0)), kGroupBatchBytesMin, kUncommittedBytesMax));
 }
 
-void GroupHost::LogLimit(absl::string_view key) {
-  const Instant now = context_->hosts->clock->Now();
+void CoordinatorShard::LogLimit(absl::string_view key) {
+  const Instant now = context_->broker->clock->Now();
   if (now < log_limit_at_) return;
   log_limit_at_ = now + kLimitLogInterval;
-  context_->hosts->log_sink->Write(LogLevel::kWarning, "groups",
-                                   absl::StrCat("event=limit_reached partition=", id_.partition, " key=", key));
+  context_->broker->log_sink->Write(LogLevel::kWarning, "groups",
+                                    absl::StrCat("event=limit_reached partition=", id_.partition, " key=", key));
 }
 
-bool GroupHost::HasMinIsr() const {
+bool CoordinatorShard::HasMinIsr() const {
   const std::optional<PartitionInfo> info = context_->table->image()->FindPartition(id_.topic, id_.partition);
   if (!info.has_value()) return false;
   if (info->isr.size() == info->replicas.size()) return true;
@@ -170,15 +171,15 @@ bool GroupHost::HasMinIsr() const {
   return info->isr.size() >= std::min(min, info->replicas.size());
 }
 
-void GroupHost::CarryOut() {
+void CoordinatorShard::CarryOut() {
   const absl::Status broken = InvariantScope::Take();
   if (!broken.ok()) return Fail(wire::kCoordinatorNotAvailable, broken.message());
   groups::Effects effects = std::exchange(effects_, {});
   QUORATE_INVARIANT(effects.append.empty() || state_ == State::kActive, "records=", effects.append.size());
   if (effects.limit_reached != nullptr) LogLimit(effects.limit_reached);
   if (!effects.append.empty()) Append(effects.append);
-  const Instant deadline = context_->hosts->clock->Now() + context_->hosts->options.groups_commit_timeout;
-  for (groups::Answer& response : effects.responses) {
+  const Instant deadline = context_->broker->clock->Now() + context_->broker->options.groups_commit_timeout;
+  for (groups::Reply& response : effects.responses) {
     if (response.after_log && batches_.committed() < batches_.appended()) {
       due_.push_back({batches_.appended(), response.token, std::move(response.response), deadline});
     } else {
@@ -188,57 +189,57 @@ void GroupHost::CarryOut() {
   ArmTimer();
 }
 
-void GroupHost::Send(uint64_t token, groups::Response response) {
-  auto node = requested_.extract(token);
+void CoordinatorShard::Send(uint64_t token, groups::Response response) {
+  auto node = active_.extract(token);
   if (!QUORATE_INVARIANT(!node.empty(), "token=", token, " last=", last_token_)) return;  // each is answered once
-  Asked& requested = node.mapped();
-  const auto& confirm_leader = context_->hosts->confirm_leader;
-  if (!FencesInstance(response) || confirm_leader == nullptr) return std::move(requested.respond)(std::move(response));
+  ActiveRequest& active = node.mapped();
+  const auto& confirm_leader = context_->broker->confirm_leader;
+  if (!FencesInstance(response) || confirm_leader == nullptr) return std::move(active.respond)(std::move(response));
   // A deposed coordinator doesn't know the member id that its successor gave this instance.
-  confirm_leader(id_, leader_epoch_,
-                 [self = shared_from_this(), requested = std::move(requested),
-                  response = std::move(response)](bool leads) mutable {
-                   if (!leads)
-                     response = RefuseGroupRequest(requested.outline, requested.version, wire::kNotCoordinator);
-                   self->Enter([respond = std::move(requested.respond), response = std::move(response)]() mutable {
-                     std::move(respond)(std::move(response));
-                   });
-                 });
+  confirm_leader(
+      id_, leader_epoch_,
+      [self = shared_from_this(), active = std::move(active), response = std::move(response)](bool leads) mutable {
+        if (!leads) response = RefuseGroupRequest(active.outline, active.version, wire::kNotCoordinator);
+        self->Enter([respond = std::move(active.respond), response = std::move(response)]() mutable {
+          std::move(respond)(std::move(response));
+        });
+      });
 }
 
-void GroupHost::RefuseAsked(uint64_t token, wire::ErrorCode error) {
-  const auto requested = requested_.find(token);
-  if (requested == requested_.end()) return;
-  Send(token, RefuseGroupRequest(requested->second.outline, requested->second.version, error));
+void CoordinatorShard::RefuseActive(uint64_t token, wire::ErrorCode error) {
+  const auto active = active_.find(token);
+  if (active == active_.end()) return;
+  Send(token, RefuseGroupRequest(active->second.outline, active->second.version, error));
 }
 
-void GroupHost::Refuse(Question request, wire::ErrorCode error) {
+void CoordinatorShard::Refuse(HeldRequest request, wire::ErrorCode error) {
   std::move(request.respond)(RefuseGroupRequest(request.request, request.caller.version, error));
 }
 
-void GroupHost::RefuseHeld(wire::ErrorCode error) {
-  for (Question& request : std::exchange(held_, {})) Refuse(std::move(request), error);
+void CoordinatorShard::RefuseHeld(wire::ErrorCode error) {
+  for (HeldRequest& request : std::exchange(held_, {})) Refuse(std::move(request), error);
 }
 
 // ---- Loading ----
 
-void GroupHost::BeginLoading() {
+void CoordinatorShard::BeginLoading() {
   state_ = State::kLoading;
   ++generation_;
-  PartitionTable::Found found = context_->table->Find(id_.topic, id_.partition);
-  if (found.host == nullptr) return Fail(wire::kNotCoordinator, "this broker doesn't have the partition");
-  partition_ = std::move(found.host);
+  PartitionTable::LookupResult found = context_->table->Find(id_.topic, id_.partition);
+  if (found.partition == nullptr) return Fail(wire::kNotCoordinator, "this broker doesn't have the partition");
+  partition_ = std::move(found.partition);
   rules_ = std::move(found.rules);
-  LookAtLog();
+  CheckLog();
 }
 
 // The partition may learn of its leadership later than we do. And its records above the high watermark aren't committed
 // yet, so loading waits until the high watermark reaches the log end.
-void GroupHost::LookAtLog() {
-  auto again = InThisGeneration([](GroupHost& host) { host.LookAtLog(); });
+void CoordinatorShard::CheckLog() {
+  auto again = InThisGeneration([](CoordinatorShard& shard) { shard.CheckLog(); });
   auto read = InThisGeneration(
-      [](GroupHost& host, Offset start, Offset end, bool is_sole) { host.ReadLog(start, end, is_sole); });
-  auto closed = InThisGeneration([](GroupHost& host) { host.Fail(wire::kNotCoordinator, "the partition is closed"); });
+      [](CoordinatorShard& shard, Offset start, Offset end, bool is_sole) { shard.ReadLog(start, end, is_sole); });
+  auto closed =
+      InThisGeneration([](CoordinatorShard& shard) { shard.Fail(wire::kNotCoordinator, "the partition is closed"); });
   partition_->Do([partition = partition_.get(), epoch = leader_epoch_, again = std::move(again), read = std::move(read),
                   closed = std::move(closed)](Replica& replica, partition::Effects* /*out*/) mutable {
     if (!replica.open()) return closed();
@@ -253,18 +254,19 @@ void GroupHost::LookAtLog() {
 }
 
 // Another replica may still have the commits in a damaged range. A sole replica has nothing to wait for.
-void GroupHost::ReadLog(Offset start, Offset end, bool is_sole) {
+void CoordinatorShard::ReadLog(Offset start, Offset end, bool is_sole) {
   cancel_loading_ = std::make_shared<std::atomic<bool>>(false);
-  LoadGroups(
-      context_->hosts->journal, partition_->key(), start, end, context_->make_coordinator(), cancel_loading_,
-      InThisGeneration([](GroupHost& host, absl::StatusOr<LoadedGroups> loaded) { host.OnLoaded(std::move(loaded)); }),
-      /*skips_damage=*/is_sole);
+  LoadGroups(context_->broker->journal, partition_->key(), start, end, context_->make_coordinator(), cancel_loading_,
+             InThisGeneration([](CoordinatorShard& shard, absl::StatusOr<LoadedGroups> loaded) {
+               shard.OnLoaded(std::move(loaded));
+             }),
+             /*skips_damage=*/is_sole);
 }
 
-void GroupHost::OnLoaded(absl::StatusOr<LoadedGroups> loaded) {
+void CoordinatorShard::OnLoaded(absl::StatusOr<LoadedGroups> loaded) {
   if (!loaded.ok()) return Fail(wire::kCoordinatorNotAvailable, loaded.status().message());
   if (!loaded->skipped.empty()) {
-    context_->hosts->log_sink->Write(
+    context_->broker->log_sink->Write(
         LogLevel::kError, "groups",
         absl::StrCat("event=group_records_lost partition=", id_.partition, " ranges=", loaded->skipped.size(),
                      " first=", loaded->skipped.front().begin.value(), " last=", loaded->skipped.back().end.value() - 1,
@@ -276,7 +278,7 @@ void GroupHost::OnLoaded(absl::StatusOr<LoadedGroups> loaded) {
     if (loaded->unreadable > 0) {
       absl::StrAppend(&line, " ignored=", loaded->unreadable, " reason=\"", loaded->first_reason, "\"");
     }
-    context_->hosts->log_sink->Write(loaded->unreadable > 0 ? LogLevel::kWarning : LogLevel::kInfo, "groups", line);
+    context_->broker->log_sink->Write(loaded->unreadable > 0 ? LogLevel::kWarning : LogLevel::kInfo, "groups", line);
   }
   cancel_loading_.reset();
   QUORATE_INVARIANT(state_ == State::kLoading && coordinator_ == nullptr, "leader_epoch=", leader_epoch_);
@@ -285,22 +287,23 @@ void GroupHost::OnLoaded(absl::StatusOr<LoadedGroups> loaded) {
   RefreshRules();
   coordinator_->Start(Now(), context_->table->image(), &effects_);
   CarryOut();
-  for (Question& request : std::exchange(held_, {})) Take(std::move(request));
+  for (HeldRequest& request : std::exchange(held_, {})) Take(std::move(request));
 }
 
 // ---- Appending ----
 
-void GroupHost::Append(const std::vector<groups::Record>& records) {
+void CoordinatorShard::Append(const std::vector<groups::Record>& records) {
   // With acks=0 the result is the batch's offset. The high watermark later shows that it is committed.
   partition::Write write;
   write.acks = 0;
-  write.wall_ms = context_->hosts->WallMs();
-  partition_->Append(
-      batches_.Make(records, write.wall_ms), write,
-      InThisGeneration([](GroupHost& host, wire::ErrorCode error, Offset base) { host.OnAppended(error, base); }));
+  write.wall_ms = context_->broker->WallMs();
+  partition_->Append(batches_.Make(records, write.wall_ms), write,
+                     InThisGeneration([](CoordinatorShard& shard, wire::ErrorCode error, Offset base) {
+                       shard.OnAppended(error, base);
+                     }));
 }
 
-void GroupHost::OnAppended(wire::ErrorCode error, Offset base) {
+void CoordinatorShard::OnAppended(wire::ErrorCode error, Offset base) {
   if (error == wire::kNotLeaderOrFollower) return Fail(wire::kNotCoordinator, "another broker leads the partition");
   if (error != wire::kNone)
     return Fail(wire::kCoordinatorNotAvailable, absl::StrCat("an append was refused with error ", error));
@@ -308,25 +311,25 @@ void GroupHost::OnAppended(wire::ErrorCode error, Offset base) {
   Watch();
 }
 
-void GroupHost::Watch() {
+void CoordinatorShard::Watch() {
   if (watching_ || !batches_.needed().has_value()) return;
   watching_ = true;
-  auto again = InThisGeneration([](GroupHost& host) {
-    host.watching_ = false;
-    host.Watch();
+  auto again = InThisGeneration([](CoordinatorShard& shard) {
+    shard.watching_ = false;
+    shard.Watch();
   });
-  auto look =
-      InThisGeneration([](GroupHost& host, bool leads, Offset watermark) { host.OnWatermark(leads, watermark); });
+  auto on_watermark = InThisGeneration(
+      [](CoordinatorShard& shard, bool leads, Offset watermark) { shard.OnWatermark(leads, watermark); });
   partition_->Do([partition = partition_.get(), epoch = leader_epoch_, needed = *batches_.needed(),
                   again = std::move(again),
-                  look = std::move(look)](Replica& replica, partition::Effects* /*out*/) mutable {
+                  on_watermark = std::move(on_watermark)](Replica& replica, partition::Effects* /*out*/) mutable {
     const bool leads = replica.open() && replica.CheckLeader(epoch) == 0;
-    if (!leads || replica.high_watermark() >= needed) return look(leads, replica.high_watermark());
+    if (!leads || replica.high_watermark() >= needed) return on_watermark(leads, replica.high_watermark());
     partition->WaitForData(ReadLimit::kHighWatermark, needed - 1, std::move(again));
   });
 }
 
-void GroupHost::OnWatermark(bool leads, Offset watermark) {
+void CoordinatorShard::OnWatermark(bool leads, Offset watermark) {
   watching_ = false;
   if (!leads) return Fail(wire::kNotCoordinator, "another broker leads the partition");
   batches_.CommitUpTo(watermark);
@@ -340,7 +343,7 @@ void GroupHost::OnWatermark(bool leads, Offset watermark) {
 
 // ---- Unloading ----
 
-void GroupHost::Drop(wire::ErrorCode error) {
+void CoordinatorShard::Drop(wire::ErrorCode error) {
   ++generation_;
   state_ = State::kIdle;
   if (cancel_loading_ != nullptr) cancel_loading_->store(true, std::memory_order_relaxed);
@@ -351,21 +354,21 @@ void GroupHost::Drop(wire::ErrorCode error) {
   batches_ = {};
   due_.clear();
   watching_ = false;
-  while (!requested_.empty()) RefuseAsked(requested_.begin()->first, error);
+  while (!active_.empty()) RefuseActive(active_.begin()->first, error);
 }
 
-void GroupHost::Fail(wire::ErrorCode error, absl::string_view why) {
-  context_->hosts->log_sink->Write(
+void CoordinatorShard::Fail(wire::ErrorCode error, absl::string_view why) {
+  context_->broker->log_sink->Write(
       LogLevel::kWarning, "groups",
       absl::StrCat("event=coordinator_dropped partition=", id_.partition, " reason=\"", why, "\""));
-  backoff_until_ = context_->hosts->clock->Now() + kDropBackoff;
+  backoff_until_ = context_->broker->clock->Now() + kDropBackoff;
   Drop(error);
   RefuseHeld(wire::kCoordinatorNotAvailable);
 }
 
 // ---- Time ----
 
-Instant GroupHost::NextDeadline() const {
+Instant CoordinatorShard::NextDeadline() const {
   Instant next = Instant::Infinite();
   if (coordinator_ != nullptr) next = coordinator_->next_deadline();
   if (!due_.empty()) next = std::min(next, due_.front().deadline);
@@ -373,35 +376,35 @@ Instant GroupHost::NextDeadline() const {
   return next;
 }
 
-void GroupHost::ArmTimer() {
+void CoordinatorShard::ArmTimer() {
   const Instant next = NextDeadline();
   if (next >= timer_at_) return;
-  const Instant due = std::max(next, context_->hosts->clock->Now() + kTimerStep);
+  const Instant due = std::max(next, context_->broker->clock->Now() + kTimerStep);
   if (due >= timer_at_) return;
   timer_at_ = due;
-  context_->hosts->executor->PostAt(due, [weak = weak_from_this(), due] {
-    const std::shared_ptr<GroupHost> self = weak.lock();
+  context_->broker->executor->PostAt(due, [weak = weak_from_this(), due] {
+    const std::shared_ptr<CoordinatorShard> self = weak.lock();
     if (self == nullptr) return;
-    self->Enter([host = self.get(), due] {
-      if (host->timer_at_ == due) host->timer_at_ = Instant::Infinite();
-      host->OnTime();
+    self->Enter([shard = self.get(), due] {
+      if (shard->timer_at_ == due) shard->timer_at_ = Instant::Infinite();
+      shard->OnTime();
     });
   });
 }
 
-void GroupHost::OnTime() {
+void CoordinatorShard::OnTime() {
   if (state_ == State::kResigned) return;
-  const Instant now = context_->hosts->clock->Now();
+  const Instant now = context_->broker->clock->Now();
   const auto waits =
-      std::find_if(held_.begin(), held_.end(), [now](const Question& held) { return held.deadline > now; });
-  std::vector<Question> late(std::make_move_iterator(held_.begin()), std::make_move_iterator(waits));
+      std::find_if(held_.begin(), held_.end(), [now](const HeldRequest& held) { return held.deadline > now; });
+  std::vector<HeldRequest> late(std::make_move_iterator(held_.begin()), std::make_move_iterator(waits));
   held_.erase(held_.begin(), waits);
-  for (Question& request : late) Refuse(std::move(request), wire::kCoordinatorLoadInProgress);
+  for (HeldRequest& request : late) Refuse(std::move(request), wire::kCoordinatorLoadInProgress);
   while (!due_.empty() && due_.front().deadline <= now) {
     const uint64_t token = due_.front().token;
     due_.pop_front();
     // The record is in the log, and may still be committed.
-    RefuseAsked(token, wire::kCoordinatorNotAvailable);
+    RefuseActive(token, wire::kCoordinatorNotAvailable);
   }
   if (coordinator_ != nullptr && coordinator_->next_deadline() <= now) {
     RefreshRules();
@@ -423,10 +426,10 @@ groups::Request OutlineOf(const groups::Request& request) {
                                  outline.member_id = sync.member_id;
                                  return outline;
                                },
-                               [](const wire::ConsumerGroupHeartbeatRequest& beat) -> groups::Request {
+                               [](const wire::ConsumerGroupHeartbeatRequest& heartbeat) -> groups::Request {
                                  wire::ConsumerGroupHeartbeatRequest outline;
-                                 outline.group_id = beat.group_id;
-                                 outline.member_id = beat.member_id;
+                                 outline.group_id = heartbeat.group_id;
+                                 outline.member_id = heartbeat.member_id;
                                  return outline;
                                },
                                [](const auto& other) -> groups::Request { return other; }},

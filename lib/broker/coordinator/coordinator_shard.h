@@ -73,16 +73,16 @@ class GroupBatches {
   uint64_t committed_ = 0;
 };
 
-// State shared by all GroupHosts of a node.
+// State shared by all CoordinatorShards of a node.
 struct GroupContext {
-  std::shared_ptr<HostContext> hosts;
+  std::shared_ptr<BrokerContext> broker;
   std::shared_ptr<PartitionTable> table;
   std::function<std::unique_ptr<groups::Coordinator>()> make_coordinator;
 };
 
-class GroupHost : public std::enable_shared_from_this<GroupHost> {
+class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard> {
  public:
-  GroupHost(std::shared_ptr<const GroupContext> context, PartitionId id);
+  CoordinatorShard(std::shared_ptr<const GroupContext> context, PartitionId id);
 
   // This broker leads the partition since `leader_epoch`. Epochs that were already reported are ignored.
   void Lead(int32_t leader_epoch);
@@ -92,20 +92,20 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
   void Resign(wire::ErrorCode error);
   // Topics were created, deleted or extended.
   void OnTopicsChanged();
-  void Ask(groups::Caller caller, groups::Request request, ResponseCallback<groups::Response> respond);
+  void Handle(groups::Caller caller, groups::Request request, ResponseCallback<groups::Response> respond);
 
  private:
   enum class State : uint8_t { kIdle, kLoading, kActive, kResigned };
 
   // A request that the coordinator hasn't got yet.
-  struct Question {
+  struct HeldRequest {
     groups::Caller caller;
     groups::Request request;
     ResponseCallback<groups::Response> respond;
     Instant deadline;
   };
   // A request that the coordinator is handling.
-  struct Asked {
+  struct ActiveRequest {
     groups::Request outline;
     int16_t version = 0;
     ResponseCallback<groups::Response> respond;
@@ -120,7 +120,7 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
 
   template <typename F>
   void Enter(F task) {
-    const std::shared_ptr<GroupHost> self = shared_from_this();
+    const std::shared_ptr<CoordinatorShard> self = shared_from_this();
     strand_.Enter(std::move(task));
   }
   // Wraps a callback so that it runs on the strand, and only if the coordinator hasn't been dropped since. `run` gets
@@ -128,18 +128,18 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
   template <typename F>
   auto InThisGeneration(F run) {
     return [weak = weak_from_this(), generation = generation_, run = std::move(run)](auto... arguments) mutable {
-      const std::shared_ptr<GroupHost> self = weak.lock();
+      const std::shared_ptr<CoordinatorShard> self = weak.lock();
       if (self == nullptr) return;
       self->Enter(
-          [host = self.get(), generation, run = std::move(run), ... arguments = std::move(arguments)]() mutable {
-            if (host->generation_ == generation) run(*host, std::move(arguments)...);
+          [shard = self.get(), generation, run = std::move(run), ... arguments = std::move(arguments)]() mutable {
+            if (shard->generation_ == generation) run(*shard, std::move(arguments)...);
           });
     };
   }
 
   // ---- On the strand: loading ----
   void BeginLoading();
-  void LookAtLog();
+  void CheckLog();
   void ReadLog(Offset start, Offset end, bool is_sole);
   void OnLoaded(absl::StatusOr<LoadedGroups> loaded);
 
@@ -150,14 +150,14 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
   void OnWatermark(bool leads, Offset watermark);
 
   // ---- On the strand: requests ----
-  void Take(Question query);
+  void Take(HeldRequest held);
   // The topic's settings may change while the coordinator runs.
   void RefreshRules();
   void LogLimit(absl::string_view key);
   void CarryOut();
   void Send(uint64_t token, groups::Response response);
-  void RefuseAsked(uint64_t token, wire::ErrorCode error);
-  static void Refuse(Question query, wire::ErrorCode error);
+  void RefuseActive(uint64_t token, wire::ErrorCode error);
+  static void Refuse(HeldRequest held, wire::ErrorCode error);
   void RefuseHeld(wire::ErrorCode error);
   // Drops the coordinator, and fails the requests that wait for it.
   void Drop(wire::ErrorCode error);
@@ -180,15 +180,15 @@ class GroupHost : public std::enable_shared_from_this<GroupHost> {
   uint64_t generation_ = 0;
   Instant backoff_until_;
   Instant log_limit_at_;
-  std::shared_ptr<PartitionHost> partition_;  // while loading or active
-  std::shared_ptr<const TopicRules> rules_;   // likewise
+  std::shared_ptr<Partition> partition_;     // while loading or active
+  std::shared_ptr<const TopicRules> rules_;  // likewise
   std::shared_ptr<std::atomic<bool>> cancel_loading_;
   std::unique_ptr<groups::Coordinator> coordinator_;  // while active
   groups::Effects effects_;
-  std::vector<Question> held_;  // until the log is loaded
+  std::vector<HeldRequest> held_;  // until the log is loaded
   uint64_t last_token_ = 0;
-  std::map<uint64_t, Asked> requested_;  // by token
-  GroupBatches batches_;                 // of the current coordinator
+  std::map<uint64_t, ActiveRequest> active_;  // by token
+  GroupBatches batches_;                      // of the current coordinator
   bool watching_ = false;
   std::deque<Due> due_;  // in the order of their batches, and of their deadlines
   Instant timer_at_ = Instant::Infinite();

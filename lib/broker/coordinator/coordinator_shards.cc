@@ -25,49 +25,50 @@ bool TopicsChanged(const MetadataDelta& delta) {
 
 }  // namespace
 
-void GroupHosts::Ask(int32_t partition, groups::Caller caller, groups::Request request,
-                     ResponseCallback<groups::Response> respond) {
-  std::shared_ptr<GroupHost> host;
+void CoordinatorShards::Handle(int32_t partition, groups::Caller caller, groups::Request request,
+                               ResponseCallback<groups::Response> respond) {
+  std::shared_ptr<CoordinatorShard> shard;
   bool has_topic = false;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    const auto found = hosts_.find(partition);
-    if (found != hosts_.end()) host = found->second;
+    const auto found = shards_.find(partition);
+    if (found != shards_.end()) shard = found->second;
     has_topic = topic_ != TopicId() || stopped_;
   }
-  if (host == nullptr || !context_->table->takes_records()) {
-    const wire::ErrorCode error = host == nullptr && has_topic ? wire::kNotCoordinator : wire::kCoordinatorNotAvailable;
+  if (shard == nullptr || !context_->table->takes_records()) {
+    const wire::ErrorCode error =
+        shard == nullptr && has_topic ? wire::kNotCoordinator : wire::kCoordinatorNotAvailable;
     return std::move(respond)(RefuseGroupRequest(request, caller.version, error));
   }
-  host->Ask(std::move(caller), std::move(request), std::move(respond));
+  shard->Handle(std::move(caller), std::move(request), std::move(respond));
 }
 
-std::vector<int32_t> GroupHosts::Led() const {
+std::vector<int32_t> CoordinatorShards::Led() const {
   const std::lock_guard<std::mutex> lock(mutex_);
   std::vector<int32_t> led;
-  for (const auto& [partition, host] : hosts_) led.push_back(partition);
+  for (const auto& [partition, shard] : shards_) led.push_back(partition);
   return led;
 }
 
-void GroupHosts::Note(int32_t partition, const PartitionInfo* info, std::vector<News>* news) {
-  const auto known = hosts_.find(partition);
-  if (info == nullptr || info->leader != context_->hosts->options.self) {
-    if (known == hosts_.end()) return;
-    news->push_back({std::move(known->second)});
-    hosts_.erase(known);
+void CoordinatorShards::CollectChange(int32_t partition, const PartitionInfo* info, std::vector<Change>* changes) {
+  const auto known = shards_.find(partition);
+  if (info == nullptr || info->leader != context_->broker->options.self) {
+    if (known == shards_.end()) return;
+    changes->push_back({std::move(known->second)});
+    shards_.erase(known);
     return;
   }
-  std::shared_ptr<GroupHost>& host = hosts_[partition];
-  if (host == nullptr) host = std::make_shared<GroupHost>(context_, PartitionId{topic_, partition});
-  news->push_back({host, info->leader_epoch, info->replicas.size() > 1});
+  std::shared_ptr<CoordinatorShard>& shard = shards_[partition];
+  if (shard == nullptr) shard = std::make_shared<CoordinatorShard>(context_, PartitionId{topic_, partition});
+  changes->push_back({shard, info->leader_epoch, info->replicas.size() > 1});
 }
 
-bool GroupHosts::IsComplete(const MetadataImage& image) const {
-  const BrokerInfo* const self = image.FindBroker(context_->hosts->options.self);
+bool CoordinatorShards::IsComplete(const MetadataImage& image) const {
+  const BrokerInfo* const self = image.FindBroker(context_->broker->options.self);
   return self != nullptr && !self->fenced && self->epoch == epoch_;
 }
 
-void GroupHosts::SetBrokerEpoch(BrokerEpoch epoch) {
+void CoordinatorShards::SetBrokerEpoch(BrokerEpoch epoch) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (complete_ || epoch == kNoBrokerEpoch) return;
@@ -76,10 +77,10 @@ void GroupHosts::SetBrokerEpoch(BrokerEpoch epoch) {
   OnMetadata({});
 }
 
-void GroupHosts::OnMetadata(const MetadataDelta& delta) {
-  std::vector<News> news;
-  Hosts without_topic;
-  Hosts all;
+void CoordinatorShards::OnMetadata(const MetadataDelta& delta) {
+  std::vector<Change> changes;
+  Shards without_topic;
+  Shards all;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     const MetadataImagePtr image = context_->table->image();
@@ -88,58 +89,58 @@ void GroupHosts::OnMetadata(const MetadataDelta& delta) {
     const std::optional<TopicInfo> topic = image->FindTopic(kGroupsTopic);
     const TopicId id = topic.has_value() ? topic->id : TopicId();
     const bool is_new = id != topic_;
-    if (is_new) without_topic.swap(hosts_);
+    if (is_new) without_topic.swap(shards_);
     topic_ = id;
     if (topic.has_value() && (is_new || delta.everything)) {
       image->ForEachPartition(id, [&](const PartitionId& partition, const PartitionInfo& info) {
-        Note(partition.partition, &info, &news);
+        CollectChange(partition.partition, &info, &changes);
         return true;
       });
     } else if (topic.has_value()) {
       auto changed = std::lower_bound(delta.partitions.begin(), delta.partitions.end(), PartitionId{id, 0});
       for (; changed != delta.partitions.end() && changed->topic == id; ++changed) {
         const std::optional<PartitionInfo> info = image->FindPartition(id, changed->partition);
-        Note(changed->partition, info.has_value() ? &*info : nullptr, &news);
+        CollectChange(changed->partition, info.has_value() ? &*info : nullptr, &changes);
       }
     }
-    if (TopicsChanged(delta)) all = hosts_;
+    if (TopicsChanged(delta)) all = shards_;
   }
-  for (const auto& [partition, host] : without_topic) host->Resign(wire::kCoordinatorNotAvailable);
-  for (const News& one : news) {
+  for (const auto& [partition, shard] : without_topic) shard->Resign(wire::kCoordinatorNotAvailable);
+  for (const Change& one : changes) {
     if (one.leader_epoch < 0) {
-      one.host->Resign(wire::kNotCoordinator);
+      one.shard->Resign(wire::kNotCoordinator);
     } else {
-      one.host->Lead(one.leader_epoch);
-      if (one.has_followers) one.host->Load();
+      one.shard->Lead(one.leader_epoch);
+      if (one.has_followers) one.shard->Load();
     }
   }
-  for (const auto& [partition, host] : all) host->OnTopicsChanged();
+  for (const auto& [partition, shard] : all) shard->OnTopicsChanged();
 }
 
-void GroupHosts::LoadAllLater() {
-  HostContext& hosts = *context_->hosts;
-  hosts.executor->PostAt(hosts.clock->Now() + kLoadAllInterval, [weak = weak_from_this()] {
-    const std::shared_ptr<GroupHosts> self = weak.lock();
+void CoordinatorShards::LoadAllLater() {
+  BrokerContext& broker = *context_->broker;
+  broker.executor->PostAt(broker.clock->Now() + kLoadAllInterval, [weak = weak_from_this()] {
+    const std::shared_ptr<CoordinatorShards> self = weak.lock();
     if (self == nullptr) return;
-    Hosts all;
+    Shards all;
     {
       const std::lock_guard<std::mutex> lock(self->mutex_);
       if (self->stopped_) return;
-      all = self->hosts_;
+      all = self->shards_;
     }
-    for (const auto& [partition, host] : all) host->Load();
+    for (const auto& [partition, shard] : all) shard->Load();
     self->LoadAllLater();
   });
 }
 
-void GroupHosts::Stop() {
-  Hosts all;
+void CoordinatorShards::Stop() {
+  Shards all;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     stopped_ = true;
-    all.swap(hosts_);
+    all.swap(shards_);
   }
-  for (const auto& [partition, host] : all) host->Resign(wire::kNotCoordinator);
+  for (const auto& [partition, shard] : all) shard->Resign(wire::kNotCoordinator);
 }
 
 }  // namespace quorate::broker

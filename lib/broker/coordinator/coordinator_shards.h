@@ -1,11 +1,11 @@
 // File: broker/coordinator/coordinator_shards.h
 //
-// The partitions of __consumer_offsets that this broker leads according to the metadata. Each has its own GroupHost, so
-// they don't wait for each other. A partition with followers is loaded as soon as this broker leads it, since clients
-// are about to arrive. A sole replica is loaded when it is first needed. All are loaded eventually, because old offsets
-// must expire even without requests.
+// The partitions of __consumer_offsets that this broker leads according to the metadata. Each has its own
+// CoordinatorShard, so they don't wait for each other. A partition with followers is loaded as soon as this broker
+// leads it, since clients are about to arrive. A sole replica is loaded when it is first needed. All are loaded
+// eventually, because old offsets must expire even without requests.
 //
-// Thread-safe. Each GroupHost is called without the lock held.
+// Thread-safe. Each CoordinatorShard is called without the lock held.
 #ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARDS_H_
 #define QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARDS_H_
 
@@ -20,12 +20,13 @@
 
 namespace quorate::broker {
 
-class GroupHosts final : public GroupCoordinators, public std::enable_shared_from_this<GroupHosts> {
+class CoordinatorShards final : public GroupCoordinators, public std::enable_shared_from_this<CoordinatorShards> {
  public:
-  explicit GroupHosts(GroupContext context) : context_(std::make_shared<const GroupContext>(std::move(context))) {}
+  explicit CoordinatorShards(GroupContext context)
+      : context_(std::make_shared<const GroupContext>(std::move(context))) {}
 
-  void Ask(int32_t partition, groups::Caller caller, groups::Request request,
-           ResponseCallback<groups::Response> respond) override;
+  void Handle(int32_t partition, groups::Caller caller, groups::Request request,
+              ResponseCallback<groups::Response> respond) override;
   [[nodiscard]] std::vector<int32_t> Led() const override;
 
   void Start() { LoadAllLater(); }
@@ -37,16 +38,16 @@ class GroupHosts final : public GroupCoordinators, public std::enable_shared_fro
   void Stop();
 
  private:
-  using Hosts = std::map<int32_t, std::shared_ptr<GroupHost>>;
-  struct News {
-    std::shared_ptr<GroupHost> host;
+  using Shards = std::map<int32_t, std::shared_ptr<CoordinatorShard>>;
+  struct Change {
+    std::shared_ptr<CoordinatorShard> shard;
     int32_t leader_epoch = -1;  // -1: this broker doesn't lead it any more
     bool has_followers = false;
   };
 
   // ---- With mutex_ held ----
   [[nodiscard]] bool IsComplete(const MetadataImage& image) const;
-  void Note(int32_t partition, const PartitionInfo* info, std::vector<News>* news);
+  void CollectChange(int32_t partition, const PartitionInfo* info, std::vector<Change>* changes);
   void LoadAllLater();
 
   const std::shared_ptr<const GroupContext> context_;
@@ -55,7 +56,7 @@ class GroupHosts final : public GroupCoordinators, public std::enable_shared_fro
   BrokerEpoch epoch_ = kNoBrokerEpoch;
   bool complete_ = false;  // IsComplete has held for some image
   TopicId topic_;          // none: there is no such topic
-  Hosts hosts_;
+  Shards shards_;
   bool stopped_ = false;
 };
 

@@ -30,7 +30,7 @@ class MetadataLease : public std::enable_shared_from_this<MetadataLease> {
   // A lease younger than this isn't renewed. A failed renewal is retried after the same time.
   static constexpr absl::Duration kRenewInterval = absl::Seconds(1);
 
-  MetadataLease(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table, Barrier barrier)
+  MetadataLease(std::shared_ptr<BrokerContext> context, std::shared_ptr<PartitionTable> table, Barrier barrier)
       : context_(std::move(context)), table_(std::move(table)), barrier_(std::move(barrier)) {}
 
   // The newest image. Null: the lease doesn't hold.
@@ -52,7 +52,7 @@ class MetadataLease : public std::enable_shared_from_this<MetadataLease> {
   void OnBarrier(Grant grant, const absl::StatusOr<Offset>& barrier);
   void RunWaiting();
 
-  const std::shared_ptr<HostContext> context_;
+  const std::shared_ptr<BrokerContext> context_;
   const std::shared_ptr<PartitionTable> table_;
   const Barrier barrier_;
 

@@ -23,7 +23,7 @@ namespace quorate::broker {
 
 class Strays : public std::enable_shared_from_this<Strays> {
  public:
-  Strays(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table,
+  Strays(std::shared_ptr<BrokerContext> context, std::shared_ptr<PartitionTable> table,
          std::shared_ptr<MetadataLease> lease)
       : context_(std::move(context)), table_(std::move(table)), lease_(std::move(lease)) {}
 
@@ -38,7 +38,7 @@ class Strays : public std::enable_shared_from_this<Strays> {
   bool IsDue(const journal::PartitionKey& key, const std::string& path);
   void Log(LogLevel level, absl::string_view line) const { context_->log_sink->Write(level, "broker", line); }
 
-  const std::shared_ptr<HostContext> context_;
+  const std::shared_ptr<BrokerContext> context_;
   const std::shared_ptr<PartitionTable> table_;
   const std::shared_ptr<MetadataLease> lease_;
   std::atomic<bool> started_{false};

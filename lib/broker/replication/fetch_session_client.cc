@@ -9,7 +9,7 @@ namespace quorate::broker {
 namespace {
 
 // Whether both request the same records. The follower's log start offset only informs the leader.
-bool SameRecords(const FetchSession::Position& a, const FetchSession::Position& b) {
+bool SameRecords(const FetchSessionClient::Position& a, const FetchSessionClient::Position& b) {
   return a.leader_epoch == b.leader_epoch && a.last_epoch == b.last_epoch && a.from == b.from &&
          (a.start == kNoOffset) == (b.start == kNoOffset);
 }
@@ -25,48 +25,48 @@ Topic& TopicOf(const PartitionId& id, std::vector<Topic>* topics) {
 
 }  // namespace
 
-void FetchSession::Set(const PartitionId& id, const Position& position, Offset high_watermark) {
+void FetchSessionClient::Set(const PartitionId& id, const Position& position, Offset high_watermark) {
   QUORATE_INVARIANT(position.from >= Offset(0) && position.start <= position.from, "from=", position.from.value(),
                     " start=", position.start.value());
   const auto [found, is_new] = partitions_.try_emplace(id);
-  Partition& partition = found->second;
-  partition.high_watermark = high_watermark;
-  if (!is_new && partition.position == position) return;
-  if (is_new || !SameRecords(partition.position, position)) partition.valid_from = 0;
-  partition.position = position;
-  news_.insert(id);
+  Entry& entry = found->second;
+  entry.high_watermark = high_watermark;
+  if (!is_new && entry.position == position) return;
+  if (is_new || !SameRecords(entry.position, position)) entry.valid_from = 0;
+  entry.position = position;
+  changed_.insert(id);
   forgotten_.erase(id);
 }
 
-void FetchSession::Remove(const PartitionId& id) {
+void FetchSessionClient::Remove(const PartitionId& id) {
   const auto found = partitions_.find(id);
   if (found == partitions_.end()) return;
-  if (found->second.told) forgotten_.insert(id);
+  if (found->second.in_session) forgotten_.insert(id);
   partitions_.erase(found);
-  news_.erase(id);
+  changed_.erase(id);
 }
 
-void FetchSession::NameAllAgain() {
-  for (const auto& [id, partition] : partitions_) news_.insert(news_.end(), id);
+void FetchSessionClient::NameAllAgain() {
+  for (const auto& [id, entry] : partitions_) changed_.insert(changed_.end(), id);
 }
 
-void FetchSession::Name(const PartitionId& id, Partition& partition, int32_t max_bytes,
-                        wire::FetchRequest* request) const {
-  partition.told = true;
-  if (partition.valid_from == 0) partition.valid_from = last_number_;
+void FetchSessionClient::Name(const PartitionId& id, Entry& entry, int32_t max_bytes,
+                              wire::FetchRequest* request) const {
+  entry.in_session = true;
+  if (entry.valid_from == 0) entry.valid_from = last_number_;
   wire::FetchRequest::FetchPartition& requested = TopicOf(id, &request->topics).partitions.emplace_back();
   requested.partition = id.partition;
-  requested.current_leader_epoch = partition.position.leader_epoch;
-  requested.fetch_offset = partition.position.from.value();
-  requested.last_fetched_epoch = partition.position.last_epoch;
-  requested.log_start_offset = partition.position.start.value();
+  requested.current_leader_epoch = entry.position.leader_epoch;
+  requested.fetch_offset = entry.position.from.value();
+  requested.last_fetched_epoch = entry.position.last_epoch;
+  requested.log_start_offset = entry.position.start.value();
   requested.partition_max_bytes = max_bytes;
-  requested.high_watermark = partition.high_watermark.value();
+  requested.high_watermark = entry.high_watermark.value();
 }
 
-FetchSession::Question FetchSession::Next(const Limits& limits) {
-  Question query{++last_number_, std::make_shared<wire::FetchRequest>()};
-  wire::FetchRequest& request = *query.request;
+FetchSessionClient::NumberedRequest FetchSessionClient::Next(const Limits& limits) {
+  NumberedRequest next{++last_number_, std::make_shared<wire::FetchRequest>()};
+  wire::FetchRequest& request = *next.request;
   request.max_wait_ms = is_open() || refused_ ? limits.wait_ms : 0;
   request.min_bytes = limits.min_bytes;
   request.max_bytes = limits.max_bytes;
@@ -75,24 +75,24 @@ FetchSession::Question FetchSession::Next(const Limits& limits) {
   if (!is_open()) {
     opened_by_ = last_number_;
     opening_ = true;
-    for (auto& [id, partition] : partitions_) Name(id, partition, limits.partition_max_bytes, &request);
+    for (auto& [id, entry] : partitions_) Name(id, entry, limits.partition_max_bytes, &request);
   } else {
-    for (const PartitionId& id : news_) {
-      const auto partition = partitions_.find(id);
-      if (!QUORATE_INVARIANT(partition != partitions_.end(), "partition=", id.partition)) continue;
-      Name(id, partition->second, limits.partition_max_bytes, &request);
+    for (const PartitionId& id : changed_) {
+      const auto entry = partitions_.find(id);
+      if (!QUORATE_INVARIANT(entry != partitions_.end(), "partition=", id.partition)) continue;
+      Name(id, entry->second, limits.partition_max_bytes, &request);
     }
     for (const PartitionId& id : forgotten_) {
       TopicOf(id, &request.forgotten_topics_data).partitions.push_back(id.partition);
     }
     next_epoch_ = next_epoch_ == INT32_MAX ? 1 : next_epoch_ + 1;
   }
-  news_.clear();
+  changed_.clear();
   forgotten_.clear();
-  return query;
+  return next;
 }
 
-FetchSession::Verdict FetchSession::OnAnswer(uint64_t number, wire::ErrorCode error, int32_t session_id) {
+FetchSessionClient::Verdict FetchSessionClient::OnResponse(uint64_t number, wire::ErrorCode error, int32_t session_id) {
   QUORATE_INVARIANT(number > 0 && number <= last_number_, "answered=", number, " last_asked=", last_number_);
   // A request from before the last full fetch belongs to a session that is gone.
   const bool is_old = number < opened_by_;
@@ -123,18 +123,19 @@ FetchSession::Verdict FetchSession::OnAnswer(uint64_t number, wire::ErrorCode er
   return Verdict::kGood;
 }
 
-void FetchSession::OnLost(uint64_t number) {
+void FetchSessionClient::OnLost(uint64_t number) {
   if (number < opened_by_) return;
   opening_ = false;
   BeginAnew();
 }
 
-std::optional<FetchSession::Position> FetchSession::AskedFor(const PartitionId& id, uint64_t number) const {
+std::optional<FetchSessionClient::Position> FetchSessionClient::PositionIn(const PartitionId& id,
+                                                                           uint64_t number) const {
   const auto found = partitions_.find(id);
   if (found == partitions_.end()) return std::nullopt;
-  const Partition& partition = found->second;
-  if (partition.valid_from == 0 || partition.valid_from > number) return std::nullopt;
-  return partition.position;
+  const Entry& entry = found->second;
+  if (entry.valid_from == 0 || entry.valid_from > number) return std::nullopt;
+  return entry.position;
 }
 
 }  // namespace quorate::broker

@@ -5,9 +5,9 @@
 // partitions.
 //
 //   session.Set(id, position, high_watermark);            // as often as it changes
-//   const FetchSession::Question question = session.Next(limits);
-//   … the response: session.OnAnswer(question.number, error, session_id), and for each partition in it
-//   session.AskedFor(id, question.number)                 // the position that the leader responded to
+//   const FetchSessionClient::Question question = session.Next(limits);
+//   … the response: session.OnResponse(question.number, error, session_id), and for each partition in it
+//   session.PositionIn(id, question.number)                 // the position that the leader responded to
 //
 // One request may supersede another: while the leader keeps a request parked, the next one can name new partitions. The
 // new request then waits for all of them, and the older one completes empty (K-F11).
@@ -31,7 +31,7 @@
 
 namespace quorate::broker {
 
-class FetchSession {
+class FetchSessionClient {
  public:
   using Position = partition::FetchPosition;
 
@@ -41,7 +41,7 @@ class FetchSession {
     int32_t max_bytes = 0;
     int32_t partition_max_bytes = 0;
   };
-  struct Question {
+  struct NumberedRequest {
     uint64_t number = 0;
     std::shared_ptr<wire::FetchRequest> request;  // without the follower's identity
   };
@@ -60,33 +60,33 @@ class FetchSession {
 
   [[nodiscard]] bool empty() const { return partitions_.empty(); }
   // Whether there are partitions or positions that the leader doesn't know yet.
-  [[nodiscard]] bool has_news() const { return !news_.empty(); }
+  [[nodiscard]] bool has_changes() const { return !changed_.empty(); }
   // Whether the next request is incremental.
   [[nodiscard]] bool is_open() const { return next_epoch_ != 0; }
   // Whether a full fetch is in flight, whose response has to come first.
   [[nodiscard]] bool is_opening() const { return opening_; }
 
-  Question Next(const Limits& limits);
-  Verdict OnAnswer(uint64_t number, wire::ErrorCode error, int32_t session_id);
+  NumberedRequest Next(const Limits& limits);
+  Verdict OnResponse(uint64_t number, wire::ErrorCode error, int32_t session_id);
   // The request or its response was lost, so the leader may have reported changes that we missed.
   void OnLost(uint64_t number);
 
   // The position that request `number` fetched from; none if the partition's position has changed since.
-  [[nodiscard]] std::optional<Position> AskedFor(const PartitionId& id, uint64_t number) const;
+  [[nodiscard]] std::optional<Position> PositionIn(const PartitionId& id, uint64_t number) const;
 
  private:
-  struct Partition {
+  struct Entry {
     Position position;
     Offset high_watermark;
-    bool told = false;        // the leader's session has it
+    bool in_session = false;  // the leader's session has it
     uint64_t valid_from = 0;  // the first request that asked for these records; 0: none yet
   };
 
   void BeginAnew() { next_epoch_ = 0; }
-  void Name(const PartitionId& id, Partition& partition, int32_t max_bytes, wire::FetchRequest* request) const;
+  void Name(const PartitionId& id, Entry& entry, int32_t max_bytes, wire::FetchRequest* request) const;
 
-  absl::btree_map<PartitionId, Partition> partitions_;
-  absl::btree_set<PartitionId> news_;       // of partitions_: to name in the next request
+  absl::btree_map<PartitionId, Entry> partitions_;
+  absl::btree_set<PartitionId> changed_;    // of partitions_: to name in the next request
   absl::btree_set<PartitionId> forgotten_;  // removed here, but still in the leader's session
   uint64_t last_number_ = 0;
   uint64_t opened_by_ = 0;  // the last full fetch

@@ -36,8 +36,8 @@ constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
 
 absl::Duration GatherFor(int in_flight) { return kGatherMin * (1 << (3 * (in_flight - 1))); }
 
-FetchSession::Limits LimitsOf(const ReplicasOptions& options) {
-  FetchSession::Limits limits;
+FetchSessionClient::Limits LimitsOf(const ReplicasOptions& options) {
+  FetchSessionClient::Limits limits;
   limits.wait_ms = static_cast<int32_t>(absl::ToInt64Milliseconds(options.fetch_wait_max));
   limits.min_bytes = options.fetch_min_bytes;
   limits.max_bytes = options.fetch_response_max_bytes;
@@ -122,7 +122,7 @@ std::vector<BufferSlice> FetchedBatches::First(size_t count) const {
 class LeaderRangeLookup : public std::enable_shared_from_this<LeaderRangeLookup> {
  public:
   struct Entry {
-    std::shared_ptr<PartitionHost> host;
+    std::shared_ptr<Partition> partition;
     partition::FetchPosition requested;
     absl::Duration backoff;
     Offset start = kNoOffset;
@@ -134,17 +134,17 @@ class LeaderRangeLookup : public std::enable_shared_from_this<LeaderRangeLookup>
   };
 
   // `entries` are grouped by topic.
-  LeaderRangeLookup(std::shared_ptr<HostContext> context, ReplicaChannel* channel, NodeId leader,
+  LeaderRangeLookup(std::shared_ptr<BrokerContext> context, ReplicaChannel* channel, NodeId leader,
                     std::vector<Entry> entries)
       : context_(std::move(context)), channel_(channel), leader_(leader), entries_(std::move(entries)) {}
 
   void Begin(Hooks hooks);
 
  private:
-  void Ask(int64_t timestamp);
-  void OnAnswer(int64_t timestamp, const absl::StatusOr<Received<wire::ListOffsetsResponse>>& response);
+  void SendListOffsets(int64_t timestamp);
+  void OnResponse(int64_t timestamp, const absl::StatusOr<Received<wire::ListOffsetsResponse>>& response);
 
-  const std::shared_ptr<HostContext> context_;
+  const std::shared_ptr<BrokerContext> context_;
   ReplicaChannel* const channel_;
   const NodeId leader_;
   std::vector<Entry> entries_;
@@ -156,25 +156,26 @@ using partition::Replica;
 
 void LeaderRangeLookup::Begin(Hooks hooks) {
   hooks_ = std::move(hooks);
-  Ask(wire::kLatestTimestamp);
+  SendListOffsets(wire::kLatestTimestamp);
 }
 
-void LeaderRangeLookup::Ask(int64_t timestamp) {
+void LeaderRangeLookup::SendListOffsets(int64_t timestamp) {
   auto request = std::make_shared<wire::ListOffsetsRequest>();
   request->replica_id = context_->options.self.value();
   for (const Entry& entry : entries_) {
-    if (request->topics.empty() || request->topics.back().name != entry.host->topic()) {
-      request->topics.emplace_back().name = entry.host->topic();
+    if (request->topics.empty() || request->topics.back().name != entry.partition->topic()) {
+      request->topics.emplace_back().name = entry.partition->topic();
     }
-    request->topics.back().partitions.push_back({entry.host->id().partition, entry.requested.leader_epoch, timestamp});
+    request->topics.back().partitions.push_back(
+        {entry.partition->id().partition, entry.requested.leader_epoch, timestamp});
   }
   channel_->ListOffsets(
       leader_, std::move(request), context_->options.request_timeout,
-      [self = shared_from_this(), timestamp](const auto& response) { self->OnAnswer(timestamp, response); });
+      [self = shared_from_this(), timestamp](const auto& response) { self->OnResponse(timestamp, response); });
 }
 
-void LeaderRangeLookup::OnAnswer(int64_t timestamp,
-                                 const absl::StatusOr<Received<wire::ListOffsetsResponse>>& response) {
+void LeaderRangeLookup::OnResponse(int64_t timestamp,
+                                   const absl::StatusOr<Received<wire::ListOffsetsResponse>>& response) {
   if (hooks_.is_stopped()) return;
   if (response.ok()) {
     std::map<std::pair<absl::string_view, int32_t>, Offset> offsets;
@@ -185,18 +186,18 @@ void LeaderRangeLookup::OnAnswer(int64_t timestamp,
       }
     }
     for (Entry& entry : entries_) {
-      const auto found = offsets.find({entry.host->topic(), entry.host->id().partition});
+      const auto found = offsets.find({entry.partition->topic(), entry.partition->id().partition});
       if (found != offsets.end()) (timestamp == wire::kLatestTimestamp ? entry.end : entry.start) = found->second;
     }
-    if (timestamp == wire::kLatestTimestamp) return Ask(wire::kEarliestTimestamp);
+    if (timestamp == wire::kLatestTimestamp) return SendListOffsets(wire::kEarliestTimestamp);
   }
   for (const Entry& entry : entries_) {
-    entry.host->Tell([context = context_, entry](Replica& replica, Effects* out) {
+    entry.partition->Notify([context = context_, entry](Replica& replica, Effects* out) {
       const Instant now = context->clock->Now();
       const bool known = entry.start != kNoOffset && entry.end != kNoOffset;
       if (known) replica.OnLeaderOffsets(now, entry.requested, entry.start, entry.end, out);
       const bool is_still_lost = replica.NextFetch(now) == entry.requested;
-      if (is_still_lost || replica.paused_until() > now) replica.Pause(now + entry.backoff);
+      if (is_still_lost || replica.backoff_until() > now) replica.BackOff(now + entry.backoff);
       out->fetch = true;
     });
   }
@@ -205,7 +206,7 @@ void LeaderRangeLookup::OnAnswer(int64_t timestamp,
 
 }  // namespace
 
-std::shared_ptr<Fetchers> Fetchers::Make(std::shared_ptr<HostContext> context, ReplicaChannel* channel) {
+std::shared_ptr<Fetchers> Fetchers::Make(std::shared_ptr<BrokerContext> context, ReplicaChannel* channel) {
   return std::shared_ptr<Fetchers>(new Fetchers(std::move(context), channel));
 }
 
@@ -239,7 +240,7 @@ Fetchers::Leader& Fetchers::LeaderOf(NodeId id) {
   return *leader;
 }
 
-void Fetchers::OnChange(const std::shared_ptr<PartitionHost>& host, const Replica& replica) {
+void Fetchers::OnChange(const std::shared_ptr<Partition>& partition, const Replica& replica) {
   const bool follows = replica.role() == Replica::Role::kFollower;
   NodeId former_leader;
   NodeId leader;
@@ -247,24 +248,24 @@ void Fetchers::OnChange(const std::shared_ptr<PartitionHost>& host, const Replic
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (stopped_) return;
-    auto found = followers_.find(host->id());
+    auto found = followers_.find(partition->id());
     if (found == followers_.end()) {
       if (!follows) return;
-      found = followers_.try_emplace(host->id()).first;
-      found->second.host = host;
+      found = followers_.try_emplace(partition->id()).first;
+      found->second.partition = partition;
     }
     Follower& follower = found->second;
     former_leader = leader = follower.leader;
-    if (!follows || leader != replica.assignment().leader) Leave(follower, host->id());
+    if (!follows || leader != replica.assignment().leader) Leave(follower, partition->id());
     if (follows) {
       leader = replica.assignment().leader;
-      Update(follower, host->id(), replica);
+      Update(follower, partition->id(), replica);
       is_lost = !LeaderOf(leader).lost.empty();
     } else {
       followers_.erase(found);
     }
   }
-  if (is_lost) AskOffsets(leader);
+  if (is_lost) RequestOffsets(leader);
   SendDue(leader);
   // The next request to the former leader may have waited for this replica's write.
   if (former_leader != leader && former_leader != kNoNode) SendDue(former_leader);
@@ -311,41 +312,41 @@ void Fetchers::Update(Follower& follower, const PartitionId& id, const Replica& 
   } else if (!writing) {
     leader.session.Remove(id);
   }
-  if (replica.paused_until() > now && replica.paused_until() != follower.paused_until) {
-    follower.paused_until = replica.paused_until();
-    ResumeAt(follower.paused_until, follower.host);
+  if (replica.backoff_until() > now && replica.backoff_until() != follower.backoff_until) {
+    follower.backoff_until = replica.backoff_until();
+    ResumeAt(follower.backoff_until, follower.partition);
   }
 }
 
-void Fetchers::ResumeAt(Instant when, const std::shared_ptr<PartitionHost>& host) {
-  context_->executor->PostAt(when, [weak = std::weak_ptr<PartitionHost>(host)] {
-    const std::shared_ptr<PartitionHost> self = weak.lock();
-    if (self != nullptr) self->Tell([](Replica&, Effects* out) { out->fetch = true; });
+void Fetchers::ResumeAt(Instant when, const std::shared_ptr<Partition>& partition) {
+  context_->executor->PostAt(when, [weak = std::weak_ptr<Partition>(partition)] {
+    const std::shared_ptr<Partition> self = weak.lock();
+    if (self != nullptr) self->Notify([](Replica&, Effects* out) { out->fetch = true; });
   });
 }
 
 // ---- Requests ----
 
 Instant Fetchers::NextRequestAt(const Leader& leader) const {
-  const bool must_wait = stopped_ || epoch_ == kNoBrokerEpoch || waiting_for_room_ || leader.sending ||
+  const bool must_wait = stopped_ || epoch_ == kNoBrokerEpoch || waiting_for_space_ || leader.sending ||
                          leader.writing > 0 || leader.session.is_opening();
   if (must_wait || leader.session.empty() || leader.in_flight == kInFlightMax) return Instant::Infinite();
   if (leader.in_flight == 0 || !leader.session.is_open()) return leader.not_before;
-  if (!leader.session.has_news()) return Instant::Infinite();
+  if (!leader.session.has_changes()) return Instant::Infinite();
   return std::max(leader.not_before, leader.last_sent + GatherFor(leader.in_flight));
 }
 
 void Fetchers::SendDue(NodeId id) {
   const InvariantWatch watch(context_.get(), "fetchers");
   while (true) {
-    FetchSession::Question request;
+    FetchSessionClient::NumberedRequest request;
     {
       const std::lock_guard<std::mutex> lock(mutex_);
       Leader& leader = LeaderOf(id);
       const Instant now = context_->clock->Now();
       const Instant when = NextRequestAt(leader);
       if (when > now) return ArmTimer(id, leader, when);
-      if (!context_->journal->HasRoom()) return WaitForRoom();
+      if (!context_->journal->HasRoom()) return WaitForSpace();
       QUORATE_INVARIANT(!leader.sending && leader.in_flight < kInFlightMax, "in_flight=", leader.in_flight);
       request = leader.session.Next(LimitsOf(context_->options));
       request.request->replica_id = context_->options.self.value();
@@ -357,7 +358,7 @@ void Fetchers::SendDue(NodeId id) {
     channel_->Fetch(id, std::move(request.request),
                     context_->options.fetch_wait_max + context_->options.request_timeout,
                     [self = shared_from_this(), id, number = request.number](auto response) {
-                      self->OnAnswer(id, number, std::move(response));
+                      self->OnResponse(id, number, std::move(response));
                     });
     const std::lock_guard<std::mutex> lock(mutex_);
     LeaderOf(id).sending = false;
@@ -379,22 +380,22 @@ void Fetchers::ArmTimer(NodeId id, Leader& leader, Instant when) {
   });
 }
 
-void Fetchers::WaitForRoom() {
-  waiting_for_room_ = true;
+void Fetchers::WaitForSpace() {
+  waiting_for_space_ = true;
   context_->journal->WhenRoom([weak = weak_from_this()] {
     const std::shared_ptr<Fetchers> self = weak.lock();
     if (self == nullptr) return;
     std::vector<NodeId> leaders;
     {
       const std::lock_guard<std::mutex> lock(self->mutex_);
-      self->waiting_for_room_ = false;
+      self->waiting_for_space_ = false;
       for (const auto& [id, leader] : self->leaders_) leaders.push_back(id);
     }
     for (const NodeId id : leaders) self->SendDue(id);
   });
 }
 
-void Fetchers::AskOffsets(NodeId id) {
+void Fetchers::RequestOffsets(NodeId id) {
   std::vector<LeaderRangeLookup::Entry> entries;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -404,7 +405,7 @@ void Fetchers::AskOffsets(NodeId id) {
     for (const auto& [partition, position] : leader.lost) {
       const auto follower = followers_.find(partition);
       if (!QUORATE_INVARIANT(follower != followers_.end(), "partition=", partition.partition)) continue;
-      entries.push_back({follower->second.host, position, context_->BackoffAfter(follower->second.errors)});
+      entries.push_back({follower->second.partition, position, context_->BackoffAfter(follower->second.errors)});
     }
     leader.lost.clear();
   }
@@ -418,14 +419,14 @@ void Fetchers::AskOffsets(NodeId id) {
       const std::lock_guard<std::mutex> lock(self->mutex_);
       self->LeaderOf(id).requesting_offsets = false;
     }
-    self->AskOffsets(id);
+    self->RequestOffsets(id);
   };
   std::make_shared<LeaderRangeLookup>(context_, channel_, id, std::move(entries))->Begin(std::move(hooks));
 }
 
 // ---- Responses ----
 
-void Fetchers::OnAnswer(NodeId id, uint64_t number, absl::StatusOr<Received<wire::FetchResponse>> reply) {
+void Fetchers::OnResponse(NodeId id, uint64_t number, absl::StatusOr<Received<wire::FetchResponse>> reply) {
   const InvariantWatch watch(context_.get(), "fetchers");
   std::vector<Delivery> deliveries;
   absl::Status problem = reply.status();
@@ -435,11 +436,11 @@ void Fetchers::OnAnswer(NodeId id, uint64_t number, absl::StatusOr<Received<wire
     QUORATE_INVARIANT(leader.in_flight > 0, "leader=", id.value(), " request=", number);
     --leader.in_flight;
     if (stopped_) return;
-    using Verdict = FetchSession::Verdict;
+    using Verdict = FetchSessionClient::Verdict;
     Verdict verdict = Verdict::kRefused;
     if (reply.ok()) {
       const wire::FetchResponse& response = *reply->response;
-      verdict = leader.session.OnAnswer(number, response.error_code, response.session_id);
+      verdict = leader.session.OnResponse(number, response.error_code, response.session_id);
       if (verdict == Verdict::kRefused)
         problem = MakeKafkaError(response.error_code, "the leader refuses to be followed");
       if (verdict == Verdict::kGood) deliveries = Sort(id, leader, number, response);
@@ -467,7 +468,7 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
   for (const wire::FetchResponse::FetchableTopicResponse& topic : response.responses) {
     for (const wire::FetchResponse::PartitionData& data : topic.partitions) {
       const PartitionId partition{TopicId(topic.topic_id), data.partition_index};
-      const std::optional<Position> requested = leader.session.AskedFor(partition, number);
+      const std::optional<Position> requested = leader.session.PositionIn(partition, number);
       const auto follower = followers_.find(partition);
       if (!requested.has_value() || follower == followers_.end() || follower->second.leader != id) continue;
       Follower& to = follower->second;
@@ -478,7 +479,7 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
       if (std::exchange(to.responded_from, requested->from) != requested->from) to.errors = 0;
       to.errors = is_quiet ? 0 : to.errors + 1;
       if (HasBytes(data.records)) SetWriting(to, true);  // until the partition reports the outcome
-      deliveries.push_back({to.host, *requested, &data, context_->BackoffAfter(std::max(to.errors - 1, 0))});
+      deliveries.push_back({to.partition, *requested, &data, context_->BackoffAfter(std::max(to.errors - 1, 0))});
     }
   }
   return deliveries;
@@ -494,16 +495,17 @@ void Fetchers::Deliver(Delivery delivery) {
   }
   response.high_watermark = Offset(data.high_watermark);
   response.start = Offset(data.log_start_offset);
-  PartitionHost& host = *delivery.host;
-  host.Tell([context = context_, &host, requested = delivery.requested, backoff = delivery.backoff,
-             response = std::move(response), batches = std::move(batches)](Replica& replica, Effects* out) mutable {
+  Partition& partition = *delivery.partition;
+  partition.Notify([context = context_, &partition, requested = delivery.requested, backoff = delivery.backoff,
+                    response = std::move(response),
+                    batches = std::move(batches)](Replica& replica, Effects* out) mutable {
     const Instant now = context->clock->Now();
     response.batches = batches.infos;
     const size_t taken = replica.OnFetched(now, requested, response, context->WallMs(), out);
-    if (taken > 0) host.Store(batches.First(taken), replica.end());
+    if (taken > 0) partition.Store(batches.First(taken), replica.end());
     // Without a backoff the leader would send the same batches again at once.
     const bool in_vain = taken == 0 && !batches.infos.empty() && replica.NextFetch(now) == requested;
-    if (in_vain || replica.paused_until() > now) replica.Pause(now + backoff);
+    if (in_vain || replica.backoff_until() > now) replica.BackOff(now + backoff);
     out->fetch = true;
   });
 }

@@ -40,10 +40,10 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   using Position = partition::FetchPosition;
 
   // `channel` outlives the responses to its calls.
-  static std::shared_ptr<Fetchers> Make(std::shared_ptr<HostContext> context, ReplicaChannel* channel);
+  static std::shared_ptr<Fetchers> Make(std::shared_ptr<BrokerContext> context, ReplicaChannel* channel);
 
   // The replica's fetch position may have changed. On the partition's strand.
-  void OnChange(const std::shared_ptr<PartitionHost>& host, const partition::Replica& replica);
+  void OnChange(const std::shared_ptr<Partition>& partition, const partition::Replica& replica);
   // Our registration. kNoBrokerEpoch changes nothing: a broker that shuts down keeps following.
   void SetBrokerEpoch(BrokerEpoch epoch);
   // Sends no more requests, and drops later responses.
@@ -52,16 +52,16 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
  private:
   // A partition that follows.
   struct Follower {
-    std::shared_ptr<PartitionHost> host;
+    std::shared_ptr<Partition> partition;
     NodeId leader = kNoNode;
     bool writing = false;  // the fetched records are being written to disk
     int32_t leader_epoch = -1;
     Offset responded_from = kNoOffset;  // the fetch offset of the last response
     int errors = 0;                     // responses in a row that left the replica at that offset
-    Instant paused_until;
+    Instant backoff_until;
   };
   struct Leader {
-    FetchSession session;
+    FetchSessionClient session;
     int in_flight = 0;
     int writing = 0;       // followers whose `writing` is set
     bool sending = false;  // a thread is calling the channel
@@ -74,13 +74,13 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   };
   // One partition's part of a response.
   struct Delivery {
-    std::shared_ptr<PartitionHost> host;
+    std::shared_ptr<Partition> partition;
     Position requested;
     const wire::FetchResponse::PartitionData* data = nullptr;
     absl::Duration backoff;  // the backoff, in case of an error
   };
 
-  Fetchers(std::shared_ptr<HostContext> context, ReplicaChannel* channel)
+  Fetchers(std::shared_ptr<BrokerContext> context, ReplicaChannel* channel)
       : context_(std::move(context)), channel_(channel) {}
 
   // ---- With mutex_ held ----
@@ -88,28 +88,28 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   void Update(Follower& follower, const PartitionId& id, const partition::Replica& replica);
   void Leave(Follower& follower, const PartitionId& id);
   void SetWriting(Follower& follower, bool writing);
-  void ResumeAt(Instant when, const std::shared_ptr<PartitionHost>& host);
+  void ResumeAt(Instant when, const std::shared_ptr<Partition>& partition);
   // When the next request may be sent; infinite while none is needed.
   [[nodiscard]] Instant NextRequestAt(const Leader& leader) const;
   void ArmTimer(NodeId id, Leader& leader, Instant when);
-  void WaitForRoom();
+  void WaitForSpace();
   // Splits a response into one delivery per partition.
   std::vector<Delivery> Sort(NodeId id, Leader& leader, uint64_t number, const wire::FetchResponse& response);
 
   // ---- Without mutex_ ----
   void SendDue(NodeId id);
-  void OnAnswer(NodeId id, uint64_t number, absl::StatusOr<Received<wire::FetchResponse>> reply);
+  void OnResponse(NodeId id, uint64_t number, absl::StatusOr<Received<wire::FetchResponse>> reply);
   void Deliver(Delivery delivery);
-  void AskOffsets(NodeId id);
+  void RequestOffsets(NodeId id);
 
-  const std::shared_ptr<HostContext> context_;
+  const std::shared_ptr<BrokerContext> context_;
   ReplicaChannel* const channel_;
 
   std::mutex mutex_;  // guards what follows
   absl::btree_map<PartitionId, Follower> followers_;
   absl::btree_map<NodeId, std::unique_ptr<Leader>> leaders_;
   BrokerEpoch epoch_ = kNoBrokerEpoch;
-  bool waiting_for_room_ = false;
+  bool waiting_for_space_ = false;
   bool stopped_ = false;
 };
 

@@ -49,37 +49,37 @@ void AddChange(const PartitionId& id, const partition::IsrProposal& proposal, Is
 
 struct IsrProposals::Round {
   struct Entry {
-    std::shared_ptr<PartitionHost> host;
+    std::shared_ptr<Partition> partition;
     bool leads = false;  // and has followers
     std::optional<Proposal> proposal;
   };
   std::vector<Entry> entries;
   std::vector<DormantIsrs::Entry> dormant;  // they follow `entries` in the request
-  std::atomic<size_t> unanswered{0};        // entries whose partition hasn't replied yet
+  std::atomic<size_t> pending{0};           // entries whose partition hasn't replied yet
   BrokerEpoch epoch;
   Instant sent_at;
 
   [[nodiscard]] size_t size() const { return entries.size() + dormant.size(); }
 };
 
-std::shared_ptr<IsrProposals> IsrProposals::Make(std::shared_ptr<HostContext> context, ControllerChannel* channel,
+std::shared_ptr<IsrProposals> IsrProposals::Make(std::shared_ptr<BrokerContext> context, ControllerChannel* channel,
                                                  std::shared_ptr<PartitionTable> table) {
   return std::shared_ptr<IsrProposals>(new IsrProposals(std::move(context), channel, std::move(table)));
 }
 
-IsrProposals::IsrProposals(std::shared_ptr<HostContext> context, ControllerChannel* channel,
+IsrProposals::IsrProposals(std::shared_ptr<BrokerContext> context, ControllerChannel* channel,
                            std::shared_ptr<PartitionTable> table)
     : context_(std::move(context)),
       channel_(channel),
       table_(std::move(table)),
       request_timeout_(std::min(context_->options.request_timeout, kRequestTimeoutMax)) {}
 
-void IsrProposals::OnChange(const std::shared_ptr<PartitionHost>& host) {
+void IsrProposals::OnChange(const std::shared_ptr<Partition>& partition) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (stopped_) return;
-    leaders_[host->id()].host = host;
-    due_.insert(host->id());
+    leaders_[partition->id()].partition = partition;
+    due_.insert(partition->id());
   }
   SendDue();
 }
@@ -90,7 +90,7 @@ void IsrProposals::SetBrokerEpoch(BrokerEpoch epoch) {
     if (epoch_ == epoch) return;
     epoch_ = epoch;
     not_before_ = Instant();
-    AskAll();
+    PollAll();
   }
   SendDue();
 }
@@ -115,7 +115,7 @@ void IsrProposals::Stop() {
 
 // ---- Time ----
 
-void IsrProposals::AskAll() {
+void IsrProposals::PollAll() {
   for (const auto& [id, leader] : leaders_) due_.insert(due_.end(), id);
 }
 
@@ -142,7 +142,7 @@ void IsrProposals::CheckLag() {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     checks_lag_ = false;
-    AskAll();
+    PollAll();
   }
   SendDue();
 }
@@ -166,20 +166,20 @@ void IsrProposals::SendDue() {
     while (!due_.empty() && round->entries.size() < kChangesPerRequest) {
       const auto leader = leaders_.find(*due_.begin());
       due_.erase(due_.begin());
-      if (leader != leaders_.end()) round->entries.push_back({leader->second.host, false, std::nullopt});
+      if (leader != leaders_.end()) round->entries.push_back({leader->second.partition, false, std::nullopt});
     }
     busy_ = true;
     round->epoch = epoch_;
   }
   if (round->entries.empty())
     return context_->executor->Post([self = shared_from_this(), round] { self->Send(round); });
-  round->unanswered = round->entries.size();
+  round->pending = round->entries.size();
   for (Round::Entry& entry : round->entries) {
-    entry.host->Tell([self = shared_from_this(), round, &entry](Replica& replica, Effects* out) {
+    entry.partition->Notify([self = shared_from_this(), round, &entry](Replica& replica, Effects* out) {
       entry.proposal = replica.ProposeIsr(self->context_->clock->Now(), out);
       entry.leads = entry.proposal.has_value() ||  // a replica without a log may resign
                     (replica.role() == Replica::Role::kLeader && replica.assignment().replicas.size() > 1);
-      if (--round->unanswered == 0) self->context_->executor->Post([self, round] { self->Send(round); });
+      if (--round->pending == 0) self->context_->executor->Post([self, round] { self->Send(round); });
     });
   }
 }
@@ -206,10 +206,10 @@ void IsrProposals::Send(const std::shared_ptr<Round>& round) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (stopped_) return;
-    QUORATE_INVARIANT(busy_ && round->unanswered == 0, "partitions=", round->entries.size());
+    QUORATE_INVARIANT(busy_ && round->pending == 0, "partitions=", round->entries.size());
     round->sent_at = context_->clock->Now();
     std::erase_if(round->entries, [&](const Round::Entry& entry) {
-      const PartitionId& id = entry.host->id();
+      const PartitionId& id = entry.partition->id();
       // If it is due again, it may have begun to lead meanwhile.
       if (!entry.leads && !due_.contains(id)) leaders_.erase(id);
       return !entry.proposal.has_value() || !MayPropose(id, *entry.proposal, round->sent_at);
@@ -218,15 +218,15 @@ void IsrProposals::Send(const std::shared_ptr<Round>& round) {
     if (round->size() == 0) busy_ = false;
   }
   if (round->size() == 0) return SendDue();
-  for (const Round::Entry& entry : round->entries) AddChange(entry.host->id(), *entry.proposal, &request);
+  for (const Round::Entry& entry : round->entries) AddChange(entry.partition->id(), *entry.proposal, &request);
   for (const DormantIsrs::Entry& entry : round->dormant) AddChange(entry.id, entry.proposal, &request);
   channel_->AlterPartition(std::move(request), request_timeout_,
                            [self = shared_from_this(), round](absl::StatusOr<IsrChangeReply> reply) {
-                             self->OnAnswer(round, std::move(reply));
+                             self->OnResponse(round, std::move(reply));
                            });
 }
 
-void IsrProposals::OnAnswer(const std::shared_ptr<Round>& round, absl::StatusOr<IsrChangeReply> reply) {
+void IsrProposals::OnResponse(const std::shared_ptr<Round>& round, absl::StatusOr<IsrChangeReply> reply) {
   if (reply.ok() && reply->outcomes.size() != round->size()) {
     reply = MakeError(
         Reason::kCorruption, Outcome::kUnknown,
@@ -238,7 +238,7 @@ void IsrProposals::OnAnswer(const std::shared_ptr<Round>& round, absl::StatusOr<
   }
   const InvariantWatch watch(context_.get(), "ISR proposals");
   const Instant now = context_->clock->Now();
-  std::vector<bool> tells(round->entries.size());
+  std::vector<bool> notifies(round->entries.size());
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     QUORATE_INVARIANT(busy_, "answered=", round->entries.size());  // one request at a time
@@ -247,7 +247,7 @@ void IsrProposals::OnAnswer(const std::shared_ptr<Round>& round, absl::StatusOr<
     OnDormantOutcomes(*round, *reply, now);
     for (size_t i = 0; i < round->entries.size(); ++i) {
       const Round::Entry& entry = round->entries[i];
-      const auto found = leaders_.find(entry.host->id());
+      const auto found = leaders_.find(entry.partition->id());
       if (found == leaders_.end()) continue;
       Leader& leader = found->second;
       const bool is_refusal = IsRefusal(wire::ErrorCode{reply->outcomes[i].kafka_error});
@@ -255,16 +255,16 @@ void IsrProposals::OnAnswer(const std::shared_ptr<Round>& round, absl::StatusOr<
       leader.partition_epoch = entry.proposal->partition_epoch;
       leader.again_at = now + (is_refusal ? BackoffAfter(leader.refusals) : kResendBackoffMax);
       leader.refusals = is_refusal ? leader.refusals + 1 : 0;
-      tells[i] = !is_refusal || std::max(leader.uncertain_until, dormant_uncertain_until_) <= now;
-      later_.emplace(leader.again_at, entry.host->id());
+      notifies[i] = !is_refusal || std::max(leader.uncertain_until, dormant_uncertain_until_) <= now;
+      later_.emplace(leader.again_at, entry.partition->id());
     }
     if (!later_.empty()) ArmTimer(later_.begin()->first);
   }
   for (size_t i = 0; i < round->entries.size(); ++i) {
-    if (!tells[i]) continue;
+    if (!notifies[i]) continue;
     const Round::Entry& entry = round->entries[i];
-    entry.host->Tell([now, proposal = *entry.proposal, error = wire::ErrorCode{reply->outcomes[i].kafka_error}](
-                         Replica& replica, Effects* out) { replica.OnIsrResponse(now, proposal, error, out); });
+    entry.partition->Notify([now, proposal = *entry.proposal, error = wire::ErrorCode{reply->outcomes[i].kafka_error}](
+                                Replica& replica, Effects* out) { replica.OnIsrResponse(now, proposal, error, out); });
   }
   SendDue();
 }
@@ -290,7 +290,7 @@ void IsrProposals::OnFailure(const Round& round, const absl::Status& why) {
     busy_ = false;
     if (stopped_) return;
     for (const Round::Entry& entry : round.entries) {
-      const auto leader = leaders_.find(entry.host->id());
+      const auto leader = leaders_.find(entry.partition->id());
       if (leader == leaders_.end()) continue;
       due_.insert(leader->first);
       if (OutcomeOf(why) == Outcome::kUnknown) leader->second.uncertain_until = round.sent_at + 2 * request_timeout_;

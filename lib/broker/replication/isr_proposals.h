@@ -49,11 +49,11 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   static constexpr size_t kChangesPerRequest = 1000;
 
   // `channel` outlives the responses to its calls. Without a `table` no partition is dormant.
-  static std::shared_ptr<IsrProposals> Make(std::shared_ptr<HostContext> context, ControllerChannel* channel,
+  static std::shared_ptr<IsrProposals> Make(std::shared_ptr<BrokerContext> context, ControllerChannel* channel,
                                             std::shared_ptr<PartitionTable> table = nullptr);
 
   // The replica leads and may have something to propose. From anywhere.
-  void OnChange(const std::shared_ptr<PartitionHost>& host);
+  void OnChange(const std::shared_ptr<Partition>& partition);
   // The table may have something to propose.
   void OnDormantIsrs() { SendDue(); }
   // Our registration; kNoBrokerEpoch while there is none or we are leaving: then nothing is proposed.
@@ -63,7 +63,7 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
 
  private:
   struct Leader {
-    std::shared_ptr<PartitionHost> host;
+    std::shared_ptr<Partition> partition;
     // The last proposal that got a response. It isn't repeated before `again_at`.
     int32_t leader_epoch = -1;
     int32_t partition_epoch = -1;
@@ -74,10 +74,11 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   // The leaders that are polled for one request.
   struct Round;
 
-  IsrProposals(std::shared_ptr<HostContext> context, ControllerChannel* channel, std::shared_ptr<PartitionTable> table);
+  IsrProposals(std::shared_ptr<BrokerContext> context, ControllerChannel* channel,
+               std::shared_ptr<PartitionTable> table);
 
   // ---- With mutex_ held ----
-  void AskAll();
+  void PollAll();
   void ArmTimer(Instant when);
   bool HasDormantDue(Instant now);
   void OnDormantOutcomes(const Round& round, const IsrChangeReply& reply, Instant now);
@@ -89,10 +90,10 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   void OnTimer(Instant when);
   void CheckLag();
   void Send(const std::shared_ptr<Round>& round);
-  void OnAnswer(const std::shared_ptr<Round>& round, absl::StatusOr<IsrChangeReply> reply);
+  void OnResponse(const std::shared_ptr<Round>& round, absl::StatusOr<IsrChangeReply> reply);
   void OnFailure(const Round& round, const absl::Status& why);
 
-  const std::shared_ptr<HostContext> context_;
+  const std::shared_ptr<BrokerContext> context_;
   ControllerChannel* const channel_;
   const std::shared_ptr<PartitionTable> table_;
   const absl::Duration request_timeout_;

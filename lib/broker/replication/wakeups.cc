@@ -14,14 +14,14 @@ constexpr absl::Duration kTimeToWakeAllMax = absl::Seconds(5);
 
 }  // namespace
 
-void Wakeups::OnChange(const std::shared_ptr<PartitionHost>& host, const partition::Replica& replica) {
+void Wakeups::OnChange(const std::shared_ptr<Partition>& partition, const partition::Replica& replica) {
   for (const NodeId id : replica.FollowersToWake()) {
     {
       const std::lock_guard<std::mutex> lock(mutex_);
       if (stopped_) return;
       Follower& follower = followers_[id];
-      if (!follower.called.insert(host->id()).second) continue;
-      follower.due.push_back({host});
+      if (!follower.called.insert(partition->id()).second) continue;
+      follower.due.push_back({partition});
     }
     SendDue(id);
   }
@@ -59,21 +59,22 @@ void Wakeups::SendDue(NodeId id) {
   auto request = std::make_shared<wire::ListOffsetsRequest>();
   request->replica_id = context_->options.self.value();
   for (const Call& call : calls) {
-    if (request->topics.empty() || request->topics.back().name != call.host->topic()) {
-      request->topics.emplace_back().name = call.host->topic();
+    if (request->topics.empty() || request->topics.back().name != call.partition->topic()) {
+      request->topics.emplace_back().name = call.partition->topic();
     }
-    request->topics.back().partitions.push_back({call.host->id().partition, -1, wire::kEarliestTimestamp});
+    request->topics.back().partitions.push_back({call.partition->id().partition, -1, wire::kEarliestTimestamp});
   }
   channel_->ListOffsets(id, std::move(request), context_->options.request_timeout,
-                        [self = shared_from_this(), id, calls = std::move(calls)](const auto& /*answer*/) mutable {
+                        [self = shared_from_this(), id, calls = std::move(calls)](const auto& /*response*/) mutable {
                           // Posted, because a channel may respond inside the call, and the next request would nest in
                           // it.
-                          self->context_->executor->Post(
-                              [self, id, calls = std::move(calls)]() mutable { self->OnAnswer(id, std::move(calls)); });
+                          self->context_->executor->Post([self, id, calls = std::move(calls)]() mutable {
+                            self->OnResponse(id, std::move(calls));
+                          });
                         });
 }
 
-void Wakeups::OnAnswer(NodeId id, std::vector<Call> calls) {
+void Wakeups::OnResponse(NodeId id, std::vector<Call> calls) {
   absl::Duration needed;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -87,7 +88,7 @@ void Wakeups::OnAnswer(NodeId id, std::vector<Call> calls) {
   const Instant when = context_->clock->Now() + std::max(context_->BackoffAfter(tries), needed);
   context_->executor->PostAt(when, [self = shared_from_this(), id, calls = std::move(calls)] {
     for (const Call& call : calls) {
-      call.host->Tell([self, id, call](partition::Replica& replica, partition::Effects* /*out*/) {
+      call.partition->Notify([self, id, call](partition::Replica& replica, partition::Effects* /*out*/) {
         self->RepeatIfSilent(id, call, replica);
       });
     }
@@ -101,7 +102,7 @@ void Wakeups::RepeatIfSilent(NodeId id, Call call, const partition::Replica& rep
     if (stopped_) return;
     Follower& follower = followers_[id];
     if (!partition::Contains(replica.FollowersToWake(), id)) {
-      follower.called.erase(call.host->id());
+      follower.called.erase(call.partition->id());
       return;
     }
     ++call.tries;

@@ -29,18 +29,18 @@ namespace quorate::broker {
 class Wakeups : public std::enable_shared_from_this<Wakeups> {
  public:
   // `channel` outlives the responses to its calls.
-  Wakeups(std::shared_ptr<HostContext> context, ReplicaChannel* channel)
+  Wakeups(std::shared_ptr<BrokerContext> context, ReplicaChannel* channel)
       : context_(std::move(context)), channel_(channel) {}
 
   // The replica may have followers to wake. On the partition's strand.
-  void OnChange(const std::shared_ptr<PartitionHost>& host, const partition::Replica& replica);
+  void OnChange(const std::shared_ptr<Partition>& partition, const partition::Replica& replica);
   // Nothing is sent before this call: until this broker may lead, the others may run a release that stores no records.
   void Start();
   void Stop();
 
  private:
   struct Call {
-    std::shared_ptr<PartitionHost> host;
+    std::shared_ptr<Partition> partition;
     int tries = 0;
   };
   struct Follower {
@@ -50,10 +50,10 @@ class Wakeups : public std::enable_shared_from_this<Wakeups> {
   };
 
   void SendDue(NodeId id);
-  void OnAnswer(NodeId id, std::vector<Call> calls);
+  void OnResponse(NodeId id, std::vector<Call> calls);
   void RepeatIfSilent(NodeId id, Call call, const partition::Replica& replica);
 
-  const std::shared_ptr<HostContext> context_;
+  const std::shared_ptr<BrokerContext> context_;
   ReplicaChannel* const channel_;
 
   std::mutex mutex_;  // guards what follows

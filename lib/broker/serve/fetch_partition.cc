@@ -92,51 +92,52 @@ NodeId SelectReadReplica(const MetadataImage& image, const partition::Replica& r
 
 }  // namespace
 
-bool ReadEntry::FindHost(PartitionTable& table) {
+bool FetchPartition::Resolve(PartitionTable& table) {
   if (place_ != nullptr) return true;
-  const int32_t partition = requested.partition;
-  PartitionTable::Found found =
-      by_id ? table.Find(topic_id, partition) : table.Find(absl::string_view(topic), partition);
-  if (found.host == nullptr) {
-    result = Failure(partition, found.error != wire::kNone ? found.error : wire::kNotLeaderOrFollower);
+  const int32_t index = requested.partition;
+  PartitionTable::LookupResult found =
+      by_id ? table.Find(topic_id, index) : table.Find(absl::string_view(topic), index);
+  if (found.partition == nullptr) {
+    result = Failure(index, found.error != wire::kNone ? found.error : wire::kNotLeaderOrFollower);
     return false;
   }
   place_ = std::make_shared<Place>();
-  place_->host = std::move(found.host);
+  place_->partition = std::move(found.partition);
   return true;
 }
 
-void ReadEntry::Read(OwnerPtr owner, Budget budget) {
-  place_->host->Do(
+void FetchPartition::Read(OwnerPtr owner, Budget budget) {
+  place_->partition->Do(
       [self = shared_from_this(), owner = std::move(owner), budget](
           partition::Replica& replica, partition::Effects* out) { self->ReadHere(owner, budget, replica, out); });
 }
 
-void ReadEntry::LeaveHost() {
+void FetchPartition::Release() {
   StopWaiting();
   place_.reset();
 }
 
-void ReadEntry::StopWaiting() {
+void FetchPartition::StopWaiting() {
   if (place_ == nullptr) return;
-  place_->host->Tell([place = place_](partition::Replica&, partition::Effects*) {
-    if (place->data_wait != 0) place->host->ForgetWait(std::exchange(place->data_wait, 0));
-    if (place->watermark_wait != 0) place->host->ForgetWait(std::exchange(place->watermark_wait, 0));
+  place_->partition->Notify([place = place_](partition::Replica&, partition::Effects*) {
+    if (place->data_wait != 0) place->partition->ForgetWait(std::exchange(place->data_wait, 0));
+    if (place->watermark_wait != 0) place->partition->ForgetWait(std::exchange(place->watermark_wait, 0));
   });
 }
 
 // ---- On the partition's strand ----
 
-void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica, partition::Effects* out) {
-  const ReadTerms& terms = owner->terms();
+void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica,
+                              partition::Effects* out) {
+  const FetchParams& params = owner->params();
   Offset from(requested.fetch_offset);
   partition::ReadPlan plan;
   // Behind a gap the reader stands at the damage, and the replica decides as it would there.
   const Offset gap_end = std::exchange(gap_end_, kNoOffset);
   const auto meets_damage = [&] { return gap_end > from && plan.error == wire::kNone && !plan.diverging.has_value(); };
-  if (terms.follower != kNoNode) {
-    partition::FollowerFetch fetch{terms.follower,
-                                   terms.follower_epoch,
+  if (params.follower != kNoNode) {
+    partition::FollowerFetch fetch{params.follower,
+                                   params.follower_epoch,
                                    from,
                                    Offset(requested.log_start_offset),
                                    requested.current_leader_epoch,
@@ -154,13 +155,13 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
     }
   } else {
     plan = replica.PlanRead(
-        {from, requested.current_leader_epoch, requested.last_fetched_epoch, terms.stable_only, terms.may_follow});
+        {from, requested.current_leader_epoch, requested.last_fetched_epoch, params.stable_only, params.may_follow});
     if (meets_damage())
-      plan = replica.PlanRead({gap_end, requested.current_leader_epoch, -1, terms.stable_only, terms.may_follow});
+      plan = replica.PlanRead({gap_end, requested.current_leader_epoch, -1, params.stable_only, params.may_follow});
   }
   // The consumer may have read further from a newer leader, and would reset its position.
-  if (plan.error == wire::kOffsetOutOfRange && terms.follower == kNoNode && from > replica.end()) {
-    return place_->host->ConfirmError(plan.error, [self = shared_from_this(), owner](wire::ErrorCode error) {
+  if (plan.error == wire::kOffsetOutOfRange && params.follower == kNoNode && from > replica.end()) {
+    return place_->partition->ConfirmError(plan.error, [self = shared_from_this(), owner](wire::ErrorCode error) {
       self->result = Failure(self->requested.partition, error);
       owner->OnEntryRead();
     });
@@ -180,16 +181,16 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
     data.diverging_epoch = {plan.diverging->epoch, plan.diverging->end.value()};
     return owner->OnEntryRead();
   }
-  if (terms.image != nullptr) {
-    data.preferred_read_replica = SelectReadReplica(*terms.image, replica, terms.client_rack, from).value();
+  if (params.image != nullptr) {
+    data.preferred_read_replica = SelectReadReplica(*params.image, replica, params.client_rack, from).value();
     if (data.preferred_read_replica >= 0) return owner->OnEntryRead();
   }
-  if (terms.follower != kNoNode && plan.skip_to >= plan.limit && plan.limit > from) {
-    TakeSlices(terms, budget, plan.limit, {EmptyBatchBelow(plan.limit, replica)});
+  if (params.follower != kNoNode && plan.skip_to >= plan.limit && plan.limit > from) {
+    TakeSlices(params, budget, plan.limit, {EmptyBatchBelow(plan.limit, replica)});
     return owner->OnEntryRead();
   }
   read_from_ = from = std::max(from, plan.skip_to);
-  if (terms.stable_only) {
+  if (params.stable_only) {
     data.aborted_transactions.emplace();
     for (const partition::Producers::Aborted& aborted : replica.producers().AbortedIn(from, plan.limit)) {
       data.aborted_transactions->push_back({aborted.producer_id, aborted.first.value()});
@@ -200,7 +201,7 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
     return owner->OnEntryRead();
   }
   // The wait begins before the read, so that records which arrive during a disk read aren't missed.
-  if (terms.accumulates) WaitHere(owner, plan);
+  if (params.accumulates) WaitHere(owner, plan);
   const auto wanted = static_cast<uint64_t>(std::max(requested.partition_max_bytes, 0));
   budget.bytes = std::min(budget.bytes, wanted);
   if (budget.bytes == 0 && !budget.first) {
@@ -208,19 +209,20 @@ void ReadEntry::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replic
     return owner->OnEntryRead();
   }
   std::optional<std::vector<BufferSlice>> slices =
-      owner->context().journal->ReadTail(place_->host->key(), from, budget.bytes);
+      owner->context().journal->ReadTail(place_->partition->key(), from, budget.bytes);
   if (!slices.has_value()) return ReadFromDisk(owner, budget, plan.limit);
-  if (terms.follower == kNoNode) {
-    CutForConsumer(plan.limit, &*slices);
+  if (params.follower == kNoNode) {
+    TruncateForConsumer(plan.limit, &*slices);
   } else if (plan.limit < replica.end()) {
-    CutAt(plan.limit, &*slices);
+    TruncateAt(plan.limit, &*slices);
   }
-  TakeSlices(terms, budget, plan.limit, *std::move(slices));
+  TakeSlices(params, budget, plan.limit, *std::move(slices));
   if (bytes == 0 && !has_more) WaitHere(owner, plan);
   owner->OnEntryRead();
 }
 
-void ReadEntry::TakeSlices(const ReadTerms& terms, Budget budget, Offset limit, std::vector<BufferSlice> slices) {
+void FetchPartition::TakeSlices(const FetchParams& params, Budget budget, Offset limit,
+                                std::vector<BufferSlice> slices) {
   const uint64_t size = SizeOf(slices);
   QUORATE_INVARIANT(bytes == 0, "partition=", requested.partition, " bytes=", bytes);
   if (size > budget.bytes && !budget.first) {
@@ -231,16 +233,16 @@ void ReadEntry::TakeSlices(const ReadTerms& terms, Budget budget, Offset limit, 
   bytes = size;
   // Kafka fills the budget with a part of the next batch, and counts that part. Whole batches alone might never reach a
   // min_bytes that is near the limit.
-  is_full = terms.accumulates && size > 0 && EndOfSlices(slices) < limit;
+  is_full = params.accumulates && size > 0 && EndOfSlices(slices) < limit;
   available = is_full ? std::max(size, budget.bytes) : size;
   result.records = std::move(slices);
 }
 
-void ReadEntry::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit) {
+void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit) {
   owner->context().journal->Read(
-      place_->host->key(), read_from_, budget.bytes,
+      place_->partition->key(), read_from_, budget.bytes,
       [self = shared_from_this(), owner, budget, limit,
-       is_follower = owner->terms().follower != kNoNode](absl::StatusOr<std::vector<BufferSlice>> slices) {
+       is_follower = owner->params().follower != kNoNode](absl::StatusOr<std::vector<BufferSlice>> slices) {
         if (slices.ok()) {
           const absl::Status pinned = PinOrReadFiles(owner->context().options.response_budget.get(), &*slices);
           if (!pinned.ok()) slices = pinned;
@@ -250,9 +252,9 @@ void ReadEntry::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit)
           self->result = Failure(self->requested.partition, ErrorOf(slices.status()));
           return owner->OnEntryRead();
         }
-        is_follower ? CutAt(limit, &*slices) : CutForConsumer(limit, &*slices);
+        is_follower ? TruncateAt(limit, &*slices) : TruncateForConsumer(limit, &*slices);
         if (!slices->empty()) {
-          self->TakeSlices(owner->terms(), budget, limit, *std::move(slices));
+          self->TakeSlices(owner->params(), budget, limit, *std::move(slices));
           return owner->OnEntryRead();
         }
         // The range up to the limit is a gap. Plan the read again: it waits, unless there are more records by now.
@@ -261,34 +263,34 @@ void ReadEntry::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit)
       });
 }
 
-bool ReadEntry::ReportReadError(const absl::Status& error) {
-  PartitionHost& host = *place_->host;
+bool FetchPartition::ReportReadError(const absl::Status& error) {
+  Partition& partition = *place_->partition;
   if (const Offset damaged = journal::DamagedOffsetOf(error); damaged != kNoOffset) {
     gap_end_ = damaged;
-    host.OnDamage();
+    partition.OnDamage();
     return true;
   }
-  if (ErrorOf(error) != wire::kOffsetOutOfRange) host.OnReadFailed(error);
+  if (ErrorOf(error) != wire::kOffsetOutOfRange) partition.OnReadFailed(error);
   return false;
 }
 
-void ReadEntry::WaitHere(const OwnerPtr& owner, const partition::ReadPlan& plan) {
-  const ReadTerms& terms = owner->terms();
-  if (!terms.waits) return;
+void FetchPartition::WaitHere(const OwnerPtr& owner, const partition::ReadPlan& plan) {
+  const FetchParams& params = owner->params();
+  if (!params.waits) return;
   const std::shared_ptr<Place>& place = place_;
   const auto wait = [&](ReadLimit limit, Offset after, uint64_t Place::*token) {
-    if ((*place).*token != 0) place->host->ForgetWait((*place).*token);
-    (*place).*token = place->host->WaitForData(
+    if ((*place).*token != 0) place->partition->ForgetWait((*place).*token);
+    (*place).*token = place->partition->WaitForData(
         limit, after, [weak = std::weak_ptr<Owner>(owner), self = shared_from_this(), place, token] {
           (*place).*token = 0;
           if (const OwnerPtr alive = weak.lock()) alive->OnEntryWakes(self);
         });
   };
-  if (terms.follower != kNoNode) {
+  if (params.follower != kNoNode) {
     wait(ReadLimit::kEnd, plan.limit, &Place::data_wait);
     wait(ReadLimit::kHighWatermark, plan.high_watermark, &Place::watermark_wait);
   } else {
-    wait(terms.stable_only ? ReadLimit::kLastStable : ReadLimit::kHighWatermark, plan.limit, &Place::data_wait);
+    wait(params.stable_only ? ReadLimit::kLastStable : ReadLimit::kHighWatermark, plan.limit, &Place::data_wait);
   }
 }
 

@@ -18,7 +18,7 @@
 namespace quorate::broker {
 
 // The parameters of a request that apply to all its partitions.
-struct ReadTerms {
+struct FetchParams {
   NodeId follower = kNoNode;
   BrokerEpoch follower_epoch = kNoBrokerEpoch;
   bool stable_only = false;
@@ -29,16 +29,16 @@ struct ReadTerms {
   MetadataImagePtr image;  // set if the consumer may be sent to a replica in its rack
 };
 
-class ReadEntry : public std::enable_shared_from_this<ReadEntry> {
+class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
  public:
   // Called from any thread.
   class Owner {
    public:
     virtual ~Owner() = default;
-    [[nodiscard]] virtual const HostContext& context() const = 0;
-    [[nodiscard]] virtual const ReadTerms& terms() const = 0;  // don't change while an entry is read
+    [[nodiscard]] virtual const BrokerContext& context() const = 0;
+    [[nodiscard]] virtual const FetchParams& params() const = 0;  // don't change while an entry is read
     virtual void OnEntryRead() = 0;
-    virtual void OnEntryWakes(const std::shared_ptr<ReadEntry>& entry) = 0;
+    virtual void OnEntryWakes(const std::shared_ptr<FetchPartition>& entry) = 0;
   };
   using OwnerPtr = std::shared_ptr<Owner>;
   struct Budget {
@@ -46,13 +46,13 @@ class ReadEntry : public std::enable_shared_from_this<ReadEntry> {
     bool first = false;  // a batch is returned even if it is larger (K-F2)
   };
 
-  // Looks up the PartitionHost. False: this node has none, and the result has the error.
-  bool FindHost(PartitionTable& table);
-  // After FindHost: fills the result. If the terms say so, it waits at the partition for further records.
+  // Looks up the Partition. False: this node has none, and the result has the error.
+  bool Resolve(PartitionTable& table);
+  // After Resolve: fills the result. If the terms say so, it waits at the partition for further records.
   void Read(OwnerPtr owner, Budget budget);
   void StopWaiting();
-  // Drops the PartitionHost, which may be closed, so that the next read looks it up again.
-  void LeaveHost();
+  // Drops the Partition, which may be closed, so that the next read looks it up again.
+  void Release();
 
   std::string topic;
   TopicId topic_id;
@@ -77,7 +77,7 @@ class ReadEntry : public std::enable_shared_from_this<ReadEntry> {
     return result.high_watermark != last_sent_watermark || result.log_start_offset != last_sent_start;
   }
   // Whether an incremental response must include this partition.
-  [[nodiscard]] bool HasNews() const {
+  [[nodiscard]] bool HasChanges() const {
     return bytes > 0 || result.error_code != wire::kNone || result.diverging_epoch.end_offset >= 0 ||
            result.preferred_read_replica >= 0 || HasNewOffsets();
   }
@@ -85,7 +85,7 @@ class ReadEntry : public std::enable_shared_from_this<ReadEntry> {
  private:
   // The entry's partition and its wait tokens there; 0: no wait. The tokens belong to the partition's strand.
   struct Place {
-    std::shared_ptr<PartitionHost> host;
+    std::shared_ptr<Partition> partition;
     uint64_t data_wait = 0;
     uint64_t watermark_wait = 0;
   };
@@ -93,7 +93,7 @@ class ReadEntry : public std::enable_shared_from_this<ReadEntry> {
   // ---- On the partition's strand ----
   void ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica, partition::Effects* out);
   void WaitHere(const OwnerPtr& owner, const partition::ReadPlan& plan);
-  void TakeSlices(const ReadTerms& terms, Budget budget, Offset limit, std::vector<BufferSlice> slices);
+  void TakeSlices(const FetchParams& params, Budget budget, Offset limit, std::vector<BufferSlice> slices);
   void ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit);
 
   // True: the read met a damaged range, which the replica now knows, so it can be planned again.

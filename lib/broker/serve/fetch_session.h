@@ -37,9 +37,9 @@ namespace quorate::broker {
 inline constexpr int16_t kFetchVersionWithTopicIds = 13;
 inline constexpr int16_t kFetchVersionWithReplicaState = 15;
 
-class Reader final : public ReadEntry::Owner, public std::enable_shared_from_this<Reader> {
+class FetchSession final : public FetchPartition::Owner, public std::enable_shared_from_this<FetchSession> {
  public:
-  struct Question {
+  struct Call {
     int16_t version = 0;
     wire::FetchRequest request;
     std::string listener;
@@ -50,9 +50,10 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
   };
 
   // `on_end`: the last partition was removed from the session, or too many of its requests are waiting.
-  Reader(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table, std::function<void()> on_end);
+  FetchSession(std::shared_ptr<BrokerContext> context, std::shared_ptr<PartitionTable> table,
+               std::function<void()> on_end);
 
-  void Ask(Question query);
+  void Handle(Call call);
   // Completes the pending requests, and cancels the waits at the partitions.
   void Close();
   // How many partitions it reads.
@@ -60,24 +61,24 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
 
  private:
   using Key = std::tuple<std::string, TopicId, int32_t>;  // as the client names the topic: by name or by id
-  using EntryPtr = std::shared_ptr<ReadEntry>;
-  using Budget = ReadEntry::Budget;
+  using EntryPtr = std::shared_ptr<FetchPartition>;
+  using Budget = FetchPartition::Budget;
 
   template <typename F>
   void Enter(F task) {
-    const std::shared_ptr<Reader> self = shared_from_this();
+    const std::shared_ptr<FetchSession> self = shared_from_this();
     strand_.Enter(std::move(task));
   }
 
   // ---- Requests ----
-  void Begin(Question query);
-  void TakeNames(wire::FetchRequest* request);
+  void Begin(Call call);
+  void UpdatePartitions(wire::FetchRequest* request);
   void Turn();
   void Decide();
   [[nodiscard]] bool IsComplete() const;
   void ArmTimer();
   void SendResponse();
-  Question EndRequest();
+  Call EndRequest();
   [[nodiscard]] wire::FetchResponse MakeResponse();
 
   // ---- Partitions ----
@@ -87,17 +88,17 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
   [[nodiscard]] Budget Left() const;
   void Read(const EntryPtr& entry);
   void OnRead(const EntryPtr& entry);
-  void DropResult(ReadEntry* entry);
+  void DropResult(FetchPartition* entry);
   // Null for followers: they are few, and producers wait for their progress.
   [[nodiscard]] ResponseBudget* response_budget() const;
 
   // ---- For the entries ----
-  [[nodiscard]] const HostContext& context() const override { return *context_; }
-  [[nodiscard]] const ReadTerms& terms() const override { return terms_; }
+  [[nodiscard]] const BrokerContext& context() const override { return *context_; }
+  [[nodiscard]] const FetchParams& params() const override { return params_; }
   void OnEntryRead() override;
   void OnEntryWakes(const EntryPtr& entry) override;
 
-  const std::shared_ptr<HostContext> context_;
+  const std::shared_ptr<BrokerContext> context_;
   const std::shared_ptr<PartitionTable> table_;
   const std::function<void()> on_end_;
   std::atomic<size_t> size_{0};
@@ -107,22 +108,22 @@ class Reader final : public ReadEntry::Owner, public std::enable_shared_from_thi
   absl::btree_map<Key, EntryPtr> entries_;  // ordered, so that a seed repeats
   std::vector<EntryPtr> queue_;             // those before `queue_begin_` are spent
   size_t queue_begin_ = 0;
-  std::optional<Question> request_;  // the current request
-  std::vector<Question> next_;       // requests that wait for the read in flight
-  std::vector<EntryPtr> read_;       // the partitions read for the current request, in order
-  uint64_t bytes_ = 0;               // their record bytes
-  uint64_t available_ = 0;           // the sum of their ReadEntry::available
-  size_t full_ = 0;                  // how many of them can add nothing more
-  bool throttled_ = false;           // the response budget granted the current read less than the request allows
-  ResponseBudget::Charge charge_;    // for `bytes_` and the current read
-  size_t unknown_ = 0;               // how many of them don't exist
-  bool urgent_ = false;              // the response must go out at once
-  EntryPtr busy_;                    // the partition being read, or null
+  std::optional<Call> request_;    // the current request
+  std::vector<Call> next_;         // requests that wait for the read in flight
+  std::vector<EntryPtr> read_;     // the partitions read for the current request, in order
+  uint64_t response_bytes_ = 0;    // their record bytes
+  uint64_t available_ = 0;         // the sum of their FetchPartition::available
+  size_t full_ = 0;                // how many of them can add nothing more
+  bool throttled_ = false;         // the response budget granted the current read less than the request allows
+  ResponseBudget::Charge charge_;  // for `response_bytes_` and the current read
+  size_t unknown_ = 0;             // how many of them don't exist
+  bool urgent_ = false;            // the response must go out at once
+  EntryPtr reading_;               // the partition being read, or null
   bool closed_ = false;
-  uint64_t number_ = 0;           // of the current request
-  std::shared_ptr<Reader> self_;  // keeps this object alive while a request is parked
+  uint64_t number_ = 0;                       // of the current request
+  std::shared_ptr<FetchSession> keep_alive_;  // keeps this object alive while a request is parked
   Executor::TimerId timer_ = Executor::kNoTimer;
-  ReadTerms terms_;  // of the current request; they change only while no entry is busy
+  FetchParams params_;  // of the current request; they change only while no entry is busy
 };
 
 }  // namespace quorate::broker

@@ -30,36 +30,36 @@ size_t CountPartitions(const wire::FetchRequest& request) {
 
 }  // namespace
 
-void ReadSessions::Fetch(const CallContext& context, int16_t version, wire::FetchRequest request,
-                         ResponseCallback<wire::FetchResponse> respond) {
+void FetchSessionCache::Fetch(const CallContext& context, int16_t version, wire::FetchRequest request,
+                              ResponseCallback<wire::FetchResponse> respond) {
   const Instant now = context_->clock->Now();
-  Reader::Question query;
-  query.version = version;
-  query.listener = context.listener;
+  FetchSession::Call call;
+  call.version = version;
+  call.listener = context.listener;
   const absl::Duration wait = std::min(absl::Milliseconds(std::max(request.max_wait_ms, 0)), kWaitMax);
-  query.deadline = std::min(context.deadline, now + wait);
+  call.deadline = std::min(context.deadline, now + wait);
   const NodeId follower = FollowerOf(version, request);
   request.max_bytes = std::min(request.max_bytes, kFetchBytesMax);
   if (follower == kNoNode) request.max_bytes = std::min(request.max_bytes, context_->options.client_fetch_max_bytes);
   const int32_t epoch = version < kFetchVersionWithSessions ? -1 : request.session_epoch;
-  std::shared_ptr<Reader> reader;
-  std::shared_ptr<Reader> closed;
-  std::shared_ptr<Reader> evicted;
+  std::shared_ptr<FetchSession> session;
+  std::shared_ptr<FetchSession> closed;
+  std::shared_ptr<FetchSession> evicted;
   wire::ErrorCode error = wire::kNone;
   {
     std::lock_guard<std::mutex> lock(mutex_);
     if (epoch > 0) {
-      query.incremental = true;
-      query.session_id = request.session_id;
-      error = Continue(version, request, &reader);
+      call.incremental = true;
+      call.session_id = request.session_id;
+      error = Continue(version, request, &session);
     } else {
       const auto old = version < kFetchVersionWithSessions ? sessions_.end() : sessions_.find(request.session_id);
       if (old != sessions_.end()) {
-        closed = std::move(old->second.reader);
+        closed = std::move(old->second.session);
         sessions_.erase(old);
       }
       if (epoch == 0) {
-        query.session_id = Begin(version >= kFetchVersionWithTopicIds, follower, CountPartitions(request), &reader);
+        call.session_id = Begin(version >= kFetchVersionWithTopicIds, follower, CountPartitions(request), &session);
       }
     }
     evicted = std::move(evicted_);
@@ -71,89 +71,90 @@ void ReadSessions::Fetch(const CallContext& context, int16_t version, wire::Fetc
     response.error_code = error;
     return std::move(respond)(std::move(response));
   }
-  if (reader == nullptr) reader = MakeReader(0);
-  query.request = std::move(request);
-  query.respond = std::move(respond);
-  reader->Ask(std::move(query));
+  if (session == nullptr) session = MakeSession(0);
+  call.request = std::move(request);
+  call.respond = std::move(respond);
+  session->Handle(std::move(call));
 }
 
-wire::ErrorCode ReadSessions::Continue(int16_t version, const wire::FetchRequest& request,
-                                       std::shared_ptr<Reader>* reader) {
+wire::ErrorCode FetchSessionCache::Continue(int16_t version, const wire::FetchRequest& request,
+                                            std::shared_ptr<FetchSession>* session) {
   const auto found = sessions_.find(request.session_id);
   if (found == sessions_.end()) return wire::kFetchSessionIdNotFound;
-  Session& session = found->second;
-  if (session.by_id != (version >= kFetchVersionWithTopicIds)) return wire::kFetchSessionTopicIdError;
-  if (session.next_epoch != request.session_epoch) return wire::kInvalidFetchSessionEpoch;
-  if (session.reader->size() + CountPartitions(request) > 2 * kSessionPartitionsMax)
+  Entry& entry = found->second;
+  if (entry.by_id != (version >= kFetchVersionWithTopicIds)) return wire::kFetchSessionTopicIdError;
+  if (entry.next_epoch != request.session_epoch) return wire::kInvalidFetchSessionEpoch;
+  if (entry.session->size() + CountPartitions(request) > 2 * kSessionPartitionsMax)
     return wire::kFetchSessionIdNotFound;
-  session.next_epoch = request.session_epoch == kLastEpoch ? 1 : request.session_epoch + 1;
-  session.last_used = context_->clock->Now();
-  *reader = session.reader;
+  entry.next_epoch = request.session_epoch == kLastEpoch ? 1 : request.session_epoch + 1;
+  entry.last_used = context_->clock->Now();
+  *session = entry.session;
   return wire::kNone;
 }
 
-int32_t ReadSessions::Begin(bool by_id, NodeId follower, size_t partitions, std::shared_ptr<Reader>* reader) {
+int32_t FetchSessionCache::Begin(bool by_id, NodeId follower, size_t partitions,
+                                 std::shared_ptr<FetchSession>* session) {
   if (follower != kNoNode) EvictSessionOf(follower);
   if (stopped_ || partitions == 0 || partitions > kSessionPartitionsMax) return 0;
-  if (!MakeRoom(follower != kNoNode, partitions)) return 0;
+  if (!EvictFor(follower != kNoNode, partitions)) return 0;
   int32_t id = 0;
   while (id == 0 || sessions_.contains(id)) id = static_cast<int32_t>(random_->Next() & INT32_MAX);
-  *reader = MakeReader(id);
-  sessions_[id] = {*reader, 1, by_id, follower, context_->clock->Now()};
+  *session = MakeSession(id);
+  sessions_[id] = {*session, 1, by_id, follower, context_->clock->Now()};
   return id;
 }
 
 // A follower names each position once. A delayed request of a session that it has given up would take the leader back
 // to an older position, which no later request corrects.
-void ReadSessions::EvictSessionOf(NodeId follower) {
+void FetchSessionCache::EvictSessionOf(NodeId follower) {
   const auto found = std::find_if(sessions_.begin(), sessions_.end(),
                                   [follower](const auto& entry) { return entry.second.follower == follower; });
   if (found == sessions_.end()) return;
-  evicted_ = std::move(found->second.reader);
+  evicted_ = std::move(found->second.session);
   sessions_.erase(found);
 }
 
 // One that is idle goes first, then a smaller one; a follower's only for another follower (K-F13).
-bool ReadSessions::MakeRoom(bool follower, size_t partitions) {
+bool FetchSessionCache::EvictFor(bool follower, size_t partitions) {
   if (sessions_.size() < context_->options.fetch_sessions_max) return true;
   if (sessions_.empty()) return false;
   const Instant now = context_->clock->Now();
-  const auto is_idle = [&](const Session& session) { return now - session.last_used >= kIdleMin; };
-  const auto worth = [&](const auto& entry) {
-    const Session& session = entry.second;
-    return std::make_tuple(!is_idle(session), session.follower != kNoNode, session.reader->size());
+  const auto is_idle = [&](const Entry& entry) { return now - entry.last_used >= kIdleMin; };
+  const auto worth = [&](const auto& pair) {
+    const Entry& entry = pair.second;
+    return std::make_tuple(!is_idle(entry), entry.follower != kNoNode, entry.session->size());
   };
   const auto least = std::min_element(sessions_.begin(), sessions_.end(),
                                       [&](const auto& a, const auto& b) { return worth(a) < worth(b); });
   if (worth(*least) >= std::make_tuple(true, follower, partitions)) return false;
-  evicted_ = std::move(least->second.reader);
+  evicted_ = std::move(least->second.session);
   sessions_.erase(least);
   return true;
 }
 
-std::shared_ptr<Reader> ReadSessions::MakeReader(int32_t id) {
+std::shared_ptr<FetchSession> FetchSessionCache::MakeSession(int32_t id) {
   std::function<void()> on_end;
   if (id != 0) {
     on_end = [weak = weak_from_this(), id] {
-      if (const std::shared_ptr<ReadSessions> self = weak.lock()) self->Remove(id);
+      if (const std::shared_ptr<FetchSessionCache> self = weak.lock()) self->Remove(id);
     };
   }
-  return std::make_shared<Reader>(context_, table_, std::move(on_end));
+  return std::make_shared<FetchSession>(context_, table_, std::move(on_end));
 }
 
-void ReadSessions::Remove(int32_t id) {
+void FetchSessionCache::Remove(int32_t id) {
   std::lock_guard<std::mutex> lock(mutex_);
   sessions_.erase(id);
 }
 
-void ReadSessions::Stop() {
-  absl::btree_map<int32_t, Session> sessions;
+void FetchSessionCache::Stop() {
+  absl::btree_map<int32_t, Entry> sessions;
   {
     std::lock_guard<std::mutex> lock(mutex_);
     stopped_ = true;
     sessions.swap(sessions_);
   }
-  for (auto& [id, session] : sessions) session.reader->Close();
+  for (auto& [id, entry] : sessions) entry.session->Close();
 }
 
 }  // namespace quorate::broker

@@ -18,9 +18,9 @@
 
 namespace quorate::broker {
 
-class ReadSessions : public std::enable_shared_from_this<ReadSessions> {
+class FetchSessionCache : public std::enable_shared_from_this<FetchSessionCache> {
  public:
-  ReadSessions(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table, Random* random)
+  FetchSessionCache(std::shared_ptr<BrokerContext> context, std::shared_ptr<PartitionTable> table, Random* random)
       : context_(std::move(context)), table_(std::move(table)), random_(random) {}
 
   // As Replicas::Fetch.
@@ -29,8 +29,8 @@ class ReadSessions : public std::enable_shared_from_this<ReadSessions> {
   void Stop();
 
  private:
-  struct Session {
-    std::shared_ptr<Reader> reader;
+  struct Entry {
+    std::shared_ptr<FetchSession> session;
     int32_t next_epoch = 1;
     bool by_id = false;         // its partitions are named by topic id
     NodeId follower = kNoNode;  // followers are the last to lose theirs
@@ -39,22 +39,22 @@ class ReadSessions : public std::enable_shared_from_this<ReadSessions> {
 
   // ---- With mutex_ held ----
   // Finds the session of an incremental request, or returns the error.
-  wire::ErrorCode Continue(int16_t version, const wire::FetchRequest& request, std::shared_ptr<Reader>* reader);
+  wire::ErrorCode Continue(int16_t version, const wire::FetchRequest& request, std::shared_ptr<FetchSession>* session);
   // 0: there is no room.
-  int32_t Begin(bool by_id, NodeId follower, size_t partitions, std::shared_ptr<Reader>* reader);
+  int32_t Begin(bool by_id, NodeId follower, size_t partitions, std::shared_ptr<FetchSession>* session);
   void EvictSessionOf(NodeId follower);
-  bool MakeRoom(bool follower, size_t partitions);
+  bool EvictFor(bool follower, size_t partitions);
 
-  [[nodiscard]] std::shared_ptr<Reader> MakeReader(int32_t id);
+  [[nodiscard]] std::shared_ptr<FetchSession> MakeSession(int32_t id);
   void Remove(int32_t id);
 
-  const std::shared_ptr<HostContext> context_;
+  const std::shared_ptr<BrokerContext> context_;
   const std::shared_ptr<PartitionTable> table_;
   Random* const random_;
 
   std::mutex mutex_;  // guards what follows
-  absl::btree_map<int32_t, Session> sessions_;
-  std::shared_ptr<Reader> evicted_;  // to be closed without the lock
+  absl::btree_map<int32_t, Entry> sessions_;
+  std::shared_ptr<FetchSession> evicted_;  // to be closed without the lock
   bool stopped_ = false;
 };
 

@@ -27,8 +27,8 @@ void AddEndpoint(const MetadataImage& image, NodeId leader, const std::string& l
 
 // `name` is empty when the topic was named by id.
 template <typename Response, typename Topic, typename Partition>
-void Tell(const MetadataImage& image, const std::string& listener, const Topic& topic, int32_t index,
-          Partition* partition, Response* response, const std::string& name) {
+void AddHint(const MetadataImage& image, const std::string& listener, const Topic& topic, int32_t index,
+             Partition* partition, Response* response, const std::string& name) {
   const std::optional<TopicInfo> info =
       name.empty() ? image.FindTopic(TopicId(topic.topic_id)) : image.FindTopic(absl::string_view(name));
   const std::optional<PartitionInfo> now =
@@ -40,24 +40,24 @@ void Tell(const MetadataImage& image, const std::string& listener, const Topic& 
 
 }  // namespace
 
-void TellLeaders(const PartitionTable& table, const std::string& listener, wire::ProduceResponse* response) {
+void AddLeaderHints(const PartitionTable& table, const std::string& listener, wire::ProduceResponse* response) {
   MetadataImagePtr image;
   for (auto& topic : response->responses) {
     for (auto& partition : topic.partition_responses) {
       if (!IsMisdirected(partition.error_code)) continue;
       if (image == nullptr) image = table.image();
-      Tell(*image, listener, topic, partition.index, &partition, response, topic.name);
+      AddHint(*image, listener, topic, partition.index, &partition, response, topic.name);
     }
   }
 }
 
-void TellLeaders(const PartitionTable& table, const std::string& listener, wire::FetchResponse* response) {
+void AddLeaderHints(const PartitionTable& table, const std::string& listener, wire::FetchResponse* response) {
   MetadataImagePtr image;
   for (auto& topic : response->responses) {
     for (auto& partition : topic.partitions) {
       if (!IsMisdirected(partition.error_code)) continue;
       if (image == nullptr) image = table.image();
-      Tell(*image, listener, topic, partition.partition_index, &partition, response, topic.topic);
+      AddHint(*image, listener, topic, partition.partition_index, &partition, response, topic.topic);
     }
   }
 }

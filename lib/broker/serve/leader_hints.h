@@ -16,8 +16,8 @@
 namespace quorate::broker {
 
 // For each partition whose error is NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH. `listener` received the request.
-void TellLeaders(const PartitionTable& table, const std::string& listener, wire::ProduceResponse* response);
-void TellLeaders(const PartitionTable& table, const std::string& listener, wire::FetchResponse* response);
+void AddLeaderHints(const PartitionTable& table, const std::string& listener, wire::ProduceResponse* response);
+void AddLeaderHints(const PartitionTable& table, const std::string& listener, wire::FetchResponse* response);
 
 }  // namespace quorate::broker
 

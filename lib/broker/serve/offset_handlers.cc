@@ -193,7 +193,7 @@ int32_t EpochAt(const partition::EpochList& epochs, Offset offset) {
   return epoch;
 }
 
-struct Question {
+struct OffsetQuery {
   int16_t version = 0;
   bool stable_only = false;
   bool from_replica = false;
@@ -202,7 +202,7 @@ struct Question {
 };
 
 // True: `slot` has the result. False: the log must be searched up to `*limit`.
-bool AnswerFromState(const Question& request, const Replica& replica, OffsetSlot* slot, Offset* limit) {
+bool FillFromState(const OffsetQuery& request, const Replica& replica, OffsetSlot* slot, Offset* limit) {
   slot->error_code = replica.CheckLeader(request.leader_epoch);
   if (slot->error_code != wire::kNone) return true;
   *limit = request.stable_only ? replica.last_stable() : replica.high_watermark();
@@ -245,15 +245,15 @@ Twice FindTwice(const wire::ListOffsetsRequest& request) {
   return twice;
 }
 
-wire::ErrorCode ErrorOf(const PartitionTable::Found& found) {
-  return found.error == wire::kNone && found.host == nullptr ? wire::kNotLeaderOrFollower : found.error;
+wire::ErrorCode ErrorOf(const PartitionTable::LookupResult& found) {
+  return found.error == wire::kNone && found.partition == nullptr ? wire::kNotLeaderOrFollower : found.error;
 }
 
 }  // namespace
 
-void AnswerListOffsets(PartitionTable& table, journal::Journal* journal, int16_t version,
+void HandleListOffsets(PartitionTable& table, journal::Journal* journal, int16_t version,
                        const wire::ListOffsetsRequest& request, ResponseCallback<wire::ListOffsetsResponse> respond) {
-  auto pending = PendingAnswer<wire::ListOffsetsResponse>::Make(std::move(respond));
+  auto pending = PendingResponse<wire::ListOffsetsResponse>::Make(std::move(respond));
   Twice twice = FindTwice(request);
   pending->response.topics.resize(request.topics.size());
   for (size_t t = 0; t < request.topics.size(); ++t) {
@@ -266,19 +266,19 @@ void AnswerListOffsets(PartitionTable& table, journal::Journal* journal, int16_t
       if (named_twice != twice.end() && std::exchange(named_twice->second, true)) continue;
       OffsetSlot* slot = &out.partitions.emplace_back();
       slot->partition_index = requested.partition_index;
-      const PartitionTable::Found found = table.Find(absl::string_view(topic.name), requested.partition_index);
+      const PartitionTable::LookupResult found = table.Find(absl::string_view(topic.name), requested.partition_index);
       slot->error_code = ErrorOf(found);
       if (named_twice != twice.end()) slot->error_code = wire::kInvalidRequest;
       if (slot->error_code == wire::kNone && !IsKnown(requested.timestamp, version))
         slot->error_code = wire::kUnsupportedVersion;
       if (slot->error_code != wire::kNone) continue;
-      const Question query{version, request.isolation_level == 1, request.replica_id >= 0, requested.timestamp,
-                           requested.current_leader_epoch};
+      const OffsetQuery query{version, request.isolation_level == 1, request.replica_id >= 0, requested.timestamp,
+                              requested.current_leader_epoch};
       pending->Expect();
-      found.host->Do(
-          [pending, slot, query, journal, key = found.host->key()](Replica& replica, partition::Effects* /*out*/) {
+      found.partition->Do(
+          [pending, slot, query, journal, key = found.partition->key()](Replica& replica, partition::Effects* /*out*/) {
             Offset limit;
-            if (AnswerFromState(query, replica, slot, &limit)) return pending->Done();
+            if (FillFromState(query, replica, slot, &limit)) return pending->Done();
             const std::optional<int64_t> time =
                 query.timestamp == kOfLargestTime ? std::nullopt : std::make_optional(query.timestamp);
             const bool is_sole = replica.assignment().replicas.size() == 1;  // its consumers skip damage, too
@@ -299,9 +299,9 @@ void AnswerListOffsets(PartitionTable& table, journal::Journal* journal, int16_t
   pending->Done();
 }
 
-void AnswerOffsetForLeaderEpoch(PartitionTable& table, const wire::OffsetForLeaderEpochRequest& request,
+void HandleOffsetForLeaderEpoch(PartitionTable& table, const wire::OffsetForLeaderEpochRequest& request,
                                 ResponseCallback<wire::OffsetForLeaderEpochResponse> respond) {
-  auto pending = PendingAnswer<wire::OffsetForLeaderEpochResponse>::Make(std::move(respond));
+  auto pending = PendingResponse<wire::OffsetForLeaderEpochResponse>::Make(std::move(respond));
   pending->response.topics.resize(request.topics.size());
   for (size_t t = 0; t < request.topics.size(); ++t) {
     const wire::OffsetForLeaderEpochRequest::OffsetForLeaderTopic& topic = request.topics[t];
@@ -312,11 +312,11 @@ void AnswerOffsetForLeaderEpoch(PartitionTable& table, const wire::OffsetForLead
       const wire::OffsetForLeaderEpochRequest::OffsetForLeaderPartition& requested = topic.partitions[p];
       wire::OffsetForLeaderEpochResponse::EpochEndOffset* slot = &out.partitions[p];
       slot->partition = requested.partition;
-      const PartitionTable::Found found = table.Find(absl::string_view(topic.topic), requested.partition);
+      const PartitionTable::LookupResult found = table.Find(absl::string_view(topic.topic), requested.partition);
       slot->error_code = ErrorOf(found);
       if (slot->error_code != wire::kNone) continue;
       pending->Expect();
-      found.host->Do([pending, slot, requested](Replica& replica, partition::Effects* /*out*/) {
+      found.partition->Do([pending, slot, requested](Replica& replica, partition::Effects* /*out*/) {
         slot->error_code = replica.CheckLeader(requested.current_leader_epoch);
         if (slot->error_code == wire::kNone && requested.leader_epoch >= 0) {
           const partition::EpochEnd end = replica.epochs().EndOf(requested.leader_epoch, replica.end());

@@ -13,9 +13,9 @@
 
 namespace quorate::broker {
 
-void AnswerListOffsets(PartitionTable& table, journal::Journal* journal, int16_t version,
+void HandleListOffsets(PartitionTable& table, journal::Journal* journal, int16_t version,
                        const wire::ListOffsetsRequest& request, ResponseCallback<wire::ListOffsetsResponse> respond);
-void AnswerOffsetForLeaderEpoch(PartitionTable& table, const wire::OffsetForLeaderEpochRequest& request,
+void HandleOffsetForLeaderEpoch(PartitionTable& table, const wire::OffsetForLeaderEpochRequest& request,
                                 ResponseCallback<wire::OffsetForLeaderEpochResponse> respond);
 
 }  // namespace quorate::broker

@@ -54,7 +54,7 @@ wire::BatchError CheckRequest(const ProduceRequest& request, int16_t version, co
 
 // Whether the response includes the log start offset. Kafka omits it with errors that it finds before it looks at the
 // log, or that say nothing about the log.
-bool TellsLogStart(wire::ErrorCode error) {
+bool ReportsLogStart(wire::ErrorCode error) {
   switch (error) {
     case wire::kUnknownTopicOrPartition:
     case wire::kNotLeaderOrFollower:
@@ -130,16 +130,16 @@ bool RefusedBatches::HasPredecessor(Instant now, size_t partition, const wire::B
 }
 
 // One partition's batch, and its slot in the response.
-struct RecordIntake::Part {
+struct ProduceHandler::Part {
   Pending* pending = nullptr;
   Slot* slot = nullptr;
-  PartitionTable::Found found;
+  PartitionTable::LookupResult found;
 
   void Finish(wire::ErrorCode error, Offset base);
 };
 
 // A request that waits for the slowest of its partitions. The common case of one batch needs a single allocation.
-struct RecordIntake::Pending {
+struct ProduceHandler::Pending {
   ProduceResponse response;
   absl::InlinedVector<Part, 1> parts;
   std::atomic<int> expected{1};
@@ -150,12 +150,12 @@ struct RecordIntake::Pending {
   void Done() {
     const int left = expected.fetch_sub(1, std::memory_order_acq_rel) - 1;
     if (!QUORATE_INVARIANT(left >= 0, "answered too often by=", -left) || left > 0) return;
-    TellLeaders(*table, listener, &response);
+    AddLeaderHints(*table, listener, &response);
     std::move(respond)(std::move(response));
   }
 };
 
-void RecordIntake::Part::Finish(wire::ErrorCode error, Offset base) {
+void ProduceHandler::Part::Finish(wire::ErrorCode error, Offset base) {
   if (error != slot->error_code) {
     slot->record_errors.clear();
     slot->error_message.reset();
@@ -167,13 +167,13 @@ void RecordIntake::Part::Finish(wire::ErrorCode error, Offset base) {
   }
   slot->error_code = error;
   slot->base_offset = base.value();
-  slot->log_start_offset = TellsLogStart(error) ? found.host->log_start().value() : -1;
+  slot->log_start_offset = ReportsLogStart(error) ? found.partition->log_start().value() : -1;
   if (error != wire::kNone) slot->log_append_time_ms = -1;
   pending->Done();
 }
 
-void RecordIntake::Produce(const CallContext& context, int16_t version, ProduceRequest request,
-                           std::shared_ptr<const void> frame, ResponseCallback<ProduceResponse> respond) {
+void ProduceHandler::Produce(const CallContext& context, int16_t version, ProduceRequest request,
+                             std::shared_ptr<const void> frame, ResponseCallback<ProduceResponse> respond) {
   const Instant now = context_->clock->Now();
   const Instant deadline = std::min(context.deadline, now + absl::Milliseconds(std::max(request.timeout_ms, 0)));
   const Instant flush_deadline = std::min(context.deadline, now + context_->options.request_timeout);
@@ -188,7 +188,7 @@ void RecordIntake::Produce(const CallContext& context, int16_t version, ProduceR
   TakeHeld();
 }
 
-void RecordIntake::TakeHeld() {
+void ProduceHandler::TakeHeld() {
   while (true) {
     std::optional<Call> next;
     {
@@ -207,7 +207,7 @@ void RecordIntake::TakeHeld() {
   }
 }
 
-void RecordIntake::Stop() {
+void ProduceHandler::Stop() {
   std::deque<Call> held;
   {
     std::lock_guard<std::mutex> lock(mutex_);
@@ -217,7 +217,7 @@ void RecordIntake::Stop() {
   for (Call& call : held) Take(std::move(call));
 }
 
-void RecordIntake::Take(Call call) {
+void ProduceHandler::Take(Call call) {
   const InvariantWatch watch(context_.get(), "produce");
   auto pending = std::make_shared<Pending>();
   pending->table = table_;
@@ -249,8 +249,9 @@ void RecordIntake::Take(Call call) {
   pending->Done();
 }
 
-void RecordIntake::TakeBatch(const Call& call, const std::shared_ptr<Pending>& pending, Part* part,
-                             const ProduceRequest::TopicProduceData& topic, std::optional<absl::string_view> records) {
+void ProduceHandler::TakeBatch(const Call& call, const std::shared_ptr<Pending>& pending, Part* part,
+                               const ProduceRequest::TopicProduceData& topic,
+                               std::optional<absl::string_view> records) {
   Slot* slot = part->slot;
   const auto place = [&] { return absl::HashOf(topic.name, topic.topic_id, slot->index); };
   const auto refuse_for_now = [&](wire::ErrorCode error) {
@@ -267,7 +268,7 @@ void RecordIntake::TakeBatch(const Call& call, const std::shared_ptr<Pending>& p
   if (wire::BatchError error = CheckRequest(call.request, call.version, rules, records, &sent); !error.ok()) {
     return Refuse(std::move(error), slot);
   }
-  if (part->found.host == nullptr) return refuse_for_now(wire::kNotLeaderOrFollower);
+  if (part->found.partition == nullptr) return refuse_for_now(wire::kNotLeaderOrFollower);
   wire::AcceptedBatch accepted;
   partition::Write write;
   write.acks = call.request.acks;
@@ -290,10 +291,10 @@ void RecordIntake::TakeBatch(const Call& call, const std::shared_ptr<Pending>& p
     Refuse(std::move(error), slot);
   }
   pending->expected.fetch_add(1, std::memory_order_relaxed);
-  part->found.host->Append(std::move(to_store), write,
-                           [shared = std::shared_ptr<Part>(pending, part)](wire::ErrorCode result, Offset base) {
-                             shared->Finish(result, base);
-                           });
+  part->found.partition->Append(std::move(to_store), write,
+                                [shared = std::shared_ptr<Part>(pending, part)](wire::ErrorCode result, Offset base) {
+                                  shared->Finish(result, base);
+                                });
 }
 
 }  // namespace quorate::broker

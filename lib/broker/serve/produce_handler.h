@@ -57,9 +57,9 @@ class RefusedBatches {
   Instant overflow_until_;  // until then every batch counts as having a refused predecessor
 };
 
-class RecordIntake : public std::enable_shared_from_this<RecordIntake> {
+class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
  public:
-  RecordIntake(std::shared_ptr<HostContext> context, std::shared_ptr<PartitionTable> table)
+  ProduceHandler(std::shared_ptr<BrokerContext> context, std::shared_ptr<PartitionTable> table)
       : context_(std::move(context)), table_(std::move(table)) {}
 
   // As Replicas::Produce.
@@ -86,7 +86,7 @@ class RecordIntake : public std::enable_shared_from_this<RecordIntake> {
   void TakeBatch(const Call& call, const std::shared_ptr<Pending>& pending, Part* part,
                  const wire::ProduceRequest::TopicProduceData& topic, std::optional<absl::string_view> records);
 
-  const std::shared_ptr<HostContext> context_;
+  const std::shared_ptr<BrokerContext> context_;
   const std::shared_ptr<PartitionTable> table_;
   RefusedBatches refused_;
 

@@ -19,7 +19,7 @@ void ProducerIdPool::Next(Done done) {
     }
   }
   if (done) std::move(done)(id < 0 ? wire::kCoordinatorLoadInProgress : wire::kNone, id);
-  Ask();
+  RequestBlock();
 }
 
 void ProducerIdPool::SetBrokerEpoch(BrokerEpoch epoch) {
@@ -28,10 +28,10 @@ void ProducerIdPool::SetBrokerEpoch(BrokerEpoch epoch) {
     epoch_ = epoch;
     if (waiting_.empty()) return;  // no block is taken for producers that may never come
   }
-  Ask();
+  RequestBlock();
 }
 
-void ProducerIdPool::Ask() {
+void ProducerIdPool::RequestBlock() {
   BrokerEpoch epoch;
   {
     std::lock_guard<std::mutex> lock(mutex_);

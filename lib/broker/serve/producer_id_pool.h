@@ -37,7 +37,7 @@ class ProducerIdPool : public std::enable_shared_from_this<ProducerIdPool> {
   static constexpr size_t kWaitingMax = 10'000;
   static constexpr int32_t kLow = 100;  // with fewer ids left, the next block is requested
 
-  void Ask();  // requests a block, if one is needed and none is in flight
+  void RequestBlock();  // requests a block, if one is needed and none is in flight
   void OnBlock(absl::StatusOr<ProducerIdBlock> block);
 
   ProducerIdSource* const source_;

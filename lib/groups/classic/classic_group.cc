@@ -53,7 +53,7 @@ class ClassicJoin {
 
  private:
   [[nodiscard]] wire::ErrorCode CheckJoin(const Event& event, const wire::JoinGroupRequest& request) const;
-  [[nodiscard]] bool HasRoom(const Event& event, const ClassicMember* known) const;
+  [[nodiscard]] bool HasCapacity(const Event& event, const ClassicMember* known) const;
   [[nodiscard]] bool Suits(const wire::JoinGroupRequest& request, const ClassicMember* known) const;
   void GiveId(Event* event, const Joining& joining);
   void Admit(Event* event, const Joining& joining, const std::string& id);
@@ -87,7 +87,7 @@ bool IsSame(const std::vector<wire::JoinGroupRequest::Protocol>& a,
 void ClassicJoin::Join(Event* event, const Joining& joining) {
   const wire::JoinGroupRequest& request = joining.request;
   if (const wire::ErrorCode error = CheckJoin(*event, request); error != wire::kNone) {
-    return event->Answer(joining.token, RefuseJoin(error, request.member_id));
+    return event->Respond(joining.token, RefuseJoin(error, request.member_id));
   }
   if (!request.member_id.empty()) {
     if (members_.Release(request.member_id)) return Admit(event, joining, request.member_id);
@@ -111,7 +111,7 @@ wire::ErrorCode ClassicJoin::CheckJoin(const Event& event, const wire::JoinGroup
       return error;
   }
   const ClassicMember* known = members_.Known(request);
-  if (!HasRoom(event, known)) return wire::kGroupMaxSizeReached;
+  if (!HasCapacity(event, known)) return wire::kGroupMaxSizeReached;
   if (!Suits(request, known)) return wire::kInconsistentGroupProtocol;
   if (const wire::ErrorCode error = CheckSizes(event, request); error != wire::kNone) return error;
   // One protocol of each member has to fit into a record, and no member has more than a few protocols.
@@ -120,7 +120,7 @@ wire::ErrorCode ClassicJoin::CheckJoin(const Event& event, const wire::JoinGroup
 }
 
 // In the join phase only members that have joined count against the limit, since some old members may be gone.
-bool ClassicJoin::HasRoom(const Event& event, const ClassicMember* known) const {
+bool ClassicJoin::HasCapacity(const Event& event, const ClassicMember* known) const {
   const bool preparing = rebalance_.state() == ClassicState::kPreparing;
   if (known != nullptr && (!preparing || known->join.has_value())) return true;
   return (preparing ? members_.joins() : members_.size()) < static_cast<size_t>(event.options.members_max);
@@ -137,7 +137,7 @@ bool ClassicJoin::Suits(const wire::JoinGroupRequest& request, const ClassicMemb
 void ClassicJoin::GiveId(Event* event, const Joining& joining) {
   const std::string id = MakeMemberId(joining.caller.client_id, &event->random);
   members_.Reserve(id, event->now.time + absl::Milliseconds(joining.request.session_timeout_ms));
-  event->Answer(joining.token, RefuseJoin(wire::kMemberIdRequired, id));
+  event->Respond(joining.token, RefuseJoin(wire::kMemberIdRequired, id));
 }
 
 void ClassicJoin::Admit(Event* event, const Joining& joining, const std::string& id) {
@@ -153,7 +153,7 @@ void ClassicJoin::JoinAgain(Event* event, const Joining& joining, ClassicMember*
   const bool asks = rebalance_.state() == ClassicState::kStable && member->id == members_.leader();
   if (rebalance_.state() != ClassicState::kPreparing && same && !asks) {
     members_.KeepAlive(event, member);
-    return event->Answer(joining.token, rebalance_.Joined(*member));
+    return event->Respond(joining.token, rebalance_.Joined(*member));
   }
   Update(joining, member);
   members_.WaitForJoin(event, joining.token, member);
@@ -180,7 +180,7 @@ void ClassicJoin::ComeBack(Event* event, const Joining& joining, const std::stri
       response.leader = old_id;
       response.members.clear();
     }
-    return event->Answer(joining.token, std::move(response), true);
+    return event->Respond(joining.token, std::move(response), true);
   }
   members_.WaitForJoin(event, joining.token, member);
   rebalance_.OnChange(event);
@@ -220,20 +220,20 @@ void ClassicGroup::Start(Event* event) {
   rebalance_.ReadSubscriptions();
 }
 
-void ClassicGroup::Ask(Event* event, const Caller& caller, uint64_t token, const Request& request) {
+void ClassicGroup::Handle(Event* event, const Caller& caller, uint64_t token, const Request& request) {
   std::visit(
       Overloaded{[&](const wire::JoinGroupRequest& r) {
                    ClassicJoin(&members_, &rebalance_).Join(event, {caller, token, r});
                  },
                  [&](const wire::SyncGroupRequest& r) { Sync(event, caller, token, r); },
                  [&](const wire::HeartbeatRequest& r) {
-                   event->Answer(token, wire::HeartbeatResponse{.error_code = Heartbeat(event, r)});
+                   event->Respond(token, wire::HeartbeatResponse{.error_code = Heartbeat(event, r)});
                  },
-                 [&](const wire::LeaveGroupRequest& r) { event->Answer(token, Leave(event, caller, r), true); },
+                 [&](const wire::LeaveGroupRequest& r) { event->Respond(token, Leave(event, caller, r), true); },
                  [&](const wire::DescribeGroupsRequest&) {
                    wire::DescribeGroupsResponse response;
                    response.groups.push_back(DescribeGroup());
-                   event->Answer(token, std::move(response), true);
+                   event->Respond(token, std::move(response), true);
                  },
                  [&](const wire::ConsumerGroupDescribeRequest&) {
                    wire::ConsumerGroupDescribeResponse response;
@@ -241,15 +241,15 @@ void ClassicGroup::Ask(Event* event, const Caller& caller, uint64_t token, const
                    group.group_id = id();
                    group.error_code = wire::kGroupIdNotFound;
                    group.error_message = absl::StrCat("Group ", id(), " is not a consumer group.");
-                   event->Answer(token, std::move(response));
+                   event->Respond(token, std::move(response));
                  },
                  [&](const wire::ConsumerGroupHeartbeatRequest&) {
                    Response refused = Refuse(request, caller.version, wire::kGroupIdNotFound);
                    std::get<wire::ConsumerGroupHeartbeatResponse>(refused).error_message =
                        absl::StrCat("Consumer group ", id(), " not found.");
-                   event->Answer(token, std::move(refused));
+                   event->Respond(token, std::move(refused));
                  },
-                 [&](const auto&) { event->Answer(token, Refuse(request, caller.version, wire::kGroupIdNotFound)); }},
+                 [&](const auto&) { event->Respond(token, Refuse(request, caller.version, wire::kGroupIdNotFound)); }},
       request);
 }
 
@@ -260,7 +260,7 @@ void ClassicGroup::OnTime(Event* event) {
 
 void ClassicGroup::Dissolve(Event* event) {
   for (auto& [id, member] : members_) {
-    members_.AnswerJoin(event, &member, RefuseJoin(wire::kRebalanceInProgress, id));
+    members_.CompleteJoin(event, &member, RefuseJoin(wire::kRebalanceInProgress, id));
     members_.RefuseSync(event, &member, wire::kRebalanceInProgress);
   }
   Delete(event);
@@ -287,12 +287,12 @@ void ClassicGroup::Sync(Event* event, const Caller& caller, uint64_t token, cons
   if (const wire::ErrorCode error = CheckSync(caller, request); error != wire::kNone) {
     wire::SyncGroupResponse refusal;
     refusal.error_code = error;
-    return event->Answer(token, std::move(refusal));
+    return event->Respond(token, std::move(refusal));
   }
   ClassicMember* member = members_.Find(request.member_id);
   member->owes_sync = false;
   members_.KeepAlive(event, member);
-  if (rebalance_.state() == ClassicState::kStable) return event->Answer(token, rebalance_.Synced(*member), true);
+  if (rebalance_.state() == ClassicState::kStable) return event->Respond(token, rebalance_.Synced(*member), true);
   // This request replaces the member's earlier SyncGroup, if one is pending.
   members_.RefuseSync(event, member, wire::kRebalanceInProgress);
   member->sync = token;

@@ -35,7 +35,7 @@ class ClassicGroup final : public Group {
   absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value) override;
   void Start(Event* event) override;
 
-  void Ask(Event* event, const Caller& caller, uint64_t token, const Request& request) override;
+  void Handle(Event* event, const Caller& caller, uint64_t token, const Request& request) override;
   void OnTime(Event* event) override;
 
   wire::ErrorCode CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) override;

@@ -70,7 +70,7 @@ ClassicMember* ClassicMembers::Add(const std::string& id, const std::optional<st
 ClassicMember* ClassicMembers::Rename(Event* event, const std::string& old_id, const std::string& new_id) {
   auto node = members_.extract(old_id);
   ClassicMember* member = &node.mapped();
-  AnswerJoin(event, member, RefuseJoin(wire::kFencedInstanceId, old_id));
+  CompleteJoin(event, member, RefuseJoin(wire::kFencedInstanceId, old_id));
   RefuseSync(event, member, wire::kFencedInstanceId);
   node.key() = new_id;
   member->id = new_id;
@@ -100,7 +100,7 @@ void ClassicMembers::Remove(Event* event, const std::string& id) {
   const auto found = members_.find(id);
   if (!QUORATE_INVARIANT(found != members_.end(), "member=", id, " of=", members_.size())) return;
   ClassicMember* member = &found->second;
-  AnswerJoin(event, member, RefuseJoin(wire::kUnknownMemberId, ""));
+  CompleteJoin(event, member, RefuseJoin(wire::kUnknownMemberId, ""));
   RefuseSync(event, member, wire::kUnknownMemberId);
   SetProtocols(member, {});
   instances_.Erase(member->instance_id);
@@ -144,24 +144,25 @@ void ClassicMembers::ScheduleWake() {
 
 void ClassicMembers::WaitForJoin(Event* event, uint64_t token, ClassicMember* member) {
   // This request replaces the member's earlier JoinGroup, if one is pending.
-  AnswerJoin(event, member, RefuseJoin(wire::kRebalanceInProgress, member->id));
+  CompleteJoin(event, member, RefuseJoin(wire::kRebalanceInProgress, member->id));
   member->join = token;
   ++joins_;
   KeepAlive(event, member);
 }
 
-void ClassicMembers::AnswerJoin(Event* event, ClassicMember* member, wire::JoinGroupResponse response) {
+void ClassicMembers::CompleteJoin(Event* event, ClassicMember* member, wire::JoinGroupResponse response) {
   if (!member->join.has_value()) return;
-  event->Answer(*member->join, std::move(response));
+  event->Respond(*member->join, std::move(response));
   member->join.reset();
   QUORATE_INVARIANT(joins_ > 0, "member=", member->id);
   --joins_;
   KeepAlive(event, member);
 }
 
-void ClassicMembers::AnswerSync(Event* event, ClassicMember* member, wire::SyncGroupResponse response, bool after_log) {
+void ClassicMembers::CompleteSync(Event* event, ClassicMember* member, wire::SyncGroupResponse response,
+                                  bool after_log) {
   if (!member->sync.has_value()) return;
-  event->Answer(*member->sync, std::move(response), after_log);
+  event->Respond(*member->sync, std::move(response), after_log);
   member->sync.reset();
   KeepAlive(event, member);
 }
@@ -169,7 +170,7 @@ void ClassicMembers::AnswerSync(Event* event, ClassicMember* member, wire::SyncG
 void ClassicMembers::RefuseSync(Event* event, ClassicMember* member, wire::ErrorCode error) {
   wire::SyncGroupResponse refusal;
   refusal.error_code = error;
-  AnswerSync(event, member, std::move(refusal));
+  CompleteSync(event, member, std::move(refusal));
 }
 
 // ---- The members together ----

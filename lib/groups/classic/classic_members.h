@@ -70,8 +70,8 @@ class ClassicMembers {
   // ---- Waiting ----
   void WaitForJoin(Event* event, uint64_t token, ClassicMember* member);
   // Each completes the member's pending request, if it has one.
-  void AnswerJoin(Event* event, ClassicMember* member, wire::JoinGroupResponse response);
-  void AnswerSync(Event* event, ClassicMember* member, wire::SyncGroupResponse response, bool after_log = false);
+  void CompleteJoin(Event* event, ClassicMember* member, wire::JoinGroupResponse response);
+  void CompleteSync(Event* event, ClassicMember* member, wire::SyncGroupResponse response, bool after_log = false);
   void RefuseSync(Event* event, ClassicMember* member, wire::ErrorCode error);
 
   // ---- The members together ----

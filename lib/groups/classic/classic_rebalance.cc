@@ -15,7 +15,7 @@ namespace quorate::groups {
 // ---- Generations ----
 
 void ClassicRebalance::OnNewcomer(Event* event) {
-  somebody_came_ = true;
+  member_joined_ = true;
   OnChange(event);
 }
 
@@ -50,7 +50,7 @@ void ClassicRebalance::Rebalance(Event* event) {
   if (state_ == ClassicState::kEmpty) {
     gather_until_ = join_ends_;
     join_ends_ = std::min(join_ends_, now + event->options.initial_rebalance_delay);
-    somebody_came_ = false;
+    member_joined_ = false;
   }
   sync_ends_ = Instant::Infinite();
   SetState(*event, ClassicState::kPreparing);
@@ -66,8 +66,8 @@ void ClassicRebalance::EndJoinPhase(Event* event) {
   const bool over = now >= join_ends_ || members_.empty();
   const bool all_there = members_.joins() == members_.size() && !members_.has_reserved() && !gather_until_.has_value();
   if (!over && !all_there) return;
-  if (!members_.empty() && gather_until_.has_value() && somebody_came_ && now < *gather_until_) {
-    somebody_came_ = false;
+  if (!members_.empty() && gather_until_.has_value() && member_joined_ && now < *gather_until_) {
+    member_joined_ = false;
     join_ends_ = std::min(now + event->options.initial_rebalance_delay, *gather_until_);
     return alarm_->WakeAt(join_ends_);
   }
@@ -103,7 +103,7 @@ void ClassicRebalance::BeginGeneration(Event* event) {
     if (!member.join.has_value()) continue;
     member.newcomer = false;
     member.owes_sync = true;
-    members_.AnswerJoin(event, &member, Joined(member));
+    members_.CompleteJoin(event, &member, Joined(member));
   }
 }
 
@@ -121,7 +121,7 @@ void ClassicRebalance::TakeAssignment(Event* event, const wire::SyncGroupRequest
     for (auto& [id, member] : members_) members_.RefuseSync(event, &member, wire::kMessageTooLarge);
     return Rebalance(event);
   }
-  for (auto& [id, member] : members_) members_.AnswerSync(event, &member, Synced(member), true);
+  for (auto& [id, member] : members_) members_.CompleteSync(event, &member, Synced(member), true);
 }
 
 wire::JoinGroupResponse ClassicRebalance::Joined(const ClassicMember& member) const {

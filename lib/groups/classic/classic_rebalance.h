@@ -84,7 +84,7 @@ class ClassicRebalance {
   Instant join_ends_;
   // The limit of the initial rebalance delay, which is extended as long as new members arrive.
   std::optional<Instant> gather_until_;
-  bool somebody_came_ = false;
+  bool member_joined_ = false;
   // ---- Completing and Stable ----
   Instant sync_ends_ = Instant::Infinite();
 };

@@ -19,7 +19,7 @@ namespace {
 // One thread at a time.
 class AssignorBoard {
  public:
-  static constexpr uint32_t kNobody = UINT32_MAX;
+  static constexpr uint32_t kNoOwner = UINT32_MAX;
 
   explicit AssignorBoard(absl::Span<const SubscribedTopic> topics) : topics_(topics) {
     first_.reserve(topics.size() + 1);
@@ -27,7 +27,7 @@ class AssignorBoard {
     for (const SubscribedTopic& topic : topics) {
       first_.push_back(first_.back() + static_cast<uint32_t>(topic.partition_count));
     }
-    reader_.assign(first_.back(), kNobody);
+    owner_.assign(first_.back(), kNoOwner);
   }
 
   [[nodiscard]] size_t topic_count() const { return topics_.size(); }
@@ -36,12 +36,12 @@ class AssignorBoard {
   [[nodiscard]] uint32_t begin_of(size_t topic) const { return first_[topic]; }
   [[nodiscard]] uint32_t end_of(size_t topic) const { return first_[topic + 1]; }
 
-  [[nodiscard]] uint32_t reader(uint32_t partition) const { return reader_[partition]; }
-  void Give(uint32_t partition, uint32_t subscriber) { reader_[partition] = subscriber; }
+  [[nodiscard]] uint32_t owner(uint32_t partition) const { return owner_[partition]; }
+  void Give(uint32_t partition, uint32_t subscriber) { owner_[partition] = subscriber; }
 
   // The partitions that a subscriber may keep: it still subscribes to the topic, the partition still exists, and no
   // other subscriber has it.
-  [[nodiscard]] std::vector<uint32_t> StillRead(const Subscriber& subscriber) const {
+  [[nodiscard]] std::vector<uint32_t> StillOwned(const Subscriber& subscriber) const {
     std::vector<uint32_t> out;
     if (subscriber.assigned == nullptr) return out;
     auto topic = subscriber.topics.begin();
@@ -51,7 +51,7 @@ class AssignorBoard {
       if (topics_[*topic].id != id.topic || id.partition < 0 || id.partition >= topics_[*topic].partition_count)
         continue;
       const uint32_t partition = first_[*topic] + static_cast<uint32_t>(id.partition);
-      if (reader_[partition] == kNobody) out.push_back(partition);
+      if (owner_[partition] == kNoOwner) out.push_back(partition);
     }
     return out;
   }
@@ -60,8 +60,8 @@ class AssignorBoard {
     std::vector<Partitions> out(subscribers);
     for (size_t topic = 0; topic < topics_.size(); ++topic) {
       for (uint32_t partition = begin_of(topic); partition < end_of(topic); ++partition) {
-        if (reader_[partition] == kNobody) continue;
-        out[reader_[partition]].push_back({topics_[topic].id, static_cast<int32_t>(partition - begin_of(topic))});
+        if (owner_[partition] == kNoOwner) continue;
+        out[owner_[partition]].push_back({topics_[topic].id, static_cast<int32_t>(partition - begin_of(topic))});
       }
     }
     return out;
@@ -69,8 +69,8 @@ class AssignorBoard {
 
  private:
   absl::Span<const SubscribedTopic> topics_;
-  std::vector<uint32_t> first_;   // each topic's first partition number, plus an end marker
-  std::vector<uint32_t> reader_;  // the owner of each partition
+  std::vector<uint32_t> first_;  // each topic's first partition number, plus an end marker
+  std::vector<uint32_t> owner_;  // the owner of each partition
 };
 
 // The subscribers of each topic, in the order of `order`.
@@ -106,7 +106,7 @@ std::vector<Partitions> AssignAlike(AssignorBoard board, absl::Span<const Subscr
   std::vector<uint32_t> wants(count, share);
   std::vector<uint32_t> content;  // members at `share`, which get one more if partitions are left over
   for (uint32_t i = 0; i < count; ++i) {
-    std::vector<uint32_t> kept = board.StillRead(subscribers[i]);
+    std::vector<uint32_t> kept = board.StillOwned(subscribers[i]);
     if (kept.size() > share && one_more > 0) {
       --one_more;
       ++wants[i];
@@ -118,12 +118,12 @@ std::vector<Partitions> AssignAlike(AssignorBoard board, absl::Span<const Subscr
     wants[i] -= static_cast<uint32_t>(kept.size());
   }
   for (; one_more > 0; --one_more, content.pop_back()) ++wants[content.back()];
-  uint32_t reader = 0;
+  uint32_t owner = 0;
   for (uint32_t partition = 0; partition < board.size(); ++partition) {
-    if (board.reader(partition) != AssignorBoard::kNobody) continue;
-    while (wants[reader] == 0) ++reader;
-    board.Give(partition, reader);
-    --wants[reader];
+    if (board.owner(partition) != AssignorBoard::kNoOwner) continue;
+    while (wants[owner] == 0) ++owner;
+    board.Give(partition, owner);
+    --wants[owner];
   }
   return board.Result(count);
 }
@@ -136,10 +136,10 @@ class Balance {
     for (uint32_t i = 0; i < order.size(); ++i) order[i] = i;
     readers_ = SubscribersOf(board_.topic_count(), subscribers, order);
     for (uint32_t i = 0; i < order.size(); ++i) {
-      for (const uint32_t partition : board_.StillRead(subscribers[i])) Give(partition, i);
+      for (const uint32_t partition : board_.StillOwned(subscribers[i])) Give(partition, i);
     }
     before_.reserve(board_.size());
-    for (uint32_t partition = 0; partition < board_.size(); ++partition) before_.push_back(board_.reader(partition));
+    for (uint32_t partition = 0; partition < board_.size(); ++partition) before_.push_back(board_.owner(partition));
   }
 
   std::vector<Partitions> Find() {
@@ -155,9 +155,9 @@ class Balance {
  private:
   using Entry = std::pair<uint32_t, uint32_t>;  // (load, subscriber); ties go to the first subscriber
 
-  void Give(uint32_t partition, uint32_t reader) {
-    board_.Give(partition, reader);
-    ++load_[reader];
+  void Give(uint32_t partition, uint32_t owner) {
+    board_.Give(partition, owner);
+    ++load_[owner];
   }
 
   // Gives each unassigned partition to the subscriber with the fewest.
@@ -165,16 +165,16 @@ class Balance {
     if (readers_[topic].empty()) return;
     std::priority_queue<Entry, std::vector<Entry>, std::greater<>> idle;
     for (uint32_t partition = board_.begin_of(topic); partition < board_.end_of(topic); ++partition) {
-      if (board_.reader(partition) != AssignorBoard::kNobody) continue;
+      if (board_.owner(partition) != AssignorBoard::kNoOwner) continue;
       if (idle.empty()) {
         std::vector<Entry> entries;
-        for (const uint32_t reader : readers_[topic]) entries.emplace_back(load_[reader], reader);
+        for (const uint32_t owner : readers_[topic]) entries.emplace_back(load_[owner], owner);
         idle = decltype(idle)(std::greater<>(), std::move(entries));
       }
-      const uint32_t reader = idle.top().second;
+      const uint32_t owner = idle.top().second;
       idle.pop();
-      Give(partition, reader);
-      idle.emplace(load_[reader], reader);
+      Give(partition, owner);
+      idle.emplace(load_[owner], owner);
     }
   }
 
@@ -182,9 +182,9 @@ class Balance {
     uint32_t most = 0;
     uint32_t fewest = UINT32_MAX;
     for (uint32_t partition = board_.begin_of(topic); partition < board_.end_of(topic); ++partition) {
-      most = std::max(most, load_[board_.reader(partition)]);
+      most = std::max(most, load_[board_.owner(partition)]);
     }
-    for (const uint32_t reader : readers_[topic]) fewest = std::min(fewest, load_[reader]);
+    for (const uint32_t owner : readers_[topic]) fewest = std::min(fewest, load_[owner]);
     return most < fewest + 2;
   }
 
@@ -196,15 +196,15 @@ class Balance {
     for (uint32_t i = 0; i < readers_[topic].size(); ++i) at_[readers_[topic][i]] = i;
     for (const bool old : {true, false}) {
       for (uint32_t partition = board_.begin_of(topic); partition < board_.end_of(topic); ++partition) {
-        const uint32_t reader = board_.reader(partition);
-        if ((before_[partition] == reader) == old) read[at_[reader]].push_back(partition);
+        const uint32_t owner = board_.owner(partition);
+        if ((before_[partition] == owner) == old) read[at_[owner]].push_back(partition);
       }
     }
     std::priority_queue<Entry> busy;
     std::priority_queue<Entry, std::vector<Entry>, std::greater<>> idle;
-    for (const uint32_t reader : readers_[topic]) {
-      if (!read[at_[reader]].empty()) busy.emplace(load_[reader], reader);
-      idle.emplace(load_[reader], reader);
+    for (const uint32_t owner : readers_[topic]) {
+      if (!read[at_[owner]].empty()) busy.emplace(load_[owner], owner);
+      idle.emplace(load_[owner], owner);
     }
     // An entry whose load is out of date has been superseded by a newer one.
     const auto is_old = [&](const Entry& entry) { return entry.first != load_[entry.second]; };
@@ -265,10 +265,10 @@ std::vector<Partitions> AssignRanges(absl::Span<const SubscribedTopic> topics,
     const uint32_t share = (board.end_of(topic) - board.begin_of(topic)) / count;
     uint32_t one_more = (board.end_of(topic) - board.begin_of(topic)) % count;
     uint32_t partition = board.begin_of(topic);
-    for (const uint32_t reader : readers[topic]) {
+    for (const uint32_t owner : readers[topic]) {
       const uint32_t end = partition + share + (one_more > 0 ? 1 : 0);
       if (one_more > 0) --one_more;
-      while (partition < end) board.Give(partition++, reader);
+      while (partition < end) board.Give(partition++, owner);
     }
   }
   return board.Result(subscribers.size());

@@ -128,9 +128,9 @@ void ConsumerEpochs::Refresh(Event* event, bool members_changed) {
   AssignIfDue(event);
 }
 
-void ConsumerEpochs::Advance(Event* event, ConsumerMember* member, MemberValue said, bool members_changed,
+void ConsumerEpochs::Advance(Event* event, ConsumerMember* member, MemberValue info, bool members_changed,
                              const Partitions* owned) {
-  Refresh(event, members_.Say(event, member, std::move(said)) || members_changed);
+  Refresh(event, members_.Update(event, member, std::move(info)) || members_changed);
   members_.SetAssignment(event, member, StepOf(*member, owned));
 }
 
@@ -142,7 +142,7 @@ MemberAssignmentValue ConsumerEpochs::StepOf(const ConsumerMember& member, const
 void ConsumerEpochs::OnTime(Event* event) {
   if (members_.DropLate(event)) BeginEpoch(event);
   if (topics_.IsSearching()) {
-    topics_.GoOnSearching(event);
+    topics_.ContinueSearches(event);
     if (!topics_.IsSearching() && topics_.HashTopics(*event->image) != epoch_.topics_hash) BeginEpoch(event);
   }
   if (assigns_alone_) AssignIfDue(event);
@@ -170,7 +170,7 @@ const Assignor& ConsumerEpochs::ChosenAssignor() const {
   int64_t most = 0;
   for (const Assignor& assignor : Assignors()) {
     const int64_t votes = std::count_if(members_.begin(), members_.end(), [&](const auto& entry) {
-      return entry.second.said.assignor.has_value() && *entry.second.said.assignor == assignor.name;
+      return entry.second.info.assignor.has_value() && *entry.second.info.assignor == assignor.name;
     });
     if (votes > most) {
       most = votes;
@@ -193,22 +193,22 @@ std::vector<Partitions> ConsumerEpochs::ComputeTargets(const MetadataImage& imag
   for (const auto& [member_id, member] : members_) {
     Subscriber& added = subscribers.emplace_back();
     added.member_id = member_id;
-    if (member.said.instance_id.has_value()) added.instance_id = *member.said.instance_id;
+    if (member.info.instance_id.has_value()) added.instance_id = *member.info.instance_id;
     added.assigned = &member.target;
     // Most members have the same subscription, so reuse the previous member's list.
-    if (last != nullptr && last->topics == member.said.topics && last->expression == member.said.expression) {
+    if (last != nullptr && last->topics == member.info.topics && last->regex == member.info.regex) {
       added.topics = subscribers[subscribers.size() - 2].topics;
       continue;
     }
-    last = &member.said;
+    last = &member.info;
     const auto add = [&](const std::vector<std::string>& names) {
       for (const std::string& name : names) {
         const auto place = places.find(name);
         if (place != places.end()) added.topics.push_back(place->second);
       }
     };
-    add(member.said.topics);
-    if (!member.said.expression.empty()) add(topics_.Matches(member.said.expression));
+    add(member.info.topics);
+    if (!member.info.regex.empty()) add(topics_.Matches(member.info.regex));
     std::sort(added.topics.begin(), added.topics.end());
     added.topics.erase(std::unique(added.topics.begin(), added.topics.end()), added.topics.end());
   }

@@ -65,7 +65,7 @@ class ConsumerEpochs {
   void Refresh(Event* event, bool members_changed);
   // Applies a member's new description, and moves it one step towards its target. `owned` are the partitions that it
   // reports; null if it sent none.
-  void Advance(Event* event, ConsumerMember* member, MemberValue said, bool members_changed, const Partitions* owned);
+  void Advance(Event* event, ConsumerMember* member, MemberValue info, bool members_changed, const Partitions* owned);
   void OnTime(Event* event);
   void Delete(Event* event);
 

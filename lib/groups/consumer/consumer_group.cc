@@ -70,44 +70,46 @@ absl::Status ConsumerGroup::Replay(absl::string_view key, std::optional<absl::st
   return members_.Replay(head->type, *item, value);
 }
 
-bool ConsumerGroup::Adopt(Event* event, const GroupValue& classic) {
-  return AdoptClassic(members_, epochs_, event, classic);
+bool ConsumerGroup::Import(Event* event, const GroupValue& classic) {
+  return ImportClassic(members_, epochs_, event, classic);
 }
 
-void ConsumerGroup::Ask(Event* event, const Caller& caller, uint64_t token, const Request& request) {
+void ConsumerGroup::Handle(Event* event, const Caller& caller, uint64_t token, const Request& request) {
   std::visit(
       Overloaded{
           [&](const wire::ConsumerGroupHeartbeatRequest& r) {
             std::optional<wire::ConsumerGroupHeartbeatResponse> refused = RefuseHeartbeat(caller, r);
-            if (refused.has_value()) return event->Answer(token, *std::move(refused));
+            if (refused.has_value()) return event->Respond(token, *std::move(refused));
             if (!r.member_id.empty()) {
-              return event->Answer(token, AnswerHeartbeat(members_, epochs_, event, caller, r), true);
+              return event->Respond(token, HandleHeartbeat(members_, epochs_, event, caller, r), true);
             }
             wire::ConsumerGroupHeartbeatRequest named = r;  // in version 0 the broker chooses the member id
             const uint64_t high = event->random.Next();
             named.member_id = Uuid(high, event->random.Next()).ToString();
-            event->Answer(token, AnswerHeartbeat(members_, epochs_, event, caller, named), true);
+            event->Respond(token, HandleHeartbeat(members_, epochs_, event, caller, named), true);
           },
           [&](const wire::ConsumerGroupDescribeRequest&) {
             DescribeResponse response;
             response.groups.push_back(Describe(*event->image));
-            event->Answer(token, std::move(response), true);
+            event->Respond(token, std::move(response), true);
           },
           [&](const wire::JoinGroupRequest& r) {
-            event->Answer(token, JoinClassic(members_, epochs_, event, caller, r), true);
+            event->Respond(token, JoinClassic(members_, epochs_, event, caller, r), true);
           },
-          [&](const wire::SyncGroupRequest& r) { event->Answer(token, SyncClassic(members_, event, r), true); },
+          [&](const wire::SyncGroupRequest& r) { event->Respond(token, SyncClassic(members_, event, r), true); },
           [&](const wire::HeartbeatRequest& r) {
-            event->Answer(
-                token,
-                wire::HeartbeatResponse{.throttle_time_ms = 0, .error_code = BeatClassic(members_, epochs_, event, r)},
-                true);
+            event->Respond(token,
+                           wire::HeartbeatResponse{.throttle_time_ms = 0,
+                                                   .error_code = HeartbeatClassic(members_, epochs_, event, r)},
+                           true);
           },
           [&](const wire::LeaveGroupRequest& r) {
-            event->Answer(token, LeaveClassic(members_, epochs_, event, caller, r), true);
+            event->Respond(token, LeaveClassic(members_, epochs_, event, caller, r), true);
           },
-          [&](const wire::DescribeGroupsRequest&) { event->Answer(token, NoClassicGroup(id(), caller.version), true); },
-          [&](const auto&) { event->Answer(token, Refuse(request, caller.version, wire::kUnknownMemberId), true); }},
+          [&](const wire::DescribeGroupsRequest&) {
+            event->Respond(token, NoClassicGroup(id(), caller.version), true);
+          },
+          [&](const auto&) { event->Respond(token, Refuse(request, caller.version, wire::kUnknownMemberId), true); }},
       request);
 }
 
@@ -124,7 +126,7 @@ wire::ErrorCode ConsumerGroup::CheckCommit(Event* event, const Caller& caller,
   if (request.generation_id_or_member_epoch < 0 && members_.empty()) return wire::kNone;
   ConsumerMember* const member = members_.Find(request.member_id);
   if (member == nullptr) return wire::kUnknownMemberId;
-  if (member->said.classic.has_value()) {
+  if (member->info.classic.has_value()) {
     members_.KeepAlive(*event, member);
     return CheckClassic(members_, request.member_id, request.group_instance_id, request.generation_id_or_member_epoch);
   }
@@ -181,13 +183,13 @@ DescribeResponse::DescribedGroup ConsumerGroup::Describe(const MetadataImage& im
   for (const auto& [member_id, member] : members_) {
     auto& described = out.members.emplace_back();
     described.member_id = member_id;
-    described.instance_id = member.said.instance_id;
-    described.rack_id = member.said.rack_id;
+    described.instance_id = member.info.instance_id;
+    described.rack_id = member.info.rack_id;
     described.member_epoch = member.has.epoch;
-    described.client_id = member.said.client_id;
-    described.client_host = member.said.client_host;
-    described.subscribed_topic_names = member.said.topics;
-    described.subscribed_topic_regex = member.said.expression;
+    described.client_id = member.info.client_id;
+    described.client_host = member.info.client_host;
+    described.subscribed_topic_names = member.info.topics;
+    described.subscribed_topic_regex = member.info.regex;
     // Partitions that the member has yet to revoke still count as its own.
     std::vector<OwnedPartition> reads = member.has.assigned;
     reads.insert(reads.end(), member.has.revoking.begin(), member.has.revoking.end());
@@ -196,7 +198,7 @@ DescribeResponse::DescribedGroup ConsumerGroup::Describe(const MetadataImage& im
         ByTopic(image, reads, [](const OwnedPartition& partition) -> const PartitionId& { return partition.id; });
     described.target_assignment.topic_partitions =
         ByTopic(image, member.target, [](const PartitionId& partition) -> const PartitionId& { return partition; });
-    described.member_type = member.said.classic.has_value() ? 0 : 1;
+    described.member_type = member.info.classic.has_value() ? 0 : 1;
   }
   return out;
 }

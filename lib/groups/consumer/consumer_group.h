@@ -38,7 +38,7 @@ class ConsumerGroup final : public Group {
   absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value) override;
   void Start(Event* event) override { members_.Start(event); }
 
-  void Ask(Event* event, const Caller& caller, uint64_t token, const Request& request) override;
+  void Handle(Event* event, const Caller& caller, uint64_t token, const Request& request) override;
   void OnTime(Event* event) override;
 
   wire::ErrorCode CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) override;
@@ -55,7 +55,7 @@ class ConsumerGroup final : public Group {
   void Delete(Event* event) override { epochs_.Delete(event); }
 
   // Imports the members of a classic group into this new group. False: that is impossible, and nothing has changed.
-  bool Adopt(Event* event, const GroupValue& classic);
+  bool Import(Event* event, const GroupValue& classic);
 
  private:
   [[nodiscard]] wire::ConsumerGroupDescribeResponse::DescribedGroup Describe(const MetadataImage& image) const;

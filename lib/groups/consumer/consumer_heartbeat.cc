@@ -41,21 +41,21 @@ ConsumerGroupHeartbeatResponse::Assignment AssignmentOf(const MemberAssignmentVa
 }
 
 // Applies the fields that the request sets; the others keep their values.
-MemberValue Merge(MemberValue said, const Caller& caller, const ConsumerGroupHeartbeatRequest& request) {
-  said.client_id = caller.client_id;
-  said.client_host = caller.host;
-  said.classic.reset();
-  if (request.instance_id.has_value()) said.instance_id = request.instance_id;
-  if (request.rack_id.has_value()) said.rack_id = request.rack_id;
-  if (request.rebalance_timeout_ms >= 0) said.rebalance_timeout_ms = request.rebalance_timeout_ms;
-  if (request.server_assignor.has_value()) said.assignor = request.server_assignor;
-  if (request.subscribed_topic_regex.has_value()) said.expression = *request.subscribed_topic_regex;
+MemberValue Merge(MemberValue info, const Caller& caller, const ConsumerGroupHeartbeatRequest& request) {
+  info.client_id = caller.client_id;
+  info.client_host = caller.host;
+  info.classic.reset();
+  if (request.instance_id.has_value()) info.instance_id = request.instance_id;
+  if (request.rack_id.has_value()) info.rack_id = request.rack_id;
+  if (request.rebalance_timeout_ms >= 0) info.rebalance_timeout_ms = request.rebalance_timeout_ms;
+  if (request.server_assignor.has_value()) info.assignor = request.server_assignor;
+  if (request.subscribed_topic_regex.has_value()) info.regex = *request.subscribed_topic_regex;
   if (request.subscribed_topic_names.has_value()) {
-    said.topics = *request.subscribed_topic_names;
-    std::sort(said.topics.begin(), said.topics.end());
-    said.topics.erase(std::unique(said.topics.begin(), said.topics.end()), said.topics.end());
+    info.topics = *request.subscribed_topic_names;
+    std::sort(info.topics.begin(), info.topics.end());
+    info.topics.erase(std::unique(info.topics.begin(), info.topics.end()), info.topics.end());
   }
-  return said;
+  return info;
 }
 
 size_t BytesOfNames(const ConsumerGroupHeartbeatRequest& request) {
@@ -162,7 +162,7 @@ std::optional<ConsumerGroupHeartbeatResponse> RefuseHeartbeat(const Caller& call
                                                             " is not supported. Supported assignors: ", names, "."));
   }
   if (!request.subscribed_topic_regex.value_or("").empty()) {
-    const absl::Status valid = CheckExpression(*request.subscribed_topic_regex);
+    const absl::Status valid = CheckRegex(*request.subscribed_topic_regex);
     if (!valid.ok()) {
       return Refused(wire::kInvalidRegularExpression,
                      absl::StrCat("SubscribedTopicRegex `", *request.subscribed_topic_regex,
@@ -172,7 +172,7 @@ std::optional<ConsumerGroupHeartbeatResponse> RefuseHeartbeat(const Caller& call
   return std::nullopt;
 }
 
-ConsumerGroupHeartbeatResponse AnswerHeartbeat(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
+ConsumerGroupHeartbeatResponse HandleHeartbeat(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
                                                const Caller& caller, const ConsumerGroupHeartbeatRequest& request) {
   const bool joins = request.member_epoch == kEpochOfJoin;
   if (!epochs.logged() && !joins) {
@@ -193,7 +193,7 @@ ConsumerGroupHeartbeatResponse AnswerHeartbeat(ConsumerMembers& members, Consume
     if (refusal.error != wire::kNone) return Refused(refusal.error, std::move(refusal.message));
   }
   const std::vector<OwnedPartition> before = member->has.assigned;
-  epochs.Advance(event, member, Merge(member->said, caller, request), members.size() != members_before,
+  epochs.Advance(event, member, Merge(member->info, caller, request), members.size() != members_before,
                  owned.has_value() ? &*owned : nullptr);
   members.KeepAlive(*event, member);
 
@@ -202,9 +202,9 @@ ConsumerGroupHeartbeatResponse AnswerHeartbeat(ConsumerMembers& members, Consume
   response.member_epoch = member->has.epoch;
   response.heartbeat_interval_ms =
       static_cast<int32_t>(absl::ToInt64Milliseconds(event->options.consumer_heartbeat_interval));
-  const bool tells_all = request.rebalance_timeout_ms != -1 && owned.has_value() &&
+  const bool sends_all = request.rebalance_timeout_ms != -1 && owned.has_value() &&
                          (request.subscribed_topic_names.has_value() || request.subscribed_topic_regex.has_value());
-  if (tells_all || member->has.assigned != before) response.assignment = AssignmentOf(member->has);
+  if (sends_all || member->has.assigned != before) response.assignment = AssignmentOf(member->has);
   return response;
 }
 

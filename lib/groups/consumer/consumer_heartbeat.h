@@ -20,7 +20,7 @@ std::optional<wire::ConsumerGroupHeartbeatResponse> RefuseHeartbeat(const Caller
                                                                     const wire::ConsumerGroupHeartbeatRequest& request);
 
 // For a request that RefuseHeartbeat has let through, and that has a member id.
-wire::ConsumerGroupHeartbeatResponse AnswerHeartbeat(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
+wire::ConsumerGroupHeartbeatResponse HandleHeartbeat(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
                                                      const Caller& caller,
                                                      const wire::ConsumerGroupHeartbeatRequest& request);
 

@@ -19,7 +19,7 @@ absl::Status ConsumerMembers::Replay(RecordType type, const std::string& member_
   ConsumerMember& member = *Add(member_id, std::nullopt);
   if (type == RecordType::kConsumerMember) {
     member.is_logged = true;
-    return TakeDecoded(DecodeMember(*value), &member.said);
+    return TakeDecoded(DecodeMember(*value), &member.info);
   }
   if (type == RecordType::kConsumerTargetOfMember) {
     return TakeDecoded(value.has_value() ? DecodeTarget(*value) : Partitions(), &member.target);
@@ -30,8 +30,8 @@ absl::Status ConsumerMembers::Replay(RecordType type, const std::string& member_
 void ConsumerMembers::Start(Event* event) {
   std::erase_if(members_, [](const auto& entry) { return !entry.second.is_logged; });
   for (auto& [member_id, member] : members_) {
-    instances_.Set(member.said.instance_id, member_id);
-    topics_.Count(member.said);
+    instances_.Set(member.info.instance_id, member_id);
+    topics_.Count(member.info);
     Hold(member.has, 1);
     KeepAlive(*event, &member);
     if (member.has.state != MemberState::kUnrevoked) continue;
@@ -55,7 +55,7 @@ ConsumerMember* ConsumerMembers::Join(Event* event, const Newcomer& newcomer, Re
     const bool is_away = old->has.epoch == kEpochOfAbsence;
     if (old->id == newcomer.id && !is_away) return old;  // the response was lost
     // Members on the classic protocol don't announce a temporary leave.
-    if (is_away || old->said.classic.has_value() || newcomer.is_classic) return TakeOver(event, old, newcomer.id);
+    if (is_away || old->info.classic.has_value() || newcomer.is_classic) return TakeOver(event, old, newcomer.id);
     *refusal = {wire::kUnreleasedInstanceId,
                 absl::StrCat("Static member ", newcomer.id, " with instance id ", *newcomer.instance_id,
                              " cannot join the group because the instance id is owned by ", old->id, " member.")};
@@ -90,7 +90,7 @@ ConsumerMember* ConsumerMembers::TakeOver(Event* event, ConsumerMember* old, con
   LogEnd(event, taken.id);
   taken.id = member_id;
   taken.is_logged = false;
-  instances_.Set(taken.said.instance_id, member_id);
+  instances_.Set(taken.info.instance_id, member_id);
   ConsumerMember& member = members_[member_id] = std::move(taken);
   const Partitions target = std::exchange(member.target, {});
   SetTarget(event, &member, target);
@@ -118,9 +118,9 @@ void ConsumerMembers::Remove(Event* event, const std::string& member_id) {
   const ConsumerMember member = std::move(found->second);
   members_.erase(found);
   Hold(member.has, -1);
-  instances_.Erase(member.said.instance_id);
+  instances_.Erase(member.info.instance_id);
   LogEnd(event, member.id);
-  topics_.Unsubscribe(event, member.said);
+  topics_.Unsubscribe(event, member.info);
 }
 
 bool ConsumerMembers::DropLate(Event* event) {
@@ -140,29 +140,29 @@ bool ConsumerMembers::DropLate(Event* event) {
 }
 
 void ConsumerMembers::KeepAlive(const Event& event, ConsumerMember* member) {
-  const std::optional<MemberValue::Classic>& classic = member->said.classic;
+  const std::optional<MemberValue::Classic>& classic = member->info.classic;
   member->alive_until = event.now.time + (classic.has_value() ? absl::Milliseconds(classic->session_timeout_ms)
                                                               : event.options.consumer_session_timeout);
   alarm_->WakeAt(member->alive_until);
 }
 
 void ConsumerMembers::SetTask(const Event& event, ConsumerMember* member) {
-  member->done_by = event.now.time + absl::Milliseconds(std::max(member->said.rebalance_timeout_ms, 0));
+  member->done_by = event.now.time + absl::Milliseconds(std::max(member->info.rebalance_timeout_ms, 0));
   alarm_->WakeAt(member->done_by);
 }
 
 // ---- Subscriptions and partitions ----
 
-bool ConsumerMembers::Say(Event* event, ConsumerMember* member, MemberValue said) {
-  if (member->is_logged && said == member->said) return false;
-  const bool wants_others = said.topics != member->said.topics || said.expression != member->said.expression;
-  const bool anew = wants_others || said.assignor != member->said.assignor;
-  event->Append(EncodeConsumerKey(RecordType::kConsumerMember, group_id_, member->id), EncodeMember(said));
+bool ConsumerMembers::Update(Event* event, ConsumerMember* member, MemberValue info) {
+  if (member->is_logged && info == member->info) return false;
+  const bool wants_others = info.topics != member->info.topics || info.regex != member->info.regex;
+  const bool anew = wants_others || info.assignor != member->info.assignor;
+  event->Append(EncodeConsumerKey(RecordType::kConsumerMember, group_id_, member->id), EncodeMember(info));
   member->is_logged = true;
-  const MemberValue before = std::exchange(member->said, std::move(said));
-  if (before.instance_id != member->said.instance_id) instances_.Erase(before.instance_id);
+  const MemberValue before = std::exchange(member->info, std::move(info));
+  if (before.instance_id != member->info.instance_id) instances_.Erase(before.instance_id);
   if (wants_others) {
-    topics_.Subscribe(event, member->said);
+    topics_.Subscribe(event, member->info);
     topics_.Unsubscribe(event, before);
     TrimTarget(event, member);
   }
@@ -177,7 +177,7 @@ void ConsumerMembers::TrimTarget(Event* event, ConsumerMember* member) {
     if (partition.topic != looked_up) {
       looked_up = partition.topic;
       const std::optional<TopicInfo> topic = event->image->FindTopic(partition.topic);
-      wanted = topic.has_value() && topics_.Wants(member->said, topic->name);
+      wanted = topic.has_value() && topics_.Wants(member->info, topic->name);
     }
     if (wanted) kept.push_back(partition);
   }

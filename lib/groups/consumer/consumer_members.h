@@ -30,14 +30,14 @@ inline constexpr int32_t kEpochOfAbsence = -2;  // a static member leaves tempor
 
 struct ConsumerMember {
   std::string id;
-  MemberValue said;
+  MemberValue info;
   MemberAssignmentValue has;
   Partitions target;
   Instant alive_until;
   // The deadline by which the member must revoke partitions or, on the classic protocol, rejoin or fetch its
   // assignment.
   Instant done_by = Instant::Infinite();
-  bool is_logged = false;  // whether the log has `said`
+  bool is_logged = false;  // whether the log has `info`
 };
 
 class ConsumerMembers {
@@ -74,7 +74,7 @@ class ConsumerMembers {
 
   // ---- Subscriptions and partitions ----
   // Updates a member's description. True: the group needs a new assignment.
-  bool Say(Event* event, ConsumerMember* member, MemberValue said);
+  bool Update(Event* event, ConsumerMember* member, MemberValue info);
   void SetTarget(Event* event, ConsumerMember* member, Partitions target);
   void SetAssignment(Event* event, ConsumerMember* member, MemberAssignmentValue next);
   // Whether no member owns the partition, or has yet to revoke it.

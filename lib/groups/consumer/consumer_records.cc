@@ -131,7 +131,7 @@ void Describe(wire::Fields& f, MemberValue::Classic& m) {
   f("SupportedProtocols", m.protocols);
 }
 
-void Describe(wire::Fields& f, ExpressionValue& m) {
+void Describe(wire::Fields& f, RegexValue& m) {
   f("Topics", m.topics);
   f("Version", m.metadata_offset);
   f("Timestamp", m.resolved_ms);
@@ -149,7 +149,7 @@ std::string EncodeGroupEpoch(const GroupEpochValue& value) { return EncodeValue(
 
 std::string EncodeTargetEpoch(const TargetEpochValue& value) { return EncodeValue(value, 0, kOnlyVersion); }
 
-std::string EncodeExpression(const ExpressionValue& value) { return EncodeValue(value, 0, kOnlyVersion); }
+std::string EncodeRegex(const RegexValue& value) { return EncodeValue(value, 0, kOnlyVersion); }
 
 std::string EncodeTarget(const Partitions& value) {
   TargetFields fields;
@@ -180,7 +180,7 @@ std::string EncodeMember(const MemberValue& value) {
   PutText(&out, value.client_host);
   out.Uvarint(static_cast<uint32_t>(value.topics.size() + 1));
   for (const std::string& topic : value.topics) PutText(&out, topic);
-  PutText(&out, value.expression);
+  PutText(&out, value.regex);
   out.Int(value.rebalance_timeout_ms);
   PutNullable(&out, value.assignor);
   wire::Writer classic;
@@ -203,7 +203,7 @@ absl::StatusOr<MemberValue> DecodeMember(absl::string_view value) {
   out.client_host = TakeNullableText(&in).value_or("");
   for (uint32_t left = in.Uvarint(); left > 1 && in.ok(); --left)
     out.topics.push_back(TakeNullableText(&in).value_or(""));
-  out.expression = TakeNullableText(&in).value_or("");
+  out.regex = TakeNullableText(&in).value_or("");
   out.rebalance_timeout_ms = in.Int<int32_t>();
   out.assignor = TakeNullableText(&in);
   for (uint32_t left = in.Uvarint(); left > 0 && in.ok(); --left) {
@@ -235,8 +235,8 @@ absl::StatusOr<TargetEpochValue> DecodeTargetEpoch(absl::string_view value) {
   return DecodeValue<TargetEpochValue>(value, kOnlyVersion);
 }
 
-absl::StatusOr<ExpressionValue> DecodeExpression(absl::string_view value) {
-  absl::StatusOr<ExpressionValue> fields = DecodeValue<ExpressionValue>(value, kOnlyVersion);
+absl::StatusOr<RegexValue> DecodeRegex(absl::string_view value) {
+  absl::StatusOr<RegexValue> fields = DecodeValue<RegexValue>(value, kOnlyVersion);
   if (fields.ok()) std::sort(fields->topics.begin(), fields->topics.end());
   return fields;
 }

@@ -50,7 +50,7 @@ struct MemberValue {
   std::string client_id;
   std::string client_host;
   std::vector<std::string> topics;  // ascending, without duplicates
-  std::string expression;           // empty: none
+  std::string regex;                // empty: none
   int32_t rebalance_timeout_ms = -1;
   std::optional<std::string> assignor;
   std::optional<Classic> classic;
@@ -88,11 +88,11 @@ struct MemberAssignmentValue {
 };
 
 // Type 16: the topics whose names match a regular expression.
-struct ExpressionValue {
+struct RegexValue {
   std::vector<std::string> topics;  // ascending
   int64_t metadata_offset = 0;      // of the image in which they were looked up
   int64_t resolved_ms = 0;
-  friend bool operator==(const ExpressionValue&, const ExpressionValue&) = default;
+  friend bool operator==(const RegexValue&, const RegexValue&) = default;
 };
 
 // Types 3, 4 and 6.
@@ -104,7 +104,7 @@ std::string EncodeMember(const MemberValue& value);
 std::string EncodeTargetEpoch(const TargetEpochValue& value);
 std::string EncodeTarget(const Partitions& value);  // type 7
 std::string EncodeMemberAssignment(const MemberAssignmentValue& value);
-std::string EncodeExpression(const ExpressionValue& value);
+std::string EncodeRegex(const RegexValue& value);
 
 // Returns the member id or regular expression in a key of type 5, 7, 8 or 16.
 absl::StatusOr<std::string> DecodeConsumerItem(absl::string_view key);
@@ -113,7 +113,7 @@ absl::StatusOr<MemberValue> DecodeMember(absl::string_view value);
 absl::StatusOr<TargetEpochValue> DecodeTargetEpoch(absl::string_view value);
 absl::StatusOr<Partitions> DecodeTarget(absl::string_view value);
 absl::StatusOr<MemberAssignmentValue> DecodeMemberAssignment(absl::string_view value);
-absl::StatusOr<ExpressionValue> DecodeExpression(absl::string_view value);
+absl::StatusOr<RegexValue> DecodeRegex(absl::string_view value);
 
 // Moves a decoded value into `into`, unless it is an error.
 template <typename Value>

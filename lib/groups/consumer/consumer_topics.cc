@@ -28,7 +28,7 @@ RE2::Options OptionsForTopics() {
 
 // A regular expression is resolved again after each metadata change. This delay keeps that to a small share of the
 // time.
-constexpr absl::Duration kPausePerSlice = absl::Seconds(1);
+constexpr absl::Duration kDelayPerSlice = absl::Seconds(1);
 
 }  // namespace
 
@@ -46,14 +46,14 @@ struct TopicSearch::Pattern {
   int names_per_slice = 1;
 };
 
-absl::Status CheckExpression(const std::string& expression) {
-  if (expression.size() > kRecordTextMax) return absl::InvalidArgumentError("it is too long");
-  const RE2 compiled(expression, OptionsForTopics());
+absl::Status CheckRegex(const std::string& regex) {
+  if (regex.size() > kRecordTextMax) return absl::InvalidArgumentError("it is too long");
+  const RE2 compiled(regex, OptionsForTopics());
   return compiled.ok() ? absl::OkStatus() : absl::InvalidArgumentError(compiled.error());
 }
 
-TopicSearch::TopicSearch(const std::string& expression, MetadataImagePtr image)
-    : pattern_(std::make_unique<const Pattern>(expression)), image_(std::move(image)), next_(pattern_->first) {}
+TopicSearch::TopicSearch(const std::string& regex, MetadataImagePtr image)
+    : pattern_(std::make_unique<const Pattern>(regex)), image_(std::move(image)), next_(pattern_->first) {}
 
 TopicSearch::~TopicSearch() = default;
 
@@ -79,71 +79,71 @@ bool TopicSearch::Continue() {
 
 absl::Status ConsumerTopics::Replay(const std::string& text, std::optional<absl::string_view> value) {
   if (!value.has_value()) {
-    expressions_.erase(text);
+    regexes_.erase(text);
     return absl::OkStatus();
   }
-  Expression& expression = expressions_[text];
-  expression.known = expression.logged = true;
-  return TakeDecoded(DecodeExpression(*value), &expression.value);
+  Regex& regex = regexes_[text];
+  regex.known = regex.logged = true;
+  return TakeDecoded(DecodeRegex(*value), &regex.value);
 }
 
-void ConsumerTopics::Count(const MemberValue& said) {
-  for (const std::string& topic : said.topics) ++topics_[topic];
-  if (!said.expression.empty()) ++expressions_[said.expression].members;
+void ConsumerTopics::Count(const MemberValue& info) {
+  for (const std::string& topic : info.topics) ++topics_[topic];
+  if (!info.regex.empty()) ++regexes_[info.regex].members;
 }
 
 void ConsumerTopics::Start(Instant now) {
-  std::erase_if(expressions_, [](const auto& entry) { return entry.second.members == 0; });
-  for (auto& [text, expression] : expressions_) {
-    expression.is_old = !expression.known;
-    if (expression.is_old) alarm_->WakeAt(now);
+  std::erase_if(regexes_, [](const auto& entry) { return entry.second.members == 0; });
+  for (auto& [text, regex] : regexes_) {
+    regex.is_old = !regex.known;
+    if (regex.is_old) alarm_->WakeAt(now);
   }
 }
 
-void ConsumerTopics::Subscribe(Event* event, const MemberValue& said) {
-  Count(said);
-  if (said.expression.empty()) return;
-  Expression& expression = expressions_[said.expression];
-  if (expression.members > 1 || expression.known) return;
-  expression.search = std::make_unique<TopicSearch>(said.expression, event->image);
-  Search(event, said.expression, &expression);
+void ConsumerTopics::Subscribe(Event* event, const MemberValue& info) {
+  Count(info);
+  if (info.regex.empty()) return;
+  Regex& regex = regexes_[info.regex];
+  if (regex.members > 1 || regex.known) return;
+  regex.search = std::make_unique<TopicSearch>(info.regex, event->image);
+  Search(event, info.regex, &regex);
 }
 
-void ConsumerTopics::Unsubscribe(Event* event, const MemberValue& said) {
-  for (const std::string& topic : said.topics) {
+void ConsumerTopics::Unsubscribe(Event* event, const MemberValue& info) {
+  for (const std::string& topic : info.topics) {
     const auto named = topics_.find(topic);
     if (--named->second == 0) topics_.erase(named);
   }
-  if (said.expression.empty()) return;
-  const auto used = expressions_.find(said.expression);
+  if (info.regex.empty()) return;
+  const auto used = regexes_.find(info.regex);
   if (--used->second.members > 0) return;
   if (used->second.logged) {
-    event->Append(EncodeConsumerKey(RecordType::kConsumerRegularExpression, group_id_, said.expression), std::nullopt);
+    event->Append(EncodeConsumerKey(RecordType::kConsumerRegularExpression, group_id_, info.regex), std::nullopt);
   }
-  expressions_.erase(used);
+  regexes_.erase(used);
 }
 
-bool ConsumerTopics::Wants(const MemberValue& said, absl::string_view topic) const {
+bool ConsumerTopics::Wants(const MemberValue& info, absl::string_view topic) const {
   const auto is_in = [&](const std::vector<std::string>& topics) {
     const auto before = [](const std::string& a, absl::string_view b) { return a < b; };
     const auto at = std::lower_bound(topics.begin(), topics.end(), topic, before);
     return at != topics.end() && *at == topic;
   };
-  if (is_in(said.topics)) return true;
-  const auto used = expressions_.find(said.expression);
-  return used != expressions_.end() && is_in(used->second.value.topics);
+  if (is_in(info.topics)) return true;
+  const auto used = regexes_.find(info.regex);
+  return used != regexes_.end() && is_in(used->second.value.topics);
 }
 
 bool ConsumerTopics::IsSubscribed(absl::string_view topic) const {
   if (topics_.contains(topic)) return true;
-  return std::any_of(expressions_.begin(), expressions_.end(), [&](const auto& entry) {
+  return std::any_of(regexes_.begin(), regexes_.end(), [&](const auto& entry) {
     return std::binary_search(entry.second.value.topics.begin(), entry.second.value.topics.end(), topic,
                               [](absl::string_view a, absl::string_view b) { return a < b; });
   });
 }
 
 bool ConsumerTopics::KnowsTopics() const {
-  return std::all_of(expressions_.begin(), expressions_.end(), [](const auto& entry) { return entry.second.known; });
+  return std::all_of(regexes_.begin(), regexes_.end(), [](const auto& entry) { return entry.second.known; });
 }
 
 std::vector<TopicInfo> ConsumerTopics::SubscribedTopics(const MetadataImage& image) const {
@@ -153,8 +153,8 @@ std::vector<TopicInfo> ConsumerTopics::SubscribedTopics(const MetadataImage& ima
     if (topic.has_value()) out.push_back(*topic);
   };
   for (const auto& [name, members] : topics_) add(name);
-  for (const auto& [text, expression] : expressions_) {
-    for (const std::string& name : expression.value.topics) add(name);
+  for (const auto& [text, regex] : regexes_) {
+    for (const std::string& name : regex.value.topics) add(name);
   }
   std::sort(out.begin(), out.end(), [](const TopicInfo& a, const TopicInfo& b) { return a.id < b.id; });
   const auto same = [](const TopicInfo& a, const TopicInfo& b) { return a.id == b.id; };
@@ -171,51 +171,51 @@ int64_t ConsumerTopics::HashTopics(const MetadataImage& image) const {
   return static_cast<int64_t>(hash);
 }
 
-void ConsumerTopics::Search(Event* event, const std::string& text, Expression* expression) {
-  if (!expression->search->Continue()) return alarm_->WakeAt(event->now.time);
-  const std::unique_ptr<TopicSearch> search = std::move(expression->search);
-  next_check_ = std::max(next_check_, event->now.time + kPausePerSlice * search->slices());
-  if (expression->known && expression->value.topics == search->found()) return;
-  expression->known = true;
-  expression->value = {.topics = search->found(),
-                       .metadata_offset = search->image()->provenance().end.value(),
-                       .resolved_ms = event->now.wall_ms};
-  const std::string value = EncodeExpression(expression->value);
+void ConsumerTopics::Search(Event* event, const std::string& text, Regex* regex) {
+  if (!regex->search->Continue()) return alarm_->WakeAt(event->now.time);
+  const std::unique_ptr<TopicSearch> search = std::move(regex->search);
+  next_check_ = std::max(next_check_, event->now.time + kDelayPerSlice * search->slices());
+  if (regex->known && regex->value.topics == search->found()) return;
+  regex->known = true;
+  regex->value = {.topics = search->found(),
+                  .metadata_offset = search->image()->provenance().end.value(),
+                  .resolved_ms = event->now.wall_ms};
+  const std::string value = EncodeRegex(regex->value);
   // An overlong list isn't logged. The next coordinator resolves it again, as it does for an outdated record.
   const bool fits = value.size() < event->options.batch_bytes_max / 8;
-  if (fits || expression->logged) {
+  if (fits || regex->logged) {
     event->Append(EncodeConsumerKey(RecordType::kConsumerRegularExpression, group_id_, text),
                   fits ? std::optional<std::string>(value) : std::nullopt);
   }
-  expression->logged = fits;
+  regex->logged = fits;
 }
 
 // One regular expression is resolved at once, and most groups have no more. Any others take turns in OnTime.
 bool ConsumerTopics::TopicsChanged(Event* event, int64_t hash) {
   const MetadataProvenance& newest = event->image->provenance();
   if (checked_at_ == newest || event->now.time < next_check_) return false;
-  next_check_ = event->now.time + kPausePerSlice;
+  next_check_ = event->now.time + kDelayPerSlice;
   checked_at_ = newest;
-  for (auto& [text, expression] : expressions_) {
-    const bool is_new = expression.known && expression.value.metadata_offset == newest.end.value();
-    expression.is_old = expression.is_old || (expression.search == nullptr && !is_new);
+  for (auto& [text, regex] : regexes_) {
+    const bool is_new = regex.known && regex.value.metadata_offset == newest.end.value();
+    regex.is_old = regex.is_old || (regex.search == nullptr && !is_new);
   }
-  GoOnSearching(event);
+  ContinueSearches(event);
   return !IsSearching() && HashTopics(*event->image) != hash;
 }
 
 bool ConsumerTopics::IsSearching() const {
-  return std::any_of(expressions_.begin(), expressions_.end(), [](const auto& entry) { return entry.second.waits(); });
+  return std::any_of(regexes_.begin(), regexes_.end(), [](const auto& entry) { return entry.second.waits(); });
 }
 
-void ConsumerTopics::GoOnSearching(Event* event) {
+void ConsumerTopics::ContinueSearches(Event* event) {
   const auto next =
-      std::find_if(expressions_.begin(), expressions_.end(), [](const auto& entry) { return entry.second.waits(); });
-  if (next == expressions_.end()) return;
-  auto& [text, expression] = *next;
-  if (expression.search == nullptr) expression.search = std::make_unique<TopicSearch>(text, event->image);
-  expression.is_old = false;
-  Search(event, text, &expression);
+      std::find_if(regexes_.begin(), regexes_.end(), [](const auto& entry) { return entry.second.waits(); });
+  if (next == regexes_.end()) return;
+  auto& [text, regex] = *next;
+  if (regex.search == nullptr) regex.search = std::make_unique<TopicSearch>(text, event->image);
+  regex.is_old = false;
+  Search(event, text, &regex);
   if (IsSearching()) alarm_->WakeAt(event->now.time);
 }
 

@@ -24,7 +24,7 @@
 namespace quorate::groups {
 
 // InvalidArgument says why the regular expression is invalid, or that it is too large.
-absl::Status CheckExpression(const std::string& expression);
+absl::Status CheckRegex(const std::string& regex);
 
 // Resolves a regular expression to topics. The syntax is RE2's, as in Kafka: "(orders|mails)-.*" subscribes to all
 // topics whose whole name matches, including those created later.
@@ -37,8 +37,8 @@ absl::Status CheckExpression(const std::string& expression);
 // One thread at a time.
 class TopicSearch {
  public:
-  // `expression` must have passed CheckExpression.
-  TopicSearch(const std::string& expression, MetadataImagePtr image);
+  // `regex` must have passed CheckRegex.
+  TopicSearch(const std::string& regex, MetadataImagePtr image);
   ~TopicSearch();
   TopicSearch(const TopicSearch&) = delete;
   TopicSearch& operator=(const TopicSearch&) = delete;
@@ -66,29 +66,29 @@ class ConsumerTopics {
 
   // To load: Replay the regular expressions' records, Count each member, then Start.
   absl::Status Replay(const std::string& text, std::optional<absl::string_view> value);
-  void Count(const MemberValue& said);
+  void Count(const MemberValue& info);
   void Start(Instant now);
 
-  void Subscribe(Event* event, const MemberValue& said);
-  void Unsubscribe(Event* event, const MemberValue& said);
+  void Subscribe(Event* event, const MemberValue& info);
+  void Unsubscribe(Event* event, const MemberValue& info);
   // Whether the topics no longer have this hash. The check is rate-limited.
   bool TopicsChanged(Event* event, int64_t hash);
-  void GoOnSearching(Event* event);  // for a few milliseconds
+  void ContinueSearches(Event* event);  // for a few milliseconds
   [[nodiscard]] bool IsSearching() const;
 
-  [[nodiscard]] bool Wants(const MemberValue& said, absl::string_view topic) const;
+  [[nodiscard]] bool Wants(const MemberValue& info, absl::string_view topic) const;
   [[nodiscard]] bool IsSubscribed(absl::string_view topic) const;
   [[nodiscard]] bool KnowsTopics() const;  // whether every regular expression is resolved
   [[nodiscard]] std::vector<TopicInfo> SubscribedTopics(const MetadataImage& image) const;  // by id
   [[nodiscard]] int64_t HashTopics(const MetadataImage& image) const;
   // The topics that match a regular expression. A member must be using it.
   [[nodiscard]] const std::vector<std::string>& Matches(const std::string& text) const {
-    return expressions_.at(text).value.topics;
+    return regexes_.at(text).value.topics;
   }
 
  private:
-  struct Expression {
-    ExpressionValue value;
+  struct Regex {
+    RegexValue value;
     bool known = false;   // whether `value` is resolved
     bool logged = false;  // a very long list of topics isn't logged
     int32_t members = 0;  // that use it
@@ -97,12 +97,12 @@ class ConsumerTopics {
     [[nodiscard]] bool waits() const { return is_old || search != nullptr; }
   };
 
-  void Search(Event* event, const std::string& text, Expression* expression);
+  void Search(Event* event, const std::string& text, Regex* regex);
 
   const std::string& group_id_;
   Alarm* const alarm_;
   std::map<std::string, int32_t, std::less<>> topics_;  // topic name → how many members subscribe to it
-  std::map<std::string, Expression> expressions_;
+  std::map<std::string, Regex> regexes_;
   Instant next_check_;                            // the earliest time for the next check of the topics
   std::optional<MetadataProvenance> checked_at_;  // the image of the last check
 };

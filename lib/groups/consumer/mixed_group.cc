@@ -85,17 +85,17 @@ wire::JoinGroupResponse JoinClassic(ConsumerMembers& members, ConsumerEpochs& ep
   ConsumerMember* const member = members.Join(event, {member_id, request.group_instance_id, true}, &refusal);
   if (member == nullptr) return RefuseJoin(refusal.error, member_id);
 
-  MemberValue said;
-  said.instance_id = request.group_instance_id;
-  said.client_id = caller.client_id;
-  said.client_host = caller.host;
-  said.topics = Sorted(std::move(wants->topics));
-  said.rebalance_timeout_ms = RebalanceTimeoutMs(request);
-  said.classic = MemberValue::Classic{.session_timeout_ms = request.session_timeout_ms, .protocols = {}};
-  for (const auto& protocol : request.protocols) said.classic->protocols.push_back({protocol.name, protocol.metadata});
+  MemberValue info;
+  info.instance_id = request.group_instance_id;
+  info.client_id = caller.client_id;
+  info.client_host = caller.host;
+  info.topics = Sorted(std::move(wants->topics));
+  info.rebalance_timeout_ms = RebalanceTimeoutMs(request);
+  info.classic = MemberValue::Classic{.session_timeout_ms = request.session_timeout_ms, .protocols = {}};
+  for (const auto& protocol : request.protocols) info.classic->protocols.push_back({protocol.name, protocol.metadata});
   // Members that report no owned partitions have revoked all of them before they join.
   const Partitions owned = IdsOf(*event->image, wants->owned);
-  epochs.Advance(event, member, std::move(said), members.size() != members_before, &owned);
+  epochs.Advance(event, member, std::move(info), members.size() != members_before, &owned);
   members.KeepAlive(*event, member);
   if (member->has.state != MemberState::kUnrevoked) members.SetTask(*event, member);  // to fetch the assignment
 
@@ -113,7 +113,7 @@ wire::ErrorCode CheckClassic(const ConsumerMembers& members, const std::string& 
     return error;
   const ConsumerMember* const member = members.Find(member_id);
   if (member == nullptr) return wire::kUnknownMemberId;
-  const std::optional<MemberValue::Classic>& classic = member->said.classic;
+  const std::optional<MemberValue::Classic>& classic = member->info.classic;
   if (!classic.has_value() || classic->protocols.empty()) return wire::kUnknownMemberId;
   return generation == member->has.epoch ? wire::kNone : wire::kIllegalGeneration;
 }
@@ -123,7 +123,7 @@ wire::SyncGroupResponse SyncClassic(ConsumerMembers& members, Event* event, cons
   response.error_code = CheckClassic(members, request.member_id, request.group_instance_id, request.generation_id);
   if (response.error_code != wire::kNone) return response;
   ConsumerMember* const member = members.Find(request.member_id);
-  const MemberValue::Protocol& protocol = member->said.classic->protocols.front();
+  const MemberValue::Protocol& protocol = member->info.classic->protocols.front();
   if (request.protocol_type.value_or("consumer") != kConsumerProtocolType ||
       request.protocol_name.value_or(protocol.name) != protocol.name) {
     response.error_code = wire::kInconsistentGroupProtocol;
@@ -139,8 +139,8 @@ wire::SyncGroupResponse SyncClassic(ConsumerMembers& members, Event* event, cons
   return response;
 }
 
-wire::ErrorCode BeatClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
-                            const wire::HeartbeatRequest& request) {
+wire::ErrorCode HeartbeatClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
+                                 const wire::HeartbeatRequest& request) {
   const wire::ErrorCode error =
       CheckClassic(members, request.member_id, request.group_instance_id, request.generation_id);
   if (error != wire::kNone) return error;
@@ -169,7 +169,7 @@ wire::LeaveGroupResponse LeaveClassic(ConsumerMembers& members, ConsumerEpochs& 
   return response;
 }
 
-bool AdoptClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event, const GroupValue& classic) {
+bool ImportClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event, const GroupValue& classic) {
   size_t bytes = 0;
   for (const GroupValue::Member& member : classic.members) {
     const std::optional<ConsumerSubscription> wants = ReadSubscription(member.subscription);
@@ -182,15 +182,15 @@ bool AdoptClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event
   const int32_t epoch = std::max(classic.generation, 1);
   for (const GroupValue::Member& old : classic.members) {
     ConsumerMember& member = *members.Add(old.member_id, old.group_instance_id);
-    MemberValue said;
-    said.instance_id = old.group_instance_id;
-    said.client_id = old.client_id;
-    said.client_host = old.client_host;
-    said.topics = Sorted(std::move(ReadSubscription(old.subscription)->topics));
-    said.rebalance_timeout_ms = old.rebalance_timeout_ms;
-    said.classic = MemberValue::Classic{.session_timeout_ms = old.session_timeout_ms,
+    MemberValue info;
+    info.instance_id = old.group_instance_id;
+    info.client_id = old.client_id;
+    info.client_host = old.client_host;
+    info.topics = Sorted(std::move(ReadSubscription(old.subscription)->topics));
+    info.rebalance_timeout_ms = old.rebalance_timeout_ms;
+    info.classic = MemberValue::Classic{.session_timeout_ms = old.session_timeout_ms,
                                         .protocols = {{classic.protocol.value_or(""), old.subscription}}};
-    members.Say(event, &member, std::move(said));
+    members.Update(event, &member, std::move(info));
     MemberAssignmentValue has;
     has.epoch = has.previous_epoch = epoch;
     Partitions target;

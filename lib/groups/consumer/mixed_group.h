@@ -23,8 +23,8 @@ namespace quorate::groups {
 wire::JoinGroupResponse JoinClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
                                     const Caller& caller, const wire::JoinGroupRequest& request);
 wire::SyncGroupResponse SyncClassic(ConsumerMembers& members, Event* event, const wire::SyncGroupRequest& request);
-wire::ErrorCode BeatClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
-                            const wire::HeartbeatRequest& request);
+wire::ErrorCode HeartbeatClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
+                                 const wire::HeartbeatRequest& request);
 wire::LeaveGroupResponse LeaveClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
                                       const Caller& caller, const wire::LeaveGroupRequest& request);
 
@@ -33,7 +33,7 @@ wire::LeaveGroupResponse LeaveClassic(ConsumerMembers& members, ConsumerEpochs& 
                                            const std::optional<std::string>& instance_id, int32_t generation);
 
 // Imports the members of a classic group into a new group. False: that is impossible, and nothing has changed.
-bool AdoptClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event, const GroupValue& classic);
+bool ImportClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event, const GroupValue& classic);
 
 }  // namespace quorate::groups
 

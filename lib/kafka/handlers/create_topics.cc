@@ -71,8 +71,8 @@ Result FromController(const controller::CreateTopicsResponse::Topic& topic) {
   return result;
 }
 
-CreateTopicsResponse Answer(const Backend& backend, int16_t version, const std::vector<ConfigMap>& configs,
-                            const controller::CreateTopicsResponse& reply) {
+CreateTopicsResponse MakeResponse(const Backend& backend, int16_t version, const std::vector<ConfigMap>& configs,
+                                  const controller::CreateTopicsResponse& reply) {
   const MetadataImagePtr image = backend.requests->Image();
   CreateTopicsResponse response;
   absl::flat_hash_set<std::string> responded;  // a topic named twice gets one error
@@ -103,7 +103,7 @@ void ServeCreateTopics(const Backend& backend, ApiTable* table) {
             [backend, version = call.version(), names = std::move(names), configs = std::move(configs),
              reply = std::move(reply)](const absl::StatusOr<controller::CreateTopicsResponse>& result) mutable {
               if (result.ok()) {
-                return std::move(reply)(Answer(backend, version, configs, *result));
+                return std::move(reply)(MakeResponse(backend, version, configs, *result));
               }
               CreateTopicsResponse response;
               for (const std::string& name : names) {

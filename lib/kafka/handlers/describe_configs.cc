@@ -17,7 +17,7 @@ namespace {
 
 using wire::DescribeConfigsRequest;
 using wire::DescribeConfigsResponse;
-using Asked = DescribeConfigsRequest::DescribeConfigsResource;
+using RequestedResource = DescribeConfigsRequest::DescribeConfigsResource;
 
 constexpr int16_t kVersionWithTypes = 1;  // of ListConfigResources; version 0 lists only metrics subscriptions
 
@@ -42,7 +42,8 @@ DescribeConfigsResponse::DescribeConfigsResourceResult Show(const requests::Conf
 }
 
 DescribeConfigsResponse::DescribeConfigsResult Describe(const Backend& backend, const MetadataImage& image,
-                                                        const DescribeConfigsRequest& request, const Asked& requested) {
+                                                        const DescribeConfigsRequest& request,
+                                                        const RequestedResource& requested) {
   DescribeConfigsResponse::DescribeConfigsResult result;
   result.resource_type = requested.resource_type;
   result.resource_name = requested.resource_name;
@@ -62,10 +63,10 @@ DescribeConfigsResponse::DescribeConfigsResult Describe(const Backend& backend, 
   return result;
 }
 
-DescribeConfigsResponse Answer(const Backend& backend, const MetadataImage& image,
-                               const DescribeConfigsRequest& request) {
+DescribeConfigsResponse MakeResponse(const Backend& backend, const MetadataImage& image,
+                                     const DescribeConfigsRequest& request) {
   DescribeConfigsResponse response;
-  for (const Asked& requested : request.resources)
+  for (const RequestedResource& requested : request.resources)
     response.results.push_back(Describe(backend, image, request, requested));
   return response;
 }
@@ -105,7 +106,7 @@ void ServeDescribeConfigs(const Backend& backend, ApiTable* table) {
         backend.requests->FreshImage(call.context, [backend, request = std::move(request), reply = std::move(reply)](
                                                        const absl::StatusOr<requests::FreshImage>& fresh) mutable {
           const MetadataImagePtr image = fresh.ok() ? fresh->image : backend.requests->Image();
-          std::move(reply)(Answer(backend, *image, request));
+          std::move(reply)(MakeResponse(backend, *image, request));
         });
       });
   table->Serve<wire::ListConfigResourcesRequest, wire::ListConfigResourcesResponse>(

@@ -49,7 +49,7 @@ DescribeQuorumResponse::PartitionData ShowPartition(const QuorumDescription& quo
   return shown;
 }
 
-DescribeQuorumResponse Answer(const DescribeQuorumRequest& request, const QuorumDescription& quorum) {
+DescribeQuorumResponse MakeResponse(const DescribeQuorumRequest& request, const QuorumDescription& quorum) {
   DescribeQuorumResponse response;
   response.error_message = "";
   for (const DescribeQuorumRequest::TopicData& topic : request.topics) {
@@ -81,7 +81,7 @@ void ServeDescribeQuorum(const Backend& backend, ApiTable* table) {
         backend.requests->Call(requests::DescribeQuorumRequest(), call.context,
                                [request = std::move(request),
                                 reply = std::move(reply)](const absl::StatusOr<QuorumDescription>& quorum) mutable {
-                                 if (quorum.ok()) return std::move(reply)(Answer(request, *quorum));
+                                 if (quorum.ok()) return std::move(reply)(MakeResponse(request, *quorum));
                                  DescribeQuorumResponse refused;
                                  refused.error_code = ErrorCodeOf(quorum.status());
                                  refused.error_message = ErrorMessageOf(quorum.status());

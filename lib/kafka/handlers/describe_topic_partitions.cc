@@ -100,7 +100,7 @@ Response Refuse(const std::vector<std::string>& names) {
   return response;
 }
 
-Response Answer(const MetadataImage& image, absl::string_view listener, const Request& request) {
+Response MakeResponse(const MetadataImage& image, absl::string_view listener, const Request& request) {
   std::vector<std::string> names;
   for (const Request::TopicRequest& topic : request.topics) names.push_back(topic.name);
   std::sort(names.begin(), names.end());
@@ -123,7 +123,7 @@ Response Answer(const MetadataImage& image, absl::string_view listener, const Re
 
 void ServeDescribeTopicPartitions(const Backend& backend, ApiTable* table) {
   table->Serve<Request, Response>({}, [backend](const Call& call, const Request& request, Reply<Response> reply) {
-    std::move(reply)(Answer(*backend.requests->Image(), call.context.listener, request));
+    std::move(reply)(MakeResponse(*backend.requests->Image(), call.context.listener, request));
   });
 }
 

@@ -52,7 +52,8 @@ Coordinator Find(const MetadataImage& image, const ListenerView& view, const std
   return Refuse(key, wire::kCoordinatorNotAvailable, "The coordinator is not available.");
 }
 
-FindCoordinatorResponse Answer(const MetadataImage& image, const Call& call, const FindCoordinatorRequest& request) {
+FindCoordinatorResponse MakeResponse(const MetadataImage& image, const Call& call,
+                                     const FindCoordinatorRequest& request) {
   const ListenerView view(image, call.context.listener);
   FindCoordinatorResponse response;
   if (call.version() >= kVersionWithSeveralKeys) {
@@ -104,11 +105,13 @@ void ServeFindCoordinator(const Backend& backend, ApiTable* table) {
         const MetadataImagePtr image = backend.requests->Image();
         const bool asks = call.version() < kVersionWithSeveralKeys || !request.coordinator_keys.empty();
         if (request.key_type != kGroup || !asks || image->FindTopic(kGroupsTopic).has_value()) {
-          return std::move(reply)(Answer(*image, call, request));
+          return std::move(reply)(MakeResponse(*image, call, request));
         }
-        CreateTopicsAndThen(backend, call, GroupsTopicOf(backend),
-                            [&call, request = std::move(request), reply = std::move(reply)](
-                                const MetadataImage& now) mutable { std::move(reply)(Answer(now, call, request)); });
+        CreateTopicsAndThen(
+            backend, call, GroupsTopicOf(backend),
+            [&call, request = std::move(request), reply = std::move(reply)](const MetadataImage& now) mutable {
+              std::move(reply)(MakeResponse(now, call, request));
+            });
       });
 }
 

@@ -42,10 +42,10 @@ void AskOne(const Backend& backend, const Call& call, Request request, Answer re
     return std::move(reply)(std::get<Response>(refused));
   }
   const int32_t partition = CoordinatorPartition(groups::GroupOf(requested), topic->partition_count);
-  backend.groups->Ask(partition, CallerOf(call), std::move(requested),
-                      [reply = std::move(reply)](groups::Response response) mutable {
-                        std::move(reply)(std::get<Response>(std::move(response)));
-                      });
+  backend.groups->Handle(partition, CallerOf(call), std::move(requested),
+                         [reply = std::move(reply)](groups::Response response) mutable {
+                           std::move(reply)(std::get<Response>(std::move(response)));
+                         });
 }
 
 template <typename Request, typename Response>
@@ -67,7 +67,7 @@ void AskEach(const Backend& backend, const Call& call, Request request, std::vec
              std::vector<Told> Response::*reported, Reply<Response> reply) {
   const bool wants_operations = WantsOperations(request);
   std::vector<Asked> items = std::exchange(request.*requested, {});
-  const auto pending = broker::PendingAnswer<Response>::Make(std::move(reply));
+  const auto pending = broker::PendingResponse<Response>::Make(std::move(reply));
   std::vector<Told>& results = pending->response.*reported;
   results.resize(items.size());
   for (size_t i = 0; i < items.size(); ++i) {
@@ -114,7 +114,7 @@ void ListGroups(const Backend& backend, const Call& call, const wire::ListGroups
   broker::GroupCoordinators* const coordinators = backend.groups;
   const std::vector<int32_t> partitions = coordinators->Led();
   const auto parts = std::make_shared<std::vector<wire::ListGroupsResponse>>(partitions.size());
-  const auto pending = broker::PendingAnswer<wire::ListGroupsResponse>::Make(
+  const auto pending = broker::PendingResponse<wire::ListGroupsResponse>::Make(
       [parts, reply = std::move(reply)](wire::ListGroupsResponse response) mutable {
         for (wire::ListGroupsResponse& part : *parts) {
           // Another broker leads that partition by now, and lists its groups.
@@ -127,7 +127,7 @@ void ListGroups(const Backend& backend, const Call& call, const wire::ListGroups
       });
   for (size_t i = 0; i < partitions.size(); ++i) {
     pending->Expect();
-    coordinators->Ask(partitions[i], CallerOf(call), request, [pending, parts, i](groups::Response response) {
+    coordinators->Handle(partitions[i], CallerOf(call), request, [pending, parts, i](groups::Response response) {
       (*parts)[i] = std::get<wire::ListGroupsResponse>(std::move(response));
       pending->Done();
     });

@@ -76,8 +76,8 @@ bool IsForAllTopics(const MetadataRequest& request, int16_t version) {
   return !request.topics.has_value() || (version < kVersionWithNullForAll && request.topics->empty());
 }
 
-MetadataResponse Answer(const Backend& backend, const MetadataImage& image, const Call& call,
-                        const MetadataRequest& request) {
+MetadataResponse MakeResponse(const Backend& backend, const MetadataImage& image, const Call& call,
+                              const MetadataRequest& request) {
   const ListenerView view(image, call.context.listener);
   MetadataResponse response;
   for (const ListenerView::Broker& broker : view.reachable()) {
@@ -164,13 +164,14 @@ void ServeMetadata(const Backend& backend, ApiTable* table) {
         DropRepeated(&request);
         std::vector<std::string> missing = TopicsToCreate(backend, *image, request);
         absl::flat_hash_set<std::string> excess = TakeExcess(backend, *image, &missing);
-        if (missing.empty()) return std::move(reply)(RefuseExcess(Answer(backend, *image, call, request), excess));
+        if (missing.empty())
+          return std::move(reply)(RefuseExcess(MakeResponse(backend, *image, call, request), excess));
         controller::CreateTopicsRequest creation;
         for (std::string& name : missing) creation.topics.push_back({.name = std::move(name)});
         CreateTopicsAndThen(backend, call, std::move(creation),
                             [backend, &call, request = std::move(request), excess = std::move(excess),
                              reply = std::move(reply)](const MetadataImage& now) mutable {
-                              std::move(reply)(RefuseExcess(Answer(backend, now, call, request), excess));
+                              std::move(reply)(RefuseExcess(MakeResponse(backend, now, call, request), excess));
                             });
       });
 }

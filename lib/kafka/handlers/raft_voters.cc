@@ -25,7 +25,7 @@ absl::Status CheckCluster(const Backend& backend, const std::optional<std::strin
 }
 
 template <typename Response>
-Response Tell(const absl::Status& status) {
+Response ResponseFor(const absl::Status& status) {
   Response response;
   response.error_code = ErrorCodeOf(status);
   response.error_message = ErrorMessageOf(status);
@@ -34,10 +34,10 @@ Response Tell(const absl::Status& status) {
 
 // `Response` carries only the outcome of `change`.
 template <typename Response, typename Change>
-void Ask(const Backend& backend, Change change, const CallContext& context, Reply<Response> reply) {
+void ChangeVoters(const Backend& backend, Change change, const CallContext& context, Reply<Response> reply) {
   backend.requests->Call(std::move(change), context,
                          [reply = std::move(reply)](const absl::StatusOr<requests::Nothing>& done) mutable {
-                           std::move(reply)(Tell<Response>(done.status()));
+                           std::move(reply)(ResponseFor<Response>(done.status()));
                          });
 }
 
@@ -48,22 +48,22 @@ void ServeRaftVoters(const Backend& backend, ApiTable* table) {
       {.listeners = kAllListeners},
       [backend](const Call& call, const AddRaftVoterRequest& request, Reply<AddRaftVoterResponse> reply) {
         const absl::Status cluster = CheckCluster(backend, request.cluster_id);
-        if (!cluster.ok()) return std::move(reply)(Tell<AddRaftVoterResponse>(cluster));
+        if (!cluster.ok()) return std::move(reply)(ResponseFor<AddRaftVoterResponse>(cluster));
         requests::AddControllerRequest change;
         change.voter.key = {NodeId(request.voter_id), DirectoryId(request.voter_directory_id)};
         for (const AddRaftVoterRequest::Listener& listener : request.listeners) {
           change.voter.endpoints.push_back({listener.name, listener.host, listener.port});
         }
-        Ask(backend, std::move(change), WithTimeout(backend, call, request.timeout_ms), std::move(reply));
+        ChangeVoters(backend, std::move(change), WithTimeout(backend, call, request.timeout_ms), std::move(reply));
       });
   table->Serve<RemoveRaftVoterRequest, RemoveRaftVoterResponse>(
       {.listeners = kAllListeners},
       [backend](const Call& call, const RemoveRaftVoterRequest& request, Reply<RemoveRaftVoterResponse> reply) {
         const absl::Status cluster = CheckCluster(backend, request.cluster_id);
-        if (!cluster.ok()) return std::move(reply)(Tell<RemoveRaftVoterResponse>(cluster));
+        if (!cluster.ok()) return std::move(reply)(ResponseFor<RemoveRaftVoterResponse>(cluster));
         requests::RemoveControllerRequest change;
         change.key = {NodeId(request.voter_id), DirectoryId(request.voter_directory_id)};
-        Ask(backend, change, call.context, std::move(reply));
+        ChangeVoters(backend, change, call.context, std::move(reply));
       });
 }
 
