@@ -36,6 +36,30 @@ void CreateTopicsAndThen(const Backend& backend, const Call& call, controller::C
                  });
 }
 
+void ServeRecords(const Backend& backend, ApiTable* table) {
+  ServeProduce(backend, table);
+  ServeFetch(backend, table);
+  ServeListOffsets(backend, table);
+  ServeOffsetForLeaderEpoch(backend, table);
+  ServeDeleteRecords(backend, table);
+  ServeInitProducerId(backend, table);
+}
+
+void ServeGroups(const Backend& backend, ApiTable* table) {
+  ServeJoinGroup(backend, table);
+  ServeSyncGroup(backend, table);
+  ServeHeartbeat(backend, table);
+  ServeLeaveGroup(backend, table);
+  ServeOffsetCommit(backend, table);
+  ServeOffsetDelete(backend, table);
+  ServeDescribeGroups(backend, table);
+  ServeDeleteGroups(backend, table);
+  ServeConsumerGroupHeartbeat(backend, table);
+  ServeConsumerGroupDescribe(backend, table);
+  ServeOffsetFetch(backend, table);
+  ServeListGroups(backend, table);
+}
+
 void ServeBrokerApis(const Backend& backend, ApiTable* table) {
   ServeMetadata(backend, table);
   ServeDescribeCluster(backend, table);
@@ -45,6 +69,7 @@ void ServeBrokerApis(const Backend& backend, ApiTable* table) {
   ServeCreatePartitions(backend, table);
   ServeElectLeaders(backend, table);
   ServeDescribeConfigs(backend, table);
+  ServeListConfigResources(backend, table);
   ServeAlterConfigs(backend, table);
   ServeUpdateFeatures(backend, table);
   ServeUnregisterBroker(backend, table);

@@ -5,7 +5,7 @@
 //   ApiTable table;
 //   ServeBrokerApis({.cluster_id = …, .self = …, .requests = …, .clock = …}, &table);
 //
-// Each file handles one or two APIs, and has a function here that adds its rows.
+// Each API has a file of its name, and a function here that adds its row.
 //
 // Threads: the table is filled at the start. The handlers run on any thread.
 #ifndef QUORATE_KAFKA_HANDLERS_BACKEND_H_
@@ -77,8 +77,9 @@ void ServeCreateTopics(const Backend& backend, ApiTable* table);
 void ServeDeleteTopics(const Backend& backend, ApiTable* table);
 void ServeCreatePartitions(const Backend& backend, ApiTable* table);
 void ServeElectLeaders(const Backend& backend, ApiTable* table);
-void ServeDescribeConfigs(const Backend& backend, ApiTable* table);  // and ListConfigResources
-void ServeAlterConfigs(const Backend& backend, ApiTable* table);     // and IncrementalAlterConfigs
+void ServeDescribeConfigs(const Backend& backend, ApiTable* table);
+void ServeListConfigResources(const Backend& backend, ApiTable* table);
+void ServeAlterConfigs(const Backend& backend, ApiTable* table);  // and IncrementalAlterConfigs
 void ServeUpdateFeatures(const Backend& backend, ApiTable* table);
 void ServeUnregisterBroker(const Backend& backend, ApiTable* table);
 void ServeFindCoordinator(const Backend& backend, ApiTable* table);
@@ -86,9 +87,31 @@ void ServeDescribeLogDirs(const Backend& backend, ApiTable* table);
 void ServeListReassignments(const Backend& backend, ApiTable* table);
 void ServeDescribeQuorum(const Backend& backend, ApiTable* table);
 void ServeRaftVoters(const Backend& backend, ApiTable* table);  // AddRaftVoter and RemoveRaftVoter
-// Produce, Fetch, ListOffsets, OffsetForLeaderEpoch, DeleteRecords, InitProducerId.
+
+// These need Backend::replicas.
+void ServeProduce(const Backend& backend, ApiTable* table);
+void ServeFetch(const Backend& backend, ApiTable* table);
+void ServeListOffsets(const Backend& backend, ApiTable* table);
+void ServeOffsetForLeaderEpoch(const Backend& backend, ApiTable* table);
+void ServeDeleteRecords(const Backend& backend, ApiTable* table);
+void ServeInitProducerId(const Backend& backend, ApiTable* table);
+
+// These need Backend::groups.
+void ServeJoinGroup(const Backend& backend, ApiTable* table);
+void ServeSyncGroup(const Backend& backend, ApiTable* table);
+void ServeHeartbeat(const Backend& backend, ApiTable* table);
+void ServeLeaveGroup(const Backend& backend, ApiTable* table);
+void ServeOffsetCommit(const Backend& backend, ApiTable* table);
+void ServeOffsetDelete(const Backend& backend, ApiTable* table);
+void ServeDescribeGroups(const Backend& backend, ApiTable* table);
+void ServeDeleteGroups(const Backend& backend, ApiTable* table);
+void ServeConsumerGroupHeartbeat(const Backend& backend, ApiTable* table);
+void ServeConsumerGroupDescribe(const Backend& backend, ApiTable* table);
+void ServeOffsetFetch(const Backend& backend, ApiTable* table);
+void ServeListGroups(const Backend& backend, ApiTable* table);
+
+// Each registers one of the two lists above.
 void ServeRecords(const Backend& backend, ApiTable* table);
-// All APIs that group members and group tools use.
 void ServeGroups(const Backend& backend, ApiTable* table);
 
 // Registers all of the above.

@@ -1,5 +1,5 @@
-// DescribeConfigs and ListConfigResources. This node serves both from the metadata and its own static configuration.
-#include <algorithm>
+// DescribeConfigs. This node serves it from the metadata and its own static configuration.
+
 #include <optional>
 #include <string>
 #include <utility>
@@ -18,8 +18,6 @@ namespace {
 using wire::DescribeConfigsRequest;
 using wire::DescribeConfigsResponse;
 using RequestedResource = DescribeConfigsRequest::DescribeConfigsResource;
-
-constexpr int16_t kVersionWithTypes = 1;  // of ListConfigResources; version 0 lists only metrics subscriptions
 
 DescribeConfigsResponse::DescribeConfigsResourceResult Show(const requests::ConfigState& config,
                                                             const DescribeConfigsRequest& request) {
@@ -71,31 +69,6 @@ DescribeConfigsResponse MakeResponse(const Backend& backend, const MetadataImage
   return response;
 }
 
-wire::ListConfigResourcesResponse List(const MetadataImage& image, std::vector<int8_t> types, int16_t version) {
-  wire::ListConfigResourcesResponse response;
-  if (version < kVersionWithTypes) return response;
-  if (!std::all_of(types.begin(), types.end(), &IsResourceType)) {
-    response.error_code = wire::kUnsupportedVersion;  // a newer client may know more types
-    return response;
-  }
-  const auto wanted = [&](int8_t type) {
-    return types.empty() || std::find(types.begin(), types.end(), type) != types.end();
-  };
-  if (wanted(kBrokerResource)) {
-    image.ForEachBroker([&](const BrokerInfo& broker) {
-      response.config_resources.push_back({absl::StrCat(broker.id.value()), kBrokerResource});
-      return true;
-    });
-  }
-  if (wanted(kTopicResource)) {
-    image.ForEachTopic([&](const TopicInfo& topic) {
-      response.config_resources.push_back({std::string(topic.name), kTopicResource});
-      return true;
-    });
-  }
-  return response;
-}
-
 }  // namespace
 
 void ServeDescribeConfigs(const Backend& backend, ApiTable* table) {
@@ -108,11 +81,6 @@ void ServeDescribeConfigs(const Backend& backend, ApiTable* table) {
           const MetadataImagePtr image = fresh.ok() ? fresh->image : backend.requests->Image();
           std::move(reply)(MakeResponse(backend, *image, request));
         });
-      });
-  table->Serve<wire::ListConfigResourcesRequest, wire::ListConfigResourcesResponse>(
-      {}, [backend](const Call& call, const wire::ListConfigResourcesRequest& request,
-                    Reply<wire::ListConfigResourcesResponse> reply) {
-        std::move(reply)(List(*backend.requests->Image(), request.resource_types, call.version()));
       });
 }
 

@@ -1,17 +1,12 @@
-// The data plane's APIs: Produce, Fetch and related ones. The node's replicas do the work; this file handles the
-// connection's side.
+// Produce, as the connection sees it. broker/serve/produce_handler.h validates and appends the batches.
+#include "wire/messages/produce.h"
+
 #include <algorithm>
 #include <utility>
 
 #include "broker/replicas.h"
 #include "kafka/handlers/backend.h"
 #include "wire/errors.h"
-#include "wire/messages/delete_records.h"
-#include "wire/messages/fetch.h"
-#include "wire/messages/init_producer_id.h"
-#include "wire/messages/list_offsets.h"
-#include "wire/messages/offset_for_leader_epoch.h"
-#include "wire/messages/produce.h"
 
 namespace quorate::kafka {
 namespace {
@@ -38,19 +33,9 @@ broker::ResponseCallback<ProduceResponse> WithoutResponse(Reply<ProduceResponse>
   };
 }
 
-// Registers an API whose requests and responses pass to and from the replicas unchanged.
-template <typename Request, typename Response, typename Method>
-void Pass(const Backend& backend, Method method, ApiTable* table, ServeOptions options = {}) {
-  table->Serve<Request, Response>(
-      options, [replicas = backend.replicas, method](const Call& call, Request request, Reply<Response> reply) {
-        (replicas->*method)(call.context, call.version(), std::move(request), std::move(reply));
-      });
-}
-
 }  // namespace
 
-void ServeRecords(const Backend& backend, ApiTable* table) {
-  using broker::Replicas;
+void ServeProduce(const Backend& backend, ApiTable* table) {
   // Accept a producer's next batch while the previous one waits for the disk and the followers.
   table->Serve<ProduceRequest, ProduceResponse>(
       {.pipelined = true},
@@ -60,13 +45,6 @@ void ServeRecords(const Backend& backend, ApiTable* table) {
                           wants_response ? broker::ResponseCallback<ProduceResponse>(std::move(reply))
                                          : WithoutResponse(std::move(reply)));
       });
-  // A follower that adds a partition doesn't wait for its parked fetch: the new fetch completes the old one (K-F11).
-  Pass<wire::FetchRequest, wire::FetchResponse>(backend, &Replicas::Fetch, table, {.pipelined_for_brokers = true});
-  Pass<wire::ListOffsetsRequest, wire::ListOffsetsResponse>(backend, &Replicas::ListOffsets, table);
-  Pass<wire::OffsetForLeaderEpochRequest, wire::OffsetForLeaderEpochResponse>(backend, &Replicas::OffsetForLeaderEpoch,
-                                                                              table);
-  Pass<wire::DeleteRecordsRequest, wire::DeleteRecordsResponse>(backend, &Replicas::DeleteRecords, table);
-  Pass<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(backend, &Replicas::InitProducerId, table);
 }
 
 }  // namespace quorate::kafka

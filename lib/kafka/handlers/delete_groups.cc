@@ -1,0 +1,10 @@
+// DeleteGroups: deletes empty groups with their offsets (groups/group_table.cc).
+#include "kafka/handlers/group_routing.h"
+
+namespace quorate::kafka {
+
+void ServeDeleteGroups(const Backend& backend, ApiTable* table) {
+  ServeEach(backend, &wire::DeleteGroupsRequest::groups_names, &wire::DeleteGroupsResponse::results, table);
+}
+
+}  // namespace quorate::kafka

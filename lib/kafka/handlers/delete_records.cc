@@ -1,0 +1,19 @@
+// DeleteRecords: advances the log start offset (broker/node_replicas.cc).
+#include "wire/messages/delete_records.h"
+
+#include <utility>
+
+#include "broker/replicas.h"
+#include "kafka/handlers/backend.h"
+
+namespace quorate::kafka {
+
+void ServeDeleteRecords(const Backend& backend, ApiTable* table) {
+  table->Serve<wire::DeleteRecordsRequest, wire::DeleteRecordsResponse>(
+      {}, [replicas = backend.replicas](const Call& call, wire::DeleteRecordsRequest request,
+                                        Reply<wire::DeleteRecordsResponse> reply) {
+        replicas->DeleteRecords(call.context, call.version(), std::move(request), std::move(reply));
+      });
+}
+
+}  // namespace quorate::kafka

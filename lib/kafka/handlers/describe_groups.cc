@@ -1,0 +1,10 @@
+// DescribeGroups: the state and members of classic groups (groups/classic/classic_group.h).
+#include "kafka/handlers/group_routing.h"
+
+namespace quorate::kafka {
+
+void ServeDescribeGroups(const Backend& backend, ApiTable* table) {
+  ServeEach(backend, &wire::DescribeGroupsRequest::groups, &wire::DescribeGroupsResponse::groups, table);
+}
+
+}  // namespace quorate::kafka

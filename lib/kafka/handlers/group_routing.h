@@ -1,0 +1,101 @@
+// File: kafka/handlers/group_routing.h
+//
+// Routes the group APIs to their coordinators (broker/coordinator/group_coordinators.h). A request that names several
+// groups is split, and the responses are merged in request order.
+//
+// Any thread.
+#ifndef QUORATE_KAFKA_HANDLERS_GROUP_ROUTING_H_
+#define QUORATE_KAFKA_HANDLERS_GROUP_ROUTING_H_
+
+#include <memory>
+#include <optional>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "broker/coordinator/group_coordinators.h"
+#include "broker/replicas.h"
+#include "kafka/handlers/backend.h"
+#include "kafka/handlers/coordinator_key.h"
+#include "kafka/handlers/listener_view.h"
+#include "wire/errors.h"
+
+namespace quorate::kafka {
+
+// The client as coordinators see it: its host without the port, in Kafka's notation.
+inline groups::Caller CallerOf(const Call& call) {
+  absl::string_view host = call.context.client_address;
+  host = host.substr(0, host.rfind(':'));
+  absl::ConsumePrefix(&host, "[");
+  absl::ConsumeSuffix(&host, "]");
+  return {call.version(), call.context.client_id, absl::StrCat("/", host)};
+}
+
+// Sends the request to the coordinator of the group that it names.
+template <typename Response, typename Request, typename Callback>
+void RouteOne(const Backend& backend, const Call& call, Request request, Callback reply) {
+  groups::Request requested(std::move(request));
+  const MetadataImagePtr image = backend.requests->Image();
+  const std::optional<TopicInfo> topic = image->FindTopic(broker::kGroupsTopic);
+  if (!topic.has_value()) {
+    const groups::Response refused = groups::Refuse(requested, call.version(), wire::kCoordinatorNotAvailable);
+    return std::move(reply)(std::get<Response>(refused));
+  }
+  const int32_t partition = CoordinatorPartition(groups::GroupOf(requested), topic->partition_count);
+  backend.groups->Handle(partition, CallerOf(call), std::move(requested),
+                         [reply = std::move(reply)](groups::Response response) mutable {
+                           std::move(reply)(std::get<Response>(std::move(response)));
+                         });
+}
+
+template <typename Request, typename Response>
+void ServeOne(const Backend& backend, ApiTable* table) {
+  table->Serve<Request, Response>({}, [backend](const Call& call, Request request, Reply<Response> reply) {
+    RouteOne<Response>(backend, call, std::move(request), std::move(reply));
+  });
+}
+
+template <typename Message>
+bool WantsOperations(const Message& request) {
+  if constexpr (requires { request.include_authorized_operations; }) return request.include_authorized_operations;
+  return false;
+}
+
+// `requested` is the list of groups in the request, and `reported` the list of their results in the response.
+template <typename Request, typename Response, typename Item, typename Result>
+void RouteEach(const Backend& backend, const Call& call, Request request, std::vector<Item> Request::*requested,
+               std::vector<Result> Response::*reported, Reply<Response> reply) {
+  const bool wants_operations = WantsOperations(request);
+  std::vector<Item> items = std::exchange(request.*requested, {});
+  const auto pending = broker::PendingResponse<Response>::Make(std::move(reply));
+  std::vector<Result>& results = pending->response.*reported;
+  results.resize(items.size());
+  for (size_t i = 0; i < items.size(); ++i) {
+    Request part = request;
+    (part.*requested).push_back(std::move(items[i]));
+    pending->Expect();
+    RouteOne<Response>(backend, call, std::move(part), [=, slot = &results[i]](Response response) {
+      std::vector<Result>& one = response.*reported;
+      if (!one.empty()) *slot = std::move(one.front());
+      if constexpr (requires { slot->authorized_operations; }) {
+        if (wants_operations && slot->error_code == wire::kNone) slot->authorized_operations = kAllGroupOperations;
+      }
+      pending->Done();
+    });
+  }
+  pending->Done();
+}
+
+template <typename Request, typename Response, typename Item, typename Result>
+void ServeEach(const Backend& backend, std::vector<Item> Request::*requested, std::vector<Result> Response::*reported,
+               ApiTable* table) {
+  table->Serve<Request, Response>({}, [=](const Call& call, Request request, Reply<Response> reply) {
+    RouteEach(backend, call, std::move(request), requested, reported, std::move(reply));
+  });
+}
+
+}  // namespace quorate::kafka
+
+#endif  // QUORATE_KAFKA_HANDLERS_GROUP_ROUTING_H_

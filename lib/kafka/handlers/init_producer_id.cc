@@ -1,0 +1,19 @@
+// InitProducerId: an id for an idempotent producer (broker/serve/producer_id_pool.h).
+#include "wire/messages/init_producer_id.h"
+
+#include <utility>
+
+#include "broker/replicas.h"
+#include "kafka/handlers/backend.h"
+
+namespace quorate::kafka {
+
+void ServeInitProducerId(const Backend& backend, ApiTable* table) {
+  table->Serve<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
+      {}, [replicas = backend.replicas](const Call& call, wire::InitProducerIdRequest request,
+                                        Reply<wire::InitProducerIdResponse> reply) {
+        replicas->InitProducerId(call.context, call.version(), std::move(request), std::move(reply));
+      });
+}
+
+}  // namespace quorate::kafka

@@ -1,0 +1,53 @@
+// ListConfigResources: the brokers and topics that have a configuration, from this node's metadata.
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "kafka/handlers/backend.h"
+#include "kafka/handlers/config_resources.h"
+#include "wire/errors.h"
+#include "wire/messages/configs.h"
+
+namespace quorate::kafka {
+namespace {
+
+constexpr int16_t kVersionWithTypes = 1;  // of ListConfigResources; version 0 lists only metrics subscriptions
+
+wire::ListConfigResourcesResponse List(const MetadataImage& image, std::vector<int8_t> types, int16_t version) {
+  wire::ListConfigResourcesResponse response;
+  if (version < kVersionWithTypes) return response;
+  if (!std::all_of(types.begin(), types.end(), &IsResourceType)) {
+    response.error_code = wire::kUnsupportedVersion;  // a newer client may know more types
+    return response;
+  }
+  const auto wanted = [&](int8_t type) {
+    return types.empty() || std::find(types.begin(), types.end(), type) != types.end();
+  };
+  if (wanted(kBrokerResource)) {
+    image.ForEachBroker([&](const BrokerInfo& broker) {
+      response.config_resources.push_back({absl::StrCat(broker.id.value()), kBrokerResource});
+      return true;
+    });
+  }
+  if (wanted(kTopicResource)) {
+    image.ForEachTopic([&](const TopicInfo& topic) {
+      response.config_resources.push_back({std::string(topic.name), kTopicResource});
+      return true;
+    });
+  }
+  return response;
+}
+
+}  // namespace
+
+void ServeListConfigResources(const Backend& backend, ApiTable* table) {
+  table->Serve<wire::ListConfigResourcesRequest, wire::ListConfigResourcesResponse>(
+      {}, [backend](const Call& call, const wire::ListConfigResourcesRequest& request,
+                    Reply<wire::ListConfigResourcesResponse> reply) {
+        std::move(reply)(List(*backend.requests->Image(), request.resource_types, call.version()));
+      });
+}
+
+}  // namespace quorate::kafka

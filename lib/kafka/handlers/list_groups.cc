@@ -1,0 +1,50 @@
+// ListGroups: the groups that this broker coordinates.
+#include <algorithm>
+#include <iterator>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "kafka/handlers/group_routing.h"
+
+namespace quorate::kafka {
+namespace {
+
+// Collects the groups of every partition that this broker leads. An error in one partition fails the whole response, so
+// that no client mistakes a partial list for a complete one. Clients retry.
+void ListGroups(const Backend& backend, const Call& call, const wire::ListGroupsRequest& request,
+                Reply<wire::ListGroupsResponse> reply) {
+  broker::GroupCoordinators* const coordinators = backend.groups;
+  const std::vector<int32_t> partitions = coordinators->Led();
+  const auto parts = std::make_shared<std::vector<wire::ListGroupsResponse>>(partitions.size());
+  const auto pending = broker::PendingResponse<wire::ListGroupsResponse>::Make(
+      [parts, reply = std::move(reply)](wire::ListGroupsResponse response) mutable {
+        for (wire::ListGroupsResponse& part : *parts) {
+          // Another broker leads that partition by now, and lists its groups.
+          if (part.error_code == wire::kNotCoordinator) continue;
+          if (part.error_code != wire::kNone) response.error_code = part.error_code;
+          std::move(part.groups.begin(), part.groups.end(), std::back_inserter(response.groups));
+        }
+        if (response.error_code != wire::kNone) response.groups.clear();
+        std::move(reply)(std::move(response));
+      });
+  for (size_t i = 0; i < partitions.size(); ++i) {
+    pending->Expect();
+    coordinators->Handle(partitions[i], CallerOf(call), request, [pending, parts, i](groups::Response response) {
+      (*parts)[i] = std::get<wire::ListGroupsResponse>(std::move(response));
+      pending->Done();
+    });
+  }
+  pending->Done();
+}
+
+}  // namespace
+
+void ServeListGroups(const Backend& backend, ApiTable* table) {
+  table->Serve<wire::ListGroupsRequest, wire::ListGroupsResponse>(
+      {}, [backend](const Call& call, const wire::ListGroupsRequest& request, Reply<wire::ListGroupsResponse> reply) {
+        ListGroups(backend, call, request, std::move(reply));
+      });
+}
+
+}  // namespace quorate::kafka

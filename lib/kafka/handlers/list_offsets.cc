@@ -1,0 +1,19 @@
+// ListOffsets: the offset of a timestamp, or of either end of a log (broker/serve/offset_handlers.h).
+#include "wire/messages/list_offsets.h"
+
+#include <utility>
+
+#include "broker/replicas.h"
+#include "kafka/handlers/backend.h"
+
+namespace quorate::kafka {
+
+void ServeListOffsets(const Backend& backend, ApiTable* table) {
+  table->Serve<wire::ListOffsetsRequest, wire::ListOffsetsResponse>(
+      {}, [replicas = backend.replicas](const Call& call, wire::ListOffsetsRequest request,
+                                        Reply<wire::ListOffsetsResponse> reply) {
+        replicas->ListOffsets(call.context, call.version(), std::move(request), std::move(reply));
+      });
+}
+
+}  // namespace quorate::kafka

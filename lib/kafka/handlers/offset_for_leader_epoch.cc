@@ -1,0 +1,19 @@
+// OffsetForLeaderEpoch: where a leader epoch ends (broker/serve/offset_handlers.h).
+#include "wire/messages/offset_for_leader_epoch.h"
+
+#include <utility>
+
+#include "broker/replicas.h"
+#include "kafka/handlers/backend.h"
+
+namespace quorate::kafka {
+
+void ServeOffsetForLeaderEpoch(const Backend& backend, ApiTable* table) {
+  table->Serve<wire::OffsetForLeaderEpochRequest, wire::OffsetForLeaderEpochResponse>(
+      {}, [replicas = backend.replicas](const Call& call, wire::OffsetForLeaderEpochRequest request,
+                                        Reply<wire::OffsetForLeaderEpochResponse> reply) {
+        replicas->OffsetForLeaderEpoch(call.context, call.version(), std::move(request), std::move(reply));
+      });
+}
+
+}  // namespace quorate::kafka
