@@ -205,18 +205,18 @@ NodeReplicas::NodeReplicas(ReplicasOptions options, ReplicasDependencies depende
       lease_(std::make_shared<MetadataLease>(context_, table_, dependencies_.metadata_barrier)),
       strays_(std::make_shared<Strays>(context_, table_, lease_)),
       housekeeping_(std::make_shared<Housekeeping>(context_, table_, lease_)) {
-  context_->confirm_leader =
+  context_->hooks.confirm_leader =
       std::bind_front(&LeaderCheck::Confirm, LeaderCheck(table_, dependencies_.metadata_barrier, context_->contact));
   if (dependencies_.channel != nullptr) {
     fetchers_ = Fetchers::Make(context_, dependencies_.channel);
-    context_->on_fetch = CallWeakly(fetchers_, &Fetchers::OnChange);
+    context_->hooks.on_fetch = CallWeakly(fetchers_, &Fetchers::OnChange);
     wakeups_ = std::make_shared<Wakeups>(context_, dependencies_.channel);
-    context_->on_followers = CallWeakly(wakeups_, &Wakeups::OnChange);
+    context_->hooks.on_followers = CallWeakly(wakeups_, &Wakeups::OnChange);
   }
   if (dependencies_.controller != nullptr) {
     isr_proposals_ = IsrProposals::Make(context_, dependencies_.controller, table_);
-    context_->on_isr = CallWeakly(isr_proposals_, &IsrProposals::OnChange);
-    context_->on_dormant_isrs = CallWeakly(isr_proposals_, &IsrProposals::OnDormantIsrs);
+    context_->hooks.on_isr = CallWeakly(isr_proposals_, &IsrProposals::OnChange);
+    context_->hooks.on_dormant_isrs = CallWeakly(isr_proposals_, &IsrProposals::OnDormantIsrs);
   }
   if (dependencies_.damage != nullptr) {
     dependencies_.damage->Connect([weak = std::weak_ptr<PartitionTable>(table_)](journal::PartitionKey key) {

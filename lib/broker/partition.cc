@@ -71,17 +71,6 @@ std::string DescribeDamage(absl::string_view topic, int32_t partition, const par
 
 }  // namespace
 
-absl::Duration BrokerContext::BackoffAfter(int tries) const {
-  constexpr absl::Duration kMin = absl::Milliseconds(2);
-  return std::min(kMin * (1 << std::min(tries, 16)), std::max(options.fetch_backoff, kMin));
-}
-
-void BrokerContext::OnBroken(absl::string_view where, absl::Status broken) {
-  log_sink->Write(LogLevel::kError, "broker",
-                  absl::StrCat("event=invariant_broken where=\"", where, "\" cause=\"", broken.message(), "\""));
-  if (on_broken) on_broken(std::move(broken));
-}
-
 Partition::Partition(std::shared_ptr<BrokerContext> context, PartitionId id, std::string topic,
                      int32_t min_insync_replicas, bool compacted)
     : context_(std::move(context)),
@@ -138,6 +127,10 @@ void Partition::SetCompacted(bool compacted) {
   Notify([compacted](Replica& replica, Effects* /*out*/) { replica.SetCompacted(compacted); });
 }
 
+void Partition::ResumeFetching() {
+  Notify([](Replica& /*replica*/, Effects* out) { out->fetch = true; });
+}
+
 // ---- Effects ----
 
 void Partition::CarryOut() {
@@ -168,9 +161,9 @@ void Partition::CarryOut() {
   const bool fetch = effects_.fetch;
   const bool isr = effects_.isr;
   effects_.clear();
-  if (fetch && context_->on_fetch) context_->on_fetch(shared_from_this(), replica_);
-  if (isr && context_->on_isr) context_->on_isr(shared_from_this());
-  if (isr && context_->on_followers) context_->on_followers(shared_from_this(), replica_);
+  if (fetch && context_->hooks.on_fetch) context_->hooks.on_fetch(shared_from_this(), replica_);
+  if (isr && context_->hooks.on_isr) context_->hooks.on_isr(shared_from_this());
+  if (isr && context_->hooks.on_followers) context_->hooks.on_followers(shared_from_this(), replica_);
   ArmTimer();
 }
 
@@ -262,7 +255,7 @@ void Partition::Append(NewBatch batch, partition::Write write, Finish finish) {
   Do([this, batch = std::move(batch), write, finish = std::move(finish)](Replica& replica, Effects* out) mutable {
     if (write.refused == wire::kNone && !context_->journal->CheckAppendTo(key()).ok())
       write.refused = wire::kKafkaStorageError;
-    write.token = ++context_->last_token;
+    write.token = ++last_token_;
     if (write.refused == wire::kKafkaStorageError) replica.HandOver(context_->clock->Now(), out);
     replica.SetIsolated(context_->contact->isolated());
     const partition::Admission admission = replica.Append(context_->clock->Now(), batch.info, write, out);
@@ -288,11 +281,11 @@ void Partition::Append(NewBatch batch, partition::Write write, Finish finish) {
 }
 
 void Partition::ConfirmError(wire::ErrorCode error, absl::AnyInvocable<void(wire::ErrorCode) &&> done) {
-  if (context_->confirm_leader == nullptr) return std::move(done)(error);
-  context_->confirm_leader(id_, replica_.assignment().leader_epoch,
-                           [error, done = std::move(done)](bool leads) mutable {
-                             std::move(done)(leads ? error : wire::kNotLeaderOrFollower);
-                           });
+  if (context_->hooks.confirm_leader == nullptr) return std::move(done)(error);
+  context_->hooks.confirm_leader(id_, replica_.assignment().leader_epoch,
+                                 [error, done = std::move(done)](bool leads) mutable {
+                                   std::move(done)(leads ? error : wire::kNotLeaderOrFollower);
+                                 });
 }
 
 void Partition::Store(std::vector<BufferSlice> batches, Offset end) {
@@ -325,14 +318,14 @@ void Partition::StoreNow() {
 
 uint64_t Partition::WaitForFinish(Finish finish) {
   QUORATE_INVARIANT(strand_.RunsHere(), "topic=", topic_, " partition=", id_.partition);
-  const uint64_t token = ++context_->last_token;
+  const uint64_t token = ++last_token_;
   finishes_.emplace(token, std::move(finish));
   return token;
 }
 
 uint64_t Partition::WaitForData(partition::ReadLimit limit, Offset after, Task wake) {
   QUORATE_INVARIANT(strand_.RunsHere(), "topic=", topic_, " partition=", id_.partition);
-  const uint64_t token = ++context_->last_token;
+  const uint64_t token = ++last_token_;
   wakes_.emplace(token, std::move(wake));
   replica_.WaitForData(token, limit, after);
   return token;

@@ -28,7 +28,7 @@
 #include "absl/functional/any_invocable.h"
 #include "base/invariant.h"
 #include "base/strand.h"
-#include "broker/peer_contact.h"
+#include "broker/broker_context.h"
 #include "broker/producer_snapshots.h"
 #include "broker/replicas.h"
 #include "journal/journal.h"
@@ -36,57 +36,6 @@
 #include "wire/errors.h"
 
 namespace quorate::broker {
-
-class Partition;
-
-// State shared by all Partitions of a node.
-struct BrokerContext {
-  ReplicasOptions options;
-  Clock* clock = nullptr;
-  Executor* executor = nullptr;
-  journal::Journal* journal = nullptr;
-  std::shared_ptr<LogSink> log_sink;
-  // A follower's fetch position may have changed; a leader may have an ISR to propose. On the partition's strand.
-  std::function<void(const std::shared_ptr<Partition>&, const partition::Replica&)> on_fetch;
-  std::function<void(const std::shared_ptr<Partition>&)> on_isr;
-  // A leader may have followers to wake. On the partition's strand.
-  std::function<void(const std::shared_ptr<Partition>&, const partition::Replica&)> on_followers;
-  // Dormant partitions may have ISRs to propose. On the executor.
-  std::function<void()> on_dormant_isrs;
-  // An invariant of the data path broke: the node has to stop. From any thread, perhaps more than once.
-  std::function<void(absl::Status)> on_broken;
-  // As LeaderCheck::Confirm. Null: the metadata are always current.
-  std::function<void(const PartitionId&, int32_t leader_epoch, absl::AnyInvocable<void(bool) &&>)> confirm_leader;
-  std::shared_ptr<PeerContact> contact = std::make_shared<PeerContact>();
-  std::atomic<uint64_t> last_token{0};
-  std::atomic<bool> knows_lossy_elections{false};  // by the level of quorate.version
-
-  [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
-  // The backoff before the next request to another broker, after this many failed attempts (K-R36).
-  [[nodiscard]] absl::Duration BackoffAfter(int tries) const;
-  // Whether an invariant broke in this thread's scope. If so, notifies the node and logs `where`.
-  bool StopIfBroken(absl::string_view where) {
-    absl::Status broken = InvariantScope::Take();
-    if (broken.ok()) return false;
-    OnBroken(where, std::move(broken));
-    return true;
-  }
-  void OnBroken(absl::string_view where, absl::Status broken);
-};
-
-// Guards code that runs on no strand: the node stops if an invariant breaks in it.
-class InvariantWatch {
- public:
-  InvariantWatch(BrokerContext* context, absl::string_view where) : context_(context), where_(where) {}
-  ~InvariantWatch() { context_->StopIfBroken(where_); }
-  InvariantWatch(const InvariantWatch&) = delete;
-  InvariantWatch& operator=(const InvariantWatch&) = delete;
-
- private:
-  BrokerContext* const context_;
-  const absl::string_view where_;
-  const InvariantScope scope_;
-};
 
 // A batch to be stored, in memory that nothing else reads yet. Its offset and leader epoch are still to be set.
 struct NewBatch {
@@ -131,6 +80,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void Assign(const PartitionInfo& partition, std::vector<partition::Peer> peers);
   void SetMinInsyncReplicas(int32_t min);
   void SetCompacted(bool compacted);
+  // A follower's backoff has ended, so it reports its fetch position again.
+  void ResumeFetching();
   // The journal's list of this log's damaged ranges has changed.
   void OnDamage();
   // The disk refused a read. The replica stays open, because the rest of its log may be readable.
@@ -212,6 +163,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   bool closed_ = false;
   uint64_t generation_ = 0;  // the log's generation; the journal's callbacks for an earlier one are ignored
   std::vector<Action> waiting_to_open_;
+  uint64_t last_token_ = 0;  // of the waits below
   absl::flat_hash_map<uint64_t, Finish> finishes_;
   absl::flat_hash_map<uint64_t, Task> wakes_;
   Instant timer_at_ = Instant::Infinite();

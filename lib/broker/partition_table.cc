@@ -379,7 +379,7 @@ void PartitionTable::Work() {
   const InvariantWatch watch(context_.get(), "partition table");
   TakeAffected();
   const bool has_more = UpdateSome();
-  if (context_->on_dormant_isrs && HasDormantIsrs()) context_->on_dormant_isrs();
+  if (context_->hooks.on_dormant_isrs && HasDormantIsrs()) context_->hooks.on_dormant_isrs();
   if (has_more) context_->executor->Post([self = shared_from_this()] { self->Work(); });
 }
 

@@ -42,7 +42,7 @@ class ScriptedLeaders final : public ReplicaChannel {
 struct FetchersFixture : Partitions {
   explicit FetchersFixture(uint64_t reserve_bytes = 0) : Partitions(reserve_bytes) {
     fetchers = Fetchers::Make(context, &leaders);
-    context->on_fetch = [this](const std::shared_ptr<Partition>& host, const partition::Replica& replica) {
+    context->hooks.on_fetch = [this](const std::shared_ptr<Partition>& host, const partition::Replica& replica) {
       fetchers->OnChange(host, replica);
     };
     fetchers->SetBrokerEpoch(BrokerEpoch(10));
@@ -52,7 +52,7 @@ struct FetchersFixture : Partitions {
     for (auto& asked : leaders.open) std::move(asked.done)(absl::CancelledError("the test is over"));
     for (auto& asked : leaders.offsets) std::move(asked.done)(absl::CancelledError("the test is over"));
     machine.Run();
-    context->on_fetch = nullptr;
+    context->hooks.on_fetch = nullptr;
   }
 
   ScriptedLeaders::Asked Next(absl::Duration within = absl::ZeroDuration()) {
@@ -113,9 +113,8 @@ TEST_CASE("Nothing is fetched before the broker is registered") {
   Partitions unregistered;
   ScriptedLeaders leaders;
   const auto fetchers = Fetchers::Make(unregistered.context, &leaders);
-  unregistered.context->on_fetch = [&](const std::shared_ptr<Partition>& host, const partition::Replica& replica) {
-    fetchers->OnChange(host, replica);
-  };
+  unregistered.context->hooks.on_fetch = [&](const std::shared_ptr<Partition>& host,
+                                             const partition::Replica& replica) { fetchers->OnChange(host, replica); };
   unregistered.Assign(0, 2, 4);
   unregistered.machine.RunFor(absl::Seconds(5));
   CHECK(leaders.open.empty());
@@ -123,7 +122,7 @@ TEST_CASE("Nothing is fetched before the broker is registered") {
   REQUIRE(leaders.open.size() == 1);
   CHECK(leaders.open[0].leader == NodeId(2));
   CHECK(leaders.open[0].request->replica_state == wire::FetchRequest::ReplicaState{1, 10});
-  unregistered.context->on_fetch = nullptr;  // the hosts outlive `fetchers`
+  unregistered.context->hooks.on_fetch = nullptr;  // the hosts outlive `fetchers`
   fetchers->Stop();
   std::move(leaders.open[0].done)(absl::CancelledError("the test is over"));
 }

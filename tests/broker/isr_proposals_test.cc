@@ -15,7 +15,7 @@ struct ProposalsFixture : Partitions {
   ProposalsFixture() {
     context->options.replica_lag_time_max = absl::Seconds(30);
     proposals = IsrProposals::Make(context, &controller);
-    context->on_isr = [this](const std::shared_ptr<Partition>& host) { proposals->OnChange(host); };
+    context->hooks.on_isr = [this](const std::shared_ptr<Partition>& host) { proposals->OnChange(host); };
     proposals->SetBrokerEpoch(BrokerEpoch(10));
     Assign(0, 1, 4, {1, 2});
     Follow(0, 2);
@@ -24,7 +24,7 @@ struct ProposalsFixture : Partitions {
     proposals->Stop();
     for (auto& asked : controller.open) std::move(asked.done)(absl::CancelledError("the test is over"));
     machine.Run();
-    context->on_isr = nullptr;
+    context->hooks.on_isr = nullptr;
   }
 
   // Broker `id` has everything.

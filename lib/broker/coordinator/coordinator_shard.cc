@@ -193,7 +193,7 @@ void CoordinatorShard::Send(uint64_t token, groups::Response response) {
   auto node = active_.extract(token);
   if (!QUORATE_INVARIANT(!node.empty(), "token=", token, " last=", last_token_)) return;  // each is answered once
   ActiveRequest& active = node.mapped();
-  const auto& confirm_leader = context_->broker->confirm_leader;
+  const auto& confirm_leader = context_->broker->hooks.confirm_leader;
   if (!FencesInstance(response) || confirm_leader == nullptr) return std::move(active.respond)(std::move(response));
   // A deposed coordinator doesn't know the member id that its successor gave this instance.
   confirm_leader(

@@ -321,7 +321,7 @@ void Fetchers::Update(Follower& follower, const PartitionId& id, const Replica& 
 void Fetchers::ResumeAt(Instant when, const std::shared_ptr<Partition>& partition) {
   context_->executor->PostAt(when, [weak = std::weak_ptr<Partition>(partition)] {
     const std::shared_ptr<Partition> self = weak.lock();
-    if (self != nullptr) self->Notify([](Replica&, Effects* out) { out->fetch = true; });
+    if (self != nullptr) self->ResumeFetching();
   });
 }
 

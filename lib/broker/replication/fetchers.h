@@ -5,7 +5,7 @@
 // positions to the leader, and the responses back.
 //
 //   auto fetchers = Fetchers::Make(context, channel);
-//   context->on_fetch = …                    // OnChange
+//   context->hooks.on_fetch = …                    // OnChange
 //   fetchers->SetBrokerEpoch(epoch);         // nothing is fetched before this incarnation's first registration
 //
 // The leader parks a request until it has data. A response's records are written to disk before the next request is

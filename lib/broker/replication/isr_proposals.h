@@ -5,7 +5,7 @@
 // K-R24).
 //
 //   auto proposals = IsrProposals::Make(context, controller);
-//   context->on_isr = …                       // OnChange
+//   context->hooks.on_isr = …                       // OnChange
 //   proposals->SetBrokerEpoch(epoch);
 //
 // One request is in flight at a time, with at most kChangesPerRequest partitions. The outcomes of a proposal:

@@ -92,13 +92,45 @@ NodeId SelectReadReplica(const MetadataImage& image, const partition::Replica& r
 
 }  // namespace
 
+void FetchPartition::Update(const wire::FetchRequest::FetchPartition& requested, bool from_follower) {
+  // Trust the follower's own values, because it may have dropped our last response.
+  if (requested.high_watermark != INT64_MAX) last_sent_watermark_ = requested.high_watermark;
+  if (from_follower) last_sent_start_ = requested.log_start_offset;
+  requested_ = requested;
+  named_ = true;
+  nothing_below_ = kNoOffset;
+}
+
+bool FetchPartition::HasHigherOffsets() const {
+  return result_.high_watermark > last_sent_watermark_ || result_.log_start_offset > last_sent_start_;
+}
+
+bool FetchPartition::HasChanges() const {
+  return bytes_ > 0 || result_.error_code != wire::kNone || result_.diverging_epoch.end_offset >= 0 ||
+         result_.preferred_read_replica >= 0 || result_.high_watermark != last_sent_watermark_ ||
+         result_.log_start_offset != last_sent_start_;
+}
+
+wire::FetchResponse::PartitionData FetchPartition::TakeResult() {
+  last_sent_watermark_ = result_.high_watermark;
+  last_sent_start_ = result_.log_start_offset;
+  return std::move(result_);  // the numbers stay, for HasChanges
+}
+
+void FetchPartition::ClearResult() {
+  result_ = {};
+  bytes_ = 0;
+  available_ = 0;
+  is_full_ = false;
+}
+
 bool FetchPartition::Resolve(PartitionTable& table) {
   if (place_ != nullptr) return true;
-  const int32_t index = requested.partition;
+  const int32_t index = requested_.partition;
   PartitionTable::LookupResult found =
-      by_id ? table.Find(topic_id, index) : table.Find(absl::string_view(topic), index);
+      by_id_ ? table.Find(topic_id_, index) : table.Find(absl::string_view(topic_), index);
   if (found.partition == nullptr) {
-    result = Failure(index, found.error != wire::kNone ? found.error : wire::kNotLeaderOrFollower);
+    result_ = Failure(index, found.error != wire::kNone ? found.error : wire::kNotLeaderOrFollower);
     return false;
   }
   place_ = std::make_shared<Place>();
@@ -130,7 +162,7 @@ void FetchPartition::StopWaiting() {
 void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica,
                               partition::Effects* out) {
   const FetchParams& params = owner->params();
-  Offset from(requested.fetch_offset);
+  Offset from(requested_.fetch_offset);
   partition::ReadPlan plan;
   // Behind a gap the reader stands at the damage, and the replica decides as it would there.
   const Offset gap_end = std::exchange(gap_end_, kNoOffset);
@@ -139,15 +171,15 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     partition::FollowerFetch fetch{params.follower,
                                    params.follower_epoch,
                                    from,
-                                   Offset(requested.log_start_offset),
-                                   requested.current_leader_epoch,
-                                   requested.last_fetched_epoch};
-    if (requested.high_watermark != INT64_MAX) fetch.high_watermark = Offset(requested.high_watermark);
-    if (named) replica.OnFollowerFetch(owner->context().clock->Now(), fetch, out);
+                                   Offset(requested_.log_start_offset),
+                                   requested_.current_leader_epoch,
+                                   requested_.last_fetched_epoch};
+    if (requested_.high_watermark != INT64_MAX) fetch.high_watermark = Offset(requested_.high_watermark);
+    if (named_) replica.OnFollowerFetch(owner->context().clock->Now(), fetch, out);
     plan = replica.PlanFollowerRead(fetch);
     // A refused position wasn't counted, so keep it pending: if the next request supersedes this one, the follower
     // never sees the error.
-    named = named && plan.error != wire::kNone;
+    named_ = named_ && plan.error != wire::kNone;
     if (meets_damage()) {
       fetch.from = gap_end;
       fetch.last_epoch = -1;
@@ -155,28 +187,28 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     }
   } else {
     plan = replica.PlanRead(
-        {from, requested.current_leader_epoch, requested.last_fetched_epoch, params.stable_only, params.may_follow});
+        {from, requested_.current_leader_epoch, requested_.last_fetched_epoch, params.stable_only, params.may_follow});
     if (meets_damage())
-      plan = replica.PlanRead({gap_end, requested.current_leader_epoch, -1, params.stable_only, params.may_follow});
+      plan = replica.PlanRead({gap_end, requested_.current_leader_epoch, -1, params.stable_only, params.may_follow});
   }
   // The consumer may have read further from a newer leader, and would reset its position.
   if (plan.error == wire::kOffsetOutOfRange && params.follower == kNoNode && from > replica.end()) {
     return place_->partition->ConfirmError(plan.error, [self = shared_from_this(), owner](wire::ErrorCode error) {
-      self->result = Failure(self->requested.partition, error);
+      self->result_ = Failure(self->requested_.partition, error);
       owner->OnEntryRead();
     });
   }
   if (plan.error != wire::kNone) {
-    result = Failure(requested.partition, plan.error);
+    result_ = Failure(requested_.partition, plan.error);
     return owner->OnEntryRead();
   }
-  PartitionData& data = result;
-  data.partition_index = requested.partition;
+  PartitionData& data = result_;
+  data.partition_index = requested_.partition;
   data.high_watermark = plan.high_watermark.value();
   data.last_stable_offset = plan.last_stable.value();
   data.log_start_offset = plan.start.value();
   data.aborted_transactions.reset();
-  has_more = false;
+  has_more_ = false;
   if (plan.diverging.has_value()) {
     data.diverging_epoch = {plan.diverging->epoch, plan.diverging->end.value()};
     return owner->OnEntryRead();
@@ -196,16 +228,15 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
       data.aborted_transactions->push_back({aborted.producer_id, aborted.first.value()});
     }
   }
-  if (plan.limit <= from || plan.limit <= nothing_below) {
+  if (plan.limit <= from || plan.limit <= nothing_below_) {
     WaitHere(owner, plan);
     return owner->OnEntryRead();
   }
   // The wait begins before the read, so that records which arrive during a disk read aren't missed.
   if (params.accumulates) WaitHere(owner, plan);
-  const auto wanted = static_cast<uint64_t>(std::max(requested.partition_max_bytes, 0));
-  budget.bytes = std::min(budget.bytes, wanted);
+  budget.bytes = std::min(budget.bytes, max_bytes());
   if (budget.bytes == 0 && !budget.first) {
-    has_more = is_full = true;
+    has_more_ = is_full_ = true;
     return owner->OnEntryRead();
   }
   std::optional<std::vector<BufferSlice>> slices =
@@ -217,25 +248,25 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     TruncateAt(plan.limit, &*slices);
   }
   TakeSlices(params, budget, plan.limit, *std::move(slices));
-  if (bytes == 0 && !has_more) WaitHere(owner, plan);
+  if (bytes_ == 0 && !has_more_) WaitHere(owner, plan);
   owner->OnEntryRead();
 }
 
 void FetchPartition::TakeSlices(const FetchParams& params, Budget budget, Offset limit,
                                 std::vector<BufferSlice> slices) {
   const uint64_t size = SizeOf(slices);
-  QUORATE_INVARIANT(bytes == 0, "partition=", requested.partition, " bytes=", bytes);
+  QUORATE_INVARIANT(bytes_ == 0, "partition=", requested_.partition, " bytes=", bytes_);
   if (size > budget.bytes && !budget.first) {
-    has_more = is_full = true;  // the first batch alone is too large
-    available = budget.bytes;
+    has_more_ = is_full_ = true;  // the first batch alone is too large
+    available_ = budget.bytes;
     return;
   }
-  bytes = size;
+  bytes_ = size;
   // Kafka fills the budget with a part of the next batch, and counts that part. Whole batches alone might never reach a
   // min_bytes that is near the limit.
-  is_full = params.accumulates && size > 0 && EndOfSlices(slices) < limit;
-  available = is_full ? std::max(size, budget.bytes) : size;
-  result.records = std::move(slices);
+  is_full_ = params.accumulates && size > 0 && EndOfSlices(slices) < limit;
+  available_ = is_full_ ? std::max(size, budget.bytes) : size;
+  result_.records = std::move(slices);
 }
 
 void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit) {
@@ -249,7 +280,7 @@ void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset l
         }
         if (!slices.ok()) {
           if (self->ReportReadError(slices.status())) return self->Read(owner, budget);
-          self->result = Failure(self->requested.partition, ErrorOf(slices.status()));
+          self->result_ = Failure(self->requested_.partition, ErrorOf(slices.status()));
           return owner->OnEntryRead();
         }
         is_follower ? TruncateAt(limit, &*slices) : TruncateForConsumer(limit, &*slices);
@@ -258,7 +289,7 @@ void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset l
           return owner->OnEntryRead();
         }
         // The range up to the limit is a gap. Plan the read again: it waits, unless there are more records by now.
-        self->nothing_below = limit;
+        self->nothing_below_ = limit;
         self->Read(owner, budget);
       });
 }

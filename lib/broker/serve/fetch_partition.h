@@ -3,13 +3,15 @@
 // One partition of a fetch session (fetch_session.h): the requested position, the result of its read, and its
 // registered waits.
 //
-// Threads: it belongs to the reader's strand, and to the partition's strand from Read until OnEntryRead.
+// Threads: it belongs to the session's strand, and to the partition's strand from Read until OnEntryRead.
 #ifndef QUORATE_BROKER_SERVE_FETCH_PARTITION_H_
 #define QUORATE_BROKER_SERVE_FETCH_PARTITION_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/partition_table.h"
@@ -46,41 +48,43 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
     bool first = false;  // a batch is returned even if it is larger (K-F2)
   };
 
+  // `by_id`: the client names the topic by id.
+  FetchPartition(std::string topic, TopicId topic_id, bool by_id)
+      : topic_(std::move(topic)), topic_id_(topic_id), by_id_(by_id) {}
+
+  // A request names this partition, with a new position.
+  void Update(const wire::FetchRequest::FetchPartition& requested, bool from_follower);
   // Looks up the Partition. False: this node has none, and the result has the error.
   bool Resolve(PartitionTable& table);
-  // After Resolve: fills the result. If the terms say so, it waits at the partition for further records.
+  // After Resolve: fills the result. If the parameters say so, it waits at the partition for further records.
   void Read(OwnerPtr owner, Budget budget);
   void StopWaiting();
   // Drops the Partition, which may be closed, so that the next read looks it up again.
   void Release();
 
-  std::string topic;
-  TopicId topic_id;
-  bool by_id = false;  // the client names the topic by id
-  wire::FetchRequest::FetchPartition requested;
-  int64_t last_sent_watermark = -1;
-  int64_t last_sent_start = -1;
-  bool named = false;        // the request named it, so a follower's offset is an acknowledgement
-  bool queued = false;       // in the reader's queue
-  bool in_response = false;  // it was read for the current request
-  bool gone = false;         // removed from the session
-
-  // The result for the current request.
-  wire::FetchResponse::PartitionData result;
-  uint64_t bytes = 0;      // of the result's records
-  uint64_t available = 0;  // counts against min_bytes: `bytes`, or the whole budget if records were left behind
-  bool is_full = false;    // records were left behind, so waiting adds nothing; known only if the terms accumulate
-  bool has_more = false;   // there were records, but no space for them
-  Offset nothing_below = kNoOffset;  // there is no batch from the fetch offset up to here
-
-  [[nodiscard]] bool HasNewOffsets() const {
-    return result.high_watermark != last_sent_watermark || result.log_start_offset != last_sent_start;
+  [[nodiscard]] const std::string& topic() const { return topic_; }
+  [[nodiscard]] const TopicId& topic_id() const { return topic_id_; }
+  [[nodiscard]] uint64_t max_bytes() const {
+    return static_cast<uint64_t>(std::max(requested_.partition_max_bytes, 0));
   }
+
+  // ---- The result for the current request ----
+  [[nodiscard]] const wire::FetchResponse::PartitionData& result() const { return result_; }
+  // The size of the result's records.
+  [[nodiscard]] uint64_t bytes() const { return bytes_; }
+  // The bytes that count against min_bytes: those of the records, or the whole budget if records were left behind.
+  [[nodiscard]] uint64_t available() const { return available_; }
+  // Records were left behind, so waiting adds nothing. Known only if the request accumulates.
+  [[nodiscard]] bool is_full() const { return is_full_; }
+  // The partition has records, but the response had no space for them.
+  [[nodiscard]] bool has_more() const { return has_more_; }
+  // Whether the high watermark or the log start offset lies above the one that the client knows.
+  [[nodiscard]] bool HasHigherOffsets() const;
   // Whether an incremental response must include this partition.
-  [[nodiscard]] bool HasChanges() const {
-    return bytes > 0 || result.error_code != wire::kNone || result.diverging_epoch.end_offset >= 0 ||
-           result.preferred_read_replica >= 0 || HasNewOffsets();
-  }
+  [[nodiscard]] bool HasChanges() const;
+  // Moves the result into a response. The client counts as knowing its offsets from now on.
+  wire::FetchResponse::PartitionData TakeResult();
+  void ClearResult();
 
  private:
   // The entry's partition and its wait tokens there; 0: no wait. The tokens belong to the partition's strand.
@@ -99,9 +103,24 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   // True: the read met a damaged range, which the replica now knows, so it can be planned again.
   bool ReportReadError(const absl::Status& error);
 
-  Offset read_from_;              // the fetch offset, or the end of the damaged range that holds it
+  const std::string topic_;
+  const TopicId topic_id_;
+  const bool by_id_;
+  wire::FetchRequest::FetchPartition requested_;
+  bool named_ = false;  // the request named it, so a follower's offset is an acknowledgement
+  int64_t last_sent_watermark_ = -1;
+  int64_t last_sent_start_ = -1;
+
+  wire::FetchResponse::PartitionData result_;
+  uint64_t bytes_ = 0;
+  uint64_t available_ = 0;
+  bool is_full_ = false;
+  bool has_more_ = false;
+
+  Offset nothing_below_ = kNoOffset;  // there is no batch from the fetch offset up to here
+  Offset read_from_;                  // the fetch offset, or the end of the damaged range that holds it
   Offset gap_end_ = kNoOffset;    // for the next plan only: the last read found no batch up to here, and then damage
-  std::shared_ptr<Place> place_;  // null: the host is still to be found
+  std::shared_ptr<Place> place_;  // null: the partition is still to be looked up
 };
 
 }  // namespace quorate::broker

@@ -62,7 +62,7 @@ void FetchSession::Close() {
 }
 
 void FetchSession::Begin(Call call) {
-  QUORATE_INVARIANT(reading_ == nullptr, "question=", number_);
+  QUORATE_INVARIANT(reading_ == nullptr, "request=", number_);
   if (request_.has_value()) RespondWithNothing(EndRequest());
   request_ = std::move(call);
   keep_alive_ = shared_from_this();
@@ -84,7 +84,7 @@ void FetchSession::Begin(Call call) {
   const bool selects = context_->options.rack_aware_reads && params_.follower == kNoNode && !request.rack_id.empty();
   params_.image = selects ? table_->image() : nullptr;
   params_.client_rack = std::move(request.rack_id);
-  // Reread every partition. Other read terms make the registered waits wrong, and a request that can't wait must see
+  // Reread every partition. Other parameters make the registered waits wrong, and a request that can't wait must see
   // records that were just acknowledged, whose wake-up is still queued.
   if (visibility_changed || !may_wait) {
     for (const auto& [key, entry] : entries_) Queue(entry);
@@ -101,18 +101,8 @@ void FetchSession::UpdatePartitions(wire::FetchRequest* request) {
   for (const wire::FetchRequest::FetchTopic& topic : request->topics) {
     for (const wire::FetchRequest::FetchPartition& partition : topic.partitions) {
       EntryPtr& entry = entries_[key_of(topic, partition.partition)];
-      if (entry == nullptr) {
-        entry = std::make_shared<FetchPartition>();
-        entry->topic = topic.topic;
-        entry->topic_id = TopicId(topic.topic_id);
-        entry->by_id = by_id;
-      }
-      // Trust the follower's own values, because it may have dropped our last response.
-      if (partition.high_watermark != INT64_MAX) entry->last_sent_watermark = partition.high_watermark;
-      if (params_.follower != kNoNode) entry->last_sent_start = partition.log_start_offset;
-      entry->requested = partition;
-      entry->named = true;
-      entry->nothing_below = kNoOffset;
+      if (entry == nullptr) entry = std::make_shared<Entry>(topic.topic, TopicId(topic.topic_id), by_id);
+      entry->Update(partition, params_.follower != kNoNode);
       Queue(entry);
     }
   }
@@ -120,7 +110,7 @@ void FetchSession::UpdatePartitions(wire::FetchRequest* request) {
     for (const int32_t partition : topic.partitions) {
       const auto found = entries_.find(key_of(topic, partition));
       if (found == entries_.end()) continue;
-      found->second->gone = true;
+      found->second->removed = true;
       found->second->StopWaiting();
       entries_.erase(found);
     }
@@ -132,18 +122,18 @@ void FetchSession::Turn() {
     const EntryPtr entry = TakeFromQueue();
     if (entry == nullptr) return Decide();
     // A partition that keeps growing would otherwise be read again for ever.
-    if (entry->bytes > 0 && IsComplete()) {
+    if (entry->bytes() > 0 && IsComplete()) {
       Queue(entry);
       return SendResponse();
     }
     if (!entry->in_response) read_.push_back(entry);
     entry->in_response = true;
     // An underflow would leave a budget that allows no more reads.
-    QUORATE_INVARIANT(response_bytes_ >= entry->bytes, "entry=", entry->bytes, " of=", response_bytes_);
+    QUORATE_INVARIANT(response_bytes_ >= entry->bytes(), "entry=", entry->bytes(), " of=", response_bytes_);
     DropResult(entry.get());
     if (entry->Resolve(*table_)) {
       Read(entry);
-    } else if (entry->result.error_code == wire::kNotLeaderOrFollower) {
+    } else if (entry->result().error_code == wire::kNotLeaderOrFollower) {
       urgent_ = true;
     } else {
       ++unknown_;  // an unknown partition doesn't end the wait for the others (K-F3)
@@ -178,7 +168,7 @@ void FetchSession::ArmTimer() {
 }
 
 void FetchSession::SendResponse() {
-  QUORATE_INVARIANT(request_.has_value() && reading_ == nullptr, "question=", number_);
+  QUORATE_INVARIANT(request_.has_value() && reading_ == nullptr, "request=", number_);
   wire::FetchResponse response = MakeResponse();
   Call request = EndRequest();
   const bool is_last = request.session_id == 0;
@@ -198,7 +188,7 @@ FetchSession::Call FetchSession::EndRequest() {
   if (timer_ != Executor::kNoTimer) context_->executor->Cancel(std::exchange(timer_, Executor::kNoTimer));
   // Partitions whose records didn't fit go first next time (K-F1).
   for (const EntryPtr& entry : read_) {
-    if (entry != reading_ && entry->has_more && request_->session_id != 0) Queue(entry);
+    if (entry != reading_ && entry->has_more() && request_->session_id != 0) Queue(entry);
   }
   for (const EntryPtr& entry : read_) {
     // Close ends a request while a read is in flight, whose result still belongs to the partition's strand.
@@ -220,18 +210,15 @@ FetchSession::Call FetchSession::EndRequest() {
 wire::FetchResponse FetchSession::MakeResponse() {
   wire::FetchResponse response;
   for (const EntryPtr& entry : read_) {
-    wire::FetchResponse::PartitionData& data = entry->result;
-    if (entry->gone || (request_->incremental && !entry->HasChanges())) continue;
-    entry->last_sent_watermark = data.high_watermark;
-    entry->last_sent_start = data.log_start_offset;
-    const bool same_topic = !response.responses.empty() && response.responses.back().topic == entry->topic &&
-                            response.responses.back().topic_id == entry->topic_id.value();
+    if (entry->removed || (request_->incremental && !entry->HasChanges())) continue;
+    const bool same_topic = !response.responses.empty() && response.responses.back().topic == entry->topic() &&
+                            response.responses.back().topic_id == entry->topic_id().value();
     if (!same_topic) {
       response.responses.emplace_back();
-      response.responses.back().topic = entry->topic;
-      response.responses.back().topic_id = entry->topic_id.value();
+      response.responses.back().topic = entry->topic();
+      response.responses.back().topic_id = entry->topic_id().value();
     }
-    response.responses.back().partitions.push_back(std::move(data));
+    response.responses.back().partitions.push_back(entry->TakeResult());
   }
   return response;
 }
@@ -239,7 +226,7 @@ wire::FetchResponse FetchSession::MakeResponse() {
 // ---- Partitions ----
 
 void FetchSession::Queue(const EntryPtr& entry) {
-  if (entry->gone || std::exchange(entry->queued, true)) return;
+  if (entry->removed || std::exchange(entry->queued, true)) return;
   if (queue_begin_ * 2 > queue_.size() + kSpentMax) {
     queue_.erase(queue_.begin(), queue_.begin() + static_cast<ptrdiff_t>(queue_begin_));
     queue_begin_ = 0;
@@ -258,7 +245,7 @@ FetchSession::EntryPtr FetchSession::TakeFromQueue() {
     if (request_->incremental && left.bytes == 0 && !left.first) return nullptr;
     EntryPtr entry = std::move(queue_[queue_begin_++]);
     entry->queued = false;
-    if (!entry->gone) return entry;
+    if (!entry->removed) return entry;
   }
   queue_.clear();
   queue_begin_ = 0;
@@ -273,8 +260,7 @@ void FetchSession::Read(const EntryPtr& entry) {
   Budget budget = Left();
   throttled_ = false;
   if (const ResponseBudget* shared = response_budget()) {
-    const uint64_t wanted =
-        std::min(budget.bytes, static_cast<uint64_t>(std::max(entry->requested.partition_max_bytes, 0)));
+    const uint64_t wanted = std::min(budget.bytes, entry->max_bytes());
     // The grant is for the whole response, however many partitions it has.
     const uint64_t grant = shared->Grant(response_bytes_);
     budget.bytes = std::min(wanted, grant - std::min(grant, response_bytes_));
@@ -286,31 +272,30 @@ void FetchSession::Read(const EntryPtr& entry) {
 }
 
 void FetchSession::DropResult(FetchPartition* entry) {
-  response_bytes_ -= std::exchange(entry->bytes, 0);
-  available_ -= std::exchange(entry->available, 0);
-  if (std::exchange(entry->is_full, false)) --full_;
-  entry->result = {};
+  response_bytes_ -= entry->bytes();
+  available_ -= entry->available();
+  if (entry->is_full()) --full_;
+  entry->ClearResult();
 }
 
 void FetchSession::OnRead(const EntryPtr& entry) {
-  response_bytes_ += entry->bytes;
-  available_ += entry->available;
-  if (entry->is_full) ++full_;
+  response_bytes_ += entry->bytes();
+  available_ += entry->available();
+  if (entry->is_full()) ++full_;
   if (response_budget() != nullptr) charge_.Set(response_bytes_);
-  if ((entry->is_full && throttled_) || entry->result.preferred_read_replica >= 0) urgent_ = true;
+  if ((entry->is_full() && throttled_) || entry->result().preferred_read_replica >= 0) urgent_ = true;
   // A follower's consumers wait for the high watermark (KIP-392). Offsets below the follower's own don't count as a
   // change; without a session, it would otherwise fetch again at once.
-  const bool has_changes = params_.follower != kNoNode && (entry->result.high_watermark > entry->last_sent_watermark ||
-                                                           entry->result.log_start_offset > entry->last_sent_start);
-  if (has_changes || entry->result.error_code != wire::kNone || entry->result.diverging_epoch.end_offset >= 0)
+  const bool has_changes = params_.follower != kNoNode && entry->HasHigherOffsets();
+  if (has_changes || entry->result().error_code != wire::kNone || entry->result().diverging_epoch.end_offset >= 0)
     urgent_ = true;
-  if (entry->result.error_code != wire::kNone) entry->Release();
+  if (entry->result().error_code != wire::kNone) entry->Release();
 }
 
 void FetchSession::OnEntryRead() {
   Enter([this] {
     const EntryPtr entry = std::exchange(reading_, nullptr);
-    if (!QUORATE_INVARIANT(entry != nullptr, "question=", number_)) return;
+    if (!QUORATE_INVARIANT(entry != nullptr, "request=", number_)) return;
     if (closed_) return entry->StopWaiting();
     OnRead(entry);
     // Begin each request, even if the next one ends it at once, because a session gets each change only once.
@@ -319,8 +304,8 @@ void FetchSession::OnEntryRead() {
   });
 }
 
-void FetchSession::OnEntryWakes(const EntryPtr& entry) {
-  Enter([this, entry] {
+void FetchSession::OnEntryWakes(const std::shared_ptr<FetchPartition>& partition) {
+  Enter([this, entry = std::static_pointer_cast<Entry>(partition)] {
     Queue(entry);
     Turn();
   });

@@ -1,7 +1,7 @@
 // File: broker/serve/fetch_session.h
 //
-// A consumer or follower that reads from this node's partitions. It lives as long as its fetch session (KIP-227) or,
-// without one, for one request.
+// The leader's side of a fetch session (KIP-227): the partitions that one consumer or follower reads from this node. A
+// Fetch without a session gets one that ends with its response.
 //
 // Its cost depends on the activity, not on the number of partitions: an idle partition is checked once, and then waits
 // for a wake-up. Partitions with data or changes are queued. A request takes as many as fit into its response, and the
@@ -44,7 +44,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
     wire::FetchRequest request;
     std::string listener;
     Instant deadline;          // of the wait
-    int32_t session_id = 0;    // for the response; 0: the reader ends with this request
+    int32_t session_id = 0;    // for the response; 0: the session ends with this request
     bool incremental = false;  // request and response hold only changes
     ResponseCallback<wire::FetchResponse> respond;
   };
@@ -61,7 +61,14 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
 
  private:
   using Key = std::tuple<std::string, TopicId, int32_t>;  // as the client names the topic: by name or by id
-  using EntryPtr = std::shared_ptr<FetchPartition>;
+  // A partition with its place in this session.
+  struct Entry final : FetchPartition {
+    using FetchPartition::FetchPartition;
+    bool queued = false;       // in `queue_`
+    bool in_response = false;  // in `read_`
+    bool removed = false;      // the client has removed it from the session
+  };
+  using EntryPtr = std::shared_ptr<Entry>;
   using Budget = FetchPartition::Budget;
 
   template <typename F>
@@ -96,7 +103,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   [[nodiscard]] const BrokerContext& context() const override { return *context_; }
   [[nodiscard]] const FetchParams& params() const override { return params_; }
   void OnEntryRead() override;
-  void OnEntryWakes(const EntryPtr& entry) override;
+  void OnEntryWakes(const std::shared_ptr<FetchPartition>& partition) override;
 
   const std::shared_ptr<BrokerContext> context_;
   const std::shared_ptr<PartitionTable> table_;
@@ -111,7 +118,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   std::optional<Call> request_;    // the current request
   std::vector<Call> next_;         // requests that wait for the read in flight
   std::vector<EntryPtr> read_;     // the partitions read for the current request, in order
-  uint64_t response_bytes_ = 0;    // their record bytes
+  uint64_t response_bytes_ = 0;    // the record bytes gathered for the current request
   uint64_t available_ = 0;         // the sum of their FetchPartition::available
   size_t full_ = 0;                // how many of them can add nothing more
   bool throttled_ = false;         // the response budget granted the current read less than the request allows
@@ -121,7 +128,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   EntryPtr reading_;               // the partition being read, or null
   bool closed_ = false;
   uint64_t number_ = 0;                       // of the current request
-  std::shared_ptr<FetchSession> keep_alive_;  // keeps this object alive while a request is parked
+  std::shared_ptr<FetchSession> keep_alive_;  // set while a request is parked
   Executor::TimerId timer_ = Executor::kNoTimer;
   FetchParams params_;  // of the current request; they change only while no entry is busy
 };

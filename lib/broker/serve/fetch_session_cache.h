@@ -4,7 +4,7 @@
 // the changes. A session belongs to no connection. The cache is bounded; a client that gets no session sends full
 // fetches, which always works.
 //
-// Thread-safe. Readers are called without the lock held.
+// Thread-safe. Sessions are called without the lock held.
 #ifndef QUORATE_BROKER_SERVE_FETCH_SESSION_CACHE_H_
 #define QUORATE_BROKER_SERVE_FETCH_SESSION_CACHE_H_
 
@@ -40,7 +40,7 @@ class FetchSessionCache : public std::enable_shared_from_this<FetchSessionCache>
   // ---- With mutex_ held ----
   // Finds the session of an incremental request, or returns the error.
   wire::ErrorCode Continue(int16_t version, const wire::FetchRequest& request, std::shared_ptr<FetchSession>* session);
-  // 0: there is no room.
+  // Returns the new session's id, or 0 if the cache is full.
   int32_t Begin(bool by_id, NodeId follower, size_t partitions, std::shared_ptr<FetchSession>* session);
   void EvictSessionOf(NodeId follower);
   bool EvictFor(bool follower, size_t partitions);

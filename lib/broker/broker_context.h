@@ -1,0 +1,81 @@
+// File: broker/broker_context.h
+//
+// The environment of a node's partitions, and of the parts that serve and replicate them.
+//
+// Thread-safe: the plain fields don't change once the context is shared.
+#ifndef QUORATE_BROKER_BROKER_CONTEXT_H_
+#define QUORATE_BROKER_BROKER_CONTEXT_H_
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "base/invariant.h"
+#include "broker/peer_contact.h"
+#include "broker/replicas.h"
+#include "journal/journal.h"
+#include "partition/replica.h"
+
+namespace quorate::broker {
+
+class Partition;
+
+// Connects the partitions to the parts that act for all of them. The hooks are set before the first partition exists;
+// each may be null.
+struct PartitionHooks {
+  // A follower's fetch position may have changed; a leader may have an ISR to propose. On the partition's strand.
+  std::function<void(const std::shared_ptr<Partition>&, const partition::Replica&)> on_fetch;
+  std::function<void(const std::shared_ptr<Partition>&)> on_isr;
+  // A leader may have followers to wake. On the partition's strand.
+  std::function<void(const std::shared_ptr<Partition>&, const partition::Replica&)> on_followers;
+  // Dormant partitions may have ISRs to propose. On the executor.
+  std::function<void()> on_dormant_isrs;
+  // As LeaderCheck::Confirm. Null: the metadata are always current.
+  std::function<void(const PartitionId&, int32_t leader_epoch, absl::AnyInvocable<void(bool) &&>)> confirm_leader;
+};
+
+// The settings and services that all parts of a node's data path share.
+struct BrokerContext {
+  ReplicasOptions options;
+  Clock* clock = nullptr;
+  Executor* executor = nullptr;
+  journal::Journal* journal = nullptr;
+  std::shared_ptr<LogSink> log_sink;
+  PartitionHooks hooks;
+  // An invariant of the data path broke: the node has to stop. From any thread, perhaps more than once.
+  std::function<void(absl::Status)> on_broken;
+  std::shared_ptr<PeerContact> contact = std::make_shared<PeerContact>();
+  std::atomic<bool> knows_lossy_elections{false};  // by the level of quorate.version
+
+  [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
+  // The backoff before the next request to another broker, after this many failed attempts (K-R36).
+  [[nodiscard]] absl::Duration BackoffAfter(int tries) const;
+  // Whether an invariant broke in this thread's scope. If so, notifies the node and logs `where`.
+  bool StopIfBroken(absl::string_view where) {
+    absl::Status broken = InvariantScope::Take();
+    if (broken.ok()) return false;
+    OnBroken(where, std::move(broken));
+    return true;
+  }
+  void OnBroken(absl::string_view where, absl::Status broken);
+};
+
+// Guards code that runs on no strand: the node stops if an invariant breaks in it.
+class InvariantWatch {
+ public:
+  InvariantWatch(BrokerContext* context, absl::string_view where) : context_(context), where_(where) {}
+  ~InvariantWatch() { context_->StopIfBroken(where_); }
+  InvariantWatch(const InvariantWatch&) = delete;
+  InvariantWatch& operator=(const InvariantWatch&) = delete;
+
+ private:
+  BrokerContext* const context_;
+  const absl::string_view where_;
+  const InvariantScope scope_;
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_BROKER_CONTEXT_H_
