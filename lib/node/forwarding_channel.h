@@ -1,6 +1,6 @@
 // File: node/forwarding_channel.h
 //
-// The broker room's way to the active controller: its structs to the controller's, its calls to the requests' service.
+// Carries a broker's requests to the active controller, through the requests' service.
 //
 // Thread-safe.
 #ifndef QUORATE_NODE_FORWARDING_CHANNEL_H_
@@ -16,12 +16,12 @@ class ForwardingChannel final : public broker::ControllerChannel {
   // `requests` outlives it.
   explicit ForwardingChannel(requests::Service* requests) : requests_(requests) {}
 
-  void Register(broker::Registration registration, absl::Duration timeout,
+  void Register(broker::BrokerRegistrationRequest registration, absl::Duration timeout,
                 broker::ChannelDone<BrokerEpoch> done) override;
-  void SendHeartbeat(broker::Heartbeat heartbeat, absl::Duration timeout,
-                     broker::ChannelDone<broker::HeartbeatReply> done) override;
-  void AlterPartition(broker::IsrChangeRequest request, absl::Duration timeout,
-                      broker::ChannelDone<broker::IsrChangeReply> done) override;
+  void SendHeartbeat(broker::BrokerHeartbeatRequest heartbeat, absl::Duration timeout,
+                     broker::ChannelDone<broker::BrokerHeartbeatResponse> done) override;
+  void AlterPartition(broker::AlterPartitionRequest request, absl::Duration timeout,
+                      broker::ChannelDone<broker::AlterPartitionResponse> done) override;
 
  private:
   requests::Service* const requests_;

@@ -114,15 +114,8 @@ void ClusterLink::AskController(ChannelDone<T> done, Decide decide) {
   });
 }
 
-void ClusterLink::Register(Registration registration, absl::Duration /*timeout*/, ChannelDone<BrokerEpoch> done) {
-  controller::BrokerRegistrationRequest request;
-  request.broker = registration.broker;
-  request.cluster = registration.cluster_id;
-  request.incarnation = registration.incarnation;
-  request.endpoints = registration.endpoints;
-  request.features = registration.features;
-  request.log_dirs = registration.log_dirs;
-  request.previous_epoch = registration.previous_epoch;
+void ClusterLink::Register(BrokerRegistrationRequest request, absl::Duration /*timeout*/,
+                           ChannelDone<BrokerEpoch> done) {
   AskController<BrokerEpoch>(std::move(done),
                              [request, this](controller::Controller& controller,
                                              const controller::RequestContext& now) -> absl::StatusOr<BrokerEpoch> {
@@ -132,43 +125,28 @@ void ClusterLink::Register(Registration registration, absl::Duration /*timeout*/
                              });
 }
 
-void ClusterLink::SendHeartbeat(Heartbeat heartbeat, absl::Duration /*timeout*/, ChannelDone<HeartbeatReply> done) {
-  const controller::BrokerHeartbeatRequest request{heartbeat.broker, heartbeat.epoch, heartbeat.metadata_end - 1,
-                                                   heartbeat.want_fence, heartbeat.want_shutdown};
-  AskController<HeartbeatReply>(
+void ClusterLink::SendHeartbeat(BrokerHeartbeatRequest request, absl::Duration /*timeout*/,
+                                ChannelDone<BrokerHeartbeatResponse> done) {
+  AskController<BrokerHeartbeatResponse>(
       std::move(done),
       [request, this](controller::Controller& controller,
-                      const controller::RequestContext& now) -> absl::StatusOr<HeartbeatReply> {
-        auto answer = controller_.quorum().Take(controller.Heartbeat(request, now));
-        if (!answer.ok()) return answer.status();
-        return HeartbeatReply{answer->is_caught_up, answer->is_fenced, answer->should_shut_down};
+                      const controller::RequestContext& now) -> absl::StatusOr<BrokerHeartbeatResponse> {
+        return controller_.quorum().Take(controller.Heartbeat(request, now));
       });
 }
 
-void ClusterLink::AlterPartition(IsrChangeRequest asked, absl::Duration /*timeout*/, ChannelDone<IsrChangeReply> done) {
-  controller::AlterPartitionRequest request;
-  request.broker = asked.broker;
-  request.epoch = asked.epoch;
-  for (const IsrChange& change : asked.changes) {
-    controller::AlterPartitionRequest::Partition& partition = request.partitions.emplace_back();
-    partition.id = change.id;
-    partition.leader_epoch = change.leader_epoch;
-    partition.partition_epoch = change.partition_epoch;
-    partition.recovery = change.recovery;
-    for (const IsrChange::Member& member : change.isr) partition.new_isr.push_back({member.broker, member.epoch});
-  }
-  AskController<IsrChangeReply>(
+void ClusterLink::AlterPartition(AlterPartitionRequest request, absl::Duration /*timeout*/,
+                                 ChannelDone<AlterPartitionResponse> done) {
+  AskController<AlterPartitionResponse>(
       std::move(done),
       [request, this](controller::Controller& controller,
-                      const controller::RequestContext& now) -> absl::StatusOr<IsrChangeReply> {
+                      const controller::RequestContext& now) -> absl::StatusOr<AlterPartitionResponse> {
         auto answer = controller_.quorum().Take(controller.AlterPartition(request, now));
         if (!answer.ok()) return answer.status();
-        IsrChangeReply reply;
         for (const auto& partition : answer->partitions) {
           if (partition.status.ok()) ++stage_.totals.isr_changes;
-          reply.outcomes.push_back({partition.id, KafkaErrorOf(partition.status), ""});
         }
-        return reply;
+        return answer;
       });
 }
 

@@ -48,9 +48,11 @@ class ClusterLink final : public ReplicaChannel, public ControllerChannel, publi
   void ListOffsets(NodeId leader, std::shared_ptr<const wire::ListOffsetsRequest> request, absl::Duration timeout,
                    Done<wire::ListOffsetsResponse> done) override;
 
-  void Register(Registration registration, absl::Duration timeout, ChannelDone<BrokerEpoch> done) override;
-  void SendHeartbeat(Heartbeat heartbeat, absl::Duration timeout, ChannelDone<HeartbeatReply> done) override;
-  void AlterPartition(IsrChangeRequest request, absl::Duration timeout, ChannelDone<IsrChangeReply> done) override;
+  void Register(BrokerRegistrationRequest registration, absl::Duration timeout, ChannelDone<BrokerEpoch> done) override;
+  void SendHeartbeat(BrokerHeartbeatRequest heartbeat, absl::Duration timeout,
+                     ChannelDone<BrokerHeartbeatResponse> done) override;
+  void AlterPartition(AlterPartitionRequest request, absl::Duration timeout,
+                      ChannelDone<AlterPartitionResponse> done) override;
 
   void NextBlock(NodeId broker, BrokerEpoch epoch, absl::Duration timeout, ChannelDone<ProducerIdBlock> done) override;
 

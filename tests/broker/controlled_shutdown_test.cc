@@ -12,11 +12,11 @@ TEST_CASE("Controlled shutdown asks at once and again every 50 ms until it is re
   for (int i = 0; i < 3; ++i) {
     auto beat = f.Next(absl::Milliseconds(50));
     REQUIRE(beat.heartbeat.has_value());
-    CHECK(beat.heartbeat->want_shutdown);
+    CHECK(beat.heartbeat->want_shut_down);
     CHECK_FALSE(beat.heartbeat->want_fence);
     CHECK(f.status.state == BrokerState::kPendingControlledShutdown);
     CHECK(results.empty());
-    std::move(beat.replied)(HeartbeatReply{true, false, i == 2});
+    std::move(beat.replied)(BrokerHeartbeatResponse{true, false, i == 2});
   }
   f.executor.RunUntilIdle();
   REQUIRE(results.size() == 1);
@@ -39,7 +39,7 @@ TEST_CASE(
   f.executor.RunFor(absl::Seconds(1));
   CHECK(results.empty());
   SECTION("relieved") {
-    std::move(beat.replied)(HeartbeatReply{true, true, true});
+    std::move(beat.replied)(BrokerHeartbeatResponse{true, true, true});
     f.executor.RunUntilIdle();
     REQUIRE(results.size() == 2);
     f.lifecycle->BeginControlledShutdown(absl::Seconds(2), keep);
@@ -52,12 +52,12 @@ TEST_CASE(
     REQUIRE(results.size() == 2);
     for (const absl::Status& result : results) CHECK(ReasonOf(result) == Reason::kDeadlineExceeded);
     f.lifecycle->BeginControlledShutdown(absl::Seconds(20), keep);
-    std::move(beat.replied)(HeartbeatReply{true, false, false});
+    std::move(beat.replied)(BrokerHeartbeatResponse{true, false, false});
     f.executor.RunFor(absl::Milliseconds(50));
     auto again = f.Next(absl::Milliseconds(50));
     f.executor.RunFor(absl::Seconds(15));
     CHECK(results.size() == 2);
-    std::move(again.replied)(HeartbeatReply{true, true, true});
+    std::move(again.replied)(BrokerHeartbeatResponse{true, true, true});
     f.executor.RunUntilIdle();
     REQUIRE(results.size() == 3);
     CHECK(results[2].ok());
@@ -115,8 +115,8 @@ TEST_CASE("A broker that is left without a controller gives its hand-over up, bu
   // A controller that comes back in time is asked on.
   std::move(f.Next(absl::Seconds(1)).replied)(nobody);
   auto again = f.Next(absl::Seconds(1));
-  CHECK(again.heartbeat->want_shutdown);
-  std::move(again.replied)(HeartbeatReply{true, false, false});
+  CHECK(again.heartbeat->want_shut_down);
+  std::move(again.replied)(BrokerHeartbeatResponse{true, false, false});
   const Instant alone = f.clock.Now();
   while (results.empty()) {
     auto beat = f.Next(absl::Seconds(2));
@@ -134,14 +134,14 @@ TEST_CASE("A shutdown that begins while a heartbeat is on its way is asked for r
   Fixture f;
   f.Run();
   auto beat = f.Next(absl::Seconds(3));
-  CHECK_FALSE(beat.heartbeat->want_shutdown);
+  CHECK_FALSE(beat.heartbeat->want_shut_down);
   std::vector<absl::Status> results;
   f.lifecycle->BeginControlledShutdown(absl::Seconds(10), [&](absl::Status s) { results.push_back(s); });
   f.executor.RunUntilIdle();
-  std::move(beat.replied)(HeartbeatReply{true, false, false});
+  std::move(beat.replied)(BrokerHeartbeatResponse{true, false, false});
   auto asked = f.Next(absl::Milliseconds(50));
-  CHECK(asked.heartbeat->want_shutdown);
-  std::move(asked.replied)(HeartbeatReply{true, true, true});
+  CHECK(asked.heartbeat->want_shut_down);
+  std::move(asked.replied)(BrokerHeartbeatResponse{true, true, true});
   f.executor.RunUntilIdle();
   CHECK(results.size() == 1);
 }

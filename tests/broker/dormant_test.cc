@@ -75,10 +75,10 @@ struct DormantLeader {
     REQUIRE(one.machine.executor.RunUntilTrue([&] { return !controller.open.empty(); }, absl::Seconds(1)));
     ScriptedController::Asked asked = std::move(controller.open.front());
     controller.open.pop_front();
-    const IsrChange& change = asked.request.changes.at(0);
-    CHECK(change.isr.size() == 2);
-    IsrChangeReply reply;
-    reply.outcomes.push_back({change.id, error.value_or(0), ""});
+    const AlterPartitionRequest::Partition& change = asked.request.partitions.at(0);
+    CHECK(change.new_isr.size() == 2);
+    AlterPartitionResponse reply;
+    reply.partitions.push_back({change.id, StatusOfKafkaError(error.value_or(0)), {}});
     error.ok() ? std::move(asked.done)(reply) : std::move(asked.done)(error.status());
     one.machine.Run();
   }

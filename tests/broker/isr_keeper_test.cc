@@ -99,9 +99,10 @@ struct KeeperFixture {
     return !executor.RunUntilTrue([&] { return !channel.open.empty(); }, span);
   }
 
-  static IsrChangeReply Answer(const IsrChangeRequest& request, int16_t error) {
-    IsrChangeReply reply;
-    for (const IsrChange& change : request.changes) reply.outcomes.push_back({change.id, error, ""});
+  static AlterPartitionResponse Answer(const AlterPartitionRequest& request, int16_t error) {
+    AlterPartitionResponse reply;
+    for (const AlterPartitionRequest::Partition& change : request.partitions)
+      reply.partitions.push_back({change.id, StatusOfKafkaError(error), {}});
     return reply;
   }
 
@@ -120,15 +121,15 @@ TEST_CASE("A replica whose broker is unfenced is proposed at once, with all epoc
   auto asked = f.Next();
   CHECK(asked.request.broker == NodeId(1));
   CHECK(asked.request.epoch == BrokerEpoch(10));
-  REQUIRE(asked.request.changes.size() == 1);
-  const IsrChange& change = asked.request.changes[0];
+  REQUIRE(asked.request.partitions.size() == 1);
+  const AlterPartitionRequest::Partition& change = asked.request.partitions[0];
   CHECK(change.id == PartitionId{kKeptTopic, 0});
   const auto partition = f.image->FindPartition(kKeptTopic, 0);
   CHECK(change.leader_epoch == partition->leader_epoch);
   CHECK(change.partition_epoch == partition->partition_epoch);
-  REQUIRE(change.isr.size() == 3);
-  CHECK(change.isr[2].broker == NodeId(3));
-  CHECK(change.isr[2].epoch == BrokerEpoch(30));
+  REQUIRE(change.new_isr.size() == 3);
+  CHECK(change.new_isr[2].broker == NodeId(3));
+  CHECK(change.new_isr[2].epoch == BrokerEpoch(30));
   std::move(asked.done)(KeeperFixture::Answer(asked.request, 0));
   f.ApplyIsr({1, 2, 3});
   CHECK(f.NothingWithin(absl::Seconds(10)));
@@ -174,9 +175,9 @@ TEST_CASE("A leader that was elected uncleanly says that it has recovered, even 
   f.SetFenced(2, true);
   f.Apply({recovering});
   auto asked = f.Next();
-  REQUIRE(asked.request.changes.size() == 1);
-  CHECK(asked.request.changes[0].recovery == LeaderRecoveryState::kRecovered);
-  CHECK(asked.request.changes[0].isr.size() == 1);
+  REQUIRE(asked.request.partitions.size() == 1);
+  CHECK(asked.request.partitions[0].recovery == LeaderRecoveryState::kRecovered);
+  CHECK(asked.request.partitions[0].new_isr.size() == 1);
   std::move(asked.done)(KeeperFixture::Answer(asked.request, 0));
 }
 
@@ -203,7 +204,7 @@ TEST_CASE("F-B05: a refused proposal is made again from the next image, or after
       change.leader = NodeId(1);
       f.Apply({change});
       auto second = f.Next();
-      CHECK(second.request.changes[0].leader_epoch == first.request.changes[0].leader_epoch + 1);
+      CHECK(second.request.partitions[0].leader_epoch == first.request.partitions[0].leader_epoch + 1);
       std::move(second.done)(KeeperFixture::Answer(second.request, 0));
     }
     SECTION("the reason is gone") {
@@ -224,13 +225,13 @@ TEST_CASE(
   }
   SECTION("lost") {
     std::move(asked.done)(MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown, "no answer"));
-    CHECK(f.Next(absl::Milliseconds(50)).request.changes.size() == 1);
+    CHECK(f.Next(absl::Milliseconds(50)).request.partitions.size() == 1);
   }
   SECTION("controller changed") {
     std::move(asked.done)(MakeError(Reason::kNoLeader, Outcome::kNotApplied, "nobody leads"));
     f.executor.RunUntilIdle();
     f.keeper->OnControllerChanged();
-    CHECK(f.Next().request.changes.size() == 1);
+    CHECK(f.Next().request.partitions.size() == 1);
   }
   SECTION("stale") {
     std::move(asked.done)(MakeKafkaError(77, "stale"));
@@ -239,8 +240,8 @@ TEST_CASE(
     CHECK(f.Next().request.epoch == BrokerEpoch(70));
   }
   SECTION("an answer that doesn't fit is a failure") {
-    std::move(asked.done)(IsrChangeReply{});
-    CHECK(f.Next(absl::Milliseconds(50)).request.changes.size() == 1);
+    std::move(asked.done)(AlterPartitionResponse{});
+    CHECK(f.Next(absl::Milliseconds(50)).request.partitions.size() == 1);
   }
 }
 
@@ -254,8 +255,8 @@ TEST_CASE("Many partitions go in several requests, one at a time") {
   for (int request = 0; request < 3; ++request) {
     auto asked = f.Next();
     CHECK(f.channel.open.empty());
-    CHECK(asked.request.changes.size() <= IsrKeeper::kChangesPerRequest);
-    total += asked.request.changes.size();
+    CHECK(asked.request.partitions.size() <= IsrKeeper::kChangesPerRequest);
+    total += asked.request.partitions.size();
     std::move(asked.done)(KeeperFixture::Answer(asked.request, 0));
   }
   CHECK(total == 2500);

@@ -47,8 +47,9 @@ struct ProposalsFixture : Partitions {
     return !machine.executor.RunUntilTrue([&] { return !controller.open.empty(); }, span);
   }
   void Answer(ScriptedController::Asked asked, int16_t error) {
-    IsrChangeReply reply;
-    for (const IsrChange& change : asked.request.changes) reply.outcomes.push_back({change.id, error, ""});
+    AlterPartitionResponse reply;
+    for (const AlterPartitionRequest::Partition& change : asked.request.partitions)
+      reply.partitions.push_back({change.id, StatusOfKafkaError(error), {}});
     std::move(asked.done)(std::move(reply));
     machine.Run();
   }
@@ -72,15 +73,15 @@ TEST_CASE("A follower that has caught up is proposed at once, with all epochs") 
   auto asked = f.Next();
   CHECK(asked.request.broker == NodeId(1));
   CHECK(asked.request.epoch == BrokerEpoch(10));
-  REQUIRE(asked.request.changes.size() == 1);
-  const IsrChange& change = asked.request.changes[0];
+  REQUIRE(asked.request.partitions.size() == 1);
+  const AlterPartitionRequest::Partition& change = asked.request.partitions[0];
   CHECK(change.id == PartitionId{kTopic, 0});
   CHECK(change.leader_epoch == 4);
   CHECK(change.partition_epoch == f.partition_epoch);
-  REQUIRE(change.isr.size() == 3);
-  CHECK(change.isr[0].epoch == BrokerEpoch(10));
-  CHECK(change.isr[2].broker == NodeId(3));
-  CHECK(change.isr[2].epoch == BrokerEpoch(30));
+  REQUIRE(change.new_isr.size() == 3);
+  CHECK(change.new_isr[0].epoch == BrokerEpoch(10));
+  CHECK(change.new_isr[2].broker == NodeId(3));
+  CHECK(change.new_isr[2].epoch == BrokerEpoch(30));
   f.Answer(std::move(asked), 0);
   f.Follow(0, 3);  // the metadata are late: nothing is asked twice
   CHECK(f.NothingWithin(absl::Milliseconds(900)));
@@ -98,8 +99,8 @@ TEST_CASE("K-R20: a follower that doesn't fetch is proposed to leave, though not
   CHECK(f.NothingWithin(absl::Seconds(29)));
   f.Follow(0, 2);
   auto asked = f.Next(absl::Seconds(17));
-  REQUIRE(asked.request.changes.at(0).isr.size() == 2);
-  CHECK(asked.request.changes[0].isr[1].broker == NodeId(2));
+  REQUIRE(asked.request.partitions.at(0).new_isr.size() == 2);
+  CHECK(asked.request.partitions[0].new_isr[1].broker == NodeId(2));
   f.Answer(std::move(asked), 0);
 }
 
@@ -120,7 +121,7 @@ TEST_CASE("K-R23: a refusal is told to the leader, which tries again after a pau
   CHECK(f.NothingWithin(absl::Milliseconds(49)));
   f.Answer(f.Next(absl::Milliseconds(1)), wire::kIneligibleReplica);
   CHECK(f.NothingWithin(absl::Milliseconds(99)));
-  CHECK(f.Next(absl::Milliseconds(1)).request.changes.size() == 1);
+  CHECK(f.Next(absl::Milliseconds(1)).request.partitions.size() == 1);
 }
 
 TEST_CASE("What says that we are behind waits for the metadata, for a second at most") {
@@ -133,9 +134,9 @@ TEST_CASE("What says that we are behind waits for the metadata, for a second at 
     CHECK(f.NothingWithin(absl::Milliseconds(900)));
     SECTION("they come") {
       f.Assign(0, 1, 4, {1, 2});
-      CHECK(f.Next().request.changes.at(0).partition_epoch == f.partition_epoch);
+      CHECK(f.Next().request.partitions.at(0).partition_epoch == f.partition_epoch);
     }
-    SECTION("they don't") { CHECK(f.Next(absl::Milliseconds(100)).request.changes.size() == 1); }
+    SECTION("they don't") { CHECK(f.Next(absl::Milliseconds(100)).request.partitions.size() == 1); }
   }
 }
 
@@ -145,14 +146,14 @@ TEST_CASE("A request that got lost is made again; news of a controller end the p
   auto asked = f.Next();
   SECTION("lost") {
     std::move(asked.done)(MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown, "no answer"));
-    CHECK(f.Next(absl::Milliseconds(50)).request.changes.size() == 1);
+    CHECK(f.Next(absl::Milliseconds(50)).request.partitions.size() == 1);
   }
   SECTION("another controller") {
     std::move(asked.done)(MakeError(Reason::kNoLeader, Outcome::kNotApplied, "nobody leads"));
     f.machine.Run();
     CHECK(f.controller.open.empty());
     f.proposals->OnControllerChanged();
-    CHECK(f.Next().request.changes.size() == 1);
+    CHECK(f.Next().request.partitions.size() == 1);
   }
   SECTION("a registration that isn't ours any more") {
     std::move(asked.done)(MakeKafkaError(wire::kStaleBrokerEpoch, "stale"));
@@ -161,8 +162,8 @@ TEST_CASE("A request that got lost is made again; news of a controller end the p
     CHECK(f.Next().request.epoch == BrokerEpoch(70));
   }
   SECTION("an answer that doesn't fit") {
-    std::move(asked.done)(IsrChangeReply{});
-    CHECK(f.Next(absl::Milliseconds(50)).request.changes.size() == 1);
+    std::move(asked.done)(AlterPartitionResponse{});
+    CHECK(f.Next(absl::Milliseconds(50)).request.partitions.size() == 1);
   }
 }
 
@@ -176,8 +177,8 @@ TEST_CASE("ISR proposals of many partitions go in several requests, one at a tim
   for (int request = 0; request < 2; ++request) {
     auto asked = f.Next();
     CHECK(f.controller.open.empty());
-    CHECK(asked.request.changes.size() <= IsrProposals::kChangesPerRequest);
-    total += asked.request.changes.size();
+    CHECK(asked.request.partitions.size() <= IsrProposals::kChangesPerRequest);
+    total += asked.request.partitions.size();
     f.Answer(std::move(asked), 0);
   }
   CHECK(total == 1200);

@@ -25,15 +25,16 @@ class ScriptedChannel : public ControllerChannel {
   struct Asked {
     Instant at;
     absl::Duration timeout;
-    std::optional<Registration> registration;
-    std::optional<broker::Heartbeat> heartbeat;
+    std::optional<BrokerRegistrationRequest> registration;
+    std::optional<broker::BrokerHeartbeatRequest> heartbeat;
     ChannelDone<BrokerEpoch> registered;
-    ChannelDone<HeartbeatReply> replied;
+    ChannelDone<BrokerHeartbeatResponse> replied;
   };
 
   explicit ScriptedChannel(ManualClock* clock) : clock_(clock) {}
 
-  void Register(Registration registration, absl::Duration timeout, ChannelDone<BrokerEpoch> done) override {
+  void Register(BrokerRegistrationRequest registration, absl::Duration timeout,
+                ChannelDone<BrokerEpoch> done) override {
     Asked asked;
     asked.at = clock_->Now();
     asked.timeout = timeout;
@@ -41,7 +42,8 @@ class ScriptedChannel : public ControllerChannel {
     asked.registered = std::move(done);
     open.push_back(std::move(asked));
   }
-  void SendHeartbeat(broker::Heartbeat heartbeat, absl::Duration timeout, ChannelDone<HeartbeatReply> done) override {
+  void SendHeartbeat(broker::BrokerHeartbeatRequest heartbeat, absl::Duration timeout,
+                     ChannelDone<BrokerHeartbeatResponse> done) override {
     Asked asked;
     asked.at = clock_->Now();
     asked.timeout = timeout;
@@ -49,7 +51,7 @@ class ScriptedChannel : public ControllerChannel {
     asked.replied = std::move(done);
     open.push_back(std::move(asked));
   }
-  void AlterPartition(IsrChangeRequest, absl::Duration, ChannelDone<IsrChangeReply> done) override {
+  void AlterPartition(AlterPartitionRequest, absl::Duration, ChannelDone<AlterPartitionResponse> done) override {
     std::move(done)(absl::UnimplementedError("not part of a lifecycle"));
   }
 
@@ -101,8 +103,8 @@ struct Fixture {
     lifecycle->SetReady();
     auto first = Next(absl::Milliseconds(1));
     const bool wanted_fence = first.heartbeat->want_fence;
-    std::move(first.replied)(HeartbeatReply{true, wanted_fence, false});
-    if (wanted_fence) std::move(Next(absl::Milliseconds(1)).replied)(HeartbeatReply{true, false, false});
+    std::move(first.replied)(BrokerHeartbeatResponse{true, wanted_fence, false});
+    if (wanted_fence) std::move(Next(absl::Milliseconds(1)).replied)(BrokerHeartbeatResponse{true, false, false});
     executor.RunUntilIdle();
     REQUIRE(status.state == BrokerState::kRunning);
   }

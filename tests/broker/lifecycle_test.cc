@@ -10,7 +10,7 @@ TEST_CASE("A new broker registers, catches up, is unfenced, and then beats at it
   auto registration = f.Next(absl::ZeroDuration());
   REQUIRE(registration.registration.has_value());
   CHECK(registration.registration->broker == NodeId(5));
-  CHECK(registration.registration->cluster_id == ClusterId(Uuid(1, 2)));
+  CHECK(registration.registration->cluster == ClusterId(Uuid(1, 2)));
   CHECK_FALSE(registration.registration->incarnation.is_zero());
   std::move(registration.registered)(BrokerEpoch(40));
   f.executor.RunUntilIdle();
@@ -25,16 +25,16 @@ TEST_CASE("A new broker registers, catches up, is unfenced, and then beats at it
   auto caught_up = f.Next(absl::Milliseconds(1));
   CHECK(caught_up.at == before);
   REQUIRE(caught_up.heartbeat.has_value());
-  CHECK(caught_up.heartbeat->metadata_end == Offset(41));
+  CHECK(caught_up.heartbeat->current_metadata_offset + 1 == Offset(41));
   CHECK(caught_up.heartbeat->want_fence);
-  std::move(caught_up.replied)(HeartbeatReply{true, true, false});
+  std::move(caught_up.replied)(BrokerHeartbeatResponse{true, true, false});
   f.executor.RunUntilIdle();
   CHECK(f.status.state == BrokerState::kRecovery);
 
   f.lifecycle->SetReady();
   auto ready = f.Next(absl::Milliseconds(1));
   CHECK_FALSE(ready.heartbeat->want_fence);
-  std::move(ready.replied)(HeartbeatReply{true, false, false});
+  std::move(ready.replied)(BrokerHeartbeatResponse{true, false, false});
   f.executor.RunUntilIdle();
   CHECK(f.status.state == BrokerState::kRunning);
   CHECK(f.NothingWithin(absl::Milliseconds(1999)));
@@ -91,7 +91,7 @@ TEST_CASE("F-B01: a broker whose epoch is stale registers again, as a new incarn
     std::move(first.registered)(BrokerEpoch(40));
     f.lifecycle->OnMetadata(Offset(41));
     f.lifecycle->SetReady();
-    std::move(f.Next(absl::Seconds(1)).replied)(HeartbeatReply{true, false, false});
+    std::move(f.Next(absl::Seconds(1)).replied)(BrokerHeartbeatResponse{true, false, false});
     f.executor.RunUntilIdle();
     // The next heartbeat may have been made due by SetReady already.
     auto beat = f.Next(absl::Seconds(3));
@@ -113,12 +113,12 @@ TEST_CASE("F-B01: a broker whose epoch is stale registers again, as a new incarn
 TEST_CASE("F-B04: a running broker that is fenced goes back to Recovery and comes back by its heartbeats") {
   Fixture f;
   f.Run();
-  std::move(f.Next(absl::Seconds(3)).replied)(HeartbeatReply{true, true, false});
+  std::move(f.Next(absl::Seconds(3)).replied)(BrokerHeartbeatResponse{true, true, false});
   f.executor.RunUntilIdle();
   CHECK(f.status.state == BrokerState::kRecovery);
   auto next = f.Next(absl::Seconds(3));
   CHECK_FALSE(next.heartbeat->want_fence);
-  std::move(next.replied)(HeartbeatReply{true, false, false});
+  std::move(next.replied)(BrokerHeartbeatResponse{true, false, false});
   f.executor.RunUntilIdle();
   CHECK(f.status.state == BrokerState::kRunning);
   CHECK(f.status.epoch == BrokerEpoch(40));
@@ -130,13 +130,13 @@ TEST_CASE("A broker that is fenced and ready asks again soon, and not at its int
   std::move(f.Next().registered)(BrokerEpoch(40));
   f.lifecycle->OnMetadata(Offset(41));
   // The host isn't ready for clients.
-  std::move(f.Next(absl::Milliseconds(1)).replied)(HeartbeatReply{true, true, false});
+  std::move(f.Next(absl::Milliseconds(1)).replied)(BrokerHeartbeatResponse{true, true, false});
   CHECK(f.NothingWithin(absl::Seconds(1)));
   f.lifecycle->SetReady();
   for (int i = 0; i < 5; ++i) {
-    std::move(f.Next(absl::Milliseconds(51)).replied)(HeartbeatReply{true, true, false});
+    std::move(f.Next(absl::Milliseconds(51)).replied)(BrokerHeartbeatResponse{true, true, false});
   }
-  std::move(f.Next(absl::Milliseconds(51)).replied)(HeartbeatReply{true, false, false});
+  std::move(f.Next(absl::Milliseconds(51)).replied)(BrokerHeartbeatResponse{true, false, false});
   f.executor.RunUntilIdle();
   CHECK(f.status.state == BrokerState::kRunning);
   CHECK(f.NothingWithin(absl::Seconds(1)));
@@ -175,7 +175,7 @@ TEST_CASE("Asked to report its metadata, a broker sends a heartbeat now, but not
   f.lifecycle->OnMetadata(Offset(77));
   f.lifecycle->ReportMetadata();
   auto beat = f.Next();
-  CHECK(beat.heartbeat->metadata_end == Offset(77));
+  CHECK(beat.heartbeat->current_metadata_offset + 1 == Offset(77));
   std::move(beat.replied)(MakeError(Reason::kNoLeader, Outcome::kNotApplied, "nobody leads"));
   f.executor.RunUntilIdle();
   f.lifecycle->ReportMetadata();

@@ -9,19 +9,24 @@
 
 namespace quorate::broker {
 
+inline absl::Status StatusOfKafkaError(int16_t error) {
+  return error == wire::kNone ? absl::OkStatus() : MakeKafkaError(error, "refused by the test");
+}
+
 class ScriptedController final : public ControllerChannel {
  public:
   struct Asked {
-    IsrChangeRequest request;
-    ChannelDone<IsrChangeReply> done;
+    AlterPartitionRequest request;
+    ChannelDone<AlterPartitionResponse> done;
   };
-  void Register(Registration, absl::Duration, ChannelDone<BrokerEpoch> done) override {
+  void Register(BrokerRegistrationRequest, absl::Duration, ChannelDone<BrokerEpoch> done) override {
     std::move(done)(absl::UnimplementedError("not part of this"));
   }
-  void SendHeartbeat(Heartbeat, absl::Duration, ChannelDone<HeartbeatReply> done) override {
+  void SendHeartbeat(BrokerHeartbeatRequest, absl::Duration, ChannelDone<BrokerHeartbeatResponse> done) override {
     std::move(done)(absl::UnimplementedError("not part of this"));
   }
-  void AlterPartition(IsrChangeRequest request, absl::Duration, ChannelDone<IsrChangeReply> done) override {
+  void AlterPartition(AlterPartitionRequest request, absl::Duration,
+                      ChannelDone<AlterPartitionResponse> done) override {
     open.push_back({std::move(request), std::move(done)});
   }
   std::deque<Asked> open;

@@ -83,7 +83,7 @@ class Cluster {
       auto decision = (controller_.*method)(request, context);
       if (!decision.ok()) return decision.status();
       Commit(decision->records, decision->number);
-      Join(std::move(all), &decision->response);
+      controller::Join(std::move(all), &decision->response);
       all = std::move(decision->response);
       if (!decision->next.has_value()) return all;
       from = *decision->next;

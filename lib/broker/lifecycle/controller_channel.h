@@ -10,68 +10,28 @@
 #ifndef QUORATE_BROKER_LIFECYCLE_CONTROLLER_CHANNEL_H_
 #define QUORATE_BROKER_LIFECYCLE_CONTROLLER_CHANNEL_H_
 
-#include <cstdint>
-#include <optional>
-#include <string>
-#include <vector>
-
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "metadata/broker_requests.h"
 #include "quorate/metadata.h"
+#include "quorate/status.h"
 #include "quorate/types.h"
+#include "wire/errors.h"
 
 namespace quorate::broker {
 
-struct Registration {
-  NodeId broker = kNoNode;
-  ClusterId cluster_id;
-  IncarnationId incarnation;
-  std::vector<BrokerEndpoint> endpoints;
-  std::vector<FeatureRange> features;
-  std::vector<DirectoryId> log_dirs;
-  std::optional<std::string> rack;
-  // Everything that the broker acknowledged in its epochs up to this one is in log_dirs; kNoBrokerEpoch: it can't say.
-  BrokerEpoch previous_epoch = kNoBrokerEpoch;
-};
+using metadata::AlterPartitionRequest;
+using metadata::AlterPartitionResponse;
+using metadata::BrokerHeartbeatRequest;
+using metadata::BrokerHeartbeatResponse;
+using metadata::BrokerRegistrationRequest;
 
-struct Heartbeat {
-  NodeId broker = kNoNode;
-  BrokerEpoch epoch = kNoBrokerEpoch;
-  Offset metadata_end;  // the broker has applied everything below it
-  bool want_fence = false;
-  bool want_shutdown = false;
-};
-struct HeartbeatReply {
-  bool is_caught_up = false;
-  bool is_fenced = true;
-  bool should_shut_down = false;
-};
-
-struct IsrChange {
-  struct Member {
-    NodeId broker = kNoNode;
-    BrokerEpoch epoch = kNoBrokerEpoch;
-  };
-  PartitionId id;
-  int32_t leader_epoch = 0;     // as the proposer knows them: the controller refuses what is based on
-  int32_t partition_epoch = 0;  // an older or a newer state (F-B05)
-  LeaderRecoveryState recovery = LeaderRecoveryState::kRecovered;
-  std::vector<Member> isr;
-};
-struct IsrChangeRequest {
-  NodeId broker = kNoNode;
-  BrokerEpoch epoch = kNoBrokerEpoch;
-  std::vector<IsrChange> changes;
-};
-struct IsrChangeReply {
-  struct Outcome {
-    PartitionId id;
-    int16_t kafka_error = 0;  // 0: the ISR is as proposed
-    std::string message;
-  };
-  std::vector<Outcome> outcomes;  // one for each change, in order
-};
+// The controller's error code for one partition of an AlterPartition request.
+inline wire::ErrorCode ErrorCodeOf(const AlterPartitionResponse::Partition& partition) {
+  const auto code = static_cast<wire::ErrorCode>(KafkaErrorOf(partition.status));
+  return code == wire::kNone && !partition.status.ok() ? wire::kUnknownServerError : code;
+}
 
 template <typename T>
 using ChannelDone = absl::AnyInvocable<void(absl::StatusOr<T>) &&>;
@@ -79,9 +39,12 @@ using ChannelDone = absl::AnyInvocable<void(absl::StatusOr<T>) &&>;
 class ControllerChannel {
  public:
   virtual ~ControllerChannel() = default;
-  virtual void Register(Registration registration, absl::Duration timeout, ChannelDone<BrokerEpoch> done) = 0;
-  virtual void SendHeartbeat(Heartbeat heartbeat, absl::Duration timeout, ChannelDone<HeartbeatReply> done) = 0;
-  virtual void AlterPartition(IsrChangeRequest request, absl::Duration timeout, ChannelDone<IsrChangeReply> done) = 0;
+  virtual void Register(BrokerRegistrationRequest registration, absl::Duration timeout,
+                        ChannelDone<BrokerEpoch> done) = 0;
+  virtual void SendHeartbeat(BrokerHeartbeatRequest heartbeat, absl::Duration timeout,
+                             ChannelDone<BrokerHeartbeatResponse> done) = 0;
+  virtual void AlterPartition(AlterPartitionRequest request, absl::Duration timeout,
+                              ChannelDone<AlterPartitionResponse> done) = 0;
 };
 
 }  // namespace quorate::broker

@@ -173,9 +173,9 @@ void Lifecycle::SendDue() {
 }
 
 void Lifecycle::SendRegistration() {
-  Registration registration;
+  BrokerRegistrationRequest registration;
   registration.broker = options_.id;
-  registration.cluster_id = options_.cluster_id;
+  registration.cluster = options_.cluster_id;
   registration.incarnation = incarnation_;
   registration.endpoints = options_.endpoints;
   registration.features = options_.features;
@@ -191,14 +191,14 @@ void Lifecycle::SendRegistration() {
 }
 
 void Lifecycle::SendHeartbeat() {
-  Heartbeat heartbeat;
+  BrokerHeartbeatRequest heartbeat;
   heartbeat.broker = options_.id;
   heartbeat.epoch = status_.epoch;
-  heartbeat.metadata_end = Offset(metadata_end_.load());
-  heartbeat.want_shutdown = status_.state == BrokerState::kPendingControlledShutdown;
-  heartbeat.want_fence = !ready_ && !heartbeat.want_shutdown;
+  heartbeat.current_metadata_offset = Offset(metadata_end_.load() - 1);
+  heartbeat.want_shut_down = status_.state == BrokerState::kPendingControlledShutdown;
+  heartbeat.want_fence = !ready_ && !heartbeat.want_shut_down;
   channel_->SendHeartbeat(
-      heartbeat, RequestTimeout(), [self = shared_from_this()](absl::StatusOr<HeartbeatReply> reply) mutable {
+      heartbeat, RequestTimeout(), [self = shared_from_this()](absl::StatusOr<BrokerHeartbeatResponse> reply) mutable {
         self->Post([reply = std::move(reply)](Lifecycle& me) mutable { me.OnHeartbeatReply(std::move(reply)); });
       });
 }
@@ -225,7 +225,7 @@ void Lifecycle::OnRegistered(absl::StatusOr<BrokerEpoch> epoch) {
   }
 }
 
-void Lifecycle::OnHeartbeatReply(absl::StatusOr<HeartbeatReply> reply) {
+void Lifecycle::OnHeartbeatReply(absl::StatusOr<BrokerHeartbeatResponse> reply) {
   in_flight_ = false;
   if (stopped_ || status_.state == BrokerState::kShuttingDown) return;
   if (!reply.ok()) {
@@ -263,7 +263,7 @@ void Lifecycle::OnHeartbeatReply(absl::StatusOr<HeartbeatReply> reply) {
   }
 }
 
-void Lifecycle::OnFenced(const HeartbeatReply& reply) {
+void Lifecycle::OnFenced(const BrokerHeartbeatResponse& reply) {
   if (!reply.is_fenced) {
     SetState(BrokerState::kRunning);
   } else if (reply.is_caught_up) {

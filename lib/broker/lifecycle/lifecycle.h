@@ -107,9 +107,9 @@ class Lifecycle : public std::enable_shared_from_this<Lifecycle> {
   void SendRegistration();
   void SendHeartbeat();
   void OnRegistered(absl::StatusOr<BrokerEpoch> epoch);
-  void OnHeartbeatReply(absl::StatusOr<HeartbeatReply> reply);
+  void OnHeartbeatReply(absl::StatusOr<BrokerHeartbeatResponse> reply);
   void OnFailure(const absl::Status& why);
-  void OnFenced(const HeartbeatReply& reply);
+  void OnFenced(const BrokerHeartbeatResponse& reply);
   bool GivesUpHandOver(const absl::Status& why);
   void RegisterAnew(const absl::Status& why);
   void ScheduleNext(absl::Duration in);

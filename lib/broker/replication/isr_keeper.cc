@@ -125,7 +125,7 @@ void IsrKeeper::LookAtAll() {
 
 void IsrKeeper::SendDue() {
   if (stopped_ || in_flight_ || waiting_ || epoch_ == kNoBrokerEpoch || image_ == nullptr) return;
-  IsrChangeRequest request{.broker = self_, .epoch = epoch_, .changes = {}};
+  AlterPartitionRequest request{.broker = self_, .epoch = epoch_, .partitions = {}};
   std::vector<PartitionId> asked;
   while (!pending_.empty() && asked.size() < kChangesPerRequest) {
     const PartitionId id = *pending_.begin();
@@ -134,13 +134,13 @@ void IsrKeeper::SendDue() {
     if (!partition.has_value() || partition->leader != self_) continue;
     const std::optional<ReplicaList> wanted = Wanted(*image_, *partition);
     if (!wanted.has_value()) continue;
-    IsrChange change;
+    AlterPartitionRequest::Partition change;
     change.id = id;
     change.leader_epoch = partition->leader_epoch;
     change.partition_epoch = partition->partition_epoch;
     change.recovery = LeaderRecoveryState::kRecovered;
-    for (const NodeId member : *wanted) change.isr.push_back({member, image_->FindBroker(member)->epoch});
-    request.changes.push_back(std::move(change));
+    for (const NodeId member : *wanted) change.new_isr.push_back({member, image_->FindBroker(member)->epoch});
+    request.partitions.push_back(std::move(change));
     asked.push_back(id);
   }
   if (asked.empty()) return;
@@ -148,20 +148,21 @@ void IsrKeeper::SendDue() {
   channel_->AlterPartition(
       std::move(request), request_timeout_,
       [self = shared_from_this(), asked = std::move(asked),
-       epoch = epoch_](absl::StatusOr<IsrChangeReply> reply) mutable {
+       epoch = epoch_](absl::StatusOr<AlterPartitionResponse> reply) mutable {
         self->Post([asked = std::move(asked), epoch, reply = std::move(reply)](IsrKeeper& me) mutable {
           me.OnReply(std::move(asked), epoch, std::move(reply));
         });
       });
 }
 
-void IsrKeeper::OnReply(std::vector<PartitionId> asked, BrokerEpoch asked_as, absl::StatusOr<IsrChangeReply> reply) {
+void IsrKeeper::OnReply(std::vector<PartitionId> asked, BrokerEpoch asked_as,
+                        absl::StatusOr<AlterPartitionResponse> reply) {
   in_flight_ = false;
   if (stopped_) return;
-  if (reply.ok() && reply->outcomes.size() != asked.size()) {
+  if (reply.ok() && reply->partitions.size() != asked.size()) {
     reply = MakeError(
         Reason::kCorruption, Outcome::kUnknown,
-        absl::StrCat("the controller answered ", reply->outcomes.size(), " of ", asked.size(), " ISR changes"));
+        absl::StrCat("the controller answered ", reply->partitions.size(), " of ", asked.size(), " ISR changes"));
   }
   if (!reply.ok()) {
     log_sink_->Write(LogLevel::kWarning, "broker",
@@ -175,15 +176,14 @@ void IsrKeeper::OnReply(std::vector<PartitionId> asked, BrokerEpoch asked_as, ab
   }
   bool retry = false;
   for (size_t i = 0; i < asked.size(); ++i) {
-    const IsrChangeReply::Outcome& outcome = reply->outcomes[i];
-    if (outcome.kafka_error == 0 || outcome.kafka_error == wire::kUnknownTopicOrPartition ||
-        outcome.kafka_error == wire::kUnknownTopicId) {
+    const wire::ErrorCode error = ErrorCodeOf(reply->partitions[i]);
+    if (error == 0 || error == wire::kUnknownTopicOrPartition || error == wire::kUnknownTopicId) {
       continue;
     }
     if (log_sink_->Enabled(LogLevel::kDebug)) {
       log_sink_->Write(LogLevel::kDebug, "broker",
                        absl::StrCat("event=isr_change_refused topic=", asked[i].topic.ToString(),
-                                    " partition=", asked[i].partition, " error=", KafkaErrorName(outcome.kafka_error)));
+                                    " partition=", asked[i].partition, " error=", KafkaErrorName(error)));
     }
     pending_.insert(asked[i]);
     retry = true;

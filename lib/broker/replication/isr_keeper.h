@@ -62,7 +62,7 @@ class IsrKeeper : public std::enable_shared_from_this<IsrKeeper> {
   void LookAt(const PartitionId& id);
   void LookAtAll();
   void SendDue();
-  void OnReply(std::vector<PartitionId> asked, BrokerEpoch asked_as, absl::StatusOr<IsrChangeReply> reply);
+  void OnReply(std::vector<PartitionId> asked, BrokerEpoch asked_as, absl::StatusOr<AlterPartitionResponse> reply);
   void RetryLater();
 
   const NodeId self_;

@@ -34,14 +34,14 @@ bool IsOvertaken(wire::ErrorCode error) {
          error == wire::kUnknownTopicId;
 }
 
-void AddChange(const PartitionId& id, const partition::IsrProposal& proposal, IsrChangeRequest* request) {
-  IsrChange& change = request->changes.emplace_back();
+void AddChange(const PartitionId& id, const partition::IsrProposal& proposal, AlterPartitionRequest* request) {
+  AlterPartitionRequest::Partition& change = request->partitions.emplace_back();
   change.id = id;
   change.leader_epoch = proposal.leader_epoch;
   change.partition_epoch = proposal.partition_epoch;
-  change.isr.reserve(proposal.isr.size());
+  change.new_isr.reserve(proposal.isr.size());
   for (const partition::IsrMember& member : proposal.isr) {
-    change.isr.push_back({member.id, member.id == request->broker ? request->epoch : member.epoch});
+    change.new_isr.push_back({member.id, member.id == request->broker ? request->epoch : member.epoch});
   }
 }
 
@@ -202,7 +202,7 @@ bool IsrProposals::MayPropose(const PartitionId& id, const Proposal& proposal, I
 
 void IsrProposals::Send(const std::shared_ptr<Round>& round) {
   const InvariantWatch watch(context_.get(), "ISR proposals");
-  IsrChangeRequest request{.broker = context_->options.self, .epoch = round->epoch, .changes = {}};
+  AlterPartitionRequest request{.broker = context_->options.self, .epoch = round->epoch, .partitions = {}};
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (stopped_) return;
@@ -221,16 +221,16 @@ void IsrProposals::Send(const std::shared_ptr<Round>& round) {
   for (const Round::Entry& entry : round->entries) AddChange(entry.partition->id(), *entry.proposal, &request);
   for (const DormantIsrs::Entry& entry : round->dormant) AddChange(entry.id, entry.proposal, &request);
   channel_->AlterPartition(std::move(request), request_timeout_,
-                           [self = shared_from_this(), round](absl::StatusOr<IsrChangeReply> reply) {
+                           [self = shared_from_this(), round](absl::StatusOr<AlterPartitionResponse> reply) {
                              self->OnResponse(round, std::move(reply));
                            });
 }
 
-void IsrProposals::OnResponse(const std::shared_ptr<Round>& round, absl::StatusOr<IsrChangeReply> reply) {
-  if (reply.ok() && reply->outcomes.size() != round->size()) {
+void IsrProposals::OnResponse(const std::shared_ptr<Round>& round, absl::StatusOr<AlterPartitionResponse> reply) {
+  if (reply.ok() && reply->partitions.size() != round->size()) {
     reply = MakeError(
         Reason::kCorruption, Outcome::kUnknown,
-        absl::StrCat("the controller answered ", reply->outcomes.size(), " of ", round->size(), " ISR changes"));
+        absl::StrCat("the controller answered ", reply->partitions.size(), " of ", round->size(), " ISR changes"));
   }
   if (!reply.ok()) {
     OnFailure(*round, reply.status());
@@ -250,7 +250,7 @@ void IsrProposals::OnResponse(const std::shared_ptr<Round>& round, absl::StatusO
       const auto found = leaders_.find(entry.partition->id());
       if (found == leaders_.end()) continue;
       Leader& leader = found->second;
-      const bool is_refusal = IsRefusal(wire::ErrorCode{reply->outcomes[i].kafka_error});
+      const bool is_refusal = IsRefusal(wire::ErrorCode{ErrorCodeOf(reply->partitions[i])});
       leader.leader_epoch = entry.proposal->leader_epoch;
       leader.partition_epoch = entry.proposal->partition_epoch;
       leader.again_at = now + (is_refusal ? BackoffAfter(leader.refusals) : kResendBackoffMax);
@@ -263,17 +263,18 @@ void IsrProposals::OnResponse(const std::shared_ptr<Round>& round, absl::StatusO
   for (size_t i = 0; i < round->entries.size(); ++i) {
     if (!notifies[i]) continue;
     const Round::Entry& entry = round->entries[i];
-    entry.partition->Notify([now, proposal = *entry.proposal, error = wire::ErrorCode{reply->outcomes[i].kafka_error}](
-                                Replica& replica, Effects* out) { replica.OnIsrResponse(now, proposal, error, out); });
+    entry.partition->Notify(
+        [now, proposal = *entry.proposal, error = wire::ErrorCode{ErrorCodeOf(reply->partitions[i])}](
+            Replica& replica, Effects* out) { replica.OnIsrResponse(now, proposal, error, out); });
   }
   SendDue();
 }
 
-void IsrProposals::OnDormantOutcomes(const Round& round, const IsrChangeReply& reply, Instant now) {
+void IsrProposals::OnDormantOutcomes(const Round& round, const AlterPartitionResponse& reply, Instant now) {
   if (round.dormant.empty()) return;
   bool repeats = false;
   for (size_t i = 0; i < round.dormant.size(); ++i) {
-    const wire::ErrorCode error{reply.outcomes[round.entries.size() + i].kafka_error};
+    const wire::ErrorCode error{ErrorCodeOf(reply.partitions[round.entries.size() + i])};
     if (IsOvertaken(error)) continue;
     table_->RepeatDormantIsr(round.dormant[i].id, /*is_void=*/IsRefusal(error) && dormant_uncertain_until_ <= now);
     repeats = true;

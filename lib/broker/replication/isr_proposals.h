@@ -81,7 +81,7 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   void PollAll();
   void ArmTimer(Instant when);
   bool HasDormantDue(Instant now);
-  void OnDormantOutcomes(const Round& round, const IsrChangeReply& reply, Instant now);
+  void OnDormantOutcomes(const Round& round, const AlterPartitionResponse& reply, Instant now);
   // False if it has to wait.
   bool MayPropose(const PartitionId& id, const Proposal& proposal, Instant now);
 
@@ -90,7 +90,7 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   void OnTimer(Instant when);
   void CheckLag();
   void Send(const std::shared_ptr<Round>& round);
-  void OnResponse(const std::shared_ptr<Round>& round, absl::StatusOr<IsrChangeReply> reply);
+  void OnResponse(const std::shared_ptr<Round>& round, absl::StatusOr<AlterPartitionResponse> reply);
   void OnFailure(const Round& round, const absl::Status& why);
 
   const std::shared_ptr<BrokerContext> context_;
