@@ -68,7 +68,7 @@ class PartitionSieve {
 
 void AffectedPartitions::Add(const MetadataImagePtr& before, const MetadataImagePtr& now, const MetadataDelta& delta) {
   Changed changed{before, now, delta.partitions};
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   newest_ = now;
   if (delta.everything) {
     // Slots of the previous image don't apply to this one.
@@ -85,26 +85,27 @@ void AffectedPartitions::Add(const MetadataImagePtr& before, const MetadataImage
 }
 
 bool AffectedPartitions::empty() const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   return changed_.empty() && gone_.empty() && !sweep_.is_due();
 }
 
 void AffectedPartitions::Take(size_t checks, std::vector<PartitionId>* found) {
   // The entry being scanned is out of its list, so that other threads may append meanwhile. Its rest returns to the
   // front.
-  const auto go_on = [&](auto& list) {
-    std::unique_lock<std::mutex> lock(mutex_);
+  const auto go_on = [&](auto member) {
+    RelockableLock lock(mutex_);
+    auto& list = this->*member;
     if (list.empty()) return false;
     auto first = std::move(list.front());
     list.pop_front();
-    lock.unlock();
+    lock.Unlock();
     checks -= std::min(checks, Scan(first, checks, found));
     if (checks > 0) return true;
-    lock.lock();
+    lock.Lock();
     list.push_front(std::move(first));
     return true;
   };
-  while (checks > 0 && (go_on(changed_) || go_on(gone_))) {
+  while (checks > 0 && (go_on(&AffectedPartitions::changed_) || go_on(&AffectedPartitions::gone_))) {
   }
   while (checks > 0) {
     const size_t taken = ContinueSweep(checks, found);
@@ -141,13 +142,13 @@ size_t AffectedPartitions::Scan(Gone& gone, size_t checks, std::vector<Partition
 }
 
 size_t AffectedPartitions::ContinueSweep(size_t checks, std::vector<PartitionId>* found) {
-  std::unique_lock<std::mutex> lock(mutex_);
+  RelockableLock lock(mutex_);
   if (!sweep_.is_due()) return 0;
   sweep_.has_begun = true;
   const MetadataImagePtr image = newest_;
   const Sweep sweep = sweep_;
   const uint64_t round = round_;
-  lock.unlock();
+  lock.Unlock();
 
   const metadata::TopicsState& topics = image->state().topics();
   PartitionSieve sieve(*image, self_, is_used_);
@@ -173,7 +174,7 @@ size_t AffectedPartitions::ContinueSweep(size_t checks, std::vector<PartitionId>
       return true;
     });
   }
-  lock.lock();
+  lock.Lock();
   const size_t progress = std::max<size_t>(taken, 1);
   if (round_ != round) return progress;
   if (stopped.has_value()) {

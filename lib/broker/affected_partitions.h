@@ -19,11 +19,11 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <mutex>
 #include <utility>
 #include <vector>
 
 #include "absl/container/btree_set.h"
+#include "base/mutex.h"
 #include "metadata/slot_set.h"
 #include "quorate/metadata.h"
 
@@ -80,13 +80,13 @@ class AffectedPartitions {
 
   const NodeId self_;
   const IsUsed is_used_;
-  mutable std::mutex mutex_;  // guards what follows
-  std::deque<Changed> changed_;
-  std::deque<Gone> gone_;
-  MetadataImagePtr newest_;
-  Sweep sweep_;
-  Sweep again_;         // changes that arrived during the current sweep
-  uint64_t round_ = 0;  // counts the images that restarted the sweep
+  mutable Mutex mutex_;
+  std::deque<Changed> changed_ QUORATE_GUARDED_BY(mutex_);
+  std::deque<Gone> gone_ QUORATE_GUARDED_BY(mutex_);
+  MetadataImagePtr newest_ QUORATE_GUARDED_BY(mutex_);
+  Sweep sweep_ QUORATE_GUARDED_BY(mutex_);
+  Sweep again_ QUORATE_GUARDED_BY(mutex_);         // changes that arrived during the current sweep
+  uint64_t round_ QUORATE_GUARDED_BY(mutex_) = 0;  // counts the images that restarted the sweep
 };
 
 }  // namespace quorate::broker

@@ -8,9 +8,9 @@
 #define QUORATE_BROKER_DAMAGE_RELAY_H_
 
 #include <functional>
-#include <mutex>
 #include <utility>
 
+#include "base/mutex.h"
 #include "journal/journal.h"
 
 namespace quorate::broker {
@@ -20,20 +20,20 @@ class DamageRelay {
   using Receiver = std::function<void(journal::PartitionKey)>;
 
   void Connect(Receiver receiver) {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     receiver_ = std::move(receiver);
   }
 
   void Report(journal::PartitionKey key) {
-    std::unique_lock<std::mutex> lock(mutex_);
+    RelockableLock lock(mutex_);
     const Receiver receiver = receiver_;
-    lock.unlock();
+    lock.Unlock();
     if (receiver) receiver(key);
   }
 
  private:
-  std::mutex mutex_;
-  Receiver receiver_;
+  Mutex mutex_;
+  Receiver receiver_ QUORATE_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate::broker

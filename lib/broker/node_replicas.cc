@@ -3,11 +3,11 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
+#include "base/mutex.h"
 #include "broker/coordinator/coordinator_shards.h"
 #include "broker/damage_relay.h"
 #include "broker/housekeeping.h"
@@ -77,17 +77,17 @@ class LentExecutor final : public Executor {
 
   void Post(Task task) override {
     {
-      std::lock_guard<std::mutex> lock(mutex_);
+      const MutexLock lock(mutex_);
       if (executor_ != nullptr) return executor_->Post(std::move(task));
     }
     std::move(task)();
   }
   TimerId PostAt(Instant when, Task task) override {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     return executor_ == nullptr ? kNever : executor_->PostAt(when, std::move(task));
   }
   bool Cancel(TimerId id) override {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     return executor_ != nullptr && executor_->Cancel(id);
   }
 
@@ -95,7 +95,7 @@ class LentExecutor final : public Executor {
   void End() {
     std::unique_ptr<Executor> ended;
     {
-      std::lock_guard<std::mutex> lock(mutex_);
+      const MutexLock lock(mutex_);
       ended = std::move(executor_);
     }
   }
@@ -103,8 +103,8 @@ class LentExecutor final : public Executor {
  private:
   static constexpr TimerId kNever = 1;
 
-  std::mutex mutex_;
-  std::unique_ptr<Executor> executor_;  // guarded by mutex_
+  Mutex mutex_;
+  std::unique_ptr<Executor> executor_ QUORATE_GUARDED_BY(mutex_);
 };
 
 std::shared_ptr<LogSink> SinkOrNone(std::shared_ptr<LogSink> sink) { return sink != nullptr ? sink : NullLogSink(); }

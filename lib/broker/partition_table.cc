@@ -124,7 +124,7 @@ PartitionTable::PartitionTable(std::shared_ptr<BrokerContext> context, SettingsO
 // ---- Finding ----
 
 PartitionTable::LookupResult PartitionTable::Find(absl::string_view topic, int32_t index) {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (closed_) return {.error = wire::kNotLeaderOrFollower};
   const auto known = names_.find(topic);
   if (known != names_.end()) return FindIn(known->second, index);
@@ -134,7 +134,7 @@ PartitionTable::LookupResult PartitionTable::Find(absl::string_view topic, int32
 }
 
 PartitionTable::LookupResult PartitionTable::Find(const TopicId& topic, int32_t index) {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (closed_) return {.error = wire::kNotLeaderOrFollower};
   const auto known = topics_.find(topic);
   if (known != topics_.end()) return FindIn(known->second, index);
@@ -196,12 +196,12 @@ std::vector<partition::Peer> PartitionTable::PeersOf(const PartitionInfo& info) 
 }
 
 MetadataImagePtr PartitionTable::image() const {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   return image_;
 }
 
 std::vector<std::shared_ptr<Partition>> PartitionTable::Partitions() const {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   std::vector<std::shared_ptr<Partition>> partitions;
   for (const auto& [id, topic] : topics_) {
     for (const std::shared_ptr<Partition>& partition : topic->partitions) {
@@ -212,7 +212,7 @@ std::vector<std::shared_ptr<Partition>> PartitionTable::Partitions() const {
 }
 
 std::vector<PartitionTable::Compacted> PartitionTable::CompactedPartitions() const {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   std::vector<Compacted> partitions;
   for (const auto& [id, topic] : topics_) {
     if (!topic->rules->settings.compact) continue;
@@ -224,7 +224,7 @@ std::vector<PartitionTable::Compacted> PartitionTable::CompactedPartitions() con
 }
 
 std::shared_ptr<const TopicRules> PartitionTable::RulesOf(const TopicId& topic) {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto known = topics_.find(topic);
   if (known != topics_.end()) return known->second->rules;
   const std::optional<TopicInfo> info = image_->FindTopic(topic);
@@ -238,7 +238,7 @@ std::optional<partition::Settings> PartitionTable::SettingsIn(const MetadataImag
 }
 
 MetadataImagePtr PartitionTable::ImageIfUnfenced() const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   const BrokerInfo* self = image_->FindBroker(context_->options.self);
   return !closed_ && self != nullptr && !self->fenced && self->epoch == epoch_ ? image_ : nullptr;
 }
@@ -247,7 +247,7 @@ MetadataImagePtr PartitionTable::ImageIfUnfenced() const {
 
 bool PartitionTable::IsUnaccounted(const journal::PartitionKey& key) const {
   const PartitionId id{TopicId(key.topic), key.partition};
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   return stored_topics_.contains(id.topic) && !seen_deleted_.contains(id.topic) && PartitionOf(id) == nullptr &&
          context_->journal->Has(key);
 }
@@ -261,7 +261,7 @@ bool PartitionTable::MustWaitForStrays(const TopicId& id, absl::string_view name
 }
 
 void PartitionTable::OnStraysSetAside() {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   stored_names_.clear();
   if (!std::exchange(waited_for_strays_, false)) return;
   UpdateAll();
@@ -271,7 +271,7 @@ void PartitionTable::OnStraysSetAside() {
 // ---- Dormant partitions ----
 
 bool PartitionTable::IsUsed(const TopicId& topic) const {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   return topics_.contains(topic) || stored_topics_.contains(topic);
 }
 
@@ -305,17 +305,20 @@ void PartitionTable::UpdateAll() {
 }
 
 bool PartitionTable::HasDormantIsrs() const {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   return dormant_isrs_.has_due();
 }
 
 std::vector<DormantIsrs::Entry> PartitionTable::TakeDormantIsrs(size_t checks) {
-  std::lock_guard<std::mutex> lock(mutex_);
-  return dormant_isrs_.Take(*image_, checks, [this](const PartitionId& id) { return PartitionOf(id) != nullptr; });
+  const MutexLock lock(mutex_);
+  return dormant_isrs_.Take(*image_, checks, [this](const PartitionId& id) {
+    mutex_.AssertHeld();
+    return PartitionOf(id) != nullptr;
+  });
 }
 
 void PartitionTable::RepeatDormantIsr(const PartitionId& id, bool is_void) {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   dormant_isrs_.Repeat(id, is_void);
 }
 
@@ -324,7 +327,7 @@ void PartitionTable::RepeatDormantIsr(const PartitionId& id, bool is_void) {
 void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) {
   absl::flat_hash_map<std::string, std::shared_ptr<Topic>> former_names;
   {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (closed_) return;
     const MetadataImagePtr before = std::exchange(image_, std::move(image));
     level_ = image_->quorate_version();
@@ -348,13 +351,13 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
 }
 
 void PartitionTable::OnSettingsChanged() {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   check_all_settings_ = true;
   Schedule();
 }
 
 void PartitionTable::SetBrokerEpoch(BrokerEpoch epoch) {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   epoch_ = epoch;
   CheckRegistration();
   Schedule();
@@ -362,7 +365,7 @@ void PartitionTable::SetBrokerEpoch(BrokerEpoch epoch) {
 
 void PartitionTable::Close() {
   {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     closed_ = true;
   }
   for (const std::shared_ptr<Partition>& partition : Partitions()) partition->Close(wire::kNotLeaderOrFollower, false);
@@ -389,7 +392,7 @@ bool PartitionTable::UpdateSome() {
     TopicId topic;
     bool has_partition = false;
     {
-      std::lock_guard<std::mutex> lock(mutex_);
+      const MutexLock lock(mutex_);
       if (closed_ || (to_update_.empty() && to_set_.empty())) {
         if (closed_ || (affected_.empty() && !check_all_partitions_ && !check_all_settings_)) {
           scheduled_ = false;
@@ -415,7 +418,7 @@ bool PartitionTable::UpdateSome() {
 void PartitionTable::TakeAffected() {
   bool check_all_partitions = false;
   {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     check_all_partitions = std::exchange(check_all_partitions_, false);
     if (std::exchange(check_all_settings_, false)) {
       to_set_.clear();
@@ -428,7 +431,7 @@ void PartitionTable::TakeAffected() {
     for (const std::shared_ptr<Partition>& partition : Partitions()) found.push_back(partition->id());
   }
   affected_.Take(kChecksPerSlice, &found);
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   to_update_.insert(to_update_.end(), found.begin(), found.end());
 }
 
@@ -439,7 +442,7 @@ void PartitionTable::Update(const PartitionId& id) {
   std::vector<partition::Peer> peers;
   bool is_ours = false;
   {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     partition = PartitionOf(id);
     info = image_->FindPartition(id.topic, id.partition);
     is_ours = info.has_value() && info->HasReplica(context_->options.self);
@@ -464,7 +467,7 @@ void PartitionTable::Update(const PartitionId& id) {
   if (partition != nullptr) {
     partition->Close(info.has_value() ? wire::kNotLeaderOrFollower : wire::kUnknownTopicOrPartition, false);
   }
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   Forget(id);
   info = image_->FindPartition(id.topic, id.partition);
   if (info.has_value() && info->HasReplica(context_->options.self)) return;  // assigned again; another update follows
@@ -496,7 +499,7 @@ void PartitionTable::UpdateSettings(const TopicId& id) {
   std::vector<std::shared_ptr<Partition>> partitions;
   partition::Settings now;
   {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     const auto found = topics_.find(id);
     const std::optional<TopicInfo> info = image_->FindTopic(id);
     if (found == topics_.end() || !info.has_value() || !settings_) return;

@@ -17,7 +17,6 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
@@ -28,6 +27,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/functional/function_ref.h"
 #include "absl/strings/string_view.h"
+#include "base/mutex.h"
 #include "broker/affected_partitions.h"
 #include "broker/partition.h"
 #include "partition/replica.h"
@@ -128,7 +128,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   [[nodiscard]] std::vector<Compacted> CompactedPartitions() const;
   // Null if the partition hasn't been needed yet.
   [[nodiscard]] std::shared_ptr<Partition> FindIfOpen(const PartitionId& id) const {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     return PartitionOf(id);
   }
   [[nodiscard]] std::shared_ptr<const TopicRules> RulesOf(const TopicId& topic);
@@ -166,18 +166,19 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   };
 
   // ---- With mutex_ held ----
-  LookupResult FindIn(const std::shared_ptr<Topic>& topic, int32_t index);
-  std::shared_ptr<Topic> TopicOf(const TopicInfo& info);
-  std::shared_ptr<Partition> MakePartition(Topic& topic, int32_t index, const PartitionInfo& info);
-  [[nodiscard]] std::shared_ptr<Partition> PartitionOf(const PartitionId& id) const;
-  void Forget(const PartitionId& id);
-  [[nodiscard]] std::vector<partition::Peer> PeersOf(const PartitionInfo& info) const;
-  [[nodiscard]] bool StaysDormant(const PartitionId& id, const PartitionInfo& info) const;
-  bool MustWaitToLead(const PartitionInfo& info);
-  bool MustWaitForStrays(const TopicId& id, absl::string_view name);
-  void CheckRegistration();
-  void UpdateAll();
-  void Schedule();
+  LookupResult FindIn(const std::shared_ptr<Topic>& topic, int32_t index) QUORATE_REQUIRES(mutex_);
+  std::shared_ptr<Topic> TopicOf(const TopicInfo& info) QUORATE_REQUIRES(mutex_);
+  std::shared_ptr<Partition> MakePartition(Topic& topic, int32_t index, const PartitionInfo& info)
+      QUORATE_REQUIRES(mutex_);
+  [[nodiscard]] std::shared_ptr<Partition> PartitionOf(const PartitionId& id) const QUORATE_REQUIRES(mutex_);
+  void Forget(const PartitionId& id) QUORATE_REQUIRES(mutex_);
+  [[nodiscard]] std::vector<partition::Peer> PeersOf(const PartitionInfo& info) const QUORATE_REQUIRES(mutex_);
+  [[nodiscard]] bool StaysDormant(const PartitionId& id, const PartitionInfo& info) const QUORATE_REQUIRES(mutex_);
+  bool MustWaitToLead(const PartitionInfo& info) QUORATE_REQUIRES(mutex_);
+  bool MustWaitForStrays(const TopicId& id, absl::string_view name) QUORATE_REQUIRES(mutex_);
+  void CheckRegistration() QUORATE_REQUIRES(mutex_);
+  void UpdateAll() QUORATE_REQUIRES(mutex_);
+  void Schedule() QUORATE_REQUIRES(mutex_);
 
   // ---- In the background ----
   void Work();
@@ -192,26 +193,27 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   std::atomic<bool> takes_records_{false};
   absl::flat_hash_set<TopicId> stored_topics_;  // in the journal at the start; never changes
 
-  mutable std::mutex mutex_;  // guards what follows
-  MetadataImagePtr image_ = MetadataImage::Empty();
-  absl::btree_map<TopicId, std::shared_ptr<Topic>> topics_;  // ordered, so that a seed repeats
-  absl::flat_hash_map<std::string, std::shared_ptr<Topic>> names_;
-  int16_t level_ = 0;  // of quorate.version, in image_
-  DormantIsrs dormant_isrs_;
-  AffectedPartitions affected_;        // changes not scanned yet; has its own lock
-  bool check_all_partitions_ = false;  // their topics may be gone
-  bool check_all_settings_ = false;
-  std::deque<PartitionId> to_update_;
-  std::deque<TopicId> to_set_;  // settings
-  bool scheduled_ = false;
-  bool closed_ = false;
-  BrokerEpoch epoch_ = kNoBrokerEpoch;
-  bool registered_ = false;      // image_ has had a registration of this incarnation
-  bool waited_to_lead_ = false;  // some partition has waited for that registration
+  mutable Mutex mutex_;
+  MetadataImagePtr image_ QUORATE_GUARDED_BY(mutex_) = MetadataImage::Empty();
+  absl::btree_map<TopicId, std::shared_ptr<Topic>> topics_
+      QUORATE_GUARDED_BY(mutex_);  // ordered, so that a seed repeats
+  absl::flat_hash_map<std::string, std::shared_ptr<Topic>> names_ QUORATE_GUARDED_BY(mutex_);
+  int16_t level_ QUORATE_GUARDED_BY(mutex_) = 0;  // of quorate.version, in image_
+  DormantIsrs dormant_isrs_ QUORATE_GUARDED_BY(mutex_);
+  AffectedPartitions affected_;                                   // changes not scanned yet; has its own lock
+  bool check_all_partitions_ QUORATE_GUARDED_BY(mutex_) = false;  // their topics may be gone
+  bool check_all_settings_ QUORATE_GUARDED_BY(mutex_) = false;
+  std::deque<PartitionId> to_update_ QUORATE_GUARDED_BY(mutex_);
+  std::deque<TopicId> to_set_ QUORATE_GUARDED_BY(mutex_);  // settings
+  bool scheduled_ QUORATE_GUARDED_BY(mutex_) = false;
+  bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
+  BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
+  bool registered_ QUORATE_GUARDED_BY(mutex_) = false;      // image_ has had a registration of this incarnation
+  bool waited_to_lead_ QUORATE_GUARDED_BY(mutex_) = false;  // some partition has waited for that registration
   // Until strays are set aside: the names of stored_topics_, and those of them whose deletion was seen.
-  absl::flat_hash_map<std::string, absl::flat_hash_set<TopicId>> stored_names_;
-  absl::flat_hash_set<TopicId> seen_deleted_;
-  bool waited_for_strays_ = false;  // some partition has waited for that
+  absl::flat_hash_map<std::string, absl::flat_hash_set<TopicId>> stored_names_ QUORATE_GUARDED_BY(mutex_);
+  absl::flat_hash_set<TopicId> seen_deleted_ QUORATE_GUARDED_BY(mutex_);
+  bool waited_for_strays_ QUORATE_GUARDED_BY(mutex_) = false;  // some partition has waited for that
 };
 
 }  // namespace quorate::broker

@@ -8,9 +8,9 @@
 
 #include <atomic>
 #include <map>
-#include <mutex>
 
 #include "absl/time/time.h"
+#include "base/mutex.h"
 #include "quorate/environment.h"
 #include "quorate/types.h"
 
@@ -24,19 +24,19 @@ class PeerContact {
 
   // A registered broker has probed this one.
   void OnProbe(NodeId from, Instant now) {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     probed_at_[from] = now;
   }
   [[nodiscard]] absl::Duration SinceProbe(NodeId from, Instant now) const {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     const auto found = probed_at_.find(from);
     return found == probed_at_.end() ? absl::InfiniteDuration() : now - found->second;
   }
 
  private:
   std::atomic<bool> isolated_{false};
-  mutable std::mutex mutex_;  // guards the one below
-  std::map<NodeId, Instant> probed_at_;
+  mutable Mutex mutex_;
+  std::map<NodeId, Instant> probed_at_ QUORATE_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate::broker

@@ -18,15 +18,13 @@ constexpr size_t kPipelinedBytesMax = 32u << 20;
 
 }  // namespace
 
-// A request in flight. The thread that completes it sets the outcome, which the connection's lock guards.
+// A request in flight. Any thread may complete it.
 class Connection::Request final : public Exchange {
  public:
-  enum class End : uint8_t { kNone, kAnswer, kNothing, kClose };
-
   Request(std::shared_ptr<Connection> connection, net::BudgetShare share)
       : connection_(std::move(connection)), share_(std::move(share)), bytes_(share_.bytes()) {}
 
-  void Respond(std::vector<BufferSlice> frame) override { Finish(End::kAnswer, std::move(frame), ""); }
+  void Respond(std::vector<BufferSlice> frame) override { Finish(End::kResponse, std::move(frame), ""); }
   void RespondWithNothing() override { Finish(End::kNothing, {}, ""); }
   void Close(absl::string_view why) override { Finish(End::kClose, {}, why); }
 
@@ -34,23 +32,14 @@ class Connection::Request final : public Exchange {
 
   const ApiTable::Row* row = nullptr;  // null: ApiVersions
 
-  // Guarded by the connection's lock.
+  // The outcome. Only the connection uses it, under its lock.
   End end = End::kNone;
   std::vector<BufferSlice> response;
   std::string why;
 
  private:
   void Finish(End how, std::vector<BufferSlice> frame, absl::string_view reason) {
-    {
-      const std::lock_guard<std::mutex> lock(connection_->mutex_);
-      // Each request completes once: the client would take a second response for that of its next request.
-      if (!QUORATE_INVARIANT(end == End::kNone, "ended=", static_cast<int>(end), " again=", static_cast<int>(how))) {
-        return;
-      }
-      end = how;
-      response = std::move(frame);
-      why = std::string(reason);
-    }
+    if (!connection_->Complete(this, how, std::move(frame), reason)) return;
     share_ = net::BudgetShare();
     connection_->OnEnded();
   }
@@ -65,21 +54,21 @@ class Connection::Request final : public Exchange {
 void Connection::Start(std::shared_ptr<net::FrameStream> stream, std::string first_bytes, Events events) {
   events_ = std::move(events);
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     stream_ = stream;
   }
   stream->Start(shared_from_this(), std::move(first_bytes));
 }
 
 void Connection::Finish() {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   finishing_ = true;
   held_ = nullptr;
   if (!closed_ && in_flight_.empty()) stream_->CloseWhenSent(absl::OkStatus());
 }
 
 void Connection::CloseNow() {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!closed_) stream_->Close(absl::CancelledError("the server stops"));
 }
 
@@ -87,7 +76,7 @@ void Connection::OnClosed(absl::Status why) {
   std::deque<std::shared_ptr<Request>> in_flight;
   std::shared_ptr<Request> held;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     closed_ = true;
     in_flight.swap(in_flight_);
     held.swap(held_);
@@ -134,11 +123,11 @@ bool Connection::OnFrame(net::Frame frame, net::BudgetShare share) {
     return false;
   }
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (finishing_) return false;
     if (!decoded.ok()) {
       // Close only after the responses to earlier requests.
-      request->end = Request::End::kClose;
+      request->end = End::kClose;
       request->why = std::string(decoded.status().message());
       BeginLocked(request);
     } else if (MayBeginLocked(*request)) {
@@ -208,7 +197,7 @@ void Connection::RunHeld() {
   std::shared_ptr<Request> request;
   std::shared_ptr<net::FrameStream> stream;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (held_ == nullptr || !MayBeginLocked(*held_)) return;
     request.swap(held_);
     BeginLocked(request);
@@ -220,18 +209,31 @@ void Connection::RunHeld() {
 
 // ---- Responses -----------------------------------------------------------------------------------------------
 
+bool Connection::Complete(Request* request, End how, std::vector<BufferSlice> frame, absl::string_view reason) {
+  const MutexLock lock(mutex_);
+  // Each request completes once: the client would take a second response for that of its next request.
+  if (!QUORATE_INVARIANT(request->end == End::kNone, "ended=", static_cast<int>(request->end),
+                         " again=", static_cast<int>(how))) {
+    return false;
+  }
+  request->end = how;
+  request->response = std::move(frame);
+  request->why = std::string(reason);
+  return true;
+}
+
 void Connection::OnEnded() {
   std::vector<std::shared_ptr<Request>> ended;  // destroyed without the lock
   std::shared_ptr<Request> refused;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     std::vector<BufferSlice> responses;
-    while (!closed_ && !in_flight_.empty() && in_flight_.front()->end != Request::End::kNone) {
+    while (!closed_ && !in_flight_.empty() && in_flight_.front()->end != End::kNone) {
       std::shared_ptr<Request> request = std::move(in_flight_.front());
       in_flight_.pop_front();
       QUORATE_INVARIANT(in_flight_bytes_ >= request->bytes(), "bytes=", request->bytes(), " of=", in_flight_bytes_);
       in_flight_bytes_ -= request->bytes();
-      if (request->end == Request::End::kClose) {
+      if (request->end == End::kClose) {
         finishing_ = true;
         refused = std::move(request);
         break;

@@ -15,11 +15,11 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "base/mutex.h"
 #include "kafka/handlers.h"
 #include "kafka/server.h"
 #include "net/frame_stream.h"
@@ -64,6 +64,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
 
  private:
   class Request;
+  enum class End : uint8_t { kNone, kResponse, kNothing, kClose };
 
   bool OnFrame(net::Frame frame, net::BudgetShare share) override;
   void OnClosed(absl::Status why) override;
@@ -74,8 +75,10 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   void RunHeld();
   void HandleApiVersions(const std::shared_ptr<Request>& request);
 
-  [[nodiscard]] bool MayBeginLocked(const Request& request) const;
-  void BeginLocked(const std::shared_ptr<Request>& request);
+  [[nodiscard]] bool MayBeginLocked(const Request& request) const QUORATE_REQUIRES(mutex_);
+  void BeginLocked(const std::shared_ptr<Request>& request) QUORATE_REQUIRES(mutex_);
+  // Stores the outcome of a request. False: it has one already.
+  bool Complete(Request* request, End how, std::vector<BufferSlice> frame, absl::string_view reason);
   // Called when a request completes. Sends the responses that are now due.
   void OnEnded();
   void Log(const wire::RequestHeader* header, absl::string_view why);
@@ -85,13 +88,13 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   net::IoThread* const thread_;
   Events events_;
 
-  std::mutex mutex_;  // guards what follows
-  std::shared_ptr<net::FrameStream> stream_;
-  std::deque<std::shared_ptr<Request>> in_flight_;  // in arrival order
-  size_t in_flight_bytes_ = 0;
-  std::shared_ptr<Request> held_;  // may not begin yet; reading pauses until it does
-  bool finishing_ = false;
-  bool closed_ = false;
+  Mutex mutex_;
+  std::shared_ptr<net::FrameStream> stream_ QUORATE_GUARDED_BY(mutex_);
+  std::deque<std::shared_ptr<Request>> in_flight_ QUORATE_GUARDED_BY(mutex_);  // in arrival order
+  size_t in_flight_bytes_ QUORATE_GUARDED_BY(mutex_) = 0;
+  std::shared_ptr<Request> held_ QUORATE_GUARDED_BY(mutex_);  // may not begin yet; reading pauses until it does
+  bool finishing_ QUORATE_GUARDED_BY(mutex_) = false;
+  bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace quorate::kafka

@@ -1,12 +1,12 @@
 #include "kafka/replica_client.h"
 
 #include <map>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/mutex.h"
 #include "kafka/client_connection.h"
 #include "kafka/handlers.h"
 #include "quorate/status.h"
@@ -83,10 +83,10 @@ class ClientImpl final : public ReplicaClient {
   net::IoThreads* const threads_;
   const ReplicaClientOptions options_;
 
-  std::mutex mutex_;  // guards what follows
-  std::map<Key, std::shared_ptr<ClientConnection>> connections_;
-  std::set<Key> reading_;  // lanes with a read in flight
-  bool stopped_ = false;
+  Mutex mutex_;
+  std::map<Key, std::shared_ptr<ClientConnection>> connections_ QUORATE_GUARDED_BY(mutex_);
+  std::set<Key> reading_ QUORATE_GUARDED_BY(mutex_);  // lanes with a read in flight
+  bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 
 std::optional<Endpoint> ClientImpl::Locate(NodeId broker) const {
@@ -100,7 +100,7 @@ std::optional<Endpoint> ClientImpl::Locate(NodeId broker) const {
 }
 
 std::shared_ptr<ClientConnection> ClientImpl::ConnectionTo(Key key) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (stopped_) return nullptr;
   std::shared_ptr<ClientConnection>& connection = connections_[key];
   if (connection != nullptr) return connection;
@@ -143,7 +143,7 @@ void ClientImpl::Read(NodeId leader, std::shared_ptr<const wire::FetchRequest> r
                       Done<wire::FetchResponse> done) {
   Key free{leader, Lane::kFirstRead};
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     int taken = 0;
     while (taken < kReadsMax && !reading_.insert(free).second) {
       free.second = static_cast<Lane>(static_cast<int>(Lane::kFirstRead) + ++taken);
@@ -158,7 +158,7 @@ void ClientImpl::Read(NodeId leader, std::shared_ptr<const wire::FetchRequest> r
       free, std::move(request), kFetchOldest, timeout,
       [this, free, done = std::move(done)](absl::StatusOr<broker::Received<wire::FetchResponse>> response) mutable {
         {
-          const std::lock_guard<std::mutex> lock(mutex_);
+          const MutexLock lock(mutex_);
           reading_.erase(free);
         }
         std::move(done)(std::move(response));
@@ -168,7 +168,7 @@ void ClientImpl::Read(NodeId leader, std::shared_ptr<const wire::FetchRequest> r
 void ClientImpl::Stop() {
   std::map<Key, std::shared_ptr<ClientConnection>> connections;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     stopped_ = true;
     connections.swap(connections_);
   }

@@ -3,11 +3,9 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <condition_variable>
 #include <functional>
 #include <list>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
@@ -16,6 +14,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/mutex.h"
 #include "kafka/connection.h"
 #include "net/descriptor_budget.h"
 #include "net/monotonic.h"
@@ -97,32 +96,32 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
   [[nodiscard]] bool IsBroker(absl::string_view client_id) const;
   // Returns the slot that the connection has from now on.
   Slot Identify(Connection* connection, bool of_cluster);
-  void ReleaseSlotLocked(Entry* entry);
+  void ReleaseSlotLocked(Entry* entry) QUORATE_REQUIRES(mutex_);
   void Forget(Connection* connection);
-  void CountRefusalLocked(const Entry& entry);
+  void CountRefusalLocked(const Entry& entry) QUORATE_REQUIRES(mutex_);
 
   net::IoThreads* const threads_;
   const std::shared_ptr<ServerState> state_;
   const net::DescriptorBudget descriptors_ = net::DescriptorBudget::OfProcess();
 
-  mutable std::mutex mutex_;  // guards what follows
-  std::map<Connection*, Entry> connections_;
-  ConnectionQuota clients_;
-  int cluster_connections_ = 0;
-  std::list<Connection*> unidentified_;                   // oldest first
-  std::vector<std::function<absl::Status()>> to_listen_;  // ports that wait for Listen
-  bool listening_;
+  mutable Mutex mutex_;
+  std::map<Connection*, Entry> connections_ QUORATE_GUARDED_BY(mutex_);
+  ConnectionQuota clients_ QUORATE_GUARDED_BY(mutex_);
+  int cluster_connections_ QUORATE_GUARDED_BY(mutex_) = 0;
+  std::list<Connection*> unidentified_ QUORATE_GUARDED_BY(mutex_);                   // oldest first
+  std::vector<std::function<absl::Status()>> to_listen_ QUORATE_GUARDED_BY(mutex_);  // ports that wait for Listen
+  bool listening_ QUORATE_GUARDED_BY(mutex_);
   struct Waiting {
     net::AcceptedConnection accepted;
     std::string listener;
     Listeners kind;
   };
-  std::vector<Waiting> waiting_;  // for Open
-  bool open_;
-  uint64_t taken_ = 0;
-  uint64_t refused_ = 0;
-  bool stopping_ = false;
-  std::condition_variable closed_;  // signalled when a connection is removed
+  std::vector<Waiting> waiting_ QUORATE_GUARDED_BY(mutex_);  // for Open
+  bool open_ QUORATE_GUARDED_BY(mutex_);
+  uint64_t taken_ QUORATE_GUARDED_BY(mutex_) = 0;
+  uint64_t refused_ QUORATE_GUARDED_BY(mutex_) = 0;
+  bool stopping_ QUORATE_GUARDED_BY(mutex_) = false;
+  CondVar closed_;  // signalled when a connection is removed
 };
 
 // One port. It may outlive the server, whose connections it then refuses.
@@ -161,19 +160,19 @@ std::shared_ptr<net::ConnectionHandler> ServerImpl::Listener(std::string name, L
 }
 
 std::optional<absl::Duration> ServerImpl::AdmitSilent(const std::string& address) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!clients_.Acquire(address)) return std::nullopt;
   return state_->options.idle_max;
 }
 
 void ServerImpl::ReleaseSilent(const std::string& address) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   clients_.Release(address);
 }
 
 absl::Status ServerImpl::ListenWhenReady(std::function<absl::Status()> listen) {
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (!listening_) {
       to_listen_.push_back(std::move(listen));
       return absl::OkStatus();
@@ -184,7 +183,7 @@ absl::Status ServerImpl::ListenWhenReady(std::function<absl::Status()> listen) {
 
 absl::Status ServerImpl::Listen() {
   // The lock is kept, so that no caller returns before the ports listen.
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   listening_ = true;
   absl::Status status;
   for (const auto& listen : std::exchange(to_listen_, {})) status.Update(listen());
@@ -194,7 +193,7 @@ absl::Status ServerImpl::Listen() {
 void ServerImpl::Open() {
   std::vector<Waiting> waiting;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     open_ = true;
     waiting.swap(waiting_);
   }
@@ -203,7 +202,7 @@ void ServerImpl::Open() {
 
 void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& listener, Listeners kind) {
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     const bool waits = !open_ && !stopping_ && kind == kBrokerListeners;
     if (waits && static_cast<int>(waiting_.size()) < clients_.total_max()) {
       waiting_.push_back({std::move(accepted), listener, kind});
@@ -214,7 +213,7 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
   net::IoThread* const thread = threads_->Next();
   const auto connection =
       std::make_shared<Connection>(state_, Connection::Where{listener, kind, accepted.peer}, thread);
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (stopping_) {
     ::close(accepted.fd);
     return;
@@ -262,7 +261,7 @@ bool ServerImpl::IsBroker(absl::string_view client_id) const {
 }
 
 ServerImpl::Slot ServerImpl::Identify(Connection* connection, bool of_cluster) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   Entry& entry = connections_.at(connection);
   const Slot before = entry.slot;
   if (before == Slot::kNone) return before;
@@ -310,28 +309,27 @@ void ServerImpl::CountRefusalLocked(const Entry& entry) {
 
 void ServerImpl::Forget(Connection* connection) {
   std::shared_ptr<Connection> last;  // destroyed without the lock
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = connections_.find(connection);
   ReleaseSlotLocked(&found->second);
   last = std::move(found->second.connection);
   connections_.erase(found);
-  closed_.notify_all();
+  closed_.NotifyAll();
 }
 
 void ServerImpl::Stop(absl::Duration grace) {
-  std::unique_lock<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   stopping_ = true;
   for (const Waiting& waiting : std::exchange(waiting_, {})) ::close(waiting.accepted.fd);
   for (const auto& [connection, entry] : connections_) connection->Finish();
-  const auto all_closed = [this] { return connections_.empty(); };
   const Instant end = net::MonotonicNow() + std::clamp(grace, absl::ZeroDuration(), absl::Hours(1));
-  if (closed_.wait_until(lock, net::ToTimePoint(end), all_closed)) return;
+  while (!connections_.empty() && net::MonotonicNow() < end) closed_.WaitFor(mutex_, end - net::MonotonicNow());
   for (const auto& [connection, entry] : connections_) connection->CloseNow();
-  closed_.wait(lock, all_closed);
+  while (!connections_.empty()) closed_.Wait(mutex_);
 }
 
 Server::Counters ServerImpl::counters() const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   return {taken_, refused_, state_->requests, state_->refused_requests, static_cast<int64_t>(connections_.size())};
 }
 

@@ -5,7 +5,7 @@
 namespace quorate::net {
 
 bool ByteBudget::EnterOrWait(const void* reader, bool in_frame, Task again) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   // Set before reading used_. Release reads the flag after changing used_, so one of the two sees the other.
   anybody_ = true;
   if (HasRoom() || above_ == reader) return true;
@@ -19,7 +19,7 @@ bool ByteBudget::EnterOrWait(const void* reader, bool in_frame, Task again) {
 
 void ByteBudget::EndFrame(const void* reader, BudgetShare* share) {
   if (!anybody_) return;
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (above_ != reader) return;
   QUORATE_INVARIANT(!share->above_, "bytes=", share->bytes());
   above_ = this;
@@ -29,7 +29,7 @@ void ByteBudget::EndFrame(const void* reader, BudgetShare* share) {
 void ByteBudget::Leave(const void* reader) {
   if (!anybody_) return;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (above_ != reader) return;
     above_ = nullptr;
   }
@@ -41,7 +41,7 @@ void ByteBudget::Release(size_t bytes, bool was_above) {
   const size_t used = used_.fetch_sub(bytes);
   QUORATE_INVARIANT(used >= bytes, "released=", bytes, " of=", used);
   if (was_above) {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     above_ = nullptr;
   }
   // Even if the budget is still full, another reader may exceed the limit now.
@@ -51,7 +51,7 @@ void ByteBudget::Release(size_t bytes, bool was_above) {
 void ByteBudget::Wake() {
   std::vector<Task> woken;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     woken.swap(waiting_);
     anybody_ = above_ != nullptr;
   }

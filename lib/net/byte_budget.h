@@ -12,10 +12,10 @@
 
 #include <atomic>
 #include <cstddef>
-#include <mutex>
 #include <utility>
 #include <vector>
 
+#include "base/mutex.h"
 #include "quorate/environment.h"
 
 namespace quorate::net {
@@ -48,9 +48,10 @@ class ByteBudget {
   const size_t limit_;
   std::atomic<size_t> used_{0};
   std::atomic<bool> anybody_{false};  // a reader waits or exceeds the limit; otherwise no lock is needed
-  std::mutex mutex_;                  // guards what follows
-  const void* above_ = nullptr;       // the reader that may exceed the limit; `this`: a share that did
-  std::vector<Task> waiting_;
+  Mutex mutex_;
+  const void* above_ QUORATE_GUARDED_BY(mutex_) =
+      nullptr;  // the reader that may exceed the limit; `this`: a share that did
+  std::vector<Task> waiting_ QUORATE_GUARDED_BY(mutex_);
 };
 
 // A part of the budget, given back when this is destroyed.

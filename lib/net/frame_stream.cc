@@ -10,11 +10,11 @@
 #include <atomic>
 #include <cerrno>
 #include <cstring>
-#include <mutex>
 #include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/mutex.h"
 #include "net/io_thread_impl.h"
 #include "net/monotonic.h"
 #include "net/output_queue.h"
@@ -54,11 +54,11 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   void Close(absl::Status why) override;
   void CloseWhenSent(absl::Status why) override;
   uint64_t unsent_bytes() const override {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     return output_.bytes();
   }
   void SetResponseBudget(std::shared_ptr<ResponseBudget> budget) override {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     charge_.MoveTo(std::move(budget));
   }
   Instant last_progress() const override { return Instant::FromNanos(last_write_); }
@@ -71,11 +71,11 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   std::shared_ptr<StreamImpl> Self() { return std::static_pointer_cast<StreamImpl>(shared_from_this()); }
 
   // With mutex_ held, so that the thread is still there.
-  void PostLocked(Task task) {
+  void PostLocked(Task task) QUORATE_REQUIRES(mutex_) {
     if (!closed_) thread_->Post(std::move(task));
   }
   void PostUnlessClosed(Task task) {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     PostLocked(std::move(task));
   }
 
@@ -103,8 +103,8 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   void Finish(absl::Status why);
 
   // ---- With mutex_ held ----
-  void WriteLocked();
-  void HangUpLocked();
+  void WriteLocked() QUORATE_REQUIRES(mutex_);
+  void HangUpLocked() QUORATE_REQUIRES(mutex_);
 
   IoThread* const thread_;
   IoThread::Impl* const io_;
@@ -128,21 +128,22 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   std::atomic<int64_t> last_activity_{0};
   std::atomic<int64_t> last_write_{0};
 
-  mutable std::mutex mutex_;  // guards what follows; the socket is closed under it
-  // Reset when the connection closes, because a late response may outlive the I/O thread.
+  mutable Mutex mutex_;
+  // Reset under the lock when the connection closes, because a late response may outlive the I/O thread. Only that
+  // thread resets it, and so reads it without the lock.
   std::optional<asio::posix::stream_descriptor> socket_;
-  OutputQueue output_;
+  OutputQueue output_ QUORATE_GUARDED_BY(mutex_);
   ResponseBudget::Charge charge_;  // its budget is set and read on the I/O thread
-  bool waits_writable_ = false;
-  bool closing_ = false;  // no more frames are delivered or accepted for sending
-  bool closed_ = false;
-  std::optional<absl::Status> close_when_sent_;
+  bool waits_writable_ QUORATE_GUARDED_BY(mutex_) = false;
+  bool closing_ QUORATE_GUARDED_BY(mutex_) = false;  // no more frames are delivered or accepted for sending
+  bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
+  std::optional<absl::Status> close_when_sent_ QUORATE_GUARDED_BY(mutex_);
 };
 
 // ---- Sending -------------------------------------------------------------------------------------------------
 
 void StreamImpl::Send(std::vector<BufferSlice> slices) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (closed_ || closing_) return;
   const bool idle = output_.bytes() == 0;
   output_.Add(std::move(slices));
@@ -179,7 +180,7 @@ void StreamImpl::WaitWritable() {
 
 void StreamImpl::OnWritable() {
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     waits_writable_ = false;
     if (closed_ || closing_) return;
     WriteLocked();
@@ -205,7 +206,7 @@ void StreamImpl::CheckOutput() {
   const Instant now = MonotonicNow();
   output_timer_ = thread_->PostAt(now + options_.stall_timeout / 2, [self = Self()] { self->CheckOutput(); });
   if (now - last_progress() >= options_.stall_timeout && charge_.budget()->IsUnderPressure()) return Evict();
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   output_.Detach();
 }
 
@@ -217,7 +218,7 @@ void StreamImpl::StopWatchingOutput() {
 
 void StreamImpl::Evict() {
   OutputQueue unsent;  // destroyed without the lock
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (output_.bytes() == 0) return;
   std::swap(unsent, output_);
   charge_.Set(0);
@@ -230,13 +231,13 @@ void StreamImpl::Evict() {
 // ---- Closing -------------------------------------------------------------------------------------------------
 
 void StreamImpl::Close(absl::Status why) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   closing_ = true;
   PostLocked([self = Self(), why = std::move(why)] { self->Finish(why); });
 }
 
 void StreamImpl::CloseWhenSent(absl::Status why) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (closing_ || close_when_sent_.has_value()) return;
   close_when_sent_ = std::move(why);
   if (output_.bytes() == 0) HangUpLocked();
@@ -267,7 +268,7 @@ void StreamImpl::HangUp(const absl::Status& why, Instant latest) {
 void StreamImpl::Finish(absl::Status why) {
   OutputQueue unsent;  // its buffers are released without the lock
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (closed_) return;
     closed_ = true;
     std::swap(unsent, output_);
@@ -371,7 +372,7 @@ bool StreamImpl::Deliver() {
         partial_.bytes() > 0 ? std::move(partial_) : BudgetShare(options_.budget, (*frame)->bytes.size());
     if (options_.budget != nullptr) options_.budget->EndFrame(this, &share);
     if (!receiver_->OnFrame(*std::move(*frame), std::move(share))) StopReading(Stop::kReceiver);
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (closing_) return false;
   }
   if (!backlog_.empty()) std::string().swap(backlog_);
@@ -390,7 +391,7 @@ void StreamImpl::StopReading(Stop why) {
 
 bool StreamImpl::OutputIsInTheWay() {
   if (!options_.waits_for_output) return false;
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (output_.bytes() == 0 && !closing_) return false;
   StopReading(Stop::kOutput);
   return true;

@@ -30,7 +30,7 @@ void CoordinatorShards::Handle(int32_t partition, groups::Caller caller, groups:
   std::shared_ptr<CoordinatorShard> shard;
   bool has_topic = false;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     const auto found = shards_.find(partition);
     if (found != shards_.end()) shard = found->second;
     has_topic = topic_ != TopicId() || stopped_;
@@ -44,7 +44,7 @@ void CoordinatorShards::Handle(int32_t partition, groups::Caller caller, groups:
 }
 
 std::vector<int32_t> CoordinatorShards::Led() const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   std::vector<int32_t> led;
   for (const auto& [partition, shard] : shards_) led.push_back(partition);
   return led;
@@ -70,7 +70,7 @@ bool CoordinatorShards::IsComplete(const MetadataImage& image) const {
 
 void CoordinatorShards::SetBrokerEpoch(BrokerEpoch epoch) {
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (complete_ || epoch == kNoBrokerEpoch) return;
     epoch_ = epoch;
   }
@@ -82,7 +82,7 @@ void CoordinatorShards::OnMetadata(const MetadataDelta& delta) {
   Shards without_topic;
   Shards all;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     const MetadataImagePtr image = context_->table->image();
     if (stopped_ || (!complete_ && !IsComplete(*image))) return;
     complete_ = true;
@@ -93,6 +93,7 @@ void CoordinatorShards::OnMetadata(const MetadataDelta& delta) {
     topic_ = id;
     if (topic.has_value() && (is_new || delta.everything)) {
       image->ForEachPartition(id, [&](const PartitionId& partition, const PartitionInfo& info) {
+        mutex_.AssertHeld();
         CollectChange(partition.partition, &info, &changes);
         return true;
       });
@@ -124,7 +125,7 @@ void CoordinatorShards::LoadAllLater() {
     if (self == nullptr) return;
     Shards all;
     {
-      const std::lock_guard<std::mutex> lock(self->mutex_);
+      const MutexLock lock(self->mutex_);
       if (self->stopped_) return;
       all = self->shards_;
     }
@@ -136,7 +137,7 @@ void CoordinatorShards::LoadAllLater() {
 void CoordinatorShards::Stop() {
   Shards all;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     stopped_ = true;
     all.swap(shards_);
   }

@@ -12,10 +12,10 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <utility>
 #include <vector>
 
+#include "base/mutex.h"
 #include "broker/coordinator/coordinator_shard.h"
 
 namespace quorate::broker {
@@ -46,18 +46,21 @@ class CoordinatorShards final : public GroupCoordinators, public std::enable_sha
   };
 
   // ---- With mutex_ held ----
-  [[nodiscard]] bool IsComplete(const MetadataImage& image) const;
-  void CollectChange(int32_t partition, const PartitionInfo* info, std::vector<Change>* changes);
+  [[nodiscard]] bool IsComplete(const MetadataImage& image) const QUORATE_REQUIRES(mutex_);
+  void CollectChange(int32_t partition, const PartitionInfo* info, std::vector<Change>* changes)
+      QUORATE_REQUIRES(mutex_);
+
+
   void LoadAllLater();
 
   const std::shared_ptr<const GroupContext> context_;
 
-  mutable std::mutex mutex_;  // guards what follows
-  BrokerEpoch epoch_ = kNoBrokerEpoch;
-  bool complete_ = false;  // IsComplete has held for some image
-  TopicId topic_;          // none: there is no such topic
-  Shards shards_;
-  bool stopped_ = false;
+  mutable Mutex mutex_;
+  BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
+  bool complete_ QUORATE_GUARDED_BY(mutex_) = false;  // IsComplete has held for some image
+  TopicId topic_ QUORATE_GUARDED_BY(mutex_);          // none: there is no such topic
+  Shards shards_ QUORATE_GUARDED_BY(mutex_);
+  bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace quorate::broker

@@ -5,7 +5,7 @@ namespace quorate::broker {
 MetadataImagePtr MetadataLease::ImageWithin(absl::Duration age) const {
   std::optional<Grant> grant;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     grant = grant_;
   }
   if (!grant.has_value() || context_->clock->Now() - grant->since >= age ||
@@ -18,7 +18,7 @@ MetadataImagePtr MetadataLease::ImageWithin(absl::Duration age) const {
 
 void MetadataLease::WhenCurrent(Task task) {
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (stopped_) return;
     waiting_.push_back(std::move(task));
     if (waiting_.size() > 1) return;
@@ -28,7 +28,7 @@ void MetadataLease::WhenCurrent(Task task) {
 
 void MetadataLease::Stop() {
   std::vector<Task> dropped;
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   stopped_ = true;
   grant_.reset();
   dropped.swap(waiting_);
@@ -48,7 +48,7 @@ void MetadataLease::Renew() {
 
 void MetadataLease::OnBarrier(Grant grant, const absl::StatusOr<Offset>& barrier) {
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (stopped_) return;
     if (barrier.ok()) {
       grant.barrier = *barrier;
@@ -66,7 +66,7 @@ void MetadataLease::OnBarrier(Grant grant, const absl::StatusOr<Offset>& barrier
 void MetadataLease::RunWaiting() {
   std::vector<Task> tasks;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     tasks.swap(waiting_);
   }
   for (Task& task : tasks) std::move(task)();

@@ -13,11 +13,11 @@
 
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "base/mutex.h"
 #include "broker/partition_table.h"
 
 namespace quorate::broker {
@@ -56,10 +56,10 @@ class MetadataLease : public std::enable_shared_from_this<MetadataLease> {
   const std::shared_ptr<PartitionTable> table_;
   const Barrier barrier_;
 
-  mutable std::mutex mutex_;  // guards what follows
-  std::optional<Grant> grant_;
-  std::vector<Task> waiting_;  // not empty: a renewal is in flight or scheduled
-  bool stopped_ = false;
+  mutable Mutex mutex_;
+  std::optional<Grant> grant_ QUORATE_GUARDED_BY(mutex_);
+  std::vector<Task> waiting_ QUORATE_GUARDED_BY(mutex_);  // not empty: a renewal is in flight or scheduled
+  bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace quorate::broker

@@ -213,7 +213,7 @@ std::shared_ptr<Fetchers> Fetchers::Make(std::shared_ptr<BrokerContext> context,
 void Fetchers::SetBrokerEpoch(BrokerEpoch epoch) {
   std::vector<NodeId> leaders;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (epoch == kNoBrokerEpoch) return;
     const bool is_new = std::exchange(epoch_, epoch) != epoch;
     for (const auto& [id, leader] : leaders_) {
@@ -227,7 +227,7 @@ void Fetchers::SetBrokerEpoch(BrokerEpoch epoch) {
 
 void Fetchers::Stop() {
   absl::btree_map<PartitionId, Follower> followers;  // releases the partitions without the lock
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   stopped_ = true;
   followers.swap(followers_);
 }
@@ -246,7 +246,7 @@ void Fetchers::OnChange(const std::shared_ptr<Partition>& partition, const Repli
   NodeId leader;
   bool is_lost = false;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (stopped_) return;
     auto found = followers_.find(partition->id());
     if (found == followers_.end()) {
@@ -341,7 +341,7 @@ void Fetchers::SendDue(NodeId id) {
   while (true) {
     FetchSessionClient::NumberedRequest request;
     {
-      const std::lock_guard<std::mutex> lock(mutex_);
+      const MutexLock lock(mutex_);
       Leader& leader = LeaderOf(id);
       const Instant now = context_->clock->Now();
       const Instant when = NextRequestAt(leader);
@@ -360,7 +360,7 @@ void Fetchers::SendDue(NodeId id) {
                     [self = shared_from_this(), id, number = request.number](auto response) {
                       self->OnResponse(id, number, std::move(response));
                     });
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     LeaderOf(id).sending = false;
   }
 }
@@ -372,7 +372,7 @@ void Fetchers::ArmTimer(NodeId id, Leader& leader, Instant when) {
     const std::shared_ptr<Fetchers> self = weak.lock();
     if (self == nullptr) return;
     {
-      const std::lock_guard<std::mutex> lock(self->mutex_);
+      const MutexLock lock(self->mutex_);
       Instant& timer_at = self->LeaderOf(id).timer_at;
       if (timer_at == when) timer_at = Instant::Infinite();
     }
@@ -387,7 +387,7 @@ void Fetchers::WaitForSpace() {
     if (self == nullptr) return;
     std::vector<NodeId> leaders;
     {
-      const std::lock_guard<std::mutex> lock(self->mutex_);
+      const MutexLock lock(self->mutex_);
       self->waiting_for_space_ = false;
       for (const auto& [id, leader] : self->leaders_) leaders.push_back(id);
     }
@@ -398,7 +398,7 @@ void Fetchers::WaitForSpace() {
 void Fetchers::RequestOffsets(NodeId id) {
   std::vector<LeaderRangeLookup::Entry> entries;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     Leader& leader = LeaderOf(id);
     if (stopped_ || leader.requesting_offsets || leader.lost.empty()) return;
     leader.requesting_offsets = true;
@@ -411,12 +411,12 @@ void Fetchers::RequestOffsets(NodeId id) {
   }
   LeaderRangeLookup::Hooks hooks;
   hooks.is_stopped = [self = shared_from_this()] {
-    const std::lock_guard<std::mutex> lock(self->mutex_);
+    const MutexLock lock(self->mutex_);
     return self->stopped_;
   };
   hooks.done = [self = shared_from_this(), id] {
     {
-      const std::lock_guard<std::mutex> lock(self->mutex_);
+      const MutexLock lock(self->mutex_);
       self->LeaderOf(id).requesting_offsets = false;
     }
     self->RequestOffsets(id);
@@ -431,7 +431,7 @@ void Fetchers::OnResponse(NodeId id, uint64_t number, absl::StatusOr<Received<wi
   std::vector<Delivery> deliveries;
   absl::Status problem = reply.status();
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     Leader& leader = LeaderOf(id);
     QUORATE_INVARIANT(leader.in_flight > 0, "leader=", id.value(), " request=", number);
     --leader.in_flight;

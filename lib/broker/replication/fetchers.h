@@ -24,10 +24,10 @@
 
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <vector>
 
 #include "absl/container/btree_map.h"
+#include "base/mutex.h"
 #include "broker/partition.h"
 #include "broker/replication/fetch_session_client.h"
 #include "broker/replication/replica_channel.h"
@@ -84,17 +84,18 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
       : context_(std::move(context)), channel_(channel) {}
 
   // ---- With mutex_ held ----
-  Leader& LeaderOf(NodeId id);
-  void Update(Follower& follower, const PartitionId& id, const partition::Replica& replica);
-  void Leave(Follower& follower, const PartitionId& id);
-  void SetWriting(Follower& follower, bool writing);
-  void ResumeAt(Instant when, const std::shared_ptr<Partition>& partition);
+  Leader& LeaderOf(NodeId id) QUORATE_REQUIRES(mutex_);
+  void Update(Follower& follower, const PartitionId& id, const partition::Replica& replica) QUORATE_REQUIRES(mutex_);
+  void Leave(Follower& follower, const PartitionId& id) QUORATE_REQUIRES(mutex_);
+  void SetWriting(Follower& follower, bool writing) QUORATE_REQUIRES(mutex_);
+  void ResumeAt(Instant when, const std::shared_ptr<Partition>& partition) QUORATE_REQUIRES(mutex_);
   // When the next request may be sent; infinite while none is needed.
-  [[nodiscard]] Instant NextRequestAt(const Leader& leader) const;
-  void ArmTimer(NodeId id, Leader& leader, Instant when);
-  void WaitForSpace();
+  [[nodiscard]] Instant NextRequestAt(const Leader& leader) const QUORATE_REQUIRES(mutex_);
+  void ArmTimer(NodeId id, Leader& leader, Instant when) QUORATE_REQUIRES(mutex_);
+  void WaitForSpace() QUORATE_REQUIRES(mutex_);
   // Splits a response into one delivery per partition.
-  std::vector<Delivery> Sort(NodeId id, Leader& leader, uint64_t number, const wire::FetchResponse& response);
+  std::vector<Delivery> Sort(NodeId id, Leader& leader, uint64_t number, const wire::FetchResponse& response)
+      QUORATE_REQUIRES(mutex_);
 
   // ---- Without mutex_ ----
   void SendDue(NodeId id);
@@ -105,12 +106,12 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   const std::shared_ptr<BrokerContext> context_;
   ReplicaChannel* const channel_;
 
-  std::mutex mutex_;  // guards what follows
-  absl::btree_map<PartitionId, Follower> followers_;
-  absl::btree_map<NodeId, std::unique_ptr<Leader>> leaders_;
-  BrokerEpoch epoch_ = kNoBrokerEpoch;
-  bool waiting_for_space_ = false;
-  bool stopped_ = false;
+  Mutex mutex_;
+  absl::btree_map<PartitionId, Follower> followers_ QUORATE_GUARDED_BY(mutex_);
+  absl::btree_map<NodeId, std::unique_ptr<Leader>> leaders_ QUORATE_GUARDED_BY(mutex_);
+  BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
+  bool waiting_for_space_ QUORATE_GUARDED_BY(mutex_) = false;
+  bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace quorate::broker

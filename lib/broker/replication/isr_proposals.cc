@@ -76,7 +76,7 @@ IsrProposals::IsrProposals(std::shared_ptr<BrokerContext> context, ControllerCha
 
 void IsrProposals::OnChange(const std::shared_ptr<Partition>& partition) {
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (stopped_) return;
     leaders_[partition->id()].partition = partition;
     due_.insert(partition->id());
@@ -86,7 +86,7 @@ void IsrProposals::OnChange(const std::shared_ptr<Partition>& partition) {
 
 void IsrProposals::SetBrokerEpoch(BrokerEpoch epoch) {
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (epoch_ == epoch) return;
     epoch_ = epoch;
     not_before_ = Instant();
@@ -97,7 +97,7 @@ void IsrProposals::SetBrokerEpoch(BrokerEpoch epoch) {
 
 void IsrProposals::OnControllerChanged() {
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     not_before_ = Instant();
     failures_ = 0;
   }
@@ -106,7 +106,7 @@ void IsrProposals::OnControllerChanged() {
 
 void IsrProposals::Stop() {
   absl::btree_map<PartitionId, Leader> leaders;  // releases the partitions without the lock
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   stopped_ = true;
   leaders.swap(leaders_);
   due_.clear();
@@ -129,7 +129,7 @@ void IsrProposals::ArmTimer(Instant when) {
 
 void IsrProposals::OnTimer(Instant when) {
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (timer_at_ == when) timer_at_ = Instant::Infinite();
     const Instant now = context_->clock->Now();
     while (!later_.empty() && later_.begin()->first <= now) due_.insert(later_.extract(later_.begin()).value().second);
@@ -140,7 +140,7 @@ void IsrProposals::OnTimer(Instant when) {
 
 void IsrProposals::CheckLag() {
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     checks_lag_ = false;
     PollAll();
   }
@@ -152,7 +152,7 @@ void IsrProposals::CheckLag() {
 void IsrProposals::SendDue() {
   auto round = std::make_shared<Round>();
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (stopped_ || busy_ || epoch_ == kNoBrokerEpoch) return;
     const Instant now = context_->clock->Now();
     if (due_.empty() && !HasDormantDue(now)) return;
@@ -204,11 +204,12 @@ void IsrProposals::Send(const std::shared_ptr<Round>& round) {
   const InvariantWatch watch(context_.get(), "ISR proposals");
   AlterPartitionRequest request{.broker = context_->options.self, .epoch = round->epoch, .partitions = {}};
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (stopped_) return;
     QUORATE_INVARIANT(busy_ && round->pending == 0, "partitions=", round->entries.size());
     round->sent_at = context_->clock->Now();
     std::erase_if(round->entries, [&](const Round::Entry& entry) {
+      mutex_.AssertHeld();
       const PartitionId& id = entry.partition->id();
       // If it is due again, it may have begun to lead meanwhile.
       if (!entry.leads && !due_.contains(id)) leaders_.erase(id);
@@ -240,7 +241,7 @@ void IsrProposals::OnResponse(const std::shared_ptr<Round>& round, absl::StatusO
   const Instant now = context_->clock->Now();
   std::vector<bool> notifies(round->entries.size());
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     QUORATE_INVARIANT(busy_, "answered=", round->entries.size());  // one request at a time
     busy_ = false;
     failures_ = 0;
@@ -287,7 +288,7 @@ void IsrProposals::OnFailure(const Round& round, const absl::Status& why) {
   const Instant now = context_->clock->Now();
   bool is_first = false;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     busy_ = false;
     if (stopped_) return;
     for (const Round::Entry& entry : round.entries) {

@@ -29,13 +29,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <utility>
 #include <vector>
 
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
+#include "base/mutex.h"
 #include "broker/lifecycle/controller_channel.h"
 #include "broker/partition.h"
 #include "broker/partition_table.h"
@@ -78,12 +78,12 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
                std::shared_ptr<PartitionTable> table);
 
   // ---- With mutex_ held ----
-  void PollAll();
-  void ArmTimer(Instant when);
-  bool HasDormantDue(Instant now);
-  void OnDormantOutcomes(const Round& round, const AlterPartitionResponse& reply, Instant now);
+  void PollAll() QUORATE_REQUIRES(mutex_);
+  void ArmTimer(Instant when) QUORATE_REQUIRES(mutex_);
+  bool HasDormantDue(Instant now) QUORATE_REQUIRES(mutex_);
+  void OnDormantOutcomes(const Round& round, const AlterPartitionResponse& reply, Instant now) QUORATE_REQUIRES(mutex_);
   // False if it has to wait.
-  bool MayPropose(const PartitionId& id, const Proposal& proposal, Instant now);
+  bool MayPropose(const PartitionId& id, const Proposal& proposal, Instant now) QUORATE_REQUIRES(mutex_);
 
   // ---- Without mutex_ ----
   void SendDue();
@@ -98,20 +98,21 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   const std::shared_ptr<PartitionTable> table_;
   const absl::Duration request_timeout_;
 
-  std::mutex mutex_;  // guards what follows
-  absl::btree_map<PartitionId, Leader> leaders_;
-  absl::btree_set<PartitionId> due_;  // leaders to poll for a proposal
-  std::set<std::pair<Instant, PartitionId>> later_;
-  Instant timer_at_ = Instant::Infinite();
-  bool checks_lag_ = false;  // its timer runs
-  BrokerEpoch epoch_ = kNoBrokerEpoch;
-  bool busy_ = false;  // with a round
-  Instant not_before_;
-  int failures_ = 0;  // in a row
-  Instant dormant_not_before_;
-  int dormant_refusals_ = 0;         // consecutive requests with refusals
-  Instant dormant_uncertain_until_;  // as in Leader, and for every leader, since any may have inherited its proposal
-  bool stopped_ = false;
+  Mutex mutex_;
+  absl::btree_map<PartitionId, Leader> leaders_ QUORATE_GUARDED_BY(mutex_);
+  absl::btree_set<PartitionId> due_ QUORATE_GUARDED_BY(mutex_);  // leaders to poll for a proposal
+  std::set<std::pair<Instant, PartitionId>> later_ QUORATE_GUARDED_BY(mutex_);
+  Instant timer_at_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();
+  bool checks_lag_ QUORATE_GUARDED_BY(mutex_) = false;  // its timer runs
+  BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
+  bool busy_ QUORATE_GUARDED_BY(mutex_) = false;  // with a round
+  Instant not_before_ QUORATE_GUARDED_BY(mutex_);
+  int failures_ QUORATE_GUARDED_BY(mutex_) = 0;  // in a row
+  Instant dormant_not_before_ QUORATE_GUARDED_BY(mutex_);
+  int dormant_refusals_ QUORATE_GUARDED_BY(mutex_) = 0;  // consecutive requests with refusals
+  Instant dormant_uncertain_until_
+      QUORATE_GUARDED_BY(mutex_);  // as in Leader, and for every leader, since any may have inherited its proposal
+  bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace quorate::broker

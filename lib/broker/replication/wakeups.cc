@@ -17,7 +17,7 @@ constexpr absl::Duration kTimeToWakeAllMax = absl::Seconds(5);
 void Wakeups::OnChange(const std::shared_ptr<Partition>& partition, const partition::Replica& replica) {
   for (const NodeId id : replica.FollowersToWake()) {
     {
-      const std::lock_guard<std::mutex> lock(mutex_);
+      const MutexLock lock(mutex_);
       if (stopped_) return;
       Follower& follower = followers_[id];
       if (!follower.called.insert(partition->id()).second) continue;
@@ -30,7 +30,7 @@ void Wakeups::OnChange(const std::shared_ptr<Partition>& partition, const partit
 void Wakeups::Start() {
   std::vector<NodeId> ids;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     started_ = true;
     for (const auto& [id, follower] : followers_) ids.push_back(id);
   }
@@ -39,7 +39,7 @@ void Wakeups::Start() {
 
 void Wakeups::Stop() {
   absl::btree_map<NodeId, Follower> followers;  // releases the partitions without the lock
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   stopped_ = true;
   followers.swap(followers_);
 }
@@ -47,7 +47,7 @@ void Wakeups::Stop() {
 void Wakeups::SendDue(NodeId id) {
   std::vector<Call> calls;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (!started_ || stopped_) return;
     Follower& follower = followers_[id];
     if (follower.busy || follower.due.empty()) return;
@@ -77,7 +77,7 @@ void Wakeups::SendDue(NodeId id) {
 void Wakeups::OnResponse(NodeId id, std::vector<Call> calls) {
   absl::Duration needed;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (stopped_) return;
     Follower& follower = followers_[id];
     follower.busy = false;
@@ -98,7 +98,7 @@ void Wakeups::OnResponse(NodeId id, std::vector<Call> calls) {
 
 void Wakeups::RepeatIfSilent(NodeId id, Call call, const partition::Replica& replica) {
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (stopped_) return;
     Follower& follower = followers_[id];
     if (!partition::Contains(replica.FollowersToWake(), id)) {

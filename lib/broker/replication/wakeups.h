@@ -15,12 +15,12 @@
 
 #include <deque>
 #include <memory>
-#include <mutex>
 #include <utility>
 #include <vector>
 
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
+#include "base/mutex.h"
 #include "broker/partition.h"
 #include "broker/replication/replica_channel.h"
 
@@ -56,10 +56,10 @@ class Wakeups : public std::enable_shared_from_this<Wakeups> {
   const std::shared_ptr<BrokerContext> context_;
   ReplicaChannel* const channel_;
 
-  std::mutex mutex_;  // guards what follows
-  absl::btree_map<NodeId, Follower> followers_;
-  bool started_ = false;
-  bool stopped_ = false;
+  Mutex mutex_;
+  absl::btree_map<NodeId, Follower> followers_ QUORATE_GUARDED_BY(mutex_);
+  bool started_ QUORATE_GUARDED_BY(mutex_) = false;
+  bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace quorate::broker

@@ -47,7 +47,7 @@ void FetchSessionCache::Fetch(const CallContext& context, int16_t version, wire:
   std::shared_ptr<FetchSession> evicted;
   wire::ErrorCode error = wire::kNone;
   {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (epoch > 0) {
       call.incremental = true;
       call.session_id = request.session_id;
@@ -143,14 +143,14 @@ std::shared_ptr<FetchSession> FetchSessionCache::MakeSession(int32_t id) {
 }
 
 void FetchSessionCache::Remove(int32_t id) {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   sessions_.erase(id);
 }
 
 void FetchSessionCache::Stop() {
   absl::btree_map<int32_t, Entry> sessions;
   {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     stopped_ = true;
     sessions.swap(sessions_);
   }

@@ -10,9 +10,9 @@
 
 #include <cstdint>
 #include <memory>
-#include <mutex>
 
 #include "absl/container/btree_map.h"
+#include "base/mutex.h"
 #include "broker/serve/fetch_session.h"
 #include "quorate/environment.h"
 
@@ -39,11 +39,13 @@ class FetchSessionCache : public std::enable_shared_from_this<FetchSessionCache>
 
   // ---- With mutex_ held ----
   // Finds the session of an incremental request, or returns the error.
-  wire::ErrorCode Continue(int16_t version, const wire::FetchRequest& request, std::shared_ptr<FetchSession>* session);
+  wire::ErrorCode Continue(int16_t version, const wire::FetchRequest& request, std::shared_ptr<FetchSession>* session)
+      QUORATE_REQUIRES(mutex_);
   // Returns the new session's id, or 0 if the cache is full.
-  int32_t Begin(bool by_id, NodeId follower, size_t partitions, std::shared_ptr<FetchSession>* session);
-  void EvictSessionOf(NodeId follower);
-  bool EvictFor(bool follower, size_t partitions);
+  int32_t Begin(bool by_id, NodeId follower, size_t partitions, std::shared_ptr<FetchSession>* session)
+      QUORATE_REQUIRES(mutex_);
+  void EvictSessionOf(NodeId follower) QUORATE_REQUIRES(mutex_);
+  bool EvictFor(bool follower, size_t partitions) QUORATE_REQUIRES(mutex_);
 
   [[nodiscard]] std::shared_ptr<FetchSession> MakeSession(int32_t id);
   void Remove(int32_t id);
@@ -52,10 +54,10 @@ class FetchSessionCache : public std::enable_shared_from_this<FetchSessionCache>
   const std::shared_ptr<PartitionTable> table_;
   Random* const random_;
 
-  std::mutex mutex_;  // guards what follows
-  absl::btree_map<int32_t, Entry> sessions_;
-  std::shared_ptr<FetchSession> evicted_;  // to be closed without the lock
-  bool stopped_ = false;
+  Mutex mutex_;
+  absl::btree_map<int32_t, Entry> sessions_ QUORATE_GUARDED_BY(mutex_);
+  std::shared_ptr<FetchSession> evicted_ QUORATE_GUARDED_BY(mutex_);  // to be closed without the lock
+  bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace quorate::broker

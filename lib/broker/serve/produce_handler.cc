@@ -99,7 +99,7 @@ NewBatch ToStore(const wire::Batch& batch, const wire::AcceptedBatch& accepted, 
 
 void RefusedBatches::Add(Instant now, size_t partition, const wire::BatchHeader& batch) {
   if (batch.producer_id < 0) return;
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   until_ = now + kRefusalMemory;
   active_.store(true, std::memory_order_release);
   const Key key{partition, batch.producer_id, batch.producer_epoch};
@@ -117,7 +117,7 @@ void RefusedBatches::Add(Instant now, size_t partition, const wire::BatchHeader&
 
 bool RefusedBatches::HasPredecessor(Instant now, size_t partition, const wire::BatchHeader& batch) {
   if (batch.producer_id < 0) return false;
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (now >= until_) {
     refusals_.clear();
     active_.store(false, std::memory_order_release);
@@ -181,7 +181,7 @@ void ProduceHandler::Produce(const CallContext& context, int16_t version, Produc
             std::move(request), std::move(frame), std::move(respond)};
   if (!holds_.load(std::memory_order_acquire) && context_->journal->HasRoom()) return Take(std::move(call));
   {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     held_.push_back(std::move(call));
     if (holds_.exchange(true, std::memory_order_acq_rel)) return;
   }
@@ -192,7 +192,7 @@ void ProduceHandler::TakeHeld() {
   while (true) {
     std::optional<Call> next;
     {
-      std::lock_guard<std::mutex> lock(mutex_);
+      const MutexLock lock(mutex_);
       if (held_.empty()) {
         holds_.store(false, std::memory_order_release);
         return;
@@ -210,7 +210,7 @@ void ProduceHandler::TakeHeld() {
 void ProduceHandler::Stop() {
   std::deque<Call> held;
   {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     stopped_ = true;
     held.swap(held_);
   }

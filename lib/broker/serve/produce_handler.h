@@ -14,13 +14,13 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <tuple>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
+#include "base/mutex.h"
 #include "broker/partition_table.h"
 #include "broker/replicas.h"
 #include "quorate/environment.h"
@@ -51,10 +51,10 @@ class RefusedBatches {
   };
 
   std::atomic<bool> active_{false};  // written with the lock held
-  std::mutex mutex_;                 // guards what follows
-  absl::flat_hash_map<Key, Refusal> refusals_;
-  Instant until_;           // the last refusal expires
-  Instant overflow_until_;  // until then every batch counts as having a refused predecessor
+  Mutex mutex_;
+  absl::flat_hash_map<Key, Refusal> refusals_ QUORATE_GUARDED_BY(mutex_);
+  Instant until_ QUORATE_GUARDED_BY(mutex_);           // the last refusal expires
+  Instant overflow_until_ QUORATE_GUARDED_BY(mutex_);  // until then every batch counts as having a refused predecessor
 };
 
 class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
@@ -91,9 +91,9 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
   RefusedBatches refused_;
 
   std::atomic<bool> holds_{false};  // held_ isn't empty, or is being drained; written with the lock held
-  std::mutex mutex_;                // guards what follows
-  std::deque<Call> held_;
-  bool stopped_ = false;
+  Mutex mutex_;
+  std::deque<Call> held_ QUORATE_GUARDED_BY(mutex_);
+  bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace quorate::broker

@@ -9,7 +9,7 @@ namespace quorate::broker {
 void ProducerIdPool::Next(Done done) {
   int64_t id = -1;
   {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (now_.count == 0) std::swap(now_, next_);
     if (now_.count > 0) {
       id = now_.first++;
@@ -24,7 +24,7 @@ void ProducerIdPool::Next(Done done) {
 
 void ProducerIdPool::SetBrokerEpoch(BrokerEpoch epoch) {
   {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     epoch_ = epoch;
     if (waiting_.empty()) return;  // no block is taken for producers that may never come
   }
@@ -34,7 +34,7 @@ void ProducerIdPool::SetBrokerEpoch(BrokerEpoch epoch) {
 void ProducerIdPool::RequestBlock() {
   BrokerEpoch epoch;
   {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     const bool enough = waiting_.empty() && now_.count + next_.count >= kLow;
     if (enough || source_ == nullptr || stopped_ || epoch_ == kNoBrokerEpoch || requesting_) return;
     requesting_ = true;
@@ -49,7 +49,7 @@ void ProducerIdPool::OnBlock(absl::StatusOr<ProducerIdBlock> block) {
   const bool has_some = block.ok() && block->count > 0;
   std::vector<Done> waiting;
   {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     requesting_ = false;
     if (has_some) next_ = *block;
     waiting.swap(waiting_);
@@ -67,7 +67,7 @@ void ProducerIdPool::OnBlock(absl::StatusOr<ProducerIdBlock> block) {
 void ProducerIdPool::Stop() {
   std::vector<Done> waiting;
   {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     stopped_ = true;
     now_ = next_ = {};
     waiting.swap(waiting_);

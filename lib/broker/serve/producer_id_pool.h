@@ -11,9 +11,9 @@
 
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <vector>
 
+#include "base/mutex.h"
 #include "broker/replicas.h"
 #include "wire/errors.h"
 
@@ -44,13 +44,13 @@ class ProducerIdPool : public std::enable_shared_from_this<ProducerIdPool> {
   const NodeId self_;
   const absl::Duration timeout_;
 
-  std::mutex mutex_;  // guards what follows
-  BrokerEpoch epoch_ = kNoBrokerEpoch;
-  ProducerIdBlock now_;   // the rest of the current block
-  ProducerIdBlock next_;  // used when `now_` is used up
-  std::vector<Done> waiting_;
-  bool requesting_ = false;
-  bool stopped_ = false;
+  Mutex mutex_;
+  BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
+  ProducerIdBlock now_ QUORATE_GUARDED_BY(mutex_);   // the rest of the current block
+  ProducerIdBlock next_ QUORATE_GUARDED_BY(mutex_);  // used when `now_` is used up
+  std::vector<Done> waiting_ QUORATE_GUARDED_BY(mutex_);
+  bool requesting_ QUORATE_GUARDED_BY(mutex_) = false;
+  bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace quorate::broker
