@@ -65,6 +65,8 @@ class NodeListener {
   virtual void Stop(absl::Duration grace) = 0;
   // As GrpcListener::ServeKafka: for the node's own use. Before Start. False: no Kafka client can connect here.
   virtual bool ServeKafka(std::shared_ptr<net::ConnectionHandler> /*handler*/) { return false; }
+  // Whether ServeKafka would accept a handler. Before ServeKafka. The default offers it none.
+  virtual bool SupportsKafka() { return ServeKafka(nullptr); }
 };
 
 // Where a node's ports and connections come from. The default is gRPC over TCP; tests and simulations put

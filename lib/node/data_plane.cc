@@ -196,7 +196,7 @@ void DataPlane::MakeReplicas() {
 }
 
 absl::Status DataPlane::Serve(NodeListener* listener, const std::string& name, bool is_controller) {
-  if (!listener->ServeKafka(nullptr)) {
+  if (!listener->SupportsKafka()) {
     if (replicas_ == nullptr || is_controller) return absl::OkStatus();
     ServeReplicas(listener->server(), replicas_.get());
     if (rpc_table_ == nullptr) rpc_table_ = std::make_shared<const kafka::ApiTable>(MakeTable());

@@ -20,6 +20,7 @@ class GrpcNodeListener final : public NodeListener {
   absl::Status Start() override { return listener_->Start(); }
   uint16_t port() const override { return listener_->port(); }
   void Stop(absl::Duration grace) override { listener_->Stop(grace); }
+  bool SupportsKafka() override { return true; }
   bool ServeKafka(std::shared_ptr<net::ConnectionHandler> handler) override {
     return listener_->ServeKafka(std::move(handler));
   }

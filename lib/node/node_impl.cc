@@ -186,7 +186,7 @@ absl::Status NodeImpl::OpenDataPlane() {
   parts.client = rpc_client_.get();
   parts.features = SupportedFeatures();
   parts.on_disk_failed = [this](const absl::Status& why) { OnDiskFailed(why); };
-  for (const BoundListener& bound : ports_.listeners) parts.has_sockets |= bound.listener->ServeKafka(nullptr);
+  for (const BoundListener& bound : ports_.listeners) parts.has_sockets |= bound.listener->SupportsKafka();
   absl::StatusOr<std::unique_ptr<DataPlane>> data = DataPlane::Open(std::move(parts));
   if (!data.ok()) return data.status();
   data_ = *std::move(data);
