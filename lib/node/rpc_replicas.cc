@@ -17,10 +17,12 @@
 namespace quorate::node {
 namespace {
 
+// The methods that followers of release 0.2.0 call.
 constexpr char kFetch[] = "/quorate.v1.Replicas/Fetch";
 constexpr char kListOffsets[] = "/quorate.v1.Replicas/ListOffsets";
 constexpr char kProduce[] = "/quorate.v1.Replicas/Produce";
-constexpr int16_t kFetchVersion = 18;  // adds only a tagged field, which nodes that expect 17 skip
+// Release 0.2.0 serves these versions under kKafkaCall. Its own Fetch is version 17, which lacks only a tagged field.
+constexpr int16_t kFetchVersion = 18;
 constexpr int16_t kListOffsetsVersion = 9;
 constexpr int16_t kProduceVersion = 12;
 constexpr int16_t kOffsetsVersion = 10;
@@ -62,8 +64,8 @@ absl::StatusOr<std::string> ReadSlices(const std::vector<BufferSlice>& slices) {
   return bytes;
 }
 
-void RpcReplicaChannel::Call(NodeId broker, const char* method, absl::StatusOr<std::string> payload,
-                             absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done) {
+void RpcReplicaChannel::Call(NodeId broker, absl::StatusOr<std::string> payload, absl::Duration timeout,
+                             absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done) {
   const MetadataImagePtr image = image_();
   const BrokerInfo* info = image->FindBroker(broker);
   const Endpoint* to = nullptr;
@@ -84,7 +86,7 @@ void RpcReplicaChannel::Call(NodeId broker, const char* method, absl::StatusOr<s
   }
   ++callers_;
   lock.unlock();
-  client_->Call(*to, method, *std::move(payload), timeout, std::move(done));
+  client_->Call(*to, kKafkaCall, *std::move(payload), timeout, std::move(done));
   lock.lock();
   if (--callers_ == 0) client_unused_.notify_all();
 }
@@ -96,26 +98,12 @@ void RpcReplicaChannel::Stop() {
 }
 
 template <typename Request, typename Response>
-void RpcReplicaChannel::Ask(NodeId leader, const char* method, int16_t version, const Request& request,
-                            absl::Duration timeout, Done<Response> done) {
-  Call(leader, method, ToBytes(request, version), timeout,
-       [version, done = std::move(done)](absl::StatusOr<std::string> reply) mutable {
-         if (!reply.ok()) return std::move(done)(reply.status());
-         auto frame = std::make_shared<const std::string>(*std::move(reply));
-         absl::StatusOr<Response> response = wire::Decode<Response>(*frame, version, frame);
-         if (!response.ok()) return std::move(done)(response.status());
-         std::move(done)(
-             broker::Received<Response>{std::make_shared<const Response>(*std::move(response)), std::move(frame)});
-       });
-}
-
-template <typename Request, typename Response>
-void RpcReplicaChannel::AskKafka(NodeId broker, int16_t version, const Request& request, absl::Duration timeout,
-                                 Done<Response> done) {
+void RpcReplicaChannel::Send(NodeId broker, int16_t version, const Request& request, absl::Duration timeout,
+                             Done<Response> done) {
   const wire::Api& api = wire::ApiOf(Request::kKey);
   absl::StatusOr<std::string> payload = ReadSlices(wire::EncodeRequestFrame({&api, version, 0, "broker"}, request));
   if (payload.ok()) payload->erase(0, wire::kFrameLengthBytes);
-  Call(broker, kKafkaCall, std::move(payload), timeout,
+  Call(broker, std::move(payload), timeout,
        [&api, version, done = std::move(done)](absl::StatusOr<std::string> reply) mutable {
          if (!reply.ok()) return std::move(done)(reply.status());
          auto frame = std::make_shared<const std::string>(*std::move(reply));
@@ -130,27 +118,29 @@ void RpcReplicaChannel::AskKafka(NodeId broker, int16_t version, const Request& 
 
 void RpcReplicaChannel::Commit(NodeId coordinator, std::shared_ptr<const wire::OffsetCommitRequest> request,
                                absl::Duration timeout, Done<wire::OffsetCommitResponse> done) {
-  AskKafka(coordinator, kOffsetsVersion, *request, timeout, std::move(done));
+  Send(coordinator, kOffsetsVersion, *request, timeout, std::move(done));
 }
 
 void RpcReplicaChannel::Committed(NodeId coordinator, std::shared_ptr<const wire::OffsetFetchRequest> request,
                                   absl::Duration timeout, Done<wire::OffsetFetchResponse> done) {
-  AskKafka(coordinator, kOffsetsVersion, *request, timeout, std::move(done));
+  Send(coordinator, kOffsetsVersion, *request, timeout, std::move(done));
 }
 
 void RpcReplicaChannel::Fetch(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
                               Done<wire::FetchResponse> done) {
-  Ask(leader, kFetch, kFetchVersion, *request, timeout, std::move(done));
+  wire::FetchRequest bounded = *request;
+  bounded.max_bytes = std::min(bounded.max_bytes, kRpcFetchBytesMax);
+  Send(leader, kFetchVersion, bounded, timeout, std::move(done));
 }
 
 void RpcReplicaChannel::ListOffsets(NodeId leader, std::shared_ptr<const wire::ListOffsetsRequest> request,
                                     absl::Duration timeout, Done<wire::ListOffsetsResponse> done) {
-  Ask(leader, kListOffsets, kListOffsetsVersion, *request, timeout, std::move(done));
+  Send(leader, kListOffsetsVersion, *request, timeout, std::move(done));
 }
 
 void RpcReplicaChannel::Produce(NodeId leader, std::shared_ptr<const wire::ProduceRequest> request,
                                 absl::Duration timeout, Done<wire::ProduceResponse> done) {
-  Ask(leader, kProduce, kProduceVersion, *request, timeout, std::move(done));
+  Send(leader, kProduceVersion, *request, timeout, std::move(done));
 }
 
 void ServeReplicas(RpcServer* server, broker::Replicas* replicas) {

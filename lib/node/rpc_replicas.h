@@ -2,7 +2,7 @@
 //
 // Replication over the node's own RPCs, for networks whose ports don't carry Kafka's protocol: the in-process one, and
 // those that applications supply. Followers and leaders exchange the same Kafka messages as over sockets, each in one
-// fixed version.
+// fixed version (rpc_kafka.h).
 //
 // Thread-safe.
 #ifndef QUORATE_NODE_RPC_REPLICAS_H_
@@ -49,14 +49,11 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
   void Stop();
 
  private:
-  void Call(NodeId broker, const char* method, absl::StatusOr<std::string> payload, absl::Duration timeout,
+  void Call(NodeId broker, absl::StatusOr<std::string> payload, absl::Duration timeout,
             absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done);
-  template <typename Request, typename Response>
-  void Ask(NodeId leader, const char* method, int16_t version, const Request& request, absl::Duration timeout,
-           Done<Response> done);
   // As a Kafka client would.
   template <typename Request, typename Response>
-  void AskKafka(NodeId broker, int16_t version, const Request& request, absl::Duration timeout, Done<Response> done);
+  void Send(NodeId broker, int16_t version, const Request& request, absl::Duration timeout, Done<Response> done);
 
   RpcClient* const client_;
   const std::string listener_;
@@ -71,7 +68,7 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
 // Concatenates buffer slices, including those in files.
 absl::StatusOr<std::string> ReadSlices(const std::vector<BufferSlice>& slices);
 
-// The leader's side. `replicas` outlives the server.
+// Serves the three methods that nodes of release 0.2.0 call instead of kKafkaCall. `replicas` outlives the server.
 void ServeReplicas(RpcServer* server, broker::Replicas* replicas);
 
 }  // namespace quorate::node

@@ -1,6 +1,7 @@
 // Producers and consumers inside the nodes, while a partition's leader dies: each record that was acknowledged is read
 // once, and in order.
 #include "node/records_fixture.h"
+#include "node/rpc_kafka.h"
 #include "quorate/status.h"
 
 namespace quorate::node {
@@ -147,8 +148,11 @@ TEST_CASE("An answer that comes after the producer has given its batch up is dro
   // The leader takes the call and says nothing, as a stopped process does.
   std::vector<RpcReply> unanswered;
   const std::unique_ptr<RpcServer> silent = cluster.network().MakeRpcServer(cluster.Clients(leader));
-  silent->Handle("/quorate.v1.Replicas/Produce",
-                 [&](const RpcRequest&, RpcReply reply) { unanswered.push_back(std::move(reply)); });
+  silent->Handle(kKafkaCall, [&](const RpcRequest& request, RpcReply reply) {
+    const bool is_produce = request.payload.starts_with(std::string(2, '\0'));  // the API key
+    if (!is_produce) return std::move(reply)(absl::UnavailableError("stopped"));
+    unanswered.push_back(std::move(reply));
+  });
   ProducerOptions options;
   options.idempotence = false;
   options.delivery_timeout = absl::Seconds(1);
