@@ -247,7 +247,7 @@ absl::Status RequireBrokerEpoch(const MetadataImage& image, NodeId broker, Broke
   const BrokerInfo* registered = image.FindBroker(broker);
   if (registered != nullptr && registered->epoch == epoch) return absl::OkStatus();
   return MakeKafkaError(kStaleBrokerEpoch,
-                        absl::StrCat("Broker ", broker.value(), " asks in its epoch ", epoch.value(),
+                        absl::StrCat("Broker ", broker.value(), "  sent epoch  ", epoch.value(),
                                      registered == nullptr ? ", but isn't registered."
                                                            : absl::StrCat(", but is registered in epoch ",
                                                                           registered->epoch.value(), ".")));
@@ -260,7 +260,7 @@ absl::StatusOr<AllocateProducerIdsResponse> AllocateProducerIds(const AllocatePr
   if (absl::Status old = metadata::RequireQuorateVersion(image, 1, "Giving ids to producers"); !old.ok()) return old;
   const int64_t first = image.NextProducerId();
   if (first > INT64_MAX - kProducerIdBlockSize) {
-    return MakeKafkaError(wire::kUnknownServerError, "All producer ids were given away.");
+    return MakeKafkaError(wire::kUnknownServerError, "The cluster has used up all producer ids.");
   }
   draft.Add(metadata::ProducerIdsRecord{request.broker, request.epoch, first + kProducerIdBlockSize});
   return AllocateProducerIdsResponse{first, kProducerIdBlockSize};

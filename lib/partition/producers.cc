@@ -70,7 +70,7 @@ constexpr uint32_t kVarintMagic = 0x324e5051;  // "QPN2"
 constexpr int32_t kMaySkip = -2;
 
 absl::Status Damaged(absl::string_view what) {
-  return MakeError(Reason::kCorruption, Outcome::kNotApplied, absl::StrCat("a note about producers ", what));
+  return MakeError(Reason::kCorruption, Outcome::kNotApplied, absl::StrCat("the producer snapshot ", what));
 }
 
 // The last values of the fields whose varints are differences.

@@ -11,6 +11,7 @@
 #include "base/invariant.h"
 #include "base/overloaded.h"
 #include "broker/batch_walk.h"
+#include "quorate/status.h"
 #include "wire/batch_builder.h"
 #include "wire/batch_check.h"
 #include "wire/errors.h"
@@ -24,7 +25,7 @@ using partition::Replica;
 constexpr size_t kHeldMax = 10'000;
 constexpr size_t kRequestsMax = 100'000;  // members that wait for others
 constexpr size_t kUncommittedBytesMax = 32 << 20;
-constexpr absl::Duration kLoadingWait = absl::Seconds(1);  // then clients are told to retry
+constexpr absl::Duration kLoadingWait = absl::Seconds(1);  // then requests get COORDINATOR_LOAD_IN_PROGRESS
 constexpr absl::Duration kDropBackoff = absl::Seconds(1);
 constexpr absl::Duration kTimerStep = absl::Milliseconds(1);
 constexpr absl::Duration kLimitLogInterval = absl::Seconds(30);
@@ -306,7 +307,8 @@ void CoordinatorShard::Append(const std::vector<groups::Record>& records) {
 void CoordinatorShard::OnAppended(wire::ErrorCode error, Offset base) {
   if (error == wire::kNotLeaderOrFollower) return Fail(wire::kNotCoordinator, "another broker leads the partition");
   if (error != wire::kNone)
-    return Fail(wire::kCoordinatorNotAvailable, absl::StrCat("an append was refused with error ", error));
+    return Fail(wire::kCoordinatorNotAvailable,
+                absl::StrCat("the partition refused an append with ", KafkaErrorName(error)));
   batches_.Placed(base);
   Watch();
 }

@@ -96,7 +96,7 @@ void LoadGroups(journal::Journal* journal, journal::PartitionKey key, Offset sta
       journal, key, start, end,
       [load](const wire::BatchHeader& header, const BatchWalk& walk) {
         if (load->cancelled->load(std::memory_order_relaxed)) {
-          load->status = absl::CancelledError("nobody needs these groups any more");
+          load->status = absl::CancelledError("the coordinator cancelled the load");
         } else if (header.is_control()) {
           load->EndTransaction(header, walk);
         } else {

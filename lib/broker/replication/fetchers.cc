@@ -441,8 +441,7 @@ void Fetchers::OnResponse(NodeId id, uint64_t number, absl::StatusOr<Received<wi
     if (reply.ok()) {
       const wire::FetchResponse& response = *reply->response;
       verdict = leader.session.OnResponse(number, response.error_code, response.session_id);
-      if (verdict == Verdict::kRefused)
-        problem = MakeKafkaError(response.error_code, "the leader refuses to be followed");
+      if (verdict == Verdict::kRefused) problem = MakeKafkaError(response.error_code, "the leader refused the Fetch");
       if (verdict == Verdict::kGood) deliveries = Sort(id, leader, number, response);
     } else {
       leader.session.OnLost(number);

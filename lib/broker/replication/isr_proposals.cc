@@ -231,7 +231,7 @@ void IsrProposals::OnResponse(const std::shared_ptr<Round>& round, absl::StatusO
   if (reply.ok() && reply->partitions.size() != round->size()) {
     reply = MakeError(
         Reason::kCorruption, Outcome::kUnknown,
-        absl::StrCat("the controller answered ", reply->partitions.size(), " of ", round->size(), " ISR changes"));
+        absl::StrCat("the controller responded to ", reply->partitions.size(), " of ", round->size(), " ISR changes"));
   }
   if (!reply.ok()) {
     OnFailure(*round, reply.status());

@@ -26,7 +26,7 @@ bool HasError(const ProduceResponse& response) {
 broker::ResponseCallback<ProduceResponse> WithoutResponse(Reply<ProduceResponse> reply) {
   return [reply = std::move(reply)](const ProduceResponse& response) mutable {
     if (HasError(response)) {
-      std::move(reply).Close("a record that was sent with acks=0 isn't taken");
+      std::move(reply).Close("the broker refused a batch that was sent with acks=0");
     } else {
       std::move(reply).Nothing();
     }
