@@ -125,7 +125,7 @@ class Controller {
   [[nodiscard]] Instant NextDeadline() const;
   // The same, if what is left to be done at partitions can wait.
   [[nodiscard]] Instant NextSessionEnd() const;
-  [[nodiscard]] bool has_upkeep() const { return sweeper_.pending(); }
+  [[nodiscard]] bool has_sweeps() const { return sweeper_.pending(); }
 
   // The log took `records` of a decision, at `base_offset` in `epoch`. With the decision's number, and all its records,
   // nothing is worked out twice.

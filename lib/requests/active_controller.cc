@@ -84,7 +84,7 @@ void ActiveController::OnCommitted(const MetadataImagePtr& committed) {
     deferred_.pop_front();
     std::move(done)(absl::OkStatus());
   }
-  if (controller_.has_upkeep()) ArmTimer();
+  if (controller_.has_sweeps()) ArmTimer();
 }
 
 void ActiveController::OnLoaded(const MetadataImagePtr& committed) {

@@ -387,7 +387,7 @@ TEST_CASE("a coordinator hears of topics, and a stop answers everybody", "[group
   CHECK(broker.Beat() == wire::kNotCoordinator);
 }
 
-TEST_CASE("A coordinator that may have been deposed fences no static member", "[group_hosts]") {
+TEST_CASE("A coordinator that may have been deposed fences no static member", "[coordinator_shards]") {
   Groups groups;
   groups.Create({NodeId(1), NodeId(2)});
   groups.one.has_quorum = GENERATE(true, false);

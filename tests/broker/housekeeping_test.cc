@@ -56,7 +56,7 @@ class Table {
   OneBroker broker;
 };
 
-TEST_CASE("retention goes by the settings that are in force", "[upkeep]") {
+TEST_CASE("retention goes by the settings that are in force", "[housekeeping]") {
   Table table;
   table.broker.CreateTopic(kTopicName);
   table.Fill(40);
@@ -88,7 +88,7 @@ TEST_CASE("retention goes by the settings that are in force", "[upkeep]") {
   }
 }
 
-TEST_CASE("segment.ms and segment.bytes count for the next file", "[upkeep]") {
+TEST_CASE("segment.ms and segment.bytes count for the next file", "[housekeeping]") {
   Table table;
   table.settings().segment_bytes = 1 << 20;
   table.broker.CreateTopic(kTopicName);
@@ -120,7 +120,7 @@ TEST_CASE("segment.ms and segment.bytes count for the next file", "[upkeep]") {
   }
 }
 
-TEST_CASE("compaction goes by the settings that are in force", "[upkeep]") {
+TEST_CASE("compaction goes by the settings that are in force", "[housekeeping]") {
   Table table;
   table.settings().compact = true;
   table.settings().delete_old = false;
@@ -175,7 +175,7 @@ TEST_CASE("compaction goes by the settings that are in force", "[upkeep]") {
   }
 }
 
-TEST_CASE("delete.retention.ms counts from when a compaction meets the tombstone", "[upkeep]") {
+TEST_CASE("delete.retention.ms counts from when a compaction meets the tombstone", "[housekeeping]") {
   Table table;
   table.settings().compact = true;
   table.settings().delete_old = false;
@@ -217,7 +217,7 @@ TEST_CASE("delete.retention.ms counts from when a compaction meets the tombstone
   CHECK_FALSE(has_tombstone());
 }
 
-TEST_CASE("a compacted topic is looked after though nobody has used it since the start", "[upkeep]") {
+TEST_CASE("a compacted topic is looked after though nobody has used it since the start", "[housekeeping]") {
   Table table;
   table.settings().compact = true;
   table.settings().delete_old = false;
@@ -233,7 +233,7 @@ TEST_CASE("a compacted topic is looked after though nobody has used it since the
   CHECK(table.Bytes() < before / 3);
 }
 
-TEST_CASE("a producer that was silent for long is forgotten", "[upkeep]") {
+TEST_CASE("a producer that was silent for long is forgotten", "[housekeeping]") {
   Table table;
   table.broker.CreateTopic(kTopicName);
   const auto send = [&](int32_t sequence) {
@@ -247,7 +247,7 @@ TEST_CASE("a producer that was silent for long is forgotten", "[upkeep]") {
   CHECK(send(5) == 0);
 }
 
-TEST_CASE("nothing is deleted while the metadata may be stale", "[upkeep]") {
+TEST_CASE("nothing is deleted while the metadata may be stale", "[housekeeping]") {
   Table table;
   table.broker.CreateTopic(kTopicName);
   table.Fill(60);
@@ -276,7 +276,7 @@ TEST_CASE("nothing is deleted while the metadata may be stale", "[upkeep]") {
   CHECK(table.Bytes() < before / 3);
 }
 
-TEST_CASE("a compaction that is queued doesn't outlive its policy", "[upkeep]") {
+TEST_CASE("a compaction that is queued doesn't outlive its policy", "[housekeeping]") {
   Table table;
   table.settings().compact = true;
   table.settings().min_cleanable_dirty_ratio = 1.1;
@@ -316,7 +316,7 @@ uint64_t StrayBytes(Table& table) {
   return bytes;
 }
 
-TEST_CASE("a stray is set aside whole, and deleted after the delay", "[upkeep]") {
+TEST_CASE("a stray is set aside whole, and deleted after the delay", "[housekeeping]") {
   ReplicasOptions options;
   options.stray_delete_delay = absl::Hours(1);
   Table table(options);
@@ -346,7 +346,7 @@ TEST_CASE("a stray is set aside whole, and deleted after the delay", "[upkeep]")
   CHECK(Values(table.broker.ReadNow(kTopicName, 0).records) == std::vector<std::string>{"new"});
 }
 
-TEST_CASE("a topic that is made anew under its old name has nothing of the old one", "[upkeep]") {
+TEST_CASE("a topic that is made anew under its old name has nothing of the old one", "[housekeeping]") {
   Table table;
   table.settings().retention = absl::Minutes(10);
   const TopicId old = table.broker.CreateTopic(kTopicName);

@@ -86,7 +86,7 @@ struct HostedLife {
   std::shared_ptr<Partition> host;
 };
 
-TEST_CASE("records are acknowledged when they are on disk, and not before", "[replicas_host]") {
+TEST_CASE("records are acknowledged when they are on disk, and not before", "[partition]") {
   Machine machine;
   HostedLife life(&machine);
   const auto first = life.Send(MakeBatch(3));
@@ -104,7 +104,7 @@ TEST_CASE("records are acknowledged when they are on disk, and not before", "[re
   CHECK(wire::HasRightCrc(wire::TakeBatch(&rest)->bytes));
 }
 
-TEST_CASE("a batch that is sent again after a crash gets the offset that it had", "[replicas_host]") {
+TEST_CASE("a batch that is sent again after a crash gets the offset that it had", "[partition]") {
   Machine machine;
   {
     HostedLife life(&machine);
@@ -125,7 +125,7 @@ TEST_CASE("a batch that is sent again after a crash gets the offset that it had"
   CHECK(gap->value().error == wire::kOutOfOrderSequenceNumber);
 }
 
-TEST_CASE("what waits for followers ends at its deadline, and when the replica goes", "[replicas_host]") {
+TEST_CASE("what waits for followers ends at its deadline, and when the replica goes", "[partition]") {
   Machine machine;
   HostedLife life(&machine, 0, {1, 2});
   const auto late = life.Send(MakeBatch(1));
@@ -145,7 +145,7 @@ TEST_CASE("what waits for followers ends at its deadline, and when the replica g
   CHECK(machine.journal->Partitions().empty());
 }
 
-TEST_CASE("a disk that fails is told to whoever waits for it", "[replicas_host]") {
+TEST_CASE("a disk that fails is told to whoever waits for it", "[partition]") {
   Machine machine;
   HostedLife life(&machine);
   const auto before = life.Send(MakeBatch(1));
@@ -162,7 +162,7 @@ TEST_CASE("a disk that fails is told to whoever waits for it", "[replicas_host]"
   CHECK(after->value().error == wire::kKafkaStorageError);
 }
 
-TEST_CASE("an append that the journal refuses leaves no gap, and the leader goes on", "[replicas_host]") {
+TEST_CASE("an append that the journal refuses leaves no gap, and the leader goes on", "[partition]") {
   Machine machine;
   HostedLife life(&machine, 0, {1, 2});
   life.Send(MakeBatch(1), 1);
@@ -179,7 +179,7 @@ TEST_CASE("an append that the journal refuses leaves no gap, and the leader goes
   CHECK(later->value() == Acknowledged{0, 1});
 }
 
-TEST_CASE("a replica that breaks an invariant answers whoever waits, and its node is stopped", "[replicas_host]") {
+TEST_CASE("a replica that breaks an invariant answers whoever waits, and its node is stopped", "[partition]") {
   Machine machine;
   HostedLife life(&machine, 0, {1, 2});
   std::vector<std::string> told;
@@ -205,7 +205,7 @@ TEST_CASE("a replica that breaks an invariant answers whoever waits, and its nod
   CHECK(machine.journal->Partitions().front().end == Offset(1));
 }
 
-TEST_CASE("the last one who holds a host may be one of its own tasks", "[replicas_host]") {
+TEST_CASE("the last one who holds a host may be one of its own tasks", "[partition]") {
   Machine machine;
   HostedLife life(&machine);
   int ran = 0;

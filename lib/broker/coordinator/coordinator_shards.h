@@ -50,7 +50,6 @@ class CoordinatorShards final : public GroupCoordinators, public std::enable_sha
   void CollectChange(int32_t partition, const PartitionInfo* info, std::vector<Change>* changes)
       QUORATE_REQUIRES(mutex_);
 
-
   void LoadAllLater();
 
   const std::shared_ptr<const GroupContext> context_;
