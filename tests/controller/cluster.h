@@ -92,7 +92,7 @@ class Cluster {
   // What brokers left to be done at partitions; returns in how many decisions.
   int PartitionSweeper() {
     int slices = 0;
-    for (; controller_.has_upkeep(); ++slices) {
+    for (; controller_.has_sweeps(); ++slices) {
       REQUIRE(controller_.NextDeadline() <= now_);
       REQUIRE(Take(controller_.Tick(ctx())).ok());
       REQUIRE(slices < 10'000);
@@ -161,7 +161,7 @@ class Cluster {
     image_ = image;
     using metadata::CheckMoment;
     const absl::Status legal =
-        history_.Observe(image_, delta, controller_.has_upkeep() ? CheckMoment::kWithUpkeep : CheckMoment::kAfterBatch);
+        history_.Observe(image_, delta, controller_.has_sweeps() ? CheckMoment::kWithUpkeep : CheckMoment::kAfterBatch);
     INFO(legal.message());
     REQUIRE(legal.ok());
     REQUIRE(controller_.uncommitted()->digest() == image_->digest());

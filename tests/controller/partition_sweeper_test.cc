@@ -83,7 +83,7 @@ TEST_CASE("F-B07: a new controller goes on in the middle of a fence, and the dea
   large.Die(1);
   REQUIRE(large.cluster.Take(large.cluster.controller().Tick(large.cluster.ctx())).ok());
   large.cluster.Elect();
-  REQUIRE(large.cluster.controller().has_upkeep());
+  REQUIRE(large.cluster.controller().has_sweeps());
   // A leader that hasn't heard of it takes it back in.
   PartitionId id;
   PartitionInfo info;
@@ -172,7 +172,7 @@ TEST_CASE("a broker in controlled shutdown may stop once it has left everything,
     };
     CHECK_FALSE(beat(1, true).should_shut_down);
     CHECK(large.image().FindBroker(NodeId(1))->in_controlled_shutdown);
-    for (int turn = 0; large.cluster.controller().has_upkeep(); ++turn) {
+    for (int turn = 0; large.cluster.controller().has_sweeps(); ++turn) {
       beat(2);
       beat(3);
       CHECK_FALSE(beat(1, true).should_shut_down);
