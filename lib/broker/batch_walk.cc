@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/invariant.h"
-#include "journal/damaged_ranges.h"
+#include "journal/catalog/damaged_ranges.h"
 #include "journal/errors.h"
 #include "quorate/status.h"
 #include "wire/batch_records.h"

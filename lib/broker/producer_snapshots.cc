@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "broker/batch_walk.h"
-#include "journal/catalog.h"
+#include "journal/catalog/catalog.h"
 #include "quorate/status.h"
 
 namespace quorate::broker {

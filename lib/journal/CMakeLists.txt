@@ -1,10 +1,15 @@
 # journal: the bytes of all partitions: a shared journal, Kafka's files behind it, a catalog.
 quorate_room(journal
-  SOURCES adoption.cc batch_cleaner.cc catalog.cc catalog_codec.cc catalog_file.cc change.cc compaction_pass.cc
-          compaction_survey.cc compactor.cc damage_tracker.cc damaged_ranges.cc
-          disk_journal.cc frame_correction.cc frame_scanner.cc free_space.cc group_writer.cc
-          journal_format.cc journal_segments.cc kafka_checkpoints.cc key_map.cc log_copy.cc log_file.cc log_reader.cc
-          log_scanner.cc log_writer.cc names.cc offset_index.cc open_files.cc partition_directory.cc partition_log.cc
-          index_audit.cc recovery.cc retention.cc scrubber.cc segment_scanner.cc
-          settler.cc settler_round.cc tail.cc unusable_directories.cc write_loop.cc
+  SOURCES disk_journal.cc free_space.cc names.cc
+          catalog/catalog.cc catalog/catalog_codec.cc catalog/catalog_file.cc catalog/change.cc
+          catalog/damaged_ranges.cc catalog/partition_log.cc catalog/retention.cc
+          compaction/batch_cleaner.cc compaction/compaction_pass.cc compaction/compaction_survey.cc
+          compaction/compactor.cc compaction/key_map.cc
+          import/adoption.cc import/log_copy.cc import/log_scanner.cc
+          segments/damage_tracker.cc segments/index_audit.cc segments/kafka_checkpoints.cc segments/log_reader.cc
+          segments/log_segment.cc segments/log_writer.cc segments/offset_index.cc segments/open_files.cc
+          segments/partition_directories.cc segments/scrubber.cc segments/segment_scanner.cc segments/settler.cc
+          segments/settler_round.cc segments/unusable_directories.cc
+          wal/frame_codec.cc wal/frame_correction.cc wal/frame_scanner.cc wal/group_writer.cc wal/journal_segments.cc
+          wal/recovery.cc wal/tail.cc wal/write_loop.cc
   DEPENDS quorate::base quorate::system quorate::wire)

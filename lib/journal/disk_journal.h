@@ -1,6 +1,6 @@
 // File: journal/disk_journal.h
 //
-// The journal on a disk. A call is checked here, changes the tail at once, and is queued (call_queue.h) for the thread
+// The journal on a disk. A call is checked here, changes the tail at once, and is queued (write_queue.h) for the thread
 // `quorate-journal` (write_loop.h). Two more threads work on batches that are durable already: `quorate-settle` moves
 // them into the partitions' segments, and `quorate-read` serves readers that lag behind the tail.
 #ifndef QUORATE_JOURNAL_DISK_JOURNAL_H_
@@ -12,19 +12,19 @@
 #include <string>
 #include <vector>
 
-#include "journal/call_queue.h"
-#include "journal/catalog.h"
-#include "journal/compactor.h"
-#include "journal/damage_tracker.h"
+#include "journal/catalog/catalog.h"
+#include "journal/compaction/compactor.h"
 #include "journal/free_space.h"
 #include "journal/journal.h"
-#include "journal/journal_segments.h"
-#include "journal/log_reader.h"
-#include "journal/recovery.h"
-#include "journal/scrubber.h"
-#include "journal/settler.h"
-#include "journal/tail.h"
-#include "journal/write_loop.h"
+#include "journal/segments/damage_tracker.h"
+#include "journal/segments/log_reader.h"
+#include "journal/segments/scrubber.h"
+#include "journal/segments/settler.h"
+#include "journal/wal/journal_segments.h"
+#include "journal/wal/recovery.h"
+#include "journal/wal/tail.h"
+#include "journal/wal/write_loop.h"
+#include "journal/wal/write_queue.h"
 
 namespace quorate::journal {
 

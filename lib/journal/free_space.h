@@ -14,7 +14,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "journal/catalog.h"
+#include "journal/catalog/catalog.h"
 #include "journal/journal.h"
 #include "quorate/environment.h"
 #include "quorate/file_system.h"

@@ -121,7 +121,7 @@ struct LogPart {
   int64_t newest_ms = INT64_MAX;
 };
 
-struct CopiedLog;  // journal/log_copy.h
+struct CopiedLog;  // journal/import/log_copy.h
 
 // Infinite: no limit.
 struct RetentionLimits {

@@ -5,7 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "broker/replicas_fixture.h"
-#include "journal/catalog.h"
+#include "journal/catalog/catalog.h"
 #include "partition/producers.h"
 
 namespace quorate::broker {

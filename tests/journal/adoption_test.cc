@@ -3,7 +3,7 @@
 
 #include "absl/strings/match.h"
 #include "journal/fixtures.h"
-#include "journal/log_copy.h"
+#include "journal/import/log_copy.h"
 
 namespace quorate::journal {
 namespace {

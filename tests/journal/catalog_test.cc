@@ -1,8 +1,8 @@
 // A catalog is written while the journal goes on.
-#include "journal/catalog_file.h"
+#include "journal/catalog/catalog_file.h"
 #include "journal/fixtures.h"
-#include "journal/journal_format.h"
 #include "journal/names.h"
+#include "journal/wal/frame_codec.h"
 #include "support/broken_invariant.h"
 #include "support/one_mutant.h"
 

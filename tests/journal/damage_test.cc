@@ -1,9 +1,9 @@
 // What rots is named with file and offset, and never served; all else goes on.
 #include "absl/strings/match.h"
-#include "journal/catalog_file.h"
+#include "journal/catalog/catalog_file.h"
 #include "journal/fixtures.h"
-#include "journal/journal_format.h"
 #include "journal/names.h"
+#include "journal/wal/frame_codec.h"
 
 namespace quorate::journal {
 namespace {

@@ -1,5 +1,5 @@
 // Damage has a range of offsets. The rest of the log stays readable and writable, and the range goes with its offsets.
-#include "journal/damaged_ranges.h"
+#include "journal/catalog/damaged_ranges.h"
 
 #include <cerrno>
 #include <optional>

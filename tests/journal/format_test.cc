@@ -4,10 +4,10 @@
 #include "absl/strings/str_replace.h"
 #include "base/crc32c.h"
 #include "base/little_endian.h"
-#include "journal/catalog_file.h"
+#include "journal/catalog/catalog_file.h"
 #include "journal/fixtures.h"
-#include "journal/journal_format.h"
 #include "journal/names.h"
+#include "journal/wal/frame_codec.h"
 
 namespace quorate::journal {
 namespace {

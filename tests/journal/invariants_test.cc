@@ -3,8 +3,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/string_view.h"
-#include "journal/partition_log.h"
-#include "journal/tail.h"
+#include "journal/catalog/partition_log.h"
+#include "journal/wal/tail.h"
 #include "support/broken_invariant.h"
 #include "support/catch.h"
 

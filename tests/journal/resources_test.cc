@@ -7,8 +7,8 @@
 #include "absl/strings/match.h"
 #include "base/file_errors.h"
 #include "journal/fixtures.h"
-#include "journal/journal_format.h"
 #include "journal/names.h"
+#include "journal/wal/frame_codec.h"
 
 namespace quorate::journal {
 namespace {

@@ -1,6 +1,6 @@
 // What a start reads, and what it can vouch for.
 #include "journal/fixtures.h"
-#include "journal/open_files.h"
+#include "journal/segments/open_files.h"
 
 namespace quorate::journal {
 namespace {

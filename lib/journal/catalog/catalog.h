@@ -1,0 +1,107 @@
+// File: journal/catalog/catalog.h
+//
+// The manifest: the durable state of every partition of a directory. The writer applies each group to it once the group
+// is on disk, and recovery applies the same frames again, so a frame takes effect in only one way.
+//
+// Not thread-safe: SharedCatalog is.
+#ifndef QUORATE_JOURNAL_CATALOG_CATALOG_H_
+#define QUORATE_JOURNAL_CATALOG_CATALOG_H_
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "journal/catalog/change.h"
+#include "journal/catalog/partition_log.h"
+#include "journal/journal.h"
+#include "journal/wal/frame_codec.h"
+
+namespace quorate::journal {
+
+// A partition that was removed, and whose directory may still be there.
+struct Removal {
+  PartitionKey key;
+  std::string topic;
+  friend bool operator==(const Removal&, const Removal&) = default;
+};
+
+struct Watermark {
+  PartitionKey key;
+  Offset offset;
+};
+
+class Catalog {
+ public:
+  // A partition that waits for the settler. It has had data in the journal since this position.
+  struct Unsettled {
+    PartitionKey key;
+    uint64_t position = 0;
+  };
+
+  [[nodiscard]] PartitionLog* Find(const PartitionKey& key);
+  [[nodiscard]] const PartitionLog* Find(const PartitionKey& key) const;
+
+  // Each applies the frame at `position`, unless the partition's entry already includes it.
+  void ApplyBatches(const FrameHeader& frame, const BatchesSummary& batches);
+  void ApplyChange(const FrameHeader& frame, const Change& change);
+  void ApplyNote(const FrameHeader& frame, Offset offset, uint32_t note_bytes);
+  void ApplyWatermark(uint64_t position, const Watermark& watermark);
+  // Applies a frame during recovery. False if its body is malformed.
+  bool Replay(const FrameHeader& frame, absl::string_view body);
+
+  // Call after a replay: queues all partitions that have data in the journal for the settler.
+  void QueueAll();
+  void Queue(const PartitionKey& key, PartitionLog* log, uint64_t position);
+  // No queued partition needs the journal below this position.
+  [[nodiscard]] uint64_t OldestNeeded() const;
+
+  std::map<PartitionKey, PartitionLog> partitions;
+  std::vector<Removal> removals;    // oldest first
+  std::deque<Unsettled> unsettled;  // oldest first
+  std::optional<int64_t> broker_epoch;
+  uint64_t applied = 0;          // frames below this position have had their effect
+  uint64_t unsettled_bytes = 0;  // of batches in the journal that no segment has yet
+
+ private:
+  PartitionLog* FindFor(const FrameHeader& frame);
+  void ReplayDamage(const FrameHeader& frame, absl::string_view text);
+
+  uint64_t generations_ = 0;  // the last that was given to a partition
+};
+
+// The catalog as writer, settler and readers share it. Code inside With must not wait for the disk.
+class SharedCatalog {
+ public:
+  template <typename F>
+  auto With(F&& f) {
+    std::lock_guard<std::mutex> lock(mutex_);
+    return std::forward<F>(f)(catalog_);
+  }
+  template <typename F>
+  auto With(F&& f) const {
+    std::lock_guard<std::mutex> lock(mutex_);
+    return std::forward<F>(f)(std::as_const(catalog_));
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  Catalog catalog_;  // guarded by mutex_
+};
+
+// Bodies of frames that aren't batches.
+inline constexpr size_t kNoteHeadBytes = 8;
+inline constexpr size_t kNoteBytesMax = 1u << 20;
+std::string EncodeWatermarks(const std::vector<Watermark>& watermarks);
+
+// nullopt if the batches aren't whole, or their offsets don't rise.
+std::optional<BatchesSummary> Summarize(absl::Span<const absl::string_view> parts);
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_CATALOG_CATALOG_H_

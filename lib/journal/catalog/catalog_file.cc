@@ -1,0 +1,189 @@
+#include "journal/catalog/catalog_file.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
+#include "base/little_endian.h"
+#include "journal/catalog/catalog_codec.h"
+#include "journal/errors.h"
+#include "journal/names.h"
+#include "quorate/status.h"
+
+namespace quorate::journal {
+namespace {
+
+constexpr uint32_t kMagic = 0x314b5251;  // "QRK1"
+constexpr uint32_t kVersion = 1;
+constexpr size_t kHeaderSumAt = CatalogHeader::kBytes - sizeof(uint32_t);
+constexpr size_t kBlockHeadBytes = 8;           // u32 length, u32 CRC-32C
+constexpr size_t kBlockTargetBytes = 1u << 20;  // a block ends after the entry that reaches this
+constexpr size_t kBlockBytesMax = 1u << 28;
+constexpr int kEntriesPerSlice = 256;  // while they are copied, the journal's writer waits
+
+std::string EncodeHeader(const CatalogHeader& header, DirectoryId id) {
+  std::string out;
+  AppendLittleEndian(kMagic, &out);
+  AppendLittleEndian(kVersion, &out);
+  AppendLittleEndian(id.value().high(), &out);
+  AppendLittleEndian(id.value().low(), &out);
+  AppendLittleEndian(header.replay_from, &out);
+  AppendLittleEndian(header.needs_from, &out);
+  AppendLittleEndian(header.complete_to, &out);
+  AppendLittleEndian(header.broker_epoch, &out);
+  AppendLittleEndian(header.bytes, &out);
+  out.resize(kHeaderSumAt);
+  AppendLittleEndian(Crc32c(out), &out);
+  return out;
+}
+
+// Writes consecutive blocks.
+class BlockWriter {
+ public:
+  explicit BlockWriter(File* file) : file_(file) {}
+  std::string* entries() { return &entries_; }
+  [[nodiscard]] uint64_t end() const { return end_; }
+
+  absl::Status Flush() {
+    if (entries_.empty()) return absl::OkStatus();
+    std::string head;
+    AppendLittleEndian(static_cast<uint32_t>(entries_.size()), &head);
+    AppendLittleEndian(Crc32c(entries_), &head);
+    const absl::string_view parts[] = {head, entries_};
+    if (absl::Status status = file_->WriteAt(end_, parts); !status.ok()) return status;
+    end_ += head.size() + entries_.size();
+    entries_.clear();
+    return absl::OkStatus();
+  }
+
+ private:
+  File* const file_;
+  uint64_t end_ = CatalogHeader::kBytes;
+  std::string entries_;
+};
+
+void AddNeeds(const PartitionLog& log, WrittenCatalog* written) {
+  if (!log.unusable) {
+    written->needs_from = std::min(written->needs_from, log.OldestPosition());
+    return;
+  }
+  for (const Run& run : log.runs) written->pinned.push_back(run.position);
+  for (const Note& note : log.notes) {
+    if (note.position != 0) written->pinned.push_back(note.position);
+  }
+}
+
+// The entries behind `*last`, at most a slice of them. False when there are no more.
+bool TakeSlice(const Catalog& catalog, std::optional<PartitionKey>* last, WrittenCatalog* written, std::string* out) {
+  auto next = last->has_value() ? catalog.partitions.upper_bound(**last) : catalog.partitions.begin();
+  for (int i = 0; i < kEntriesPerSlice && next != catalog.partitions.end(); ++i, ++next) {
+    AddNeeds(next->second, written);
+    AppendPartition(next->first, next->second, catalog.applied, out);
+    *last = next->first;
+    if (out->size() >= kBlockTargetBytes) return true;
+  }
+  return next != catalog.partitions.end();
+}
+
+absl::Status WriteEntries(SharedCatalog* catalog, BlockWriter* writer, CatalogHeader* header, WrittenCatalog* written) {
+  catalog->With([&](const Catalog& now) {
+    header->replay_from = written->replay_from = written->needs_from = now.applied;
+    header->broker_epoch = now.broker_epoch.value_or(-1);
+    for (const Removal& removal : now.removals) AppendRemoval(removal, writer->entries());
+  });
+  std::optional<PartitionKey> last;
+  for (bool more = true; more;) {
+    more = catalog->With([&](const Catalog& now) { return TakeSlice(now, &last, written, writer->entries()); });
+    if (more && writer->entries()->size() < kBlockTargetBytes) continue;
+    if (absl::Status status = writer->Flush(); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<CatalogHeader> ReadHeader(File* file, const std::string& path, DirectoryId id) {
+  std::string bytes;
+  if (absl::Status status = file->ReadAt(0, CatalogHeader::kBytes, &bytes); !status.ok()) return status;
+  if (bytes.size() != CatalogHeader::kBytes || ReadLittleEndian<uint32_t>(bytes.data() + kHeaderSumAt) !=
+                                                   Crc32c(absl::string_view(bytes).substr(0, kHeaderSumAt))) {
+    return CorruptionError(path, 0, "the header's checksum is wrong");
+  }
+  ByteReader reader(bytes);
+  const auto magic = reader.Take<uint32_t>();
+  const auto version = reader.Take<uint32_t>();
+  const auto high = reader.Take<uint64_t>();
+  const auto low = reader.Take<uint64_t>();
+  CatalogHeader header;
+  header.replay_from = reader.Take<uint64_t>();
+  header.needs_from = reader.Take<uint64_t>();
+  header.complete_to = reader.Take<uint64_t>();
+  header.broker_epoch = reader.Take<int64_t>();
+  header.bytes = reader.Take<uint64_t>();
+  if (magic != kMagic || version == 0) return CorruptionError(path, 0, "this isn't a catalog");
+  if (version > kVersion) {
+    return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
+                     absl::StrCat(path, " has version ", version, ", and this release reads those up to ", kVersion,
+                                  ": start the release that wrote it, or a later one"));
+  }
+  if (Uuid(high, low) != id.value()) return CorruptionError(path, 0, "it belongs to another data directory");
+  return header;
+}
+
+}  // namespace
+
+absl::StatusOr<WrittenCatalog> WriteCatalog(FileSystem* files, const std::string& directory, DirectoryId id,
+                                            SharedCatalog* catalog, absl::FunctionRef<uint64_t()> durable_end) {
+  const std::string temporary = JoinPath(directory, kTemporaryCatalogName);
+  absl::StatusOr<std::unique_ptr<File>> file = files->Open(temporary, OpenMode::kOpenOrCreate);
+  if (!file.ok()) return file.status();
+  if (absl::Status status = (*file)->Truncate(0); !status.ok()) return status;
+  BlockWriter writer(file->get());
+  CatalogHeader header;
+  WrittenCatalog written;
+  if (absl::Status status = WriteEntries(catalog, &writer, &header, &written); !status.ok()) return status;
+  std::sort(written.pinned.begin(), written.pinned.end());
+  header.needs_from =
+      written.pinned.empty() ? written.needs_from : std::min(written.needs_from, written.pinned.front());
+  header.complete_to = durable_end();
+  header.bytes = written.bytes = writer.end();
+  const std::string head = EncodeHeader(header, id);
+  if (absl::Status status = (*file)->WriteAt(0, {head}); !status.ok()) return status;
+  if (absl::Status status = (*file)->Sync(); !status.ok()) return status;
+  const std::string path = JoinPath(directory, CatalogName(header.replay_from));
+  if (absl::Status status = files->Rename(temporary, path); !status.ok()) return status;
+  if (absl::Status status = files->SyncDirectory(directory); !status.ok()) return status;
+  return written;
+}
+
+absl::StatusOr<CatalogHeader> ReadCatalogHeader(FileSystem* files, const std::string& path, DirectoryId id) {
+  absl::StatusOr<std::unique_ptr<File>> file = files->Open(path, OpenMode::kRead);
+  if (!file.ok()) return file.status();
+  return ReadHeader(file->get(), path, id);
+}
+
+absl::StatusOr<CatalogHeader> ReadCatalog(FileSystem* files, const std::string& path, DirectoryId id,
+                                          Catalog* catalog) {
+  absl::StatusOr<std::unique_ptr<File>> file = files->Open(path, OpenMode::kRead);
+  if (!file.ok()) return file.status();
+  const absl::StatusOr<CatalogHeader> header = ReadHeader(file->get(), path, id);
+  if (!header.ok()) return header.status();
+  std::string bytes;
+  for (uint64_t at = CatalogHeader::kBytes; at < header->bytes;) {
+    if (absl::Status status = (*file)->ReadAt(at, kBlockHeadBytes, &bytes); !status.ok()) return status;
+    if (bytes.size() != kBlockHeadBytes) return CorruptionError(path, at, "it ends before its last entry");
+    const auto length = ReadLittleEndian<uint32_t>(bytes.data());
+    const auto sum = ReadLittleEndian<uint32_t>(bytes.data() + sizeof(uint32_t));
+    if (length > kBlockBytesMax || at + kBlockHeadBytes + length > header->bytes) {
+      return CorruptionError(path, at, "a block is longer than the file");
+    }
+    if (absl::Status status = (*file)->ReadAt(at + kBlockHeadBytes, length, &bytes); !status.ok()) return status;
+    if (bytes.size() != length || Crc32c(bytes) != sum) return CorruptionError(path, at, "a block's checksum is wrong");
+    if (!ReadEntries(bytes, catalog)) return CorruptionError(path, at, "a block's entries make no sense");
+    at += kBlockHeadBytes + length;
+  }
+  if (header->broker_epoch >= 0) catalog->broker_epoch = header->broker_epoch;
+  catalog->applied = header->replay_from;
+  return *header;
+}
+
+}  // namespace quorate::journal

@@ -1,0 +1,55 @@
+// File: journal/catalog/catalog_file.h
+//
+// The catalog on disk (docs/internals/formats/catalog.md). Recovery reads it, and then replays the journal from
+// `replay_from` on. It is written a slice at a time while the journal keeps growing, so each entry records up to where
+// it is complete.
+//
+// Blocking; one thread at a time.
+#ifndef QUORATE_JOURNAL_CATALOG_CATALOG_FILE_H_
+#define QUORATE_JOURNAL_CATALOG_CATALOG_FILE_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "journal/catalog/catalog.h"
+#include "quorate/file_system.h"
+#include "quorate/types.h"
+
+namespace quorate::journal {
+
+struct CatalogHeader {
+  static constexpr size_t kBytes = 80;
+  uint64_t replay_from = 0;   // frames from here on have to be replayed
+  uint64_t needs_from = 0;    // nothing of the journal below this is needed
+  uint64_t complete_to = 0;   // the journal was durable up to here when this was finished
+  int64_t broker_epoch = -1;  // -1: none
+  uint64_t bytes = 0;         // of the file
+};
+
+struct WrittenCatalog {
+  uint64_t replay_from = 0;
+  uint64_t needs_from = 0;  // all of the journal from here on
+  uint64_t bytes = 0;
+  // And the segments that hold these sorted positions, of partitions that can't settle. The file's header has only the
+  // lowest of all.
+  std::vector<uint64_t> pinned = {};
+};
+
+// Writes the catalog under its name, durably. `durable_end` is called when all entries are written.
+absl::StatusOr<WrittenCatalog> WriteCatalog(FileSystem* files, const std::string& directory, DirectoryId id,
+                                            SharedCatalog* catalog, absl::FunctionRef<uint64_t()> durable_end);
+
+// The header of the catalog with this name. kCorruption describes any damage.
+absl::StatusOr<CatalogHeader> ReadCatalogHeader(FileSystem* files, const std::string& path, DirectoryId id);
+// Reads the whole catalog.
+absl::StatusOr<CatalogHeader> ReadCatalog(FileSystem* files, const std::string& path, DirectoryId id, Catalog* catalog);
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_CATALOG_CATALOG_FILE_H_

@@ -1,0 +1,53 @@
+// File: journal/catalog/change.h
+//
+// The body of a `change` frame: every change of a partition except batches and producer snapshots. One struct serves
+// all types, since recovery replays them in the same way as they took effect.
+//
+// Plain values; any thread.
+#ifndef QUORATE_JOURNAL_CATALOG_CHANGE_H_
+#define QUORATE_JOURNAL_CATALOG_CHANGE_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "journal/segments/log_segment.h"
+#include "quorate/types.h"
+
+namespace quorate::journal {
+
+struct Change {
+  enum class Type : uint32_t {
+    kCreate = 1,       // topic
+    kRemove = 2,       // topic
+    kStartEpoch = 3,   // epoch, offset: the end
+    kRaiseStart = 4,   // offset
+    kTruncate = 5,     // offset: the new end; file_base and file_bytes if it is in a segment
+    kReset = 6,        // offset
+    kBrokerEpoch = 7,  // offset: the broker's epoch; no partition
+    kReplace = 8,      // file: replaces the segments from its base up to `offset`; cleaned_to
+    kAdopt = 9,        // files, start, offset: the end; epoch, of all batches
+    kDamage = 10,      // damage. Only a start applies it: the running catalog has had it before.
+  };
+  Type type = Type::kCreate;
+  Epoch epoch;
+  Offset offset;
+  Offset file_base = kNoOffset;
+  uint64_t file_bytes = 0;
+  std::string topic = {};
+  LogFile file = {};
+  Offset cleaned_to = {};
+  std::vector<LogFile> files = {};
+  Offset start = {};
+  std::string damage = {};  // as in a catalog (damaged_ranges.h)
+};
+
+std::string EncodeChange(const Change& change);
+// nullopt: not one of those above.
+std::optional<Change> DecodeChange(absl::string_view bytes);
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_CATALOG_CHANGE_H_

@@ -1,0 +1,30 @@
+// File: journal/catalog/damaged_ranges.h
+//
+// Sorted, disjoint ranges of damaged offsets, and their form in a catalog (docs/internals/formats/catalog.md).
+//
+// Pure functions; any thread.
+#ifndef QUORATE_JOURNAL_CATALOG_DAMAGED_RANGES_H_
+#define QUORATE_JOURNAL_CATALOG_DAMAGED_RANGES_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "journal/journal.h"
+
+namespace quorate::journal {
+
+// Both return whether `ranges` has changed.
+bool AddRange(OffsetRange range, std::vector<OffsetRange>* ranges);
+bool RemoveRange(OffsetRange range, std::vector<OffsetRange>* ranges);
+// The first range that ends above `offset`, or null.
+const OffsetRange* NextRange(const std::vector<OffsetRange>& ranges, Offset offset);
+
+// "[2-3,7-9] description". Only the first ranges are kept, because the field is short; the scrubber finds the others.
+std::string EncodeDamage(const std::vector<OffsetRange>& ranges, absl::string_view description);
+// Returns the description. A text without ranges is all description.
+std::string DecodeDamage(absl::string_view text, std::vector<OffsetRange>* ranges);
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_CATALOG_DAMAGED_RANGES_H_

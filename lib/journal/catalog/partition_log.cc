@@ -1,0 +1,277 @@
+#include "journal/catalog/partition_log.h"
+
+#include <algorithm>
+
+#include "base/invariant.h"
+#include "base/simulation.h"
+#include "journal/catalog/damaged_ranges.h"
+
+namespace quorate::journal {
+namespace {
+
+// The invariants after each change. They don't apply to a corrupt log, whose headers may say anything.
+void CheckInvariants(const PartitionLog& log) {
+  if (!log.damage.empty()) return;
+  QUORATE_INVARIANT(log.start <= log.high_watermark, "start=", log.start.value(),
+                    " high_watermark=", log.high_watermark.value());
+  QUORATE_INVARIANT(log.high_watermark <= log.end, "high_watermark=", log.high_watermark.value(),
+                    " end=", log.end.value());
+  QUORATE_INVARIANT(log.cleaned_to <= log.end, "cleaned_to=", log.cleaned_to.value(), " end=", log.end.value());
+  QUORATE_INVARIANT(log.epochs.empty() || log.epochs.back().start <= log.end, "epoch=", log.epochs.back().epoch.value(),
+                    " begins_at=", log.epochs.back().start.value(), " end=", log.end.value());
+  QUORATE_INVARIANT(log.runs.empty() || log.runs.back().last < log.end, "last_run=", log.runs.back().last.value(),
+                    " end=", log.end.value());
+  // A record is in a segment or in the journal, never in both: it would be read twice.
+  QUORATE_INVARIANT(log.runs.empty() || log.files.empty() || log.files.back().base <= log.runs.front().first,
+                    "file=", log.files.back().base.value(), " run=", log.runs.front().first.value());
+  QUORATE_COSTLY_INVARIANT(std::is_sorted(log.files.begin(), log.files.end(),
+                                          [](const LogFile& a, const LogFile& b) { return a.base < b.base; }),
+                           "files=", log.files.size());
+  QUORATE_COSTLY_INVARIANT(
+      std::is_sorted(log.runs.begin(), log.runs.end(), [](const Run& a, const Run& b) { return a.first < b.first; }),
+      "runs=", log.runs.size());
+  QUORATE_COSTLY_INVARIANT(std::is_sorted(log.epochs.begin(), log.epochs.end(),
+                                          [](const EpochStart& a, const EpochStart& b) { return a.epoch < b.epoch; }),
+                           "epochs=", log.epochs.size());
+}
+
+}  // namespace
+
+void PartitionLog::Append(const BatchesSummary& batches, uint64_t position, Offset watermark) {
+  // The last batch in the journal may be damaged in its count of offsets; the next one says where it really ends.
+  if (batches.first < end && !damaged.empty() && !runs.empty() && runs.back().first < batches.first) {
+    runs.back().last = batches.first - 1;
+    RemoveRange({batches.first, end}, &damaged);
+    high_watermark = std::min(high_watermark, batches.first);
+  }
+  QUORATE_INVARIANT(batches.first >= end || !damage.empty(), "first=", batches.first.value(), " end=", end.value());
+  QUORATE_INVARIANT(batches.first <= batches.last, "first=", batches.first.value(), " last=", batches.last.value());
+  QUORATE_INVARIANT(runs.empty() || position > runs.back().position, "position=", position,
+                    " after=", runs.back().position);
+  runs.push_back(Run{position, batches.bytes, batches.first, batches.last, batches.newest_ms});
+  for (const EpochStart& epoch : batches.epochs) StartEpoch(epoch.epoch, epoch.start);
+  end = batches.last + 1;
+  RaiseWatermark(watermark);
+  CheckInvariants(*this);
+}
+
+void PartitionLog::RaiseWatermark(Offset watermark) {
+  high_watermark = std::max(high_watermark, std::min(watermark, end));
+}
+
+void PartitionLog::StartEpoch(Epoch epoch, Offset first) {
+  // A leader that was replaced before its first batch leaves an epoch without any.
+  while (!epochs.empty() && epochs.back().epoch != epoch && epochs.back().start >= first) epochs.pop_back();
+  if (!epochs.empty() && epochs.back().epoch == epoch) return;
+  while (!epochs.empty() && epochs.back().epoch >= epoch) {
+    epochs_fell = true;
+    epochs.pop_back();
+  }
+  epochs.push_back(EpochStart{epoch, first});
+}
+
+void PartitionLog::RaiseStart(Offset offset) {
+  if (offset <= start) return;
+  start = std::min(offset, end);
+  high_watermark = std::max(high_watermark, start);
+  size_t useless = 0;
+  while (useless < files.size() && FileEnd(useless) <= start) ++useless;
+  if (useless > 0) {
+    files.erase(files.begin(), files.begin() + static_cast<ptrdiff_t>(useless));
+    sweep = true;
+    pass = 0;
+    ++generation;
+  }
+  const auto first_run = std::find_if(runs.begin(), runs.end(), [&](const Run& run) { return run.last >= start; });
+  if (first_run != runs.begin()) {
+    runs.erase(runs.begin(), first_run);
+    sweep = true;  // before a crash they may have reached a segment that this catalog doesn't know
+    ++generation;
+  }
+  ClearDamage({Offset(0), start});
+  // The last epoch at or below the start stays, and begins there now.
+  while (epochs.size() > 1 && epochs[1].start <= start) epochs.erase(epochs.begin());
+  if (!epochs.empty()) epochs.front().start = std::max(epochs.front().start, start);
+  DropUselessNotes();
+  CheckInvariants(*this);
+}
+
+void PartitionLog::Truncate(const Change& change) {
+  const Offset new_end = change.offset;
+  // Even if no batch is removed, the end may have the epoch of a leader that never wrote anything.
+  while (!epochs.empty() && epochs.back().start >= std::min(new_end, end)) epochs.pop_back();
+  if (new_end >= end) return;
+  if (new_end <= start) return Reset(new_end);
+  ++generation;
+  pass = 0;
+  cleaned_to = std::min(cleaned_to, new_end);
+  const size_t files_before = files.size();
+  std::erase_if(files, [&](const LogFile& file) { return file.base >= new_end; });
+  if (files.size() != files_before) roll = true;
+  if (!files.empty() && files.back().base == change.file_base && files.back().bytes > change.file_bytes) {
+    files.back().bytes = change.file_bytes;
+    roll = cut_later = true;
+  }
+  sweep = true;  // also for runs: before a crash they may have reached a segment that this catalog doesn't know
+  ClearDamage({new_end, end});
+  std::erase_if(runs, [&](const Run& run) { return run.first >= new_end; });
+  if (!runs.empty()) runs.back().last = std::min(runs.back().last, new_end - 1);
+  std::erase_if(notes, [&](const Note& note) { return note.offset > new_end; });
+  end = new_end;
+  high_watermark = std::min(high_watermark, end);
+  CheckInvariants(*this);
+}
+
+void PartitionLog::Reset(Offset offset) {
+  ++generation;
+  sweep = sweep || !files.empty() || !runs.empty() || !notes.empty();
+  roll = true;
+  files.clear();
+  runs.clear();
+  epochs.clear();
+  notes.clear();
+  damage.clear();
+  damaged.clear();
+  epochs_fell = false;
+  pass = 0;
+  start = high_watermark = end = cleaned_to = offset;
+}
+
+void PartitionLog::Replace(const Change& change) {
+  cleaned_to = std::max(cleaned_to, change.cleaned_to);
+  const auto first =
+      std::find_if(files.begin(), files.end(), [&](const LogFile& file) { return file.base >= change.file.base; });
+  const auto last = std::find_if(first, files.end(), [&](const LogFile& file) { return file.base >= change.offset; });
+  if (first == last) return;
+  const auto behind = files.erase(first, last);
+  if (change.file.bytes > 0) {
+    LogFile made = change.file;
+    made.complete_at = 0;
+    files.insert(behind, made);
+  }
+  sweep = true;
+  ++generation;
+  CheckInvariants(*this);
+}
+
+void PartitionLog::Adopt(const Change& change) {
+  if (!IsUnused()) return;
+  Reset(change.start);
+  files = change.files;
+  for (LogFile& file : files) file.complete_at = 0;
+  end = high_watermark = change.offset;
+  if (end > start) epochs = {EpochStart{change.epoch, start}};
+  roll = sweep = true;
+  CheckInvariants(*this);
+}
+
+bool PartitionLog::MarkDamaged(OffsetRange range, absl::string_view description) {
+  if (!AddRange({std::max(range.begin, start), std::min(range.end, end)}, &damaged)) return false;
+  damage = std::string(description);
+  return true;
+}
+
+bool PartitionLog::ClearDamage(OffsetRange range) {
+  if (!RemoveRange(range, &damaged)) return false;
+  if (damaged.empty()) damage.clear();
+  // Compaction has left out the segments up to the damage, so their keys may be there twice.
+  cleaned_to = std::min(cleaned_to, start);
+  pass = 0;
+  return true;
+}
+
+void PartitionLog::AddNote(const Note& note) {
+  std::erase_if(notes, [&](const Note& other) { return other.offset >= note.offset; });
+  notes.push_back(note);
+  DropUselessNotes();
+}
+
+void PartitionLog::DropUselessNotes() {
+  // A truncation may go back anywhere, and the newest producer snapshot below it then saves reading the whole log.
+  // Snapshots below the start matter only for their contents, so the newest of them is enough.
+  constexpr size_t kNewest = 2;
+  std::vector<Note> kept;
+  for (size_t i = 0; i < notes.size(); ++i) {
+    const bool newest = i + kNewest >= notes.size();
+    const bool below_start = i + 1 < notes.size() && notes[i + 1].offset <= start;
+    const auto file_of = [&](const Note& note) {
+      return std::upper_bound(files.begin(), files.end(), note.offset,
+                              [](Offset offset, const LogFile& file) { return offset < file.base; });
+    };
+    const bool last_of_file = i + 1 == notes.size() || file_of(notes[i]) != file_of(notes[i + 1]);
+    // Truncations end above the high watermark, so keep the snapshot at or below it, and that one's successor.
+    const bool at_watermark = (i == 0 || notes[i - 1].offset <= high_watermark) &&
+                              (i + 1 == notes.size() || notes[i + 1].offset > high_watermark);
+    if (!below_start && (newest || last_of_file || at_watermark)) {
+      kept.push_back(notes[i]);
+    } else if (notes[i].position == 0) {
+      sweep = true;
+    }
+  }
+  notes = std::move(kept);
+}
+
+std::vector<LogPart> PartitionLog::Parts() const {
+  constexpr uint64_t kRunBytes = 1u << 20;  // adjacent runs in the journal form one part up to this size
+  std::vector<LogPart> parts;
+  for (size_t i = 0; i < files.size(); ++i) {
+    // If no record has a timestamp, the segment's max_timestamp is only the time of its last write.
+    const bool has_times = files[i].max_timestamp_offset != kNoOffset;
+    parts.push_back({files[i].base, FileEnd(i), has_times ? files[i].max_timestamp : -1});
+  }
+  uint64_t bytes = kRunBytes;
+  for (const Run& run : runs) {
+    if (bytes >= kRunBytes) {
+      parts.push_back({run.first, run.last + 1, run.newest_ms});
+      bytes = 0;
+    }
+    bytes += run.bytes;
+    parts.back().end = run.last + 1;
+    parts.back().newest_ms = std::max(parts.back().newest_ms, run.newest_ms);
+  }
+  return parts;
+}
+
+uint64_t PartitionLog::TotalBytes() const {
+  uint64_t total = RunBytes();
+  for (const LogFile& file : files) total += file.bytes;
+  return total;
+}
+
+uint64_t PartitionLog::RunBytes() const {
+  uint64_t total = 0;
+  for (const Run& run : runs) total += run.bytes;
+  return total;
+}
+
+Offset PartitionLog::FileEnd(size_t index) const {
+  if (index + 1 < files.size()) return files[index + 1].base;
+  return runs.empty() ? end : runs.front().first;
+}
+
+uint64_t PartitionLog::OldestPosition() const {
+  uint64_t oldest = runs.empty() ? UINT64_MAX : runs.front().position;
+  for (const Note& note : notes) {
+    if (note.position != 0) oldest = std::min(oldest, note.position);
+  }
+  return oldest;
+}
+
+SegmentBounds PartitionLog::BoundsAt(Offset offset) const {
+  auto file = std::upper_bound(files.begin(), files.end(), offset,
+                               [](Offset value, const LogFile& one) { return value < one.base; });
+  if (file != files.begin()) --file;
+  return {*file, FileEnd(static_cast<size_t>(file - files.begin())), start,
+          epochs_fell ? std::vector<EpochStart>() : epochs};
+}
+
+Epoch PartitionLog::LastBatchEpoch() const {
+  // A leader that has written nothing yet has an epoch that begins at the end.
+  const auto last =
+      std::find_if(epochs.rbegin(), epochs.rend(), [&](const EpochStart& one) { return one.start < end; });
+  return last == epochs.rend() ? Epoch(-1) : last->epoch;
+}
+
+const Note* PartitionLog::NewestNote() const { return notes.empty() ? nullptr : &notes.back(); }
+
+}  // namespace quorate::journal

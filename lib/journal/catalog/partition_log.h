@@ -1,0 +1,116 @@
+// File: journal/catalog/partition_log.h
+//
+// The durable state of one partition: offsets, epochs, segments, and the batches that are still in the journal. Every
+// change is a method here, so that recovery, which replays the journal, reaches the same state as the previous
+// incarnation.
+//
+// Plain values; the owner guards them.
+#ifndef QUORATE_JOURNAL_CATALOG_PARTITION_LOG_H_
+#define QUORATE_JOURNAL_CATALOG_PARTITION_LOG_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "absl/types/span.h"
+#include "journal/catalog/change.h"
+#include "journal/journal.h"
+#include "journal/segments/log_segment.h"
+#include "journal/segments/segment_scanner.h"
+#include "quorate/types.h"
+
+namespace quorate::journal {
+
+// Consecutive batches in the journal.
+struct Run {
+  uint64_t position = 0;  // of their first byte
+  uint64_t bytes = 0;
+  Offset first;
+  Offset last;                    // later batches were truncated and don't count, though `bytes` includes them
+  int64_t newest_ms = INT64_MAX;  // in memory only: an upper bound on its timestamps; INT64_MAX: unknown
+  friend bool operator==(const Run& a, const Run& b) {
+    return a.position == b.position && a.bytes == b.bytes && a.first == b.first && a.last == b.last;
+  }
+};
+
+struct Note {
+  Offset offset;
+  uint64_t position = 0;  // in the journal; 0: it has settled into OFFSET.note
+  uint32_t bytes = 0;
+  friend bool operator==(const Note&, const Note&) = default;
+};
+
+// A summary of the batches of one append.
+struct BatchesSummary {
+  Offset first;
+  Offset last;
+  uint64_t bytes = 0;
+  std::vector<EpochStart> epochs;  // the first batch's, and each later change
+  int64_t newest_ms = -1;          // the largest timestamp; -1: there is none
+};
+
+struct PartitionLog {
+  std::string topic;
+  uint64_t as_of = 0;  // frames below this position have had their effect
+  Offset start;
+  Offset high_watermark;
+  Offset end;
+  std::vector<EpochStart> epochs;
+  std::vector<LogFile> files;
+  std::vector<Run> runs;
+  std::vector<Note> notes;
+  bool sweep = false;                // the directory may hold files, or bytes of files, that aren't named here
+  std::string damage;                // describes the corruption, with file and offset; empty: none is known
+  std::vector<OffsetRange> damaged;  // as PartitionState::damaged
+  Offset cleaned_to;                 // compaction left no key twice below this
+  // Batches of an older epoch followed those of a newer one, so `epochs` no longer gives each batch's epoch.
+  bool epochs_fell = false;
+
+  // ---- In memory only ----
+  uint64_t generation = 0;      // changes when segments, or runs that may be settling, are removed
+  bool settled_before = false;  // by this process, so its last segment has no excess bytes
+  bool roll = false;            // the next batch that settles rolls a new segment
+  bool cut_later = false;       // a segment has excess bytes, which a reader may still be reading
+  bool cutting = false;         // a truncation in flight names the batches' location: nothing may move
+  bool queued = false;          // waits for the settler
+  bool unusable = false;        // its last visit failed on its directory (unusable_directories.h)
+  uint64_t pass = 0;            // the number of the compaction that is under way; a truncation ends it
+
+  // ---- Changes ----
+  void Append(const BatchesSummary& batches, uint64_t position, Offset watermark);
+  void RaiseWatermark(Offset watermark);
+  void StartEpoch(Epoch epoch, Offset first);
+  void RaiseStart(Offset offset);
+  void Truncate(const Change& change);
+  void Reset(Offset offset);
+  void Replace(const Change& change);
+  void Adopt(const Change& change);
+  void AddNote(const Note& note);
+  // Both return whether the damaged ranges have changed.
+  bool MarkDamaged(OffsetRange range, absl::string_view description);
+  bool ClearDamage(OffsetRange range);
+
+  // ---- Queries ----
+  // Whether it never had a record, so that none of its leader epochs matters.
+  [[nodiscard]] bool IsUnused() const { return end == Offset(0) && files.empty() && runs.empty(); }
+  // As Journal::Parts.
+  [[nodiscard]] std::vector<LogPart> Parts() const;
+  [[nodiscard]] uint64_t TotalBytes() const;
+  [[nodiscard]] uint64_t RunBytes() const;           // the part that is in the journal
+  [[nodiscard]] Offset FileEnd(size_t index) const;  // the offset after the segment's last batch, or a little above
+  [[nodiscard]] uint64_t OldestPosition() const;     // the oldest journal position that it needs; UINT64_MAX: none
+  [[nodiscard]] Offset UndamagedEnd() const { return damaged.empty() ? end : damaged.front().begin; }
+  [[nodiscard]] Epoch LastBatchEpoch() const;  // -1: there is no batch
+  // The bounds of the last segment that begins at or below `offset`, or else of the first. There must be one.
+  [[nodiscard]] SegmentBounds BoundsAt(Offset offset) const;
+  // The newest producer snapshot at or below the end; null: none.
+  [[nodiscard]] const Note* NewestNote() const;
+
+ private:
+  void DropUselessNotes();
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_CATALOG_PARTITION_LOG_H_

@@ -1,0 +1,216 @@
+#include "journal/compaction/compaction_pass.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
+#include "base/invariant.h"
+#include "journal/errors.h"
+#include "journal/names.h"
+#include "journal/segments/offset_index.h"
+#include "journal/segments/open_files.h"
+#include "quorate/status.h"
+
+namespace quorate::journal {
+namespace {
+
+constexpr uint64_t kCompactionStepBytes = 1u << 20;
+
+}  // namespace
+
+CompactionPass::CompactionPass(Job job)
+    : job_(std::move(job)), files_end_(job_.log.size()), keys_(job_.keys_bytes_max), keys_end_(job_.end) {}
+
+Offset CompactionPass::EndOf(size_t index) const {
+  return index + 1 < job_.log.size() ? job_.log[index + 1].base : job_.end;
+}
+
+absl::Status CompactionPass::OpenNext() {
+  SegmentBounds bounds{job_.log[next_file_], EndOf(next_file_), job_.log_start, job_.epochs};
+  ++next_file_;
+  absl::StatusOr<std::unique_ptr<File>> index =
+      OpenLogFile(job_.files, job_.directory, bounds.file, kIndexSuffix, &path_);
+  absl::StatusOr<std::unique_ptr<File>> file = OpenLogFile(job_.files, job_.directory, bounds.file, kLogSuffix, &path_);
+  if (IsMissingFile(file.status())) {
+    damaged_ = {bounds.file.base, bounds.end};
+    return CorruptionError(path_, 0, "the file is gone");
+  }
+  if (!file.ok()) return file.status();
+  file_ = *std::move(file);
+  index_ = index.ok() ? *std::move(index) : nullptr;
+  scanner_ = std::make_unique<SegmentScanner>(file_.get(), index_.get(), std::move(bounds), kCompactionStepBytes);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::optional<wire::Batch>> CompactionPass::NextBatch() {
+  while (true) {
+    if (scanner_ == nullptr) {
+      if (next_file_ == files_end_) return std::nullopt;
+      if (absl::Status status = OpenNext(); !status.ok()) return status;
+    }
+    const absl::StatusOr<std::optional<SegmentScanner::Item>> item = scanner_->Next(Offset(0));
+    if (!item.ok()) return item.status();
+    if (!item->has_value()) {
+      scanner_ = nullptr;
+    } else if ((*item)->batch.has_value()) {
+      return (*item)->batch;
+    } else if ((*item)->offsets.end > job_.log_start) {  // damage below the start is dropped
+      damaged_ = (*item)->offsets;
+      return CorruptionError(path_, (*item)->position, (*item)->problem);
+    }
+  }
+}
+
+absl::StatusOr<CompactionPass::Progress> CompactionPass::Step() {
+  for (uint64_t bytes = 0; bytes < kCompactionStepBytes && phase_ != Phase::kDone;) {
+    if (phase_ == Phase::kCopy && writer_ == nullptr) {
+      if (absl::Status status = BeginGroup(); !status.ok()) return status;
+    }
+    const absl::StatusOr<std::optional<wire::Batch>> batch = NextBatch();
+    if (!batch.ok()) return batch.status();
+    if (!batch->has_value()) {
+      if (phase_ == Phase::kCopy) return EndGroup();
+      EndPhase();
+      continue;
+    }
+    bytes += (*batch)->bytes.size();
+    if (phase_ == Phase::kSurvey) {
+      survey_.Add(**batch);
+    } else if (phase_ == Phase::kKeys) {
+      TakeKeys(**batch);
+    } else if (absl::Status status = Copy(**batch); !status.ok()) {
+      return status;
+    }
+  }
+  return phase_ == Phase::kDone ? Progress::kDone : Progress::kGoesOn;
+}
+
+void CompactionPass::EndPhase() {
+  next_file_ = 0;
+  if (phase_ == Phase::kSurvey) {
+    phase_ = Phase::kKeys;
+    keys_end_ = survey_.FirstUnknown(job_.end);
+    while (next_file_ < job_.log.size() && EndOf(next_file_) <= job_.cleaned_to) ++next_file_;
+    return;
+  }
+  phase_ = keys_end_ > job_.cleaned_to ? Phase::kCopy : Phase::kDone;
+}
+
+void CompactionPass::TakeKeys(const wire::Batch& batch) {
+  const Offset base(batch.header.base_offset);
+  if (Offset(batch.header.last_offset()) < job_.cleaned_to) return;
+  if (keys_.full()) keys_end_ = std::min(keys_end_, base);
+  if (base >= keys_end_) {  // all later batches are beyond it, too
+    next_file_ = files_end_;
+    scanner_ = nullptr;
+    return;
+  }
+  const bool counts =
+      !batch.header.is_control() && survey_.EndingOf(batch.header) == CompactionSurvey::Ending::kCommitted;
+  if (!counts) return;
+  VisitRecords(batch, [&](const wire::RecordView& record, int64_t offset) {
+    if (record.key.has_value()) keys_.Put(*record.key, offset);
+  });
+}
+
+// ---- Copying ----
+
+size_t CompactionPass::GroupEnd(size_t begin) const {
+  size_t end = begin;
+  const uint64_t bytes_max = std::min<uint64_t>(job_.file_limits.segment_bytes, INT32_MAX);
+  for (uint64_t bytes = 0; end < job_.log.size() && job_.log[end].base < keys_end_; ++end) {
+    bytes += job_.log[end].bytes;
+    const int64_t offsets = EndOf(end) - job_.log[begin].base;
+    if (end > begin && (bytes > bytes_max || offsets > INT32_MAX)) break;
+  }
+  return end;
+}
+
+absl::Status CompactionPass::BeginGroup() {
+  group_begin_ = next_file_;
+  files_end_ = GroupEnd(group_begin_);
+  differs_ = files_end_ - group_begin_ > 1;
+  uint64_t bytes = 0;
+  for (size_t i = group_begin_; i < files_end_; ++i) bytes += job_.log[i].bytes;
+  if (!job_.has_room(bytes)) {
+    return MakeError(Reason::kDiskFull, Outcome::kNotApplied,
+                     absl::StrCat("no room to compact ", job_.directory, ": that takes ", bytes, " bytes for a while"));
+  }
+  LogWriter::Options options;
+  options.files = job_.files;
+  options.directory = job_.directory;
+  options.limits.segment_bytes = INT32_MAX;
+  options.limits.segment_age = absl::InfiniteDuration();
+  // With a topic's denser index interval, the merged segment's index could fill up too early.
+  options.limits.index_interval_bytes = std::max(job_.file_limits.index_interval_bytes, kIndexIntervalMin);
+  options.now_ms = job_.now_ms;
+  options.pass = job_.number;
+  writer_ = std::make_unique<LogWriter>(std::move(options), std::vector<LogFile>());
+  return writer_->BeginFile(job_.log[group_begin_].base);
+}
+
+BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed) {
+  const wire::BatchHeader& header = batch.header;
+  if (Offset(header.base_offset) >= keys_end_) return BatchFate::kAsItIs;
+  CleaningTimes times{job_.now_ms, absl::ToInt64Milliseconds(job_.limits.delete_retention)};
+  // A partial pass sets the same new delete horizons, but treats none as passed.
+  if (job_.is_partial) times = {0, times.now_ms + std::min(times.delete_retention_ms, INT64_MAX - times.now_ms)};
+  const int64_t since_ms = job_.now_ms - absl::ToInt64Milliseconds(job_.limits.producer_expiration);
+  // The first segment after damage mustn't vanish: its base offset marks where the damage ends.
+  const bool holds_border = job_.is_partial && group_begin_ == 0 && writer_->files().front().bytes == 0;
+  const bool keep = holds_border || survey_.IsLastOfProducer(header, since_ms);
+  if (header.is_control()) {
+    if (open_data_.erase(header.producer_id) > 0) return BatchFate::kAsItIs;
+    return CleanMarker(batch, keep, times, changed);
+  }
+  const bool aborted = survey_.EndingOf(header) == CompactionSurvey::Ending::kAborted;
+  const auto stays = [&](absl::string_view key, int64_t offset) { return !aborted && keys_.IsNewest(key, offset); };
+  const BatchFate fate = CleanBatch(batch, stays, keep, times, changed);
+  if (fate != BatchFate::kGone && header.is_transactional()) open_data_.insert(header.producer_id);
+  return fate;
+}
+
+absl::Status CompactionPass::Copy(const wire::Batch& batch) {
+  std::string changed;
+  const BatchFate fate = FateOf(batch, &changed);
+  if (fate != BatchFate::kAsItIs) differs_ = true;
+  if (fate == BatchFate::kGone) return absl::OkStatus();
+  return writer_->Append(fate == BatchFate::kChanged ? std::move(changed) : std::string(batch.bytes));
+}
+
+absl::StatusOr<CompactionPass::Progress> CompactionPass::EndGroup() {
+  QUORATE_INVARIANT(files_end_ > group_begin_ && files_end_ <= job_.log.size(), "files=", group_begin_, " to ",
+                    files_end_, " of=", job_.log.size());
+  // One segment replaces the group, so any records in a second one would be lost.
+  const size_t written = writer_->files().size();
+  if (!QUORATE_INVARIANT(written == 1, "written=", written)) {
+    return MakeError(Reason::kHalted, Outcome::kNotApplied, "a compaction wrote more files than one");
+  }
+  const Offset end = EndOf(files_end_ - 1);
+  change_ = Change();
+  change_.type = Change::Type::kReplace;
+  change_.cleaned_to = std::max(job_.cleaned_to, std::min(end, keys_end_));
+  change_.file = LogFile{job_.log[group_begin_].base};
+  change_.offset = change_.file.base;  // no segment is replaced
+  if (differs_) {
+    if (absl::Status status = writer_->Finish(); !status.ok()) return status;
+    if (absl::Status status = writer_->MakeIndexes(); !status.ok()) return status;
+    if (absl::Status status = writer_->SyncEach(); !status.ok()) return status;
+    change_.offset = end;
+    change_.file = writer_->files().front();
+    change_.file.pass = job_.number;
+    writer_ = nullptr;
+  } else {
+    Discard();
+  }
+  if (files_end_ == job_.log.size() || job_.log[files_end_].base >= keys_end_) phase_ = Phase::kDone;
+  return Progress::kChange;
+}
+
+void CompactionPass::Discard() {
+  if (writer_ != nullptr) writer_->RemoveAll();
+  writer_ = nullptr;
+}
+
+}  // namespace quorate::journal

@@ -1,0 +1,194 @@
+#include "journal/compaction/compactor.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "base/invariant.h"
+#include "journal/names.h"
+#include "quorate/status.h"
+
+namespace quorate::journal {
+namespace {
+
+constexpr absl::Duration kRetry = absl::Seconds(1);
+
+}  // namespace
+
+Compactor::Compactor(const JournalOptions& options, SharedCatalog* catalog, Executor* executor, Hooks hooks)
+    : options_(options), catalog_(catalog), executor_(executor), hooks_(std::move(hooks)) {}
+
+void Compactor::Compact(const PartitionKey& key, const CompactionLimits& limits, Journal::Done done) {
+  executor_->Post([this, key, limits, done = std::move(done)]() mutable {
+    Request& request = requests_[key];
+    request.limits = limits;
+    request.done.push_back(std::move(done));
+    if (pass_ == nullptr) Schedule(absl::ZeroDuration());
+  });
+}
+
+void Compactor::Schedule(absl::Duration delay) {
+  if (stopping_ || std::exchange(scheduled_, true)) return;
+  executor_->PostAt(options_.clock->Now() + delay, [this] {
+    scheduled_ = false;
+    Step();
+  });
+}
+
+void Compactor::Step() {
+  if (stopping_) return;
+  if (pass_ == nullptr) Begin();
+  if (pass_ == nullptr) return;
+  if (!IsCurrent() || (permitted_ && !permitted_())) return Finish(absl::OkStatus());
+  const InvariantScope invariants;
+  const Instant begun = options_.clock->Now();
+  const absl::StatusOr<CompactionPass::Progress> progress = pass_->Step();
+  if (const absl::Status broken = InvariantScope::Take(); !broken.ok()) {
+    // The old segments stay, and with them all records.
+    options_.log_sink->Write(LogLevel::kError, "journal",
+                             absl::StrCat("event=compaction_given_up partition=", key_.topic.ToString(), "-",
+                                          key_.partition, " cause=\"", broken.message(), "\""));
+    return Finish(broken);
+  }
+  if (!progress.ok()) return Finish(progress.status());
+  switch (*progress) {
+    case CompactionPass::Progress::kChange:
+      return WriteChange();
+    case CompactionPass::Progress::kDone:
+      return Finish(absl::OkStatus());
+    case CompactionPass::Progress::kGoesOn:
+      break;
+  }
+  Schedule(options_.clock->Now() - begun);  // half of a core at most
+}
+
+// The partition's range that can be compacted, if compacting it is worthwhile.
+std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, const CompactionLimits& limits) const {
+  const int64_t now_ms = absl::ToUnixMillis(options_.clock->WallNow());
+  const uint64_t catalogs = hooks_.catalogs_written();
+  return catalog_->With([&](const Catalog& catalog) -> std::optional<Candidate> {
+    const PartitionLog* log = catalog.Find(key);
+    if (log == nullptr) return std::nullopt;
+    const Offset end = std::min(log->high_watermark, limits.last_stable);
+    Candidate found;
+    found.known = true;
+    uint64_t bytes = 0;
+    uint64_t dirty_bytes = 0;
+    bool too_old = false;
+    // The last segment is still active.
+    for (size_t i = 0; i + 1 < log->files.size() && log->FileEnd(i) <= end; ++i) {
+      const LogFile& file = log->files[i];
+      // The segments up to the last damage stay as they are: they may be the only copy.
+      if (!log->damaged.empty() && file.base < log->damaged.back().end) {
+        found.job.is_partial = true;
+        continue;
+      }
+      const bool too_young = limits.min_lag > absl::ZeroDuration() &&
+                             now_ms - file.max_timestamp < absl::ToInt64Milliseconds(limits.min_lag);
+      if (too_young) break;
+      found.job.log.push_back(file);
+      found.job.end = log->FileEnd(i);
+      bytes += file.bytes;
+      if (log->FileEnd(i) <= log->cleaned_to) continue;
+      dirty_bytes += file.bytes;
+      found.known = found.known && file.complete_at != UINT64_MAX && catalogs >= file.complete_at + 2;
+      too_old = too_old || (limits.max_lag != absl::InfiniteDuration() && file.first_timestamp >= 0 &&
+                            now_ms - file.first_timestamp > absl::ToInt64Milliseconds(limits.max_lag));
+    }
+    if (dirty_bytes == 0) return std::nullopt;
+    found.dirty = static_cast<double>(dirty_bytes) / static_cast<double>(bytes);
+    if (found.dirty < limits.min_dirty_ratio && !too_old) return std::nullopt;
+    found.job.directory = JoinPath(options_.path, PartitionDirectoryName(log->topic, key.partition));
+    found.job.cleaned_to = log->cleaned_to;
+    found.job.log_start = log->start;
+    if (!log->epochs_fell) found.job.epochs = log->epochs;
+    found.job.limits = limits;
+    found.job.now_ms = now_ms;
+    return found;
+  });
+}
+
+void Compactor::Begin() {
+  std::optional<Candidate> best;
+  bool waits = false;
+  std::vector<PartitionKey> clean;
+  for (const auto& [key, request] : requests_) {
+    std::optional<Candidate> candidate = Examine(key, request.limits);
+    if (!candidate.has_value()) {
+      clean.push_back(key);
+    } else if (!candidate->known) {
+      waits = true;
+    } else if (!best.has_value() || candidate->dirty > best->dirty) {
+      best = std::move(candidate);
+      key_ = key;
+    }
+  }
+  for (const PartitionKey& key : clean) Answer(key, absl::OkStatus());
+  if (waits) hooks_.want_catalogs();
+  if (!best.has_value()) {
+    if (waits) Schedule(kRetry);
+    return;
+  }
+  number_ = catalog_->With([&](Catalog& catalog) {
+    PartitionLog* log = catalog.Find(key_);
+    if (log != nullptr) log->pass = catalog.applied;
+    return catalog.applied;
+  });
+  permitted_ = best->job.limits.permitted;
+  best->job.files = options_.files;
+  best->job.number = number_;
+  best->job.file_limits = hooks_.file_limits(key_);
+  best->job.keys_bytes_max = options_.compaction_bytes;
+  best->job.has_room = hooks_.has_room;
+  pass_ = std::make_unique<CompactionPass>(std::move(best->job));
+}
+
+// A truncation cancels the pass, and so does the deletion of a segment at the start.
+bool Compactor::IsCurrent() const {
+  return catalog_->With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(key_);
+    return log != nullptr && log->pass == number_;
+  });
+}
+
+void Compactor::WriteChange() {
+  hooks_.write(key_, pass_->change(), [this](const absl::Status& status) {
+    if (stopping_) return;
+    executor_->Post([this, status] { OnWritten(status); });
+  });
+}
+
+void Compactor::OnWritten(const absl::Status& status) {
+  if (pass_ == nullptr) return;
+  if (!status.ok()) return Finish(status);
+  Schedule(absl::ZeroDuration());
+}
+
+void Compactor::Finish(const absl::Status& status) {
+  pass_->Discard();
+  const OffsetRange damaged = pass_->damaged();
+  pass_ = nullptr;
+  const bool current = IsCurrent();
+  const uint64_t generation = catalog_->With([&](Catalog& catalog) -> uint64_t {
+    PartitionLog* log = catalog.Find(key_);
+    if (log == nullptr || log->pass != number_) return 0;
+    log->pass = 0;
+    return log->generation;
+  });
+  // Segments that were deleted during the pass aren't a failure.
+  const absl::Status result = current ? status : absl::OkStatus();
+  if (ReasonOf(result) == Reason::kCorruption) hooks_.damaged(key_, generation, damaged, result);
+  Answer(key_, result);
+  if (!requests_.empty()) Schedule(absl::ZeroDuration());
+}
+
+void Compactor::Answer(const PartitionKey& key, const absl::Status& status) {
+  auto request = requests_.extract(key);
+  if (request.empty()) return;
+  for (Journal::Done& done : request.mapped().done) std::move(done)(status);
+}
+
+void Compactor::AnswerAll(const absl::Status& status) {
+  while (!requests_.empty()) Answer(PartitionKey(requests_.begin()->first), status);
+}
+
+}  // namespace quorate::journal

@@ -1,0 +1,86 @@
+// File: journal/compaction/compactor.h
+//
+// Chooses the partition to compact next, and replaces the old segments with the result (K-L40, K-L47). Passes run one
+// at a time, the dirtiest log first, in small steps between the settler's. A pass touches only segments that both
+// catalogs on disk know, so that recovery never finds replaced batches as runs in the journal.
+//
+// A pass that fails leaves everything as it was. So does one whose partition is truncated meanwhile.
+//
+// Compact may be called from any thread; the work is done on `executor`, which it shares with the settler.
+#ifndef QUORATE_JOURNAL_COMPACTION_COMPACTOR_H_
+#define QUORATE_JOURNAL_COMPACTION_COMPACTOR_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "journal/catalog/catalog.h"
+#include "journal/compaction/compaction_pass.h"
+#include "journal/journal.h"
+
+namespace quorate::journal {
+
+class Compactor {
+ public:
+  struct Hooks {
+    std::function<uint64_t()> catalogs_written;                             // by this incarnation
+    std::function<void()> want_catalogs;                                    // requests two new ones, soon
+    std::function<FileLimits(const PartitionKey&)> file_limits;             // as set by SetFileLimits
+    std::function<bool(uint64_t bytes)> has_room;                           // on the disk
+    std::function<void(const PartitionKey&, Change, Journal::Done)> write;  // into the journal
+    std::function<void(const PartitionKey&, uint64_t generation, OffsetRange, const absl::Status&)> damaged;
+  };
+
+  // The objects that the pointers refer to outlive it.
+  Compactor(const JournalOptions& options, SharedCatalog* catalog, Executor* executor, Hooks hooks);
+
+  // As Journal::Compact.
+  void Compact(const PartitionKey& key, const CompactionLimits& limits, Journal::Done done);
+  void Stop() { stopping_ = true; }  // no further step begins
+  // Completes all pending requests. Call it when nothing runs on the executor any more.
+  void AnswerAll(const absl::Status& status);
+
+ private:
+  struct Request {
+    CompactionLimits limits;
+    std::vector<Journal::Done> done;
+  };
+  struct Candidate {
+    CompactionPass::Job job;
+    double dirty = 0;    // the dirty share of its bytes
+    bool known = false;  // both catalogs know its segments
+  };
+
+  void Schedule(absl::Duration delay);
+  void Step();
+  void Begin();
+  [[nodiscard]] std::optional<Candidate> Examine(const PartitionKey& key, const CompactionLimits& limits) const;
+  void WriteChange();
+  void OnWritten(const absl::Status& status);
+  [[nodiscard]] bool IsCurrent() const;
+  void Finish(const absl::Status& status);
+  void Answer(const PartitionKey& key, const absl::Status& status);
+
+  const JournalOptions& options_;
+  SharedCatalog* const catalog_;
+  Executor* const executor_;
+  const Hooks hooks_;
+  std::atomic<bool> stopping_{false};
+
+  // The executor's thread only.
+  std::map<PartitionKey, Request> requests_;
+  bool scheduled_ = false;
+  PartitionKey key_;                      // of the pass
+  uint64_t number_ = 0;                   // of the pass
+  std::function<bool()> permitted_;       // of the pass
+  std::unique_ptr<CompactionPass> pass_;  // null: no pass is running
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_COMPACTION_COMPACTOR_H_

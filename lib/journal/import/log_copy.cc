@@ -1,0 +1,191 @@
+#include "journal/import/log_copy.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "journal/errors.h"
+#include "journal/import/adoption.h"
+#include "journal/import/log_scanner.h"
+#include "journal/names.h"
+#include "journal/segments/log_writer.h"
+
+namespace quorate::journal {
+namespace {
+
+constexpr uint64_t kProgressBytes = 64u << 20;
+constexpr size_t kCheckpointBytesMax = 64u << 20;
+constexpr absl::string_view kStartsName = "log-start-offset-checkpoint";
+
+class Copier {
+ public:
+  explicit Copier(const LogCopy& job) : job_(job) { out_.directory = JoinPath(job.data_directory, kCopyDirectoryName); }
+
+  absl::StatusOr<CopiedLog> Run() {
+    if (absl::Status status = FindFiles(); !status.ok()) return status;
+    if (absl::Status status = FindStart(); !status.ok()) return status;
+    if (absl::Status status = MakeDirectory(); !status.ok()) return status;
+    for (size_t i = 0; i < sources_.size(); ++i) {
+      const bool is_deleted = i + 1 < sources_.size() && sources_[i + 1].base <= out_.start;
+      if (is_deleted) continue;
+      if (absl::Status status = CopyFile(sources_[i]); !status.ok()) return status;
+    }
+    out_.end = std::max(end_, sources_.back().base);
+    out_.start = std::clamp(out_.start, sources_.front().base, out_.end);
+    if (out_.start == out_.end) out_.files.clear();  // all of it was deleted
+    if (job_.on_progress) job_.on_progress(all_bytes_, all_bytes_);
+    if (absl::Status status = job_.files->SyncDirectory(out_.directory); !status.ok()) return status;
+    return std::move(out_);
+  }
+
+ private:
+  absl::Status FindFiles();
+  absl::Status FindStart();
+  absl::Status MakeDirectory();
+  absl::Status CopyFile(const LogFile& source);
+  absl::Status Check(const wire::Batch& batch, const std::string& path, uint64_t position);
+
+  const LogCopy& job_;
+  std::vector<LogFile> sources_;  // base and bytes
+  uint64_t all_bytes_ = 0;
+  uint64_t reported_bytes_ = 0;
+  Offset end_;          // of the copied batches
+  int32_t epoch_ = -1;  // the source's leader epoch of the last batch
+  CopiedLog out_;
+};
+
+absl::Status Copier::FindFiles() {
+  const absl::StatusOr<std::vector<std::string>> names = job_.files->List(job_.from);
+  if (!names.ok()) {
+    return InvalidError(absl::StrCat("the directory ", job_.from, " can't be read: ", names.status().message()));
+  }
+  for (const std::string& name : *names) {
+    if (absl::EndsWith(name, ".swap")) {
+      return InvalidError(absl::StrCat(JoinPath(job_.from, name),
+                                       " is left of a compaction that was interrupted: start that Kafka broker once "
+                                       "more, and stop it in order"));
+    }
+    const std::optional<Offset> base = ParseOffsetFileName(name, kLogSuffix);
+    if (!base.has_value()) continue;
+    const absl::StatusOr<std::unique_ptr<File>> file = job_.files->Open(JoinPath(job_.from, name), OpenMode::kRead);
+    if (!file.ok()) return file.status();
+    const absl::StatusOr<uint64_t> bytes = (*file)->Size();
+    if (!bytes.ok()) return bytes.status();
+    sources_.push_back(LogFile{*base, *bytes});
+    all_bytes_ += *bytes;
+  }
+  if (sources_.empty()) {
+    return InvalidError(absl::StrCat(job_.from,
+                                     " is no partition's directory: it has no file like 00000000000000000000.log. "
+                                     "Name the directory TOPIC-PARTITION in log.dirs of the Kafka broker"));
+  }
+  return absl::OkStatus();  // the names are sorted, and so are the numbers in them
+}
+
+// The log start offset may lie inside a segment. Kafka keeps it in a checkpoint file beside the partitions'
+// directories.
+absl::Status Copier::FindStart() {
+  out_.start = sources_.front().base;
+  absl::string_view directory = job_.from;
+  while (absl::EndsWith(directory, "/")) directory.remove_suffix(1);
+  const size_t slash = directory.rfind('/');
+  const absl::string_view partition = slash == absl::string_view::npos ? directory : directory.substr(slash + 1);
+  const absl::string_view parent = slash == absl::string_view::npos ? "." : directory.substr(0, slash);
+  const absl::StatusOr<std::unique_ptr<File>> file = job_.files->Open(JoinPath(parent, kStartsName), OpenMode::kRead);
+  if (!file.ok()) return UnlessMissing(file.status());
+  std::string text;
+  if (absl::Status status = (*file)->ReadAt(0, kCheckpointBytesMax, &text); !status.ok()) return status;
+  for (absl::string_view line : absl::StrSplit(text, '\n')) {
+    const std::vector<absl::string_view> words = absl::StrSplit(line, ' ');
+    int64_t start = 0;
+    if (words.size() != 3 || partition != absl::StrCat(words[0], "-", words[1])) continue;
+    if (absl::SimpleAtoi(words[2], &start)) out_.start = std::max(out_.start, Offset(start));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Copier::MakeDirectory() {
+  if (absl::Status status = RemoveCopy(job_.files, job_.data_directory); !status.ok()) return status;
+  return job_.files->CreateDirectories(out_.directory);
+}
+
+absl::Status Copier::Check(const wire::Batch& batch, const std::string& path, uint64_t position) {
+  const wire::BatchHeader& header = batch.header;
+  if (header.last_offset_delta < 0 || header.records_count < 0 ||
+      header.records_count > int64_t{header.last_offset_delta} + 1) {
+    return CorruptionError(path, position, "a batch's numbers of records and offsets don't fit together");
+  }
+  if (header.partition_leader_epoch < epoch_) {
+    return CorruptionError(
+        path, position,
+        absl::StrCat("a batch of leader epoch ", header.partition_leader_epoch, " lies behind one of epoch ", epoch_));
+  }
+  epoch_ = header.partition_leader_epoch;
+  end_ = Offset(header.next_offset());
+  return absl::OkStatus();
+}
+
+absl::Status Copier::CopyFile(const LogFile& source) {
+  const std::string path = JoinPath(job_.from, OffsetFileName(source.base, kLogSuffix));
+  if (source.base < end_) {
+    return CorruptionError(path, 0, absl::StrCat("the file before it ends at offset ", end_.value()));
+  }
+  absl::StatusOr<std::unique_ptr<File>> file = job_.files->Open(path, OpenMode::kRead);
+  if (!file.ok()) return file.status();
+  LogScanner scanner(*std::move(file), path, source);
+  LogWriter::Options options;
+  options.files = job_.files;
+  options.directory = out_.directory;
+  options.limits.segment_bytes = INT32_MAX;
+  options.limits.segment_age = absl::InfiniteDuration();
+  options.pass = kAdoptionPass;
+  LogWriter writer(std::move(options), {});
+  while (true) {
+    const uint64_t position = scanner.position();
+    const absl::StatusOr<std::optional<wire::Batch>> batch = scanner.Next();
+    if (!batch.ok()) return batch.status();
+    if (!batch->has_value()) break;
+    if (absl::Status status = Check(**batch, path, position); !status.ok()) return status;
+    std::string bytes((*batch)->bytes);
+    wire::SetLeaderEpoch(kAdoptionEpoch.value(), bytes.data());
+    absl::string_view view = bytes;
+    if (job_.on_batch) job_.on_batch(*wire::TakeBatch(&view));
+    if (writer.files().empty()) {
+      if (absl::Status status = writer.BeginFile(source.base); !status.ok()) return status;
+    }
+    ++out_.batches;
+    out_.bytes += bytes.size();
+    if (absl::Status status = writer.Append(std::move(bytes)); !status.ok()) return status;
+    if (job_.on_progress && out_.bytes - reported_bytes_ >= kProgressBytes) {
+      reported_bytes_ = out_.bytes;
+      job_.on_progress(out_.bytes, all_bytes_);
+    }
+  }
+  if (writer.files().empty()) return absl::OkStatus();  // an empty segment marks where the log ends
+  if (absl::Status status = writer.Finish(); !status.ok()) return status;
+  if (absl::Status status = writer.MakeIndexes(); !status.ok()) return status;
+  if (absl::Status status = writer.SyncFiles(); !status.ok()) return status;
+  out_.files.push_back(writer.files().front());
+  out_.files.back().pass = kAdoptionPass;
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<CopiedLog> CopyLog(const LogCopy& job) { return Copier(job).Run(); }
+
+absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory) {
+  const std::string directory = JoinPath(data_directory, kCopyDirectoryName);
+  const absl::StatusOr<std::vector<std::string>> names = files->List(directory);
+  if (!names.ok()) return UnlessMissing(names.status());
+  for (const std::string& name : *names) {
+    if (absl::Status status = UnlessMissing(files->Remove(JoinPath(directory, name))); !status.ok()) return status;
+  }
+  return UnlessMissing(files->Remove(directory));
+}
+
+}  // namespace quorate::journal

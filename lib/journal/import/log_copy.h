@@ -1,0 +1,55 @@
+// File: journal/import/log_copy.h
+//
+// Copies the log of a partition that a Kafka broker wrote and closed, so that it can be imported (Journal::Adopt).
+// Every batch is checked: its checksum, its offsets, its leader epoch. The copy has the same batches in the same
+// segments, with new indexes, in a directory that belongs to no partition yet. After a crash the copy starts over.
+//
+// The leader epochs are another cluster's, and mean nothing here. In the copy all batches have epoch 0, so that this
+// cluster's leaders continue above it. The checksums don't cover the epoch.
+//
+//   absl::StatusOr<CopiedLog> copy = CopyLog(job);
+//   if (copy.ok()) journal->Adopt(key, *copy, done);
+//
+// Blocking; any thread, one copy at a time per data directory.
+#ifndef QUORATE_JOURNAL_IMPORT_LOG_COPY_H_
+#define QUORATE_JOURNAL_IMPORT_LOG_COPY_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "journal/journal.h"
+#include "journal/segments/log_segment.h"
+#include "quorate/file_system.h"
+#include "wire/record_batch.h"
+
+namespace quorate::journal {
+
+struct LogCopy {
+  FileSystem* files = nullptr;
+  std::string from;                                                    // the partition's directory, as Kafka left it
+  std::string data_directory;                                          // this node's
+  std::function<void(const wire::Batch& batch)> on_batch = {};         // each, with its new leader epoch
+  std::function<void(uint64_t bytes, uint64_t all)> on_progress = {};  // about every 64 MiB, and at the end
+};
+
+struct CopiedLog {
+  std::string directory;
+  std::vector<LogFile> files;
+  Offset start;  // records below it were deleted, though their batch may still be there
+  Offset end;
+  uint64_t batches = 0;
+  uint64_t bytes = 0;
+};
+
+// kInvalidArgument: it isn't a partition's directory, or wasn't shut down cleanly. kCorruption names file and byte.
+absl::StatusOr<CopiedLog> CopyLog(const LogCopy& job);
+// Removes the remains of a copy, imported or not. OK if there is none.
+absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory);
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_IMPORT_LOG_COPY_H_

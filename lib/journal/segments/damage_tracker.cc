@@ -1,0 +1,99 @@
+#include "journal/segments/damage_tracker.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
+#include "journal/names.h"
+#include "journal/segments/open_files.h"
+#include "journal/segments/partition_directories.h"
+
+namespace quorate::journal {
+
+void DamageTracker::Mark(const PartitionKey& key, uint64_t generation, OffsetRange range,
+                         absl::string_view description) {
+  const std::optional<std::string> name = catalog_->With([&](Catalog& catalog) -> std::optional<std::string> {
+    PartitionLog* log = catalog.Find(key);
+    if (log == nullptr || log->generation != generation || !log->MarkDamaged(range, description)) return std::nullopt;
+    return PartitionDirectoryName(log->topic, key.partition);
+  });
+  if (!name.has_value()) return;
+  options_.log_sink->Write(LogLevel::kError, "journal",
+                           absl::StrCat("event=batch_damaged partition=", *name, " first=", range.begin.value(),
+                                        " last=", range.end.value() - 1, " error=\"", description, "\""));
+  Report(key);
+}
+
+void DamageTracker::Clear(const PartitionKey& key, uint64_t generation, OffsetRange range) {
+  const std::optional<std::string> name = catalog_->With([&](Catalog& catalog) -> std::optional<std::string> {
+    PartitionLog* log = catalog.Find(key);
+    if (log == nullptr || log->generation != generation) return std::nullopt;
+    // Ending a compaction from here would expose its new segments to the sweep. The next scrub clears the range.
+    if (log->pass != 0 || !log->ClearDamage(range)) return std::nullopt;
+    return PartitionDirectoryName(log->topic, key.partition);
+  });
+  if (!name.has_value()) return;
+  options_.log_sink->Write(LogLevel::kInfo, "journal",
+                           absl::StrCat("event=batches_intact_again partition=", *name, " first=", range.begin.value(),
+                                        " last=", range.end.value() - 1));
+  Report(key);
+}
+
+void DamageTracker::Report(const PartitionKey& key) const {
+  save_(key);
+  if (options_.on_damage != nullptr) options_.on_damage(key);
+}
+
+bool DamageTracker::CheckOwner(const PartitionKey& key) {
+  std::string topic;
+  uint64_t generation = 0;
+  OffsetRange settled;
+  catalog_->With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(key);
+    if (log == nullptr || log->files.empty()) return;
+    topic = log->topic;
+    generation = log->generation;
+    settled = {log->start, log->FileEnd(log->files.size() - 1)};
+  });
+  if (topic.empty()) return true;
+  const PartitionDirectories directories(options_.files, options_.path);
+  const absl::StatusOr<Uuid> foreign = directories.ForeignTopic(key, topic);
+  if (!foreign.ok() || foreign->is_zero()) return foreign.ok();
+  // The settler's next visit sets the directory aside before it touches a file.
+  catalog_->With([&](Catalog& catalog) {
+    if (PartitionLog* log = catalog.Find(key)) log->settled_before = false;
+  });
+  Mark(key, generation, settled,
+       absl::StrCat(directories.PathOf(key, topic), " belongs to the topic with the id ", foreign->ToString(),
+                    ", not to ", key.topic.ToString()));
+  return false;
+}
+
+void DamageTracker::CheckSegmentsExist(const PartitionKey& key) {
+  const std::optional<PartitionLog> log = catalog_->With([&](const Catalog& catalog) -> std::optional<PartitionLog> {
+    const PartitionLog* found = catalog.Find(key);
+    if (found == nullptr || found->files.empty()) return std::nullopt;
+    return *found;
+  });
+  if (!log.has_value()) return;
+  const std::string directory = JoinPath(options_.path, PartitionDirectoryName(log->topic, key.partition));
+  const absl::StatusOr<std::vector<std::string>> names = options_.files->List(directory);
+  if (IsMissingFile(names.status())) {
+    return Mark(key, log->generation, {log->files.front().base, log->FileEnd(log->files.size() - 1)},
+                directory + " is gone");
+  }
+  if (!names.ok()) return;
+  for (size_t i = 0; i < log->files.size(); ++i) {
+    const LogFile& file = log->files[i];
+    if (std::binary_search(names->begin(), names->end(), OffsetFileName(file.base, kLogSuffix))) continue;
+    // The output of a compaction has another name at first.
+    std::string path;
+    if (!IsMissingFile(OpenLogFile(options_.files, directory, file, kLogSuffix, &path).status())) continue;
+    Mark(key, log->generation, {file.base, log->FileEnd(i)}, path + " is gone");
+  }
+}
+
+}  // namespace quorate::journal

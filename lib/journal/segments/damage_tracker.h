@@ -1,0 +1,45 @@
+// File: journal/segments/damage_tracker.h
+//
+// Records in the catalog which offsets are damaged, as readers, settler, compactor and scrubber find them. Each change
+// is logged and reported once.
+//
+// Thread-safe.
+#ifndef QUORATE_JOURNAL_SEGMENTS_DAMAGE_TRACKER_H_
+#define QUORATE_JOURNAL_SEGMENTS_DAMAGE_TRACKER_H_
+
+#include <cstdint>
+#include <functional>
+#include <utility>
+
+#include "absl/strings/string_view.h"
+#include "journal/catalog/catalog.h"
+#include "journal/journal.h"
+
+namespace quorate::journal {
+
+class DamageTracker {
+ public:
+  // `options` and `catalog` outlive it. `save` has the partition's ranges written to the disk.
+  DamageTracker(const JournalOptions& options, SharedCatalog* catalog, std::function<void(const PartitionKey&)> save)
+      : options_(options), catalog_(catalog), save_(std::move(save)) {}
+
+  // Both do nothing unless the partition still has `generation`: the finding may be about bytes that have left the log.
+  void Mark(const PartitionKey& key, uint64_t generation, OffsetRange range, absl::string_view description);
+  void Clear(const PartitionKey& key, uint64_t generation, OffsetRange range);
+  // Marks the offsets of the segments that are gone. Blocks for the disk.
+  void CheckSegmentsExist(const PartitionKey& key);
+  // Marks the offsets of all segments if the directory is another topic's. False then, and if that can't be told.
+  // Blocks for the disk.
+  bool CheckOwner(const PartitionKey& key);
+
+ private:
+  void Report(const PartitionKey& key) const;
+
+  const JournalOptions& options_;
+  SharedCatalog* const catalog_;
+  const std::function<void(const PartitionKey&)> save_;
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_SEGMENTS_DAMAGE_TRACKER_H_

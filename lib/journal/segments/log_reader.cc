@@ -1,0 +1,444 @@
+#include "journal/segments/log_reader.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
+#include "base/file_errors.h"
+#include "base/little_endian.h"
+#include "journal/catalog/damaged_ranges.h"
+#include "journal/errors.h"
+#include "journal/names.h"
+#include "journal/segments/offset_index.h"
+#include "journal/wal/frame_codec.h"
+#include "journal/wal/frame_correction.h"
+#include "journal/wal/tail.h"
+#include "wire/record_batch.h"
+
+namespace quorate::journal {
+namespace {
+
+constexpr int kAttempts = 16;              // the batches may move several times during a read, as they settle
+constexpr size_t kResumePointsMax = 1024;  // per segment
+constexpr uint64_t kLocateBytes = 8u << 10;
+constexpr size_t kPartBytesMax = 4u << 20;  // read into memory at once, unless one batch is larger
+
+BufferSlice MakeSlice(std::string bytes, absl::string_view* part) {
+  const auto owner = std::make_shared<const std::string>(std::move(bytes));
+  *part = *owner;
+  return BufferSlice{owner, *part};
+}
+
+}  // namespace
+
+LogReader::LogReader(const JournalOptions& options, JournalSegments* segments, const SharedCatalog* catalog,
+                     DamageTracker* damage)
+    : files_(options.files),
+      directory_(options.path),
+      codec_(options.directory_id),
+      segments_(segments),
+      catalog_(catalog),
+      damage_(damage),
+      open_(options.open_files / 2) {}
+
+absl::StatusOr<LogReader::Source> LogReader::FindSource(const PartitionKey& key, Offset from, size_t max_bytes) const {
+  return catalog_->With([&](const Catalog& catalog) -> absl::StatusOr<Source> {
+    const PartitionLog* log = catalog.Find(key);
+    if (log == nullptr) return InvalidError(absl::StrCat("there is no partition ", key.topic.ToString()));
+    if (from < log->start || from > log->end) {
+      return InvalidError(absl::StrCat("offset ", from.value(), " isn't between the start ", log->start.value(),
+                                       " and the end ", log->end.value()));
+    }
+    Source source;
+    source.generation = log->generation;
+    source.directory = JoinPath(directory_, PartitionDirectoryName(log->topic, key.partition));
+    if (from == log->end) return source;
+    const OffsetRange* damaged = NextRange(log->damaged, from);
+    source.readable_end = damaged == nullptr ? log->end : damaged->begin;
+    const bool in_files = !log->files.empty() && (log->runs.empty() || from < log->runs.front().first);
+    if (in_files) {
+      source.kind = Source::Kind::kFile;
+      source.segment = log->BoundsAt(from);
+      return source;
+    }
+    auto run = std::lower_bound(log->runs.begin(), log->runs.end(), from,
+                                [](const Run& candidate, Offset offset) { return candidate.last < offset; });
+    for (size_t bytes = 0; run != log->runs.end() && (bytes == 0 || bytes + run->bytes <= max_bytes); ++run) {
+      source.kind = Source::Kind::kJournal;
+      source.runs.push_back(*run);
+      bytes += run->bytes;
+    }
+    return source;
+  });
+}
+
+bool LogReader::StillThere(const PartitionKey& key, const Source& source) const {
+  return catalog_->With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(key);
+    return log != nullptr && log->generation == source.generation;
+  });
+}
+
+absl::Status LogReader::CheckReadable(const PartitionKey& key, Offset from) const {
+  return catalog_->With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(key);
+    const OffsetRange* damaged = log == nullptr ? nullptr : NextRange(log->damaged, from);
+    if (damaged == nullptr || damaged->begin > from) return absl::OkStatus();
+    absl::Status error =
+        MakeError(Reason::kCorruption, Outcome::kNotApplied,
+                  absl::StrCat("the offsets from ", damaged->begin.value(), " to ", damaged->end.value() - 1, " of ",
+                               log->topic, "-", key.partition, " are damaged; last finding: ", log->damage));
+    SetDamagedOffset(from, &error);
+    return error;
+  });
+}
+
+absl::StatusOr<std::vector<BufferSlice>> LogReader::Read(const PartitionKey& key, Offset from, size_t max_bytes) {
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    const absl::StatusOr<Source> source = FindSource(key, from, max_bytes);
+    if (!source.ok()) return source.status();
+    if (source->kind == Source::Kind::kNothing) return std::vector<BufferSlice>();
+    if (source->readable_end <= from) {
+      if (absl::Status damaged = CheckReadable(key, from); !damaged.ok()) return damaged;
+      continue;
+    }
+    Pieces slices = source->kind == Source::Kind::kJournal ? ReadRuns(key, *source, from, max_bytes)
+                                                           : ReadFile(key, *source, from, max_bytes);
+    if (!slices.ok()) return slices.status();
+    if (!slices->has_value()) continue;
+    if (!(*slices)->empty()) return **std::move(slices);
+    // The whole source lies before `from`, so continue with the first batch after it.
+    const Offset behind =
+        source->kind == Source::Kind::kFile ? AfterFile(key, source->segment.file, from) : source->runs.back().last + 1;
+    from = std::min(behind, source->readable_end);
+  }
+  return MakeError(Reason::kOverloaded, Outcome::kNotApplied, "what is to be read moves all the time; read again");
+}
+
+Offset LogReader::AfterFile(const PartitionKey& key, const LogFile& file, Offset from) const {
+  return catalog_->With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(key);
+    if (log == nullptr) return from;
+    for (size_t i = 0; i < log->files.size(); ++i) {
+      if (log->files[i].base == file.base) return std::max(from, log->FileEnd(i));
+    }
+    return from;
+  });
+}
+
+absl::StatusOr<std::optional<std::string>> LogReader::ReadRun(const Run& run, std::string* path,
+                                                              uint64_t* position) const {
+  const std::optional<JournalSegment> segment = segments_->Find(run.position);
+  if (!segment.has_value()) return std::nullopt;
+  *path = segment->path;
+  *position = run.position - segment->position;
+  // The frame's checksum covers the bytes that the batches' own checksums leave out.
+  const uint64_t frame = run.position - FrameHeader::kBytes;
+  std::string bytes;
+  const size_t length = FrameHeader::kBytes + run.bytes;
+  if (absl::Status status = segment->file->ReadAt(frame - segment->position, length, &bytes); !status.ok()) {
+    return status;
+  }
+  const std::optional<FrameHeader> header = FrameCodec::Peek(bytes, frame);
+  const bool whole = header.has_value() && bytes.size() == length && header->body_bytes == run.bytes;
+  const bool is_valid = whole && codec_.IsValid(*header, bytes);
+  if (!is_valid && (bytes.size() != length || !IsOnlyHeaderDamaged(codec_, frame, bytes))) {
+    return CorruptionError(*path, *position, "the checksum over the batches' headers is wrong");
+  }
+  return bytes.substr(FrameHeader::kBytes);
+}
+
+// The valid bytes of a run. Batches after its last offset were truncated.
+size_t LogReader::CountedBytes(const Run& run, absl::string_view bytes) {
+  size_t length = 0;
+  while (const std::optional<wire::Batch> batch = wire::TakeBatch(&bytes)) {
+    if (batch->header.base_offset > run.last.value()) break;
+    length += batch->bytes.size();
+  }
+  return length;
+}
+
+absl::StatusOr<std::string> LogReader::ReadToSettle(const Run& run, std::string* raw) const {
+  std::string path;
+  uint64_t position = 0;
+  absl::StatusOr<std::optional<std::string>> bytes = ReadRun(run, &path, &position);
+  if (ReasonOf(bytes.status()) == Reason::kCorruption) {
+    const std::optional<JournalSegment> segment = segments_->Find(run.position);
+    if (segment.has_value()) segment->file->ReadAt(position, run.bytes, raw).IgnoreError();
+  }
+  if (!bytes.ok()) return bytes.status();
+  if (!bytes->has_value()) return CorruptionError(directory_, run.position, "a part of the journal is gone");
+  (*bytes)->resize(CountedBytes(run, **bytes));
+  return **std::move(bytes);
+}
+
+LogReader::Pieces LogReader::ReadRuns(const PartitionKey& key, const Source& source, Offset from,
+                                      size_t max_bytes) const {
+  std::vector<BufferSlice> slices;
+  const auto mark = [&](OffsetRange range, const absl::Status& damage) -> Pieces {
+    damage_->Mark(key, source.generation, range, damage.message());
+    // The batches before the damage can be served.
+    if (slices.empty()) return std::nullopt;
+    return slices;
+  };
+  for (const Run& run : source.runs) {
+    std::string path;
+    uint64_t position = 0;
+    absl::StatusOr<std::optional<std::string>> bytes = ReadRun(run, &path, &position);
+    if (ReasonOf(bytes.status()) == Reason::kCorruption) {
+      return mark({slices.empty() ? std::min(from, run.first) : run.first, run.last + 1}, bytes.status());
+    }
+    if (!bytes.ok()) return bytes.status();
+    if (!bytes->has_value()) return std::nullopt;
+    absl::string_view all;
+    const BufferSlice whole = MakeSlice(**std::move(bytes), &all);
+    size_t taken = 0;
+    for (absl::string_view rest = all.substr(0, CountedBytes(run, all)); const auto batch = wire::TakeBatch(&rest);) {
+      // The frame's checksum vouches for the base offsets, but not for a batch's own count.
+      const OffsetRange offsets{Offset(batch->header.base_offset),
+                                rest.empty() ? run.last + 1 : Offset(wire::ReadBatchHeader(rest.data()).base_offset)};
+      if (offsets.end <= from) continue;
+      if (offsets.begin >= source.readable_end) return slices;
+      if (taken > 0 && taken + batch->bytes.size() > max_bytes) return slices;
+      if (!wire::HasRightCrc(batch->bytes)) {
+        const auto at = position + static_cast<uint64_t>(batch->bytes.data() - all.data());
+        return mark({slices.empty() ? std::min(from, offsets.begin) : offsets.begin, offsets.end},
+                    CorruptionError(path, at, "a batch's checksum is wrong"));
+      }
+      if (batch->header.last_offset() < from.value()) continue;
+      if (taken == 0) slices.push_back(BufferSlice{whole.owner, batch->bytes});
+      taken += batch->bytes.size();
+      slices.back().memory = absl::string_view(slices.back().memory.data(), taken);
+    }
+  }
+  return slices;
+}
+
+absl::StatusOr<std::optional<SegmentScanner::Item>> LogReader::Locate(const OpenLog& open, const Source& source,
+                                                                      Offset offset) {
+  SegmentScanner scanner(open.file.get(), open.index.get(), source.segment, kLocateBytes);
+  if (absl::Status status = scanner.Seek(offset); !status.ok()) return status;
+  return scanner.Next(offset);
+}
+
+absl::StatusOr<std::shared_ptr<OpenLog>> LogReader::OpenFile(const PartitionKey& key, const Source& source) const {
+  auto log = std::make_shared<OpenLog>();
+  log->generation = source.generation;
+  absl::StatusOr<std::unique_ptr<File>> file =
+      OpenLogFile(files_, source.directory, source.segment.file, kLogSuffix, &log->path);
+  std::string index_path;
+  absl::StatusOr<std::unique_ptr<File>> index =
+      OpenLogFile(files_, source.directory, source.segment.file, kIndexSuffix, &index_path);
+  // The name may belong to another file since the catalog was read.
+  if (!StillThere(key, source)) return std::shared_ptr<OpenLog>();
+  if (!file.ok()) return file.status();
+  if (IsOutOfDescriptors(index.status())) return index.status();
+  log->file = *std::move(file);
+  if (index.ok()) log->index = *std::move(index);
+  return log;
+}
+
+LogReader::Pieces LogReader::ReadFile(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes) {
+  const Offset base = source.segment.file.base;
+  std::shared_ptr<OpenLog> log = open_.Find(key, base, source.generation);
+  if (log == nullptr) {
+    absl::StatusOr<std::shared_ptr<OpenLog>> opened = OpenFile(key, source);
+    if (IsOutOfDescriptors(opened.status())) {
+      CloseAllFiles();
+      opened = OpenFile(key, source);
+    }
+    if (IsMissingFile(opened.status())) {
+      damage_->Mark(key, source.generation, {std::min(from, base), source.segment.end}, opened.status().message());
+      return std::nullopt;
+    }
+    if (!opened.ok()) return opened.status();
+    if (*opened == nullptr) return std::nullopt;
+    log = *std::move(opened);
+    open_.Add(key, base, log);
+  }
+  return ReadPart(key, source, log.get(), from, max_bytes);
+}
+
+LogReader::Pieces LogReader::ReadPart(const PartitionKey& key, const Source& source, OpenLog* log, Offset from,
+                                      size_t max_bytes) const {
+  SegmentScanner scanner(log->file.get(), log->index.get(), source.segment,
+                         std::min(max_bytes, kPartBytesMax) + wire::kBatchHeaderBytes);
+  if (const auto known = log->resume_at.find(from); known != log->resume_at.end()) {
+    scanner.Resume(known->second, from);
+  } else if (absl::Status status = scanner.Seek(from); !status.ok()) {
+    return status;
+  }
+  absl::StatusOr<std::optional<SegmentScanner::Item>> item = scanner.Next(from);
+  if (!item.ok()) return item.status();
+  if (!item->has_value()) return std::vector<BufferSlice>();
+  const uint64_t position = (*item)->position;
+  BufferSlice slice{scanner.window(), {}};
+  Offset next = from;
+  while (item.ok() && item->has_value()) {
+    const SegmentScanner::Item found = **item;
+    if (!found.batch.has_value()) {
+      damage_->Mark(key, source.generation, {std::min(next, found.offsets.begin), found.offsets.end},
+                    CorruptionError(log->path, found.position, found.problem).message());
+      if (slice.memory.empty()) return std::nullopt;
+      break;  // the batches before the damage can be served
+    }
+    if (found.offsets.end > source.readable_end) break;
+    const char* begin = slice.memory.empty() ? found.batch->bytes.data() : slice.memory.data();
+    slice.memory = absl::string_view(begin, slice.memory.size() + found.batch->bytes.size());
+    next = found.offsets.end;
+    const std::optional<uint64_t> more = scanner.BufferedBatchBytes();
+    if (!more.has_value() || slice.memory.size() + *more > max_bytes) break;
+    item = scanner.Next(next);
+  }
+  if (slice.memory.empty()) return std::vector<BufferSlice>();
+  if (log->resume_at.size() >= kResumePointsMax) log->resume_at.clear();
+  log->resume_at[next] = position + slice.memory.size();
+  // Several readers of the same batches share the page cache, instead of holding a copy each.
+  const bool is_repeated = from >= log->served.begin && next <= log->served.end;
+  if (is_repeated && log->file->descriptor() >= 0) {
+    slice = BufferSlice{log->file, {}, log->file.get(), position, slice.memory.size()};
+  } else if (!is_repeated) {
+    log->served = {from >= log->served.begin && from <= log->served.end ? log->served.begin : from, next};
+  }
+  return std::vector<BufferSlice>{std::move(slice)};
+}
+
+void LogReader::CloseObsoleteFiles() {
+  open_.CloseIf([this](const PartitionKey& key, uint64_t generation) {
+    return catalog_->With([&](const Catalog& catalog) {
+      const PartitionLog* log = catalog.Find(key);
+      return log == nullptr || log->generation != generation;
+    });
+  });
+}
+
+void LogReader::CloseFilesOf(const PartitionKey& key) {
+  open_.CloseIf([&](const PartitionKey& other, uint64_t /*generation*/) { return other == key; });
+}
+
+void LogReader::CloseAllFiles() {
+  open_.CloseIf([](const PartitionKey& /*key*/, uint64_t /*generation*/) { return true; });
+}
+
+Offset LogReader::SeekTime(const PartitionKey& key, Offset from, int64_t timestamp) const {
+  const absl::StatusOr<Source> source = FindSource(key, from, 0);
+  if (!source.ok() || source->kind != Source::Kind::kFile) return from;
+  std::string path;
+  const absl::StatusOr<std::unique_ptr<File>> index =
+      OpenLogFile(files_, source->directory, source->segment.file, kTimeIndexSuffix, &path);
+  const std::optional<TimeIndexEntry> entry = index.ok() ? LookUpTime(index->get(), timestamp) : std::nullopt;
+  if (!entry.has_value()) return from;
+  const absl::StatusOr<std::shared_ptr<OpenLog>> log = OpenFile(key, *source);
+  if (!log.ok() || *log == nullptr) return from;
+  // An index may be corrupt, so check that the batch that it names is there.
+  const Offset named = source->segment.file.base + entry->relative_offset;
+  const absl::StatusOr<std::optional<SegmentScanner::Item>> place = Locate(**log, *source, named);
+  if (!place.ok() || !place->has_value() || !(*place)->batch.has_value()) return from;
+  const wire::BatchHeader& header = (*place)->batch->header;
+  const bool good = header.last_offset() == named.value() && header.max_timestamp == entry->timestamp;
+  return good ? std::max(from, Offset(header.base_offset)) : from;
+}
+
+absl::StatusOr<Change> LogReader::FindCut(const PartitionKey& key, Offset offset) const {
+  Change cut;
+  cut.type = Change::Type::kTruncate;
+  const std::optional<std::pair<Offset, Offset>> bounds =
+      catalog_->With([&](const Catalog& catalog) -> std::optional<std::pair<Offset, Offset>> {
+        const PartitionLog* log = catalog.Find(key);
+        if (log == nullptr) return std::nullopt;
+        const OffsetRange* damaged = NextRange(log->damaged, offset);
+        if (damaged != nullptr) offset = std::min(offset, damaged->begin);
+        return std::pair(log->start, log->end);
+      });
+  if (!bounds.has_value()) return InvalidError("there is no such partition");
+  cut.offset = std::min(offset, bounds->second);
+  if (offset <= bounds->first || offset >= bounds->second) return cut;
+  // Batch boundaries inside a damaged range are unknown, so the whole range is truncated.
+  const auto cut_damage_from = [&](Offset begin) {
+    cut.offset = std::clamp(begin, bounds->first, offset);
+    return cut;
+  };
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    const absl::StatusOr<Source> source = FindSource(key, offset, 0);
+    if (!source.ok()) return source.status();
+    if (source->kind == Source::Kind::kNothing) return cut;
+    if (source->kind == Source::Kind::kJournal) {
+      std::string path;
+      uint64_t position = 0;
+      const absl::StatusOr<std::optional<std::string>> bytes = ReadRun(source->runs.front(), &path, &position);
+      if (ReasonOf(bytes.status()) == Reason::kCorruption) return cut_damage_from(source->runs.front().first);
+      if (!bytes.ok()) return bytes.status();
+      if (!bytes->has_value()) continue;  // it has settled
+      const absl::string_view first = SelectBatches(**bytes, offset, 0);
+      if (!first.empty()) cut.offset = std::min(offset, Offset(wire::ReadBatchHeader(first.data()).base_offset));
+      return cut;
+    }
+    const absl::StatusOr<std::shared_ptr<OpenLog>> log = OpenFile(key, *source);
+    if (IsMissingFile(log.status())) return cut_damage_from(source->segment.file.base);
+    if (!log.ok()) return log.status();
+    if (*log == nullptr) continue;
+    const absl::StatusOr<std::optional<SegmentScanner::Item>> place = Locate(**log, *source, offset);
+    if (!place.ok()) return place.status();
+    if (!place->has_value()) return cut;
+    cut.file_base = source->segment.file.base;
+    cut.file_bytes = (*place)->position;
+    if (!(*place)->batch.has_value()) return cut_damage_from((*place)->offsets.begin);
+    cut.offset = std::min(offset, Offset((*place)->batch->header.base_offset));
+    return cut;
+  }
+  return MakeError(Reason::kOverloaded, Outcome::kNotApplied, "what is to be cut moves all the time");
+}
+
+absl::StatusOr<std::string> LogReader::ReadNote(const PartitionKey& key, const std::string& topic,
+                                                const Note& note) const {
+  std::string bytes;
+  if (note.position == 0) {
+    const std::string directory = JoinPath(directory_, PartitionDirectoryName(topic, key.partition));
+    const std::string path = JoinPath(directory, OffsetFileName(note.offset, kNoteSuffix));
+    const absl::StatusOr<std::unique_ptr<File>> file = files_->Open(path, OpenMode::kRead);
+    if (!file.ok()) return file.status();
+    if (absl::Status status = (*file)->ReadAt(0, sizeof(uint32_t) + note.bytes, &bytes); !status.ok()) return status;
+    const bool whole = bytes.size() == sizeof(uint32_t) + note.bytes &&
+                       ReadLittleEndian<uint32_t>(bytes.data()) == Crc32c(absl::string_view(bytes).substr(4));
+    if (!whole) return CorruptionError(path, 0, "its checksum is wrong");
+    return bytes.substr(sizeof(uint32_t));
+  }
+  const std::optional<JournalSegment> segment = segments_->Find(note.position);
+  if (!segment.has_value()) return InvalidError("the note has settled");
+  const size_t head = FrameHeader::kBytes + kNoteHeadBytes;
+  const uint64_t position = note.position - head;
+  if (absl::Status status = segment->file->ReadAt(position - segment->position, head + note.bytes, &bytes);
+      !status.ok()) {
+    return status;
+  }
+  const std::optional<FrameHeader> header = FrameCodec::Peek(bytes, position);
+  if (!header.has_value() || bytes.size() != head + note.bytes || !codec_.IsValid(*header, bytes)) {
+    return CorruptionError(segment->path, position - segment->position, "a note's checksum is wrong");
+  }
+  return bytes.substr(head);
+}
+
+absl::StatusOr<PartitionState> LogReader::ReadState(const PartitionKey& key) const {
+  damage_->CheckOwner(key);
+  damage_->CheckSegmentsExist(key);
+  const std::optional<PartitionLog> log = catalog_->With([&](const Catalog& catalog) -> std::optional<PartitionLog> {
+    const PartitionLog* found = catalog.Find(key);
+    if (found == nullptr) return std::nullopt;
+    return *found;
+  });
+  if (!log.has_value()) return InvalidError(absl::StrCat("there is no partition ", key.topic.ToString()));
+  PartitionState state{log->start, log->high_watermark, log->end,    log->epochs, kNoOffset,
+                       {},         log->damage,         log->damaged};
+  // A producer snapshot only saves reading. If one is unreadable, an older one is better than none.
+  for (size_t i = log->notes.size(); i-- > 0 && state.note_offset == kNoOffset;) {
+    absl::StatusOr<std::string> note = ReadNote(key, log->topic, log->notes[i]);
+    if (!note.ok()) continue;
+    state.note_offset = log->notes[i].offset;
+    state.note = *std::move(note);
+  }
+  return state;
+}
+
+}  // namespace quorate::journal

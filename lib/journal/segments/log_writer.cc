@@ -1,0 +1,284 @@
+#include "journal/segments/log_writer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "base/crc32c.h"
+#include "base/file_errors.h"
+#include "base/invariant.h"
+#include "base/little_endian.h"
+#include "journal/names.h"
+#include "journal/segments/offset_index.h"
+#include "wire/big_endian.h"
+
+namespace quorate::journal {
+namespace {
+
+constexpr uint64_t kWriteBytes = 1u << 20;
+constexpr size_t kWrittenFilesMax = 16;  // open at a roll
+
+}  // namespace
+
+LogWriter::LogWriter(Options options, std::vector<LogFile> log)
+    : options_(std::move(options)), log_(std::move(log)), roll_(options_.roll || log_.empty()) {}
+
+std::string LogWriter::PathOf(absl::string_view suffix) const {
+  const Offset base = log_.back().base;
+  return JoinPath(options_.directory,
+                  options_.pass == 0 ? OffsetFileName(base, suffix) : CleanedFileName(base, suffix, options_.pass));
+}
+
+absl::Status LogWriter::Append(std::string batches) {
+  buffers_.push_back(std::move(batches));
+  absl::string_view rest = buffers_.back();
+  while (const std::optional<wire::Batch> batch = wire::TakeBatch(&rest)) {
+    if (absl::Status status = Add(*batch); !status.ok()) return status;
+  }
+  return buffered_ < kWriteBytes ? absl::OkStatus() : FlushLog();
+}
+
+absl::Status LogWriter::AppendDamaged(Offset first, const std::string& bytes) {
+  if (absl::Status status = BeginFile(first); !status.ok()) return status;
+  // Prefix a header that no reader can mistake for a batch, however small the damage in the rest is.
+  std::string head = "What follows was damaged in the journal.";
+  head.resize(wire::kBatchHeaderBytes);
+  const absl::string_view parts[] = {head, bytes};
+  if (absl::Status status = file_->WriteAt(0, parts); !status.ok()) return status;
+  log_.back().bytes = head.size() + bytes.size();
+  log_.back().max_timestamp = options_.now_ms;
+  roll_ = true;
+  return absl::OkStatus();
+}
+
+absl::Status LogWriter::WriteNote(const std::string& path, const std::string& text) {
+  absl::StatusOr<std::unique_ptr<File>> file = options_.files->Open(path, OpenMode::kOpenOrCreate);
+  if (!file.ok()) return file.status();
+  std::string sum;
+  AppendLittleEndian(Crc32c(text), &sum);
+  if (absl::Status status = (*file)->Truncate(0); !status.ok()) return status;
+  const absl::string_view parts[] = {sum, text};
+  if (absl::Status status = (*file)->WriteAt(0, parts); !status.ok()) return status;
+  written_.push_back(*std::move(file));
+  return absl::OkStatus();
+}
+
+bool LogWriter::MustRoll(const wire::Batch& batch) const {
+  if (roll_) return true;
+  const LogFile& file = log_.back();
+  if (file.bytes == 0) return false;
+  const int64_t age = batch.header.max_timestamp - file.first_timestamp;
+  const bool too_old = file.first_timestamp >= 0 && batch.header.max_timestamp >= 0 &&
+                       options_.limits.segment_age != absl::InfiniteDuration() &&
+                       age > absl::ToInt64Milliseconds(options_.limits.segment_age);
+  const uint64_t entries = file.bytes / std::max<uint64_t>(options_.limits.index_interval_bytes, 1) + 1;
+  const uint64_t bytes_max = std::min<uint64_t>(options_.limits.segment_bytes, INT32_MAX);
+  return file.bytes + batch.bytes.size() > bytes_max || too_old ||
+         batch.header.last_offset() - file.base.value() > INT32_MAX || entries * kIndexEntryBytes > kIndexBytesMax;
+}
+
+absl::Status LogWriter::Add(const wire::Batch& batch) {
+  const wire::BatchHeader& header = batch.header;
+  if (file_ == nullptr && !MustRoll(batch)) {
+    if (absl::Status status = ContinueFile(); !status.ok()) return status;
+  }
+  if (MustRoll(batch)) {
+    if (absl::Status status = BeginFile(Offset(header.base_offset)); !status.ok()) return status;
+  }
+  LogFile& file = log_.back();
+  QUORATE_INVARIANT(header.base_offset >= file.base.value(), "batch=", header.base_offset, " file=", file.base.value());
+  QUORATE_INVARIANT(file.bytes <= INT32_MAX, "bytes=", file.bytes);  // positions in its index
+  if (file.unindexed > options_.limits.index_interval_bytes) AddIndexEntry(header);
+  if (file.bytes == 0) file.first_timestamp = header.max_timestamp;
+  const bool has_times = file.max_timestamp_offset != kNoOffset;
+  if (header.max_timestamp < 0) {
+    if (!has_times) file.max_timestamp = options_.now_ms;  // as Kafka uses the file's modification time
+  } else if (!has_times || header.max_timestamp > file.max_timestamp) {
+    file.max_timestamp = header.max_timestamp;
+    file.max_timestamp_offset = Offset(header.last_offset());
+  }
+  const bool adjacent = !parts_.empty() && parts_.back().data() + parts_.back().size() == batch.bytes.data();
+  if (adjacent) {
+    parts_.back() = absl::string_view(parts_.back().data(), parts_.back().size() + batch.bytes.size());
+  } else {
+    parts_.push_back(batch.bytes);
+  }
+  buffered_ += batch.bytes.size();
+  file.bytes += batch.bytes.size();
+  file.unindexed = file.unindexed == UINT64_MAX ? batch.bytes.size() : file.unindexed + batch.bytes.size();
+  return absl::OkStatus();
+}
+
+void LogWriter::AddIndexEntry(const wire::BatchHeader& header) {
+  LogFile& file = log_.back();
+  if (file.bytes == 0) return;  // a search for the first batch begins there anyway
+  const auto relative = static_cast<int32_t>(header.last_offset() - file.base.value());
+  AppendIndexEntry(IndexEntry{relative, static_cast<int32_t>(file.bytes)}, &index_);
+  AddTimeEntry();
+  file.unindexed = 0;
+}
+
+void LogWriter::AddTimeEntry() {
+  const LogFile& file = log_.back();
+  if (file.max_timestamp <= timed_ || file.max_timestamp_offset < file.base) return;
+  const auto relative = static_cast<int32_t>(file.max_timestamp_offset - file.base);
+  AppendTimeIndexEntry(file.max_timestamp, relative, &time_index_);
+  timed_ = file.max_timestamp;
+}
+
+absl::Status LogWriter::BeginFile(Offset base) {
+  // The base offset is the file's name, so a repeated one would overwrite a segment.
+  QUORATE_INVARIANT(log_.empty() || base > log_.back().base, "base=", base.value(),
+                    " after=", log_.back().base.value());
+  if (file_ != nullptr) {
+    AddTimeEntry();
+    if (absl::Status status = FlushLog(); !status.ok()) return status;
+    if (absl::Status status = FlushIndexes(); !status.ok()) return status;
+  }
+  // With a short segment.ms each batch may roll a segment.
+  if (written_.size() >= kWrittenFilesMax) {
+    if (absl::Status status = SyncFiles(); !status.ok()) return status;
+    file_ = nullptr;
+    written_.clear();
+  }
+  log_.push_back(LogFile{base});
+  log_.back().unindexed = 0;
+  // Remove any file that a crash or a truncation left under this name. A reader that has it open keeps the old one.
+  for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {
+    const absl::Status removed = options_.files->Remove(PathOf(suffix));
+    if (!removed.ok() && !absl::IsNotFound(removed)) return removed;
+  }
+  absl::StatusOr<std::unique_ptr<File>> file = options_.files->Open(PathOf(kLogSuffix), OpenMode::kCreate);
+  if (!file.ok()) return file.status();
+  written_.push_back(*std::move(file));
+  file_ = written_.back().get();
+  written_out_ = 0;
+  timed_ = -1;
+  roll_ = false;
+  return absl::OkStatus();
+}
+
+absl::Status LogWriter::ContinueFile() {
+  absl::StatusOr<std::unique_ptr<File>> file = options_.files->Open(PathOf(kLogSuffix), OpenMode::kReadWrite);
+  if (!file.ok() && !IsMissingFile(file.status())) return file.status();
+  const uint64_t bytes = log_.back().bytes;
+  const absl::StatusOr<uint64_t> size = file.ok() ? (*file)->Size() : absl::StatusOr<uint64_t>(0);
+  if (!size.ok()) return size.status();
+  if (!file.ok() || *size < bytes) {
+    roll_ = lost_last_file_ = true;
+    return absl::OkStatus();
+  }
+  if (*size > bytes) {
+    if (absl::Status status = (*file)->Truncate(bytes); !status.ok()) return status;
+  }
+  written_.push_back(*std::move(file));
+  file_ = written_.back().get();
+  written_out_ = bytes;
+  return absl::OkStatus();
+}
+
+absl::Status LogWriter::FlushLog() {
+  if (!parts_.empty()) {
+    const uint64_t end = log_.back().bytes;
+    QUORATE_INVARIANT(buffered_ <= end, "buffered=", buffered_, " end=", end);
+    const uint64_t from = end - buffered_;
+    if (absl::Status status = file_->WriteAt(from, parts_); !status.ok()) return status;
+    // Wait for the previous part, so that at most two are in flight: the journal's flushes share the disk with them.
+    if (from > written_out_) {
+      if (absl::Status status = file_->StartWriteOut(written_out_, from - written_out_); !status.ok()) return status;
+    }
+    if (buffered_ >= kWriteBytes) {
+      if (absl::Status status = file_->StartWriteOut(from, buffered_); !status.ok()) return status;
+    }
+    written_out_ = from;
+  }
+  parts_.clear();
+  buffered_ = 0;
+  // The last buffer may have batches that aren't added yet.
+  while (buffers_.size() > 1) buffers_.pop_front();
+  return absl::OkStatus();
+}
+
+absl::StatusOr<File*> LogWriter::OpenIndex(absl::string_view suffix, size_t entry_bytes, uint64_t* size) {
+  absl::StatusOr<std::unique_ptr<File>> file = options_.files->Open(PathOf(suffix), OpenMode::kOpenOrCreate);
+  if (!file.ok()) return file.status();
+  const absl::StatusOr<uint64_t> found = (*file)->Size();
+  if (!found.ok()) return found.status();
+  *size = *found / entry_bytes * entry_bytes;
+  written_.push_back(*std::move(file));
+  return written_.back().get();
+}
+
+absl::Status LogWriter::FlushIndexes() {
+  if (absl::Status status = FlushIndex(kIndexSuffix, kIndexEntryBytes, &index_); !status.ok()) return status;
+  return FlushIndex(kTimeIndexSuffix, kTimeIndexEntryBytes, &time_index_);
+}
+
+// An incarnation that crashed may have left entries beyond the segment's valid end. They are dropped from the end,
+// because a new entry must come after all others. In both indexes an entry's last field is its place in the segment.
+absl::Status LogWriter::FlushIndex(absl::string_view suffix, size_t entry_bytes, std::string* entries) {
+  if (entries->empty()) return absl::OkStatus();
+  QUORATE_INVARIANT(entries->size() % entry_bytes == 0, "bytes=", entries->size(), " entry=", entry_bytes);
+  uint64_t size = 0;
+  const absl::StatusOr<File*> file = OpenIndex(suffix, entry_bytes, &size);
+  if (!file.ok()) return file.status();
+  const size_t place_at = entry_bytes - sizeof(int32_t);
+  const auto first_new = wire::ReadBigEndian<int32_t>(entries->data() + place_at);
+  std::string last;
+  for (; size > 0; size -= entry_bytes) {
+    if (absl::Status status = (*file)->ReadAt(size - entry_bytes, entry_bytes, &last); !status.ok()) return status;
+    if (last.size() == entry_bytes && wire::ReadBigEndian<int32_t>(last.data() + place_at) < first_new) break;
+  }
+  if (absl::Status status = (*file)->Truncate(size); !status.ok()) return status;
+  if (absl::Status status = (*file)->WriteAt(size, {*entries}); !status.ok()) return status;
+  entries->clear();
+  return absl::OkStatus();
+}
+
+absl::Status LogWriter::Finish() {
+  if (absl::Status status = FlushLog(); !status.ok()) return status;
+  return FlushIndexes();
+}
+
+absl::Status LogWriter::MakeIndexes() {
+  uint64_t size = 0;
+  const absl::StatusOr<File*> index = OpenIndex(kIndexSuffix, kIndexEntryBytes, &size);
+  if (!index.ok()) return index.status();
+  return OpenIndex(kTimeIndexSuffix, kTimeIndexEntryBytes, &size).status();
+}
+
+void LogWriter::RemoveAll() {
+  written_.clear();
+  file_ = nullptr;
+  // If a removal fails, the sweep removes the file later, because no catalog names it.
+  for (; !log_.empty(); log_.pop_back()) {
+    for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {
+      options_.files->Remove(PathOf(suffix)).IgnoreError();
+    }
+  }
+}
+
+absl::Status LogWriter::SyncFiles() {
+  for (const std::unique_ptr<File>& file : written_) {
+    if (absl::Status status = file->Sync(); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status LogWriter::SyncEach() {
+  if (absl::Status status = SyncFiles(); !status.ok()) return status;
+  const absl::StatusOr<std::unique_ptr<File>> metadata =
+      options_.files->Open(JoinPath(options_.directory, kPartitionMetadataName), OpenMode::kReadWrite);
+  if (!metadata.ok()) return metadata.status();
+  if (absl::Status status = (*metadata)->Sync(); !status.ok()) return status;
+  return options_.files->SyncDirectory(options_.directory);
+}
+
+absl::Status LogWriter::CheckWritten() {
+  for (const std::unique_ptr<File>& file : written_) {
+    if (absl::Status status = file->StartWriteOut(0, 0); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace quorate::journal

@@ -1,0 +1,94 @@
+// File: journal/segments/log_writer.h
+//
+// Appends batches to a partition's last segment, byte for byte as Kafka would, with Kafka's indexes beside them, and
+// rolls a new segment when it is time (K-L20 to K-L23).
+//
+// Blocking; one thread at a time. Appending makes nothing durable.
+#ifndef QUORATE_JOURNAL_SEGMENTS_LOG_WRITER_H_
+#define QUORATE_JOURNAL_SEGMENTS_LOG_WRITER_H_
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "journal/catalog/partition_log.h"
+#include "journal/journal.h"
+#include "quorate/file_system.h"
+#include "wire/record_batch.h"
+
+namespace quorate::journal {
+
+class LogWriter {
+ public:
+  struct Options {
+    FileSystem* files = nullptr;
+    std::string directory;  // of the partition; exists
+    FileLimits limits;
+    int64_t now_ms = 0;  // for batches without timestamps
+    bool roll = false;   // the first batch rolls a new segment
+    uint64_t pass = 0;   // of a compaction, whose segments get temporary names
+  };
+  // `log`: the partition's segments; the last one is continued.
+  LogWriter(Options options, std::vector<LogFile> log);
+
+  // Rolls a new segment at `base`. Append does that when it is time.
+  absl::Status BeginFile(Offset base);
+  // Appends whole batches.
+  absl::Status Append(std::string batches);
+  // Stores the corrupt bytes of the batches from `first` on. They get their own segment, so that a read there reports
+  // the damage and other reads aren't affected.
+  absl::Status AppendDamaged(Offset first, const std::string& bytes);
+  // Writes a producer snapshot file, with a checksum in front of `text`.
+  absl::Status WriteNote(const std::string& path, const std::string& text);
+  // Writes all buffered batches and index entries to the files.
+  absl::Status Finish();
+  // Creates the last segment's indexes even if they are empty, because they replace other files.
+  absl::Status MakeIndexes();
+  // Removes all files that this writer created.
+  void RemoveAll();
+  // Syncs file by file, where the file system has no common sync.
+  absl::Status SyncEach();
+  absl::Status SyncFiles();  // without the directory
+  // Checks for write errors that a common sync doesn't report.
+  absl::Status CheckWritten();
+
+  [[nodiscard]] const std::vector<LogFile>& files() const { return log_; }
+  [[nodiscard]] bool rolls() const { return roll_; }  // the next batch rolls a new segment
+  // The last segment was missing or too short to be continued, so a new one was rolled.
+  [[nodiscard]] bool lost_last_file() const { return lost_last_file_; }
+  [[nodiscard]] size_t files_written() const { return written_.size(); }
+
+ private:
+  absl::Status Add(const wire::Batch& batch);
+  [[nodiscard]] bool MustRoll(const wire::Batch& batch) const;
+  absl::Status ContinueFile();  // or sets roll_
+  absl::Status FlushLog();
+  absl::Status FlushIndexes();
+  absl::Status FlushIndex(absl::string_view suffix, size_t entry_bytes, std::string* entries);
+  void AddIndexEntry(const wire::BatchHeader& header);
+  void AddTimeEntry();
+  absl::StatusOr<File*> OpenIndex(absl::string_view suffix, size_t entry_bytes, uint64_t* size);
+  [[nodiscard]] std::string PathOf(absl::string_view suffix) const;
+
+  const Options options_;
+  std::vector<LogFile> log_;
+  bool roll_;
+  bool lost_last_file_ = false;
+  std::vector<std::unique_ptr<File>> written_;
+  File* file_ = nullptr;  // the last segment, once it is open
+
+  std::deque<std::string> buffers_;  // own the bytes of parts_
+  std::vector<absl::string_view> parts_;
+  uint64_t buffered_ = 0;     // bytes in parts_, not yet written to the last segment
+  uint64_t written_out_ = 0;  // write-out has been started up to here
+  std::string index_;         // entries not yet written
+  std::string time_index_;
+  int64_t timed_ = -1;  // the newest timestamp in the time index, as far as this visit knows
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_SEGMENTS_LOG_WRITER_H_

@@ -1,0 +1,216 @@
+#include "journal/segments/partition_directories.h"
+
+#include <algorithm>
+#include <memory>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "journal/errors.h"
+#include "journal/names.h"
+
+namespace quorate::journal {
+namespace {
+
+constexpr size_t kMetadataBytesMax = 1024;
+constexpr absl::string_view kTopicIdKey = "topic_id: ";
+
+// Whether the file `name` belongs to the partition according to its catalog entry.
+bool IsNamed(const PartitionLog& log, const std::string& name) {
+  if (name == kPartitionMetadataName) return true;
+  if (log.pass != 0 && absl::EndsWith(name, absl::StrCat(".", log.pass, ".cleaned"))) return true;  // being written
+  for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {
+    const std::optional<Offset> base = ParseOffsetFileName(name, suffix);
+    if (!base.has_value()) continue;
+    return std::any_of(log.files.begin(), log.files.end(), [&](const LogFile& file) { return file.base == *base; });
+  }
+  const std::optional<Offset> noted = ParseOffsetFileName(name, kNoteSuffix);
+  return noted.has_value() &&
+         std::any_of(log.notes.begin(), log.notes.end(), [&](const Note& note) { return note.offset == *noted; });
+}
+
+bool IsAnotherTopic(const Uuid& found, const Uuid& expected) {
+  const std::string a = found.ToString();
+  const std::string b = expected.ToString();
+  const auto [left, right] = std::mismatch(a.begin(), a.end(), b.begin(), b.end());
+  return !found.is_zero() && left != a.end() && !std::equal(left + 1, a.end(), right + 1, b.end());
+}
+
+}  // namespace
+
+std::string PartitionDirectories::PathOf(const PartitionKey& key, absl::string_view topic) const {
+  return JoinPath(path_, PartitionDirectoryName(topic, key.partition));
+}
+
+absl::StatusOr<Uuid> PartitionDirectories::TopicOf(const std::string& directory) const {
+  const absl::StatusOr<std::unique_ptr<File>> file =
+      files_->Open(JoinPath(directory, kPartitionMetadataName), OpenMode::kRead);
+  if (absl::IsNotFound(file.status())) return Uuid();
+  if (!file.ok()) return file.status();
+  std::string text;
+  if (absl::Status status = (*file)->ReadAt(0, kMetadataBytesMax, &text); !status.ok()) return status;
+  for (absl::string_view line : absl::StrSplit(text, '\n')) {
+    if (line.substr(0, kTopicIdKey.size()) == kTopicIdKey) {
+      return Uuid::Parse(line.substr(kTopicIdKey.size())).value_or(Uuid());
+    }
+  }
+  return Uuid();
+}
+
+absl::StatusOr<Uuid> PartitionDirectories::ForeignTopic(const PartitionKey& key, absl::string_view topic) const {
+  absl::StatusOr<Uuid> owner = TopicOf(PathOf(key, topic));
+  if (owner.ok() && !IsAnotherTopic(*owner, key.topic)) return Uuid();
+  return owner;
+}
+
+absl::Status PartitionDirectories::Make(const PartitionKey& key, absl::string_view topic, bool has_files) const {
+  const std::string directory = PathOf(key, topic);
+  const absl::StatusOr<bool> exists = files_->Exists(directory);
+  if (!exists.ok()) return exists.status();
+  if (*exists) {
+    const absl::StatusOr<Uuid> owner = TopicOf(directory);
+    if (!owner.ok()) return owner.status();
+    if (*owner == key.topic) return absl::OkStatus();
+    if (has_files ? IsAnotherTopic(*owner, key.topic) : !owner->is_zero()) {
+      if (absl::Status status = SetAside(directory, *owner); !status.ok()) return status;
+    }
+  }
+  if (absl::Status status = files_->CreateDirectories(directory); !status.ok()) return status;
+  return WriteMetadata(directory, key.topic).status();
+}
+
+absl::Status PartitionDirectories::SetAside(const std::string& directory, const Uuid& owner) const {
+  return files_->Rename(directory, absl::StrCat(directory, ".", owner.ToString(), "-stray"));
+}
+
+absl::StatusOr<std::unique_ptr<File>> PartitionDirectories::WriteMetadata(const std::string& directory,
+                                                                          const Uuid& topic) const {
+  const std::string path = JoinPath(directory, kPartitionMetadataName);
+  absl::StatusOr<std::unique_ptr<File>> file = files_->Open(path, OpenMode::kOpenOrCreate);
+  if (!file.ok()) return file.status();
+  if (absl::Status status = (*file)->Truncate(0); !status.ok()) return status;
+  const std::string text = absl::StrCat("version: 0\n", kTopicIdKey, topic.ToString());
+  if (absl::Status status = (*file)->WriteAt(0, {text}); !status.ok()) return status;
+  return file;
+}
+
+absl::Status PartitionDirectories::Replace(const PartitionKey& key, absl::string_view topic,
+                                           const std::string& prepared) const {
+  const absl::StatusOr<std::unique_ptr<File>> metadata = WriteMetadata(prepared, key.topic);
+  if (!metadata.ok()) return metadata.status();
+  if (absl::Status status = (*metadata)->Sync(); !status.ok()) return status;
+  if (absl::Status status = files_->SyncDirectory(prepared); !status.ok()) return status;
+  const std::string directory = PathOf(key, topic);
+  const absl::StatusOr<bool> exists = files_->Exists(directory);
+  if (!exists.ok()) return exists.status();
+  if (*exists) {
+    const absl::StatusOr<Uuid> owner = TopicOf(directory);
+    if (!owner.ok()) return owner.status();
+    const absl::Status gone = *owner == key.topic ? RemoveWhole(directory) : SetAside(directory, *owner);
+    if (!gone.ok()) return gone;
+  }
+  if (absl::Status status = files_->Rename(prepared, directory); !status.ok()) return status;
+  return files_->SyncDirectory(path_);
+}
+
+absl::StatusOr<bool> PartitionDirectories::RenameCleaned(const PartitionKey& key, const PartitionLog& log) const {
+  const std::string directory = PathOf(key, log.topic);
+  bool any = false;
+  for (const LogFile& file : log.files) {
+    if (file.pass == 0) continue;
+    any = true;
+    for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {
+      const absl::Status renamed = files_->Rename(JoinPath(directory, CleanedFileName(file.base, suffix, file.pass)),
+                                                  JoinPath(directory, OffsetFileName(file.base, suffix)));
+      if (absl::Status status = UnlessMissing(renamed); !status.ok()) return status;
+    }
+  }
+  return any;
+}
+
+absl::Status PartitionDirectories::Sweep(const PartitionKey& key, const PartitionLog& log, bool cut) const {
+  const std::string directory = PathOf(key, log.topic);
+  const absl::StatusOr<std::vector<std::string>> names = files_->List(directory);
+  if (!names.ok()) return UnlessMissing(names.status());
+  for (const std::string& name : *names) {
+    if (IsNamed(log, name)) continue;
+    if (absl::Status status = UnlessMissing(files_->Remove(JoinPath(directory, name))); !status.ok()) return status;
+  }
+  for (const LogFile& file : log.files) {
+    if (!cut) break;
+    if (absl::Status status = CutFile(directory, file); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status PartitionDirectories::CutFile(const std::string& directory, const LogFile& file) const {
+  const absl::StatusOr<std::unique_ptr<File>> log =
+      files_->Open(JoinPath(directory, OffsetFileName(file.base, kLogSuffix)), OpenMode::kReadWrite);
+  if (!log.ok()) return UnlessMissing(log.status());
+  const absl::StatusOr<uint64_t> size = (*log)->Size();
+  if (!size.ok()) return size.status();
+  if (*size <= file.bytes) return absl::OkStatus();
+  if (absl::Status status = (*log)->Truncate(file.bytes); !status.ok()) return status;
+  if (absl::Status status = (*log)->Sync(); !status.ok()) return status;
+  // The indexes may have entries beyond the end now. The scrubber rebuilds them, and so does Kafka.
+  for (absl::string_view suffix : {kIndexSuffix, kTimeIndexSuffix}) {
+    const std::string index = JoinPath(directory, OffsetFileName(file.base, suffix));
+    if (absl::Status status = UnlessMissing(files_->Remove(index)); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status PartitionDirectories::RemoveWhole(const std::string& directory) const {
+  const absl::StatusOr<std::vector<std::string>> names = files_->List(directory);
+  if (!names.ok()) return UnlessMissing(names.status());
+  for (const std::string& name : *names) {
+    if (absl::Status status = UnlessMissing(files_->Remove(JoinPath(directory, name))); !status.ok()) return status;
+  }
+  return UnlessMissing(files_->Remove(directory));
+}
+
+absl::Status PartitionDirectories::MakeStray(const PartitionKey& key, absl::string_view topic) const {
+  const std::string directory = PathOf(key, topic);
+  const absl::StatusOr<Uuid> owner = TopicOf(directory);
+  if (!owner.ok()) return owner.status();
+  if (*owner != key.topic && !owner->is_zero()) return absl::OkStatus();
+  for (int copy = 0;; ++copy) {
+    const std::string stray = JoinPath(path_, StrayDirectoryName(topic, key, copy));
+    const absl::StatusOr<bool> taken = files_->Exists(stray);
+    if (!taken.ok()) return taken.status();
+    if (*taken) continue;
+    if (absl::Status status = UnlessMissing(files_->Rename(directory, stray)); !status.ok()) return status;
+    return files_->SyncDirectory(path_);
+  }
+}
+
+absl::Status PartitionDirectories::SweepStrays(const Journal::StrayVisitor& is_due) const {
+  const absl::StatusOr<std::vector<std::string>> names = files_->List(path_);
+  if (!names.ok()) return names.status();
+  absl::Status result;
+  for (const std::string& name : *names) {
+    const std::optional<PartitionKey> key = ParseStrayDirectoryName(name);
+    const std::string path = JoinPath(path_, name);
+    if (key.has_value() && is_due(*key, path)) result.Update(RemoveWhole(path));
+  }
+  return result;
+}
+
+absl::Status PartitionDirectories::Remove(const Removal& removal) const {
+  const std::string directory = PathOf(removal.key, removal.topic);
+  const std::string doomed = JoinPath(path_, RemovedDirectoryName(removal.topic, removal.key));
+  // A crash may have left a half-emptied directory under that name.
+  if (absl::Status status = RemoveWhole(doomed); !status.ok()) return status;
+  const absl::StatusOr<bool> exists = files_->Exists(directory);
+  if (!exists.ok()) return exists.status();
+  if (!*exists) return absl::OkStatus();
+  const absl::StatusOr<Uuid> owner = TopicOf(directory);
+  if (!owner.ok()) return owner.status();
+  // A recreated topic may have the name by now.
+  if (*owner != removal.key.topic && !owner->is_zero()) return absl::OkStatus();
+  if (absl::Status status = files_->Rename(directory, doomed); !status.ok()) return status;
+  return RemoveWhole(doomed);
+}
+
+}  // namespace quorate::journal

@@ -1,0 +1,62 @@
+// File: journal/segments/partition_directories.h
+//
+// Creates, sweeps and removes the directories of partitions. A sweep removes the files that no catalog names. Each
+// operation can be repeated after a crash at any point.
+//
+// Blocking; one thread at a time. An operation is durable only if it says so.
+#ifndef QUORATE_JOURNAL_SEGMENTS_PARTITION_DIRECTORIES_H_
+#define QUORATE_JOURNAL_SEGMENTS_PARTITION_DIRECTORIES_H_
+
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "journal/catalog/catalog.h"
+#include "journal/catalog/partition_log.h"
+#include "journal/journal.h"
+#include "quorate/file_system.h"
+
+namespace quorate::journal {
+
+class PartitionDirectories {
+ public:
+  // `files` outlives it.
+  PartitionDirectories(FileSystem* files, std::string path) : files_(files), path_(std::move(path)) {}
+
+  [[nodiscard]] std::string PathOf(const PartitionKey& key, absl::string_view topic) const;
+  // The id of another topic whose directory has taken this partition's place, or zero. Metadata that can't be parsed,
+  // or differs in one character, is corrupt and names no other topic.
+  [[nodiscard]] absl::StatusOr<Uuid> ForeignTopic(const PartitionKey& key, absl::string_view topic) const;
+  // Ensures that the partition's directory exists. Another topic's directory is set aside, never merged. If the catalog
+  // knows of segments in it (`has_files`), ForeignTopic decides whose it is.
+  absl::Status Make(const PartitionKey& key, absl::string_view topic, bool has_files) const;
+  // Replaces the partition's directory with `prepared`, a directory beside it. Durable.
+  absl::Status Replace(const PartitionKey& key, absl::string_view topic, const std::string& prepared) const;
+  // Removes the files that `log` doesn't name. With `cut`, no reader needs the bytes beyond the segments' ends, and
+  // they are truncated.
+  absl::Status Sweep(const PartitionKey& key, const PartitionLog& log, bool cut) const;
+  // Renames a compaction's output over the old segments. False: there was none.
+  absl::StatusOr<bool> RenameCleaned(const PartitionKey& key, const PartitionLog& log) const;
+  absl::Status Remove(const Removal& removal) const;
+  // Gives the partition's directory, if it has one, the name of a stray. Durable.
+  absl::Status MakeStray(const PartitionKey& key, absl::string_view topic) const;
+  // As Journal::SweepStrays.
+  absl::Status SweepStrays(const Journal::StrayVisitor& is_due) const;
+
+ private:
+  // Zero: there is none, or it can't be read.
+  [[nodiscard]] absl::StatusOr<Uuid> TopicOf(const std::string& directory) const;
+  absl::Status SetAside(const std::string& directory, const Uuid& owner) const;
+  [[nodiscard]] absl::StatusOr<std::unique_ptr<File>> WriteMetadata(const std::string& directory,
+                                                                    const Uuid& topic) const;
+  absl::Status RemoveWhole(const std::string& directory) const;
+  absl::Status CutFile(const std::string& directory, const LogFile& file) const;
+
+  FileSystem* const files_;
+  const std::string path_;
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_SEGMENTS_PARTITION_DIRECTORIES_H_

@@ -1,0 +1,229 @@
+#include "journal/segments/scrubber.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
+#include "journal/errors.h"
+#include "journal/names.h"
+#include "journal/segments/offset_index.h"
+#include "journal/segments/open_files.h"
+
+namespace quorate::journal {
+namespace {
+
+constexpr uint64_t kScrubStepBytes = 1u << 20;
+// Checking a partition or opening a segment is charged as reading this many bytes.
+constexpr uint64_t kPartitionCost = 4u << 10;
+constexpr uint64_t kSegmentCost = 64u << 10;
+constexpr absl::Duration kFirstPassDelay = absl::Seconds(10);
+constexpr int kRestPerPassTime = 9;
+constexpr absl::Duration kRestMin = absl::Seconds(30);
+constexpr absl::Duration kRestMax = absl::Hours(24);
+constexpr absl::Duration kOpenSegmentCheck = absl::Seconds(5);  // a deleted segment stays open at most this long
+
+// Empty if the file is missing.
+absl::StatusOr<std::string> ReadIndexFile(const absl::StatusOr<std::unique_ptr<File>>& file) {
+  std::string bytes;
+  if (IsMissingFile(file.status())) return bytes;
+  if (!file.ok()) return file.status();
+  const absl::StatusOr<uint64_t> size = (*file)->Size();
+  if (!size.ok()) return size.status();
+  if (absl::Status status = (*file)->ReadAt(0, std::min(*size, 2 * kIndexBytesMax), &bytes); !status.ok()) {
+    return status;
+  }
+  return bytes;
+}
+
+absl::Status ReplaceIndexFile(FileSystem* files, const std::string& path, const std::string& bytes) {
+  const std::string temporary = path + ".tmp";
+  const absl::StatusOr<std::unique_ptr<File>> file = files->Open(temporary, OpenMode::kOpenOrCreate);
+  if (!file.ok()) return file.status();
+  absl::Status status = (*file)->Truncate(0);
+  if (status.ok()) status = (*file)->WriteAt(0, {bytes});
+  if (status.ok()) status = (*file)->Sync();
+  if (status.ok()) status = files->Rename(temporary, path);
+  if (!status.ok()) files->Remove(temporary).IgnoreError();
+  return status;
+}
+
+}  // namespace
+
+void Scrubber::Start() {
+  if (options_.scrub_bytes_per_second == 0) return;
+  parts_.catalog->With([&](const Catalog& catalog) {
+    for (const auto& [key, log] : catalog.partitions) {
+      if (!log.damage.empty()) urgent_.push_back(key);
+    }
+  });
+  pass_begun_ = next_step_ = options_.clock->Now() + (urgent_.empty() ? kFirstPassDelay : absl::ZeroDuration());
+  Schedule();
+}
+
+void Scrubber::Schedule() {
+  const Instant when =
+      segment_.has_value() ? std::min(next_step_, options_.clock->Now() + kOpenSegmentCheck) : next_step_;
+  parts_.executor->PostAt(when, [this] { Step(); });
+}
+
+void Scrubber::Step() {
+  if (stopping_) return;
+  if (segment_.has_value() && !IsSegmentCurrent()) segment_.reset();
+  const Instant begun = options_.clock->Now();
+  if (begun < next_step_) return Schedule();
+  const uint64_t cost_max = std::min(kScrubStepBytes, options_.scrub_bytes_per_second);
+  bool pass_is_over = false;
+  for (cost_ = 0; cost_ < cost_max && !pass_is_over;) {
+    if (segment_.has_value()) {
+      ScanSegment(cost_max);
+    } else if (key_.has_value()) {
+      NextSegment();
+    } else {
+      pass_is_over = !NextPartition();
+    }
+  }
+  const Instant now = options_.clock->Now();
+  const absl::Duration paid =
+      absl::Seconds(static_cast<double>(cost_) / static_cast<double>(options_.scrub_bytes_per_second));
+  next_step_ = now + std::max(paid, now - begun);  // half of the thread at most
+  if (pass_is_over) {
+    next_step_ = next_step_ + std::clamp(kRestPerPassTime * (next_step_ - pass_begun_), kRestMin, kRestMax);
+    pass_begun_ = next_step_;
+  }
+  Schedule();
+}
+
+bool Scrubber::NextPartition() {
+  parts_.catalog->With([&](const Catalog& catalog) {
+    if (!urgent_.empty()) {
+      key_ = urgent_.back();
+      urgent_.pop_back();
+    } else {
+      const auto next = cursor_.has_value() ? catalog.partitions.upper_bound(*cursor_) : catalog.partitions.begin();
+      key_ = cursor_ = next == catalog.partitions.end() ? std::nullopt : std::optional(next->first);
+    }
+    const PartitionLog* log = key_.has_value() ? catalog.Find(*key_) : nullptr;
+    partition_end_ = log == nullptr ? Offset(0) : log->end;
+  });
+  if (!key_.has_value()) return false;
+  verified_to_ = Offset(0);
+  cost_ += kPartitionCost;
+  const bool is_ours = parts_.damage->CheckOwner(*key_);
+  parts_.damage->CheckSegmentsExist(*key_);
+  if (!is_ours) key_.reset();  // another topic's batches would pass for intact
+  return true;
+}
+
+void Scrubber::NextSegment() {
+  Segment segment;
+  std::optional<SegmentBounds> bounds = parts_.catalog->With([&](Catalog& catalog) -> std::optional<SegmentBounds> {
+    PartitionLog* log = catalog.Find(*key_);
+    if (log == nullptr) return std::nullopt;
+    if (log->files.empty() || verified_to_ >= std::min(partition_end_, log->FileEnd(log->files.size() - 1))) {
+      // A catalog may describe damage without naming offsets. The pass has marked them by now, if they are still bad.
+      if (log->damaged.empty() && log->runs.empty()) log->damage.clear();
+      return std::nullopt;
+    }
+    segment.generation = log->generation;
+    segment.directory = JoinPath(options_.path, PartitionDirectoryName(log->topic, key_->partition));
+    return log->BoundsAt(verified_to_);
+  });
+  if (!bounds.has_value()) return key_.reset();
+  cost_ += kSegmentCost;
+  const Offset end = bounds->end;
+  if (OpenSegment(&segment, *std::move(bounds)).ok()) {
+    segment_ = std::move(segment);
+  } else {
+    verified_to_ = end;  // the next pass tries again
+  }
+}
+
+absl::Status Scrubber::OpenSegment(Segment* segment, SegmentBounds bounds) {
+  const LogFile file = bounds.file;
+  absl::StatusOr<std::unique_ptr<File>> log =
+      OpenLogFile(options_.files, segment->directory, file, kLogSuffix, &segment->path);
+  if (!log.ok()) return log.status();
+  segment->log = *std::move(log);
+  std::string path;
+  absl::StatusOr<std::unique_ptr<File>> index =
+      OpenLogFile(options_.files, segment->directory, file, kIndexSuffix, &path);
+  if (IsOutOfDescriptors(index.status())) return index.status();
+  if (verified_to_ <= file.base) {
+    absl::StatusOr<std::string> offsets = ReadIndexFile(index);
+    absl::StatusOr<std::string> times =
+        ReadIndexFile(OpenLogFile(options_.files, segment->directory, file, kTimeIndexSuffix, &path));
+    if (offsets.ok() && times.ok()) {
+      cost_ += offsets->size() + times->size();
+      segment->audit = std::make_unique<IndexAudit>(file.base, parts_.settler->LimitsOf(*key_).index_interval_bytes,
+                                                    *std::move(offsets), *std::move(times));
+    }
+  }
+  if (index.ok()) segment->index = *std::move(index);
+  segment->scanner =
+      std::make_unique<SegmentScanner>(segment->log.get(), segment->index.get(), std::move(bounds), kScrubStepBytes);
+  return verified_to_ > file.base ? segment->scanner->Seek(verified_to_) : absl::OkStatus();
+}
+
+void Scrubber::ScanSegment(uint64_t cost_max) {
+  Segment& segment = *segment_;
+  SegmentScanner& scanner = *segment.scanner;
+  const Offset segment_end = scanner.bounds().end;
+  OffsetRange intact{verified_to_, verified_to_};
+  bool is_over = false;
+  while (cost_ < cost_max && !is_over) {
+    const uint64_t position = scanner.position();
+    const absl::StatusOr<std::optional<SegmentScanner::Item>> next = scanner.Next(verified_to_);
+    cost_ += scanner.position() - position;
+    is_over = !next.ok() || !next->has_value();
+    verified_to_ = is_over ? segment_end : (*next)->offsets.end;
+    if (!next.ok()) {
+      segment.audit = nullptr;
+    } else if (is_over || (*next)->batch.has_value()) {
+      intact.end = verified_to_;
+      if (!is_over && segment.audit != nullptr) segment.audit->Add((*next)->position, (*next)->batch->header);
+    } else {
+      segment.audit = nullptr;  // the stored index helps to find the batches after the damage
+      intact.end = std::min(intact.end, (*next)->offsets.begin);
+      parts_.damage->Mark(*key_, segment.generation, (*next)->offsets,
+                          CorruptionError(segment.path, (*next)->position, (*next)->problem).message());
+      break;
+    }
+  }
+  // The gap in front of the first segment is as good as that segment's first batch.
+  intact.begin = std::max(intact.begin, scanner.bounds().log_start);
+  if (intact.end > scanner.bounds().file.base) parts_.damage->Clear(*key_, segment.generation, intact);
+  if (!is_over && verified_to_ < segment_end) return;
+  if (segment.audit != nullptr && segment.audit->NeedsRebuild()) RebuildIndexes();
+  segment_.reset();
+}
+
+void Scrubber::RebuildIndexes() {
+  const LogFile& scanned = segment_->scanner->bounds().file;
+  // The settler adds entries for batches that the audit hasn't seen.
+  const bool is_unchanged = parts_.catalog->With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(*key_);
+    if (log == nullptr || log->generation != segment_->generation) return false;
+    const LogFile now = log->BoundsAt(scanned.base).file;
+    return now.bytes == scanned.bytes && now.pass == 0;
+  });
+  if (!is_unchanged || parts_.settler->IsSettling(*key_)) return;
+  const auto replace = [&](absl::string_view suffix, const std::string& bytes) {
+    return ReplaceIndexFile(options_.files, JoinPath(segment_->directory, OffsetFileName(scanned.base, suffix)), bytes);
+  };
+  absl::Status status = replace(kIndexSuffix, segment_->audit->index());
+  if (status.ok()) status = replace(kTimeIndexSuffix, segment_->audit->time_index());
+  parts_.reader->CloseFilesOf(*key_);
+  options_.log_sink->Write(status.ok() ? LogLevel::kInfo : LogLevel::kWarning, "journal",
+                           status.ok() ? absl::StrCat("event=indexes_rebuilt path=", segment_->path)
+                                       : absl::StrCat("event=indexes_not_rebuilt error=\"", status.message(), "\""));
+}
+
+bool Scrubber::IsSegmentCurrent() const {
+  return parts_.catalog->With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(*key_);
+    return log != nullptr && log->generation == segment_->generation;
+  });
+}
+
+}  // namespace quorate::journal

@@ -1,0 +1,96 @@
+// File: journal/segments/segment_scanner.h
+//
+// Reads a partition's segment batch by batch, verifies each batch, and finds the next intact one after damage.
+//
+// A batch's CRC leaves out its offset, length and leader epoch. So offsets have to follow each other, and epochs have
+// to be the catalog's. One thing stays unnoticed: an offset that has moved within a gap that compaction left.
+//
+// Blocking; one thread at a time.
+#ifndef QUORATE_JOURNAL_SEGMENTS_SEGMENT_SCANNER_H_
+#define QUORATE_JOURNAL_SEGMENTS_SEGMENT_SCANNER_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "journal/journal.h"
+#include "journal/segments/log_segment.h"
+#include "quorate/file_system.h"
+#include "wire/record_batch.h"
+
+namespace quorate::journal {
+
+// The catalog's knowledge of one segment.
+struct SegmentBounds {
+  LogFile file;
+  Offset end;                      // all its batches end at or below this
+  Offset log_start;                // the epochs of earlier batches aren't known
+  std::vector<EpochStart> epochs;  // empty: unknown
+};
+
+class SegmentScanner {
+ public:
+  // An intact batch, or a damaged stretch of the file.
+  struct Item {
+    uint64_t position = 0;
+    OffsetRange offsets;               // from the end of the previous item
+    std::optional<wire::Batch> batch;  // valid while window() is the same or is held
+    absl::string_view problem;         // if there is no batch
+  };
+
+  // The files outlive it; `index` may be null. The disk is read `read_ahead` bytes at a time.
+  SegmentScanner(File* log, File* index, SegmentBounds bounds, uint64_t read_ahead)
+      : log_(log), index_(index), bounds_(std::move(bounds)), read_ahead_(read_ahead), begin_(bounds_.file.base) {}
+
+  // Moves close to `offset` if the index has an entry for it. The index is a hint, and is checked against the batch.
+  absl::Status Seek(Offset offset);
+  // Continues after an intact batch that an earlier scan has found.
+  void Resume(uint64_t position, Offset next_offset);
+
+  // The next item that ends above `from`; nullopt at the end of the segment.
+  absl::StatusOr<std::optional<Item>> Next(Offset from);
+  // The length that the next batch claims, if it can be verified without another read.
+  [[nodiscard]] std::optional<uint64_t> BufferedBatchBytes() const;
+  [[nodiscard]] const std::shared_ptr<const std::string>& window() const { return window_; }
+  [[nodiscard]] uint64_t position() const { return position_; }
+  [[nodiscard]] const SegmentBounds& bounds() const { return bounds_; }
+
+ private:
+  using MaybeHeader = std::optional<wire::BatchHeader>;
+
+  // Fewer bytes than `length` where the file ends.
+  absl::StatusOr<absl::string_view> BytesAt(uint64_t position, uint64_t length, uint64_t read_ahead);
+  // nullopt: no batch can begin there.
+  absl::StatusOr<MaybeHeader> HeaderAt(uint64_t position, uint64_t read_ahead);
+  [[nodiscard]] MaybeHeader ParseHeader(absl::string_view bytes, uint64_t position) const;
+  absl::Status SkipContiguous(Offset from);
+  // The batch at `position`, or its problem. All earlier batches end at or below `begin`.
+  absl::StatusOr<Item> Verify(uint64_t position, Offset begin);
+  [[nodiscard]] bool HasRightEpoch(const wire::BatchHeader& header) const;
+
+  absl::Status SkipDamage();
+  // Moves to `position` if an intact batch is there whose offset is beyond doubt: it isn't below `trusted_from`, or
+  // the index or the next batch confirms it.
+  absl::StatusOr<bool> TryResume(uint64_t position, std::optional<Offset> trusted_from);
+  // The position at which the chain of headers from `position` breaks; nullopt if it holds.
+  absl::StatusOr<std::optional<uint64_t>> FindChainBreak(uint64_t position);
+  [[nodiscard]] bool IsIndexed(uint64_t position, const wire::BatchHeader& header) const;
+
+  File* const log_;
+  File* const index_;
+  const SegmentBounds bounds_;
+  const uint64_t read_ahead_;
+  uint64_t position_ = 0;  // of the next item
+  Offset begin_;           // the items so far end here
+  std::shared_ptr<const std::string> window_;
+  uint64_t window_position_ = 0;
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_SEGMENTS_SEGMENT_SCANNER_H_

@@ -1,0 +1,320 @@
+#include "journal/segments/settler.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
+#include "base/invariant.h"
+#include "base/simulation.h"
+#include "journal/errors.h"
+#include "journal/free_space.h"
+#include "journal/names.h"
+#include "journal/segments/kafka_checkpoints.h"
+#include "journal/segments/partition_directories.h"
+#include "quorate/status.h"
+
+namespace quorate::journal {
+namespace {
+
+constexpr absl::Duration kTick = absl::Seconds(1);
+constexpr absl::Duration kShortTick = absl::Milliseconds(1);
+constexpr uint64_t kRoomToWork = 8u << 20;  // a failure with more free space than this has another cause
+constexpr double kBytesPerSecondMin = 32e6;
+constexpr double kFasterThanInput = 1.5;
+// A new catalog is due when the journal has grown by this multiple of its size.
+constexpr uint64_t kCatalogsPerGrowth = 8;
+constexpr int kCatalogsKept = 2;
+
+// Whether the error concerns a name or a resource rather than the disk's health. The batches are safe in the journal.
+bool IsWorthRetrying(const absl::Status& error) {
+  const int number = ErrnoOf(error);
+  return ReasonOf(error) == Reason::kDiskFull || IsMissingFile(error) || number == EACCES || number == EPERM ||
+         number == EEXIST || number == EISDIR || number == ENOTEMPTY || number == EBUSY || number == EMLINK ||
+         number == ELOOP || number == ENOMEM;
+}
+
+}  // namespace
+
+Settler::Settler(const JournalOptions& options, JournalSegments* segments, SharedCatalog* catalog, LogReader* reader,
+                 DamageTracker* damage, Executor* executor, Hooks hooks, std::vector<WrittenCatalog> catalogs)
+    : options_(options),
+      segments_(segments),
+      catalog_(catalog),
+      reader_(reader),
+      executor_(executor),
+      hooks_(std::move(hooks)),
+      unusable_(options, catalog),
+      catalogs_(std::move(catalogs)),
+      round_(options, catalog, reader, damage, &limits_) {}
+
+void Settler::Wake() {
+  if (awake_.exchange(true) || stopping_) return;
+  executor_->Post([this] { Step(); });
+}
+
+void Settler::WantCatalogs() {
+  catalogs_wanted_ = kCatalogsKept;
+  Wake();
+}
+
+void Settler::SaveCatalogs() {
+  save_catalogs_ = true;
+  Wake();
+}
+
+void Settler::RemoveEarly(const PartitionKey& key) {
+  const auto find = [this, key] {
+    return catalog_->With([&](const Catalog& catalog) -> std::optional<std::pair<uint64_t, std::string>> {
+      const PartitionLog* log = catalog.Find(key);
+      if (log == nullptr) return std::nullopt;
+      return std::pair(log->generation, log->topic);
+    });
+  };
+  executor_->Post([this, key, find, doomed = find()] {
+    // The removal may be through by now, and the partition made anew.
+    if (stopping_ || !doomed.has_value() || find() != doomed) return;
+    reader_->CloseFilesOf(key);
+    // The regular removal follows, and reports what fails.
+    PartitionDirectories(options_.files, options_.path).Remove({key, doomed->second}).IgnoreError();
+  });
+}
+
+void Settler::SetStalled(const absl::Status& cause) {
+  if (stalled_.exchange(!cause.ok()) == !cause.ok()) return;
+  options_.log_sink->Write(cause.ok() ? LogLevel::kInfo : LogLevel::kWarning, "journal",
+                           cause.ok() ? absl::StrCat("event=settling_resumed path=", options_.path)
+                                      : absl::StrCat("event=settling_stalled error=\"", cause.message(), "\""));
+  hooks_.freed();
+}
+
+void Settler::Stop() { stopping_ = true; }
+
+void Settler::Schedule(absl::Duration delay) {
+  timer_ = executor_->PostAt(options_.clock->Now() + delay, [this] { Step(); });
+}
+
+void Settler::Step() {
+  // A step that was started early replaces the scheduled one.
+  if (timer_ != Executor::kNoTimer) executor_->Cancel(std::exchange(timer_, Executor::kNoTimer));
+  if (stopping_ || dead_) return FinishAll(absl::OkStatus());
+  const InvariantScope invariants;
+  const Instant begun = options_.clock->Now();
+  step_bytes_ = 0;
+  if (save_catalogs_.exchange(false)) catalogs_wanted_ = kCatalogsKept;
+  TakeTick();
+  if (unusable_.ForgetSettled()) catalogs_wanted_ = kCatalogsKept;  // they release its segments of the journal
+  unusable_.RetryDue(begun);
+  absl::Status status = Work();
+  if (absl::Status broken = InvariantScope::Take(); !broken.ok()) status = std::move(broken);
+  if (!status.ok()) return OnError(std::move(status));
+  if (!round_.empty()) return Schedule(Pause(begun));
+  SetStalled(CheckPinned());
+  // Until the journal has moved on. Whoever waits for room appends nothing that would wake us.
+  if (hurry_until_.has_value() || catalogs_wanted_ > 0 || MustFree()) return Schedule(kShortTick);
+  const bool idle =
+      catalog_->With([](const Catalog& catalog) { return catalog.unsettled.empty() && catalog.removals.empty(); });
+  if (!idle || !unusable_.empty()) return Schedule(kTick);
+  awake_ = false;
+  // Data that arrived between the check above and clearing the flag didn't wake the settler.
+  const bool missed = catalog_->With([](const Catalog& catalog) { return !catalog.unsettled.empty(); });
+  if (missed || save_catalogs_) Wake();
+}
+
+// A full disk is waited for: the batches stay in the journal, and there they are safe. Whatever failed, also if it was
+// a sync, is written anew.
+void Settler::OnError(absl::Status error) {
+  error = ExplainFull(options_.files, options_.path, kRoomToWork, std::move(error));
+  // A missing file is one partition's damage, unless the whole data directory has gone.
+  const bool is_gone =
+      IsMissingFile(error) &&
+      !options_.files->Exists(JoinPath(options_.path, CatalogName(catalogs_.back().replay_from))).value_or(true);
+  if (is_gone || !IsWorthRetrying(error)) {
+    dead_ = true;
+    hooks_.failed(error);
+    return FinishAll(std::move(error));
+  }
+  if (const std::optional<PartitionKey> key = round_.DropFailedVisit(error)) {
+    unusable_.OnFailure(*key, error);
+    return Schedule(absl::ZeroDuration());
+  }
+  round_.Drop();
+  if (IsOutOfDescriptors(error)) {
+    reader_->CloseAllFiles();
+    round_.UseFewerFiles();
+  }
+  SetStalled(error);
+  if (hurry_until_.has_value() && options_.clock->Now() >= *hurry_until_) FinishAll(std::move(error));
+  Schedule(kTick);
+}
+
+absl::Status Settler::CheckPinned() const {
+  const bool is_too_much = segments_->PinnedBytes(catalogs_.back().pinned) > options_.journal_bytes / 2;
+  return is_too_much ? unusable_.CheckAll() : absl::OkStatus();
+}
+
+absl::Status Settler::Work() {
+  if (absl::Status status = round_.RemoveDirectories(); !status.ok()) return status;
+  while (step_bytes_ < SettlerRound::kStepBytes) {
+    if (!round_.visiting()) {
+      const std::optional<PartitionKey> next = NextPartition();
+      // A partition has one visit per round, because the first one must take effect before the next.
+      if (!next.has_value() || round_.Has(*next) || round_.IsFull()) {
+        if (absl::Status status = FinishRound(); !status.ok()) {
+          if (next.has_value()) round_.Requeue(*next);
+          return status;
+        }
+      }
+      if (!next.has_value()) break;
+      if (absl::Status status = round_.BeginVisit(*next); !status.ok()) {
+        round_.Requeue(*next);
+        return status;
+      }
+    }
+    if (round_.visiting()) {
+      if (absl::Status status = round_.ContinueVisit(&step_bytes_); !status.ok()) return status;
+    }
+  }
+  round_.LeavePartition();
+  if (CatalogIsDue()) {
+    if (absl::Status status = WriteNewCatalog(); !status.ok()) return status;
+  }
+  if (!hurry_until_.has_value() || !round_.empty()) return absl::OkStatus();
+  const bool finished = catalogs_wanted_ == 0 || options_.clock->Now() >= *hurry_until_;
+  if (!finished) return absl::OkStatus();
+  absl::Status status = WriteKafkaCheckpoints(options_.files, options_.path, *catalog_);
+  if (is_last_) status.Update(unusable_.CheckAll());
+  FinishAll(std::move(status));
+  return absl::OkStatus();
+}
+
+std::optional<PartitionKey> Settler::NextPartition() {
+  return catalog_->With([&](Catalog& catalog) -> std::optional<PartitionKey> {
+    while (!catalog.unsettled.empty()) {
+      const Catalog::Unsettled first = catalog.unsettled.front();
+      PartitionLog* log = catalog.Find(first.key);
+      if (log != nullptr && !IsDue(catalog, first.position)) return std::nullopt;
+      catalog.unsettled.pop_front();
+      if (log == nullptr) continue;
+      log->queued = false;
+      return first.key;
+    }
+    return std::nullopt;
+  });
+}
+
+absl::Status Settler::FinishRound() {
+  if (round_.empty()) return absl::OkStatus();
+  absl::Status status = round_.Finish(catalogs_written_);
+  if (!status.ok()) return status;
+  if (unusable_.ForgetSettled()) catalogs_wanted_ = kCatalogsKept;
+  SetStalled(CheckPinned());
+  return status;
+}
+
+void Settler::TakeTick() {
+  const Instant now = options_.clock->Now();
+  if (!ticks_.empty() && now - ticks_.back().when < kTick) return;
+  ticks_.push_back(Tick{now, catalog_->With([](const Catalog& catalog) { return catalog.applied; })});
+  while (ticks_.size() > 1 && ticks_[1].when + options_.settle_age <= now) ticks_.pop_front();
+}
+
+bool Settler::IsDue(const Catalog& catalog, uint64_t position) const {
+  const bool old =
+      ticks_.front().when + options_.settle_age <= options_.clock->Now() && position < ticks_.front().position;
+  return old || hurry_until_.has_value() || catalog.unsettled_bytes > options_.journal_bytes / 4 ||
+         segments_->used_bytes() > options_.journal_bytes / 2;
+}
+
+// The delay that keeps the settler just a little faster than the incoming data.
+absl::Duration Settler::Pause(Instant begun) const {
+  if (hurry_until_.has_value()) return absl::ZeroDuration();
+  double input = 0;
+  const Tick& first = ticks_.front();
+  const Tick& last = ticks_.back();
+  if (last.when > first.when) {
+    input = static_cast<double>(last.position - first.position) / absl::ToDoubleSeconds(last.when - first.when);
+  }
+  const double rate = std::max(kBytesPerSecondMin, input * kFasterThanInput);
+  const absl::Duration taken = options_.clock->Now() - begun;
+  return std::max(absl::ZeroDuration(), absl::Seconds(static_cast<double>(step_bytes_) / rate) - taken);
+}
+
+bool Settler::MustFree() const {
+  return segments_->used_bytes() > options_.journal_bytes / 2 &&
+         segments_->CanRelease(catalog_->With([](const Catalog& catalog) { return catalog.OldestNeeded(); }),
+                               catalogs_.back().pinned);
+}
+
+bool Settler::CatalogIsDue() {
+  if (!round_.empty()) return false;
+  const uint64_t applied = catalog_->With([](const Catalog& catalog) { return catalog.applied; });
+  const WrittenCatalog& last = catalogs_.back();
+  const uint64_t grown = applied - last.replay_from;
+  const bool many = grown >= std::max(options_.segment_bytes, kCatalogsPerGrowth * last.bytes);
+  if (!many && !MustFree() && catalogs_wanted_ == 0) return false;
+  // A catalog is named after the position from which the journal is replayed, so the journal must have grown.
+  if (grown == 0 && std::exchange(touched_at_, applied) != applied) hooks_.touch();
+  return grown > 0;
+}
+
+absl::Status Settler::WriteNewCatalog() {
+  absl::StatusOr<WrittenCatalog> written =
+      WriteCatalog(options_.files, options_.path, options_.directory_id, catalog_, hooks_.durable_end);
+  if (!written.ok()) return written.status();
+  QUORATE_INVARIANT(catalogs_.empty() || written->replay_from > catalogs_.back().replay_from,
+                    "replay_from=", written->replay_from, " after=", catalogs_.back().replay_from);
+  QUORATE_INVARIANT(written->needs_from <= written->replay_from, "needs_from=", written->needs_from,
+                    " replay_from=", written->replay_from);
+  catalogs_.push_back(*written);
+  ++catalogs_written_;
+  catalogs_wanted_ = std::max(0, catalogs_wanted_ - 1);
+  const bool removes = std::ssize(catalogs_) > kCatalogsKept;
+  while (std::ssize(catalogs_) > kCatalogsKept) {
+    const std::string path = JoinPath(options_.path, CatalogName(catalogs_.front().replay_from));
+    if (absl::Status status = UnlessMissing(options_.files->Remove(path)); !status.ok()) return status;
+    catalogs_.erase(catalogs_.begin());
+  }
+  // The old catalog's removal must be durable before a journal segment that it needs is recycled.
+  if (removes) {
+    if (absl::Status status = options_.files->SyncDirectory(options_.path); !status.ok()) return status;
+  }
+  std::vector<uint64_t> pinned;
+  for (const WrittenCatalog& catalog : catalogs_)
+    pinned.insert(pinned.end(), catalog.pinned.begin(), catalog.pinned.end());
+  std::sort(pinned.begin(), pinned.end());
+  uint64_t needed = UINT64_MAX;
+  for (const WrittenCatalog& catalog : catalogs_) {
+    needed = std::min(needed, catalog.needs_from);
+  }
+  segments_->Release(needed, pinned);
+  segments_->RemoveSurplus();
+  hooks_.freed();
+  return absl::OkStatus();
+}
+
+void Settler::SettleAll(absl::Duration limit, Journal::Done done, bool is_last) {
+  executor_->Post([this, limit, is_last, done = std::move(done)]() mutable {
+    if (all_done_ != nullptr || dead_ || stopping_) {
+      std::move(done)(MakeError(Reason::kOverloaded, Outcome::kNotApplied, "the journal is settling or closed"));
+      return;
+    }
+    all_done_ = std::move(done);
+    if (is_last) round_.CutTruncatedFiles();
+    is_last_ = is_last;
+    unusable_.RetryDue(Instant::Infinite());
+    hurry_until_ = options_.clock->Now() + limit;
+    catalogs_wanted_ = kCatalogsKept;
+    awake_ = true;
+    Step();
+  });
+}
+
+void Settler::FinishAll(absl::Status status) {
+  hurry_until_.reset();
+  catalogs_wanted_ = 0;
+  if (all_done_ != nullptr) std::exchange(all_done_, nullptr)(std::move(status));
+}
+
+}  // namespace quorate::journal

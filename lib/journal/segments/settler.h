@@ -1,0 +1,122 @@
+// File: journal/segments/settler.h
+//
+// Moves batches from the journal into the partitions' segments, so that the journal's own segments can be recycled. It
+// also keeps the catalog on disk recent, so that a start has little to replay.
+//
+// It takes the partition whose oldest batch has waited longest, and settles all of its batches, so that a segment is
+// visited once per round of the journal. This class decides when; settler_round.h does the writing.
+//
+// It works in steps of a few MiB, no faster than it must: a disk that is busy with this makes every flush of the
+// journal slow. All methods may be called from any thread; the work is done on `executor`.
+#ifndef QUORATE_JOURNAL_SEGMENTS_SETTLER_H_
+#define QUORATE_JOURNAL_SEGMENTS_SETTLER_H_
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <vector>
+
+#include "journal/catalog/catalog.h"
+#include "journal/catalog/catalog_file.h"
+#include "journal/journal.h"
+#include "journal/segments/damage_tracker.h"
+#include "journal/segments/log_reader.h"
+#include "journal/segments/settler_round.h"
+#include "journal/segments/unusable_directories.h"
+#include "journal/wal/journal_segments.h"
+
+namespace quorate::journal {
+
+class Settler {
+ public:
+  struct Hooks {
+    std::function<uint64_t()> durable_end;            // of the journal
+    std::function<void()> freed;                      // there may be space again
+    std::function<void(const absl::Status&)> failed;  // the disk returned an error
+    std::function<void()> touch;                      // writes an empty frame, so that a new catalog gets a new name
+  };
+
+  // The objects that the pointers refer to outlive it. `catalogs`: those on disk.
+  Settler(const JournalOptions& options, JournalSegments* segments, SharedCatalog* catalog, LogReader* reader,
+          DamageTracker* damage, Executor* executor, Hooks hooks, std::vector<WrittenCatalog> catalogs);
+
+  // Signals that the journal has new data. Cheap; the settler sleeps while there is none.
+  void Wake();
+  void Stop();  // no further step begins
+  void SetFileLimits(const PartitionKey& key, const FileLimits& limits) { limits_.Set(key, limits); }
+  [[nodiscard]] FileLimits LimitsOf(const PartitionKey& key) const { return limits_.Of(key); }
+  // On the executor's thread: the number of catalogs that this incarnation has written, and a request for two new ones.
+  [[nodiscard]] uint64_t catalogs_written() const { return catalogs_written_; }
+  void WantCatalogs();
+  [[nodiscard]] bool IsSettling(const PartitionKey& key) const { return round_.Has(key); }  // likewise
+  void SaveCatalogs();  // WantCatalogs from any thread
+  // Removes the directory of a partition whose removal waits for room in the journal.
+  void RemoveEarly(const PartitionKey& key);
+  // Its last step has failed for a reason that may pass, such as a full disk. It tries again by itself.
+  [[nodiscard]] bool stalled() const { return stalled_; }
+  // OK unless the partition's own directory keeps it from settling.
+  [[nodiscard]] absl::Status CheckDirectory(const PartitionKey& key) const { return unusable_.Check(key); }
+  // As Journal::Settle.
+  // `is_last`: the journal stops next, so no reader needs the truncated end of a segment any more.
+  void SettleAll(absl::Duration limit, Journal::Done done, bool is_last = true);
+
+ private:
+  struct Tick {
+    Instant when;
+    uint64_t position = 0;  // of the journal then
+  };
+
+  void Schedule(absl::Duration delay);
+  void Step();
+  absl::Status Work();
+  void OnError(absl::Status error);
+  // Not OK if partitions that can't settle pin so much of the journal that the others may never get room.
+  [[nodiscard]] absl::Status CheckPinned() const;
+  void SetStalled(const absl::Status& cause);  // OK: it goes on
+  void TakeTick();
+  [[nodiscard]] bool IsDue(const Catalog& catalog, uint64_t position) const;
+  [[nodiscard]] absl::Duration Pause(Instant begun) const;
+  // The partition that comes next, if it is time.
+  std::optional<PartitionKey> NextPartition();
+  absl::Status FinishRound();
+
+  // Whether the journal is filling with settled data, which is freed only after two more catalogs.
+  [[nodiscard]] bool MustFree() const;
+  [[nodiscard]] bool CatalogIsDue();
+  absl::Status WriteNewCatalog();
+  void FinishAll(absl::Status status);
+
+  const JournalOptions& options_;
+  JournalSegments* const segments_;
+  SharedCatalog* const catalog_;
+  LogReader* const reader_;
+  Executor* const executor_;
+  const Hooks hooks_;
+
+  FileLimitsTable limits_;
+  UnusableDirectories unusable_;
+  std::atomic<bool> awake_{false};  // a step is to come
+  std::atomic<bool> stopping_{false};
+  std::atomic<bool> save_catalogs_{false};
+  std::atomic<bool> stalled_{false};
+
+  // The executor's thread only.
+  Executor::TimerId timer_ = Executor::kNoTimer;  // of the next step
+  std::vector<WrittenCatalog> catalogs_;          // on disk, oldest first
+  std::deque<Tick> ticks_;
+  SettlerRound round_;
+  uint64_t step_bytes_ = 0;
+  bool dead_ = false;
+  std::optional<Instant> hurry_until_;  // SettleAll: everything is due
+  int catalogs_wanted_ = 0;             // still to be written, even if little has changed
+  uint64_t catalogs_written_ = 0;
+  uint64_t touched_at_ = 0;  // where the journal ended when it was last touched
+  Journal::Done all_done_;
+  bool is_last_ = false;  // as SettleAll was told
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_SEGMENTS_SETTLER_H_

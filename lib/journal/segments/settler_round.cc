@@ -1,0 +1,313 @@
+#include "journal/segments/settler_round.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
+#include "base/invariant.h"
+#include "base/simulation.h"
+#include "journal/names.h"
+#include "quorate/status.h"
+
+namespace quorate::journal {
+namespace {
+
+constexpr uint64_t kRoundBytes = 64u << 20;
+
+// The error is about a name, and may spare all other names.
+bool IsAboutOnePath(const absl::Status& error) {
+  const int number = ErrnoOf(error);
+  return IsMissingFile(error) || number == EACCES || number == EPERM || number == EEXIST || number == EISDIR ||
+         number == ENOTEMPTY || number == EBUSY || number == EMLINK || number == ELOOP;
+}
+
+}  // namespace
+
+void FileLimitsTable::Set(const PartitionKey& key, const FileLimits& limits) {
+  std::lock_guard<std::mutex> lock(mutex_);
+  limits_[key] = limits;
+}
+
+FileLimits FileLimitsTable::Of(const PartitionKey& key) const {
+  std::lock_guard<std::mutex> lock(mutex_);
+  const auto found = limits_.find(key);
+  return found == limits_.end() ? FileLimits() : found->second;
+}
+
+void FileLimitsTable::Forget(const PartitionKey& key) {
+  std::lock_guard<std::mutex> lock(mutex_);
+  limits_.erase(key);
+}
+
+bool SettlerRound::Has(const PartitionKey& key) const {
+  return std::any_of(visits_.begin(), visits_.end(), [&](const Visit& visit) { return visit.key == key; });
+}
+
+absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
+  QUORATE_INVARIANT(!visiting_, "partition=", key.partition);
+  const auto copy_log = [&] {
+    return catalog_->With([&](Catalog& catalog) -> std::optional<PartitionLog> {
+      PartitionLog* found = catalog.Find(key);
+      if (found == nullptr) return std::nullopt;
+      PartitionLog copy = *found;
+      if (!found->cut_later) found->sweep = false;
+      return copy;
+    });
+  };
+  std::optional<PartitionLog> log = copy_log();
+  if (!log.has_value()) return absl::OkStatus();
+  current_ = key;
+  if (!log->settled_before) {
+    // A topic that had the name before was removed, perhaps a moment ago: its directory goes first.
+    const auto has_same_name = [&](const Removal& removal) {
+      return removal.key.partition == key.partition && removal.topic == log->topic;
+    };
+    if (absl::Status status = RemoveDirectoriesIf(has_same_name); !status.ok()) return status;
+    const bool sweep = log->sweep;
+    log = copy_log();
+    if (!log.has_value()) return absl::OkStatus();
+    log->sweep = log->sweep || sweep;
+    if (absl::Status status = directories_.Make(key, log->topic, !log->files.empty()); !status.ok()) return status;
+  }
+  const absl::StatusOr<bool> renamed = directories_.RenameCleaned(key, *log);
+  if (!renamed.ok()) return renamed.status();
+  for (LogFile& file : log->files) file.pass = 0;
+  if (!log->settled_before || log->sweep) {
+    if (absl::Status status = directories_.Sweep(key, *log, !log->cut_later); !status.ok()) return status;
+  }
+  // Don't append after damage in the same segment, where a reader might not find the new batches.
+  if (!log->files.empty() && !log->damaged.empty() && log->damaged.back().end > log->files.back().base)
+    log->roll = true;
+  Visit visit;
+  visit.key = key;
+  visit.topic = log->topic;
+  visit.generation = log->generation;
+  visit.renamed = *renamed || log->sweep;
+  LogWriter::Options options;
+  options.files = options_.files;
+  options.directory = directories_.PathOf(key, log->topic);
+  options.limits = limits_->Of(key);
+  options.now_ms = absl::ToUnixMillis(options_.clock->WallNow());
+  options.roll = log->roll;
+  visit.writer = std::make_unique<LogWriter>(std::move(options), log->files);
+  visits_.push_back(std::move(visit));
+  visiting_ = true;
+  return absl::OkStatus();
+}
+
+bool SettlerRound::IsCurrent(const Visit& visit) const {
+  return catalog_->With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(visit.key);
+    return log != nullptr && log->generation == visit.generation;
+  });
+}
+
+bool SettlerRound::IsFull() const {
+  const size_t open = round_files_ + (visiting_ ? visits_.back().writer->files_written() : 0);
+  return round_bytes_ >= kRoundBytes || open >= files_max_;
+}
+
+absl::Status SettlerRound::ContinueVisit(uint64_t* step_bytes) {
+  Visit& visit = visits_.back();
+  current_ = visit.key;
+  while (*step_bytes < kStepBytes) {
+    const bool enough = visit.runs > 0 && IsFull();
+    const std::optional<Run> run = catalog_->With([&](const Catalog& catalog) -> std::optional<Run> {
+      if (enough) return std::nullopt;  // the rest has its turn in the next round
+      const PartitionLog* log = catalog.Find(visit.key);
+      const bool current = log != nullptr && log->generation == visit.generation;
+      if (!current || visit.runs >= log->runs.size()) return std::nullopt;
+      return log->runs[visit.runs];
+    });
+    if (!run.has_value()) {
+      visiting_ = false;
+      // The visit is void if the partition was truncated or removed meanwhile, and its directory may be gone.
+      if (!IsCurrent(visit)) return absl::OkStatus();
+      if (absl::Status status = SettleNotes(&visit); !status.ok()) return status;
+      if (absl::Status status = visit.writer->Finish(); !status.ok()) return status;
+      round_files_ += visit.writer->files_written();
+      return absl::OkStatus();
+    }
+    if (absl::Status status = SettleRun(&visit, *run); !status.ok()) return status;
+    *step_bytes += run->bytes;
+    round_bytes_ += run->bytes;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SettlerRound::SettleRun(Visit* visit, const Run& run) {
+  std::string raw;
+  absl::StatusOr<std::string> batches = reader_->ReadToSettle(run, &raw);
+  if (!batches.ok() && ReasonOf(batches.status()) != Reason::kCorruption) return batches.status();
+  ++visit->runs;
+  visit->run_bytes += run.bytes;
+  if (batches.ok()) return visit->writer->Append(*std::move(batches));
+  visit->lost.emplace_back(OffsetRange{run.first, run.last + 1}, batches.status().message());
+  return visit->writer->AppendDamaged(run.first, raw);
+}
+
+absl::Status SettlerRound::SettleNotes(Visit* visit) {
+  const std::vector<Note> notes = catalog_->With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(visit->key);
+    return log == nullptr || log->generation != visit->generation ? std::vector<Note>() : log->notes;
+  });
+  for (const Note& note : notes) {
+    if (note.position == 0) continue;
+    const absl::StatusOr<std::string> text = reader_->ReadNote(visit->key, visit->topic, note);
+    visit->notes.push_back(note);
+    if (!text.ok()) continue;  // an unreadable producer snapshot is skipped
+    const std::string path =
+        JoinPath(directories_.PathOf(visit->key, visit->topic), OffsetFileName(note.offset, kNoteSuffix));
+    if (absl::Status status = visit->writer->WriteNote(path, *text); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SettlerRound::SyncRound() {
+  const absl::Status common = options_.files->SyncAll(options_.path);
+  if (!absl::IsUnimplemented(common)) {
+    if (!common.ok()) return common;
+    for (Visit& visit : visits_) {
+      if (absl::Status status = visit.writer->CheckWritten(); !status.ok()) return status;
+    }
+    return absl::OkStatus();
+  }
+  for (Visit& visit : visits_) {
+    if (!IsCurrent(visit)) continue;
+    current_ = visit.key;
+    if (absl::Status status = visit.writer->SyncEach(); !status.ok()) return status;
+  }
+  current_.reset();
+  return options_.files->SyncDirectory(options_.path);
+}
+
+absl::Status SettlerRound::Finish(uint64_t catalogs_written) {
+  current_.reset();
+  const bool wrote = std::any_of(visits_.begin(), visits_.end(),
+                                 [](const Visit& visit) { return visit.renamed || visit.writer->files_written() > 0; });
+  if (wrote) {
+    if (absl::Status status = SyncRound(); !status.ok()) return status;
+  }
+  catalog_->With([&](Catalog& catalog) {
+    for (Visit& visit : visits_) Apply(&catalog, &visit, catalogs_written);
+  });
+  for (const Visit& visit : visits_) {
+    for (const auto& [range, description] : visit.lost) damage_->Mark(visit.key, visit.generation, range, description);
+    if (visit.writer->lost_last_file()) damage_->CheckSegmentsExist(visit.key);
+  }
+  visits_.clear();
+  round_bytes_ = round_files_ = 0;
+  files_max_ = std::min(files_max_ * 2, std::max<size_t>(options_.open_files / 2, 1));
+  return absl::OkStatus();
+}
+
+void SettlerRound::Requeue(const PartitionKey& key) {
+  catalog_->With([&](Catalog& catalog) {
+    PartitionLog* log = catalog.Find(key);
+    if (log == nullptr) return;
+    log->settled_before = false;
+    // It may have been queued again meanwhile, at a position after its oldest batch.
+    if (std::exchange(log->queued, false)) {
+      std::erase_if(catalog.unsettled, [&](const Catalog::Unsettled& one) { return one.key == key; });
+    }
+    catalog.Queue(key, log, log->OldestPosition());
+  });
+}
+
+void SettlerRound::CutTruncatedFiles() {
+  catalog_->With([](Catalog& catalog) {
+    for (auto& [key, log] : catalog.partitions) {
+      if (std::exchange(log.cut_later, false)) catalog.Queue(key, &log, log.OldestPosition());
+    }
+  });
+}
+
+void SettlerRound::Drop() {
+  for (const Visit& visit : visits_) Requeue(visit.key);
+  visits_.clear();
+  visiting_ = false;
+  round_bytes_ = round_files_ = 0;
+}
+
+std::optional<PartitionKey> SettlerRound::DropFailedVisit(const absl::Status& error) {
+  const std::optional<PartitionKey> key = std::exchange(current_, std::nullopt);
+  if (!key.has_value() || !IsAboutOnePath(error)) return std::nullopt;
+  std::erase_if(visits_, [&](const Visit& visit) { return visit.key == *key; });
+  visiting_ = false;
+  if (visits_.empty()) round_bytes_ = round_files_ = 0;
+  Requeue(*key);
+  return key;
+}
+
+void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_written) {
+  PartitionLog* log = catalog->Find(visit->key);
+  if (log == nullptr) return;
+  if (log->generation != visit->generation || log->cutting) {
+    // The log was truncated, or its start advanced, meanwhile. The written bytes lie beyond the segment's end, and are
+    // truncated before the next write.
+    log->settled_before = false;
+    catalog->Queue(visit->key, log, log->OldestPosition());
+    return;
+  }
+  // Only settled runs leave the journal: one run too many would be lost.
+  const bool fits = visit->runs <= log->runs.size() && visit->run_bytes <= catalog->unsettled_bytes;
+  if (!QUORATE_INVARIANT(fits, "settled=", visit->runs, " of=", log->runs.size(), " bytes=", visit->run_bytes,
+                         " unsettled_bytes=", catalog->unsettled_bytes)) {
+    return;
+  }
+  log->files = visit->writer->files();
+  for (size_t i = 0; i + 1 < log->files.size(); ++i) {
+    if (log->files[i].complete_at == UINT64_MAX) log->files[i].complete_at = catalogs_written;
+  }
+  log->runs.erase(log->runs.begin(), log->runs.begin() + static_cast<ptrdiff_t>(visit->runs));
+  for (Note& note : log->notes) {
+    if (std::find(visit->notes.begin(), visit->notes.end(), note) != visit->notes.end()) note.position = 0;
+  }
+  log->roll = visit->writer->rolls();
+  log->settled_before = true;
+  log->unusable = false;
+  catalog->unsettled_bytes -= visit->run_bytes;
+  const uint64_t oldest = log->OldestPosition();
+  if (oldest != UINT64_MAX) catalog->Queue(visit->key, log, oldest);
+}
+
+absl::Status SettlerRound::RemoveDirectories() {
+  current_.reset();
+  absl::Status status = RemoveDirectoriesIf([](const Removal& /*removal*/) { return true; });
+  if (!status.ok() && !IsAboutOnePath(status)) return status;
+  if (!std::exchange(removal_fails_, !status.ok()) && !status.ok()) {
+    options_.log_sink->Write(LogLevel::kWarning, "journal",
+                             absl::StrCat("event=directory_not_removed error=\"", status.message(), "\""));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SettlerRound::RemoveDirectoriesIf(absl::FunctionRef<bool(const Removal&)> is_due) {
+  const std::vector<Removal> removals = catalog_->With([](const Catalog& catalog) { return catalog.removals; });
+  std::vector<Removal> left;
+  absl::Status result;
+  for (const Removal& removal : removals) {
+    const bool is_tried = is_due(removal);
+    absl::Status status = is_tried ? directories_.Remove(removal) : absl::OkStatus();
+    if (!status.ok() && !IsAboutOnePath(status)) return status;
+    if (!is_tried || !status.ok()) {
+      left.push_back(removal);
+      result.Update(status);
+      continue;
+    }
+    const bool is_back = catalog_->With([&](const Catalog& catalog) { return catalog.Find(removal.key) != nullptr; });
+    if (!is_back) limits_->Forget(removal.key);
+  }
+  if (left.size() == removals.size()) return result;
+  catalog_->With([&](Catalog& catalog) {
+    if (!QUORATE_INVARIANT(catalog.removals.size() >= removals.size(), "removed=", removals.size())) return;
+    left.insert(left.end(), catalog.removals.begin() + static_cast<ptrdiff_t>(removals.size()), catalog.removals.end());
+    catalog.removals = std::move(left);
+  });
+  return result;
+}
+
+}  // namespace quorate::journal

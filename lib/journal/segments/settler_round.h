@@ -1,0 +1,126 @@
+// File: journal/segments/settler_round.h
+//
+// A round of the settler: it writes one partition after another, syncs once for all, and only then updates the catalog.
+//
+// Written bytes count only when the whole round is synced. Until then a crash or a truncation leaves bytes beyond a
+// segment's end, which are truncated before the next write. The bytes below a segment's end are written once and never
+// changed, so a reader never sends a mixture of old and new.
+//
+// The settler's thread only.
+#ifndef QUORATE_JOURNAL_SEGMENTS_SETTLER_ROUND_H_
+#define QUORATE_JOURNAL_SEGMENTS_SETTLER_ROUND_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "journal/catalog/catalog.h"
+#include "journal/journal.h"
+#include "journal/segments/damage_tracker.h"
+#include "journal/segments/log_reader.h"
+#include "journal/segments/log_writer.h"
+#include "journal/segments/partition_directories.h"
+
+namespace quorate::journal {
+
+// The segment limits of the partitions that don't use the defaults. Thread-safe.
+class FileLimitsTable {
+ public:
+  void Set(const PartitionKey& key, const FileLimits& limits);
+  [[nodiscard]] FileLimits Of(const PartitionKey& key) const;
+  void Forget(const PartitionKey& key);
+
+ private:
+  mutable std::mutex mutex_;
+  std::map<PartitionKey, FileLimits> limits_;  // guarded by mutex_
+};
+
+class SettlerRound {
+ public:
+  // The settler pauses after so much.
+  static constexpr uint64_t kStepBytes = 4u << 20;
+
+  // The objects that the pointers refer to outlive it.
+  SettlerRound(const JournalOptions& options, SharedCatalog* catalog, const LogReader* reader, DamageTracker* damage,
+               FileLimitsTable* limits)
+      : options_(options),
+        catalog_(catalog),
+        reader_(reader),
+        damage_(damage),
+        limits_(limits),
+        directories_(options.files, options.path),
+        files_max_(std::max<size_t>(options.open_files / 2, 1)) {}
+
+  // Of partitions that were removed. A directory that can't be removed is tried again by the next call.
+  absl::Status RemoveDirectories();
+  absl::Status BeginVisit(const PartitionKey& key);
+  // Continues until the visit is over, or `*step_bytes`, to which it adds, reaches kStepBytes.
+  absl::Status ContinueVisit(uint64_t* step_bytes);
+  // Syncs, and updates the catalog. The object is then empty, ready for the next round.
+  absl::Status Finish(uint64_t catalogs_written);
+  // Discards the round instead, and queues its partitions again.
+  void Drop();
+  // If the last error came from one partition's directory: drops that partition's visit alone, and returns its key.
+  std::optional<PartitionKey> DropFailedVisit(const absl::Status& error);
+  void LeavePartition() { current_.reset(); }  // the next error is no partition's
+  // For a partition that was taken off the queue, and whose visit has failed or hasn't begun.
+  void Requeue(const PartitionKey& key);
+  // The process is short of descriptors. Rounds grow again as they succeed.
+  void UseFewerFiles() { files_max_ = std::max<size_t>(files_max_ / 16, 1); }
+  // No reader is left: queues the partitions whose segments still hold truncated batches.
+  void CutTruncatedFiles();
+
+  [[nodiscard]] bool empty() const { return visits_.empty(); }
+  [[nodiscard]] bool visiting() const { return visiting_; }
+  [[nodiscard]] bool Has(const PartitionKey& key) const;
+  [[nodiscard]] bool IsFull() const;
+
+ private:
+  // A partition that is being settled in this round.
+  struct Visit {
+    PartitionKey key;
+    std::string topic;
+    uint64_t generation = 0;
+    bool renamed = false;  // a sweep or the renaming of a compaction's output changed the directory
+    std::unique_ptr<LogWriter> writer;
+    size_t runs = 0;         // settled so far
+    uint64_t run_bytes = 0;  // in them
+    std::vector<Note> notes;
+    std::vector<std::pair<OffsetRange, std::string>> lost;  // runs that were damaged in the journal
+  };
+
+  // Removes the directories for which `is_due` holds. Returns the first error.
+  absl::Status RemoveDirectoriesIf(absl::FunctionRef<bool(const Removal&)> is_due);
+  // Neither cut nor removed since the visit began.
+  [[nodiscard]] bool IsCurrent(const Visit& visit) const;
+  absl::Status SettleRun(Visit* visit, const Run& run);
+  absl::Status SettleNotes(Visit* visit);
+  absl::Status SyncRound();
+  static void Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_written);
+
+  const JournalOptions& options_;
+  SharedCatalog* const catalog_;
+  const LogReader* const reader_;
+  DamageTracker* const damage_;
+  FileLimitsTable* const limits_;
+  const PartitionDirectories directories_;
+
+  size_t files_max_;  // open in a round
+  std::vector<Visit> visits_;
+  bool visiting_ = false;                // the last of them isn't done
+  std::optional<PartitionKey> current_;  // the partition whose files are being touched
+  bool removal_fails_ = false;           // that was logged
+  uint64_t round_bytes_ = 0;
+  size_t round_files_ = 0;  // open until the round is synced
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_SEGMENTS_SETTLER_ROUND_H_

@@ -1,0 +1,118 @@
+#include "journal/wal/frame_scanner.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "journal/wal/frame_correction.h"
+
+namespace quorate::journal {
+namespace {
+
+constexpr uint64_t kFrameWindowBytes = 1u << 20;
+constexpr size_t kFrameMarkAt = 16;
+
+std::optional<FrameScanner::Frame> ToFrame(absl::string_view bytes, uint64_t position) {
+  const std::optional<FrameHeader> header = FrameCodec::Peek(bytes, position);
+  if (!header.has_value()) return std::nullopt;
+  return FrameScanner::Frame{*header, bytes};
+}
+
+bool IsZero(absl::string_view bytes) {
+  return std::all_of(bytes.begin(), bytes.end(), [](char byte) { return byte == '\0'; });
+}
+
+}  // namespace
+
+FrameScanner::FrameScanner(const JournalSegment* segment, const FrameCodec* codec, uint64_t from)
+    : segment_(segment), codec_(codec), end_(from), group_(from) {}
+
+absl::StatusOr<absl::string_view> FrameScanner::Window(uint64_t position, uint64_t bytes) {
+  const bool inside = position >= window_position_ && position + bytes <= window_position_ + window_.size();
+  if (!inside) {
+    const uint64_t length = std::min(std::max(bytes, kFrameWindowBytes), segment_->end() - position);
+    if (absl::Status status = segment_->file->ReadAt(position - segment_->position, length, &window_); !status.ok()) {
+      return status;
+    }
+    window_position_ = position;
+  }
+  return absl::string_view(window_).substr(position - window_position_, bytes);
+}
+
+absl::StatusOr<std::optional<FrameScanner::Frame>> FrameScanner::FrameAt(uint64_t position) {
+  if (position + FrameHeader::kBytes > segment_->end()) return std::nullopt;
+  absl::StatusOr<absl::string_view> bytes = Window(position, FrameHeader::kBytes);
+  if (!bytes.ok()) return bytes.status();
+  const std::optional<std::string> head = CorrectMagicAndPosition(*bytes, position);
+  if (!head.has_value()) return std::nullopt;
+  const bool is_in_place = *head == *bytes;
+  // A mark beyond the position doesn't pass Peek, and is left to the checksum.
+  std::string unmarked = *head;
+  unmarked.replace(kFrameMarkAt, sizeof(uint64_t), sizeof(uint64_t), '\0');
+  const std::optional<FrameHeader> header = FrameCodec::Peek(unmarked, position);
+  std::optional<std::string> corrected;
+  if (header.has_value() && header->end() <= segment_->end()) {
+    const uint64_t length = FrameHeader::kBytes + header->body_bytes;
+    bytes = Window(position, length);
+    if (!bytes.ok()) return bytes.status();
+    if (bytes->size() == length && is_in_place) {
+      if (codec_->IsValid(*header, *bytes)) return ToFrame(*bytes, position);
+      corrected = CorrectFrame(*codec_, *header, *bytes);
+    } else if (bytes->size() == length) {
+      corrected = absl::StrCat(*head, bytes->substr(FrameHeader::kBytes));
+      if (!codec_->IsValid(*header, *corrected)) return std::nullopt;
+    }
+  }
+  if (!corrected.has_value() && is_in_place) {
+    bytes = Window(position, segment_->end() - position);
+    if (!bytes.ok()) return bytes.status();
+    corrected = CorrectLengthOrKind(*codec_, position, *bytes);
+  }
+  if (!corrected.has_value()) return std::nullopt;
+  corrected_ = *std::move(corrected);
+  std::optional<Frame> frame = ToFrame(corrected_, position);
+  if (!frame.has_value()) return std::nullopt;
+  frame->is_corrected = true;
+  frame->is_body_corrected = bytes->substr(0, FrameHeader::kBytes) == frame->bytes.substr(0, FrameHeader::kBytes);
+  return frame;
+}
+
+absl::StatusOr<std::optional<FrameScanner::Frame>> FrameScanner::Next(uint64_t limit) {
+  if (end_ >= limit) return std::nullopt;
+  absl::StatusOr<std::optional<Frame>> frame = FrameAt(end_);
+  if (!frame.ok()) return frame.status();
+  if (frame->has_value() && (*frame)->header.group_offset == 0) group_ = end_;
+  const uint64_t next_group = RoundUp(end_, kBlockBytes);
+  if (!frame->has_value() && next_group != end_ && next_group < limit) {
+    const absl::StatusOr<absl::string_view> padding = Window(end_, next_group - end_);
+    if (!padding.ok()) return padding.status();
+    const bool is_padding = padding->size() == next_group - end_ && IsZero(*padding);
+    frame = FrameAt(next_group);
+    if (!frame.ok()) return frame.status();
+    // A group records where the previous one ended. If that isn't here, frames were lost in between. If it is, the
+    // contents of the padding don't matter.
+    if (!frame->has_value()) return std::nullopt;
+    const uint64_t mark = (*frame)->header.synced_through;
+    if (mark > end_ || (!is_padding && mark != end_)) return std::nullopt;
+    group_ = next_group;
+  }
+  if (!frame->has_value()) return std::nullopt;
+  const FrameHeader& header = (*frame)->header;
+  if (header.position - header.group_offset != group_) return std::nullopt;  // an earlier frame of the group is missing
+  end_ = header.end();
+  return frame;
+}
+
+absl::StatusOr<uint64_t> FrameScanner::LargestMarkBehind() {
+  uint64_t mark = 0;
+  const uint64_t first = RoundUp(end_, kBlockBytes);
+  for (uint64_t position = first; position + FrameHeader::kBytes <= segment_->end(); position += kBlockBytes) {
+    const absl::StatusOr<std::optional<Frame>> frame = FrameAt(position);
+    if (!frame.ok()) return frame.status();
+    if (frame->has_value()) mark = std::max(mark, (*frame)->header.synced_through);
+    if (window_position_ + window_.size() <= position) break;  // the end of the file
+  }
+  return mark;
+}
+
+}  // namespace quorate::journal

@@ -1,0 +1,59 @@
+// File: journal/wal/frame_scanner.h
+//
+// Walks the frames of one journal segment. Between groups lie zeros up to the next block; anything else that isn't a
+// frame ends the walk.
+//
+// Blocking; one thread at a time.
+#ifndef QUORATE_JOURNAL_WAL_FRAME_SCANNER_H_
+#define QUORATE_JOURNAL_WAL_FRAME_SCANNER_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "journal/wal/frame_codec.h"
+#include "journal/wal/journal_segments.h"
+
+namespace quorate::journal {
+
+class FrameScanner {
+ public:
+  // `segment` and `codec` outlive it. `from`: a position in the segment where a group begins.
+  FrameScanner(const JournalSegment* segment, const FrameCodec* codec, uint64_t from);
+
+  struct Frame {
+    FrameHeader header;
+    absl::string_view bytes;         // header and body, until the next call
+    bool is_corrected = false;       // the disk has a damaged byte in it, and `bytes` has the right one
+    bool is_body_corrected = false;  // that byte isn't in the header
+    [[nodiscard]] absl::string_view body() const { return bytes.substr(FrameHeader::kBytes, header.body_bytes); }
+  };
+  // The next frame below `limit`, or nullopt: then end() is where the next frame would have begun.
+  absl::StatusOr<std::optional<Frame>> Next(uint64_t limit);
+  // The end of the last frame, without the zeros that follow it.
+  [[nodiscard]] uint64_t end() const { return end_; }
+
+  // The largest `synced_through` of any frame that begins a block, from end() on. It shows how far the journal was once
+  // durable, even though the walk doesn't get there.
+  absl::StatusOr<uint64_t> LargestMarkBehind();
+
+ private:
+  // Up to `bytes` bytes at `position`; fewer at the end of the file. Valid until the next call.
+  absl::StatusOr<absl::string_view> Window(uint64_t position, uint64_t bytes);
+  absl::StatusOr<std::optional<Frame>> FrameAt(uint64_t position);
+
+  const JournalSegment* const segment_;
+  const FrameCodec* const codec_;
+  uint64_t end_;
+  uint64_t group_;  // where the group of the last frame began
+  std::string window_;
+  uint64_t window_position_ = 0;
+  std::string corrected_;
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_WAL_FRAME_SCANNER_H_

@@ -1,0 +1,249 @@
+#include "journal/wal/group_writer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/invariant.h"
+#include "base/little_endian.h"
+#include "base/overloaded.h"
+#include "base/simulation.h"
+#include "journal/free_space.h"
+#include "quorate/status.h"
+
+namespace quorate::journal {
+namespace {
+
+constexpr std::array<char, kBlockBytes> kZeros = {};
+constexpr uint64_t kFillBytes = 1u << 20;
+
+}  // namespace
+
+GroupWriter::GroupWriter(const JournalOptions& options, JournalSegments* segments, SharedCatalog* catalog,
+                         const RecoveredJournal& state)
+    : directory_(options.directory_id),
+      codec_(options.directory_id),
+      files_(options.files),
+      path_(options.path),
+      segments_(segments),
+      catalog_(catalog),
+      may_resume_(state.ends_in_last_segment),
+      active_(state.active),
+      position_(state.write_position),
+      written_end_(state.durable_end),
+      durable_end_(state.durable_end) {}
+
+void GroupWriter::Add(Frame frame, uint64_t body_bytes) {
+  // Recovery would reject a longer frame, and everything after it.
+  QUORATE_INVARIANT(body_bytes <= kFrameBodyBytesMax, "kind=", static_cast<int>(frame.header.kind),
+                    " bytes=", body_bytes);
+  frame.header.body_bytes = static_cast<uint32_t>(body_bytes);
+  bytes_ += RoundUp(FrameHeader::kBytes + body_bytes, kFrameAlignment);
+  frames_.push_back(std::move(frame));
+}
+
+void GroupWriter::AddBatches(const PartitionKey& key, Offset high_watermark, const std::vector<BufferSlice>* batches,
+                             BatchesSummary summary) {
+  Frame frame;
+  frame.header.key = key;
+  frame.header.kind = FrameKind::kBatches;
+  frame.header.high_watermark = high_watermark;
+  frame.batches = batches;
+  const uint64_t bytes = summary.bytes;
+  frame.effect = std::move(summary);
+  Add(std::move(frame), bytes);
+}
+
+void GroupWriter::AddChange(const PartitionKey& key, Change change) {
+  Frame frame;
+  frame.header.key = key;
+  frame.header.kind = FrameKind::kChange;
+  frame.body = EncodeChange(change);
+  frame.effect = std::move(change);
+  const uint64_t bytes = frame.body.size();
+  Add(std::move(frame), bytes);
+}
+
+void GroupWriter::AddNote(const PartitionKey& key, Offset offset, const std::string& note) {
+  Frame frame;
+  frame.header.key = key;
+  frame.header.kind = FrameKind::kNote;
+  AppendLittleEndian(offset.value(), &frame.body);
+  frame.body += note;
+  frame.effect = NoteEffect{offset, static_cast<uint32_t>(note.size())};
+  const uint64_t bytes = frame.body.size();
+  Add(std::move(frame), bytes);
+}
+
+void GroupWriter::AddWatermarks(std::vector<Watermark> watermarks) {
+  Frame frame;
+  frame.body = EncodeWatermarks(watermarks);
+  frame.effect = std::move(watermarks);
+  const uint64_t bytes = frame.body.size();
+  Add(std::move(frame), bytes);
+}
+
+bool GroupWriter::Concerns(const PartitionKey& key) const {
+  const auto is_of = [&](const Frame& frame) { return frame.header.key == key; };
+  return std::any_of(frames_.begin(), frames_.end(), is_of) || std::any_of(written_.begin(), written_.end(), is_of);
+}
+
+bool GroupWriter::IsRemoving(const PartitionKey& key) const {
+  return std::any_of(frames_.begin(), frames_.end(), [&](const Frame& frame) {
+    const auto* change = std::get_if<Change>(&frame.effect);
+    return frame.header.key == key && change != nullptr && change->type == Change::Type::kRemove;
+  });
+}
+
+absl::Status GroupWriter::BeginSegment() {
+  // Flush the old segment before the new one exists, so that only the last segment can be torn.
+  if (absl::Status status = Flush(); !status.ok()) return status;
+  if (active_.has_value()) position_ = active_->end();
+  QUORATE_INVARIANT(position_ >= written_end_, "position=", position_, " written=", written_end_);
+  absl::StatusOr<JournalSegment> next = segments_->Begin(position_, RoundUp(kBlockBytes + bytes_, kBlockBytes));
+  if (ReasonOf(next.status()) == Reason::kDiskFull && may_resume_ && !active_.has_value()) {
+    return ResumeLastSegment(next.status());
+  }
+  if (!next.ok()) return next.status();
+  active_ = *std::move(next);
+  segment_header_ = EncodeSegmentHeader(directory_, SegmentHeader{active_->position, written_end_});
+  position_ = active_->position + kBlockBytes;
+  return absl::OkStatus();
+}
+
+// There is no inode for this life's first segment, so the rest of the last life's is used. A crash may have left frames
+// with these very positions there: they are erased for good first.
+absl::Status GroupWriter::ResumeLastSegment(absl::Status full) {
+  std::optional<JournalSegment> last = segments_->Find(written_end_);
+  const uint64_t position = RoundUp(written_end_, kBlockBytes);
+  if (!last.has_value() || position + RoundUp(bytes_, kBlockBytes) > last->end()) return full;
+  std::string padding;
+  absl::Status status = last->file->ReadAt(written_end_ - last->position, position - written_end_, &padding);
+  if (!status.ok()) return status;
+  // A torn frame that shares its block with a durable one can't be erased.
+  if (padding.find_first_not_of('\0') != std::string::npos) return full;
+  const absl::StatusOr<uint64_t> size = last->file->Size();
+  if (!size.ok()) return size.status();
+  if (const uint64_t from = position - last->position; *size > from) {
+    status = ExplainFull(files_, path_, *size - from, last->file->ZeroFill(from, *size - from));
+    if (status.ok()) status = last->file->Sync();
+    if (!status.ok()) return status;
+  }
+  last->filled = *size;
+  active_ = std::move(last);
+  position_ = position;
+  return absl::OkStatus();
+}
+
+uint64_t GroupWriter::Encode(uint64_t position) {
+  headers_.resize(frames_.size());
+  uint64_t at = position;
+  for (size_t i = 0; i < frames_.size(); ++i) {
+    Frame& frame = frames_[i];
+    FrameHeader& header = frame.header;
+    QUORATE_INVARIANT(at % kFrameAlignment == 0, "position=", at);
+    header.position = at;
+    header.synced_through = durable_end_.load();
+    header.group_offset = static_cast<uint32_t>(at - position);
+    slices_.emplace_back(headers_[i].data(), FrameHeader::kBytes);
+    covered_.clear();
+    if (frame.batches != nullptr) {
+      for (const BufferSlice& slice : *frame.batches) {
+        AddBatchHeads(slice.memory, &covered_);
+        slices_.push_back(slice.memory);
+      }
+    } else {
+      covered_.push_back(frame.body);
+      slices_.emplace_back(frame.body);
+    }
+    codec_.Encode(header, covered_, headers_[i].data());
+    QUORATE_INVARIANT(header.synced_through <= at, "mark=", header.synced_through, " position=", at);
+    const uint64_t padding = header.end() - at - FrameHeader::kBytes - header.body_bytes;
+    if (padding > 0) slices_.emplace_back(kZeros.data(), padding);
+    at = header.end();
+  }
+  const uint64_t padding = RoundUp(at, kBlockBytes) - at;
+  if (padding > 0) slices_.emplace_back(kZeros.data(), padding);
+  return at;
+}
+
+// Syncing a file that has grown commits the file system's own journal, and takes twice as long. So a new segment is
+// zero-filled ahead in steps; a recycled one already has its blocks.
+absl::Status GroupWriter::WritePieces(uint64_t from) {
+  uint64_t end = from;
+  for (absl::string_view slice : slices_) end += slice.size();
+  if (absl::Status status = active_->file->WriteAt(from, slices_); !status.ok()) {
+    return ExplainFull(files_, path_, end - from, std::move(status));
+  }
+  if (end <= active_->filled) return absl::OkStatus();
+  active_->filled = end;
+  const bool is_large = end - from > kFillBytes / 4;  // its sync has enough to do
+  const uint64_t fill = std::min(kFillBytes, active_->capacity - end);
+  if (is_large || fill == 0) return absl::OkStatus();
+  const absl::Status filled = ExplainFull(files_, path_, fill, active_->file->ZeroFill(end, fill));
+  if (filled.ok()) active_->filled += fill;
+  return ReasonOf(filled) == Reason::kDiskFull ? absl::OkStatus() : filled;
+}
+
+absl::Status GroupWriter::Write() {
+  if (frames_.empty()) return absl::OkStatus();
+  if (!active_.has_value() || position_ + RoundUp(bytes_, kBlockBytes) > active_->end()) {
+    if (absl::Status status = BeginSegment(); !status.ok()) return status;
+  }
+  slices_.clear();
+  if (!segment_header_.empty()) slices_.emplace_back(segment_header_);
+  // A block that holds something durable is never written again.
+  QUORATE_INVARIANT(position_ % kBlockBytes == 0 && position_ >= written_end_, "position=", position_,
+                    " written=", written_end_);
+  const uint64_t end = Encode(position_);
+  QUORATE_INVARIANT(end > position_ && end <= active_->end(), "end=", end, " segment_end=", active_->end());
+  // Nothing of the group reaches the disk.
+  if (absl::Status broken = InvariantScope::Take(); !broken.ok()) return broken;
+  if (absl::Status status = WritePieces(position_ - active_->position - segment_header_.size()); !status.ok()) {
+    return status;
+  }
+  segment_header_.clear();
+  written_end_ = end;
+  position_ = RoundUp(end, kBlockBytes);
+  unflushed_bytes_ += bytes_;
+  bytes_ = 0;
+  for (Frame& frame : frames_) {
+    frame.batches = nullptr;
+    frame.body = std::string();
+    written_.push_back(std::move(frame));
+  }
+  frames_.clear();
+  return absl::OkStatus();
+}
+
+absl::Status GroupWriter::Flush() {
+  if (written_.empty()) return absl::OkStatus();
+  if (absl::Status status = active_->file->Sync(); !status.ok()) return status;
+  QUORATE_INVARIANT(written_end_ > durable_end_, "written=", written_end_, " durable=", durable_end_.load());
+  durable_end_ = written_end_;
+  unflushed_bytes_ = 0;
+  catalog_->With([&](Catalog& catalog) {
+    for (const Frame& frame : written_) {
+      Apply(&catalog, frame);
+    }
+    catalog.applied = written_end_;
+  });
+  written_.clear();
+  return absl::OkStatus();
+}
+
+absl::Status GroupWriter::CheckSegmentExists() const {
+  if (!active_.has_value() || files_->Exists(active_->path).value_or(true)) return absl::OkStatus();
+  return MakeError(Reason::kStorage, Outcome::kUnknown, active_->path + " was removed while it was in use");
+}
+
+void GroupWriter::Apply(Catalog* catalog, const Frame& frame) {
+  std::visit(Overloaded{[&](const BatchesSummary& batches) { catalog->ApplyBatches(frame.header, batches); },
+                        [&](const Change& change) { catalog->ApplyChange(frame.header, change); },
+                        [&](const NoteEffect& note) { catalog->ApplyNote(frame.header, note.offset, note.bytes); },
+                        [&](const std::vector<Watermark>& watermarks) {
+                          for (const Watermark& mark : watermarks) catalog->ApplyWatermark(frame.header.position, mark);
+                        }},
+             frame.effect);
+}
+
+}  // namespace quorate::journal

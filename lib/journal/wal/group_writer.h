@@ -1,0 +1,108 @@
+// File: journal/wal/group_writer.h
+//
+// Writes the journal. The added frames become one group: one gathered write, which takes the batches from their
+// buffers, and one sync for all partitions. The group takes effect in the catalog only after that sync has returned.
+//
+// Only one group is in flight at a time, so a crash can tear only the last one. Several groups that were written
+// without a sync (FlushMode::kNone) count as one here.
+//
+// One thread at a time; durable_end() from any.
+#ifndef QUORATE_JOURNAL_WAL_GROUP_WRITER_H_
+#define QUORATE_JOURNAL_WAL_GROUP_WRITER_H_
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "journal/catalog/catalog.h"
+#include "journal/catalog/change.h"
+#include "journal/journal.h"
+#include "journal/wal/frame_codec.h"
+#include "journal/wal/journal_segments.h"
+#include "journal/wal/recovery.h"
+
+namespace quorate::journal {
+
+class GroupWriter {
+ public:
+  // `segments` and `catalog` outlive it.
+  GroupWriter(const JournalOptions& options, JournalSegments* segments, SharedCatalog* catalog,
+              const RecoveredJournal& state);
+
+  // `batches` must stay where they are until Write has returned.
+  void AddBatches(const PartitionKey& key, Offset high_watermark, const std::vector<BufferSlice>* batches,
+                  BatchesSummary summary);
+  void AddChange(const PartitionKey& key, Change change);
+  void AddNote(const PartitionKey& key, Offset offset, const std::string& note);
+  void AddWatermarks(std::vector<Watermark> watermarks);  // an empty list only records how far the journal is durable
+
+  [[nodiscard]] bool empty() const { return frames_.empty(); }
+  [[nodiscard]] uint64_t bytes() const { return bytes_; }
+  // Whether something of this partition was added that hasn't taken effect yet.
+  [[nodiscard]] bool Concerns(const PartitionKey& key) const;
+  [[nodiscard]] bool IsRemoving(const PartitionKey& key) const;  // its removal was added, and isn't written
+
+  // Writes the added frames, without making them durable. kDiskFull: there was no space, and it can be called again.
+  absl::Status Write();
+  // Makes everything written durable, and applies it to the catalog.
+  absl::Status Flush();
+  // Not OK if the segment that is written to has lost its name: no start would find what it holds.
+  [[nodiscard]] absl::Status CheckSegmentExists() const;
+  [[nodiscard]] uint64_t unflushed_bytes() const { return unflushed_bytes_; }
+  [[nodiscard]] uint64_t durable_end() const { return durable_end_.load(std::memory_order_relaxed); }
+
+ private:
+  struct NoteEffect {
+    Offset offset;
+    uint32_t bytes = 0;
+  };
+  struct Frame {
+    FrameHeader header;
+    std::variant<BatchesSummary, Change, NoteEffect, std::vector<Watermark>> effect;
+    const std::vector<BufferSlice>* batches = nullptr;
+    std::string body;  // if it isn't batches
+  };
+
+  void Add(Frame frame, uint64_t body_bytes);
+  absl::Status BeginSegment();
+  absl::Status ResumeLastSegment(absl::Status full);  // `full` if it can't
+  uint64_t Encode(uint64_t position);                 // returns where the last frame ends
+  absl::Status WritePieces(uint64_t from);
+  static void Apply(Catalog* catalog, const Frame& frame);
+
+  const DirectoryId directory_;
+  const FrameCodec codec_;
+  FileSystem* const files_;
+  const std::string path_;
+  JournalSegments* const segments_;
+  SharedCatalog* const catalog_;
+
+  const bool may_resume_;  // until a segment is active
+  std::optional<JournalSegment> active_;
+  uint64_t position_;     // of the next group, or of the next segment
+  uint64_t written_end_;  // of the last frame
+  std::atomic<uint64_t> durable_end_;
+  uint64_t unflushed_bytes_ = 0;
+
+  std::vector<Frame> frames_;  // to be written
+  uint64_t bytes_ = 0;         // their size
+  std::deque<Frame> written_;  // to be flushed
+
+  std::string segment_header_;  // of the active segment, if it isn't written yet
+
+  // Buffers of the current write; kept to reuse their memory.
+  std::vector<std::array<char, FrameHeader::kBytes>> headers_;
+  std::vector<absl::string_view> slices_;
+  std::vector<absl::string_view> covered_;
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_WAL_GROUP_WRITER_H_

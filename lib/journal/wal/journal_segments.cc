@@ -1,0 +1,148 @@
+#include "journal/wal/journal_segments.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/file_errors.h"
+#include "base/invariant.h"
+#include "journal/free_space.h"
+#include "journal/names.h"
+
+namespace quorate::journal {
+namespace {
+
+bool HoldsAny(const JournalSegment& segment, const std::vector<uint64_t>& positions) {
+  const auto next = std::lower_bound(positions.begin(), positions.end(), segment.position);
+  return next != positions.end() && *next < segment.end();
+}
+
+}  // namespace
+
+JournalSegments::JournalSegments(FileSystem* files, std::string directory, uint64_t segment_bytes,
+                                 uint64_t journal_bytes)
+    : files_(files), directory_(std::move(directory)), segment_bytes_(segment_bytes), journal_bytes_(journal_bytes) {}
+
+void JournalSegments::AddUsed(JournalSegment segment) {
+  std::lock_guard<std::mutex> lock(mutex_);
+  QUORATE_INVARIANT(used_.empty() || segment.position >= used_.back().end(), "position=", segment.position,
+                    " after=", used_.back().end());
+  used_.push_back(std::move(segment));
+}
+
+void JournalSegments::AddFree(JournalSegment segment) {
+  std::lock_guard<std::mutex> lock(mutex_);
+  free_.push_back(std::move(segment));
+}
+
+std::optional<JournalSegment> JournalSegments::TakeFree() {
+  std::lock_guard<std::mutex> lock(mutex_);
+  if (free_.empty()) return std::nullopt;
+  JournalSegment segment = std::move(free_.back());
+  free_.pop_back();
+  return segment;
+}
+
+absl::StatusOr<JournalSegment> JournalSegments::Begin(uint64_t position, uint64_t bytes) {
+  JournalSegment next;
+  next.position = position;
+  next.capacity = std::max(segment_bytes_, bytes);
+  next.path = JoinPath(directory_, SegmentName(position));
+  while (next.file == nullptr) {
+    std::optional<JournalSegment> old = TakeFree();
+    if (!old.has_value()) break;
+    // A file that a reader still holds is unlinked instead of reused. So is a file of another size.
+    const bool useless = old->file.use_count() > 1 || old->capacity != next.capacity;
+    absl::Status status = absl::OkStatus();
+    if (useless) {
+      status = files_->Remove(old->path);
+    } else if (old->path != next.path) {
+      status = files_->Rename(old->path, next.path);
+    }
+    if (IsMissingFile(status)) continue;
+    if (!status.ok()) {
+      AddFree(*std::move(old));
+      return ExplainFull(files_, directory_, 0, std::move(status));
+    }
+    if (useless) continue;
+    const absl::StatusOr<uint64_t> size = old->file->Size();
+    if (!size.ok()) return size.status();
+    next.filled = *size;
+    next.file = std::move(old->file);
+  }
+  if (next.file == nullptr) {
+    absl::StatusOr<std::unique_ptr<File>> file = files_->Open(next.path, OpenMode::kCreate);
+    if (!file.ok()) return ExplainFull(files_, directory_, 0, file.status());
+    next.file = *std::move(file);
+  }
+  // Sync the name before the first use: a frame in a file whose name isn't durable could be lost.
+  if (absl::Status status = files_->SyncDirectory(directory_); !status.ok()) {
+    if (!IsOutOfDescriptors(status)) return status;
+    AddFree(std::move(next));  // the next attempt takes it
+    return ExplainFull(files_, directory_, 0, std::move(status));
+  }
+  AddUsed(next);
+  return next;
+}
+
+void JournalSegments::Release(uint64_t position, const std::vector<uint64_t>& pinned) {
+  std::lock_guard<std::mutex> lock(mutex_);
+  for (size_t i = 0; i + 1 < used_.size() && used_[i].end() <= position;) {
+    if (HoldsAny(used_[i], pinned)) {
+      ++i;
+      continue;
+    }
+    free_.push_back(std::move(used_[i]));
+    used_.erase(used_.begin() + static_cast<ptrdiff_t>(i));
+  }
+}
+
+bool JournalSegments::CanRelease(uint64_t position, const std::vector<uint64_t>& pinned) const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  for (size_t i = 0; i + 1 < used_.size() && used_[i].end() <= position; ++i) {
+    if (!HoldsAny(used_[i], pinned)) return true;
+  }
+  return false;
+}
+
+uint64_t JournalSegments::PinnedBytes(const std::vector<uint64_t>& pinned) const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  uint64_t bytes = 0;
+  for (const JournalSegment& segment : used_) bytes += HoldsAny(segment, pinned) ? segment.capacity : 0;
+  return bytes;
+}
+
+void JournalSegments::RemoveSurplus() {
+  std::vector<JournalSegment> surplus;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    uint64_t bytes = 0;
+    for (const JournalSegment& segment : used_) bytes += segment.capacity;
+    for (JournalSegment& segment : std::exchange(free_, {})) {
+      // A file beyond the used ones has a name that Begin may want. It stays, so that only Begin touches it.
+      const bool is_ahead = used_.empty() || segment.position >= used_.back().end();
+      const bool stays = is_ahead || (segment.capacity == segment_bytes_ && bytes + segment.capacity <= journal_bytes_);
+      if (stays) bytes += segment.capacity;
+      (stays ? free_ : surplus).push_back(std::move(segment));
+    }
+  }
+  // If a removal fails, the next start finds the file.
+  for (const JournalSegment& segment : surplus) files_->Remove(segment.path).IgnoreError();
+}
+
+std::optional<JournalSegment> JournalSegments::Find(uint64_t position) const {
+  std::lock_guard<std::mutex> lock(mutex_);
+  const auto next =
+      std::upper_bound(used_.begin(), used_.end(), position,
+                       [](uint64_t value, const JournalSegment& segment) { return value < segment.position; });
+  if (next == used_.begin() || position >= std::prev(next)->end()) return std::nullopt;
+  return *std::prev(next);
+}
+
+uint64_t JournalSegments::used_bytes() const {
+  std::lock_guard<std::mutex> lock(mutex_);
+  uint64_t bytes = 0;
+  for (const JournalSegment& segment : used_) bytes += segment.capacity;
+  return bytes;
+}
+
+}  // namespace quorate::journal

@@ -1,0 +1,72 @@
+// File: journal/wal/journal_segments.h
+//
+// The journal's segment files: where each part of the endless journal is, and which files can be recycled. A file is
+// recycled with one rename. Its old frames carry old positions and are ignored, so nothing is zeroed.
+//
+// Thread-safe. Only one thread may Begin.
+#ifndef QUORATE_JOURNAL_WAL_JOURNAL_SEGMENTS_H_
+#define QUORATE_JOURNAL_WAL_JOURNAL_SEGMENTS_H_
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "quorate/file_system.h"
+
+namespace quorate::journal {
+
+struct JournalSegment {
+  uint64_t position = 0;  // of its first byte
+  uint64_t capacity = 0;
+  uint64_t filled = 0;  // bytes of the file whose blocks are allocated
+  std::string path;
+  std::shared_ptr<File> file;
+  [[nodiscard]] uint64_t end() const { return position + capacity; }
+};
+
+class JournalSegments {
+ public:
+  // `files` outlives it.
+  JournalSegments(FileSystem* files, std::string directory, uint64_t segment_bytes, uint64_t journal_bytes);
+
+  // Add the segments that recovery finds, in the order of their positions.
+  void AddUsed(JournalSegment segment);
+  void AddFree(JournalSegment segment);
+
+  // Returns a file, under its new name, for the segment that begins at `position` and holds at least `bytes`. A
+  // recycled file keeps its old contents. kDiskFull: there is no space, and nothing has changed.
+  absl::StatusOr<JournalSegment> Begin(uint64_t position, uint64_t bytes);
+  // Nothing below `position` is needed any more, by no catalog on disk, except the sorted positions `pinned`.
+  void Release(uint64_t position, const std::vector<uint64_t>& pinned);
+  // Release would free a segment.
+  [[nodiscard]] bool CanRelease(uint64_t position, const std::vector<uint64_t>& pinned) const;
+  [[nodiscard]] uint64_t PinnedBytes(const std::vector<uint64_t>& pinned) const;  // of the segments that hold them
+  // Removes the free files that can't be used again, or that the journal's limit has no room for.
+  void RemoveSurplus();
+
+  // The segment that holds `position`.
+  [[nodiscard]] std::optional<JournalSegment> Find(uint64_t position) const;
+  [[nodiscard]] uint64_t used_bytes() const;
+
+ private:
+  std::optional<JournalSegment> TakeFree();
+
+  FileSystem* const files_;
+  const std::string directory_;
+  const uint64_t segment_bytes_;
+  const uint64_t journal_bytes_;
+
+  mutable std::mutex mutex_;
+  std::deque<JournalSegment> used_;   // guarded by mutex_; by position
+  std::vector<JournalSegment> free_;  // guarded by mutex_
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_WAL_JOURNAL_SEGMENTS_H_

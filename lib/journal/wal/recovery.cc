@@ -1,0 +1,474 @@
+#include "journal/wal/recovery.h"
+
+#include <algorithm>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/invariant.h"
+#include "base/simulation.h"
+#include "journal/errors.h"
+#include "journal/free_space.h"
+#include "journal/names.h"
+#include "journal/wal/frame_codec.h"
+#include "journal/wal/frame_correction.h"
+#include "journal/wal/frame_scanner.h"
+#include "wire/record_batch.h"
+
+namespace quorate::journal {
+namespace {
+
+constexpr absl::string_view kRemedy =
+    "; keep the directory for inspection, format a new one, and let the node join as a new replica";
+
+// A journal segment of the previous incarnation, with its header if it was ever begun.
+struct OldSegment {
+  JournalSegment file;
+  std::optional<SegmentHeader> header;
+};
+
+// A frame that was read. Below the mark it takes effect. Above the mark it is readable, but perhaps not on disk.
+struct PendingFrame {
+  FrameHeader header;
+  std::optional<BatchesSummary> batches;
+  std::string body;    // of other kinds
+  std::string damage;  // a batch in it has the wrong checksum
+  std::vector<OffsetRange> damaged;
+  std::string corrected;  // the frame as it was written, if one byte was corrected and all else is intact
+};
+
+// The last offset of a batch whose CRC is wrong, and whose header may be wrong, too. `rest` follows it in the frame.
+int64_t LastOffsetOfDamaged(const wire::Batch& batch, absl::string_view rest) {
+  if (rest.size() >= wire::kBatchHeaderBytes) return wire::ReadBatchHeader(rest.data()).base_offset - 1;
+  wire::BatchHeader repaired = batch.header;
+  repaired.last_offset_delta = std::max(repaired.records_count, 1) - 1;
+  const bool is_repaired = wire::CrcOf(repaired, batch.records()) == repaired.crc;
+  return is_repaired || batch.header.last_offset_delta < 0 ? repaired.last_offset() : batch.header.last_offset();
+}
+
+class Recovery {
+ public:
+  Recovery(const JournalOptions& options, JournalSegments* segments)
+      : options_(options), files_(options.files), segments_(segments), codec_(options.directory_id) {}
+
+  absl::StatusOr<RecoveredJournal> Run() {
+    absl::Status status = FindFiles();
+    if (status.ok() && catalog_positions_.empty() && old_.empty()) return BeginAnew();
+    if (status.ok()) status = LoadCatalog();
+    if (status.ok()) status = OpenSegments();
+    if (status.ok()) status = ReplayAll();
+    if (status.ok()) status = CopyUncertain();
+    if (!status.ok()) return status;
+    SortSegments();
+    MarkMissingDirectories();
+    out_.ends_in_last_segment =
+        !old_.empty() && last_ == &old_.back() && out_.durable_end > old_.back().file.position + kBlockBytes;
+    return std::move(out_);
+  }
+
+ private:
+  absl::Status FindFiles();
+  absl::StatusOr<RecoveredJournal> BeginAnew();
+  absl::Status LoadCatalog();
+  absl::Status SetAside(const std::string& path);
+  absl::Status OpenSegments();
+  absl::Status ReplayAll();
+  absl::Status ReplaySegment(const OldSegment& segment, uint64_t limit);
+  void Take(const FrameScanner::Frame& frame, const OldSegment& segment);
+  void LogCorrection(const OldSegment& segment, uint64_t position) const;
+  void RaiseMark(uint64_t mark);
+  void Apply(const PendingFrame& pending);
+  absl::Status CopyUncertain();
+  absl::Status WriteCopies(JournalSegment* target);
+  absl::Status RewriteUncertain();
+  void SortSegments();
+  void MarkMissingDirectories();
+
+  const JournalOptions& options_;
+  FileSystem* const files_;
+  JournalSegments* const segments_;
+  const FrameCodec codec_;
+  std::vector<std::string> names_;           // in the data directory, sorted
+  std::vector<uint64_t> catalog_positions_;  // oldest first
+  std::vector<OldSegment> old_;              // by position
+  RecoveredJournal out_;
+  uint64_t replay_from_ = 0;
+  uint64_t mark_ = 0;         // everything below was durable once
+  uint64_t mark_behind_ = 0;  // the same, according to frames beyond the end
+  std::deque<PendingFrame> pending_;
+  const OldSegment* last_ = nullptr;  // where the journal ends
+};
+
+absl::Status Recovery::FindFiles() {
+  const absl::StatusOr<std::vector<std::string>> names = files_->List(options_.path);
+  if (!names.ok()) return names.status();
+  names_ = *names;
+  for (const std::string& name : names_) {
+    if (name == kTemporarySegmentName || name == kTemporaryCatalogName) {
+      if (absl::Status status = files_->Remove(JoinPath(options_.path, name)); !status.ok()) return status;
+    } else if (const std::optional<uint64_t> catalog = ParseCatalogName(name)) {
+      catalog_positions_.push_back(*catalog);
+    } else if (const std::optional<uint64_t> position = ParseSegmentName(name)) {
+      OldSegment segment;
+      segment.file.position = *position;
+      segment.file.path = JoinPath(options_.path, name);
+      old_.push_back(std::move(segment));
+    }
+  }
+  return absl::OkStatus();  // the names are sorted, and so are the numbers in them
+}
+
+absl::StatusOr<RecoveredJournal> Recovery::BeginAnew() {
+  if (!options_.create) {
+    return MakeError(Reason::kCorruption, Outcome::kNotApplied,
+                     absl::StrCat(options_.path, " has lost its journal and its catalogs", kRemedy));
+  }
+  // An empty catalog records that there is a journal, even if nothing is ever written to it. Position 0 stays unused:
+  // it means "nowhere".
+  SharedCatalog empty;
+  empty.With([](Catalog& catalog) { catalog.applied = kBlockBytes; });
+  const absl::StatusOr<WrittenCatalog> written =
+      WriteCatalog(files_, options_.path, options_.directory_id, &empty, [] { return kBlockBytes; });
+  if (!written.ok()) return written.status();
+  out_.catalogs.push_back(*written);
+  out_.catalog.applied = out_.durable_end = out_.write_position = kBlockBytes;
+  return std::move(out_);
+}
+
+absl::Status Recovery::SetAside(const std::string& path) {
+  // Do this durably before building on an older catalog, so that the damaged one can't come back.
+  if (absl::Status status = files_->Rename(path, path + ".damaged"); !status.ok()) return status;
+  return files_->SyncDirectory(options_.path);
+}
+
+absl::Status Recovery::LoadCatalog() {
+  absl::Status damage;
+  while (!catalog_positions_.empty()) {
+    const std::string path = JoinPath(options_.path, CatalogName(catalog_positions_.back()));
+    Catalog catalog;
+    const absl::StatusOr<CatalogHeader> header = ReadCatalog(files_, path, options_.directory_id, &catalog);
+    if (!header.ok() && ReasonOf(header.status()) != Reason::kCorruption) return header.status();
+    if (header.ok()) {
+      out_.catalog = std::move(catalog);
+      out_.catalogs.push_back({header->replay_from, header->needs_from, header->bytes});
+      replay_from_ = header->replay_from;
+      mark_ = header->complete_to;
+      break;
+    }
+    options_.log_sink->Write(LogLevel::kWarning, "journal",
+                             absl::StrCat("event=catalog_damaged error=\"", header.status().message(), "\""));
+    damage = header.status();
+    if (absl::Status status = SetAside(path); !status.ok()) return status;
+    catalog_positions_.pop_back();
+  }
+  if (out_.catalogs.empty()) {
+    if (damage.ok()) damage = CorruptionError(options_.path, 0, "it has lost its catalogs");
+    return MakeError(Reason::kCorruption, Outcome::kNotApplied, absl::StrCat(damage.message(), kRemedy));
+  }
+  // The previous catalog keeps its part of the journal. Older ones were being removed.
+  catalog_positions_.pop_back();
+  for (bool previous = true; !catalog_positions_.empty(); catalog_positions_.pop_back()) {
+    const std::string path = JoinPath(options_.path, CatalogName(catalog_positions_.back()));
+    const absl::StatusOr<CatalogHeader> header = ReadCatalogHeader(files_, path, options_.directory_id);
+    if (header.ok() && std::exchange(previous, false)) {
+      out_.catalogs.insert(out_.catalogs.begin(), {header->replay_from, header->needs_from, header->bytes});
+    } else if (absl::Status status = files_->Remove(path); !status.ok()) {
+      return status;
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Recovery::OpenSegments() {
+  for (size_t i = 0; i < old_.size(); ++i) {
+    OldSegment& segment = old_[i];
+    absl::StatusOr<std::unique_ptr<File>> file = files_->Open(segment.file.path, OpenMode::kReadWrite);
+    if (!file.ok()) return file.status();
+    const absl::StatusOr<uint64_t> size = (*file)->Size();
+    if (!size.ok()) return size.status();
+    // A segment's capacity isn't stored: the next segment begins after it, and a file is never longer than that.
+    segment.file.capacity = RoundUp(std::max(*size, options_.segment_bytes), kBlockBytes);
+    if (i + 1 < old_.size()) {
+      const uint64_t room = old_[i + 1].file.position - segment.file.position;
+      segment.file.capacity = std::min(segment.file.capacity, room);
+    }
+    segment.file.file = *std::move(file);
+    std::string block;
+    if (absl::Status status = segment.file.file->ReadAt(0, kBlockBytes, &block); !status.ok()) return status;
+    segment.header = ParseSegmentHeader(block, options_.directory_id, segment.file.position);
+    if (segment.header.has_value()) continue;
+    segment.header = CorrectSegmentHeader(block, options_.directory_id, segment.file.position);
+    if (segment.header.has_value()) LogCorrection(segment, segment.file.position);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Recovery::ReplayAll() {
+  out_.durable_end = replay_from_;
+  // Each segment is valid up to the limit that a later one records, if that one was ever begun.
+  std::vector<uint64_t> limits(old_.size());
+  uint64_t limit = UINT64_MAX;
+  for (size_t i = old_.size(); i-- > 0;) {
+    limits[i] = limit;
+    if (old_[i].header.has_value()) limit = std::min(limit, old_[i].header->cancels_from);
+  }
+  uint64_t reached = replay_from_;
+  for (size_t i = 0; i < old_.size(); ++i) {
+    if (old_[i].file.end() <= replay_from_ || old_[i].file.position >= limits[i]) continue;
+    // A segment's header records where the journal before it ended.
+    if (old_[i].header.has_value() && old_[i].header->cancels_from > std::max(reached, replay_from_)) {
+      return CorruptionError(options_.path, 0,
+                             absl::StrCat("the journal's part from position ", reached, " on is gone", kRemedy));
+    }
+    if (absl::Status status = ReplaySegment(old_[i], limits[i]); !status.ok()) return status;
+    reached = limits[i];
+  }
+  const uint64_t end = pending_.empty() ? out_.durable_end : pending_.back().header.end();
+  if (std::max(mark_, mark_behind_) <= end) {
+    RaiseMark(mark_behind_);
+    return absl::OkStatus();
+  }
+  const std::string path = last_ == nullptr ? options_.path : last_->file.path;
+  const uint64_t offset = last_ == nullptr || end < last_->file.position ? 0 : end - last_->file.position;
+  return CorruptionError(path, offset, absl::StrCat("a frame is missing that was durable", kRemedy));
+}
+
+absl::Status Recovery::ReplaySegment(const OldSegment& segment, uint64_t limit) {
+  const bool is_last = limit == UINT64_MAX;
+  if (!segment.header.has_value() && !is_last) {
+    return CorruptionError(segment.file.path, 0, absl::StrCat("the segment's header is none", kRemedy));
+  }
+  const uint64_t from = std::max(segment.file.position, RoundUp(replay_from_, kBlockBytes));
+  FrameScanner scanner(&segment.file, &codec_, std::max(from, segment.file.position + kBlockBytes));
+  while (segment.header.has_value()) {
+    const absl::StatusOr<std::optional<FrameScanner::Frame>> frame = scanner.Next(limit);
+    if (!frame.ok()) return frame.status();
+    if (!frame->has_value()) break;
+    Take(**frame, segment);
+  }
+  if (is_last) {
+    // A segment without a header was never begun, unless its frames show otherwise.
+    if (segment.header.has_value()) last_ = &segment;
+    const absl::StatusOr<uint64_t> behind = scanner.LargestMarkBehind();
+    if (!behind.ok()) return behind.status();
+    mark_behind_ = std::max(mark_behind_, *behind);
+    return absl::OkStatus();
+  }
+  if (scanner.end() < limit) {
+    return CorruptionError(segment.file.path, scanner.end() - segment.file.position,
+                           absl::StrCat("a frame is missing that was durable", kRemedy));
+  }
+  RaiseMark(limit);  // the next segment was begun, so all of this one was durable
+  return absl::OkStatus();
+}
+
+void Recovery::Take(const FrameScanner::Frame& frame, const OldSegment& segment) {
+  PendingFrame pending;
+  pending.header = frame.header;
+  if (frame.header.kind == FrameKind::kBatches) {
+    absl::string_view rest = frame.body();
+    std::string repaired;  // the body, with its damaged batches' offset counts corrected
+    while (std::optional<wire::Batch> batch = wire::TakeBatch(&rest)) {
+      if (wire::HasRightCrc(batch->bytes)) continue;
+      const uint64_t offset = frame.header.position - segment.file.position +
+                              static_cast<uint64_t>(batch->bytes.data() - frame.bytes.data());
+      pending.damage = std::string(CorruptionError(segment.file.path, offset, "a batch's checksum is wrong").message());
+      wire::BatchHeader header = batch->header;
+      header.last_offset_delta = static_cast<int32_t>(LastOffsetOfDamaged(*batch, rest) - header.base_offset);
+      pending.damaged.push_back({Offset(header.base_offset), Offset(header.next_offset())});
+      if (repaired.empty()) repaired = std::string(frame.body());
+      wire::WriteBatchHeader(header, repaired.data() + (batch->bytes.data() - frame.body().data()));
+    }
+    pending.batches = Summarize({repaired.empty() ? frame.body() : absl::string_view(repaired)});
+    if (frame.is_body_corrected && pending.batches.has_value()) {
+      // Every later read of the frame fails on its checksum.
+      if (pending.damage.empty()) pending.corrected = std::string(frame.bytes);
+      pending.damaged = {{pending.batches->first, pending.batches->last + 1}};
+      pending.damage = std::string(CorruptionError(segment.file.path, frame.header.position - segment.file.position,
+                                                   "the checksum over the batches' headers is wrong")
+                                       .message());
+    }
+  } else {
+    pending.body = std::string(frame.body());
+    if (frame.is_corrected) pending.corrected = std::string(frame.bytes);
+  }
+  if (frame.is_corrected) LogCorrection(segment, frame.header.position);
+  pending_.push_back(std::move(pending));
+  RaiseMark(frame.header.synced_through);
+}
+
+void Recovery::LogCorrection(const OldSegment& segment, uint64_t position) const {
+  options_.log_sink->Write(LogLevel::kWarning, "journal",
+                           absl::StrCat("event=journal_byte_corrected path=", segment.file.path,
+                                        " offset=", position - segment.file.position));
+}
+
+void Recovery::RaiseMark(uint64_t mark) {
+  mark_ = std::max(mark_, mark);
+  while (!pending_.empty() && pending_.front().header.position < mark_) {
+    Apply(pending_.front());
+    pending_.pop_front();
+  }
+}
+
+void Recovery::Apply(const PendingFrame& pending) {
+  Catalog& catalog = out_.catalog;
+  if (pending.header.kind != FrameKind::kBatches) {
+    catalog.Replay(pending.header, pending.body);
+  } else if (pending.batches.has_value()) {
+    catalog.ApplyBatches(pending.header, *pending.batches);
+  }
+  out_.durable_end = catalog.applied = pending.header.end();
+  if (pending.damage.empty()) return;
+  options_.log_sink->Write(LogLevel::kError, "journal",
+                           absl::StrCat("event=batch_damaged error=\"", pending.damage, "\""));
+  PartitionLog* log = catalog.Find(pending.header.key);
+  if (log == nullptr || pending.header.position < log->as_of) return;
+  for (const OffsetRange& range : pending.damaged) log->MarkDamaged(range, pending.damage);
+}
+
+// Single segments are checked when their partition is opened, so that a start needn't list every directory.
+void Recovery::MarkMissingDirectories() {
+  for (auto& [key, log] : out_.catalog.partitions) {
+    if (log.files.empty()) continue;
+    const std::string name = PartitionDirectoryName(log.topic, key.partition);
+    if (std::binary_search(names_.begin(), names_.end(), name)) continue;
+    const std::string description = absl::StrCat(JoinPath(options_.path, name), " is gone");
+    if (!log.MarkDamaged({log.files.front().base, log.FileEnd(log.files.size() - 1)}, description)) continue;
+    options_.log_sink->Write(LogLevel::kError, "journal",
+                             absl::StrCat("event=batch_damaged error=\"", description, "\""));
+  }
+}
+
+absl::Status Recovery::CopyUncertain() {
+  // A torn group may have valid frames before and after a damaged body.
+  const auto torn = std::find_if(pending_.begin(), pending_.end(), [](const PendingFrame& frame) {
+    const bool is_whole = frame.damage.empty() || !frame.corrected.empty();
+    return !is_whole || (frame.header.kind == FrameKind::kBatches && !frame.batches.has_value());
+  });
+  pending_.erase(torn, pending_.end());
+  // No position is used twice, not even one that a crash left half written.
+  uint64_t next = RoundUp(std::max(out_.durable_end, mark_), kBlockBytes);
+  for (const OldSegment& segment : old_) next = std::max(next, segment.file.end());
+  out_.write_position = next;
+  if (pending_.empty()) return absl::OkStatus();
+  uint64_t bytes = kBlockBytes;
+  for (const PendingFrame& frame : pending_) bytes += frame.header.end() - frame.header.position;
+  JournalSegment target;
+  target.position = next;
+  target.capacity = std::max(options_.segment_bytes, RoundUp(bytes, kBlockBytes));
+  target.path = JoinPath(options_.path, SegmentName(next));
+  std::deque<PendingFrame> originals = pending_;
+  if (absl::Status status = ExplainFull(files_, options_.path, bytes, WriteCopies(&target)); !status.ok()) {
+    if (ReasonOf(status) != Reason::kDiskFull || files_->Exists(target.path).value_or(true)) return status;
+    files_->Remove(JoinPath(options_.path, kTemporarySegmentName)).IgnoreError();  // or the next start does
+    pending_ = std::move(originals);
+    return RewriteUncertain();
+  }
+  RaiseMark(pending_.back().header.end());
+  out_.write_position = RoundUp(out_.durable_end, kBlockBytes);
+  out_.active = std::move(target);
+  return absl::OkStatus();
+}
+
+absl::Status Recovery::WriteCopies(JournalSegment* target) {
+  const std::string temporary = JoinPath(options_.path, kTemporarySegmentName);
+  absl::StatusOr<std::unique_ptr<File>> file = files_->Open(temporary, OpenMode::kCreate);
+  if (!file.ok()) return file.status();
+  target->file = *std::move(file);
+  const std::string header = EncodeSegmentHeader(options_.directory_id, {target->position, out_.durable_end});
+  if (absl::Status status = target->file->WriteAt(0, {header}); !status.ok()) return status;
+  uint64_t at = kBlockBytes;
+  std::string frame;
+  for (PendingFrame& pending : pending_) {
+    FrameHeader& copy = pending.header;
+    const uint64_t length = FrameHeader::kBytes + copy.body_bytes;
+    if (absl::Status status = last_->file.file->ReadAt(copy.position - last_->file.position, length, &frame);
+        !status.ok()) {
+      return status;
+    }
+    if (frame.size() != length) return CorruptionError(last_->file.path, copy.position, "it became shorter");
+    if (!pending.corrected.empty()) {
+      frame = std::exchange(pending.corrected, {});
+      pending.damage.clear();
+    }
+    copy.position = target->position + at;
+    copy.synced_through = out_.durable_end;
+    copy.group_offset = static_cast<uint32_t>(at - kBlockBytes);
+    const absl::string_view body = absl::string_view(frame).substr(FrameHeader::kBytes);
+    std::vector<absl::string_view> covered;
+    if (copy.kind == FrameKind::kBatches) {
+      AddBatchHeads(body, &covered);
+    } else {
+      covered.push_back(body);
+    }
+    codec_.Encode(copy, covered, frame.data());
+    frame.resize(copy.end() - copy.position);
+    if (absl::Status status = target->file->WriteAt(at, {frame}); !status.ok()) return status;
+    at += frame.size();
+  }
+  target->filled = RoundUp(at, kBlockBytes);
+  const std::string padding(target->filled - at, '\0');
+  if (absl::Status status = target->file->WriteAt(at, {padding}); !status.ok()) return status;
+  if (absl::Status status = target->file->Sync(); !status.ok()) return status;
+  if (absl::Status status = files_->Rename(temporary, target->path); !status.ok()) return status;
+  return files_->SyncDirectory(options_.path);
+}
+
+// There is no inode or no block for a copy. Writing the same bytes to the same place takes neither. It is the second
+// choice, because a power failure during the write may tear a block that was durable.
+absl::Status Recovery::RewriteUncertain() {
+  constexpr uint64_t kRewriteBytes = 1u << 20;
+  const JournalSegment& segment = last_->file;
+  const uint64_t end = pending_.back().header.end();
+  uint64_t at = (pending_.front().header.position - segment.position) / kBlockBytes * kBlockBytes;
+  if (at == kBlockBytes) at = 0;  // the segment's header was written with its first group
+  const uint64_t to = RoundUp(end - segment.position, kBlockBytes);
+  for (std::string bytes; at < to; at += kRewriteBytes) {
+    if (absl::Status status = segment.file->ReadAt(at, std::min(kRewriteBytes, to - at), &bytes); !status.ok()) {
+      return status;
+    }
+    if (absl::Status status = segment.file->WriteAt(at, {bytes}); !status.ok()) return status;
+  }
+  if (absl::Status status = segment.file->Sync(); !status.ok()) return status;
+  if (absl::Status status = files_->SyncDirectory(options_.path); !status.ok()) return status;
+  RaiseMark(end);
+  return absl::OkStatus();
+}
+
+void Recovery::SortSegments() {
+  uint64_t needed = UINT64_MAX;
+  for (const WrittenCatalog& catalog : out_.catalogs) needed = std::min(needed, catalog.needs_from);
+  for (OldSegment& segment : old_) {
+    // A segment that was never begun holds nothing. One that was begun records which frames before it are void.
+    const bool useless =
+        segment.file.end() <= needed || (!segment.header.has_value() && segment.file.position >= out_.durable_end);
+    if (useless) {
+      segments_->AddFree(std::move(segment.file));
+    } else {
+      segments_->AddUsed(std::move(segment.file));
+    }
+  }
+  if (out_.active.has_value()) segments_->AddUsed(*out_.active);
+  segments_->RemoveSurplus();
+}
+
+}  // namespace
+
+absl::StatusOr<RecoveredJournal> RecoverJournal(const JournalOptions& options, JournalSegments* segments) {
+  // Data on disk is input, not an invariant, and an inconsistent log is still worth reading. So it is only logged.
+  const InvariantScope invariants;
+  absl::StatusOr<RecoveredJournal> recovered = Recovery(options, segments).Run();
+  if (const absl::Status broken = InvariantScope::Take(); !broken.ok()) {
+    options.log_sink->Write(
+        LogLevel::kError, "journal",
+        absl::StrCat("event=journal_in_disorder path=", options.path, " cause=\"", broken.message(), "\""));
+  }
+  return recovered;
+}
+
+}  // namespace quorate::journal

@@ -1,0 +1,38 @@
+// File: journal/wal/recovery.h
+//
+// Recovers the journal that the previous incarnation left, however it ended (docs/internals/formats/journal.md): the
+// newest good catalog, and the frames after it. Frames that are readable but may not be on disk (F-D09) are copied into
+// a new segment before anything is built on them.
+//
+// Blocking; before anything else uses the directory.
+#ifndef QUORATE_JOURNAL_WAL_RECOVERY_H_
+#define QUORATE_JOURNAL_WAL_RECOVERY_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "journal/catalog/catalog.h"
+#include "journal/catalog/catalog_file.h"
+#include "journal/journal.h"
+#include "journal/wal/journal_segments.h"
+
+namespace quorate::journal {
+
+struct RecoveredJournal {
+  Catalog catalog;
+  std::vector<WrittenCatalog> catalogs;  // those on disk, oldest first; at most two
+  uint64_t durable_end = 0;              // the end of the last valid frame
+  // The segment that holds the copied frames, and in which writing continues; nullopt if nothing was copied.
+  std::optional<JournalSegment> active;
+  bool ends_in_last_segment = false;  // no later one cancels what would be written behind `durable_end`
+  uint64_t write_position = 0;        // of the next group, or of the next segment if there is no active one
+};
+
+absl::StatusOr<RecoveredJournal> RecoverJournal(const JournalOptions& options, JournalSegments* segments);
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_WAL_RECOVERY_H_

@@ -1,0 +1,79 @@
+// File: journal/wal/tail.h
+//
+// The end of every partition as callers see it. Batches are in it from the call of Append on, before they are on disk,
+// and the newest ones of all partitions stay in memory for followers and consumers. The oldest are evicted first, but
+// never one that isn't on disk yet.
+//
+// Not thread-safe: the journal guards it.
+#ifndef QUORATE_JOURNAL_WAL_TAIL_H_
+#define QUORATE_JOURNAL_WAL_TAIL_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "base/buffer_slice.h"
+#include "journal/journal.h"
+#include "quorate/types.h"
+
+namespace quorate::journal {
+
+class Tail {
+ public:
+  struct Entry {
+    Offset first;
+    Offset last;
+    uint64_t call = 0;  // the number of the call that appended it
+    BufferSlice slice;
+  };
+  struct Partition {
+    Offset end;
+    Offset high_watermark;
+    bool watermark_is_new = false;  // it rose, and no frame has recorded that
+    bool removed = false;           // until that is on disk, so that the catalog's entry isn't used
+    int changing = 0;               // truncations in flight: the end isn't known
+    uint64_t call = 0;              // the last one that removed it or appended to it
+    Offset known_from;              // `entries` has all batches from here on
+    std::vector<Entry> entries;     // those before `begin` are spent
+    size_t begin = 0;
+  };
+
+  explicit Tail(uint64_t bytes_max) : bytes_max_(bytes_max) {}
+
+  [[nodiscard]] Partition* Find(const PartitionKey& key);
+  Partition* Add(const PartitionKey& key, Offset end, Offset high_watermark);
+  void Erase(const PartitionKey& key) { partitions_.erase(key); }
+
+  void Append(const PartitionKey& key, Partition* partition, Entry entry);
+  // Drops everything at or above `end`.
+  void Cut(Partition* partition, Offset end);
+  // Drops the batches that lie entirely below `start`.
+  void Forget(Partition* partition, Offset start);
+  // All calls up to this one are on disk.
+  void SetDurable(uint64_t call);
+  // As Journal::ReadTail.
+  std::optional<std::vector<BufferSlice>> Read(const Partition& partition, Offset from, size_t max_bytes) const;
+
+ private:
+  struct Oldest {
+    PartitionKey key;
+    uint64_t call = 0;
+    uint64_t bytes = 0;
+  };
+
+  const uint64_t bytes_max_;
+  uint64_t bytes_ = 0;
+  absl::flat_hash_map<PartitionKey, std::unique_ptr<Partition>> partitions_;
+  std::deque<Oldest> order_;  // of all entries, some of which may be gone
+};
+
+// Selects whole batches in memory, from the one that holds `from` on, as many as fit and at least one.
+absl::string_view SelectBatches(absl::string_view batches, Offset from, size_t max_bytes);
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_WAL_TAIL_H_

@@ -1,0 +1,93 @@
+// File: journal/wal/write_loop.h
+//
+// The thread `quorate-journal`: it takes the queued calls, makes them durable as one group, and completes them in
+// order. The first disk error takes the directory offline.
+#ifndef QUORATE_JOURNAL_WAL_WRITE_LOOP_H_
+#define QUORATE_JOURNAL_WAL_WRITE_LOOP_H_
+
+#include <cstdint>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "journal/segments/log_reader.h"
+#include "journal/segments/settler.h"
+#include "journal/wal/group_writer.h"
+#include "journal/wal/journal_segments.h"
+#include "journal/wal/recovery.h"
+#include "journal/wal/write_queue.h"
+
+namespace quorate::journal {
+
+class WriteLoop {
+ public:
+  // The journal's own; they outlive the loop's last task.
+  struct Parts {
+    CallQueue* queue;
+    JournalSegments* segments;
+    SharedCatalog* catalog;
+    LogReader* reader;
+    Executor* runner;
+    Executor* read_executor;
+  };
+  WriteLoop(const JournalOptions& options, const Parts& parts, const RecoveredJournal& state);
+
+  // The settler is made with these hooks, and attached before the first call.
+  Settler::Hooks SettlerHooks();
+  void Attach(Settler* settler) { settler_ = settler; }
+
+  // ---- From any thread, with the queue's lock held ----
+  void Enqueue(CallBody body, uint64_t bytes);
+  // Schedules a frame that records the partition's new high watermark within a second.
+  void NoteRisen(const PartitionKey& key);
+  [[nodiscard]] bool HasRoomLocked() const;
+  void WhenRoom(Task ready);
+  [[nodiscard]] bool IsJournalFull() const;  // also without the lock
+
+  // Completes the remaining calls, after the threads have ended.
+  void Close(const absl::Status& closing);
+
+ private:
+  void Drain();
+  void TakeCalls();
+  absl::Status StageAll();
+  void WaitForDisk(const absl::Status& full, bool again);
+  void RemoveDirectoriesEarly();
+  absl::Status Stage(Call* call);
+  absl::Status StageTruncation(TruncateCall* call);
+  absl::Status StageReplacement(ChangeCall* call);
+  absl::Status StageDamage(ChangeCall* call);
+  bool StageRetention(RetainCall* call);  // false: nothing is to be dropped
+  absl::Status Commit();
+  absl::Status FlushAll();
+  void Finish();  // the tail learns what is durable
+  void CloseObsoleteFiles();
+  void Answer(Call* call);
+  void AnswerOpen(OpenCall* call);
+  void Die(absl::Status status);
+  void ArmTimer();
+  void OnTimer();
+  void WakeWaiters();
+
+  const JournalOptions& options_;
+  CallQueue& queue_;
+  JournalSegments* const segments_;
+  SharedCatalog& catalog_;
+  LogReader& reader_;
+  Executor* const runner_;
+  Executor* const read_executor_;
+  Settler* settler_ = nullptr;
+
+  // The writer's thread only.
+  GroupWriter writer_;
+  std::vector<Call> calls_;      // the current group's calls
+  size_t staged_ = 0;            // how many of them are staged
+  bool waits_for_disk_ = false;  // the disk is full; the calls are resumed later
+  bool must_flush_ = false;
+  uint64_t written_call_ = 0;
+  bool timer_armed_ = false;
+  bool mark_is_old_ = false;  // no later frame records yet that the last data frame is durable
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_WAL_WRITE_LOOP_H_
