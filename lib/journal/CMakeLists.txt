@@ -1,15 +1,13 @@
 # journal: the bytes of all partitions: a shared journal, Kafka's files behind it, a catalog.
 quorate_room(journal
   SOURCES disk_journal.cc free_space.cc names.cc
-          catalog/catalog.cc catalog/catalog_codec.cc catalog/catalog_file.cc catalog/change.cc
-          catalog/damaged_ranges.cc catalog/partition_log.cc catalog/retention.cc
-          compaction/batch_cleaner.cc compaction/compaction_pass.cc compaction/compaction_survey.cc
-          compaction/compactor.cc compaction/key_map.cc
-          import/adoption.cc import/log_copy.cc import/log_scanner.cc
-          segments/damage_tracker.cc segments/index_audit.cc segments/kafka_checkpoints.cc segments/log_reader.cc
-          segments/log_segment.cc segments/log_writer.cc segments/offset_index.cc segments/open_files.cc
+          catalog/catalog.cc catalog/catalog_file.cc catalog/change.cc catalog/damaged_ranges.cc
+          catalog/partition_log.cc
+          compaction/batch_cleaner.cc compaction/compaction_pass.cc compaction/compactor.cc
+          import/log_copy.cc
+          segments/damage_tracker.cc segments/log_reader.cc segments/log_segment.cc segments/log_writer.cc
           segments/partition_directories.cc segments/scrubber.cc segments/segment_scanner.cc segments/settler.cc
-          segments/settler_round.cc segments/unusable_directories.cc
-          wal/frame_codec.cc wal/frame_correction.cc wal/frame_scanner.cc wal/group_writer.cc wal/journal_segments.cc
-          wal/recovery.cc wal/tail.cc wal/write_loop.cc
+          segments/settler_round.cc
+          wal/frame_codec.cc wal/frame_scanner.cc wal/group_writer.cc wal/journal_segments.cc wal/recovery.cc
+          wal/tail.cc wal/write_loop.cc
   DEPENDS quorate::base quorate::system quorate::wire)

@@ -11,7 +11,6 @@
 #include "base/invariant.h"
 #include "base/overloaded.h"
 #include "journal/errors.h"
-#include "journal/import/adoption.h"
 #include "journal/import/log_copy.h"
 #include "journal/segments/partition_directories.h"
 #include "quorate/limits.h"

@@ -1,6 +1,6 @@
 // What a start reads, and what it can vouch for.
 #include "journal/fixtures.h"
-#include "journal/segments/open_files.h"
+#include "journal/segments/log_reader.h"
 
 namespace quorate::journal {
 namespace {

@@ -74,7 +74,7 @@ struct PartitionLog {
   bool cut_later = false;       // a segment has excess bytes, which a reader may still be reading
   bool cutting = false;         // a truncation in flight names the batches' location: nothing may move
   bool queued = false;          // waits for the settler
-  bool unusable = false;        // its last visit failed on its directory (unusable_directories.h)
+  bool unusable = false;        // its last visit failed on its directory (UnusableDirectories)
   uint64_t pass = 0;            // the number of the compaction that is under way; a truncation ends it
 
   // ---- Changes ----
@@ -110,6 +110,12 @@ struct PartitionLog {
  private:
   void DropUselessNotes();
 };
+
+// Retention: finds the segments of a partition that exceed its age or size limit (K-L33, K-L34).
+// The log start offset after the oldest segments beyond `limits` are dropped: whole segments, oldest first, up to the
+// first one that must stay, and only below the high watermark.
+Offset StartAfterRetention(const PartitionLog& log, const RetentionLimits& limits, Offset high_watermark,
+                           int64_t now_ms);
 
 }  // namespace quorate::journal
 

@@ -1,6 +1,7 @@
 #include "journal/compaction/compaction_pass.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -8,11 +9,80 @@
 #include "base/invariant.h"
 #include "journal/errors.h"
 #include "journal/names.h"
-#include "journal/segments/offset_index.h"
-#include "journal/segments/open_files.h"
+#include "journal/segments/log_segment.h"
 #include "quorate/status.h"
+#include "wire/batch_records.h"
 
 namespace quorate::journal {
+
+void CompactionSurvey::Add(const wire::Batch& batch) {
+  const wire::BatchHeader& header = batch.header;
+  if (header.producer_id < 0) return;
+  Producer& producer = producers_[header.producer_id];
+  producer.newest_ms = std::max(producer.newest_ms, header.max_timestamp);
+  if (!header.is_control()) {
+    producer.last_data = header.base_offset;
+    if (header.is_transactional() && producer.open_since < 0) producer.open_since = header.base_offset;
+    return;
+  }
+  producer.last_marker = header.base_offset;
+  const std::optional<bool> commits = wire::CommitsTransaction(batch);
+  if (!commits.has_value()) return;
+  producer.endings[header.base_offset] = *commits;
+  producer.open_since = -1;
+}
+
+CompactionSurvey::Ending CompactionSurvey::EndingOf(const wire::BatchHeader& batch) const {
+  if (!batch.is_transactional()) return Ending::kCommitted;
+  const auto found = producers_.find(batch.producer_id);
+  if (found == producers_.end()) return Ending::kUnknown;
+  const auto ending = found->second.endings.lower_bound(batch.base_offset);
+  if (ending == found->second.endings.end()) return Ending::kUnknown;
+  return ending->second ? Ending::kCommitted : Ending::kAborted;
+}
+
+Offset CompactionSurvey::FirstUnknown(Offset end) const {
+  for (const auto& [id, producer] : producers_) {
+    if (producer.open_since >= 0) end = std::min(end, Offset(producer.open_since));
+  }
+  return end;
+}
+
+bool CompactionSurvey::IsLastOfProducer(const wire::BatchHeader& batch, int64_t since_ms) const {
+  const auto found = producers_.find(batch.producer_id);
+  if (found == producers_.end() || found->second.newest_ms < since_ms) return false;
+  const Producer& producer = found->second;
+  return batch.base_offset == (producer.last_data >= 0 ? producer.last_data : producer.last_marker);
+}
+
+namespace {
+
+constexpr size_t kKeyBlockBytes = 64u << 10;
+constexpr size_t kEntryBytes = 40;  // per key in the table
+
+}  // namespace
+
+void KeyMap::Put(absl::string_view key, int64_t offset) {
+  const auto found = offsets_.find(key);
+  if (found != offsets_.end()) {
+    found->second = offset;
+    return;
+  }
+  if (blocks_.empty() || blocks_.back().capacity() - blocks_.back().size() < key.size()) {
+    blocks_.emplace_back().reserve(std::max(kKeyBlockBytes, key.size()));
+    bytes_ += blocks_.back().capacity();
+  }
+  std::string& block = blocks_.back();
+  block.append(key.data(), key.size());
+  offsets_.emplace(absl::string_view(block).substr(block.size() - key.size()), offset);
+  bytes_ += kEntryBytes;
+}
+
+bool KeyMap::IsNewest(absl::string_view key, int64_t offset) const {
+  const auto found = offsets_.find(key);
+  return found == offsets_.end() || found->second <= offset;
+}
+
 namespace {
 
 constexpr uint64_t kCompactionStepBytes = 1u << 20;

@@ -9,25 +9,82 @@
 #ifndef QUORATE_JOURNAL_COMPACTION_COMPACTION_PASS_H_
 #define QUORATE_JOURNAL_COMPACTION_COMPACTION_PASS_H_
 
+#include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
 #include "journal/catalog/change.h"
 #include "journal/compaction/batch_cleaner.h"
-#include "journal/compaction/compaction_survey.h"
-#include "journal/compaction/key_map.h"
 #include "journal/journal.h"
 #include "journal/segments/log_segment.h"
 #include "journal/segments/log_writer.h"
 #include "journal/segments/segment_scanner.h"
+#include "quorate/types.h"
+#include "wire/record_batch.h"
 
 namespace quorate::journal {
+
+// The facts that compaction needs before it drops anything: how each transaction ended, and which batch is each
+// producer's last. Both are read from the batch headers and the markers.
+//
+// Not thread-safe.
+class CompactionSurvey {
+ public:
+  enum class Ending { kCommitted, kAborted, kUnknown };
+
+  // Takes each batch of the compacted range, in order.
+  void Add(const wire::Batch& batch);
+
+  // The outcome of this batch's transaction. Batches outside of transactions count as committed.
+  [[nodiscard]] Ending EndingOf(const wire::BatchHeader& batch) const;
+  // The first offset of a transaction that has no marker here; `end` if there is none.
+  [[nodiscard]] Offset FirstUnknown(Offset end) const;
+  // Whether this batch holds the state of a producer that wrote since `since_ms` (K-L44): it is the producer's last
+  // data batch, or its last marker if there is no data.
+  [[nodiscard]] bool IsLastOfProducer(const wire::BatchHeader& batch, int64_t since_ms) const;
+
+ private:
+  struct Producer {
+    int64_t last_data = -1;  // base offset of the batch
+    int64_t last_marker = -1;
+    int64_t newest_ms = -1;
+    int64_t open_since = -1;               // the first offset of its transaction that hasn't ended
+    std::map<int64_t, bool> endings = {};  // offset of a marker → whether it commits
+  };
+  absl::flat_hash_map<int64_t, Producer> producers_;
+};
+
+// The newest offset of each key in a part of a log, for compaction. It stores whole keys instead of hashes, because a
+// collision would lose a record.
+//
+// Not thread-safe.
+class KeyMap {
+ public:
+  explicit KeyMap(size_t bytes_max) : bytes_max_(bytes_max) {}
+
+  // Offsets must be ascending.
+  void Put(absl::string_view key, int64_t offset);
+  // Whether the map knows no newer record of this key.
+  [[nodiscard]] bool IsNewest(absl::string_view key, int64_t offset) const;
+  // Whether the memory limit is reached, so that the caller should stop soon.
+  [[nodiscard]] bool full() const { return bytes_ >= bytes_max_; }
+
+ private:
+  const size_t bytes_max_;
+  size_t bytes_ = 0;
+  std::deque<std::string> blocks_;  // hold the keys
+  absl::flat_hash_map<absl::string_view, int64_t> offsets_;
+};
 
 class CompactionPass {
  public:

@@ -1,21 +1,87 @@
 #include "journal/import/log_copy.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <memory>
+#include <optional>
+#include <string>
 #include <utility>
 
+#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "journal/errors.h"
-#include "journal/import/adoption.h"
-#include "journal/import/log_scanner.h"
 #include "journal/names.h"
+#include "journal/segments/log_segment.h"
 #include "journal/segments/log_writer.h"
+#include "journal/segments/partition_directories.h"
+#include "quorate/file_system.h"
+#include "wire/record_batch.h"
 
 namespace quorate::journal {
+
 namespace {
+
+// Reads the batches of a partition's segment in order, in large chunks, for callers that scan all of it.
+//
+//   LogScanner scanner(file, path, log);
+//   while (true) {
+//     absl::StatusOr<std::optional<wire::Batch>> batch = scanner.Next();
+//     if (!batch.ok() || !batch->has_value()) break; …
+//   }
+//
+// Blocking; one thread at a time.
+class LogScanner {
+ public:
+  LogScanner(std::unique_ptr<File> file, std::string path, const LogFile& log)
+      : file_(std::move(file)), path_(std::move(path)), bytes_(log.bytes), begin_(log.base) {}
+
+  // Valid until the next call. nullopt at the end. kCorruption: the next bytes aren't a valid batch.
+  absl::StatusOr<std::optional<wire::Batch>> Next();
+  [[nodiscard]] uint64_t position() const { return position_; }  // after the last batch returned
+
+ private:
+  absl::Status Fill(uint64_t wanted);
+
+  const std::unique_ptr<File> file_;
+  const std::string path_;
+  const uint64_t bytes_;
+  Offset begin_;  // the batches so far end below this
+  uint64_t position_ = 0;
+  std::string window_;
+  uint64_t window_position_ = 0;
+};
+
+constexpr uint64_t kWindowBytes = 1u << 20;
+
+absl::Status LogScanner::Fill(uint64_t wanted) {
+  window_position_ = position_;
+  return file_->ReadAt(position_, std::min(std::max(wanted, kWindowBytes), bytes_ - position_), &window_);
+}
+
+absl::StatusOr<std::optional<wire::Batch>> LogScanner::Next() {
+  if (position_ >= bytes_) return std::nullopt;
+  uint64_t wanted = wire::kBatchHeaderBytes;
+  // The window may end in a header, and after a refill in the records that follow it.
+  for (int attempt = 0; attempt < 3; ++attempt) {
+    absl::string_view rest = absl::string_view(window_).substr(position_ - window_position_);
+    if (const std::optional<wire::Batch> batch = wire::TakeBatch(&rest)) {
+      if (!wire::HasRightCrc(batch->bytes)) return CorruptionError(path_, position_, "a batch's checksum is wrong");
+      if (batch->header.base_offset < begin_.value()) {
+        return CorruptionError(path_, position_, "a batch's offset is wrong");
+      }
+      begin_ = Offset(batch->header.next_offset());
+      position_ += batch->bytes.size();
+      return batch;
+    }
+    if (rest.size() >= wire::kBatchHeaderBytes) wanted = std::max(wanted, wire::ReadBatchHeader(rest.data()).size());
+    if (rest.size() >= wanted || wanted > bytes_ - position_) break;
+    if (absl::Status status = Fill(wanted); !status.ok()) return status;
+  }
+  return CorruptionError(path_, position_, "there should be a batch and is none");
+}
 
 constexpr uint64_t kProgressBytes = 64u << 20;
 constexpr size_t kCheckpointBytesMax = 64u << 20;
@@ -186,6 +252,26 @@ absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory) {
     if (absl::Status status = UnlessMissing(files->Remove(JoinPath(directory, name))); !status.ok()) return status;
   }
   return UnlessMissing(files->Remove(directory));
+}
+
+absl::StatusOr<Change> PlaceCopy(FileSystem* files, const std::string& path, SharedCatalog* catalog,
+                                 const PartitionKey& key, const CopiedLog& log) {
+  const std::optional<std::string> topic = catalog->With([&](Catalog& now) -> std::optional<std::string> {
+    PartitionLog* partition = now.Find(key);
+    if (partition == nullptr || !partition->IsUnused()) return std::nullopt;
+    partition->pass = kAdoptionPass;
+    return partition->topic;
+  });
+  if (!topic.has_value()) return InvalidError("the partition has records, or isn't there");
+  const PartitionDirectories directories(files, path);
+  if (absl::Status status = directories.Replace(key, *topic, log.directory); !status.ok()) return status;
+  Change change;
+  change.type = Change::Type::kAdopt;
+  change.epoch = kAdoptionEpoch;
+  change.files = log.files;
+  change.start = log.start;
+  change.offset = log.end;
+  return change;
 }
 
 }  // namespace quorate::journal

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
 #include "journal/names.h"
-#include "journal/segments/open_files.h"
+#include "journal/segments/log_reader.h"
 #include "journal/segments/partition_directories.h"
 
 namespace quorate::journal {

@@ -11,13 +11,43 @@
 #include "journal/catalog/damaged_ranges.h"
 #include "journal/errors.h"
 #include "journal/names.h"
-#include "journal/segments/offset_index.h"
+#include "journal/segments/log_segment.h"
 #include "journal/wal/frame_codec.h"
-#include "journal/wal/frame_correction.h"
 #include "journal/wal/tail.h"
 #include "wire/record_batch.h"
 
 namespace quorate::journal {
+
+std::shared_ptr<OpenLog> OpenFiles::Find(const PartitionKey& key, Offset base, uint64_t generation) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  const auto found = entries_.find(Name(key, base));
+  if (found == entries_.end()) return nullptr;
+  if (found->second->second->generation != generation) {
+    order_.erase(found->second);
+    entries_.erase(found);
+    return nullptr;
+  }
+  order_.splice(order_.begin(), order_, found->second);
+  return order_.front().second;
+}
+
+void OpenFiles::Add(const PartitionKey& key, Offset base, std::shared_ptr<OpenLog> log) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  while (!order_.empty() && order_.size() >= logs_max_) {
+    entries_.erase(order_.back().first);
+    order_.pop_back();
+  }
+  order_.emplace_front(Name(key, base), std::move(log));
+  entries_[Name(key, base)] = order_.begin();
+}
+
+void OpenFiles::CloseIf(absl::FunctionRef<bool(const PartitionKey& key, uint64_t generation)> unwanted) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  order_.remove_if([&](const Entry& entry) {
+    return unwanted(entry.first.first, entry.second->generation) && entries_.erase(entry.first) > 0;
+  });
+}
+
 namespace {
 
 constexpr int kAttempts = 16;              // the batches may move several times during a read, as they settle

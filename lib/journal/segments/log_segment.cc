@@ -1,5 +1,10 @@
 #include "journal/segments/log_segment.h"
 
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "journal/names.h"
+#include "wire/big_endian.h"
+
 namespace quorate::journal {
 
 void AppendLogFile(const LogFile& file, std::string* out) {
@@ -20,6 +25,80 @@ LogFile TakeLogFile(ByteReader* reader) {
   file.max_timestamp_offset = Offset(reader->Take<int64_t>());
   file.pass = reader->Take<uint64_t>();
   return file;
+}
+
+absl::StatusOr<std::unique_ptr<File>> OpenLogFile(FileSystem* files, const std::string& directory, const LogFile& log,
+                                                  absl::string_view suffix, std::string* path) {
+  if (log.pass != 0) {
+    *path = JoinPath(directory, CleanedFileName(log.base, suffix, log.pass));
+    absl::StatusOr<std::unique_ptr<File>> file = files->Open(*path, OpenMode::kRead);
+    if (!absl::IsNotFound(file.status())) return file;
+  }
+  *path = JoinPath(directory, OffsetFileName(log.base, suffix));
+  return files->Open(*path, OpenMode::kRead);
+}
+
+namespace {
+
+template <typename T>
+void AppendBigEndian(T value, std::string* out) {
+  char bytes[sizeof(T)];
+  wire::WriteBigEndian(value, bytes);
+  out->append(bytes, sizeof(T));
+}
+
+// The last entry for which `is_before` is true. It must be true for a prefix of the entries.
+std::optional<std::string> FindLast(File* index, size_t entry_bytes, absl::FunctionRef<bool(const char*)> is_before) {
+  const absl::StatusOr<uint64_t> size = index->Size();
+  if (!size.ok()) return std::nullopt;
+  std::optional<std::string> found;
+  uint64_t low = 0;
+  uint64_t high = *size / entry_bytes;
+  std::string bytes;
+  while (low < high) {
+    const uint64_t middle = low + (high - low) / 2;
+    if (!index->ReadAt(middle * entry_bytes, entry_bytes, &bytes).ok() || bytes.size() != entry_bytes) {
+      return std::nullopt;
+    }
+    if (is_before(bytes.data())) {
+      found = bytes;
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  return found;
+}
+
+}  // namespace
+
+void AppendIndexEntry(IndexEntry entry, std::string* out) {
+  AppendBigEndian(entry.relative_offset, out);
+  AppendBigEndian(entry.position, out);
+}
+
+void AppendTimeIndexEntry(int64_t timestamp, int32_t relative_offset, std::string* out) {
+  AppendBigEndian(timestamp, out);
+  AppendBigEndian(relative_offset, out);
+}
+
+std::optional<IndexEntry> LookUp(File* index, Offset base, Offset offset) {
+  const std::optional<std::string> bytes = FindLast(
+      index, kIndexEntryBytes, [&](const char* entry) { return base + wire::ReadBigEndian<int32_t>(entry) <= offset; });
+  if (!bytes.has_value()) return std::nullopt;
+  const IndexEntry found{wire::ReadBigEndian<int32_t>(bytes->data()), wire::ReadBigEndian<int32_t>(bytes->data() + 4)};
+  if (found.relative_offset < 0 || found.position < 0) return std::nullopt;
+  return found;
+}
+
+std::optional<TimeIndexEntry> LookUpTime(File* index, int64_t timestamp) {
+  const std::optional<std::string> bytes = FindLast(
+      index, kTimeIndexEntryBytes, [&](const char* entry) { return wire::ReadBigEndian<int64_t>(entry) <= timestamp; });
+  if (!bytes.has_value()) return std::nullopt;
+  const TimeIndexEntry found{wire::ReadBigEndian<int64_t>(bytes->data()),
+                             wire::ReadBigEndian<int32_t>(bytes->data() + 8)};
+  if (found.relative_offset < 0) return std::nullopt;
+  return found;
 }
 
 }  // namespace quorate::journal

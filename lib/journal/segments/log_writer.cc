@@ -9,7 +9,7 @@
 #include "base/invariant.h"
 #include "base/little_endian.h"
 #include "journal/names.h"
-#include "journal/segments/offset_index.h"
+#include "journal/segments/log_segment.h"
 #include "wire/big_endian.h"
 
 namespace quorate::journal {

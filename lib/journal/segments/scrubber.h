@@ -9,6 +9,7 @@
 #define QUORATE_JOURNAL_SEGMENTS_SCRUBBER_H_
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -18,12 +19,45 @@
 #include "journal/catalog/catalog.h"
 #include "journal/journal.h"
 #include "journal/segments/damage_tracker.h"
-#include "journal/segments/index_audit.h"
 #include "journal/segments/log_reader.h"
 #include "journal/segments/segment_scanner.h"
 #include "journal/segments/settler.h"
+#include "quorate/types.h"
+#include "wire/record_batch.h"
 
 namespace quorate::journal {
+
+// Compares a segment's offset index and time index with its batches, and builds both anew on the way.
+//
+// One thread at a time.
+class IndexAudit {
+ public:
+  // `index` and `time_index` are the files' contents, empty for a missing file.
+  IndexAudit(Offset base, uint32_t interval_bytes, std::string index, std::string time_index);
+
+  // Takes each batch of the segment, in order.
+  void Add(uint64_t position, const wire::BatchHeader& header);
+  // Call after the last batch. True if an entry names no batch, or most entries are missing.
+  [[nodiscard]] bool NeedsRebuild() const;
+  [[nodiscard]] const std::string& index() const { return index_.rebuilt; }
+  [[nodiscard]] const std::string& time_index() const { return time_index_.rebuilt; }
+
+ private:
+  struct Index {
+    std::string stored;
+    size_t confirmed = 0;  // bytes of `stored`
+    std::string rebuilt = {};
+    void Confirm(const std::string& entry);
+  };
+
+  const Offset base_;
+  const uint64_t interval_bytes_;
+  Index index_;
+  Index time_index_;
+  uint64_t indexed_position_ = 0;
+  int64_t max_timestamp_ = -1;
+  std::string pending_time_entry_;  // for max_timestamp_, until the next entry of the offset index
+};
 
 class Scrubber {
  public:

@@ -5,7 +5,7 @@
 
 #include "base/file_errors.h"
 #include "base/simulation.h"
-#include "journal/segments/offset_index.h"
+#include "journal/segments/log_segment.h"
 
 namespace quorate::journal {
 namespace {

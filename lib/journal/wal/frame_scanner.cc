@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "journal/wal/frame_correction.h"
+#include "journal/wal/frame_codec.h"
 
 namespace quorate::journal {
 namespace {

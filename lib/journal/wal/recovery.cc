@@ -15,7 +15,6 @@
 #include "journal/free_space.h"
 #include "journal/names.h"
 #include "journal/wal/frame_codec.h"
-#include "journal/wal/frame_correction.h"
 #include "journal/wal/frame_scanner.h"
 #include "wire/record_batch.h"
 

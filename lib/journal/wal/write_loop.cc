@@ -14,7 +14,7 @@
 #include "base/overloaded.h"
 #include "base/simulation.h"
 #include "journal/catalog/damaged_ranges.h"
-#include "journal/catalog/retention.h"
+#include "journal/catalog/partition_log.h"
 #include "journal/errors.h"
 #include "quorate/status.h"
 
