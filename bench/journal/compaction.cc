@@ -150,7 +150,7 @@ absl::StatusOr<CompactedFigures> RunCompacted(const std::string& directory, cons
   Journal* const journal = opened->get();
   absl::Status status = Wait<absl::Status>([&](auto done) { journal->Create(kKey, "table", std::move(done)); });
   if (!status.ok()) return status;
-  journal->SetFileLimits(kKey, {.segment_bytes = kFileBytes});
+  journal->SetSegmentLimits(kKey, {.segment_bytes = kFileBytes});
 
   Load load(journal, cell);
   CompactedFigures figures;

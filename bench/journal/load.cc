@@ -149,7 +149,7 @@ class Batches {
   if (!batches.Create(journal->get()).ok()) _exit(1);
   Appender appender(journal->get(), 64);
   for (uint64_t done = 0; done < bytes; done += batches.bytes()) {
-    while (!(*journal)->HasRoom()) usleep(1000);
+    while (!(*journal)->HasQueueSpace()) usleep(1000);
     batches.AppendNext(&appender);
   }
   _exit(appender.Finish().ok() ? 0 : 1);  // no destructor runs
@@ -184,7 +184,7 @@ absl::StatusOr<AppendFigures> RunAppends(const std::string& directory, const App
   const double load_cpu = CpuSeconds(CLOCK_THREAD_CPUTIME_ID);
   const Instant begun = SystemClock()->Now();
   while (SystemClock()->Now() - begun < cell.time) {
-    while (!(*journal)->HasRoom()) usleep(1000);
+    while (!(*journal)->HasQueueSpace()) usleep(1000);
     batches.AppendNext(&appender);
     ++figures.appends;
   }

@@ -203,9 +203,9 @@ void Partition::CarryOutChange(const partition::LogChange& change) {
       return;
     case Kind::kRaiseStart:
       if (to_store_.empty()) snapshots_.Flush(replica_);
-      journal->RaiseStart(key(), offset, written([clock, offset](Replica& r, Effects* out) {
-                            r.OnStartDurable(clock->Now(), offset, out);
-                          }));
+      journal->AdvanceLogStart(key(), offset, written([clock, offset](Replica& r, Effects* out) {
+                                 r.OnStartDurable(clock->Now(), offset, out);
+                               }));
       return;
     case Kind::kReset:
       stored_end_ = last_sent_watermark_ = offset;

@@ -26,8 +26,8 @@ absl::Duration JitterOf(const PartitionId& id, absl::Duration jitter) {
   return absl::Milliseconds(static_cast<int64_t>((mixed >> 1) % static_cast<uint64_t>(ms)));
 }
 
-journal::FileLimits LimitsOf(const partition::Settings& settings, const PartitionId& id) {
-  journal::FileLimits limits;
+journal::SegmentLimits LimitsOf(const partition::Settings& settings, const PartitionId& id) {
+  journal::SegmentLimits limits;
   limits.segment_bytes = static_cast<uint64_t>(settings.segment_bytes);
   limits.index_interval_bytes = static_cast<uint32_t>(settings.index_interval_bytes);
   // The active segment isn't compacted, so records mustn't stay in it for longer than max.compaction.lag.ms.
@@ -180,8 +180,8 @@ std::shared_ptr<Partition> PartitionTable::MakePartition(Topic& topic, int32_t i
   QUORATE_INVARIANT(topic.partitions[slot] == nullptr, "topic=", topic.name, " partition=", index);
   ++topic.open_count;
   topic.partitions[slot] = partition;
-  const journal::FileLimits limits = LimitsOf(settings, id);
-  if (limits != journal::FileLimits()) context_->journal->SetFileLimits(partition->key(), limits);
+  const journal::SegmentLimits limits = LimitsOf(settings, id);
+  if (limits != journal::SegmentLimits()) context_->journal->SetSegmentLimits(partition->key(), limits);
   if (topic.rules->internal) context_->journal->AllowReserve(partition->key());
   return partition;
 }
@@ -510,7 +510,7 @@ void PartitionTable::UpdateSettings(const TopicId& id) {
   }
   for (const std::shared_ptr<Partition>& partition : partitions) {
     if (partition == nullptr) continue;
-    context_->journal->SetFileLimits(partition->key(), LimitsOf(now, partition->id()));
+    context_->journal->SetSegmentLimits(partition->key(), LimitsOf(now, partition->id()));
     partition->SetMinInsyncReplicas(now.min_insync_replicas);
     partition->SetCompacted(now.compact);
   }

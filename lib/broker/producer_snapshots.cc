@@ -32,11 +32,11 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
     for (const journal::EpochStart& entry : state->epochs) epochs.push_back({entry.epoch.value(), entry.start});
     log_.epochs = partition::EpochList(std::move(epochs));
     next_ = state->start;
-    if (state->note_offset != kNoOffset) {
-      absl::StatusOr<partition::Producers> producers = partition::Producers::Decode(state->note);
+    if (state->snapshot_offset != kNoOffset) {
+      absl::StatusOr<partition::Producers> producers = partition::Producers::Decode(state->snapshot);
       if (producers.ok()) {
         log_.producers = *std::move(producers);
-        next_ = state->note_offset;
+        next_ = state->snapshot_offset;
       }
     }
     Walk(std::max(next_, log_.start));
@@ -100,12 +100,12 @@ void ProducerSnapshots::Flush(const partition::Replica& replica) {
 
 void ProducerSnapshots::Save(const partition::Replica& replica) {
   if (!replica.open()) return;
-  std::string snapshot = replica.producers().Encode(journal::kNoteBytesMax);
+  std::string snapshot = replica.producers().Encode(journal::kProducerSnapshotBytesMax);
   unsaved_bytes_ = 0;
   snapshot_bytes_ = snapshot.size();
   // A snapshot that is too large, or lost, only makes the next open read from an older one.
-  if (snapshot.size() > journal::kNoteBytesMax) return;
-  journal_->SaveNote(key_, replica.end(), std::move(snapshot), [](const absl::Status& /*status*/) {});
+  if (snapshot.size() > journal::kProducerSnapshotBytesMax) return;
+  journal_->SaveProducerSnapshot(key_, replica.end(), std::move(snapshot), [](const absl::Status& /*status*/) {});
 }
 
 void ReadStoredLog(journal::Journal* journal, journal::PartitionKey key, int64_t now_ms, StoredLogDone done) {

@@ -21,7 +21,7 @@ namespace quorate::journal {
 namespace {
 
 constexpr uint64_t kJournalSegmentsMin = 8;
-constexpr uint64_t kQueueOverdraft = 4;  // times queue_bytes: a caller that ignores HasRoom is refused there
+constexpr uint64_t kQueueOverdraft = 4;  // times queue_bytes: a caller that ignores HasQueueSpace is refused there
 
 absl::Status UnknownPartition(const PartitionKey& key) {
   return InvalidError(absl::StrCat("the journal has no partition ", key.topic.ToString(), "-", key.partition));
@@ -114,7 +114,7 @@ DiskJournal::~DiskJournal() {
   executor_.reset();  // drains the queue
   read_executor_.reset();
   const absl::Status closing = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the journal is being closed");
-  compactor_->AnswerAll(closing);
+  compactor_->CompleteAll(closing);
   loop_.Close(closing);
 }
 
@@ -164,7 +164,7 @@ void DiskJournal::Remove(PartitionKey key, Done done) {
 }
 
 void DiskJournal::Append(std::vector<PartitionAppend> appends, Done done) {
-  const bool has_space = space_->Look() != FreeSpace::State::kNone ||
+  const bool has_space = space_->Check() != FreeSpace::State::kNone ||
                          std::all_of(appends.begin(), appends.end(), [this](const PartitionAppend& append) {
                            return space_->HasReserveFor(append.key);
                          });
@@ -257,7 +257,7 @@ void DiskJournal::StartEpoch(PartitionKey key, Epoch epoch, Done done) {
   loop_.Enqueue(std::move(call), 0);
 }
 
-void DiskJournal::RaiseStart(PartitionKey key, Offset start, Done done) {
+void DiskJournal::AdvanceLogStart(PartitionKey key, Offset start, Done done) {
   std::lock_guard<std::mutex> lock(queue_.mutex);
   ChangeCall call{key, std::nullopt, std::move(done), queue_.dead};
   Tail::Partition* partition = FindPartition(key);
@@ -270,7 +270,7 @@ void DiskJournal::RaiseStart(PartitionKey key, Offset start, Done done) {
     partition->high_watermark = std::max(partition->high_watermark, start);
     queue_.tail.Forget(partition, start);
     call.change = Change{};
-    call.change->type = Change::Type::kRaiseStart;
+    call.change->type = Change::Type::kAdvanceLogStart;
     call.change->offset = start;
   }
   loop_.Enqueue(std::move(call), 0);
@@ -293,7 +293,7 @@ void DiskJournal::Reset(PartitionKey key, Offset offset, Done done) {
   if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
   if (call.refusal.ok() && offset.value() < 0) call.refusal = InvalidError("an offset isn't negative");
   if (call.refusal.ok()) {
-    queue_.tail.Cut(partition, Offset(0));
+    queue_.tail.Truncate(partition, Offset(0));
     partition->end = partition->known_from = partition->high_watermark = offset;
     call.change = Change{};
     call.change->type = Change::Type::kReset;
@@ -302,19 +302,19 @@ void DiskJournal::Reset(PartitionKey key, Offset offset, Done done) {
   loop_.Enqueue(std::move(call), 0);
 }
 
-void DiskJournal::SaveNote(PartitionKey key, Offset offset, std::string note, Done done) {
+void DiskJournal::SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) {
   std::lock_guard<std::mutex> lock(queue_.mutex);
-  NoteCall call{key, offset, std::move(note), std::move(done), queue_.dead};
+  SnapshotCall call{key, offset, std::move(snapshot), std::move(done), queue_.dead};
   const Tail::Partition* partition = FindPartition(key);
   if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
-  if (call.refusal.ok() && call.note.size() > kNoteBytesMax) {
+  if (call.refusal.ok() && call.snapshot.size() > kProducerSnapshotBytesMax) {
     call.refusal = MakeError(Reason::kTooLarge, Outcome::kNotApplied,
-                             absl::StrCat("a note has at most ", kNoteBytesMax, " bytes"));
+                             absl::StrCat("a note has at most ", kProducerSnapshotBytesMax, " bytes"));
   }
   if (call.refusal.ok() && (offset.value() < 0 || offset > partition->end)) {
     call.refusal = InvalidError(absl::StrCat("there is no offset ", offset.value(), " to note something at"));
   }
-  const uint64_t bytes = call.note.size();
+  const uint64_t bytes = call.snapshot.size();
   loop_.Enqueue(std::move(call), bytes);
 }
 
@@ -384,18 +384,18 @@ void DiskJournal::Open(PartitionKey key, StateDone done) {
   loop_.Enqueue(OpenCall{key, std::move(done)}, 0);
 }
 
-bool DiskJournal::HasRoom() const {
+bool DiskJournal::HasQueueSpace() const {
   std::lock_guard<std::mutex> lock(queue_.mutex);
   return loop_.HasRoomLocked();
 }
 
-void DiskJournal::WhenRoom(Task ready) {
+void DiskJournal::WhenQueueSpace(Task ready) {
   std::lock_guard<std::mutex> lock(queue_.mutex);
-  loop_.WhenRoom(std::move(ready));
+  loop_.WhenQueueSpace(std::move(ready));
 }
 
 absl::Status DiskJournal::CheckAppend() const {
-  const FreeSpace::State space = space_->Look();
+  const FreeSpace::State space = space_->Check();
   std::lock_guard<std::mutex> lock(queue_.mutex);
   if (queue_.dead.ok() && settler_->stalled() && loop_.IsJournalFull()) return StalledError(options_.path);
   const bool is_full = queue_.waits_for_disk || space != FreeSpace::State::kEnough;
@@ -530,9 +530,9 @@ void DiskJournal::Compact(PartitionKey key, CompactionLimits limits, Done done) 
   compactor_->Compact(key, limits, std::move(done));
 }
 
-void DiskJournal::SetFileLimits(PartitionKey key, FileLimits limits) { settler_->SetFileLimits(key, limits); }
+void DiskJournal::SetSegmentLimits(PartitionKey key, SegmentLimits limits) { settler_->SetSegmentLimits(key, limits); }
 
-void DiskJournal::Adopt(PartitionKey key, const CopiedLog& log, Done done) {
+void DiskJournal::Import(PartitionKey key, const CopiedLog& log, Done done) {
   const std::lock_guard<std::mutex> lock(queue_.mutex);
   ChangeCall call{key, std::nullopt, std::move(done), queue_.dead};
   Tail::Partition* partition = FindPartition(key);
@@ -542,7 +542,7 @@ void DiskJournal::Adopt(PartitionKey key, const CopiedLog& log, Done done) {
   }
   if (!call.refusal.ok()) return loop_.Enqueue(std::move(call), 0);
   ++partition->changing;
-  call.adopts = true;
+  call.imports = true;
   // The partition's directory is swept on the settler's thread, so the segments are moved into it on that thread.
   settle_executor_->Post([this, log, call = std::move(call)]() mutable {
     absl::StatusOr<Change> change = PlaceCopy(options_.files, options_.path, &catalog_, call.key, log);
@@ -557,8 +557,8 @@ Compactor::Hooks DiskJournal::CompactorHooks() {
   Compactor::Hooks hooks;
   hooks.catalogs_written = [this] { return settler_->catalogs_written(); };
   hooks.want_catalogs = [this] { settler_->WantCatalogs(); };
-  hooks.file_limits = [this](const PartitionKey& key) { return settler_->LimitsOf(key); };
-  hooks.has_room = [this](uint64_t bytes) { return space_->HasRoomFor(bytes); };
+  hooks.segment_limits = [this](const PartitionKey& key) { return settler_->LimitsOf(key); };
+  hooks.has_free_space = [this](uint64_t bytes) { return space_->HasFreeSpaceFor(bytes); };
   hooks.write = [this](const PartitionKey& key, Change change, Done done) {
     std::lock_guard<std::mutex> lock(queue_.mutex);
     loop_.Enqueue(ChangeCall{key, std::move(change), std::move(done), queue_.dead}, 0);

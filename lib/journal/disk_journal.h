@@ -44,16 +44,16 @@ class DiskJournal final : public Journal {
   void Remove(PartitionKey key, Done done) override;
   void Append(std::vector<PartitionAppend> appends, Done done) override;
   void StartEpoch(PartitionKey key, Epoch epoch, Done done) override;
-  void RaiseStart(PartitionKey key, Offset start, Done done) override;
+  void AdvanceLogStart(PartitionKey key, Offset start, Done done) override;
   void Truncate(PartitionKey key, Offset offset, OffsetDone done) override;
   void Reset(PartitionKey key, Offset offset, Done done) override;
-  void SaveNote(PartitionKey key, Offset offset, std::string note, Done done) override;
+  void SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) override;
   void SetBrokerEpoch(int64_t broker_epoch, Done done) override;
   void RaiseWatermark(PartitionKey key, Offset high_watermark) override;
   void Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) override;
   void Compact(PartitionKey key, CompactionLimits limits, Done done) override;
-  void SetFileLimits(PartitionKey key, FileLimits limits) override;
-  void Adopt(PartitionKey key, const CopiedLog& log, Done done) override;
+  void SetSegmentLimits(PartitionKey key, SegmentLimits limits) override;
+  void Import(PartitionKey key, const CopiedLog& log, Done done) override;
 
   std::optional<std::vector<BufferSlice>> ReadTail(PartitionKey key, Offset from, size_t max_bytes) override;
   void Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone done) override;
@@ -61,8 +61,8 @@ class DiskJournal final : public Journal {
   [[nodiscard]] std::vector<LogPart> Parts(PartitionKey key) const override;
   void SeekTime(PartitionKey key, Offset from, int64_t timestamp, OffsetDone done) override;
 
-  [[nodiscard]] bool HasRoom() const override;
-  void WhenRoom(Task ready) override;
+  [[nodiscard]] bool HasQueueSpace() const override;
+  void WhenQueueSpace(Task ready) override;
   [[nodiscard]] absl::Status CheckAppend() const override;
   void AllowReserve(PartitionKey key) override;
   [[nodiscard]] absl::Status CheckAppendTo(PartitionKey key) const override;

@@ -37,7 +37,7 @@ void FreeSpace::Refresh() {
 
 uint64_t FreeSpace::Expected() const { return unsettled_ + kCopies * (taken_ + taken_before_); }
 
-FreeSpace::State FreeSpace::Look() {
+FreeSpace::State FreeSpace::Check() {
   if (options_.reserve_bytes == 0) return State::kEnough;
   Refresh();
   std::unique_lock<std::mutex> lock(mutex_);
@@ -63,7 +63,7 @@ void FreeSpace::Take(uint64_t bytes) {
   taken_ += bytes;
 }
 
-bool FreeSpace::HasRoomFor(uint64_t bytes) {
+bool FreeSpace::HasFreeSpaceFor(uint64_t bytes) {
   Refresh();
   std::lock_guard<std::mutex> lock(mutex_);
   return free_ >= Expected() + options_.reserve_bytes + bytes;

@@ -31,11 +31,11 @@ class FreeSpace {
 
   // `options` and `catalog` outlive it.
   FreeSpace(const JournalOptions& options, const SharedCatalog* catalog) : options_(options), catalog_(catalog) {}
-  State Look();
+  State Check();
   // Counts bytes of records that are about to be written.
   void Take(uint64_t bytes);
   // Whether this many bytes can be written in addition to the records, with the reserve staying free.
-  bool HasRoomFor(uint64_t bytes);
+  bool HasFreeSpaceFor(uint64_t bytes);
   void AllowReserve(const PartitionKey& key);
   // Whether the partition may use the reserve, and enough of it is left. New batches need more than those that have
   // their offsets already, so that an admitted batch is also written.

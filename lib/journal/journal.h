@@ -82,9 +82,9 @@ struct PartitionState {
   Offset start;
   Offset high_watermark;  // start <= high_watermark <= end
   Offset end;
-  std::vector<EpochStart> epochs;  // both numbers rise
-  Offset note_offset = kNoOffset;  // kNoOffset: there is no producer snapshot
-  std::string note;
+  std::vector<EpochStart> epochs;      // both numbers rise
+  Offset snapshot_offset = kNoOffset;  // kNoOffset: there is no producer snapshot
+  std::string snapshot;
   // Names the corrupt file and position, if known; else empty. Everything else can be read. A follower should Reset the
   // partition and fetch it again.
   std::string damage;
@@ -106,11 +106,11 @@ struct KnownPartition {
 };
 
 // When a partition's segment is rolled, according to Kafka's topic configuration.
-struct FileLimits {
+struct SegmentLimits {
   uint64_t segment_bytes = 1u << 30;                 // segment.bytes
   absl::Duration segment_age = absl::Hours(7 * 24);  // segment.ms
   uint32_t index_interval_bytes = 4096;              // index.interval.bytes
-  friend bool operator==(const FileLimits&, const FileLimits&) = default;
+  friend bool operator==(const SegmentLimits&, const SegmentLimits&) = default;
 };
 
 // A part of a partition's log, as far as it is known without reading it.
@@ -159,7 +159,7 @@ struct JournalOptions {
   uint64_t journal_bytes = 1u << 30;   // quorate.data.journal.bytes
   uint64_t segment_bytes = 64u << 20;  // of the journal's segments, not of a partition's
   uint64_t tail_bytes = 64u << 20;     // quorate.data.tail.bytes: the newest batches, kept in memory
-  uint64_t queue_bytes = 32u << 20;    // queued bytes at which HasRoom returns false
+  uint64_t queue_bytes = 32u << 20;    // queued bytes at which HasQueueSpace returns false
   // quorate.data.reserve.bytes: records are refused when only this much is free on the file system; 0: never.
   uint64_t reserve_bytes = 256u << 20;
   uint64_t compaction_bytes = 64u << 20;  // memory for the keys of one compaction pass
@@ -174,7 +174,7 @@ struct JournalOptions {
   std::shared_ptr<LogSink> log_sink;     // null: NullLogSink()
   // The first write or sync failed: the directory is offline until the next start. Called once, on the journal's
   // thread, without a lock held; must not wait for the journal. May be null.
-  std::function<void(absl::Status)> on_out_of_service;
+  std::function<void(absl::Status)> on_offline;
   // A partition's damaged ranges have changed, because damage was found or has turned out to be gone. Called on one of
   // the journal's threads, without a lock held; must not wait for the journal. May be null.
   std::function<void(PartitionKey)> on_damage;
@@ -216,14 +216,14 @@ class Journal {
   virtual void StartEpoch(PartitionKey key, Epoch epoch, Done done) = 0;
   // Advances the log start offset; the high watermark rises with it. For retention, DeleteRecords and a leader's start.
   // Below the present start: nothing happens. Above the end: kInvalidArgument, see Reset.
-  virtual void RaiseStart(PartitionKey key, Offset start, Done done) = 0;
+  virtual void AdvanceLogStart(PartitionKey key, Offset start, Done done) = 0;
   // Removes everything from the new end on, and returns that end: `offset`, or the beginning of the batch or damaged
   // range that holds it. High watermark and epochs go down with it.
   virtual void Truncate(PartitionKey key, Offset offset, OffsetDone done) = 0;
   // Empties the partition: start, high watermark and end become `offset`.
   virtual void Reset(PartitionKey key, Offset offset, Done done) = 0;
   // Stores a producer snapshot of the log up to `offset`, at most 1 MiB. Open returns it with the log.
-  virtual void SaveNote(PartitionKey key, Offset offset, std::string note, Done done) = 0;
+  virtual void SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) = 0;
   virtual void SetBrokerEpoch(int64_t broker_epoch, Done done) = 0;
   // Cheap, to be called at each rise. On disk within a second or so, and with the next append anyway.
   virtual void RaiseWatermark(PartitionKey key, Offset high_watermark) = 0;
@@ -236,9 +236,9 @@ class Journal {
   // nothing to do, or if a truncation cancelled it. Call it periodically.
   virtual void Compact(PartitionKey key, CompactionLimits limits, Done done) = 0;
   // Applies to new segments. Not stored: the caller sets non-default limits again after each start.
-  virtual void SetFileLimits(PartitionKey key, FileLimits limits) = 0;
+  virtual void SetSegmentLimits(PartitionKey key, SegmentLimits limits) = 0;
   // Imports a copy of another broker's segments as the log of a partition that never had a record, all or nothing.
-  virtual void Adopt(PartitionKey key, const CopiedLog& log, Done done) = 0;
+  virtual void Import(PartitionKey key, const CopiedLog& log, Done done) = 0;
 
   // ---- Reading. Whole batches; the first one holds `from`, or is the next one after a gap. At least one batch, then
   // as many as fit into `max_bytes`; none at the end. ----
@@ -259,9 +259,9 @@ class Journal {
 
   // ---- Back pressure ----
   // False: stop reading from producers and leaders; nothing fails meanwhile.
-  [[nodiscard]] virtual bool HasRoom() const = 0;
+  [[nodiscard]] virtual bool HasQueueSpace() const = 0;
   // Runs `ready` once there is space again (soon, if there is some now).
-  virtual void WhenRoom(Task ready) = 0;
+  virtual void WhenQueueSpace(Task ready) = 0;
   // Call it before offsets are given to new batches. OK, kDiskFull, or why the directory is offline.
   [[nodiscard]] virtual absl::Status CheckAppend() const = 0;
 

@@ -29,7 +29,7 @@ inline constexpr absl::string_view kPartitionMetadataName = "partition.metadata"
 inline constexpr absl::string_view kLogSuffix = ".log";
 inline constexpr absl::string_view kIndexSuffix = ".index";
 inline constexpr absl::string_view kTimeIndexSuffix = ".timeindex";
-inline constexpr absl::string_view kNoteSuffix = ".note";
+inline constexpr absl::string_view kProducerSnapshotSuffix = ".note";
 
 std::string JoinPath(absl::string_view directory, absl::string_view name);
 

@@ -48,7 +48,7 @@ class Import {
     if (status.ok()) status = FindPartition();
     if (status.ok()) status = OpenRecords();
     if (status.ok()) status = CheckPlaces();
-    if (status.ok()) status = CopyAndAdopt();
+    if (status.ok()) status = CopyAndImport();
     if (!status.ok()) return status;
     return result_;
   }
@@ -58,7 +58,7 @@ class Import {
   absl::Status FindPartition();
   absl::Status OpenRecords();
   absl::Status CheckPlaces();
-  absl::Status CopyAndAdopt();
+  absl::Status CopyAndImport();
   absl::Status CheckRoom() const;
 
   NodeOptions options_;
@@ -158,7 +158,7 @@ absl::Status Import::CheckRoom() const {
                                 records_.path, " has ", *free, " free"));
 }
 
-absl::Status Import::CopyAndAdopt() {
+absl::Status Import::CopyAndImport() {
   if (absl::Status room = CheckRoom(); !room.ok()) return room;
   partition::Producers producers;
   journal::LogCopy job;
@@ -177,7 +177,7 @@ absl::Status Import::CopyAndAdopt() {
   journal::Journal* journal = records_.journal.get();
   absl::Status status = copy.status();
   if (status.ok()) status = Wait([&](auto done) { journal->Create(key_, import_.topic, std::move(done)); });
-  if (status.ok()) status = Wait([&](auto done) { journal->Adopt(key_, *copy, std::move(done)); });
+  if (status.ok()) status = Wait([&](auto done) { journal->Import(key_, *copy, std::move(done)); });
   if (!status.ok()) {
     journal::RemoveCopy(import_.files, records_.path).IgnoreError();
     return status;
@@ -185,9 +185,9 @@ absl::Status Import::CopyAndAdopt() {
   // Idempotent producers that were active a moment ago may continue here.
   producers.Expire(absl::ToUnixMillis(SystemClock()->WallNow()),
                    absl::ToInt64Milliseconds(options_.broker.producer_id_expiration));
-  const std::string note = producers.Encode(journal::kNoteBytesMax);
-  if (note.size() <= journal::kNoteBytesMax) {  // if it is too large, the first use replays the log instead
-    status = Wait([&](auto done) { journal->SaveNote(key_, copy->end, note, std::move(done)); });
+  const std::string note = producers.Encode(journal::kProducerSnapshotBytesMax);
+  if (note.size() <= journal::kProducerSnapshotBytesMax) {  // if it is too large, the first use replays the log instead
+    status = Wait([&](auto done) { journal->SaveProducerSnapshot(key_, copy->end, note, std::move(done)); });
     if (!status.ok()) return status;
   }
   // The directory still has all that the broker ever acknowledged.

@@ -38,7 +38,7 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
   journal.executors = environment.executors;
   journal.clock = environment.clock;
   journal.log_sink = environment.log_sink;
-  journal.on_out_of_service = environment.on_out_of_service;
+  journal.on_offline = environment.on_offline;
   journal.on_damage = environment.on_damage;
   absl::StatusOr<std::unique_ptr<journal::Journal>> opened = journal::Journal::Open(std::move(journal));
   if (!opened.ok()) return opened.status();

@@ -35,7 +35,7 @@ struct RecordsEnvironment {
   ExecutorFactory* executors = nullptr;
   Clock* clock = nullptr;
   std::shared_ptr<LogSink> log_sink;
-  std::function<void(absl::Status)> on_out_of_service = {};   // as the journal's
+  std::function<void(absl::Status)> on_offline = {};          // as the journal's
   std::function<void(journal::PartitionKey)> on_damage = {};  // likewise
 };
 

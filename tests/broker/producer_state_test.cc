@@ -83,8 +83,9 @@ TEST_CASE("a producer goes on when retention took the batches behind the snapsho
   for (int i = 0; i < 15; ++i) REQUIRE(broker.SendNow("orders", BatchOfProducer(7, i, 100'000)).error_code == 0);
   broker.Crash();
   broker.Start();
-  REQUIRE(broker.machine.Call([&](auto done) { broker.machine.journal->RaiseStart(key, Offset(15), std::move(done)); })
-              .ok());
+  REQUIRE(
+      broker.machine.Call([&](auto done) { broker.machine.journal->AdvanceLogStart(key, Offset(15), std::move(done)); })
+          .ok());
   CHECK(broker.SendNow("orders", BatchOfProducer(7, 0)).error_code == wire::kOutOfOrderSequenceNumber);
   CHECK(broker.SendNow("orders", BatchOfProducer(7, 15)).base_offset == 15);
   CHECK(broker.SendNow("orders", BatchOfProducer(7, 17)).error_code == wire::kOutOfOrderSequenceNumber);
@@ -133,8 +134,8 @@ TEST_CASE("a full table of producers fits into a snapshot", "[producer_state]") 
     for (int64_t id = 0; id < kCount; ++id)
       table.Observe(batch(id, round), 1'700'000'000'000 + id * 7919 % kCount * 1700);
   }
-  const std::string snapshot = table.Encode(journal::kNoteBytesMax);
-  CHECK(snapshot.size() <= journal::kNoteBytesMax);
+  const std::string snapshot = table.Encode(journal::kProducerSnapshotBytesMax);
+  CHECK(snapshot.size() <= journal::kProducerSnapshotBytesMax);
   const absl::StatusOr<Producers> restored = Producers::Decode(snapshot);
   REQUIRE(restored.ok());
   int64_t known = 0;

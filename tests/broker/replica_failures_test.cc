@@ -134,7 +134,7 @@ TEST_CASE("the readers of a sole replica get from a gap past the damage behind i
   const auto path = [](int base) { return absl::StrFormat("/data/orders-0/%020d.log", base); };
   REQUIRE(broker.machine.Start().ok());
   REQUIRE(broker.machine.Create(key).ok());
-  broker.machine.journal->SetFileLimits(key, {.segment_bytes = 1});
+  broker.machine.journal->SetSegmentLimits(key, {.segment_bytes = 1});
   for (const int base : {0, 5, 10, 12}) {  // as compaction leaves them
     REQUIRE(broker.machine.Append(key, journal::MakeBatch(base, 0, 1, 1, 1000 + base), base + 1).ok());
   }

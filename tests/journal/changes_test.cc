@@ -87,7 +87,7 @@ TEST_CASE("What lies below a raised start doesn't come back", "[journal]") {
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
   const std::vector<std::string> batches = AppendFive(&machine, Key(0));
   const auto raise = [&](int64_t to) {
-    return machine.Call([&](auto done) { machine.journal->RaiseStart(Key(0), Offset(to), std::move(done)); });
+    return machine.Call([&](auto done) { machine.journal->AdvanceLogStart(Key(0), Offset(to), std::move(done)); });
   };
   REQUIRE(raise(7) == absl::OkStatus());
   REQUIRE(raise(2) == absl::OkStatus());  // nothing happens
@@ -137,13 +137,14 @@ TEST_CASE("A truncation to the high watermark finds a note near it", "[journal]"
   REQUIRE(machine.Create(Key(0)).ok());
   for (int64_t offset = 0; offset < 30; ++offset) {
     REQUIRE(machine.Append(Key(0), MakeBatch(offset, 1, 1, 10), std::max<int64_t>(offset - 5, 0)).ok());
-    REQUIRE(
-        machine
-            .Call([&](auto done) { machine.journal->SaveNote(Key(0), Offset(offset + 1), "state", std::move(done)); })
-            .ok());
+    REQUIRE(machine
+                .Call([&](auto done) {
+                  machine.journal->SaveProducerSnapshot(Key(0), Offset(offset + 1), "state", std::move(done));
+                })
+                .ok());
   }
   REQUIRE(machine.Truncate(Key(0), 24).ok());
-  CHECK(machine.Open(Key(0)).value().note_offset >= Offset(18));
+  CHECK(machine.Open(Key(0)).value().snapshot_offset >= Offset(18));
 }
 
 TEST_CASE("The newest note at or below the end comes back with the log", "[journal]") {
@@ -152,9 +153,10 @@ TEST_CASE("The newest note at or below the end comes back with the log", "[journ
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
   AppendFive(&machine, Key(0));
-  const auto save = [&](int64_t offset, std::string note) {
-    return machine.Call(
-        [&](auto done) { machine.journal->SaveNote(Key(0), Offset(offset), std::move(note), std::move(done)); });
+  const auto save = [&](int64_t offset, std::string snapshot) {
+    return machine.Call([&](auto done) {
+      machine.journal->SaveProducerSnapshot(Key(0), Offset(offset), std::move(snapshot), std::move(done));
+    });
   };
   REQUIRE(save(6, "six") == absl::OkStatus());
   REQUIRE(save(15, "fifteen") == absl::OkStatus());
@@ -163,11 +165,11 @@ TEST_CASE("The newest note at or below the end comes back with the log", "[journ
   if (settled) machine.Settle();
   machine.Stop();
   REQUIRE(machine.Start() == absl::OkStatus());
-  CHECK(machine.Open(Key(0)).value().note == "fifteen");
+  CHECK(machine.Open(Key(0)).value().snapshot == "fifteen");
   REQUIRE(machine.Truncate(Key(0), 12).value() == Offset(12));
   const PartitionState state = machine.Open(Key(0)).value();
-  CHECK(state.note == "six");
-  CHECK(state.note_offset == Offset(6));
+  CHECK(state.snapshot == "six");
+  CHECK(state.snapshot_offset == Offset(6));
 }
 
 TEST_CASE("Retention drops whole files from the beginning, below the high watermark", "[journal]") {
@@ -175,9 +177,9 @@ TEST_CASE("Retention drops whole files from the beginning, below the high waterm
   machine.clock.JumpWall(absl::FromUnixMillis(1'700'000'000'000) - machine.clock.WallNow());
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
-  FileLimits limits;
+  SegmentLimits limits;
   limits.segment_bytes = 3000;
-  machine.journal->SetFileLimits(Key(0), limits);
+  machine.journal->SetSegmentLimits(Key(0), limits);
   for (int i = 0; i < 10; ++i) {
     const int64_t timestamp = 1'700'000'000'000 - absl::ToInt64Milliseconds(absl::Hours(10 - i));
     REQUIRE(machine.Append(Key(0), MakeBatch(i, 1, 1, 2000, timestamp), i < 8 ? i + 1 : 8) == absl::OkStatus());

@@ -56,10 +56,10 @@ class Compacted {
     machine.clock.JumpWall(absl::FromUnixMillis(kNow) - machine.clock.WallNow());
     REQUIRE(machine.Start() == absl::OkStatus());
     REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
-    FileLimits files;
+    SegmentLimits files;
     files.segment_bytes = 5000;
     files.index_interval_bytes = 500;
-    machine.journal->SetFileLimits(Key(0), files);
+    machine.journal->SetSegmentLimits(Key(0), files);
     limits.min_dirty_ratio = 0;
   }
 
@@ -105,7 +105,7 @@ TEST_CASE("The scrubber takes nothing that a compaction replaces under it for da
   log.machine.options.scrub_bytes_per_second = 40'000;  // a segment stays open for some seconds
   log.machine.Stop();
   REQUIRE(log.machine.Start() == absl::OkStatus());
-  log.machine.journal->SetFileLimits(Key(0), {.segment_bytes = 20'000, .index_interval_bytes = 500});
+  log.machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 20'000, .index_interval_bytes = 500});
   log.Append({}, {{kNow, "kept", std::string(200, 'k')}});
   for (int i = 0; i < 100; ++i) log.Append({}, {{kNow, absl::StrCat("key ", i % 7), std::string(1000 + i, 'v')}});
   log.Roll();
@@ -137,9 +137,9 @@ TEST_CASE("The scrubber takes nothing that a compaction replaces under it for da
 
 TEST_CASE("Files that were small because of their index lose nothing when they become one", "[journal]") {
   Compacted log;
-  FileLimits files;
+  SegmentLimits files;
   files.index_interval_bytes = 0;  // an entry for each batch: the index is full after 1.3 MB
-  log.machine.journal->SetFileLimits(Key(0), files);
+  log.machine.journal->SetSegmentLimits(Key(0), files);
   constexpr int kBatches = 45;
   for (int i = 0; i < kBatches; ++i) {
     log.Append({}, {{kNow, absl::StrCat("key ", i), std::string(100'000, 'v')}});
@@ -193,9 +193,9 @@ TEST_CASE("A table read from the log is the same after any number of compactions
       log.machine.Stop();
       REQUIRE(log.machine.Start() == absl::OkStatus());
       CHECK(log.Records() == left);
-      FileLimits files;
+      SegmentLimits files;
       files.segment_bytes = 5000;
-      log.machine.journal->SetFileLimits(Key(0), files);
+      log.machine.journal->SetSegmentLimits(Key(0), files);
     }
   }
 }

@@ -19,7 +19,7 @@ void ModelPartition::StartEpoch(int32_t epoch, int64_t offset) {
   epochs.push_back({Epoch(epoch), Offset(offset)});
 }
 
-void ModelPartition::RaiseStart(int64_t offset) {
+void ModelPartition::AdvanceLogStart(int64_t offset) {
   if (offset <= start) return;
   start = offset;
   std::erase_if(batches, [&](const ModelBatch& batch) { return batch.next <= start; });
@@ -48,9 +48,9 @@ int64_t ModelPartition::Truncate(int64_t offset) {
   }
   std::erase_if(batches, [&](const ModelBatch& batch) { return batch.base >= offset; });
   std::erase_if(epochs, [&](const EpochStart& one) { return one.start.value() >= offset; });
-  const auto gone = notes.upper_bound(offset);
-  if (gone != notes.end()) newest_note_kept = false;
-  notes.erase(gone, notes.end());
+  const auto gone = snapshots.upper_bound(offset);
+  if (gone != snapshots.end()) newest_snapshot_kept = false;
+  snapshots.erase(gone, snapshots.end());
   end = offset;
   return offset;
 }
@@ -82,13 +82,13 @@ std::string Difference(const ModelPartition& model, const PartitionState& found,
   if (model.Bytes() != bytes) {
     absl::StrAppend(&out, "batches differ (", bytes.size(), " bytes, should be ", model.Bytes().size(), "); ");
   }
-  const bool noted = found.note_offset != kNoOffset;
-  const auto note = model.notes.find(found.note_offset.value());
-  if (noted && (note == model.notes.end() || note->second != found.note)) {
-    absl::StrAppend(&out, "the note at ", found.note_offset.value(), " isn't one that was saved; ");
+  const bool snapshot_offset = found.snapshot_offset != kNoOffset;
+  const auto snapshot = model.snapshots.find(found.snapshot_offset.value());
+  if (snapshot_offset && (snapshot == model.snapshots.end() || snapshot->second != found.snapshot)) {
+    absl::StrAppend(&out, "the note at ", found.snapshot_offset.value(), " isn't one that was saved; ");
   }
-  if (model.newest_note_kept && !model.notes.empty() &&
-      (!noted || found.note_offset.value() != model.notes.rbegin()->first)) {
+  if (model.newest_snapshot_kept && !model.snapshots.empty() &&
+      (!snapshot_offset || found.snapshot_offset.value() != model.snapshots.rbegin()->first)) {
     absl::StrAppend(&out, "the newest note is missing; ");
   }
   return out;

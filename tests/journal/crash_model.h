@@ -25,12 +25,12 @@ struct ModelPartition {
   int64_t end = 0;
   std::vector<ModelBatch> batches;
   std::vector<EpochStart> epochs;
-  std::map<int64_t, std::string> notes;
-  bool newest_note_kept = true;  // a truncation may go back to where only some are kept
+  std::map<int64_t, std::string> snapshots;
+  bool newest_snapshot_kept = true;  // a truncation may go back to where only some are kept
 
   void Append(const ModelBatch& batch);
   void StartEpoch(int32_t epoch, int64_t offset);
-  void RaiseStart(int64_t offset);
+  void AdvanceLogStart(int64_t offset);
   int64_t Truncate(int64_t offset);  // the end that results
   void Reset(int64_t offset);
   [[nodiscard]] std::string Bytes() const;  // of all batches from the start on

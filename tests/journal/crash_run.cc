@@ -68,7 +68,7 @@ std::string CrashRun::Run() {
     disk_.Restart(fate == 0 ? Survival::kAll : fate == 1 ? Survival::kNone : Survival::kRandom);
     if (Below(8) == 0) SpoilNewestCatalog();
   }
-  if (error_.empty() && options_.rot) LiveWithRot();
+  if (error_.empty() && options_.corruption) LiveWithCorruption();
   return error_;
 }
 
@@ -120,7 +120,7 @@ std::vector<std::string> CrashRun::AllFiles() {
   return found;
 }
 
-void CrashRun::LiveWithRot() {
+void CrashRun::LiveWithCorruption() {
   if (const absl::Status started = Start(); !started.ok()) return Fail(std::string(started.message()));
   Check();
   Live();
@@ -137,7 +137,7 @@ void CrashRun::LiveWithRot() {
   const std::string& path = files[Below(files.size())];
   const uint64_t bit = Below(8 * disk_.Contents(path).size());
   disk_.FlipBit(path, bit);
-  rotten_ = true;
+  corrupt_ = true;
   answered_ = proven;
   const absl::Status started = Start();
   if (!started.ok() && ReasonOf(started) == Reason::kCorruption) return;
@@ -168,11 +168,11 @@ absl::Status CrashRun::Start() {
   absl::StatusOr<std::unique_ptr<Journal>> opened = Journal::Open(options);
   if (!opened.ok()) return opened.status();
   journal_ = *std::move(opened);
-  FileLimits limits;
+  SegmentLimits limits;
   limits.segment_bytes = 20'000;
   limits.index_interval_bytes = 2000;
   for (int p = 0; p < kCrashPartitions; ++p) {
-    for (uint64_t topic : {1, 2}) journal_->SetFileLimits(PartitionKey{Uuid(0, topic), p}, limits);
+    for (uint64_t topic : {1, 2}) journal_->SetSegmentLimits(PartitionKey{Uuid(0, topic), p}, limits);
   }
   return absl::OkStatus();
 }
@@ -216,7 +216,7 @@ void CrashRun::Advance() {
 }
 
 void CrashRun::Act() {
-  if (!journal_->HasRoom()) {
+  if (!journal_->HasQueueSpace()) {
     executor_.RunFor(absl::Seconds(1));
     return;
   }
@@ -254,7 +254,7 @@ void CrashRun::Append() {
       ModelPartition& partition = Next()[key];
       for (uint64_t i = 1 + Below(2); i > 0; --i) {
         // An offset that rots and stays in a gap goes unnoticed.
-        const int64_t gap = !options_.rot && Below(8) == 0 ? static_cast<int64_t>(Below(5)) : 0;
+        const int64_t gap = !options_.corruption && Below(8) == 0 ? static_cast<int64_t>(Below(5)) : 0;
         const int records = 1 + static_cast<int>(Below(3));
         const std::string value(Below(Below(10) == 0 ? 9000 : 700), static_cast<char>('a' + Below(26)));
         ModelBatch batch;
@@ -287,8 +287,8 @@ void CrashRun::Change(const PartitionKey& key) {
       Next()[key].StartEpoch(++epoch_, now.end);
       return journal_->StartEpoch(key, Epoch(epoch_), Answered());
     case 1:
-      Next()[key].RaiseStart(inside);
-      return journal_->RaiseStart(key, Offset(inside), Answered());
+      Next()[key].AdvanceLogStart(inside);
+      return journal_->AdvanceLogStart(key, Offset(inside), Answered());
     case 2: {
       if (Below(3) != 0) return;
       const int64_t offset = static_cast<int64_t>(Below(1000));
@@ -296,12 +296,12 @@ void CrashRun::Change(const PartitionKey& key) {
       return journal_->Reset(key, Offset(offset), Answered());
     }
     case 3: {
-      const std::string note(Below(3000), static_cast<char>('A' + Below(26)));
+      const std::string snapshot(Below(3000), static_cast<char>('A' + Below(26)));
       ModelPartition& next = Next()[key];
-      next.notes.erase(next.notes.lower_bound(next.end), next.notes.end());
-      next.notes[next.end] = note;
-      next.newest_note_kept = true;
-      return journal_->SaveNote(key, Offset(next.end), note, Answered());
+      next.snapshots.erase(next.snapshots.lower_bound(next.end), next.snapshots.end());
+      next.snapshots[next.end] = snapshot;
+      next.newest_snapshot_kept = true;
+      return journal_->SaveProducerSnapshot(key, Offset(next.end), snapshot, Answered());
     }
     default:
       journal_->RaiseWatermark(key, Offset(inside));
@@ -397,13 +397,13 @@ std::string CrashRun::CompareWith(const ModelState& model) {
     journal_->Open(one.key, [&](auto answer) { state = std::move(answer); });
     executor_.RunUntilIdle();
     if (!state->ok()) return absl::StrCat(name, state->status().message());
-    if (rotten_ && !(*state)->damage.empty()) continue;
+    if (corrupt_ && !(*state)->damage.empty()) continue;
     if (!(*state)->damage.empty()) return absl::StrCat(name, (*state)->damage);
     const absl::StatusOr<std::string> bytes = ReadAll(one.key, (*state)->start.value());
-    if (rotten_ && ReasonOf(bytes.status()) == Reason::kCorruption) continue;
+    if (corrupt_ && ReasonOf(bytes.status()) == Reason::kCorruption) continue;
     if (!bytes.ok()) return absl::StrCat(name, bytes.status().message());
     ModelPartition partition = expected->second;
-    if (rotten_) partition.newest_note_kept = false;  // one that rotted is done without
+    if (corrupt_) partition.newest_snapshot_kept = false;  // one that rotted is done without
     const std::string difference = Difference(partition, **state, *bytes);
     if (!difference.empty()) return name + difference;
   }

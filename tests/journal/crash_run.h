@@ -26,7 +26,7 @@ class CrashRun {
     int crashes = 12;
     FlushMode flush = FlushMode::kJournal;
     bool process_dies_only = false;  // the machine goes on: nothing that was written is lost
-    bool rot = false;                // at the end a bit flips somewhere
+    bool corruption = false;         // at the end a bit flips somewhere
   };
   CrashRun(uint64_t seed, Options options);
   ~CrashRun();
@@ -59,7 +59,7 @@ class CrashRun {
 
   // ---- What rots ----
   void SpoilNewestCatalog();  // if there is another one
-  void LiveWithRot();
+  void LiveWithCorruption();
   std::vector<std::string> AllFiles();
 
   void Stop();
@@ -83,7 +83,7 @@ class CrashRun {
   uint64_t crashes_ = 0;
   uint64_t answers_ = 0;
   int32_t epoch_ = 1;
-  bool rotten_ = false;  // a partition may say that it is damaged
+  bool corrupt_ = false;  // a partition may say that it is damaged
   std::string error_;
 };
 

@@ -37,7 +37,7 @@ TEST_CASE("Without a flush, a power failure leaves a beginning", "[journal]") {
 }
 
 TEST_CASE("A bit that flips is reported, or it hits what was never answered", "[journal]") {
-  RunAll(Seeds(60), {.crashes = 3, .rot = true});
+  RunAll(Seeds(60), {.crashes = 3, .corruption = true});
 }
 
 }  // namespace

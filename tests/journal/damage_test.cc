@@ -46,9 +46,9 @@ struct Log {
 void CheckOnlyThird(Machine* machine, const Log& log, const Place& place) {
   CHECK(machine->Read(Key(0), 0, 1 << 20).value().size() >= 1);
   CHECK(machine->ReadAll(Key(0), 3).value() == log.batches[3] + log.batches[4]);
-  const absl::Status rotten = machine->Read(Key(0), 2, 1 << 20).status();
-  CHECK(ReasonOf(rotten) == Reason::kCorruption);
-  CHECK(absl::StrContains(rotten.message(), Named(place)));
+  const absl::Status corrupt = machine->Read(Key(0), 2, 1 << 20).status();
+  CHECK(ReasonOf(corrupt) == Reason::kCorruption);
+  CHECK(absl::StrContains(corrupt.message(), Named(place)));
   CHECK(absl::StrContains(machine->Open(Key(0)).value().damage, Named(place)));
   CHECK(machine->journal->Partitions()[0].damaged);
   CHECK(machine->Append(Key(0), MakeBatch(5, 1, 1, 10)) == absl::OkStatus());
@@ -105,9 +105,9 @@ TEST_CASE("Whichever byte of a batch's header rots in a partition's file, it isn
     machine.files.FlipBit(place.path, bit);
     REQUIRE(machine.Start() == absl::OkStatus());
     CHECK(machine.ReadAll(Key(0), 0, 1).status().message() == machine.Read(Key(0), 2, 1 << 20).status().message());
-    const absl::Status rotten = machine.Read(Key(0), 2, 1 << 20).status();
-    CHECK(ReasonOf(rotten) == Reason::kCorruption);
-    CHECK(absl::StrContains(rotten.message(), place.path));
+    const absl::Status corrupt = machine.Read(Key(0), 2, 1 << 20).status();
+    CHECK(ReasonOf(corrupt) == Reason::kCorruption);
+    CHECK(absl::StrContains(corrupt.message(), place.path));
     CHECK(Join(machine.Read(Key(0), 0, 1 << 20).value()) == log.batches[0] + log.batches[1]);
     const bool length_is_right = byte < 8 || byte >= 12;
     if (length_is_right && byte != 16) CHECK(machine.ReadAll(Key(0), 3).value() == log.batches[3] + log.batches[4]);
@@ -364,7 +364,7 @@ TEST_CASE("A flipped bit in partition.metadata doesn't make the directory anothe
 TEST_CASE("A data directory that is removed under a running journal goes out of service", "[journal]") {
   absl::Status reported;
   Machine machine;
-  machine.options.on_out_of_service = [&](const absl::Status& status) { reported = status; };
+  machine.options.on_offline = [&](const absl::Status& status) { reported = status; };
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
   machine.RunFor(absl::Seconds(3));

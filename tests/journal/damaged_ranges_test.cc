@@ -28,7 +28,7 @@ struct SettledLog {
     machine.options.tail_bytes = 0;
     machine.options.scrub_bytes_per_second = scrub_bytes_per_second;
     machine.options.on_damage = [this](PartitionKey /*key*/) { ++reports; };
-    machine.options.on_out_of_service = [](const absl::Status& status) { FAIL_CHECK(status.message()); };
+    machine.options.on_offline = [](const absl::Status& status) { FAIL_CHECK(status.message()); };
     Restart();
     REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
     for (int i = 0; i < kBatches; ++i) REQUIRE(machine.Append(Key(0), Batch(i), i + 1) == absl::OkStatus());
@@ -48,7 +48,7 @@ struct SettledLog {
   void Restart() {
     machine.Stop();
     REQUIRE(machine.Start() == absl::OkStatus());
-    machine.journal->SetFileLimits(Key(0), {.segment_bytes = 10 * Batch(0).size()});
+    machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 10 * Batch(0).size()});
   }
   void Flip(int offset, uint64_t byte, int bit = 0) {
     machine.files.FlipBit(PathOf(offset), 8 * (offset % 10 * Batch(0).size() + byte) + bit);
@@ -168,7 +168,7 @@ TEST_CASE("Appends go on when segments are removed or shortened", "[journal]") {
 TEST_CASE("A data directory that is removed as a whole goes offline", "[journal]") {
   SettledLog log;
   bool is_offline = false;
-  log.machine.options.on_out_of_service = [&](const absl::Status& /*status*/) { is_offline = true; };
+  log.machine.options.on_offline = [&](const absl::Status& /*status*/) { is_offline = true; };
   log.Restart();
   REQUIRE(log.machine.Append(Key(0), SettledLog::Batch(30)) == absl::OkStatus());
   log.machine.RunFor(absl::Seconds(30));
@@ -215,7 +215,7 @@ TEST_CASE("Known damage outlives a crash, and goes with its offsets", "[journal]
     CHECK(log.Refused().empty());
   }
   SECTION("a new start") {
-    REQUIRE(log.machine.Call([&](auto done) { journal.RaiseStart(Key(0), Offset(20), std::move(done)); }).ok());
+    REQUIRE(log.machine.Call([&](auto done) { journal.AdvanceLogStart(Key(0), Offset(20), std::move(done)); }).ok());
   }
   SECTION("a reset") {
     REQUIRE(log.machine.Call([&](auto done) { journal.Reset(Key(0), Offset(0), std::move(done)); }).ok());

@@ -68,9 +68,9 @@ TEST_CASE("catalog, version 1", "[journal]") {
     log.end = Offset(15);
     log.sweep = true;
     log.epochs = {{Epoch(5), Offset(10)}};
-    log.files = {{Offset(10), 700, 1'700'000'000'000, 1'700'000'000'009, Offset(13)}};
+    log.segments = {{Offset(10), 700, 1'700'000'000'000, 1'700'000'000'009, Offset(13)}};
     log.runs = {{12352, 70, Offset(14), Offset(14)}};
-    log.notes = {{Offset(14), 0, 25}};
+    log.snapshots = {{Offset(14), 0, 25}};
   });
   testing::SimFileSystem files;
   REQUIRE(files.CreateDirectories(kPath).ok());
@@ -86,9 +86,9 @@ TEST_CASE("catalog, version 1", "[journal]") {
   const PartitionLog& log = read.partitions.at(Key(3));
   CHECK(log.as_of == 12424);
   CHECK(log.end == Offset(15));
-  CHECK(log.files.at(0).max_timestamp_offset == Offset(13));
+  CHECK(log.segments.at(0).max_timestamp_offset == Offset(13));
   CHECK(log.runs.at(0).bytes == 70);
-  CHECK(log.notes.at(0).bytes == 25);
+  CHECK(log.snapshots.at(0).bytes == 25);
 }
 
 TEST_CASE("A catalog of a later release is refused, and nothing is changed", "[journal]") {

@@ -25,7 +25,8 @@ TEST_CASE("A partition's entry in the catalog notices disorder with the next bat
   CHECK(notices("log.high_watermark <=", [](PartitionLog& log) { log.high_watermark = Offset(21); }));
   CHECK(notices("log.cleaned_to <=", [](PartitionLog& log) { log.cleaned_to = Offset(21); }));
   CHECK(notices("log.epochs.back().start <=", [](PartitionLog& log) { log.epochs.push_back({Epoch(1), Offset(21)}); }));
-  CHECK(notices("log.files.back().base <=", [](PartitionLog& log) { log.files.push_back(LogFile{Offset(5)}); }));
+  CHECK(
+      notices("log.segments.back().base <=", [](PartitionLog& log) { log.segments.push_back(LogSegment{Offset(5)}); }));
   CHECK(notices("position > runs.back()", [](PartitionLog& log) { log.runs.back().position = 8192; }));
   CHECK(Breaks("batches.first <= batches.last", [] { PartitionLog().Append(Between(5, 4), 4096, Offset(0)); }));
 }
@@ -37,7 +38,7 @@ TEST_CASE("The tail takes batches and calls in their order only", "[journal]") {
   tail.Append(key, partition, {Offset(0), Offset(9), 2, {}});
   CHECK(Breaks("entry.first >= partition->end", [&] { tail.Append(key, partition, {Offset(9), Offset(9), 3, {}}); }));
   CHECK(Breaks("entry.call >=", [&] { tail.Append(key, partition, {Offset(10), Offset(10), 1, {}}); }));
-  CHECK(Breaks("end <= partition->end", [&] { tail.Cut(partition, Offset(12)); }));
+  CHECK(Breaks("end <= partition->end", [&] { tail.Truncate(partition, Offset(12)); }));
 }
 
 }  // namespace

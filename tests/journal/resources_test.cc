@@ -14,8 +14,8 @@ namespace quorate::journal {
 namespace {
 
 void AppendWhenRoom(Machine* machine, const std::string& batch) {
-  for (int i = 0; i < 100 && !machine->journal->HasRoom(); ++i) machine->RunFor(absl::Milliseconds(100));
-  REQUIRE(machine->journal->HasRoom());
+  for (int i = 0; i < 100 && !machine->journal->HasQueueSpace(); ++i) machine->RunFor(absl::Milliseconds(100));
+  REQUIRE(machine->journal->HasQueueSpace());
   REQUIRE(machine->Append(Key(0), batch) == absl::OkStatus());
 }
 
@@ -54,7 +54,7 @@ TEST_CASE("Whichever open fails for lack of descriptors, inodes or quota, all go
     INFO("errno " << error << " from call " << failing);
     Machine machine;
     machine.options.scrub_bytes_per_second = 0;
-    machine.options.on_out_of_service = [](const absl::Status& status) { FAIL_CHECK(status.message()); };
+    machine.options.on_offline = [](const absl::Status& status) { FAIL_CHECK(status.message()); };
     REQUIRE(machine.Start() == absl::OkStatus());
     seen = 0;
     machine.files.SetHook([&](const testing::FileCallInfo& call) {
@@ -134,7 +134,7 @@ TEST_CASE("Records are refused, not held, while a full journal can't settle", "[
     machine.RunFor(absl::Seconds(1));
   }
   CHECK(ReasonOf(machine.journal->CheckAppend()) == Reason::kDiskFull);
-  CHECK(machine.journal->HasRoom());
+  CHECK(machine.journal->HasQueueSpace());
   machine.files.SetHook(nullptr);
   machine.RunFor(absl::Seconds(3));
   CHECK(machine.journal->CheckAppend() == absl::OkStatus());

@@ -83,11 +83,11 @@ TEST_CASE("However many partitions are written and read, only so many of their f
   machine.options.journal_bytes = 8u << 20;
   REQUIRE(machine.Start() == absl::OkStatus());
   constexpr int kPartitions = 100;
-  FileLimits limits;
+  SegmentLimits limits;
   limits.segment_bytes = 2000;
   for (int p = 0; p < kPartitions; ++p) {
     REQUIRE(machine.Create(Key(p)) == absl::OkStatus());
-    machine.journal->SetFileLimits(Key(p), limits);
+    machine.journal->SetSegmentLimits(Key(p), limits);
   }
   for (int i = 0; i < 5 * kPartitions; ++i) {
     REQUIRE(machine.Append(Key(i % kPartitions), MakeBatch(i / kPartitions, 1, 1, 1500)) == absl::OkStatus());
@@ -107,10 +107,10 @@ TEST_CASE("The files that readers need stay open", "[journal]") {
   OpenFiles open(6);  // with their indexes
   std::vector<std::weak_ptr<File>> handles;
   for (int i = 0; i < 10; ++i) {
-    OpenLog log;
+    OpenSegmentFiles log;
     log.file = files.Open(absl::StrCat("/", i), OpenMode::kOpenOrCreate).value();
     handles.push_back(log.file);
-    open.Add(Key(i), Offset(0), std::make_shared<OpenLog>(std::move(log)));
+    open.Add(Key(i), Offset(0), std::make_shared<OpenSegmentFiles>(std::move(log)));
     open.Find(Key(0), Offset(0), 0);  // the one that is used stays
   }
   CHECK(std::count_if(handles.begin(), handles.end(), [](const auto& handle) { return !handle.expired(); }) == 3);

@@ -17,7 +17,7 @@ TEST_CASE("Parts and time indexes say where a time may be", "[journal]") {
   machine.options.journal_bytes = 8u << 20;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
-  machine.journal->SetFileLimits(Key(0), {.segment_bytes = 100'000, .index_interval_bytes = 4096});
+  machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 100'000, .index_interval_bytes = 4096});
   constexpr int kBatches = 1000;
   for (int i = 0; i < kBatches; ++i) {
     REQUIRE(machine.Append(Key(0), MakeBatch(2 * i, 1, 2, 250, kBegin + 1000 * i)) == absl::OkStatus());

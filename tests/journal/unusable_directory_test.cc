@@ -17,7 +17,7 @@ struct TwoPartitions {
   TwoPartitions() {
     machine.options.tail_bytes = 0;
     machine.options.scrub_bytes_per_second = 0;
-    machine.options.on_out_of_service = [](const absl::Status& status) { FAIL_CHECK(status.message()); };
+    machine.options.on_offline = [](const absl::Status& status) { FAIL_CHECK(status.message()); };
     REQUIRE(machine.Start() == absl::OkStatus());
     for (int p = 0; p < 2; ++p) REQUIRE(machine.Create(Key(p)) == absl::OkStatus());
   }
@@ -32,8 +32,8 @@ struct TwoPartitions {
     });
   }
   absl::Status Append(int partition, size_t bytes) {
-    for (int i = 0; i < 100 && !machine.journal->HasRoom(); ++i) machine.RunFor(absl::Milliseconds(100));
-    REQUIRE(machine.journal->HasRoom());
+    for (int i = 0; i < 100 && !machine.journal->HasQueueSpace(); ++i) machine.RunFor(absl::Milliseconds(100));
+    REQUIRE(machine.journal->HasQueueSpace());
     const std::string batch = MakeBatch(ends[partition], 1, 1, bytes);
     absl::Status status = machine.Append(Key(partition), batch);
     if (!status.ok()) return status;
@@ -101,7 +101,7 @@ TEST_CASE("Records are refused, not held, while unusable directories fill the jo
                                 [](const absl::Status& status) { CHECK(status == absl::OkStatus()); });
   }
   two.machine.RunFor(absl::Seconds(20));
-  CHECK(two.machine.journal->HasRoom());
+  CHECK(two.machine.journal->HasQueueSpace());
   CHECK(ReasonOf(two.machine.journal->CheckAppendTo(Key(1))) == Reason::kDiskFull);
   two.machine.files.SetHook(nullptr);
   two.machine.RunFor(absl::Seconds(20));

@@ -346,7 +346,7 @@ void Fetchers::SendDue(NodeId id) {
       const Instant now = context_->clock->Now();
       const Instant when = NextRequestAt(leader);
       if (when > now) return ArmTimer(id, leader, when);
-      if (!context_->journal->HasRoom()) return WaitForSpace();
+      if (!context_->journal->HasQueueSpace()) return WaitForSpace();
       QUORATE_INVARIANT(!leader.sending && leader.in_flight < kInFlightMax, "in_flight=", leader.in_flight);
       request = leader.session.Next(LimitsOf(context_->options));
       request.request->replica_id = context_->options.self.value();
@@ -382,7 +382,7 @@ void Fetchers::ArmTimer(NodeId id, Leader& leader, Instant when) {
 
 void Fetchers::WaitForSpace() {
   waiting_for_space_ = true;
-  context_->journal->WhenRoom([weak = weak_from_this()] {
+  context_->journal->WhenQueueSpace([weak = weak_from_this()] {
     const std::shared_ptr<Fetchers> self = weak.lock();
     if (self == nullptr) return;
     std::vector<NodeId> leaders;

@@ -179,7 +179,7 @@ void ProduceHandler::Produce(const CallContext& context, int16_t version, Produc
   const Instant flush_deadline = std::min(context.deadline, now + context_->options.request_timeout);
   Call call{context.listener,   deadline,         flush_deadline,    version,
             std::move(request), std::move(frame), std::move(respond)};
-  if (!holds_.load(std::memory_order_acquire) && context_->journal->HasRoom()) return Take(std::move(call));
+  if (!holds_.load(std::memory_order_acquire) && context_->journal->HasQueueSpace()) return Take(std::move(call));
   {
     const MutexLock lock(mutex_);
     held_.push_back(std::move(call));
@@ -197,12 +197,12 @@ void ProduceHandler::TakeHeld() {
         holds_.store(false, std::memory_order_release);
         return;
       }
-      if (stopped_ || context_->journal->HasRoom()) {
+      if (stopped_ || context_->journal->HasQueueSpace()) {
         next = std::move(held_.front());
         held_.pop_front();
       }
     }
-    if (!next.has_value()) return context_->journal->WhenRoom([self = shared_from_this()] { self->TakeHeld(); });
+    if (!next.has_value()) return context_->journal->WhenQueueSpace([self = shared_from_this()] { self->TakeHeld(); });
     Take(*std::move(next));
   }
 }

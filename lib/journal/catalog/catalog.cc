@@ -60,13 +60,13 @@ void Catalog::ApplyChange(const FrameHeader& frame, const Change& change) {
   if (log == nullptr) return;
   const uint64_t generation = log->generation;
   const uint64_t bytes_before = log->RunBytes();
-  if (change.type == Change::Type::kTruncate) log->cutting = false;
+  if (change.type == Change::Type::kTruncate) log->truncating = false;
   switch (change.type) {
     case Change::Type::kStartEpoch:
       log->StartEpoch(change.epoch, change.offset);
       break;
-    case Change::Type::kRaiseStart:
-      log->RaiseStart(change.offset);
+    case Change::Type::kAdvanceLogStart:
+      log->AdvanceLogStart(change.offset);
       break;
     case Change::Type::kTruncate:
       log->Truncate(change);
@@ -77,8 +77,8 @@ void Catalog::ApplyChange(const FrameHeader& frame, const Change& change) {
     case Change::Type::kReplace:
       log->Replace(change);
       break;
-    case Change::Type::kAdopt:
-      log->Adopt(change);
+    case Change::Type::kImport:
+      log->Import(change);
       break;
     default:
       break;
@@ -88,10 +88,10 @@ void Catalog::ApplyChange(const FrameHeader& frame, const Change& change) {
   if (log->sweep) Queue(frame.key, log, frame.position);
 }
 
-void Catalog::ApplyNote(const FrameHeader& frame, Offset offset, uint32_t note_bytes) {
+void Catalog::ApplySnapshot(const FrameHeader& frame, Offset offset, uint32_t snapshot_bytes) {
   PartitionLog* log = FindFor(frame);
   if (log == nullptr) return;
-  log->AddNote(Note{offset, frame.position + FrameHeader::kBytes + kNoteHeadBytes, note_bytes});
+  log->AddSnapshot(ProducerSnapshot{offset, frame.position + FrameHeader::kBytes + kSnapshotHeadBytes, snapshot_bytes});
   Queue(frame.key, log, frame.position);
 }
 
@@ -123,10 +123,11 @@ bool Catalog::Replay(const FrameHeader& frame, absl::string_view body) {
       if (change->type == Change::Type::kDamage) ReplayDamage(frame, change->damage);
       return true;
     }
-    case FrameKind::kNote: {
-      if (body.size() < kNoteHeadBytes || body.size() > kNoteHeadBytes + kNoteBytesMax) return false;
-      ApplyNote(frame, Offset(ReadLittleEndian<int64_t>(body.data())),
-                static_cast<uint32_t>(body.size() - kNoteHeadBytes));
+    case FrameKind::kProducerSnapshot: {
+      if (body.size() < kSnapshotHeadBytes || body.size() > kSnapshotHeadBytes + kProducerSnapshotBytesMax)
+        return false;
+      ApplySnapshot(frame, Offset(ReadLittleEndian<int64_t>(body.data())),
+                    static_cast<uint32_t>(body.size() - kSnapshotHeadBytes));
       return true;
     }
     case FrameKind::kWatermarks: {
@@ -148,8 +149,8 @@ void Catalog::QueueAll() {
   unsettled.clear();
   unsettled_bytes = 0;
   for (auto& [key, log] : partitions) {
-    log.roll = log.cut_later = false;
-    for (size_t i = 0; i + 1 < log.files.size(); ++i) log.files[i].complete_at = 0;
+    log.roll = log.truncate_later = false;
+    for (size_t i = 0; i + 1 < log.segments.size(); ++i) log.segments[i].complete_at = 0;
     log.generation = ++generations_;
     unsettled_bytes += log.RunBytes();
     const uint64_t oldest = log.OldestPosition();

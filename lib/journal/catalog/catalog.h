@@ -50,7 +50,7 @@ class Catalog {
   // Each applies the frame at `position`, unless the partition's entry already includes it.
   void ApplyBatches(const FrameHeader& frame, const BatchesSummary& batches);
   void ApplyChange(const FrameHeader& frame, const Change& change);
-  void ApplyNote(const FrameHeader& frame, Offset offset, uint32_t note_bytes);
+  void ApplySnapshot(const FrameHeader& frame, Offset offset, uint32_t snapshot_bytes);
   void ApplyWatermark(uint64_t position, const Watermark& watermark);
   // Applies a frame during recovery. False if its body is malformed.
   bool Replay(const FrameHeader& frame, absl::string_view body);
@@ -95,8 +95,8 @@ class SharedCatalog {
 };
 
 // Bodies of frames that aren't batches.
-inline constexpr size_t kNoteHeadBytes = 8;
-inline constexpr size_t kNoteBytesMax = 1u << 20;
+inline constexpr size_t kSnapshotHeadBytes = 8;
+inline constexpr size_t kProducerSnapshotBytesMax = 1u << 20;
 std::string EncodeWatermarks(const std::vector<Watermark>& watermarks);
 
 // nullopt if the batches aren't whole, or their offsets don't rise.

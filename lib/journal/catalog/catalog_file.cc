@@ -61,7 +61,7 @@ bool TakePartition(ByteReader* reader, PartitionLog* log) {
     const Epoch epoch(reader->Take<int32_t>());
     return EpochStart{epoch, Offset(reader->Take<int64_t>())};
   });
-  TakeList(reader, &log->files, [&] { return TakeLogFile(reader); });
+  TakeList(reader, &log->segments, [&] { return TakeLogSegment(reader); });
   TakeList(reader, &log->runs, [&] {
     Run run;
     run.position = reader->Take<uint64_t>();
@@ -70,12 +70,12 @@ bool TakePartition(ByteReader* reader, PartitionLog* log) {
     run.last = Offset(reader->Take<int64_t>());
     return run;
   });
-  TakeList(reader, &log->notes, [&] {
-    Note note;
-    note.offset = Offset(reader->Take<int64_t>());
-    note.position = reader->Take<uint64_t>();
-    note.bytes = reader->Take<uint32_t>();
-    return note;
+  TakeList(reader, &log->snapshots, [&] {
+    ProducerSnapshot snapshot;
+    snapshot.offset = Offset(reader->Take<int64_t>());
+    snapshot.position = reader->Take<uint64_t>();
+    snapshot.bytes = reader->Take<uint32_t>();
+    return snapshot;
   });
   return reader->ok() && log->start <= log->high_watermark && log->high_watermark <= log->end;
 }
@@ -98,8 +98,8 @@ void AppendPartition(const PartitionKey& key, const PartitionLog& log, uint64_t 
     AppendLittleEndian(epoch.epoch.value(), out);
     AppendLittleEndian(epoch.start.value(), out);
   }
-  AppendLittleEndian(static_cast<uint32_t>(log.files.size()), out);
-  for (const LogFile& file : log.files) AppendLogFile(file, out);
+  AppendLittleEndian(static_cast<uint32_t>(log.segments.size()), out);
+  for (const LogSegment& segment : log.segments) AppendLogSegment(segment, out);
   AppendLittleEndian(static_cast<uint32_t>(log.runs.size()), out);
   for (const Run& run : log.runs) {
     AppendLittleEndian(run.position, out);
@@ -107,11 +107,11 @@ void AppendPartition(const PartitionKey& key, const PartitionLog& log, uint64_t 
     AppendLittleEndian(run.first.value(), out);
     AppendLittleEndian(run.last.value(), out);
   }
-  AppendLittleEndian(static_cast<uint32_t>(log.notes.size()), out);
-  for (const Note& note : log.notes) {
-    AppendLittleEndian(note.offset.value(), out);
-    AppendLittleEndian(note.position, out);
-    AppendLittleEndian(note.bytes, out);
+  AppendLittleEndian(static_cast<uint32_t>(log.snapshots.size()), out);
+  for (const ProducerSnapshot& snapshot : log.snapshots) {
+    AppendLittleEndian(snapshot.offset.value(), out);
+    AppendLittleEndian(snapshot.position, out);
+    AppendLittleEndian(snapshot.bytes, out);
   }
 }
 
@@ -196,8 +196,8 @@ void AddNeeds(const PartitionLog& log, WrittenCatalog* written) {
     return;
   }
   for (const Run& run : log.runs) written->pinned.push_back(run.position);
-  for (const Note& note : log.notes) {
-    if (note.position != 0) written->pinned.push_back(note.position);
+  for (const ProducerSnapshot& snapshot : log.snapshots) {
+    if (snapshot.position != 0) written->pinned.push_back(snapshot.position);
   }
 }
 

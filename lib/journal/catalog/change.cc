@@ -10,17 +10,17 @@ std::string EncodeChange(const Change& change) {
   AppendLittleEndian(static_cast<uint32_t>(change.type), &out);
   AppendLittleEndian(change.epoch.value(), &out);
   AppendLittleEndian(change.offset.value(), &out);
-  AppendLittleEndian(change.file_base.value(), &out);
-  AppendLittleEndian(change.file_bytes, &out);
+  AppendLittleEndian(change.segment_base.value(), &out);
+  AppendLittleEndian(change.segment_bytes, &out);
   AppendLittleEndian(static_cast<uint16_t>(change.topic.size()), &out);
   out.append(change.topic);
   if (change.type == Change::Type::kReplace) {
-    AppendLogFile(change.file, &out);
+    AppendLogSegment(change.segment, &out);
     AppendLittleEndian(change.cleaned_to.value(), &out);
   }
-  if (change.type == Change::Type::kAdopt) {
+  if (change.type == Change::Type::kImport) {
     AppendLittleEndian(change.start.value(), &out);
-    for (const LogFile& file : change.files) AppendLogFile(file, &out);
+    for (const LogSegment& segment : change.segments) AppendLogSegment(segment, &out);
   }
   if (change.type == Change::Type::kDamage) out.append(change.damage);
   return out;
@@ -33,16 +33,16 @@ std::optional<Change> DecodeChange(absl::string_view bytes) {
   change.type = static_cast<Change::Type>(type);
   change.epoch = Epoch(reader.Take<int32_t>());
   change.offset = Offset(reader.Take<int64_t>());
-  change.file_base = Offset(reader.Take<int64_t>());
-  change.file_bytes = reader.Take<uint64_t>();
+  change.segment_base = Offset(reader.Take<int64_t>());
+  change.segment_bytes = reader.Take<uint64_t>();
   change.topic = std::string(reader.TakeString<uint16_t>(limits::kTopicNameBytesMax));
   if (change.type == Change::Type::kReplace) {
-    change.file = TakeLogFile(&reader);
+    change.segment = TakeLogSegment(&reader);
     change.cleaned_to = Offset(reader.Take<int64_t>());
   }
-  if (change.type == Change::Type::kAdopt) {
+  if (change.type == Change::Type::kImport) {
     change.start = Offset(reader.Take<int64_t>());
-    while (reader.ok() && !reader.AtEnd()) change.files.push_back(TakeLogFile(&reader));
+    while (reader.ok() && !reader.AtEnd()) change.segments.push_back(TakeLogSegment(&reader));
   }
   while (change.type == Change::Type::kDamage && reader.ok() && !reader.AtEnd()) {
     change.damage.push_back(static_cast<char>(reader.Take<uint8_t>()));

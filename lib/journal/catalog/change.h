@@ -20,26 +20,26 @@ namespace quorate::journal {
 
 struct Change {
   enum class Type : uint32_t {
-    kCreate = 1,       // topic
-    kRemove = 2,       // topic
-    kStartEpoch = 3,   // epoch, offset: the end
-    kRaiseStart = 4,   // offset
-    kTruncate = 5,     // offset: the new end; file_base and file_bytes if it is in a segment
-    kReset = 6,        // offset
-    kBrokerEpoch = 7,  // offset: the broker's epoch; no partition
-    kReplace = 8,      // file: replaces the segments from its base up to `offset`; cleaned_to
-    kAdopt = 9,        // files, start, offset: the end; epoch, of all batches
-    kDamage = 10,      // damage. Only a start applies it: the running catalog has had it before.
+    kCreate = 1,           // topic
+    kRemove = 2,           // topic
+    kStartEpoch = 3,       // epoch, offset: the end
+    kAdvanceLogStart = 4,  // offset
+    kTruncate = 5,         // offset: the new end; segment_base and segment_bytes if it is in a segment
+    kReset = 6,            // offset
+    kBrokerEpoch = 7,      // offset: the broker's epoch; no partition
+    kReplace = 8,          // file: replaces the segments from its base up to `offset`; cleaned_to
+    kImport = 9,           // files, start, offset: the end; epoch, of all batches
+    kDamage = 10,          // damage. Only a start applies it: the running catalog has had it before.
   };
   Type type = Type::kCreate;
   Epoch epoch;
   Offset offset;
-  Offset file_base = kNoOffset;
-  uint64_t file_bytes = 0;
+  Offset segment_base = kNoOffset;
+  uint64_t segment_bytes = 0;
   std::string topic = {};
-  LogFile file = {};
+  LogSegment segment = {};
   Offset cleaned_to = {};
-  std::vector<LogFile> files = {};
+  std::vector<LogSegment> segments = {};
   Offset start = {};
   std::string damage = {};  // as in a catalog (damaged_ranges.h)
 };

@@ -23,11 +23,11 @@ void CheckInvariants(const PartitionLog& log) {
   QUORATE_INVARIANT(log.runs.empty() || log.runs.back().last < log.end, "last_run=", log.runs.back().last.value(),
                     " end=", log.end.value());
   // A record is in a segment or in the journal, never in both: it would be read twice.
-  QUORATE_INVARIANT(log.runs.empty() || log.files.empty() || log.files.back().base <= log.runs.front().first,
-                    "file=", log.files.back().base.value(), " run=", log.runs.front().first.value());
-  QUORATE_COSTLY_INVARIANT(std::is_sorted(log.files.begin(), log.files.end(),
-                                          [](const LogFile& a, const LogFile& b) { return a.base < b.base; }),
-                           "files=", log.files.size());
+  QUORATE_INVARIANT(log.runs.empty() || log.segments.empty() || log.segments.back().base <= log.runs.front().first,
+                    "file=", log.segments.back().base.value(), " run=", log.runs.front().first.value());
+  QUORATE_COSTLY_INVARIANT(std::is_sorted(log.segments.begin(), log.segments.end(),
+                                          [](const LogSegment& a, const LogSegment& b) { return a.base < b.base; }),
+                           "files=", log.segments.size());
   QUORATE_COSTLY_INVARIANT(
       std::is_sorted(log.runs.begin(), log.runs.end(), [](const Run& a, const Run& b) { return a.first < b.first; }),
       "runs=", log.runs.size());
@@ -71,14 +71,14 @@ void PartitionLog::StartEpoch(Epoch epoch, Offset first) {
   epochs.push_back(EpochStart{epoch, first});
 }
 
-void PartitionLog::RaiseStart(Offset offset) {
+void PartitionLog::AdvanceLogStart(Offset offset) {
   if (offset <= start) return;
   start = std::min(offset, end);
   high_watermark = std::max(high_watermark, start);
   size_t useless = 0;
-  while (useless < files.size() && FileEnd(useless) <= start) ++useless;
+  while (useless < segments.size() && SegmentEnd(useless) <= start) ++useless;
   if (useless > 0) {
-    files.erase(files.begin(), files.begin() + static_cast<ptrdiff_t>(useless));
+    segments.erase(segments.begin(), segments.begin() + static_cast<ptrdiff_t>(useless));
     sweep = true;
     pass = 0;
     ++generation;
@@ -93,7 +93,7 @@ void PartitionLog::RaiseStart(Offset offset) {
   // The last epoch at or below the start stays, and begins there now.
   while (epochs.size() > 1 && epochs[1].start <= start) epochs.erase(epochs.begin());
   if (!epochs.empty()) epochs.front().start = std::max(epochs.front().start, start);
-  DropUselessNotes();
+  DropUselessSnapshots();
   CheckInvariants(*this);
 }
 
@@ -106,18 +106,19 @@ void PartitionLog::Truncate(const Change& change) {
   ++generation;
   pass = 0;
   cleaned_to = std::min(cleaned_to, new_end);
-  const size_t files_before = files.size();
-  std::erase_if(files, [&](const LogFile& file) { return file.base >= new_end; });
-  if (files.size() != files_before) roll = true;
-  if (!files.empty() && files.back().base == change.file_base && files.back().bytes > change.file_bytes) {
-    files.back().bytes = change.file_bytes;
-    roll = cut_later = true;
+  const size_t segments_before = segments.size();
+  std::erase_if(segments, [&](const LogSegment& segment) { return segment.base >= new_end; });
+  if (segments.size() != segments_before) roll = true;
+  if (!segments.empty() && segments.back().base == change.segment_base &&
+      segments.back().bytes > change.segment_bytes) {
+    segments.back().bytes = change.segment_bytes;
+    roll = truncate_later = true;
   }
   sweep = true;  // also for runs: before a crash they may have reached a segment that this catalog doesn't know
   ClearDamage({new_end, end});
   std::erase_if(runs, [&](const Run& run) { return run.first >= new_end; });
   if (!runs.empty()) runs.back().last = std::min(runs.back().last, new_end - 1);
-  std::erase_if(notes, [&](const Note& note) { return note.offset > new_end; });
+  std::erase_if(snapshots, [&](const ProducerSnapshot& snapshot) { return snapshot.offset > new_end; });
   end = new_end;
   high_watermark = std::min(high_watermark, end);
   CheckInvariants(*this);
@@ -125,12 +126,12 @@ void PartitionLog::Truncate(const Change& change) {
 
 void PartitionLog::Reset(Offset offset) {
   ++generation;
-  sweep = sweep || !files.empty() || !runs.empty() || !notes.empty();
+  sweep = sweep || !segments.empty() || !runs.empty() || !snapshots.empty();
   roll = true;
-  files.clear();
+  segments.clear();
   runs.clear();
   epochs.clear();
-  notes.clear();
+  snapshots.clear();
   damage.clear();
   damaged.clear();
   epochs_fell = false;
@@ -140,26 +141,27 @@ void PartitionLog::Reset(Offset offset) {
 
 void PartitionLog::Replace(const Change& change) {
   cleaned_to = std::max(cleaned_to, change.cleaned_to);
-  const auto first =
-      std::find_if(files.begin(), files.end(), [&](const LogFile& file) { return file.base >= change.file.base; });
-  const auto last = std::find_if(first, files.end(), [&](const LogFile& file) { return file.base >= change.offset; });
+  const auto first = std::find_if(segments.begin(), segments.end(),
+                                  [&](const LogSegment& segment) { return segment.base >= change.segment.base; });
+  const auto last =
+      std::find_if(first, segments.end(), [&](const LogSegment& segment) { return segment.base >= change.offset; });
   if (first == last) return;
-  const auto behind = files.erase(first, last);
-  if (change.file.bytes > 0) {
-    LogFile made = change.file;
+  const auto behind = segments.erase(first, last);
+  if (change.segment.bytes > 0) {
+    LogSegment made = change.segment;
     made.complete_at = 0;
-    files.insert(behind, made);
+    segments.insert(behind, made);
   }
   sweep = true;
   ++generation;
   CheckInvariants(*this);
 }
 
-void PartitionLog::Adopt(const Change& change) {
+void PartitionLog::Import(const Change& change) {
   if (!IsUnused()) return;
   Reset(change.start);
-  files = change.files;
-  for (LogFile& file : files) file.complete_at = 0;
+  segments = change.segments;
+  for (LogSegment& segment : segments) segment.complete_at = 0;
   end = high_watermark = change.offset;
   if (end > start) epochs = {EpochStart{change.epoch, start}};
   roll = sweep = true;
@@ -181,44 +183,44 @@ bool PartitionLog::ClearDamage(OffsetRange range) {
   return true;
 }
 
-void PartitionLog::AddNote(const Note& note) {
-  std::erase_if(notes, [&](const Note& other) { return other.offset >= note.offset; });
-  notes.push_back(note);
-  DropUselessNotes();
+void PartitionLog::AddSnapshot(const ProducerSnapshot& snapshot) {
+  std::erase_if(snapshots, [&](const ProducerSnapshot& other) { return other.offset >= snapshot.offset; });
+  snapshots.push_back(snapshot);
+  DropUselessSnapshots();
 }
 
-void PartitionLog::DropUselessNotes() {
+void PartitionLog::DropUselessSnapshots() {
   // A truncation may go back anywhere, and the newest producer snapshot below it then saves reading the whole log.
   // Snapshots below the start matter only for their contents, so the newest of them is enough.
   constexpr size_t kNewest = 2;
-  std::vector<Note> kept;
-  for (size_t i = 0; i < notes.size(); ++i) {
-    const bool newest = i + kNewest >= notes.size();
-    const bool below_start = i + 1 < notes.size() && notes[i + 1].offset <= start;
-    const auto file_of = [&](const Note& note) {
-      return std::upper_bound(files.begin(), files.end(), note.offset,
-                              [](Offset offset, const LogFile& file) { return offset < file.base; });
+  std::vector<ProducerSnapshot> kept;
+  for (size_t i = 0; i < snapshots.size(); ++i) {
+    const bool newest = i + kNewest >= snapshots.size();
+    const bool below_start = i + 1 < snapshots.size() && snapshots[i + 1].offset <= start;
+    const auto segment_of = [&](const ProducerSnapshot& snapshot) {
+      return std::upper_bound(segments.begin(), segments.end(), snapshot.offset,
+                              [](Offset offset, const LogSegment& segment) { return offset < segment.base; });
     };
-    const bool last_of_file = i + 1 == notes.size() || file_of(notes[i]) != file_of(notes[i + 1]);
+    const bool last_of_segment = i + 1 == snapshots.size() || segment_of(snapshots[i]) != segment_of(snapshots[i + 1]);
     // Truncations end above the high watermark, so keep the snapshot at or below it, and that one's successor.
-    const bool at_watermark = (i == 0 || notes[i - 1].offset <= high_watermark) &&
-                              (i + 1 == notes.size() || notes[i + 1].offset > high_watermark);
-    if (!below_start && (newest || last_of_file || at_watermark)) {
-      kept.push_back(notes[i]);
-    } else if (notes[i].position == 0) {
+    const bool at_watermark = (i == 0 || snapshots[i - 1].offset <= high_watermark) &&
+                              (i + 1 == snapshots.size() || snapshots[i + 1].offset > high_watermark);
+    if (!below_start && (newest || last_of_segment || at_watermark)) {
+      kept.push_back(snapshots[i]);
+    } else if (snapshots[i].position == 0) {
       sweep = true;
     }
   }
-  notes = std::move(kept);
+  snapshots = std::move(kept);
 }
 
 std::vector<LogPart> PartitionLog::Parts() const {
   constexpr uint64_t kRunBytes = 1u << 20;  // adjacent runs in the journal form one part up to this size
   std::vector<LogPart> parts;
-  for (size_t i = 0; i < files.size(); ++i) {
+  for (size_t i = 0; i < segments.size(); ++i) {
     // If no record has a timestamp, the segment's max_timestamp is only the time of its last write.
-    const bool has_times = files[i].max_timestamp_offset != kNoOffset;
-    parts.push_back({files[i].base, FileEnd(i), has_times ? files[i].max_timestamp : -1});
+    const bool has_times = segments[i].max_timestamp_offset != kNoOffset;
+    parts.push_back({segments[i].base, SegmentEnd(i), has_times ? segments[i].max_timestamp : -1});
   }
   uint64_t bytes = kRunBytes;
   for (const Run& run : runs) {
@@ -235,7 +237,7 @@ std::vector<LogPart> PartitionLog::Parts() const {
 
 uint64_t PartitionLog::TotalBytes() const {
   uint64_t total = RunBytes();
-  for (const LogFile& file : files) total += file.bytes;
+  for (const LogSegment& segment : segments) total += segment.bytes;
   return total;
 }
 
@@ -245,24 +247,24 @@ uint64_t PartitionLog::RunBytes() const {
   return total;
 }
 
-Offset PartitionLog::FileEnd(size_t index) const {
-  if (index + 1 < files.size()) return files[index + 1].base;
+Offset PartitionLog::SegmentEnd(size_t index) const {
+  if (index + 1 < segments.size()) return segments[index + 1].base;
   return runs.empty() ? end : runs.front().first;
 }
 
 uint64_t PartitionLog::OldestPosition() const {
   uint64_t oldest = runs.empty() ? UINT64_MAX : runs.front().position;
-  for (const Note& note : notes) {
-    if (note.position != 0) oldest = std::min(oldest, note.position);
+  for (const ProducerSnapshot& snapshot : snapshots) {
+    if (snapshot.position != 0) oldest = std::min(oldest, snapshot.position);
   }
   return oldest;
 }
 
 SegmentBounds PartitionLog::BoundsAt(Offset offset) const {
-  auto file = std::upper_bound(files.begin(), files.end(), offset,
-                               [](Offset value, const LogFile& one) { return value < one.base; });
-  if (file != files.begin()) --file;
-  return {*file, FileEnd(static_cast<size_t>(file - files.begin())), start,
+  auto segment = std::upper_bound(segments.begin(), segments.end(), offset,
+                                  [](Offset value, const LogSegment& one) { return value < one.base; });
+  if (segment != segments.begin()) --segment;
+  return {*segment, SegmentEnd(static_cast<size_t>(segment - segments.begin())), start,
           epochs_fell ? std::vector<EpochStart>() : epochs};
 }
 
@@ -273,21 +275,21 @@ Epoch PartitionLog::LastBatchEpoch() const {
   return last == epochs.rend() ? Epoch(-1) : last->epoch;
 }
 
-const Note* PartitionLog::NewestNote() const { return notes.empty() ? nullptr : &notes.back(); }
+const ProducerSnapshot* PartitionLog::NewestSnapshot() const { return snapshots.empty() ? nullptr : &snapshots.back(); }
 
 Offset StartAfterRetention(const PartitionLog& log, const RetentionLimits& limits, Offset high_watermark,
                            int64_t now_ms) {
   uint64_t left = log.TotalBytes();
   Offset start = log.start;
-  for (size_t i = 0; i < log.files.size(); ++i) {
-    const LogFile& file = log.files[i];
-    const bool too_old = limits.age != absl::InfiniteDuration() && file.max_timestamp >= 0 &&
-                         now_ms - file.max_timestamp > absl::ToInt64Milliseconds(limits.age);
-    const bool too_many = limits.bytes != UINT64_MAX && left - file.bytes >= limits.bytes;
-    if ((!too_old && !too_many) || log.FileEnd(i) > high_watermark) break;
-    QUORATE_INVARIANT(left >= file.bytes, "file=", file.bytes, " of=", left);
-    left -= file.bytes;
-    start = std::max(start, log.FileEnd(i));
+  for (size_t i = 0; i < log.segments.size(); ++i) {
+    const LogSegment& segment = log.segments[i];
+    const bool too_old = limits.age != absl::InfiniteDuration() && segment.max_timestamp >= 0 &&
+                         now_ms - segment.max_timestamp > absl::ToInt64Milliseconds(limits.age);
+    const bool too_many = limits.bytes != UINT64_MAX && left - segment.bytes >= limits.bytes;
+    if ((!too_old && !too_many) || log.SegmentEnd(i) > high_watermark) break;
+    QUORATE_INVARIANT(left >= segment.bytes, "file=", segment.bytes, " of=", left);
+    left -= segment.bytes;
+    start = std::max(start, log.SegmentEnd(i));
   }
   // Uncommitted records are never deleted, however old they are.
   QUORATE_INVARIANT(start == log.start || start <= high_watermark, "start=", start.value(),

@@ -34,11 +34,11 @@ struct Run {
   }
 };
 
-struct Note {
+struct ProducerSnapshot {
   Offset offset;
   uint64_t position = 0;  // in the journal; 0: it has settled into OFFSET.note
   uint32_t bytes = 0;
-  friend bool operator==(const Note&, const Note&) = default;
+  friend bool operator==(const ProducerSnapshot&, const ProducerSnapshot&) = default;
 };
 
 // A summary of the batches of one append.
@@ -57,9 +57,9 @@ struct PartitionLog {
   Offset high_watermark;
   Offset end;
   std::vector<EpochStart> epochs;
-  std::vector<LogFile> files;
+  std::vector<LogSegment> segments;
   std::vector<Run> runs;
-  std::vector<Note> notes;
+  std::vector<ProducerSnapshot> snapshots;
   bool sweep = false;                // the directory may hold files, or bytes of files, that aren't named here
   std::string damage;                // describes the corruption, with file and offset; empty: none is known
   std::vector<OffsetRange> damaged;  // as PartitionState::damaged
@@ -71,8 +71,8 @@ struct PartitionLog {
   uint64_t generation = 0;      // changes when segments, or runs that may be settling, are removed
   bool settled_before = false;  // by this process, so its last segment has no excess bytes
   bool roll = false;            // the next batch that settles rolls a new segment
-  bool cut_later = false;       // a segment has excess bytes, which a reader may still be reading
-  bool cutting = false;         // a truncation in flight names the batches' location: nothing may move
+  bool truncate_later = false;  // a segment has excess bytes, which a reader may still be reading
+  bool truncating = false;      // a truncation in flight names the batches' location: nothing may move
   bool queued = false;          // waits for the settler
   bool unusable = false;        // its last visit failed on its directory (UnusableDirectories)
   uint64_t pass = 0;            // the number of the compaction that is under way; a truncation ends it
@@ -81,34 +81,34 @@ struct PartitionLog {
   void Append(const BatchesSummary& batches, uint64_t position, Offset watermark);
   void RaiseWatermark(Offset watermark);
   void StartEpoch(Epoch epoch, Offset first);
-  void RaiseStart(Offset offset);
+  void AdvanceLogStart(Offset offset);
   void Truncate(const Change& change);
   void Reset(Offset offset);
   void Replace(const Change& change);
-  void Adopt(const Change& change);
-  void AddNote(const Note& note);
+  void Import(const Change& change);
+  void AddSnapshot(const ProducerSnapshot& snapshot);
   // Both return whether the damaged ranges have changed.
   bool MarkDamaged(OffsetRange range, absl::string_view description);
   bool ClearDamage(OffsetRange range);
 
   // ---- Queries ----
   // Whether it never had a record, so that none of its leader epochs matters.
-  [[nodiscard]] bool IsUnused() const { return end == Offset(0) && files.empty() && runs.empty(); }
+  [[nodiscard]] bool IsUnused() const { return end == Offset(0) && segments.empty() && runs.empty(); }
   // As Journal::Parts.
   [[nodiscard]] std::vector<LogPart> Parts() const;
   [[nodiscard]] uint64_t TotalBytes() const;
-  [[nodiscard]] uint64_t RunBytes() const;           // the part that is in the journal
-  [[nodiscard]] Offset FileEnd(size_t index) const;  // the offset after the segment's last batch, or a little above
-  [[nodiscard]] uint64_t OldestPosition() const;     // the oldest journal position that it needs; UINT64_MAX: none
+  [[nodiscard]] uint64_t RunBytes() const;              // the part that is in the journal
+  [[nodiscard]] Offset SegmentEnd(size_t index) const;  // the offset after the segment's last batch, or a little above
+  [[nodiscard]] uint64_t OldestPosition() const;        // the oldest journal position that it needs; UINT64_MAX: none
   [[nodiscard]] Offset UndamagedEnd() const { return damaged.empty() ? end : damaged.front().begin; }
   [[nodiscard]] Epoch LastBatchEpoch() const;  // -1: there is no batch
   // The bounds of the last segment that begins at or below `offset`, or else of the first. There must be one.
   [[nodiscard]] SegmentBounds BoundsAt(Offset offset) const;
   // The newest producer snapshot at or below the end; null: none.
-  [[nodiscard]] const Note* NewestNote() const;
+  [[nodiscard]] const ProducerSnapshot* NewestSnapshot() const;
 
  private:
-  void DropUselessNotes();
+  void DropUselessSnapshots();
 };
 
 // Retention: finds the segments of a partition that exceed its age or size limit (K-L33, K-L34).

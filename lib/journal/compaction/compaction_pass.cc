@@ -90,20 +90,21 @@ constexpr uint64_t kCompactionStepBytes = 1u << 20;
 }  // namespace
 
 CompactionPass::CompactionPass(Job job)
-    : job_(std::move(job)), files_end_(job_.log.size()), keys_(job_.keys_bytes_max), keys_end_(job_.end) {}
+    : job_(std::move(job)), segments_end_(job_.log.size()), keys_(job_.keys_bytes_max), keys_end_(job_.end) {}
 
 Offset CompactionPass::EndOf(size_t index) const {
   return index + 1 < job_.log.size() ? job_.log[index + 1].base : job_.end;
 }
 
 absl::Status CompactionPass::OpenNext() {
-  SegmentBounds bounds{job_.log[next_file_], EndOf(next_file_), job_.log_start, job_.epochs};
-  ++next_file_;
+  SegmentBounds bounds{job_.log[next_segment_], EndOf(next_segment_), job_.log_start, job_.epochs};
+  ++next_segment_;
   absl::StatusOr<std::unique_ptr<File>> index =
-      OpenLogFile(job_.files, job_.directory, bounds.file, kIndexSuffix, &path_);
-  absl::StatusOr<std::unique_ptr<File>> file = OpenLogFile(job_.files, job_.directory, bounds.file, kLogSuffix, &path_);
+      OpenSegmentFile(job_.files, job_.directory, bounds.segment, kIndexSuffix, &path_);
+  absl::StatusOr<std::unique_ptr<File>> file =
+      OpenSegmentFile(job_.files, job_.directory, bounds.segment, kLogSuffix, &path_);
   if (IsMissingFile(file.status())) {
-    damaged_ = {bounds.file.base, bounds.end};
+    damaged_ = {bounds.segment.base, bounds.end};
     return CorruptionError(path_, 0, "the file is gone");
   }
   if (!file.ok()) return file.status();
@@ -116,7 +117,7 @@ absl::Status CompactionPass::OpenNext() {
 absl::StatusOr<std::optional<wire::Batch>> CompactionPass::NextBatch() {
   while (true) {
     if (scanner_ == nullptr) {
-      if (next_file_ == files_end_) return std::nullopt;
+      if (next_segment_ == segments_end_) return std::nullopt;
       if (absl::Status status = OpenNext(); !status.ok()) return status;
     }
     const absl::StatusOr<std::optional<SegmentScanner::Item>> item = scanner_->Next(Offset(0));
@@ -157,11 +158,11 @@ absl::StatusOr<CompactionPass::Progress> CompactionPass::Step() {
 }
 
 void CompactionPass::EndPhase() {
-  next_file_ = 0;
+  next_segment_ = 0;
   if (phase_ == Phase::kSurvey) {
     phase_ = Phase::kKeys;
     keys_end_ = survey_.FirstUnknown(job_.end);
-    while (next_file_ < job_.log.size() && EndOf(next_file_) <= job_.cleaned_to) ++next_file_;
+    while (next_segment_ < job_.log.size() && EndOf(next_segment_) <= job_.cleaned_to) ++next_segment_;
     return;
   }
   phase_ = keys_end_ > job_.cleaned_to ? Phase::kCopy : Phase::kDone;
@@ -172,7 +173,7 @@ void CompactionPass::TakeKeys(const wire::Batch& batch) {
   if (Offset(batch.header.last_offset()) < job_.cleaned_to) return;
   if (keys_.full()) keys_end_ = std::min(keys_end_, base);
   if (base >= keys_end_) {  // all later batches are beyond it, too
-    next_file_ = files_end_;
+    next_segment_ = segments_end_;
     scanner_ = nullptr;
     return;
   }
@@ -188,7 +189,7 @@ void CompactionPass::TakeKeys(const wire::Batch& batch) {
 
 size_t CompactionPass::GroupEnd(size_t begin) const {
   size_t end = begin;
-  const uint64_t bytes_max = std::min<uint64_t>(job_.file_limits.segment_bytes, INT32_MAX);
+  const uint64_t bytes_max = std::min<uint64_t>(job_.segment_limits.segment_bytes, INT32_MAX);
   for (uint64_t bytes = 0; end < job_.log.size() && job_.log[end].base < keys_end_; ++end) {
     bytes += job_.log[end].bytes;
     const int64_t offsets = EndOf(end) - job_.log[begin].base;
@@ -198,12 +199,12 @@ size_t CompactionPass::GroupEnd(size_t begin) const {
 }
 
 absl::Status CompactionPass::BeginGroup() {
-  group_begin_ = next_file_;
-  files_end_ = GroupEnd(group_begin_);
-  differs_ = files_end_ - group_begin_ > 1;
+  group_begin_ = next_segment_;
+  segments_end_ = GroupEnd(group_begin_);
+  differs_ = segments_end_ - group_begin_ > 1;
   uint64_t bytes = 0;
-  for (size_t i = group_begin_; i < files_end_; ++i) bytes += job_.log[i].bytes;
-  if (!job_.has_room(bytes)) {
+  for (size_t i = group_begin_; i < segments_end_; ++i) bytes += job_.log[i].bytes;
+  if (!job_.has_free_space(bytes)) {
     return MakeError(Reason::kDiskFull, Outcome::kNotApplied,
                      absl::StrCat("no room to compact ", job_.directory, ": that takes ", bytes, " bytes for a while"));
   }
@@ -213,11 +214,11 @@ absl::Status CompactionPass::BeginGroup() {
   options.limits.segment_bytes = INT32_MAX;
   options.limits.segment_age = absl::InfiniteDuration();
   // With a topic's denser index interval, the merged segment's index could fill up too early.
-  options.limits.index_interval_bytes = std::max(job_.file_limits.index_interval_bytes, kIndexIntervalMin);
+  options.limits.index_interval_bytes = std::max(job_.segment_limits.index_interval_bytes, kIndexIntervalMin);
   options.now_ms = job_.now_ms;
   options.pass = job_.number;
-  writer_ = std::make_unique<LogWriter>(std::move(options), std::vector<LogFile>());
-  return writer_->BeginFile(job_.log[group_begin_].base);
+  writer_ = std::make_unique<LogWriter>(std::move(options), std::vector<LogSegment>());
+  return writer_->BeginSegment(job_.log[group_begin_].base);
 }
 
 BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed) {
@@ -228,7 +229,7 @@ BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed)
   if (job_.is_partial) times = {0, times.now_ms + std::min(times.delete_retention_ms, INT64_MAX - times.now_ms)};
   const int64_t since_ms = job_.now_ms - absl::ToInt64Milliseconds(job_.limits.producer_expiration);
   // The first segment after damage mustn't vanish: its base offset marks where the damage ends.
-  const bool holds_border = job_.is_partial && group_begin_ == 0 && writer_->files().front().bytes == 0;
+  const bool holds_border = job_.is_partial && group_begin_ == 0 && writer_->segments().front().bytes == 0;
   const bool keep = holds_border || survey_.IsLastOfProducer(header, since_ms);
   if (header.is_control()) {
     if (open_data_.erase(header.producer_id) > 0) return BatchFate::kAsItIs;
@@ -250,31 +251,31 @@ absl::Status CompactionPass::Copy(const wire::Batch& batch) {
 }
 
 absl::StatusOr<CompactionPass::Progress> CompactionPass::EndGroup() {
-  QUORATE_INVARIANT(files_end_ > group_begin_ && files_end_ <= job_.log.size(), "files=", group_begin_, " to ",
-                    files_end_, " of=", job_.log.size());
+  QUORATE_INVARIANT(segments_end_ > group_begin_ && segments_end_ <= job_.log.size(), "files=", group_begin_, " to ",
+                    segments_end_, " of=", job_.log.size());
   // One segment replaces the group, so any records in a second one would be lost.
-  const size_t written = writer_->files().size();
+  const size_t written = writer_->segments().size();
   if (!QUORATE_INVARIANT(written == 1, "written=", written)) {
     return MakeError(Reason::kHalted, Outcome::kNotApplied, "a compaction wrote more files than one");
   }
-  const Offset end = EndOf(files_end_ - 1);
+  const Offset end = EndOf(segments_end_ - 1);
   change_ = Change();
   change_.type = Change::Type::kReplace;
   change_.cleaned_to = std::max(job_.cleaned_to, std::min(end, keys_end_));
-  change_.file = LogFile{job_.log[group_begin_].base};
-  change_.offset = change_.file.base;  // no segment is replaced
+  change_.segment = LogSegment{job_.log[group_begin_].base};
+  change_.offset = change_.segment.base;  // no segment is replaced
   if (differs_) {
     if (absl::Status status = writer_->Finish(); !status.ok()) return status;
     if (absl::Status status = writer_->MakeIndexes(); !status.ok()) return status;
     if (absl::Status status = writer_->SyncEach(); !status.ok()) return status;
     change_.offset = end;
-    change_.file = writer_->files().front();
-    change_.file.pass = job_.number;
+    change_.segment = writer_->segments().front();
+    change_.segment.pass = job_.number;
     writer_ = nullptr;
   } else {
     Discard();
   }
-  if (files_end_ == job_.log.size() || job_.log[files_end_].base >= keys_end_) phase_ = Phase::kDone;
+  if (segments_end_ == job_.log.size() || job_.log[segments_end_].base >= keys_end_) phase_ = Phase::kDone;
   return Progress::kChange;
 }
 

@@ -90,20 +90,20 @@ class CompactionPass {
  public:
   struct Job {
     FileSystem* files = nullptr;
-    std::string directory;     // of the partition
-    std::vector<LogFile> log;  // the segments that may be compacted, oldest first
-    Offset end;                // the end of the last of them
-    Offset cleaned_to;         // below this no key occurs twice
+    std::string directory;        // of the partition
+    std::vector<LogSegment> log;  // the segments that may be compacted, oldest first
+    Offset end;                   // the end of the last of them
+    Offset cleaned_to;            // below this no key occurs twice
     Offset log_start;
     std::vector<EpochStart> epochs;  // empty: unknown
     // Earlier segments are left out, and may have older values of a key. So no tombstone or marker may be dropped.
     bool is_partial = false;
     uint64_t number = 0;  // of the pass; never used twice
-    FileLimits file_limits;
+    SegmentLimits segment_limits;
     CompactionLimits limits;
     int64_t now_ms = 0;
     size_t keys_bytes_max = 0;
-    std::function<bool(uint64_t bytes)> has_room;  // on the disk, for the new segments beside the old ones
+    std::function<bool(uint64_t bytes)> has_free_space;  // on the disk, for the new segments beside the old ones
   };
   explicit CompactionPass(Job job);
 
@@ -137,9 +137,9 @@ class CompactionPass {
 
   const Job job_;
   Phase phase_ = Phase::kSurvey;
-  size_t next_file_ = 0;  // to be opened
-  size_t files_end_ = 0;  // of this phase, or of the group
-  std::string path_;      // of file_
+  size_t next_segment_ = 0;  // to be opened
+  size_t segments_end_ = 0;  // of this phase, or of the group
+  std::string path_;         // of file_
   std::unique_ptr<File> file_;
   std::unique_ptr<File> index_;
   std::unique_ptr<SegmentScanner> scanner_;

@@ -75,24 +75,24 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
     uint64_t dirty_bytes = 0;
     bool too_old = false;
     // The last segment is still active.
-    for (size_t i = 0; i + 1 < log->files.size() && log->FileEnd(i) <= end; ++i) {
-      const LogFile& file = log->files[i];
+    for (size_t i = 0; i + 1 < log->segments.size() && log->SegmentEnd(i) <= end; ++i) {
+      const LogSegment& segment = log->segments[i];
       // The segments up to the last damage stay as they are: they may be the only copy.
-      if (!log->damaged.empty() && file.base < log->damaged.back().end) {
+      if (!log->damaged.empty() && segment.base < log->damaged.back().end) {
         found.job.is_partial = true;
         continue;
       }
       const bool too_young = limits.min_lag > absl::ZeroDuration() &&
-                             now_ms - file.max_timestamp < absl::ToInt64Milliseconds(limits.min_lag);
+                             now_ms - segment.max_timestamp < absl::ToInt64Milliseconds(limits.min_lag);
       if (too_young) break;
-      found.job.log.push_back(file);
-      found.job.end = log->FileEnd(i);
-      bytes += file.bytes;
-      if (log->FileEnd(i) <= log->cleaned_to) continue;
-      dirty_bytes += file.bytes;
-      found.known = found.known && file.complete_at != UINT64_MAX && catalogs >= file.complete_at + 2;
-      too_old = too_old || (limits.max_lag != absl::InfiniteDuration() && file.first_timestamp >= 0 &&
-                            now_ms - file.first_timestamp > absl::ToInt64Milliseconds(limits.max_lag));
+      found.job.log.push_back(segment);
+      found.job.end = log->SegmentEnd(i);
+      bytes += segment.bytes;
+      if (log->SegmentEnd(i) <= log->cleaned_to) continue;
+      dirty_bytes += segment.bytes;
+      found.known = found.known && segment.complete_at != UINT64_MAX && catalogs >= segment.complete_at + 2;
+      too_old = too_old || (limits.max_lag != absl::InfiniteDuration() && segment.first_timestamp >= 0 &&
+                            now_ms - segment.first_timestamp > absl::ToInt64Milliseconds(limits.max_lag));
     }
     if (dirty_bytes == 0) return std::nullopt;
     found.dirty = static_cast<double>(dirty_bytes) / static_cast<double>(bytes);
@@ -122,7 +122,7 @@ void Compactor::Begin() {
       key_ = key;
     }
   }
-  for (const PartitionKey& key : clean) Answer(key, absl::OkStatus());
+  for (const PartitionKey& key : clean) Complete(key, absl::OkStatus());
   if (waits) hooks_.want_catalogs();
   if (!best.has_value()) {
     if (waits) Schedule(kRetry);
@@ -136,9 +136,9 @@ void Compactor::Begin() {
   permitted_ = best->job.limits.permitted;
   best->job.files = options_.files;
   best->job.number = number_;
-  best->job.file_limits = hooks_.file_limits(key_);
+  best->job.segment_limits = hooks_.segment_limits(key_);
   best->job.keys_bytes_max = options_.compaction_bytes;
-  best->job.has_room = hooks_.has_room;
+  best->job.has_free_space = hooks_.has_free_space;
   pass_ = std::make_unique<CompactionPass>(std::move(best->job));
 }
 
@@ -177,18 +177,18 @@ void Compactor::Finish(const absl::Status& status) {
   // Segments that were deleted during the pass aren't a failure.
   const absl::Status result = current ? status : absl::OkStatus();
   if (ReasonOf(result) == Reason::kCorruption) hooks_.damaged(key_, generation, damaged, result);
-  Answer(key_, result);
+  Complete(key_, result);
   if (!requests_.empty()) Schedule(absl::ZeroDuration());
 }
 
-void Compactor::Answer(const PartitionKey& key, const absl::Status& status) {
+void Compactor::Complete(const PartitionKey& key, const absl::Status& status) {
   auto request = requests_.extract(key);
   if (request.empty()) return;
   for (Journal::Done& done : request.mapped().done) std::move(done)(status);
 }
 
-void Compactor::AnswerAll(const absl::Status& status) {
-  while (!requests_.empty()) Answer(PartitionKey(requests_.begin()->first), status);
+void Compactor::CompleteAll(const absl::Status& status) {
+  while (!requests_.empty()) Complete(PartitionKey(requests_.begin()->first), status);
 }
 
 }  // namespace quorate::journal

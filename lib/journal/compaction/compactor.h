@@ -30,8 +30,8 @@ class Compactor {
   struct Hooks {
     std::function<uint64_t()> catalogs_written;                             // by this incarnation
     std::function<void()> want_catalogs;                                    // requests two new ones, soon
-    std::function<FileLimits(const PartitionKey&)> file_limits;             // as set by SetFileLimits
-    std::function<bool(uint64_t bytes)> has_room;                           // on the disk
+    std::function<SegmentLimits(const PartitionKey&)> segment_limits;       // as set by SetSegmentLimits
+    std::function<bool(uint64_t bytes)> has_free_space;                     // on the disk
     std::function<void(const PartitionKey&, Change, Journal::Done)> write;  // into the journal
     std::function<void(const PartitionKey&, uint64_t generation, OffsetRange, const absl::Status&)> damaged;
   };
@@ -43,7 +43,7 @@ class Compactor {
   void Compact(const PartitionKey& key, const CompactionLimits& limits, Journal::Done done);
   void Stop() { stopping_ = true; }  // no further step begins
   // Completes all pending requests. Call it when nothing runs on the executor any more.
-  void AnswerAll(const absl::Status& status);
+  void CompleteAll(const absl::Status& status);
 
  private:
   struct Request {
@@ -64,7 +64,7 @@ class Compactor {
   void OnWritten(const absl::Status& status);
   [[nodiscard]] bool IsCurrent() const;
   void Finish(const absl::Status& status);
-  void Answer(const PartitionKey& key, const absl::Status& status);
+  void Complete(const PartitionKey& key, const absl::Status& status);
 
   const JournalOptions& options_;
   SharedCatalog* const catalog_;

@@ -35,7 +35,7 @@ namespace {
 // Blocking; one thread at a time.
 class LogScanner {
  public:
-  LogScanner(std::unique_ptr<File> file, std::string path, const LogFile& log)
+  LogScanner(std::unique_ptr<File> file, std::string path, const LogSegment& log)
       : file_(std::move(file)), path_(std::move(path)), bytes_(log.bytes), begin_(log.base) {}
 
   // Valid until the next call. nullopt at the end. kCorruption: the next bytes aren't a valid batch.
@@ -98,11 +98,11 @@ class Copier {
     for (size_t i = 0; i < sources_.size(); ++i) {
       const bool is_deleted = i + 1 < sources_.size() && sources_[i + 1].base <= out_.start;
       if (is_deleted) continue;
-      if (absl::Status status = CopyFile(sources_[i]); !status.ok()) return status;
+      if (absl::Status status = CopySegment(sources_[i]); !status.ok()) return status;
     }
     out_.end = std::max(end_, sources_.back().base);
     out_.start = std::clamp(out_.start, sources_.front().base, out_.end);
-    if (out_.start == out_.end) out_.files.clear();  // all of it was deleted
+    if (out_.start == out_.end) out_.segments.clear();  // all of it was deleted
     if (job_.on_progress) job_.on_progress(all_bytes_, all_bytes_);
     if (absl::Status status = job_.files->SyncDirectory(out_.directory); !status.ok()) return status;
     return std::move(out_);
@@ -112,11 +112,11 @@ class Copier {
   absl::Status FindFiles();
   absl::Status FindStart();
   absl::Status MakeDirectory();
-  absl::Status CopyFile(const LogFile& source);
+  absl::Status CopySegment(const LogSegment& source);
   absl::Status Check(const wire::Batch& batch, const std::string& path, uint64_t position);
 
   const LogCopy& job_;
-  std::vector<LogFile> sources_;  // base and bytes
+  std::vector<LogSegment> sources_;  // base and bytes
   uint64_t all_bytes_ = 0;
   uint64_t reported_bytes_ = 0;
   Offset end_;          // of the copied batches
@@ -141,7 +141,7 @@ absl::Status Copier::FindFiles() {
     if (!file.ok()) return file.status();
     const absl::StatusOr<uint64_t> bytes = (*file)->Size();
     if (!bytes.ok()) return bytes.status();
-    sources_.push_back(LogFile{*base, *bytes});
+    sources_.push_back(LogSegment{*base, *bytes});
     all_bytes_ += *bytes;
   }
   if (sources_.empty()) {
@@ -195,7 +195,7 @@ absl::Status Copier::Check(const wire::Batch& batch, const std::string& path, ui
   return absl::OkStatus();
 }
 
-absl::Status Copier::CopyFile(const LogFile& source) {
+absl::Status Copier::CopySegment(const LogSegment& source) {
   const std::string path = JoinPath(job_.from, OffsetFileName(source.base, kLogSuffix));
   if (source.base < end_) {
     return CorruptionError(path, 0, absl::StrCat("the file before it ends at offset ", end_.value()));
@@ -208,7 +208,7 @@ absl::Status Copier::CopyFile(const LogFile& source) {
   options.directory = out_.directory;
   options.limits.segment_bytes = INT32_MAX;
   options.limits.segment_age = absl::InfiniteDuration();
-  options.pass = kAdoptionPass;
+  options.pass = kImportPass;
   LogWriter writer(std::move(options), {});
   while (true) {
     const uint64_t position = scanner.position();
@@ -217,11 +217,11 @@ absl::Status Copier::CopyFile(const LogFile& source) {
     if (!batch->has_value()) break;
     if (absl::Status status = Check(**batch, path, position); !status.ok()) return status;
     std::string bytes((*batch)->bytes);
-    wire::SetLeaderEpoch(kAdoptionEpoch.value(), bytes.data());
+    wire::SetLeaderEpoch(kImportEpoch.value(), bytes.data());
     absl::string_view view = bytes;
     if (job_.on_batch) job_.on_batch(*wire::TakeBatch(&view));
-    if (writer.files().empty()) {
-      if (absl::Status status = writer.BeginFile(source.base); !status.ok()) return status;
+    if (writer.segments().empty()) {
+      if (absl::Status status = writer.BeginSegment(source.base); !status.ok()) return status;
     }
     ++out_.batches;
     out_.bytes += bytes.size();
@@ -231,12 +231,12 @@ absl::Status Copier::CopyFile(const LogFile& source) {
       job_.on_progress(out_.bytes, all_bytes_);
     }
   }
-  if (writer.files().empty()) return absl::OkStatus();  // an empty segment marks where the log ends
+  if (writer.segments().empty()) return absl::OkStatus();  // an empty segment marks where the log ends
   if (absl::Status status = writer.Finish(); !status.ok()) return status;
   if (absl::Status status = writer.MakeIndexes(); !status.ok()) return status;
   if (absl::Status status = writer.SyncFiles(); !status.ok()) return status;
-  out_.files.push_back(writer.files().front());
-  out_.files.back().pass = kAdoptionPass;
+  out_.segments.push_back(writer.segments().front());
+  out_.segments.back().pass = kImportPass;
   return absl::OkStatus();
 }
 
@@ -259,16 +259,16 @@ absl::StatusOr<Change> PlaceCopy(FileSystem* files, const std::string& path, Sha
   const std::optional<std::string> topic = catalog->With([&](Catalog& now) -> std::optional<std::string> {
     PartitionLog* partition = now.Find(key);
     if (partition == nullptr || !partition->IsUnused()) return std::nullopt;
-    partition->pass = kAdoptionPass;
+    partition->pass = kImportPass;
     return partition->topic;
   });
   if (!topic.has_value()) return InvalidError("the partition has records, or isn't there");
   const PartitionDirectories directories(files, path);
   if (absl::Status status = directories.Replace(key, *topic, log.directory); !status.ok()) return status;
   Change change;
-  change.type = Change::Type::kAdopt;
-  change.epoch = kAdoptionEpoch;
-  change.files = log.files;
+  change.type = Change::Type::kImport;
+  change.epoch = kImportEpoch;
+  change.segments = log.segments;
   change.start = log.start;
   change.offset = log.end;
   return change;

@@ -42,7 +42,7 @@ struct LogCopy {
 
 struct CopiedLog {
   std::string directory;
-  std::vector<LogFile> files;
+  std::vector<LogSegment> segments;
   Offset start;  // records below it were deleted, though their batch may still be there
   Offset end;
   uint64_t batches = 0;
@@ -61,8 +61,8 @@ absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory);
 // Blocking; on the settler's thread.
 inline constexpr absl::string_view kCopyDirectoryName = "quorate-import";
 // Takes the place of a compaction's number in the segments' names. No compaction has this number.
-inline constexpr uint64_t kAdoptionPass = 1;
-inline constexpr Epoch kAdoptionEpoch{0};
+inline constexpr uint64_t kImportPass = 1;
+inline constexpr Epoch kImportEpoch{0};
 
 // Returns the change to write. From now until it has taken effect, the sweep spares the files.
 absl::StatusOr<Change> PlaceCopy(FileSystem* files, const std::string& path, SharedCatalog* catalog,

@@ -53,10 +53,10 @@ bool DamageTracker::CheckOwner(const PartitionKey& key) {
   OffsetRange settled;
   catalog_->With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(key);
-    if (log == nullptr || log->files.empty()) return;
+    if (log == nullptr || log->segments.empty()) return;
     topic = log->topic;
     generation = log->generation;
-    settled = {log->start, log->FileEnd(log->files.size() - 1)};
+    settled = {log->start, log->SegmentEnd(log->segments.size() - 1)};
   });
   if (topic.empty()) return true;
   const PartitionDirectories directories(options_.files, options_.path);
@@ -75,24 +75,24 @@ bool DamageTracker::CheckOwner(const PartitionKey& key) {
 void DamageTracker::CheckSegmentsExist(const PartitionKey& key) {
   const std::optional<PartitionLog> log = catalog_->With([&](const Catalog& catalog) -> std::optional<PartitionLog> {
     const PartitionLog* found = catalog.Find(key);
-    if (found == nullptr || found->files.empty()) return std::nullopt;
+    if (found == nullptr || found->segments.empty()) return std::nullopt;
     return *found;
   });
   if (!log.has_value()) return;
   const std::string directory = JoinPath(options_.path, PartitionDirectoryName(log->topic, key.partition));
   const absl::StatusOr<std::vector<std::string>> names = options_.files->List(directory);
   if (IsMissingFile(names.status())) {
-    return Mark(key, log->generation, {log->files.front().base, log->FileEnd(log->files.size() - 1)},
+    return Mark(key, log->generation, {log->segments.front().base, log->SegmentEnd(log->segments.size() - 1)},
                 directory + " is gone");
   }
   if (!names.ok()) return;
-  for (size_t i = 0; i < log->files.size(); ++i) {
-    const LogFile& file = log->files[i];
-    if (std::binary_search(names->begin(), names->end(), OffsetFileName(file.base, kLogSuffix))) continue;
+  for (size_t i = 0; i < log->segments.size(); ++i) {
+    const LogSegment& segment = log->segments[i];
+    if (std::binary_search(names->begin(), names->end(), OffsetFileName(segment.base, kLogSuffix))) continue;
     // The output of a compaction has another name at first.
     std::string path;
-    if (!IsMissingFile(OpenLogFile(options_.files, directory, file, kLogSuffix, &path).status())) continue;
-    Mark(key, log->generation, {file.base, log->FileEnd(i)}, path + " is gone");
+    if (!IsMissingFile(OpenSegmentFile(options_.files, directory, segment, kLogSuffix, &path).status())) continue;
+    Mark(key, log->generation, {segment.base, log->SegmentEnd(i)}, path + " is gone");
   }
 }
 

@@ -18,7 +18,7 @@
 
 namespace quorate::journal {
 
-std::shared_ptr<OpenLog> OpenFiles::Find(const PartitionKey& key, Offset base, uint64_t generation) {
+std::shared_ptr<OpenSegmentFiles> OpenFiles::Find(const PartitionKey& key, Offset base, uint64_t generation) {
   const std::lock_guard<std::mutex> lock(mutex_);
   const auto found = entries_.find(Name(key, base));
   if (found == entries_.end()) return nullptr;
@@ -31,7 +31,7 @@ std::shared_ptr<OpenLog> OpenFiles::Find(const PartitionKey& key, Offset base, u
   return order_.front().second;
 }
 
-void OpenFiles::Add(const PartitionKey& key, Offset base, std::shared_ptr<OpenLog> log) {
+void OpenFiles::Add(const PartitionKey& key, Offset base, std::shared_ptr<OpenSegmentFiles> log) {
   const std::lock_guard<std::mutex> lock(mutex_);
   while (!order_.empty() && order_.size() >= logs_max_) {
     entries_.erase(order_.back().first);
@@ -87,10 +87,10 @@ absl::StatusOr<LogReader::Source> LogReader::FindSource(const PartitionKey& key,
     if (from == log->end) return source;
     const OffsetRange* damaged = NextRange(log->damaged, from);
     source.readable_end = damaged == nullptr ? log->end : damaged->begin;
-    const bool in_files = !log->files.empty() && (log->runs.empty() || from < log->runs.front().first);
-    if (in_files) {
-      source.kind = Source::Kind::kFile;
-      source.segment = log->BoundsAt(from);
+    const bool in_segments = !log->segments.empty() && (log->runs.empty() || from < log->runs.front().first);
+    if (in_segments) {
+      source.kind = Source::Kind::kSegment;
+      source.bounds = log->BoundsAt(from);
       return source;
     }
     auto run = std::lower_bound(log->runs.begin(), log->runs.end(), from,
@@ -135,24 +135,24 @@ absl::StatusOr<std::vector<BufferSlice>> LogReader::Read(const PartitionKey& key
       continue;
     }
     Pieces slices = source->kind == Source::Kind::kJournal ? ReadRuns(key, *source, from, max_bytes)
-                                                           : ReadFile(key, *source, from, max_bytes);
+                                                           : ReadSegment(key, *source, from, max_bytes);
     if (!slices.ok()) return slices.status();
     if (!slices->has_value()) continue;
     if (!(*slices)->empty()) return **std::move(slices);
     // The whole source lies before `from`, so continue with the first batch after it.
-    const Offset behind =
-        source->kind == Source::Kind::kFile ? AfterFile(key, source->segment.file, from) : source->runs.back().last + 1;
+    const Offset behind = source->kind == Source::Kind::kSegment ? AfterSegment(key, source->bounds.segment, from)
+                                                                 : source->runs.back().last + 1;
     from = std::min(behind, source->readable_end);
   }
   return MakeError(Reason::kOverloaded, Outcome::kNotApplied, "what is to be read moves all the time; read again");
 }
 
-Offset LogReader::AfterFile(const PartitionKey& key, const LogFile& file, Offset from) const {
+Offset LogReader::AfterSegment(const PartitionKey& key, const LogSegment& segment, Offset from) const {
   return catalog_->With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(key);
     if (log == nullptr) return from;
-    for (size_t i = 0; i < log->files.size(); ++i) {
-      if (log->files[i].base == file.base) return std::max(from, log->FileEnd(i));
+    for (size_t i = 0; i < log->segments.size(); ++i) {
+      if (log->segments[i].base == segment.base) return std::max(from, log->SegmentEnd(i));
     }
     return from;
   });
@@ -246,23 +246,24 @@ LogReader::Pieces LogReader::ReadRuns(const PartitionKey& key, const Source& sou
   return slices;
 }
 
-absl::StatusOr<std::optional<SegmentScanner::Item>> LogReader::Locate(const OpenLog& open, const Source& source,
-                                                                      Offset offset) {
-  SegmentScanner scanner(open.file.get(), open.index.get(), source.segment, kLocateBytes);
+absl::StatusOr<std::optional<SegmentScanner::Item>> LogReader::Locate(const OpenSegmentFiles& open,
+                                                                      const Source& source, Offset offset) {
+  SegmentScanner scanner(open.file.get(), open.index.get(), source.bounds, kLocateBytes);
   if (absl::Status status = scanner.Seek(offset); !status.ok()) return status;
   return scanner.Next(offset);
 }
 
-absl::StatusOr<std::shared_ptr<OpenLog>> LogReader::OpenFile(const PartitionKey& key, const Source& source) const {
-  auto log = std::make_shared<OpenLog>();
+absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> LogReader::OpenSegment(const PartitionKey& key,
+                                                                         const Source& source) const {
+  auto log = std::make_shared<OpenSegmentFiles>();
   log->generation = source.generation;
   absl::StatusOr<std::unique_ptr<File>> file =
-      OpenLogFile(files_, source.directory, source.segment.file, kLogSuffix, &log->path);
+      OpenSegmentFile(files_, source.directory, source.bounds.segment, kLogSuffix, &log->path);
   std::string index_path;
   absl::StatusOr<std::unique_ptr<File>> index =
-      OpenLogFile(files_, source.directory, source.segment.file, kIndexSuffix, &index_path);
+      OpenSegmentFile(files_, source.directory, source.bounds.segment, kIndexSuffix, &index_path);
   // The name may belong to another file since the catalog was read.
-  if (!StillThere(key, source)) return std::shared_ptr<OpenLog>();
+  if (!StillThere(key, source)) return std::shared_ptr<OpenSegmentFiles>();
   if (!file.ok()) return file.status();
   if (IsOutOfDescriptors(index.status())) return index.status();
   log->file = *std::move(file);
@@ -270,17 +271,17 @@ absl::StatusOr<std::shared_ptr<OpenLog>> LogReader::OpenFile(const PartitionKey&
   return log;
 }
 
-LogReader::Pieces LogReader::ReadFile(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes) {
-  const Offset base = source.segment.file.base;
-  std::shared_ptr<OpenLog> log = open_.Find(key, base, source.generation);
+LogReader::Pieces LogReader::ReadSegment(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes) {
+  const Offset base = source.bounds.segment.base;
+  std::shared_ptr<OpenSegmentFiles> log = open_.Find(key, base, source.generation);
   if (log == nullptr) {
-    absl::StatusOr<std::shared_ptr<OpenLog>> opened = OpenFile(key, source);
+    absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> opened = OpenSegment(key, source);
     if (IsOutOfDescriptors(opened.status())) {
       CloseAllFiles();
-      opened = OpenFile(key, source);
+      opened = OpenSegment(key, source);
     }
     if (IsMissingFile(opened.status())) {
-      damage_->Mark(key, source.generation, {std::min(from, base), source.segment.end}, opened.status().message());
+      damage_->Mark(key, source.generation, {std::min(from, base), source.bounds.end}, opened.status().message());
       return std::nullopt;
     }
     if (!opened.ok()) return opened.status();
@@ -291,9 +292,9 @@ LogReader::Pieces LogReader::ReadFile(const PartitionKey& key, const Source& sou
   return ReadPart(key, source, log.get(), from, max_bytes);
 }
 
-LogReader::Pieces LogReader::ReadPart(const PartitionKey& key, const Source& source, OpenLog* log, Offset from,
+LogReader::Pieces LogReader::ReadPart(const PartitionKey& key, const Source& source, OpenSegmentFiles* log, Offset from,
                                       size_t max_bytes) const {
-  SegmentScanner scanner(log->file.get(), log->index.get(), source.segment,
+  SegmentScanner scanner(log->file.get(), log->index.get(), source.bounds,
                          std::min(max_bytes, kPartBytesMax) + wire::kBatchHeaderBytes);
   if (const auto known = log->resume_at.find(from); known != log->resume_at.end()) {
     scanner.Resume(known->second, from);
@@ -354,16 +355,16 @@ void LogReader::CloseAllFiles() {
 
 Offset LogReader::SeekTime(const PartitionKey& key, Offset from, int64_t timestamp) const {
   const absl::StatusOr<Source> source = FindSource(key, from, 0);
-  if (!source.ok() || source->kind != Source::Kind::kFile) return from;
+  if (!source.ok() || source->kind != Source::Kind::kSegment) return from;
   std::string path;
   const absl::StatusOr<std::unique_ptr<File>> index =
-      OpenLogFile(files_, source->directory, source->segment.file, kTimeIndexSuffix, &path);
+      OpenSegmentFile(files_, source->directory, source->bounds.segment, kTimeIndexSuffix, &path);
   const std::optional<TimeIndexEntry> entry = index.ok() ? LookUpTime(index->get(), timestamp) : std::nullopt;
   if (!entry.has_value()) return from;
-  const absl::StatusOr<std::shared_ptr<OpenLog>> log = OpenFile(key, *source);
+  const absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> log = OpenSegment(key, *source);
   if (!log.ok() || *log == nullptr) return from;
   // An index may be corrupt, so check that the batch that it names is there.
-  const Offset named = source->segment.file.base + entry->relative_offset;
+  const Offset named = source->bounds.segment.base + entry->relative_offset;
   const absl::StatusOr<std::optional<SegmentScanner::Item>> place = Locate(**log, *source, named);
   if (!place.ok() || !place->has_value() || !(*place)->batch.has_value()) return from;
   const wire::BatchHeader& header = (*place)->batch->header;
@@ -371,9 +372,9 @@ Offset LogReader::SeekTime(const PartitionKey& key, Offset from, int64_t timesta
   return good ? std::max(from, Offset(header.base_offset)) : from;
 }
 
-absl::StatusOr<Change> LogReader::FindCut(const PartitionKey& key, Offset offset) const {
-  Change cut;
-  cut.type = Change::Type::kTruncate;
+absl::StatusOr<Change> LogReader::FindTruncation(const PartitionKey& key, Offset offset) const {
+  Change truncation;
+  truncation.type = Change::Type::kTruncate;
   const std::optional<std::pair<Offset, Offset>> bounds =
       catalog_->With([&](const Catalog& catalog) -> std::optional<std::pair<Offset, Offset>> {
         const PartitionLog* log = catalog.Find(key);
@@ -383,68 +384,69 @@ absl::StatusOr<Change> LogReader::FindCut(const PartitionKey& key, Offset offset
         return std::pair(log->start, log->end);
       });
   if (!bounds.has_value()) return InvalidError("there is no such partition");
-  cut.offset = std::min(offset, bounds->second);
-  if (offset <= bounds->first || offset >= bounds->second) return cut;
+  truncation.offset = std::min(offset, bounds->second);
+  if (offset <= bounds->first || offset >= bounds->second) return truncation;
   // Batch boundaries inside a damaged range are unknown, so the whole range is truncated.
-  const auto cut_damage_from = [&](Offset begin) {
-    cut.offset = std::clamp(begin, bounds->first, offset);
-    return cut;
+  const auto truncate_damage_from = [&](Offset begin) {
+    truncation.offset = std::clamp(begin, bounds->first, offset);
+    return truncation;
   };
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     const absl::StatusOr<Source> source = FindSource(key, offset, 0);
     if (!source.ok()) return source.status();
-    if (source->kind == Source::Kind::kNothing) return cut;
+    if (source->kind == Source::Kind::kNothing) return truncation;
     if (source->kind == Source::Kind::kJournal) {
       std::string path;
       uint64_t position = 0;
       const absl::StatusOr<std::optional<std::string>> bytes = ReadRun(source->runs.front(), &path, &position);
-      if (ReasonOf(bytes.status()) == Reason::kCorruption) return cut_damage_from(source->runs.front().first);
+      if (ReasonOf(bytes.status()) == Reason::kCorruption) return truncate_damage_from(source->runs.front().first);
       if (!bytes.ok()) return bytes.status();
       if (!bytes->has_value()) continue;  // it has settled
       const absl::string_view first = SelectBatches(**bytes, offset, 0);
-      if (!first.empty()) cut.offset = std::min(offset, Offset(wire::ReadBatchHeader(first.data()).base_offset));
-      return cut;
+      if (!first.empty()) truncation.offset = std::min(offset, Offset(wire::ReadBatchHeader(first.data()).base_offset));
+      return truncation;
     }
-    const absl::StatusOr<std::shared_ptr<OpenLog>> log = OpenFile(key, *source);
-    if (IsMissingFile(log.status())) return cut_damage_from(source->segment.file.base);
+    const absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> log = OpenSegment(key, *source);
+    if (IsMissingFile(log.status())) return truncate_damage_from(source->bounds.segment.base);
     if (!log.ok()) return log.status();
     if (*log == nullptr) continue;
     const absl::StatusOr<std::optional<SegmentScanner::Item>> place = Locate(**log, *source, offset);
     if (!place.ok()) return place.status();
-    if (!place->has_value()) return cut;
-    cut.file_base = source->segment.file.base;
-    cut.file_bytes = (*place)->position;
-    if (!(*place)->batch.has_value()) return cut_damage_from((*place)->offsets.begin);
-    cut.offset = std::min(offset, Offset((*place)->batch->header.base_offset));
-    return cut;
+    if (!place->has_value()) return truncation;
+    truncation.segment_base = source->bounds.segment.base;
+    truncation.segment_bytes = (*place)->position;
+    if (!(*place)->batch.has_value()) return truncate_damage_from((*place)->offsets.begin);
+    truncation.offset = std::min(offset, Offset((*place)->batch->header.base_offset));
+    return truncation;
   }
   return MakeError(Reason::kOverloaded, Outcome::kNotApplied, "what is to be cut moves all the time");
 }
 
-absl::StatusOr<std::string> LogReader::ReadNote(const PartitionKey& key, const std::string& topic,
-                                                const Note& note) const {
+absl::StatusOr<std::string> LogReader::ReadSnapshot(const PartitionKey& key, const std::string& topic,
+                                                    const ProducerSnapshot& snapshot) const {
   std::string bytes;
-  if (note.position == 0) {
+  if (snapshot.position == 0) {
     const std::string directory = JoinPath(directory_, PartitionDirectoryName(topic, key.partition));
-    const std::string path = JoinPath(directory, OffsetFileName(note.offset, kNoteSuffix));
+    const std::string path = JoinPath(directory, OffsetFileName(snapshot.offset, kProducerSnapshotSuffix));
     const absl::StatusOr<std::unique_ptr<File>> file = files_->Open(path, OpenMode::kRead);
     if (!file.ok()) return file.status();
-    if (absl::Status status = (*file)->ReadAt(0, sizeof(uint32_t) + note.bytes, &bytes); !status.ok()) return status;
-    const bool whole = bytes.size() == sizeof(uint32_t) + note.bytes &&
+    if (absl::Status status = (*file)->ReadAt(0, sizeof(uint32_t) + snapshot.bytes, &bytes); !status.ok())
+      return status;
+    const bool whole = bytes.size() == sizeof(uint32_t) + snapshot.bytes &&
                        ReadLittleEndian<uint32_t>(bytes.data()) == Crc32c(absl::string_view(bytes).substr(4));
     if (!whole) return CorruptionError(path, 0, "its checksum is wrong");
     return bytes.substr(sizeof(uint32_t));
   }
-  const std::optional<JournalSegment> segment = segments_->Find(note.position);
+  const std::optional<JournalSegment> segment = segments_->Find(snapshot.position);
   if (!segment.has_value()) return InvalidError("the note has settled");
-  const size_t head = FrameHeader::kBytes + kNoteHeadBytes;
-  const uint64_t position = note.position - head;
-  if (absl::Status status = segment->file->ReadAt(position - segment->position, head + note.bytes, &bytes);
+  const size_t head = FrameHeader::kBytes + kSnapshotHeadBytes;
+  const uint64_t position = snapshot.position - head;
+  if (absl::Status status = segment->file->ReadAt(position - segment->position, head + snapshot.bytes, &bytes);
       !status.ok()) {
     return status;
   }
   const std::optional<FrameHeader> header = FrameCodec::Peek(bytes, position);
-  if (!header.has_value() || bytes.size() != head + note.bytes || !codec_.IsValid(*header, bytes)) {
+  if (!header.has_value() || bytes.size() != head + snapshot.bytes || !codec_.IsValid(*header, bytes)) {
     return CorruptionError(segment->path, position - segment->position, "a note's checksum is wrong");
   }
   return bytes.substr(head);
@@ -462,11 +464,11 @@ absl::StatusOr<PartitionState> LogReader::ReadState(const PartitionKey& key) con
   PartitionState state{log->start, log->high_watermark, log->end,    log->epochs, kNoOffset,
                        {},         log->damage,         log->damaged};
   // A producer snapshot only saves reading. If one is unreadable, an older one is better than none.
-  for (size_t i = log->notes.size(); i-- > 0 && state.note_offset == kNoOffset;) {
-    absl::StatusOr<std::string> note = ReadNote(key, log->topic, log->notes[i]);
-    if (!note.ok()) continue;
-    state.note_offset = log->notes[i].offset;
-    state.note = *std::move(note);
+  for (size_t i = log->snapshots.size(); i-- > 0 && state.snapshot_offset == kNoOffset;) {
+    absl::StatusOr<std::string> snapshot = ReadSnapshot(key, log->topic, log->snapshots[i]);
+    if (!snapshot.ok()) continue;
+    state.snapshot_offset = log->snapshots[i].offset;
+    state.snapshot = *std::move(snapshot);
   }
   return state;
 }

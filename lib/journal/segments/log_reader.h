@@ -35,8 +35,9 @@ namespace quorate::journal {
 
 // The segments that readers have open: the most recently used ones, within a budget of descriptors.
 //
-// Thread-safe, but the contents of an OpenLog belong to one thread. A file stays open while a slice refers to it.
-struct OpenLog {
+// Thread-safe, but the contents of an OpenSegmentFiles belong to one thread. A file stays open while a slice refers to
+// it.
+struct OpenSegmentFiles {
   std::string path;
   std::shared_ptr<File> file;
   uint64_t generation = 0;               // of the partition, when this was opened
@@ -51,13 +52,13 @@ class OpenFiles {
   explicit OpenFiles(size_t files_max) : logs_max_(std::max<size_t>(files_max / 2, 1)) {}
 
   // Null if it isn't open, or is another generation's.
-  std::shared_ptr<OpenLog> Find(const PartitionKey& key, Offset base, uint64_t generation);
-  void Add(const PartitionKey& key, Offset base, std::shared_ptr<OpenLog> log);
+  std::shared_ptr<OpenSegmentFiles> Find(const PartitionKey& key, Offset base, uint64_t generation);
+  void Add(const PartitionKey& key, Offset base, std::shared_ptr<OpenSegmentFiles> log);
   void CloseIf(absl::FunctionRef<bool(const PartitionKey& key, uint64_t generation)> unwanted);
 
  private:
   using Name = std::pair<PartitionKey, Offset>;
-  using Entry = std::pair<Name, std::shared_ptr<OpenLog>>;
+  using Entry = std::pair<Name, std::shared_ptr<OpenSegmentFiles>>;
 
   const size_t logs_max_;
   std::mutex mutex_;        // guards all below
@@ -78,11 +79,12 @@ class LogReader {
   // As Journal::SeekTime. Returns `from` if the index can't be read.
   [[nodiscard]] Offset SeekTime(const PartitionKey& key, Offset from, int64_t timestamp) const;
   // The truncation that leaves nothing at or above `offset`.
-  absl::StatusOr<Change> FindCut(const PartitionKey& key, Offset offset) const;
+  absl::StatusOr<Change> FindTruncation(const PartitionKey& key, Offset offset) const;
   // Reads a run's batches for settling. Only their headers are checked, since later reads check the rest. kCorruption:
   // they are lost, and `*raw` has their remains.
   absl::StatusOr<std::string> ReadToSettle(const Run& run, std::string* raw) const;
-  absl::StatusOr<std::string> ReadNote(const PartitionKey& key, const std::string& topic, const Note& note) const;
+  absl::StatusOr<std::string> ReadSnapshot(const PartitionKey& key, const std::string& topic,
+                                           const ProducerSnapshot& snapshot) const;
 
   // Closes the files that a change of the catalog has made obsolete, so that deleting them frees their space.
   void CloseObsoleteFiles();
@@ -92,10 +94,10 @@ class LogReader {
  private:
   // The location of the batch that holds an offset.
   struct Source {
-    enum class Kind { kNothing, kJournal, kFile };
+    enum class Kind { kNothing, kJournal, kSegment };
     Kind kind = Kind::kNothing;
     std::vector<Run> runs;
-    SegmentBounds segment;
+    SegmentBounds bounds;
     Offset readable_end;    // where known damage begins
     std::string directory;  // of the partition
     uint64_t generation = 0;
@@ -109,18 +111,19 @@ class LogReader {
   // nullopt: the batches have moved meanwhile, or damage was marked; try again.
   using Pieces = absl::StatusOr<std::optional<std::vector<BufferSlice>>>;
   Pieces ReadRuns(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes) const;
-  Pieces ReadFile(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes);
-  Pieces ReadPart(const PartitionKey& key, const Source& source, OpenLog* log, Offset from, size_t max_bytes) const;
+  Pieces ReadSegment(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes);
+  Pieces ReadPart(const PartitionKey& key, const Source& source, OpenSegmentFiles* log, Offset from,
+                  size_t max_bytes) const;
   // All bytes of a run, and their location. nullopt: it has settled, and its journal segment was recycled.
   absl::StatusOr<std::optional<std::string>> ReadRun(const Run& run, std::string* path, uint64_t* position) const;
   static size_t CountedBytes(const Run& run, absl::string_view bytes);
   // The batch or the damage that holds `offset`, or follows it. The batch's bytes aren't valid.
-  static absl::StatusOr<std::optional<SegmentScanner::Item>> Locate(const OpenLog& open, const Source& source,
+  static absl::StatusOr<std::optional<SegmentScanner::Item>> Locate(const OpenSegmentFiles& open, const Source& source,
                                                                     Offset offset);
   // Null: the partition has other segments by now.
-  absl::StatusOr<std::shared_ptr<OpenLog>> OpenFile(const PartitionKey& key, const Source& source) const;
+  absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> OpenSegment(const PartitionKey& key, const Source& source) const;
   // The first offset that lies after the segment and isn't below `from`.
-  [[nodiscard]] Offset AfterFile(const PartitionKey& key, const LogFile& file, Offset from) const;
+  [[nodiscard]] Offset AfterSegment(const PartitionKey& key, const LogSegment& segment, Offset from) const;
 
   FileSystem* const files_;
   const std::string directory_;

@@ -7,28 +7,29 @@
 
 namespace quorate::journal {
 
-void AppendLogFile(const LogFile& file, std::string* out) {
-  AppendLittleEndian(file.base.value(), out);
-  AppendLittleEndian(file.bytes, out);
-  AppendLittleEndian(file.first_timestamp, out);
-  AppendLittleEndian(file.max_timestamp, out);
-  AppendLittleEndian(file.max_timestamp_offset.value(), out);
-  AppendLittleEndian(file.pass, out);
+void AppendLogSegment(const LogSegment& segment, std::string* out) {
+  AppendLittleEndian(segment.base.value(), out);
+  AppendLittleEndian(segment.bytes, out);
+  AppendLittleEndian(segment.first_timestamp, out);
+  AppendLittleEndian(segment.max_timestamp, out);
+  AppendLittleEndian(segment.max_timestamp_offset.value(), out);
+  AppendLittleEndian(segment.pass, out);
 }
 
-LogFile TakeLogFile(ByteReader* reader) {
-  LogFile file;
-  file.base = Offset(reader->Take<int64_t>());
-  file.bytes = reader->Take<uint64_t>();
-  file.first_timestamp = reader->Take<int64_t>();
-  file.max_timestamp = reader->Take<int64_t>();
-  file.max_timestamp_offset = Offset(reader->Take<int64_t>());
-  file.pass = reader->Take<uint64_t>();
-  return file;
+LogSegment TakeLogSegment(ByteReader* reader) {
+  LogSegment segment;
+  segment.base = Offset(reader->Take<int64_t>());
+  segment.bytes = reader->Take<uint64_t>();
+  segment.first_timestamp = reader->Take<int64_t>();
+  segment.max_timestamp = reader->Take<int64_t>();
+  segment.max_timestamp_offset = Offset(reader->Take<int64_t>());
+  segment.pass = reader->Take<uint64_t>();
+  return segment;
 }
 
-absl::StatusOr<std::unique_ptr<File>> OpenLogFile(FileSystem* files, const std::string& directory, const LogFile& log,
-                                                  absl::string_view suffix, std::string* path) {
+absl::StatusOr<std::unique_ptr<File>> OpenSegmentFile(FileSystem* files, const std::string& directory,
+                                                      const LogSegment& log, absl::string_view suffix,
+                                                      std::string* path) {
   if (log.pass != 0) {
     *path = JoinPath(directory, CleanedFileName(log.base, suffix, log.pass));
     absl::StatusOr<std::unique_ptr<File>> file = files->Open(*path, OpenMode::kRead);

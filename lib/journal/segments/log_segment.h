@@ -18,7 +18,7 @@
 namespace quorate::journal {
 
 // BASE.log, up to `bytes`. Anything after that in the file is ignored.
-struct LogFile {
+struct LogSegment {
   Offset base;
   uint64_t bytes = 0;
   int64_t first_timestamp = -1;             // of its first batch
@@ -34,12 +34,13 @@ struct LogFile {
   uint64_t complete_at = UINT64_MAX;
 };
 
-void AppendLogFile(const LogFile& file, std::string* out);
-LogFile TakeLogFile(ByteReader* reader);
+void AppendLogSegment(const LogSegment& segment, std::string* out);
+LogSegment TakeLogSegment(ByteReader* reader);
 
 // Opens a file of segment `log` (`suffix`: kLogSuffix …), under whichever name it has at the moment.
-absl::StatusOr<std::unique_ptr<File>> OpenLogFile(FileSystem* files, const std::string& directory, const LogFile& log,
-                                                  absl::string_view suffix, std::string* path);
+absl::StatusOr<std::unique_ptr<File>> OpenSegmentFile(FileSystem* files, const std::string& directory,
+                                                      const LogSegment& log, absl::string_view suffix,
+                                                      std::string* path);
 
 // Kafka's .index and .timeindex beside a segment: entries of 8 and 12 bytes, big endian. An index is only a hint. The
 // reader checks the batch that an entry names, and starts at the beginning of the segment if it doesn't match.

@@ -20,7 +20,7 @@ constexpr size_t kWrittenFilesMax = 16;  // open at a roll
 
 }  // namespace
 
-LogWriter::LogWriter(Options options, std::vector<LogFile> log)
+LogWriter::LogWriter(Options options, std::vector<LogSegment> log)
     : options_(std::move(options)), log_(std::move(log)), roll_(options_.roll || log_.empty()) {}
 
 std::string LogWriter::PathOf(absl::string_view suffix) const {
@@ -39,7 +39,7 @@ absl::Status LogWriter::Append(std::string batches) {
 }
 
 absl::Status LogWriter::AppendDamaged(Offset first, const std::string& bytes) {
-  if (absl::Status status = BeginFile(first); !status.ok()) return status;
+  if (absl::Status status = BeginSegment(first); !status.ok()) return status;
   // Prefix a header that no reader can mistake for a batch, however small the damage in the rest is.
   std::string head = "What follows was damaged in the journal.";
   head.resize(wire::kBatchHeaderBytes);
@@ -51,7 +51,7 @@ absl::Status LogWriter::AppendDamaged(Offset first, const std::string& bytes) {
   return absl::OkStatus();
 }
 
-absl::Status LogWriter::WriteNote(const std::string& path, const std::string& text) {
+absl::Status LogWriter::WriteSnapshot(const std::string& path, const std::string& text) {
   absl::StatusOr<std::unique_ptr<File>> file = options_.files->Open(path, OpenMode::kOpenOrCreate);
   if (!file.ok()) return file.status();
   std::string sum;
@@ -65,37 +65,38 @@ absl::Status LogWriter::WriteNote(const std::string& path, const std::string& te
 
 bool LogWriter::MustRoll(const wire::Batch& batch) const {
   if (roll_) return true;
-  const LogFile& file = log_.back();
-  if (file.bytes == 0) return false;
-  const int64_t age = batch.header.max_timestamp - file.first_timestamp;
-  const bool too_old = file.first_timestamp >= 0 && batch.header.max_timestamp >= 0 &&
+  const LogSegment& segment = log_.back();
+  if (segment.bytes == 0) return false;
+  const int64_t age = batch.header.max_timestamp - segment.first_timestamp;
+  const bool too_old = segment.first_timestamp >= 0 && batch.header.max_timestamp >= 0 &&
                        options_.limits.segment_age != absl::InfiniteDuration() &&
                        age > absl::ToInt64Milliseconds(options_.limits.segment_age);
-  const uint64_t entries = file.bytes / std::max<uint64_t>(options_.limits.index_interval_bytes, 1) + 1;
+  const uint64_t entries = segment.bytes / std::max<uint64_t>(options_.limits.index_interval_bytes, 1) + 1;
   const uint64_t bytes_max = std::min<uint64_t>(options_.limits.segment_bytes, INT32_MAX);
-  return file.bytes + batch.bytes.size() > bytes_max || too_old ||
-         batch.header.last_offset() - file.base.value() > INT32_MAX || entries * kIndexEntryBytes > kIndexBytesMax;
+  return segment.bytes + batch.bytes.size() > bytes_max || too_old ||
+         batch.header.last_offset() - segment.base.value() > INT32_MAX || entries * kIndexEntryBytes > kIndexBytesMax;
 }
 
 absl::Status LogWriter::Add(const wire::Batch& batch) {
   const wire::BatchHeader& header = batch.header;
   if (file_ == nullptr && !MustRoll(batch)) {
-    if (absl::Status status = ContinueFile(); !status.ok()) return status;
+    if (absl::Status status = ContinueSegment(); !status.ok()) return status;
   }
   if (MustRoll(batch)) {
-    if (absl::Status status = BeginFile(Offset(header.base_offset)); !status.ok()) return status;
+    if (absl::Status status = BeginSegment(Offset(header.base_offset)); !status.ok()) return status;
   }
-  LogFile& file = log_.back();
-  QUORATE_INVARIANT(header.base_offset >= file.base.value(), "batch=", header.base_offset, " file=", file.base.value());
-  QUORATE_INVARIANT(file.bytes <= INT32_MAX, "bytes=", file.bytes);  // positions in its index
-  if (file.unindexed > options_.limits.index_interval_bytes) AddIndexEntry(header);
-  if (file.bytes == 0) file.first_timestamp = header.max_timestamp;
-  const bool has_times = file.max_timestamp_offset != kNoOffset;
+  LogSegment& segment = log_.back();
+  QUORATE_INVARIANT(header.base_offset >= segment.base.value(), "batch=", header.base_offset,
+                    " file=", segment.base.value());
+  QUORATE_INVARIANT(segment.bytes <= INT32_MAX, "bytes=", segment.bytes);  // positions in its index
+  if (segment.unindexed > options_.limits.index_interval_bytes) AddIndexEntry(header);
+  if (segment.bytes == 0) segment.first_timestamp = header.max_timestamp;
+  const bool has_times = segment.max_timestamp_offset != kNoOffset;
   if (header.max_timestamp < 0) {
-    if (!has_times) file.max_timestamp = options_.now_ms;  // as Kafka uses the file's modification time
-  } else if (!has_times || header.max_timestamp > file.max_timestamp) {
-    file.max_timestamp = header.max_timestamp;
-    file.max_timestamp_offset = Offset(header.last_offset());
+    if (!has_times) segment.max_timestamp = options_.now_ms;  // as Kafka uses the file's modification time
+  } else if (!has_times || header.max_timestamp > segment.max_timestamp) {
+    segment.max_timestamp = header.max_timestamp;
+    segment.max_timestamp_offset = Offset(header.last_offset());
   }
   const bool adjacent = !parts_.empty() && parts_.back().data() + parts_.back().size() == batch.bytes.data();
   if (adjacent) {
@@ -104,29 +105,29 @@ absl::Status LogWriter::Add(const wire::Batch& batch) {
     parts_.push_back(batch.bytes);
   }
   buffered_ += batch.bytes.size();
-  file.bytes += batch.bytes.size();
-  file.unindexed = file.unindexed == UINT64_MAX ? batch.bytes.size() : file.unindexed + batch.bytes.size();
+  segment.bytes += batch.bytes.size();
+  segment.unindexed = segment.unindexed == UINT64_MAX ? batch.bytes.size() : segment.unindexed + batch.bytes.size();
   return absl::OkStatus();
 }
 
 void LogWriter::AddIndexEntry(const wire::BatchHeader& header) {
-  LogFile& file = log_.back();
-  if (file.bytes == 0) return;  // a search for the first batch begins there anyway
-  const auto relative = static_cast<int32_t>(header.last_offset() - file.base.value());
-  AppendIndexEntry(IndexEntry{relative, static_cast<int32_t>(file.bytes)}, &index_);
+  LogSegment& segment = log_.back();
+  if (segment.bytes == 0) return;  // a search for the first batch begins there anyway
+  const auto relative = static_cast<int32_t>(header.last_offset() - segment.base.value());
+  AppendIndexEntry(IndexEntry{relative, static_cast<int32_t>(segment.bytes)}, &index_);
   AddTimeEntry();
-  file.unindexed = 0;
+  segment.unindexed = 0;
 }
 
 void LogWriter::AddTimeEntry() {
-  const LogFile& file = log_.back();
-  if (file.max_timestamp <= timed_ || file.max_timestamp_offset < file.base) return;
-  const auto relative = static_cast<int32_t>(file.max_timestamp_offset - file.base);
-  AppendTimeIndexEntry(file.max_timestamp, relative, &time_index_);
-  timed_ = file.max_timestamp;
+  const LogSegment& segment = log_.back();
+  if (segment.max_timestamp <= timed_ || segment.max_timestamp_offset < segment.base) return;
+  const auto relative = static_cast<int32_t>(segment.max_timestamp_offset - segment.base);
+  AppendTimeIndexEntry(segment.max_timestamp, relative, &time_index_);
+  timed_ = segment.max_timestamp;
 }
 
-absl::Status LogWriter::BeginFile(Offset base) {
+absl::Status LogWriter::BeginSegment(Offset base) {
   // The base offset is the file's name, so a repeated one would overwrite a segment.
   QUORATE_INVARIANT(log_.empty() || base > log_.back().base, "base=", base.value(),
                     " after=", log_.back().base.value());
@@ -141,7 +142,7 @@ absl::Status LogWriter::BeginFile(Offset base) {
     file_ = nullptr;
     written_.clear();
   }
-  log_.push_back(LogFile{base});
+  log_.push_back(LogSegment{base});
   log_.back().unindexed = 0;
   // Remove any file that a crash or a truncation left under this name. A reader that has it open keeps the old one.
   for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {
@@ -158,14 +159,14 @@ absl::Status LogWriter::BeginFile(Offset base) {
   return absl::OkStatus();
 }
 
-absl::Status LogWriter::ContinueFile() {
+absl::Status LogWriter::ContinueSegment() {
   absl::StatusOr<std::unique_ptr<File>> file = options_.files->Open(PathOf(kLogSuffix), OpenMode::kReadWrite);
   if (!file.ok() && !IsMissingFile(file.status())) return file.status();
   const uint64_t bytes = log_.back().bytes;
   const absl::StatusOr<uint64_t> size = file.ok() ? (*file)->Size() : absl::StatusOr<uint64_t>(0);
   if (!size.ok()) return size.status();
   if (!file.ok() || *size < bytes) {
-    roll_ = lost_last_file_ = true;
+    roll_ = lost_last_segment_ = true;
     return absl::OkStatus();
   }
   if (*size > bytes) {

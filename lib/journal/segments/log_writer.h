@@ -26,23 +26,23 @@ class LogWriter {
   struct Options {
     FileSystem* files = nullptr;
     std::string directory;  // of the partition; exists
-    FileLimits limits;
+    SegmentLimits limits;
     int64_t now_ms = 0;  // for batches without timestamps
     bool roll = false;   // the first batch rolls a new segment
     uint64_t pass = 0;   // of a compaction, whose segments get temporary names
   };
   // `log`: the partition's segments; the last one is continued.
-  LogWriter(Options options, std::vector<LogFile> log);
+  LogWriter(Options options, std::vector<LogSegment> log);
 
   // Rolls a new segment at `base`. Append does that when it is time.
-  absl::Status BeginFile(Offset base);
+  absl::Status BeginSegment(Offset base);
   // Appends whole batches.
   absl::Status Append(std::string batches);
   // Stores the corrupt bytes of the batches from `first` on. They get their own segment, so that a read there reports
   // the damage and other reads aren't affected.
   absl::Status AppendDamaged(Offset first, const std::string& bytes);
   // Writes a producer snapshot file, with a checksum in front of `text`.
-  absl::Status WriteNote(const std::string& path, const std::string& text);
+  absl::Status WriteSnapshot(const std::string& path, const std::string& text);
   // Writes all buffered batches and index entries to the files.
   absl::Status Finish();
   // Creates the last segment's indexes even if they are empty, because they replace other files.
@@ -55,16 +55,16 @@ class LogWriter {
   // Checks for write errors that a common sync doesn't report.
   absl::Status CheckWritten();
 
-  [[nodiscard]] const std::vector<LogFile>& files() const { return log_; }
+  [[nodiscard]] const std::vector<LogSegment>& segments() const { return log_; }
   [[nodiscard]] bool rolls() const { return roll_; }  // the next batch rolls a new segment
   // The last segment was missing or too short to be continued, so a new one was rolled.
-  [[nodiscard]] bool lost_last_file() const { return lost_last_file_; }
+  [[nodiscard]] bool lost_last_segment() const { return lost_last_segment_; }
   [[nodiscard]] size_t files_written() const { return written_.size(); }
 
  private:
   absl::Status Add(const wire::Batch& batch);
   [[nodiscard]] bool MustRoll(const wire::Batch& batch) const;
-  absl::Status ContinueFile();  // or sets roll_
+  absl::Status ContinueSegment();  // or sets roll_
   absl::Status FlushLog();
   absl::Status FlushIndexes();
   absl::Status FlushIndex(absl::string_view suffix, size_t entry_bytes, std::string* entries);
@@ -74,9 +74,9 @@ class LogWriter {
   [[nodiscard]] std::string PathOf(absl::string_view suffix) const;
 
   const Options options_;
-  std::vector<LogFile> log_;
+  std::vector<LogSegment> log_;
   bool roll_;
-  bool lost_last_file_ = false;
+  bool lost_last_segment_ = false;
   std::vector<std::unique_ptr<File>> written_;
   File* file_ = nullptr;  // the last segment, once it is open
 

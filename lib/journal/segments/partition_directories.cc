@@ -23,11 +23,13 @@ bool IsNamed(const PartitionLog& log, const std::string& name) {
   for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {
     const std::optional<Offset> base = ParseOffsetFileName(name, suffix);
     if (!base.has_value()) continue;
-    return std::any_of(log.files.begin(), log.files.end(), [&](const LogFile& file) { return file.base == *base; });
+    return std::any_of(log.segments.begin(), log.segments.end(),
+                       [&](const LogSegment& segment) { return segment.base == *base; });
   }
-  const std::optional<Offset> noted = ParseOffsetFileName(name, kNoteSuffix);
-  return noted.has_value() &&
-         std::any_of(log.notes.begin(), log.notes.end(), [&](const Note& note) { return note.offset == *noted; });
+  const std::optional<Offset> snapshot_offset = ParseOffsetFileName(name, kProducerSnapshotSuffix);
+  return snapshot_offset.has_value() &&
+         std::any_of(log.snapshots.begin(), log.snapshots.end(),
+                     [&](const ProducerSnapshot& snapshot) { return snapshot.offset == *snapshot_offset; });
 }
 
 bool IsAnotherTopic(const Uuid& found, const Uuid& expected) {
@@ -117,19 +119,20 @@ absl::Status PartitionDirectories::Replace(const PartitionKey& key, absl::string
 absl::StatusOr<bool> PartitionDirectories::RenameCleaned(const PartitionKey& key, const PartitionLog& log) const {
   const std::string directory = PathOf(key, log.topic);
   bool any = false;
-  for (const LogFile& file : log.files) {
-    if (file.pass == 0) continue;
+  for (const LogSegment& segment : log.segments) {
+    if (segment.pass == 0) continue;
     any = true;
     for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {
-      const absl::Status renamed = files_->Rename(JoinPath(directory, CleanedFileName(file.base, suffix, file.pass)),
-                                                  JoinPath(directory, OffsetFileName(file.base, suffix)));
+      const absl::Status renamed =
+          files_->Rename(JoinPath(directory, CleanedFileName(segment.base, suffix, segment.pass)),
+                         JoinPath(directory, OffsetFileName(segment.base, suffix)));
       if (absl::Status status = UnlessMissing(renamed); !status.ok()) return status;
     }
   }
   return any;
 }
 
-absl::Status PartitionDirectories::Sweep(const PartitionKey& key, const PartitionLog& log, bool cut) const {
+absl::Status PartitionDirectories::Sweep(const PartitionKey& key, const PartitionLog& log, bool truncate) const {
   const std::string directory = PathOf(key, log.topic);
   const absl::StatusOr<std::vector<std::string>> names = files_->List(directory);
   if (!names.ok()) return UnlessMissing(names.status());
@@ -137,25 +140,25 @@ absl::Status PartitionDirectories::Sweep(const PartitionKey& key, const Partitio
     if (IsNamed(log, name)) continue;
     if (absl::Status status = UnlessMissing(files_->Remove(JoinPath(directory, name))); !status.ok()) return status;
   }
-  for (const LogFile& file : log.files) {
-    if (!cut) break;
-    if (absl::Status status = CutFile(directory, file); !status.ok()) return status;
+  for (const LogSegment& segment : log.segments) {
+    if (!truncate) break;
+    if (absl::Status status = TruncateSegment(directory, segment); !status.ok()) return status;
   }
   return absl::OkStatus();
 }
 
-absl::Status PartitionDirectories::CutFile(const std::string& directory, const LogFile& file) const {
+absl::Status PartitionDirectories::TruncateSegment(const std::string& directory, const LogSegment& segment) const {
   const absl::StatusOr<std::unique_ptr<File>> log =
-      files_->Open(JoinPath(directory, OffsetFileName(file.base, kLogSuffix)), OpenMode::kReadWrite);
+      files_->Open(JoinPath(directory, OffsetFileName(segment.base, kLogSuffix)), OpenMode::kReadWrite);
   if (!log.ok()) return UnlessMissing(log.status());
   const absl::StatusOr<uint64_t> size = (*log)->Size();
   if (!size.ok()) return size.status();
-  if (*size <= file.bytes) return absl::OkStatus();
-  if (absl::Status status = (*log)->Truncate(file.bytes); !status.ok()) return status;
+  if (*size <= segment.bytes) return absl::OkStatus();
+  if (absl::Status status = (*log)->Truncate(segment.bytes); !status.ok()) return status;
   if (absl::Status status = (*log)->Sync(); !status.ok()) return status;
   // The indexes may have entries beyond the end now. The scrubber rebuilds them, and so does Kafka.
   for (absl::string_view suffix : {kIndexSuffix, kTimeIndexSuffix}) {
-    const std::string index = JoinPath(directory, OffsetFileName(file.base, suffix));
+    const std::string index = JoinPath(directory, OffsetFileName(segment.base, suffix));
     if (absl::Status status = UnlessMissing(files_->Remove(index)); !status.ok()) return status;
   }
   return absl::OkStatus();

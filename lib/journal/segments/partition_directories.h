@@ -35,7 +35,7 @@ class PartitionDirectories {
   absl::Status Replace(const PartitionKey& key, absl::string_view topic, const std::string& prepared) const;
   // Removes the files that `log` doesn't name. With `cut`, no reader needs the bytes beyond the segments' ends, and
   // they are truncated.
-  absl::Status Sweep(const PartitionKey& key, const PartitionLog& log, bool cut) const;
+  absl::Status Sweep(const PartitionKey& key, const PartitionLog& log, bool truncate) const;
   // Renames a compaction's output over the old segments. False: there was none.
   absl::StatusOr<bool> RenameCleaned(const PartitionKey& key, const PartitionLog& log) const;
   absl::Status Remove(const Removal& removal) const;
@@ -51,7 +51,7 @@ class PartitionDirectories {
   [[nodiscard]] absl::StatusOr<std::unique_ptr<File>> WriteMetadata(const std::string& directory,
                                                                     const Uuid& topic) const;
   absl::Status RemoveWhole(const std::string& directory) const;
-  absl::Status CutFile(const std::string& directory, const LogFile& file) const;
+  absl::Status TruncateSegment(const std::string& directory, const LogSegment& segment) const;
 
   FileSystem* const files_;
   const std::string path_;

@@ -154,7 +154,7 @@ void Scrubber::NextSegment() {
   std::optional<SegmentBounds> bounds = parts_.catalog->With([&](Catalog& catalog) -> std::optional<SegmentBounds> {
     PartitionLog* log = catalog.Find(*key_);
     if (log == nullptr) return std::nullopt;
-    if (log->files.empty() || verified_to_ >= std::min(partition_end_, log->FileEnd(log->files.size() - 1))) {
+    if (log->segments.empty() || verified_to_ >= std::min(partition_end_, log->SegmentEnd(log->segments.size() - 1))) {
       // A catalog may describe damage without naming offsets. The pass has marked them by now, if they are still bad.
       if (log->damaged.empty() && log->runs.empty()) log->damage.clear();
       return std::nullopt;
@@ -174,29 +174,30 @@ void Scrubber::NextSegment() {
 }
 
 absl::Status Scrubber::OpenSegment(Segment* segment, SegmentBounds bounds) {
-  const LogFile file = bounds.file;
+  const LogSegment log_segment = bounds.segment;
   absl::StatusOr<std::unique_ptr<File>> log =
-      OpenLogFile(options_.files, segment->directory, file, kLogSuffix, &segment->path);
+      OpenSegmentFile(options_.files, segment->directory, log_segment, kLogSuffix, &segment->path);
   if (!log.ok()) return log.status();
   segment->log = *std::move(log);
   std::string path;
   absl::StatusOr<std::unique_ptr<File>> index =
-      OpenLogFile(options_.files, segment->directory, file, kIndexSuffix, &path);
+      OpenSegmentFile(options_.files, segment->directory, log_segment, kIndexSuffix, &path);
   if (IsOutOfDescriptors(index.status())) return index.status();
-  if (verified_to_ <= file.base) {
+  if (verified_to_ <= log_segment.base) {
     absl::StatusOr<std::string> offsets = ReadIndexFile(index);
     absl::StatusOr<std::string> times =
-        ReadIndexFile(OpenLogFile(options_.files, segment->directory, file, kTimeIndexSuffix, &path));
+        ReadIndexFile(OpenSegmentFile(options_.files, segment->directory, log_segment, kTimeIndexSuffix, &path));
     if (offsets.ok() && times.ok()) {
       cost_ += offsets->size() + times->size();
-      segment->audit = std::make_unique<IndexAudit>(file.base, parts_.settler->LimitsOf(*key_).index_interval_bytes,
-                                                    *std::move(offsets), *std::move(times));
+      segment->audit =
+          std::make_unique<IndexAudit>(log_segment.base, parts_.settler->LimitsOf(*key_).index_interval_bytes,
+                                       *std::move(offsets), *std::move(times));
     }
   }
   if (index.ok()) segment->index = *std::move(index);
   segment->scanner =
       std::make_unique<SegmentScanner>(segment->log.get(), segment->index.get(), std::move(bounds), kScrubStepBytes);
-  return verified_to_ > file.base ? segment->scanner->Seek(verified_to_) : absl::OkStatus();
+  return verified_to_ > log_segment.base ? segment->scanner->Seek(verified_to_) : absl::OkStatus();
 }
 
 void Scrubber::ScanSegment(uint64_t cost_max) {
@@ -226,19 +227,19 @@ void Scrubber::ScanSegment(uint64_t cost_max) {
   }
   // The gap in front of the first segment is as good as that segment's first batch.
   intact.begin = std::max(intact.begin, scanner.bounds().log_start);
-  if (intact.end > scanner.bounds().file.base) parts_.damage->Clear(*key_, segment.generation, intact);
+  if (intact.end > scanner.bounds().segment.base) parts_.damage->Clear(*key_, segment.generation, intact);
   if (!is_over && verified_to_ < segment_end) return;
   if (segment.audit != nullptr && segment.audit->NeedsRebuild()) RebuildIndexes();
   segment_.reset();
 }
 
 void Scrubber::RebuildIndexes() {
-  const LogFile& scanned = segment_->scanner->bounds().file;
+  const LogSegment& scanned = segment_->scanner->bounds().segment;
   // The settler adds entries for batches that the audit hasn't seen.
   const bool is_unchanged = parts_.catalog->With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(*key_);
     if (log == nullptr || log->generation != segment_->generation) return false;
-    const LogFile now = log->BoundsAt(scanned.base).file;
+    const LogSegment now = log->BoundsAt(scanned.base).segment;
     return now.bytes == scanned.bytes && now.pass == 0;
   });
   if (!is_unchanged || parts_.settler->IsSettling(*key_)) return;

@@ -46,7 +46,7 @@ bool EndsAtOrBelow(const wire::BatchHeader& header, Offset end) {
 }  // namespace
 
 absl::StatusOr<absl::string_view> SegmentScanner::BytesAt(uint64_t position, uint64_t length, uint64_t read_ahead) {
-  const uint64_t left = bounds_.file.bytes - position;
+  const uint64_t left = bounds_.segment.bytes - position;
   length = std::min(length, left);
   if (window_ == nullptr || position < window_position_ || position + length > window_position_ + window_->size()) {
     std::string bytes;
@@ -62,19 +62,19 @@ SegmentScanner::MaybeHeader SegmentScanner::ParseHeader(absl::string_view bytes,
   if (bytes.size() < wire::kBatchHeaderBytes || bytes[kBatchMagicAt] != wire::kBatchMagic) return std::nullopt;
   const wire::BatchHeader header = wire::ReadBatchHeader(bytes.data());
   const bool fits = header.batch_length >= 0 && header.size() >= wire::kBatchHeaderBytes &&
-                    header.size() <= bounds_.file.bytes - position;
+                    header.size() <= bounds_.segment.bytes - position;
   return fits ? MaybeHeader(header) : std::nullopt;
 }
 
 absl::StatusOr<SegmentScanner::MaybeHeader> SegmentScanner::HeaderAt(uint64_t position, uint64_t read_ahead) {
-  if (position >= bounds_.file.bytes) return MaybeHeader();
+  if (position >= bounds_.segment.bytes) return MaybeHeader();
   const absl::StatusOr<absl::string_view> bytes = BytesAt(position, wire::kBatchHeaderBytes, read_ahead);
   if (!bytes.ok()) return bytes.status();
   return ParseHeader(*bytes, position);
 }
 
 absl::Status SegmentScanner::Seek(Offset offset) {
-  const Offset base = bounds_.file.base;
+  const Offset base = bounds_.segment.base;
   const std::optional<IndexEntry> hint = index_ == nullptr ? std::nullopt : LookUp(index_, base, offset);
   if (hint.has_value()) {
     const auto position = static_cast<uint64_t>(hint->position);
@@ -126,7 +126,7 @@ absl::StatusOr<SegmentScanner::Item> SegmentScanner::Verify(uint64_t position, O
   if (!found->has_value()) return item;
   const wire::BatchHeader& header = **found;
   const uint64_t size = header.size();
-  if (size > kBelievedBatchBytes && position + size < bounds_.file.bytes) {
+  if (size > kBelievedBatchBytes && position + size < bounds_.segment.bytes) {
     const absl::StatusOr<MaybeHeader> next = HeaderAt(position + size, 0);
     if (!next.ok()) return next.status();
     if (!next->has_value()) return item;
@@ -155,7 +155,7 @@ absl::StatusOr<SegmentScanner::Item> SegmentScanner::Verify(uint64_t position, O
 }
 
 absl::StatusOr<std::optional<SegmentScanner::Item>> SegmentScanner::Next(Offset from) {
-  while (position_ < bounds_.file.bytes && begin_ < bounds_.end) {
+  while (position_ < bounds_.segment.bytes && begin_ < bounds_.end) {
     absl::StatusOr<Item> item = Verify(position_, begin_);
     if (!item.ok()) return item.status();
     if (item->batch.has_value()) {
@@ -176,7 +176,8 @@ std::optional<uint64_t> SegmentScanner::BufferedBatchBytes() const {
   const absl::string_view rest = absl::string_view(*window_).substr(position_ - window_position_);
   const MaybeHeader header = ParseHeader(rest, position_);
   if (!header.has_value()) return std::nullopt;
-  const uint64_t needed = std::min<uint64_t>(header->size() + wire::kBatchHeaderBytes, bounds_.file.bytes - position_);
+  const uint64_t needed =
+      std::min<uint64_t>(header->size() + wire::kBatchHeaderBytes, bounds_.segment.bytes - position_);
   return needed <= rest.size() ? std::optional<uint64_t>(header->size()) : std::nullopt;
 }
 
@@ -192,7 +193,7 @@ absl::Status SegmentScanner::SkipDamage() {
                   EndsAtOrBelow(header, bounds_.end) ? std::optional(Offset(header.next_offset())) : std::nullopt);
     if (!resumed.ok() || *resumed) return resumed.status();
   }
-  for (uint64_t at = position_ + 1; at < bounds_.file.bytes; ++at) {
+  for (uint64_t at = position_ + 1; at < bounds_.segment.bytes; ++at) {
     const absl::StatusOr<absl::string_view> bytes = BytesAt(at, wire::kBatchHeaderBytes, kSearchBytes);
     if (!bytes.ok()) return bytes.status();
     if (bytes->size() < wire::kBatchHeaderBytes) break;
@@ -207,7 +208,7 @@ absl::Status SegmentScanner::SkipDamage() {
     const absl::StatusOr<bool> resumed = TryResume(at, std::nullopt);
     if (!resumed.ok() || *resumed) return resumed.status();
   }
-  Resume(bounds_.file.bytes, bounds_.end);
+  Resume(bounds_.segment.bytes, bounds_.end);
   return absl::OkStatus();
 }
 
@@ -220,7 +221,7 @@ absl::StatusOr<bool> SegmentScanner::TryResume(uint64_t position, std::optional<
   const absl::StatusOr<MaybeHeader> next = HeaderAt(behind, kHeaderReadBytes);
   if (!next.ok()) return next.status();
   const bool joins_next = next->has_value() ? (*next)->base_offset == header.next_offset()
-                                            : behind == bounds_.file.bytes && item->offsets.end == bounds_.end;
+                                            : behind == bounds_.segment.bytes && item->offsets.end == bounds_.end;
   const bool trusted = trusted_from.has_value() && header.base_offset >= trusted_from->value();
   if (!trusted && !joins_next && !IsIndexed(position, header)) return false;
   Resume(position, Offset(header.base_offset));
@@ -229,7 +230,7 @@ absl::StatusOr<bool> SegmentScanner::TryResume(uint64_t position, std::optional<
 
 // A record's value may be a batch itself. A real batch is followed by others, up to an indexed one or the file's end.
 absl::StatusOr<std::optional<uint64_t>> SegmentScanner::FindChainBreak(uint64_t position) {
-  for (uint64_t at = position; at < bounds_.file.bytes && at - position < kConvincingChainBytes;) {
+  for (uint64_t at = position; at < bounds_.segment.bytes && at - position < kConvincingChainBytes;) {
     const absl::StatusOr<MaybeHeader> header = HeaderAt(at, kHeaderReadBytes);
     if (!header.ok()) return header.status();
     if (!header->has_value()) return std::optional<uint64_t>(at);
@@ -242,9 +243,9 @@ absl::StatusOr<std::optional<uint64_t>> SegmentScanner::FindChainBreak(uint64_t 
 bool SegmentScanner::IsIndexed(uint64_t position, const wire::BatchHeader& header) const {
   if (index_ == nullptr || !EndsAtOrBelow(header, bounds_.end)) return false;
   const Offset last(header.last_offset());
-  const std::optional<IndexEntry> entry = LookUp(index_, bounds_.file.base, last);
+  const std::optional<IndexEntry> entry = LookUp(index_, bounds_.segment.base, last);
   return entry.has_value() && static_cast<uint64_t>(entry->position) == position &&
-         bounds_.file.base + entry->relative_offset == last;
+         bounds_.segment.base + entry->relative_offset == last;
 }
 
 }  // namespace quorate::journal

@@ -27,7 +27,7 @@ namespace quorate::journal {
 
 // The catalog's knowledge of one segment.
 struct SegmentBounds {
-  LogFile file;
+  LogSegment segment;
   Offset end;                      // all its batches end at or below this
   Offset log_start;                // the epochs of earlier batches aren't known
   std::vector<EpochStart> epochs;  // empty: unknown
@@ -45,7 +45,7 @@ class SegmentScanner {
 
   // The files outlive it; `index` may be null. The disk is read `read_ahead` bytes at a time.
   SegmentScanner(File* log, File* index, SegmentBounds bounds, uint64_t read_ahead)
-      : log_(log), index_(index), bounds_(std::move(bounds)), read_ahead_(read_ahead), begin_(bounds_.file.base) {}
+      : log_(log), index_(index), bounds_(std::move(bounds)), read_ahead_(read_ahead), begin_(bounds_.segment.base) {}
 
   // Moves close to `offset` if the index has an entry for it. The index is a hint, and is checked against the batch.
   absl::Status Seek(Offset offset);

@@ -137,11 +137,11 @@ absl::Status WriteKafkaCheckpoints(FileSystem* files, const std::string& path, c
   std::vector<Checkpoint> checkpoints;
   catalog.With([&](const Catalog& now) {
     for (const auto& [key, log] : now.partitions) {
-      if (log.files.empty()) continue;  // it has no directory, and Kafka needs none
+      if (log.segments.empty()) continue;  // it has no directory, and Kafka needs none
       const std::string name = absl::StrCat(log.topic, " ", key.partition, " ");
       starts.Add(absl::StrCat(name, log.start.value()));
       watermarks.Add(absl::StrCat(name, log.high_watermark.value()));
-      ends.Add(absl::StrCat(name, log.FileEnd(log.files.size() - 1).value()));
+      ends.Add(absl::StrCat(name, log.SegmentEnd(log.segments.size() - 1).value()));
       if (log.unusable) continue;
       const std::string directory = JoinPath(path, PartitionDirectoryName(log.topic, key.partition));
       Checkpoint epochs{JoinPath(directory, "leader-epoch-checkpoint")};
@@ -161,7 +161,7 @@ absl::Status WriteKafkaCheckpoints(FileSystem* files, const std::string& path, c
 
 constexpr absl::Duration kTick = absl::Seconds(1);
 constexpr absl::Duration kShortTick = absl::Milliseconds(1);
-constexpr uint64_t kRoomToWork = 8u << 20;  // a failure with more free space than this has another cause
+constexpr uint64_t kSpaceToWork = 8u << 20;  // a failure with more free space than this has another cause
 constexpr double kBytesPerSecondMin = 32e6;
 constexpr double kFasterThanInput = 1.5;
 // A new catalog is due when the journal has grown by this multiple of its size.
@@ -239,7 +239,7 @@ void Settler::Schedule(absl::Duration delay) {
 void Settler::Step() {
   // A step that was started early replaces the scheduled one.
   if (timer_ != Executor::kNoTimer) executor_->Cancel(std::exchange(timer_, Executor::kNoTimer));
-  if (stopping_ || dead_) return FinishAll(absl::OkStatus());
+  if (stopping_ || offline_) return FinishAll(absl::OkStatus());
   const InvariantScope invariants;
   const Instant begun = options_.clock->Now();
   step_bytes_ = 0;
@@ -250,7 +250,7 @@ void Settler::Step() {
   absl::Status status = Work();
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) status = std::move(broken);
   if (!status.ok()) return OnError(std::move(status));
-  if (!round_.empty()) return Schedule(Pause(begun));
+  if (!round_.empty()) return Schedule(PacingDelay(begun));
   SetStalled(CheckPinned());
   // Until the journal has moved on. Whoever waits for room appends nothing that would wake us.
   if (hurry_until_.has_value() || catalogs_wanted_ > 0 || MustFree()) return Schedule(kShortTick);
@@ -266,13 +266,13 @@ void Settler::Step() {
 // A full disk is waited for: the batches stay in the journal, and there they are safe. Whatever failed, also if it was
 // a sync, is written anew.
 void Settler::OnError(absl::Status error) {
-  error = ExplainFull(options_.files, options_.path, kRoomToWork, std::move(error));
+  error = ExplainFull(options_.files, options_.path, kSpaceToWork, std::move(error));
   // A missing file is one partition's damage, unless the whole data directory has gone.
   const bool is_gone =
       IsMissingFile(error) &&
       !options_.files->Exists(JoinPath(options_.path, CatalogName(catalogs_.back().replay_from))).value_or(true);
   if (is_gone || !IsWorthRetrying(error)) {
-    dead_ = true;
+    offline_ = true;
     hooks_.failed(error);
     return FinishAll(std::move(error));
   }
@@ -369,7 +369,7 @@ bool Settler::IsDue(const Catalog& catalog, uint64_t position) const {
 }
 
 // The delay that keeps the settler just a little faster than the incoming data.
-absl::Duration Settler::Pause(Instant begun) const {
+absl::Duration Settler::PacingDelay(Instant begun) const {
   if (hurry_until_.has_value()) return absl::ZeroDuration();
   double input = 0;
   const Tick& first = ticks_.front();
@@ -437,12 +437,12 @@ absl::Status Settler::WriteNewCatalog() {
 
 void Settler::SettleAll(absl::Duration limit, Journal::Done done, bool is_last) {
   executor_->Post([this, limit, is_last, done = std::move(done)]() mutable {
-    if (all_done_ != nullptr || dead_ || stopping_) {
+    if (all_done_ != nullptr || offline_ || stopping_) {
       std::move(done)(MakeError(Reason::kOverloaded, Outcome::kNotApplied, "the journal is settling or closed"));
       return;
     }
     all_done_ = std::move(done);
-    if (is_last) round_.CutTruncatedFiles();
+    if (is_last) round_.QueueTruncatedSegments();
     is_last_ = is_last;
     unusable_.RetryDue(Instant::Infinite());
     hurry_until_ = options_.clock->Now() + limit;

@@ -85,8 +85,8 @@ class Settler {
   // Signals that the journal has new data. Cheap; the settler sleeps while there is none.
   void Wake();
   void Stop();  // no further step begins
-  void SetFileLimits(const PartitionKey& key, const FileLimits& limits) { limits_.Set(key, limits); }
-  [[nodiscard]] FileLimits LimitsOf(const PartitionKey& key) const { return limits_.Of(key); }
+  void SetSegmentLimits(const PartitionKey& key, const SegmentLimits& limits) { limits_.Set(key, limits); }
+  [[nodiscard]] SegmentLimits LimitsOf(const PartitionKey& key) const { return limits_.Of(key); }
   // On the executor's thread: the number of catalogs that this incarnation has written, and a request for two new ones.
   [[nodiscard]] uint64_t catalogs_written() const { return catalogs_written_; }
   void WantCatalogs();
@@ -117,7 +117,7 @@ class Settler {
   void SetStalled(const absl::Status& cause);  // OK: it goes on
   void TakeTick();
   [[nodiscard]] bool IsDue(const Catalog& catalog, uint64_t position) const;
-  [[nodiscard]] absl::Duration Pause(Instant begun) const;
+  [[nodiscard]] absl::Duration PacingDelay(Instant begun) const;
   // The partition that comes next, if it is time.
   std::optional<PartitionKey> NextPartition();
   absl::Status FinishRound();
@@ -135,7 +135,7 @@ class Settler {
   Executor* const executor_;
   const Hooks hooks_;
 
-  FileLimitsTable limits_;
+  SegmentLimitsTable limits_;
   UnusableDirectories unusable_;
   std::atomic<bool> awake_{false};  // a step is to come
   std::atomic<bool> stopping_{false};
@@ -148,7 +148,7 @@ class Settler {
   std::deque<Tick> ticks_;
   SettlerRound round_;
   uint64_t step_bytes_ = 0;
-  bool dead_ = false;
+  bool offline_ = false;
   std::optional<Instant> hurry_until_;  // SettleAll: everything is due
   int catalogs_wanted_ = 0;             // still to be written, even if little has changed
   uint64_t catalogs_written_ = 0;

@@ -26,18 +26,18 @@ bool IsAboutOnePath(const absl::Status& error) {
 
 }  // namespace
 
-void FileLimitsTable::Set(const PartitionKey& key, const FileLimits& limits) {
+void SegmentLimitsTable::Set(const PartitionKey& key, const SegmentLimits& limits) {
   std::lock_guard<std::mutex> lock(mutex_);
   limits_[key] = limits;
 }
 
-FileLimits FileLimitsTable::Of(const PartitionKey& key) const {
+SegmentLimits SegmentLimitsTable::Of(const PartitionKey& key) const {
   std::lock_guard<std::mutex> lock(mutex_);
   const auto found = limits_.find(key);
-  return found == limits_.end() ? FileLimits() : found->second;
+  return found == limits_.end() ? SegmentLimits() : found->second;
 }
 
-void FileLimitsTable::Forget(const PartitionKey& key) {
+void SegmentLimitsTable::Forget(const PartitionKey& key) {
   std::lock_guard<std::mutex> lock(mutex_);
   limits_.erase(key);
 }
@@ -53,7 +53,7 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
       PartitionLog* found = catalog.Find(key);
       if (found == nullptr) return std::nullopt;
       PartitionLog copy = *found;
-      if (!found->cut_later) found->sweep = false;
+      if (!found->truncate_later) found->sweep = false;
       return copy;
     });
   };
@@ -70,16 +70,16 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
     log = copy_log();
     if (!log.has_value()) return absl::OkStatus();
     log->sweep = log->sweep || sweep;
-    if (absl::Status status = directories_.Make(key, log->topic, !log->files.empty()); !status.ok()) return status;
+    if (absl::Status status = directories_.Make(key, log->topic, !log->segments.empty()); !status.ok()) return status;
   }
   const absl::StatusOr<bool> renamed = directories_.RenameCleaned(key, *log);
   if (!renamed.ok()) return renamed.status();
-  for (LogFile& file : log->files) file.pass = 0;
+  for (LogSegment& segment : log->segments) segment.pass = 0;
   if (!log->settled_before || log->sweep) {
-    if (absl::Status status = directories_.Sweep(key, *log, !log->cut_later); !status.ok()) return status;
+    if (absl::Status status = directories_.Sweep(key, *log, !log->truncate_later); !status.ok()) return status;
   }
   // Don't append after damage in the same segment, where a reader might not find the new batches.
-  if (!log->files.empty() && !log->damaged.empty() && log->damaged.back().end > log->files.back().base)
+  if (!log->segments.empty() && !log->damaged.empty() && log->damaged.back().end > log->segments.back().base)
     log->roll = true;
   Visit visit;
   visit.key = key;
@@ -92,7 +92,7 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   options.limits = limits_->Of(key);
   options.now_ms = absl::ToUnixMillis(options_.clock->WallNow());
   options.roll = log->roll;
-  visit.writer = std::make_unique<LogWriter>(std::move(options), log->files);
+  visit.writer = std::make_unique<LogWriter>(std::move(options), log->segments);
   visits_.push_back(std::move(visit));
   visiting_ = true;
   return absl::OkStatus();
@@ -126,7 +126,7 @@ absl::Status SettlerRound::ContinueVisit(uint64_t* step_bytes) {
       visiting_ = false;
       // The visit is void if the partition was truncated or removed meanwhile, and its directory may be gone.
       if (!IsCurrent(visit)) return absl::OkStatus();
-      if (absl::Status status = SettleNotes(&visit); !status.ok()) return status;
+      if (absl::Status status = SettleSnapshots(&visit); !status.ok()) return status;
       if (absl::Status status = visit.writer->Finish(); !status.ok()) return status;
       round_files_ += visit.writer->files_written();
       return absl::OkStatus();
@@ -149,19 +149,19 @@ absl::Status SettlerRound::SettleRun(Visit* visit, const Run& run) {
   return visit->writer->AppendDamaged(run.first, raw);
 }
 
-absl::Status SettlerRound::SettleNotes(Visit* visit) {
-  const std::vector<Note> notes = catalog_->With([&](const Catalog& catalog) {
+absl::Status SettlerRound::SettleSnapshots(Visit* visit) {
+  const std::vector<ProducerSnapshot> snapshots = catalog_->With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(visit->key);
-    return log == nullptr || log->generation != visit->generation ? std::vector<Note>() : log->notes;
+    return log == nullptr || log->generation != visit->generation ? std::vector<ProducerSnapshot>() : log->snapshots;
   });
-  for (const Note& note : notes) {
-    if (note.position == 0) continue;
-    const absl::StatusOr<std::string> text = reader_->ReadNote(visit->key, visit->topic, note);
-    visit->notes.push_back(note);
+  for (const ProducerSnapshot& snapshot : snapshots) {
+    if (snapshot.position == 0) continue;
+    const absl::StatusOr<std::string> text = reader_->ReadSnapshot(visit->key, visit->topic, snapshot);
+    visit->snapshots.push_back(snapshot);
     if (!text.ok()) continue;  // an unreadable producer snapshot is skipped
-    const std::string path =
-        JoinPath(directories_.PathOf(visit->key, visit->topic), OffsetFileName(note.offset, kNoteSuffix));
-    if (absl::Status status = visit->writer->WriteNote(path, *text); !status.ok()) return status;
+    const std::string path = JoinPath(directories_.PathOf(visit->key, visit->topic),
+                                      OffsetFileName(snapshot.offset, kProducerSnapshotSuffix));
+    if (absl::Status status = visit->writer->WriteSnapshot(path, *text); !status.ok()) return status;
   }
   return absl::OkStatus();
 }
@@ -196,7 +196,7 @@ absl::Status SettlerRound::Finish(uint64_t catalogs_written) {
   });
   for (const Visit& visit : visits_) {
     for (const auto& [range, description] : visit.lost) damage_->Mark(visit.key, visit.generation, range, description);
-    if (visit.writer->lost_last_file()) damage_->CheckSegmentsExist(visit.key);
+    if (visit.writer->lost_last_segment()) damage_->CheckSegmentsExist(visit.key);
   }
   visits_.clear();
   round_bytes_ = round_files_ = 0;
@@ -217,10 +217,10 @@ void SettlerRound::Requeue(const PartitionKey& key) {
   });
 }
 
-void SettlerRound::CutTruncatedFiles() {
+void SettlerRound::QueueTruncatedSegments() {
   catalog_->With([](Catalog& catalog) {
     for (auto& [key, log] : catalog.partitions) {
-      if (std::exchange(log.cut_later, false)) catalog.Queue(key, &log, log.OldestPosition());
+      if (std::exchange(log.truncate_later, false)) catalog.Queue(key, &log, log.OldestPosition());
     }
   });
 }
@@ -245,7 +245,7 @@ std::optional<PartitionKey> SettlerRound::DropFailedVisit(const absl::Status& er
 void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_written) {
   PartitionLog* log = catalog->Find(visit->key);
   if (log == nullptr) return;
-  if (log->generation != visit->generation || log->cutting) {
+  if (log->generation != visit->generation || log->truncating) {
     // The log was truncated, or its start advanced, meanwhile. The written bytes lie beyond the segment's end, and are
     // truncated before the next write.
     log->settled_before = false;
@@ -258,13 +258,14 @@ void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_writt
                          " unsettled_bytes=", catalog->unsettled_bytes)) {
     return;
   }
-  log->files = visit->writer->files();
-  for (size_t i = 0; i + 1 < log->files.size(); ++i) {
-    if (log->files[i].complete_at == UINT64_MAX) log->files[i].complete_at = catalogs_written;
+  log->segments = visit->writer->segments();
+  for (size_t i = 0; i + 1 < log->segments.size(); ++i) {
+    if (log->segments[i].complete_at == UINT64_MAX) log->segments[i].complete_at = catalogs_written;
   }
   log->runs.erase(log->runs.begin(), log->runs.begin() + static_cast<ptrdiff_t>(visit->runs));
-  for (Note& note : log->notes) {
-    if (std::find(visit->notes.begin(), visit->notes.end(), note) != visit->notes.end()) note.position = 0;
+  for (ProducerSnapshot& snapshot : log->snapshots) {
+    if (std::find(visit->snapshots.begin(), visit->snapshots.end(), snapshot) != visit->snapshots.end())
+      snapshot.position = 0;
   }
   log->roll = visit->writer->rolls();
   log->settled_before = true;

@@ -31,15 +31,15 @@
 namespace quorate::journal {
 
 // The segment limits of the partitions that don't use the defaults. Thread-safe.
-class FileLimitsTable {
+class SegmentLimitsTable {
  public:
-  void Set(const PartitionKey& key, const FileLimits& limits);
-  [[nodiscard]] FileLimits Of(const PartitionKey& key) const;
+  void Set(const PartitionKey& key, const SegmentLimits& limits);
+  [[nodiscard]] SegmentLimits Of(const PartitionKey& key) const;
   void Forget(const PartitionKey& key);
 
  private:
   mutable std::mutex mutex_;
-  std::map<PartitionKey, FileLimits> limits_;  // guarded by mutex_
+  std::map<PartitionKey, SegmentLimits> limits_;  // guarded by mutex_
 };
 
 class SettlerRound {
@@ -49,7 +49,7 @@ class SettlerRound {
 
   // The objects that the pointers refer to outlive it.
   SettlerRound(const JournalOptions& options, SharedCatalog* catalog, const LogReader* reader, DamageTracker* damage,
-               FileLimitsTable* limits)
+               SegmentLimitsTable* limits)
       : options_(options),
         catalog_(catalog),
         reader_(reader),
@@ -75,7 +75,7 @@ class SettlerRound {
   // The process is short of descriptors. Rounds grow again as they succeed.
   void UseFewerFiles() { files_max_ = std::max<size_t>(files_max_ / 16, 1); }
   // No reader is left: queues the partitions whose segments still hold truncated batches.
-  void CutTruncatedFiles();
+  void QueueTruncatedSegments();
 
   [[nodiscard]] bool empty() const { return visits_.empty(); }
   [[nodiscard]] bool visiting() const { return visiting_; }
@@ -92,7 +92,7 @@ class SettlerRound {
     std::unique_ptr<LogWriter> writer;
     size_t runs = 0;         // settled so far
     uint64_t run_bytes = 0;  // in them
-    std::vector<Note> notes;
+    std::vector<ProducerSnapshot> snapshots;
     std::vector<std::pair<OffsetRange, std::string>> lost;  // runs that were damaged in the journal
   };
 
@@ -101,7 +101,7 @@ class SettlerRound {
   // Neither cut nor removed since the visit began.
   [[nodiscard]] bool IsCurrent(const Visit& visit) const;
   absl::Status SettleRun(Visit* visit, const Run& run);
-  absl::Status SettleNotes(Visit* visit);
+  absl::Status SettleSnapshots(Visit* visit);
   absl::Status SyncRound();
   static void Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_written);
 
@@ -109,7 +109,7 @@ class SettlerRound {
   SharedCatalog* const catalog_;
   const LogReader* const reader_;
   DamageTracker* const damage_;
-  FileLimitsTable* const limits_;
+  SegmentLimitsTable* const limits_;
   const PartitionDirectories directories_;
 
   size_t files_max_;  // open in a round

@@ -40,10 +40,10 @@ std::string EncodeSegmentHeader(DirectoryId directory, const SegmentHeader& head
 std::optional<SegmentHeader> ParseSegmentHeader(absl::string_view block, DirectoryId directory, uint64_t position);
 
 enum class FrameKind : uint32_t {
-  kBatches = 1,     // record batches of one partition
-  kChange = 2,      // change.h
-  kNote = 3,        // i64 offset, then the producer snapshot
-  kWatermarks = 4,  // of any number of partitions; with none it only records how far the journal is durable
+  kBatches = 1,           // record batches of one partition
+  kChange = 2,            // change.h
+  kProducerSnapshot = 3,  // i64 offset, then the producer snapshot
+  kWatermarks = 4,        // of any number of partitions; with none it only records how far the journal is durable
 };
 
 struct FrameHeader {

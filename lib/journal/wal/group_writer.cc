@@ -63,13 +63,13 @@ void GroupWriter::AddChange(const PartitionKey& key, Change change) {
   Add(std::move(frame), bytes);
 }
 
-void GroupWriter::AddNote(const PartitionKey& key, Offset offset, const std::string& note) {
+void GroupWriter::AddSnapshot(const PartitionKey& key, Offset offset, const std::string& snapshot) {
   Frame frame;
   frame.header.key = key;
-  frame.header.kind = FrameKind::kNote;
+  frame.header.kind = FrameKind::kProducerSnapshot;
   AppendLittleEndian(offset.value(), &frame.body);
-  frame.body += note;
-  frame.effect = NoteEffect{offset, static_cast<uint32_t>(note.size())};
+  frame.body += snapshot;
+  frame.effect = SnapshotEffect{offset, static_cast<uint32_t>(snapshot.size())};
   const uint64_t bytes = frame.body.size();
   Add(std::move(frame), bytes);
 }
@@ -239,7 +239,9 @@ absl::Status GroupWriter::CheckSegmentExists() const {
 void GroupWriter::Apply(Catalog* catalog, const Frame& frame) {
   std::visit(Overloaded{[&](const BatchesSummary& batches) { catalog->ApplyBatches(frame.header, batches); },
                         [&](const Change& change) { catalog->ApplyChange(frame.header, change); },
-                        [&](const NoteEffect& note) { catalog->ApplyNote(frame.header, note.offset, note.bytes); },
+                        [&](const SnapshotEffect& snapshot) {
+                          catalog->ApplySnapshot(frame.header, snapshot.offset, snapshot.bytes);
+                        },
                         [&](const std::vector<Watermark>& watermarks) {
                           for (const Watermark& mark : watermarks) catalog->ApplyWatermark(frame.header.position, mark);
                         }},

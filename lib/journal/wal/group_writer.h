@@ -40,7 +40,7 @@ class GroupWriter {
   void AddBatches(const PartitionKey& key, Offset high_watermark, const std::vector<BufferSlice>* batches,
                   BatchesSummary summary);
   void AddChange(const PartitionKey& key, Change change);
-  void AddNote(const PartitionKey& key, Offset offset, const std::string& note);
+  void AddSnapshot(const PartitionKey& key, Offset offset, const std::string& snapshot);
   void AddWatermarks(std::vector<Watermark> watermarks);  // an empty list only records how far the journal is durable
 
   [[nodiscard]] bool empty() const { return frames_.empty(); }
@@ -59,13 +59,13 @@ class GroupWriter {
   [[nodiscard]] uint64_t durable_end() const { return durable_end_.load(std::memory_order_relaxed); }
 
  private:
-  struct NoteEffect {
+  struct SnapshotEffect {
     Offset offset;
     uint32_t bytes = 0;
   };
   struct Frame {
     FrameHeader header;
-    std::variant<BatchesSummary, Change, NoteEffect, std::vector<Watermark>> effect;
+    std::variant<BatchesSummary, Change, SnapshotEffect, std::vector<Watermark>> effect;
     const std::vector<BufferSlice>* batches = nullptr;
     std::string body;  // if it isn't batches
   };

@@ -192,8 +192,8 @@ absl::Status Recovery::OpenSegments() {
     // A segment's capacity isn't stored: the next segment begins after it, and a file is never longer than that.
     segment.file.capacity = RoundUp(std::max(*size, options_.segment_bytes), kBlockBytes);
     if (i + 1 < old_.size()) {
-      const uint64_t room = old_[i + 1].file.position - segment.file.position;
-      segment.file.capacity = std::min(segment.file.capacity, room);
+      const uint64_t space = old_[i + 1].file.position - segment.file.position;
+      segment.file.capacity = std::min(segment.file.capacity, space);
     }
     segment.file.file = *std::move(file);
     std::string block;
@@ -333,11 +333,11 @@ void Recovery::Apply(const PendingFrame& pending) {
 // Single segments are checked when their partition is opened, so that a start needn't list every directory.
 void Recovery::MarkMissingDirectories() {
   for (auto& [key, log] : out_.catalog.partitions) {
-    if (log.files.empty()) continue;
+    if (log.segments.empty()) continue;
     const std::string name = PartitionDirectoryName(log.topic, key.partition);
     if (std::binary_search(names_.begin(), names_.end(), name)) continue;
     const std::string description = absl::StrCat(JoinPath(options_.path, name), " is gone");
-    if (!log.MarkDamaged({log.files.front().base, log.FileEnd(log.files.size() - 1)}, description)) continue;
+    if (!log.MarkDamaged({log.segments.front().base, log.SegmentEnd(log.segments.size() - 1)}, description)) continue;
     options_.log_sink->Write(LogLevel::kError, "journal",
                              absl::StrCat("event=batch_damaged error=\"", description, "\""));
   }

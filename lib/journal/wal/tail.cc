@@ -34,7 +34,7 @@ void Tail::Append(const PartitionKey& key, Partition* partition, Entry entry) {
   partition->entries.push_back(std::move(entry));
 }
 
-void Tail::Cut(Partition* partition, Offset end) {
+void Tail::Truncate(Partition* partition, Offset end) {
   QUORATE_INVARIANT(end <= partition->end, "to=", end.value(), " end=", partition->end.value());
   std::vector<Entry>& entries = partition->entries;
   while (entries.size() > partition->begin && entries.back().first >= end) entries.pop_back();

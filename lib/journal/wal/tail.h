@@ -50,7 +50,7 @@ class Tail {
 
   void Append(const PartitionKey& key, Partition* partition, Entry entry);
   // Drops everything at or above `end`.
-  void Cut(Partition* partition, Offset end);
+  void Truncate(Partition* partition, Offset end);
   // Drops the batches that lie entirely below `start`.
   void Forget(Partition* partition, Offset start);
   // All calls up to this one are on disk.

@@ -43,7 +43,7 @@ Settler::Hooks WriteLoop::SettlerHooks() {
   Settler::Hooks hooks;
   hooks.durable_end = [this] { return writer_.durable_end(); };
   hooks.freed = [this] { runner_->Post([this] { WakeWaiters(); }); };
-  hooks.failed = [this](const absl::Status& status) { runner_->Post([this, status] { Die(status); }); };
+  hooks.failed = [this](const absl::Status& status) { runner_->Post([this, status] { GoOffline(status); }); };
   hooks.touch = [this] {
     std::lock_guard<std::mutex> lock(queue_.mutex);
     Enqueue(WatermarksCall{}, 0);
@@ -75,22 +75,23 @@ void WriteLoop::NoteRisen(const PartitionKey& key) {
   });
 }
 
-void WriteLoop::WhenRoom(Task ready) {
+void WriteLoop::WhenQueueSpace(Task ready) {
   queue_.waiting_for_room.push_back(std::move(ready));
   if (!queue_.stopping) runner_->Post([this] { WakeWaiters(); });
 }
 
 void WriteLoop::Close(const absl::Status& closing) {
   if (waits_for_disk_) {
-    Die(MakeError(Reason::kShuttingDown, Outcome::kUnknown, "the journal is being closed while its disk is full"));
-    for (Call& call : calls_) Answer(&call);
+    GoOffline(
+        MakeError(Reason::kShuttingDown, Outcome::kUnknown, "the journal is being closed while its disk is full"));
+    for (Call& call : calls_) Complete(&call);
   }
   // The last callbacks may have made further calls.
-  Die(closing);
+  GoOffline(closing);
   while (true) {
     TakeCalls();
     if (calls_.empty()) break;
-    for (Call& call : calls_) Answer(&call);
+    for (Call& call : calls_) Complete(&call);
   }
   for (Task& ready : queue_.waiting_for_room) std::move(ready)();
 }
@@ -116,12 +117,12 @@ void WriteLoop::Drain() {
   absl::Status status = StageAll();
   if (status.ok()) status = Commit();
   if (ReasonOf(status) == Reason::kDiskFull) return WaitForDisk(status, has_waited);
-  if (!status.ok()) Die(std::move(status));
+  if (!status.ok()) GoOffline(std::move(status));
   Finish();
   CloseObsoleteFiles();
-  if (absl::Status broken = InvariantScope::Take(); !broken.ok()) Die(std::move(broken));
+  if (absl::Status broken = InvariantScope::Take(); !broken.ok()) GoOffline(std::move(broken));
   for (Call& call : calls_) {
-    Answer(&call);
+    Complete(&call);
     call.body = WatermarksCall{};  // also releases the callback's captures
   }
   ArmTimer();
@@ -197,12 +198,12 @@ absl::Status WriteLoop::Stage(Call* call) {
   }
   must_flush_ = mark_is_old_ = true;
   if (auto* truncation = std::get_if<TruncateCall>(&call->body)) return StageTruncation(truncation);
-  if (auto* note = std::get_if<NoteCall>(&call->body); note != nullptr && note->refusal.ok()) {
-    writer_.AddNote(note->key, note->offset, note->note);
+  if (auto* snapshot = std::get_if<SnapshotCall>(&call->body); snapshot != nullptr && snapshot->refusal.ok()) {
+    writer_.AddSnapshot(snapshot->key, snapshot->offset, snapshot->snapshot);
   } else if (auto* change = std::get_if<ChangeCall>(&call->body);
              change != nullptr && change->refusal.ok() && change->change.has_value()) {
     const bool replaces =
-        change->change->type == Change::Type::kReplace || change->change->type == Change::Type::kAdopt;
+        change->change->type == Change::Type::kReplace || change->change->type == Change::Type::kImport;
     if (replaces) return StageReplacement(change);
     if (change->change->type == Change::Type::kDamage) return StageDamage(change);
     if (change->change->type == Change::Type::kRemove) {
@@ -222,25 +223,25 @@ absl::Status WriteLoop::Stage(Call* call) {
 
 absl::Status WriteLoop::StageTruncation(TruncateCall* call) {
   if (!call->refusal.ok()) return absl::OkStatus();
-  // Flush the partition's earlier calls first, because FindCut sees only batches that have taken effect.
+  // Flush the partition's earlier calls first, because FindTruncation sees only batches that have taken effect.
   if (writer_.Concerns(call->key)) {
     if (absl::Status status = FlushAll(); !status.ok()) return status;
   }
-  const auto set_cutting = [&](bool cutting) {
+  const auto set_truncating = [&](bool truncating) {
     catalog_.With([&](Catalog& catalog) {
       PartitionLog* log = catalog.Find(call->key);
-      if (log != nullptr) log->cutting = cutting;
+      if (log != nullptr) log->truncating = truncating;
     });
   };
-  set_cutting(true);
-  const absl::StatusOr<Change> cut = reader_.FindCut(call->key, call->offset);
-  if (!cut.ok()) {
-    set_cutting(false);
-    call->refusal = MakeError(ReasonOf(cut.status()), Outcome::kNotApplied, cut.status().message());
+  set_truncating(true);
+  const absl::StatusOr<Change> truncation = reader_.FindTruncation(call->key, call->offset);
+  if (!truncation.ok()) {
+    set_truncating(false);
+    call->refusal = MakeError(ReasonOf(truncation.status()), Outcome::kNotApplied, truncation.status().message());
     return absl::OkStatus();
   }
-  call->offset = cut->offset;
-  writer_.AddChange(call->key, *cut);
+  call->offset = truncation->offset;
+  writer_.AddChange(call->key, *truncation);
   return absl::OkStatus();
 }
 
@@ -279,7 +280,7 @@ absl::Status WriteLoop::StageDamage(ChangeCall* call) {
 bool WriteLoop::StageRetention(RetainCall* call) {
   const int64_t now_ms = absl::ToUnixMillis(options_.clock->WallNow());
   Change change;
-  change.type = Change::Type::kRaiseStart;
+  change.type = Change::Type::kAdvanceLogStart;
   change.offset = kNoOffset;
   const bool rises = catalog_.With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(call->key);
@@ -321,7 +322,7 @@ void WriteLoop::Finish() {
       if (partition == nullptr || partition->changing == 0) continue;
       --partition->changing;
       if (!queue_.dead.ok() || !truncation->refusal.ok() || truncation->offset >= partition->end) continue;
-      queue_.tail.Cut(partition, truncation->offset);
+      queue_.tail.Truncate(partition, truncation->offset);
       partition->high_watermark = std::min(partition->high_watermark, partition->end);
     } else if (const auto* change = std::get_if<ChangeCall>(&call.body)) {
       Tail::Partition* partition = queue_.tail.Find(change->key);
@@ -331,7 +332,7 @@ void WriteLoop::Finish() {
         queue_.tail.Forget(partition, change->change->offset);
       }
       // After an import, only the catalog knows where the partition ends.
-      const bool is_over = partition->removed ? partition->call == call.number : change->adopts;
+      const bool is_over = partition->removed ? partition->call == call.number : change->imports;
       if (is_over) queue_.tail.Erase(change->key);
     }
   }
@@ -346,7 +347,7 @@ void WriteLoop::CloseObsoleteFiles() {
   if (has_changes) read_executor_->Post([this] { reader_.CloseObsoleteFiles(); });
 }
 
-void WriteLoop::Answer(Call* call) {
+void WriteLoop::Complete(Call* call) {
   const auto status_of = [&](const absl::Status& refusal) { return refusal.ok() ? queue_.dead : refusal; };
   const auto offset_of = [&](const absl::Status& refusal, Offset offset) {
     const absl::Status status = status_of(refusal);
@@ -354,18 +355,20 @@ void WriteLoop::Answer(Call* call) {
   };
   std::visit(Overloaded{[&](AppendCall& append) { std::move(append.done)(status_of(append.refusal)); },
                         [&](ChangeCall& change) { std::move(change.done)(status_of(change.refusal)); },
-                        [&](NoteCall& note) { std::move(note.done)(status_of(note.refusal)); },
-                        [&](TruncateCall& cut) { std::move(cut.done)(offset_of(cut.refusal, cut.offset)); },
+                        [&](SnapshotCall& snapshot) { std::move(snapshot.done)(status_of(snapshot.refusal)); },
+                        [&](TruncateCall& truncation) {
+                          std::move(truncation.done)(offset_of(truncation.refusal, truncation.offset));
+                        },
                         [&](RetainCall& retain) {
                           const bool known = retain.high_watermark != kNoOffset;
                           std::move(retain.done)(offset_of(known ? absl::OkStatus() : InvalidError("no such partition"),
                                                            retain.high_watermark));
                         },
-                        [&](OpenCall& open) { AnswerOpen(&open); }, [](WatermarksCall&) {}},
+                        [&](OpenCall& open) { CompleteOpen(&open); }, [](WatermarksCall&) {}},
              call->body);
 }
 
-void WriteLoop::AnswerOpen(OpenCall* open) {
+void WriteLoop::CompleteOpen(OpenCall* open) {
   if (!queue_.dead.ok()) {
     std::move(open->done)(queue_.dead);
     return;
@@ -375,7 +378,7 @@ void WriteLoop::AnswerOpen(OpenCall* open) {
       [this, key = open->key, done = std::move(open->done)]() mutable { std::move(done)(reader_.ReadState(key)); });
 }
 
-void WriteLoop::Die(absl::Status status) {
+void WriteLoop::GoOffline(absl::Status status) {
   {
     std::lock_guard<std::mutex> lock(queue_.mutex);
     if (!queue_.dead.ok()) return;
@@ -386,7 +389,7 @@ void WriteLoop::Die(absl::Status status) {
   options_.log_sink->Write(
       LogLevel::kError, "journal",
       absl::StrCat("event=directory_out_of_service path=", options_.path, " error=\"", status.message(), "\""));
-  if (options_.on_out_of_service != nullptr) options_.on_out_of_service(std::move(status));
+  if (options_.on_offline != nullptr) options_.on_offline(std::move(status));
 }
 
 // A second after the last batches, one more frame records that they are durable, and the current high watermarks.
@@ -399,7 +402,7 @@ void WriteLoop::ArmTimer() {
 void WriteLoop::OnTimer() {
   timer_armed_ = false;
   // Writes and syncs succeed on a file that was removed.
-  if (absl::Status status = writer_.CheckSegmentExists(); !status.ok()) return Die(std::move(status));
+  if (absl::Status status = writer_.CheckSegmentExists(); !status.ok()) return GoOffline(std::move(status));
   std::unique_lock<std::mutex> lock(queue_.mutex);
   WatermarksCall call;
   for (const PartitionKey& key : std::exchange(queue_.risen, {})) {

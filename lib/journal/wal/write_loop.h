@@ -40,7 +40,7 @@ class WriteLoop {
   // Schedules a frame that records the partition's new high watermark within a second.
   void NoteRisen(const PartitionKey& key);
   [[nodiscard]] bool HasRoomLocked() const;
-  void WhenRoom(Task ready);
+  void WhenQueueSpace(Task ready);
   [[nodiscard]] bool IsJournalFull() const;  // also without the lock
 
   // Completes the remaining calls, after the threads have ended.
@@ -61,9 +61,9 @@ class WriteLoop {
   absl::Status FlushAll();
   void Finish();  // the tail learns what is durable
   void CloseObsoleteFiles();
-  void Answer(Call* call);
-  void AnswerOpen(OpenCall* call);
-  void Die(absl::Status status);
+  void Complete(Call* call);
+  void CompleteOpen(OpenCall* call);
+  void GoOffline(absl::Status status);
   void ArmTimer();
   void OnTimer();
   void WakeWaiters();

@@ -35,7 +35,7 @@ struct ChangeCall {
   std::optional<Change> change;  // none: there is nothing to do
   Journal::Done done;
   absl::Status refusal;
-  bool adopts = false;  // imports a copied log
+  bool imports = false;  // imports a copied log
 };
 struct TruncateCall {
   PartitionKey key;
@@ -43,10 +43,10 @@ struct TruncateCall {
   Journal::OffsetDone done;
   absl::Status refusal;
 };
-struct NoteCall {
+struct SnapshotCall {
   PartitionKey key;
   Offset offset;
-  std::string note;
+  std::string snapshot;
   Journal::Done done;
   absl::Status refusal;
 };
@@ -63,7 +63,7 @@ struct OpenCall {
 struct WatermarksCall {
   std::vector<Watermark> watermarks;
 };
-using CallBody = std::variant<AppendCall, ChangeCall, TruncateCall, NoteCall, RetainCall, OpenCall, WatermarksCall>;
+using CallBody = std::variant<AppendCall, ChangeCall, TruncateCall, SnapshotCall, RetainCall, OpenCall, WatermarksCall>;
 struct Call {
   CallBody body;
   uint64_t number = 0;

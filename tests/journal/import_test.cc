@@ -35,7 +35,7 @@ LogCopy JobFor(FileSystem* files) { return {.files = files, .from = kTheirs, .da
 absl::Status Import(Machine* machine, PartitionKey key = Key(0)) {
   const absl::StatusOr<CopiedLog> copy = CopyLog(JobFor(&machine->files));
   if (!copy.ok()) return copy.status();
-  return machine->Call([&](auto done) { machine->journal->Adopt(key, *copy, std::move(done)); });
+  return machine->Call([&](auto done) { machine->journal->Import(key, *copy, std::move(done)); });
 }
 
 TEST_CASE("A log from elsewhere is read, survives, and goes on", "[journal]") {
