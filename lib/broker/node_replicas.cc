@@ -359,10 +359,7 @@ void NodeReplicas::End() {
 
 void NodeReplicas::Stop(absl::AnyInvocable<void()> done) {
   End();
-  // This call removes nothing. The journal completes changes in order, once they are on disk, so its completion means
-  // that all earlier changes are durable.
-  dependencies_.journal->Remove(journal::PartitionKey{},
-                                [done = std::move(done)](const absl::Status& /*status*/) mutable { done(); });
+  dependencies_.journal->Flush([done = std::move(done)](const absl::Status& /*status*/) mutable { done(); });
 }
 
 }  // namespace quorate::broker

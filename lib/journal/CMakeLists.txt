@@ -9,5 +9,5 @@ quorate_room(journal
           segments/partition_directories.cc segments/scrubber.cc segments/segment_scanner.cc segments/settler.cc
           segments/settler_round.cc
           wal/frame_codec.cc wal/frame_scanner.cc wal/group_writer.cc wal/journal_segments.cc wal/recovery.cc
-          wal/tail.cc wal/write_loop.cc
+          wal/tail.cc wal/write_loop.cc wal/write_queue.cc
   DEPENDS quorate::base quorate::system quorate::wire)

@@ -8,12 +8,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "base/invariant.h"
-#include "base/overloaded.h"
 #include "journal/errors.h"
 #include "journal/import/log_copy.h"
 #include "journal/segments/partition_directories.h"
-#include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 
@@ -21,10 +18,9 @@ namespace quorate::journal {
 namespace {
 
 constexpr uint64_t kJournalSegmentsMin = 8;
-constexpr uint64_t kQueueOverdraft = 4;  // times queue_bytes: a caller that ignores HasQueueSpace is refused there
 
-absl::Status UnknownPartition(const PartitionKey& key) {
-  return InvalidError(absl::StrCat("the journal has no partition ", key.topic.ToString(), "-", key.partition));
+absl::Status ClosingError() {
+  return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the journal is being closed");
 }
 
 absl::Status FullError(const std::string& path) {
@@ -76,7 +72,7 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
     : options_(std::move(options)),
       last_broker_epoch_(ProvenEpoch(state.catalog)),
       segments_(std::move(segments)),
-      queue_(options_.tail_bytes),
+      queue_(options_, &catalog_),
       space_(std::make_unique<FreeSpace>(options_, &catalog_)),
       damage_(options_, &catalog_, [this](const PartitionKey& key) { SaveDamage(key); }),
       reader_(options_, segments_.get(), &catalog_, &damage_),
@@ -103,71 +99,29 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
 }
 
 DiskJournal::~DiskJournal() {
-  {
-    std::lock_guard<std::mutex> lock(queue_.mutex);
-    queue_.stopping = true;
-  }
+  queue_.Stop();
   settler_->Stop();
   compactor_->Stop();
   scrubber_->Stop();
   settle_executor_.reset();
   executor_.reset();  // drains the queue
   read_executor_.reset();
-  const absl::Status closing = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the journal is being closed");
-  compactor_->CompleteAll(closing);
-  loop_.Close(closing);
+  compactor_->CompleteAll(ClosingError());
+  loop_.Close(ClosingError());
 }
 
 // ---- Calls ----
 
-Tail::Partition* DiskJournal::FindPartition(const PartitionKey& key) {
-  Tail::Partition* partition = queue_.tail.Find(key);
-  if (partition != nullptr) return partition->removed ? nullptr : partition;
-  return catalog_.With([&](Catalog& catalog) -> Tail::Partition* {
-    const PartitionLog* log = catalog.Find(key);
-    return log == nullptr ? nullptr : queue_.tail.Add(key, log->end, log->high_watermark);
-  });
-}
-
-bool DiskJournal::Has(PartitionKey key) {
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  return FindPartition(key) != nullptr;
-}
+bool DiskJournal::Has(PartitionKey key) { return queue_.Has(key); }
 
 void DiskJournal::Create(PartitionKey key, std::string topic, Done done) {
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  ChangeCall call{key, std::nullopt, std::move(done), queue_.dead};
-  if (topic.empty() || topic.size() > limits::kTopicNameBytesMax || key.partition < 0) {
-    call.refusal = InvalidError(absl::StrCat("no partition can be called ", topic, "-", key.partition));
-  }
-  if (call.refusal.ok() && FindPartition(key) == nullptr) {
-    queue_.tail.Add(key, Offset(0), Offset(0));
-    call.change = Change{};
-    call.change->type = Change::Type::kCreate;
-    call.change->topic = std::move(topic);
-  }
-  loop_.Enqueue(std::move(call), 0);
+  queue_.Create(key, std::move(topic), std::move(done));
 }
 
-void DiskJournal::Remove(PartitionKey key, Done done) {
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  ChangeCall call{key, std::nullopt, std::move(done), queue_.dead};
-  Tail::Partition* partition = FindPartition(key);
-  if (call.refusal.ok() && partition != nullptr) {
-    partition = queue_.tail.Add(key, Offset(0), Offset(0));
-    partition->removed = true;
-    partition->call = queue_.last_call + 1;
-    call.change = Change{};
-    call.change->type = Change::Type::kRemove;
-  }
-  loop_.Enqueue(std::move(call), 0);
-}
+void DiskJournal::Remove(PartitionKey key, Done done) { queue_.Remove(key, std::move(done)); }
 
 void DiskJournal::Append(std::vector<PartitionAppend> appends, Done done) {
-  const bool has_space = space_->Check() != FreeSpace::State::kNone ||
-                         std::all_of(appends.begin(), appends.end(), [this](const PartitionAppend& append) {
-                           return space_->HasReserveFor(append.key);
-                         });
+  const absl::Status obstacle = FindObstacle(appends);
   AppendCall call{std::move(appends), {}, std::move(done), absl::OkStatus()};
   uint64_t bytes = 0;
   for (const PartitionAppend& append : call.appends) {
@@ -179,188 +133,75 @@ void DiskJournal::Append(std::vector<PartitionAppend> appends, Done done) {
     bytes += summary->bytes;
     call.summaries.push_back(*std::move(summary));
   }
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  if (call.refusal.ok() && queue_.dead.ok() && !has_space) call.refusal = FullError(options_.path);
-  if (call.refusal.ok()) call.refusal = CheckAppends(call.appends, call.summaries);
-  if (call.refusal.ok()) {
-    AppendToTail(call.appends, call.summaries);
-    space_->Take(bytes);
-  }
-  const bool refused = !call.refusal.ok();
-  loop_.Enqueue(std::move(call), refused ? 0 : bytes);
+  if (queue_.Append(std::move(call), bytes, obstacle)) space_->Take(bytes);
 }
 
-absl::Status DiskJournal::CheckAppends(const std::vector<PartitionAppend>& appends,
-                                       const std::vector<BatchesSummary>& summaries) {
-  if (!queue_.dead.ok()) return queue_.dead;
+absl::Status DiskJournal::FindObstacle(const std::vector<PartitionAppend>& appends) const {
+  const bool has_space = space_->Check() != FreeSpace::State::kNone ||
+                         std::all_of(appends.begin(), appends.end(), [this](const PartitionAppend& append) {
+                           return space_->HasReserveFor(append.key);
+                         });
+  if (!has_space) return FullError(options_.path);
   if (settler_->stalled() && segments_->used_bytes() >= options_.journal_bytes) return StalledError(options_.path);
-  if (queue_.bytes > kQueueOverdraft * options_.queue_bytes) {
-    return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                     absl::StrCat("more than ", kQueueOverdraft * options_.queue_bytes, " bytes wait for the journal"));
-  }
-  for (size_t i = 0; i < appends.size(); ++i) {
-    const PartitionKey& key = appends[i].key;
-    Tail::Partition* partition = FindPartition(key);
-    if (partition == nullptr) return UnknownPartition(key);
-    if (absl::Status status = settler_->CheckDirectory(key); !status.ok()) return status;
-    if (summaries[i].bytes > kFrameBodyBytesMax) {
-      return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
-                       absl::StrCat("one append to a partition has at most ", kFrameBodyBytesMax, " bytes"));
-    }
-    const bool twice = std::exchange(partition->call, queue_.last_call + 1) == queue_.last_call + 1;
-    const bool lacks_predecessor = appends[i].previous_end != kNoOffset && appends[i].previous_end != partition->end;
-    if (twice || lacks_predecessor || partition->changing > 0 || summaries[i].first < partition->end) {
-      return InvalidError(absl::StrCat("a batch at offset ", summaries[i].first.value(), " doesn't continue ",
-                                       key.topic.ToString(), "-", key.partition, ", which ",
-                                       partition->changing > 0 ? "is being truncated" : "ends at ",
-                                       partition->changing > 0 ? 0 : partition->end.value()));
-    }
+  for (const PartitionAppend& append : appends) {
+    if (absl::Status status = settler_->CheckDirectory(append.key); !status.ok()) return status;
   }
   return absl::OkStatus();
 }
 
-void DiskJournal::AppendToTail(const std::vector<PartitionAppend>& appends,
-                               const std::vector<BatchesSummary>& summaries) {
-  for (size_t i = 0; i < appends.size(); ++i) {
-    const PartitionAppend& append = appends[i];
-    Tail::Partition* partition = queue_.tail.Find(append.key);
-    if (!QUORATE_INVARIANT(partition != nullptr, "partition=", append.key.partition)) continue;
-    for (const BufferSlice& slice : append.batches) {
-      Offset first = summaries[i].first;
-      Offset last = summaries[i].last;
-      if (append.batches.size() > 1) {
-        const BatchesSummary of_slice = Summarize({slice.memory}).value_or(BatchesSummary());
-        if (of_slice.bytes == 0) continue;  // an empty slice
-        first = of_slice.first;
-        last = of_slice.last;
-      }
-      queue_.tail.Append(append.key, partition, Tail::Entry{first, last, queue_.last_call + 1, slice});
-    }
-    QUORATE_INVARIANT(partition->end == summaries[i].last + 1, "end=", partition->end.value(),
-                      " last=", summaries[i].last.value());
-    partition->high_watermark = std::max(partition->high_watermark, std::min(append.high_watermark, partition->end));
-  }
-}
-
 void DiskJournal::StartEpoch(PartitionKey key, Epoch epoch, Done done) {
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  ChangeCall call{key, std::nullopt, std::move(done), queue_.dead};
-  const Tail::Partition* partition = FindPartition(key);
-  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
-  if (call.refusal.ok() && partition->changing > 0) call.refusal = InvalidError("the partition is being truncated");
-  if (call.refusal.ok()) {
-    call.change = Change{};
-    call.change->type = Change::Type::kStartEpoch;
-    call.change->epoch = epoch;
-    call.change->offset = partition->end;
-  }
-  loop_.Enqueue(std::move(call), 0);
+  queue_.StartEpoch(key, epoch, std::move(done));
 }
 
 void DiskJournal::AdvanceLogStart(PartitionKey key, Offset start, Done done) {
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  ChangeCall call{key, std::nullopt, std::move(done), queue_.dead};
-  Tail::Partition* partition = FindPartition(key);
-  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
-  if (call.refusal.ok() && start > partition->end) {
-    call.refusal = InvalidError(
-        absl::StrCat("the start can't be ", start.value(), " when the partition ends at ", partition->end.value()));
-  }
-  if (call.refusal.ok()) {
-    partition->high_watermark = std::max(partition->high_watermark, start);
-    queue_.tail.Forget(partition, start);
-    call.change = Change{};
-    call.change->type = Change::Type::kAdvanceLogStart;
-    call.change->offset = start;
-  }
-  loop_.Enqueue(std::move(call), 0);
+  queue_.AdvanceLogStart(key, start, std::move(done));
 }
 
 void DiskJournal::Truncate(PartitionKey key, Offset offset, OffsetDone done) {
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  TruncateCall call{key, offset, std::move(done), queue_.dead};
-  Tail::Partition* partition = FindPartition(key);
-  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
-  if (call.refusal.ok() && offset.value() < 0) call.refusal = InvalidError("an offset isn't negative");
-  if (call.refusal.ok()) ++partition->changing;
-  loop_.Enqueue(std::move(call), 0);
+  queue_.Truncate(key, offset, std::move(done));
 }
 
-void DiskJournal::Reset(PartitionKey key, Offset offset, Done done) {
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  ChangeCall call{key, std::nullopt, std::move(done), queue_.dead};
-  Tail::Partition* partition = FindPartition(key);
-  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
-  if (call.refusal.ok() && offset.value() < 0) call.refusal = InvalidError("an offset isn't negative");
-  if (call.refusal.ok()) {
-    queue_.tail.Truncate(partition, Offset(0));
-    partition->end = partition->known_from = partition->high_watermark = offset;
-    call.change = Change{};
-    call.change->type = Change::Type::kReset;
-    call.change->offset = offset;
-  }
-  loop_.Enqueue(std::move(call), 0);
-}
+void DiskJournal::Reset(PartitionKey key, Offset offset, Done done) { queue_.Reset(key, offset, std::move(done)); }
 
 void DiskJournal::SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) {
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  SnapshotCall call{key, offset, std::move(snapshot), std::move(done), queue_.dead};
-  const Tail::Partition* partition = FindPartition(key);
-  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
-  if (call.refusal.ok() && call.snapshot.size() > kProducerSnapshotBytesMax) {
-    call.refusal = MakeError(Reason::kTooLarge, Outcome::kNotApplied,
-                             absl::StrCat("a note has at most ", kProducerSnapshotBytesMax, " bytes"));
-  }
-  if (call.refusal.ok() && (offset.value() < 0 || offset > partition->end)) {
-    call.refusal = InvalidError(absl::StrCat("there is no offset ", offset.value(), " to note something at"));
-  }
-  const uint64_t bytes = call.snapshot.size();
-  loop_.Enqueue(std::move(call), bytes);
+  queue_.SaveProducerSnapshot(key, offset, std::move(snapshot), std::move(done));
 }
 
 void DiskJournal::SetBrokerEpoch(int64_t broker_epoch, Done done) {
-  std::lock_guard<std::mutex> lock(queue_.mutex);
   broker_epoch_ = broker_epoch;
-  ChangeCall call{PartitionKey(), Change(), std::move(done), queue_.dead};
-  call.change->type = Change::Type::kBrokerEpoch;
   // Without a flush a crash may lose acknowledged writes, so this directory can't vouch for its broker.
-  call.change->offset = Offset(options_.flush == FlushMode::kNone ? kNoEpoch : broker_epoch);
-  loop_.Enqueue(std::move(call), 0);
+  WriteBrokerEpoch(options_.flush == FlushMode::kNone ? kNoEpoch : broker_epoch, std::move(done));
+}
+
+void DiskJournal::WriteBrokerEpoch(int64_t broker_epoch, Done done) {
+  Change change;
+  change.type = Change::Type::kBrokerEpoch;
+  change.offset = Offset(broker_epoch);
+  queue_.PushChange(PartitionKey(), std::move(change), std::move(done));
+}
+
+void DiskJournal::Flush(Done done) { queue_.PushChange(PartitionKey(), std::nullopt, std::move(done)); }
+
+template <typename Callback, typename Work>
+void DiskJournal::RunOnReader(Callback done, Work work) {
+  const bool is_posted = queue_.RunUnlessStopping(
+      [&] { read_executor_->Post([done = std::move(done), work]() mutable { std::move(done)(work()); }); });
+  if (is_posted) return;
+  // The destructor completes it, in call order.
+  // NOLINTNEXTLINE(bugprone-use-after-move): it wasn't posted
+  Flush([done = std::move(done)](const absl::Status& /*status*/) mutable { std::move(done)(ClosingError()); });
 }
 
 void DiskJournal::RaiseWatermark(PartitionKey key, Offset high_watermark) {
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  Tail::Partition* partition = FindPartition(key);
-  if (partition == nullptr || high_watermark <= partition->high_watermark) return;
-  partition->high_watermark = std::min(high_watermark, partition->end);
-  if (std::exchange(partition->watermark_is_new, true)) return;
-  loop_.NoteRisen(key);
+  queue_.RaiseWatermark(key, high_watermark);
 }
 
 std::optional<std::vector<BufferSlice>> DiskJournal::ReadTail(PartitionKey key, Offset from, size_t max_bytes) {
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  const Tail::Partition* partition = FindPartition(key);
-  if (partition == nullptr) return std::nullopt;
-  return queue_.tail.Read(*partition, from, max_bytes);
+  return queue_.ReadTail(key, from, max_bytes);
 }
 
 void DiskJournal::Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone done) {
-  {
-    std::lock_guard<std::mutex> lock(queue_.mutex);
-    if (!queue_.stopping) {
-      read_executor_->Post([this, key, from, max_bytes, done = std::move(done)]() mutable {
-        std::move(done)(ReadAnywhere(key, from, max_bytes));
-      });
-      return;
-    }
-  }
-  // The destructor completes it, in call order.
-  const absl::Status closing = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the journal is being closed");
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  loop_.Enqueue(
-      ChangeCall{key, std::nullopt,
-                 [done = std::move(done), closing](const absl::Status&) mutable { std::move(done)(closing); }, closing},
-      0);
+  RunOnReader(std::move(done), [this, key, from, max_bytes] { return ReadAnywhere(key, from, max_bytes); });
 }
 
 absl::StatusOr<std::vector<BufferSlice>> DiskJournal::ReadAnywhere(const PartitionKey& key, Offset from,
@@ -369,37 +210,28 @@ absl::StatusOr<std::vector<BufferSlice>> DiskJournal::ReadAnywhere(const Partiti
   while (true) {
     absl::StatusOr<std::vector<BufferSlice>> slices = reader_.Read(key, from, max_bytes);
     if (!slices.ok() || !slices->empty()) return slices;
-    std::lock_guard<std::mutex> lock(queue_.mutex);
-    const Tail::Partition* partition = FindPartition(key);
-    if (partition == nullptr) return slices;
-    // Nothing from `from` on is on disk, unless it was evicted from the tail after the read above.
-    if (std::exchange(in_memory_from, partition->known_from) != partition->known_from) continue;
-    return queue_.tail.Read(*partition, std::max(from, partition->known_from), max_bytes)
-        .value_or(std::vector<BufferSlice>());
+    std::optional<std::vector<BufferSlice>> rest = queue_.ReadAfterGap(key, from, max_bytes, &in_memory_from);
+    if (rest.has_value()) return *std::move(rest);
   }
 }
 
-void DiskJournal::Open(PartitionKey key, StateDone done) {
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  loop_.Enqueue(OpenCall{key, std::move(done)}, 0);
-}
+void DiskJournal::Open(PartitionKey key, StateDone done) { queue_.Push(OpenCall{key, std::move(done)}); }
 
-bool DiskJournal::HasQueueSpace() const {
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  return loop_.HasRoomLocked();
-}
+bool DiskJournal::HasQueueSpace() const { return loop_.HasQueueSpace(); }
 
-void DiskJournal::WhenQueueSpace(Task ready) {
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  loop_.WhenQueueSpace(std::move(ready));
+void DiskJournal::WhenQueueSpace(Task ready) { queue_.AddWaiter(std::move(ready)); }
+
+absl::Status DiskJournal::CheckWriter() const {
+  const WriteQueue::Health health = queue_.health();
+  if (!health.failure.ok()) return health.failure;
+  if (settler_->stalled() && loop_.IsJournalFull()) return StalledError(options_.path);
+  return health.waits_for_disk ? FullError(options_.path) : absl::OkStatus();
 }
 
 absl::Status DiskJournal::CheckAppend() const {
-  const FreeSpace::State space = space_->Check();
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  if (queue_.dead.ok() && settler_->stalled() && loop_.IsJournalFull()) return StalledError(options_.path);
-  const bool is_full = queue_.waits_for_disk || space != FreeSpace::State::kEnough;
-  return queue_.dead.ok() && is_full ? FullError(options_.path) : queue_.dead;
+  const bool has_space = space_->Check() == FreeSpace::State::kEnough;
+  const absl::Status status = CheckWriter();
+  return status.ok() && !has_space ? FullError(options_.path) : status;
 }
 
 void DiskJournal::AllowReserve(PartitionKey key) { space_->AllowReserve(key); }
@@ -408,18 +240,13 @@ absl::Status DiskJournal::CheckAppendTo(PartitionKey key) const {
   if (absl::Status status = settler_->CheckDirectory(key); !status.ok()) return status;
   absl::Status status = CheckAppend();
   if (status.ok() || !space_->HasReserveFor(key, /*is_new=*/true)) return status;
-  const std::lock_guard<std::mutex> lock(queue_.mutex);
-  return queue_.waits_for_disk || (settler_->stalled() && loop_.IsJournalFull()) ? status : queue_.dead;
+  return CheckWriter();
 }
 
 void DiskJournal::Settle(absl::Duration limit, Done done) {
   if (options_.flush == FlushMode::kNone) {
     // This flushes all acknowledged writes, and no more follow, so the directory is complete again.
-    std::lock_guard<std::mutex> lock(queue_.mutex);
-    ChangeCall call{PartitionKey(), Change(), [](const absl::Status&) {}, queue_.dead};
-    call.change->type = Change::Type::kBrokerEpoch;
-    call.change->offset = Offset(broker_epoch_);
-    loop_.Enqueue(std::move(call), 0);
+    WriteBrokerEpoch(broker_epoch_, [](const absl::Status& /*status*/) {});
   }
   settler_->SettleAll(limit, std::move(done));
 }
@@ -430,19 +257,14 @@ void DiskJournal::Settle(absl::Duration limit, Done done) {
 void DiskJournal::SetAside(std::vector<PartitionKey> keys, Done done) {
   constexpr absl::Duration kSettleMax = absl::Seconds(5);
   Done settled = [this, keys = std::move(keys), done = std::move(done)](absl::Status status) mutable {
-    {
-      const std::lock_guard<std::mutex> lock(queue_.mutex);
-      if (queue_.stopping)
-        status = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the journal is being closed");
-    }
+    if (queue_.stopping()) status = ClosingError();
     if (!status.ok()) return std::move(done)(std::move(status));
     for (const PartitionKey& key : keys) {
       const absl::Status moved = MoveAside(key);
       if (moved.ok()) Remove(key, [](const absl::Status& /*status*/) {});
       status.Update(moved);
     }
-    // This call removes nothing. Changes complete in order, so it waits for the removals above.
-    Remove(PartitionKey{}, [status, done = std::move(done)](const absl::Status& removed) mutable {
+    Flush([status, done = std::move(done)](const absl::Status& removed) mutable {
       std::move(done)(removed.ok() ? status : removed);
     });
   };
@@ -492,10 +314,9 @@ std::vector<OffsetRange> DiskJournal::DamagedRanges(PartitionKey key) const {
 // A catalog may be long in coming, or impossible without an inode. A frame is durable with the next group.
 void DiskJournal::SaveDamage(const PartitionKey& key) {
   settler_->SaveCatalogs();
-  const std::lock_guard<std::mutex> lock(queue_.mutex);
-  ChangeCall call{key, Change(), [](const absl::Status& /*status*/) {}, queue_.dead};
-  call.change->type = Change::Type::kDamage;
-  loop_.Enqueue(std::move(call), 0);
+  Change change;
+  change.type = Change::Type::kDamage;
+  queue_.PushChange(key, std::move(change), [](const absl::Status& /*status*/) {});
 }
 
 std::vector<LogPart> DiskJournal::Parts(PartitionKey key) const {
@@ -506,24 +327,11 @@ std::vector<LogPart> DiskJournal::Parts(PartitionKey key) const {
 }
 
 void DiskJournal::SeekTime(PartitionKey key, Offset from, int64_t timestamp, OffsetDone done) {
-  const std::lock_guard<std::mutex> lock(queue_.mutex);
-  if (!queue_.stopping) {
-    read_executor_->Post([this, key, from, timestamp, done = std::move(done)]() mutable {
-      std::move(done)(reader_.SeekTime(key, from, timestamp));
-    });
-    return;
-  }
-  // The destructor completes it, in call order.
-  const absl::Status closing = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the journal is being closed");
-  Done refuse = [done = std::move(done)](const absl::Status& status) mutable { std::move(done)(status); };
-  loop_.Enqueue(ChangeCall{key, std::nullopt, std::move(refuse), closing}, 0);
+  RunOnReader(std::move(done), [this, key, from, timestamp] { return reader_.SeekTime(key, from, timestamp); });
 }
 
 void DiskJournal::Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) {
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  const Tail::Partition* partition = FindPartition(key);
-  loop_.Enqueue(RetainCall{key, limits, std::move(done), partition == nullptr ? kNoOffset : partition->high_watermark},
-                0);
+  queue_.Retain(key, limits, std::move(done));
 }
 
 void DiskJournal::Compact(PartitionKey key, CompactionLimits limits, Done done) {
@@ -533,23 +341,15 @@ void DiskJournal::Compact(PartitionKey key, CompactionLimits limits, Done done) 
 void DiskJournal::SetSegmentLimits(PartitionKey key, SegmentLimits limits) { settler_->SetSegmentLimits(key, limits); }
 
 void DiskJournal::Import(PartitionKey key, const CopiedLog& log, Done done) {
-  const std::lock_guard<std::mutex> lock(queue_.mutex);
-  ChangeCall call{key, std::nullopt, std::move(done), queue_.dead};
-  Tail::Partition* partition = FindPartition(key);
-  if (call.refusal.ok() && partition == nullptr) call.refusal = InvalidError("there is no such partition");
-  if (call.refusal.ok() && (partition->end > Offset(0) || partition->changing > 0)) {
-    call.refusal = InvalidError("the partition has records, or had some");
+  if (absl::Status refusal = queue_.BeginImport(key); !refusal.ok()) {
+    return queue_.Push(ChangeCall{key, std::nullopt, std::move(done), std::move(refusal)});
   }
-  if (!call.refusal.ok()) return loop_.Enqueue(std::move(call), 0);
-  ++partition->changing;
-  call.imports = true;
   // The partition's directory is swept on the settler's thread, so the segments are moved into it on that thread.
-  settle_executor_->Post([this, log, call = std::move(call)]() mutable {
-    absl::StatusOr<Change> change = PlaceCopy(options_.files, options_.path, &catalog_, call.key, log);
-    const std::lock_guard<std::mutex> lock(queue_.mutex);
-    call.refusal = change.ok() ? queue_.dead : change.status();
-    if (call.refusal.ok()) call.change = *std::move(change);
-    loop_.Enqueue(std::move(call), 0);
+  settle_executor_->Post([this, key, log, done = std::move(done)]() mutable {
+    absl::StatusOr<Change> change = PlaceCopy(options_.files, options_.path, &catalog_, key, log);
+    ChangeCall call{key, std::nullopt, std::move(done), change.status(), /*imports=*/true};
+    if (change.ok()) call.change = *std::move(change);
+    queue_.Push(std::move(call));
   });
 }
 
@@ -560,8 +360,7 @@ Compactor::Hooks DiskJournal::CompactorHooks() {
   hooks.segment_limits = [this](const PartitionKey& key) { return settler_->LimitsOf(key); };
   hooks.has_free_space = [this](uint64_t bytes) { return space_->HasFreeSpaceFor(bytes); };
   hooks.write = [this](const PartitionKey& key, Change change, Done done) {
-    std::lock_guard<std::mutex> lock(queue_.mutex);
-    loop_.Enqueue(ChangeCall{key, std::move(change), std::move(done), queue_.dead}, 0);
+    queue_.PushChange(key, std::move(change), std::move(done));
   };
   hooks.damaged = [this](const PartitionKey& key, uint64_t generation, OffsetRange range, const absl::Status& error) {
     damage_.Mark(key, generation, range, error.message());

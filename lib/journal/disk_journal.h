@@ -1,11 +1,12 @@
 // File: journal/disk_journal.h
 //
-// The journal on a disk. A call is checked here, changes the tail at once, and is queued (write_queue.h) for the thread
-// `quorate-journal` (write_loop.h). Two more threads work on batches that are durable already: `quorate-settle` moves
-// them into the partitions' segments, and `quorate-read` serves readers that lag behind the tail.
+// The journal on a disk. A call is checked and queued (wal/write_queue.h) for the thread `quorate-journal`
+// (wal/write_loop.h). Two more threads work on batches that are durable already: `quorate-settle` moves them into the
+// partitions' segments, and `quorate-read` serves readers that lag behind the tail.
 #ifndef QUORATE_JOURNAL_DISK_JOURNAL_H_
 #define QUORATE_JOURNAL_DISK_JOURNAL_H_
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -22,7 +23,6 @@
 #include "journal/segments/settler.h"
 #include "journal/wal/journal_segments.h"
 #include "journal/wal/recovery.h"
-#include "journal/wal/tail.h"
 #include "journal/wal/write_loop.h"
 #include "journal/wal/write_queue.h"
 
@@ -49,6 +49,7 @@ class DiskJournal final : public Journal {
   void Reset(PartitionKey key, Offset offset, Done done) override;
   void SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) override;
   void SetBrokerEpoch(int64_t broker_epoch, Done done) override;
+  void Flush(Done done) override;
   void RaiseWatermark(PartitionKey key, Offset high_watermark) override;
   void Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) override;
   void Compact(PartitionKey key, CompactionLimits limits, Done done) override;
@@ -75,11 +76,15 @@ class DiskJournal final : public Journal {
 
   DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments> segments, RecoveredJournal state);
 
-  // With the queue's lock held.
-  Tail::Partition* FindPartition(const PartitionKey& key);
-  absl::Status CheckAppends(const std::vector<PartitionAppend>& appends, const std::vector<BatchesSummary>& summaries);
-  void AppendToTail(const std::vector<PartitionAppend>& appends, const std::vector<BatchesSummary>& summaries);
+  // OK unless the disk, the settler or a partition's directory can't take these batches.
+  [[nodiscard]] absl::Status FindObstacle(const std::vector<PartitionAppend>& appends) const;
+  // OK unless the writer is offline or stuck, which the reserve doesn't help against.
+  [[nodiscard]] absl::Status CheckWriter() const;
+  void WriteBrokerEpoch(int64_t broker_epoch, Done done);
 
+  // Calls `done` with the result of `work` on the thread `quorate-read`.
+  template <typename Callback, typename Work>
+  void RunOnReader(Callback done, Work work);
   // On the thread `quorate-read`: reads from the disk, or else the batches that follow in memory after a gap.
   absl::StatusOr<std::vector<BufferSlice>> ReadAnywhere(const PartitionKey& key, Offset from, size_t max_bytes);
 
@@ -93,8 +98,8 @@ class DiskJournal final : public Journal {
   std::unique_ptr<JournalSegments> segments_;
   SharedCatalog catalog_;
 
-  CallQueue queue_;
-  int64_t broker_epoch_ = kNoEpoch;  // guarded by the queue's lock; from SetBrokerEpoch
+  WriteQueue queue_;
+  std::atomic<int64_t> broker_epoch_{kNoEpoch};  // from SetBrokerEpoch
   const std::unique_ptr<FreeSpace> space_;
 
   DamageTracker damage_;

@@ -22,13 +22,13 @@ constexpr uint64_t kLastReserveBytesMax = 32u << 20;
 void FreeSpace::Refresh() {
   const Instant now = options_.clock->Now();
   {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (now < next_check_) return;
     next_check_ = now + kCheckInterval;  // other threads use the known values meanwhile
   }
   const absl::StatusOr<uint64_t> free = options_.files->FreeBytes(options_.path);
   const uint64_t unsettled = catalog_->With([](const Catalog& catalog) { return catalog.unsettled_bytes; });
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!free.ok()) return;  // a write will report the error
   free_ = *free;
   unsettled_ = unsettled;
@@ -40,7 +40,7 @@ uint64_t FreeSpace::Expected() const { return unsettled_ + kCopies * (taken_ + t
 FreeSpace::State FreeSpace::Check() {
   if (options_.reserve_bytes == 0) return State::kEnough;
   Refresh();
-  std::unique_lock<std::mutex> lock(mutex_);
+  RelockableLock lock(mutex_);
   // Hysteresis: once space was short, a little more than the reserve must be free, so one deleted file isn't enough.
   const uint64_t wanted = options_.reserve_bytes + (state_ == State::kEnough ? 0 : options_.reserve_bytes / 8);
   const uint64_t expected = Expected();
@@ -52,31 +52,31 @@ FreeSpace::State FreeSpace::Check() {
   if ((before == State::kEnough) == enough) return state;
   const std::string figures = absl::StrCat(" path=", options_.path, " free_bytes=", free_,
                                            " unsettled_bytes=", expected, " reserve_bytes=", options_.reserve_bytes);
-  lock.unlock();
+  lock.Unlock();
   options_.log_sink->Write(enough ? LogLevel::kInfo : LogLevel::kError, "journal",
                            absl::StrCat(enough ? "event=records_taken_again" : "event=records_refused", figures));
   return state;
 }
 
 void FreeSpace::Take(uint64_t bytes) {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   taken_ += bytes;
 }
 
 bool FreeSpace::HasFreeSpaceFor(uint64_t bytes) {
   Refresh();
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   return free_ >= Expected() + options_.reserve_bytes + bytes;
 }
 
 void FreeSpace::AllowReserve(const PartitionKey& key) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   may_use_reserve_.insert(key);
 }
 
 bool FreeSpace::HasReserveFor(const PartitionKey& key, bool is_new) {
   const uint64_t last = std::min(options_.reserve_bytes / 4, kLastReserveBytesMax);
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   return may_use_reserve_.contains(key) && free_ >= Expected() + (is_new ? last : last / 2);
 }
 

@@ -9,11 +9,11 @@
 #define QUORATE_JOURNAL_FREE_SPACE_H_
 
 #include <cstdint>
-#include <mutex>
 #include <set>
 #include <string>
 
 #include "absl/status/status.h"
+#include "base/mutex.h"
 #include "journal/catalog/catalog.h"
 #include "journal/journal.h"
 #include "quorate/environment.h"
@@ -43,19 +43,19 @@ class FreeSpace {
 
  private:
   void Refresh();
-  [[nodiscard]] uint64_t Expected() const;  // the bytes known to be still unwritten
+  [[nodiscard]] uint64_t Expected() const QUORATE_REQUIRES(mutex_);  // the bytes known to be still unwritten
 
   const JournalOptions& options_;
   const SharedCatalog* const catalog_;
-  std::mutex mutex_;
-  Instant next_check_;            // guarded by mutex_
-  uint64_t free_ = UINT64_MAX;    // guarded by mutex_
-  uint64_t unsettled_ = 0;        // guarded by mutex_
-  uint64_t taken_ = 0;            // guarded by mutex_; since the last check
-  uint64_t taken_before_ = 0;     // guarded by mutex_; between the last two checks, perhaps unwritten at the last
-  State state_ = State::kEnough;  // guarded by mutex_
+  Mutex mutex_;
+  Instant next_check_ QUORATE_GUARDED_BY(mutex_);
+  uint64_t free_ QUORATE_GUARDED_BY(mutex_) = UINT64_MAX;
+  uint64_t unsettled_ QUORATE_GUARDED_BY(mutex_) = 0;
+  uint64_t taken_ QUORATE_GUARDED_BY(mutex_) = 0;         // since the last check
+  uint64_t taken_before_ QUORATE_GUARDED_BY(mutex_) = 0;  // between the last two checks, perhaps unwritten at the last
+  State state_ QUORATE_GUARDED_BY(mutex_) = State::kEnough;
 
-  std::set<PartitionKey> may_use_reserve_;  // guarded by mutex_
+  std::set<PartitionKey> may_use_reserve_ QUORATE_GUARDED_BY(mutex_);
 };
 
 // `error` came from a call that needed `bytes` on the file system of `path`. Returns kDiskFull if blocks, inodes, quota

@@ -225,6 +225,8 @@ class Journal {
   // Stores a producer snapshot of the log up to `offset`, at most 1 MiB. Open returns it with the log.
   virtual void SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) = 0;
   virtual void SetBrokerEpoch(int64_t broker_epoch, Done done) = 0;
+  // Completes when all earlier changes are on disk, also with FlushMode::kNone.
+  virtual void Flush(Done done) = 0;
   // Cheap, to be called at each rise. On disk within a second or so, and with the next append anyway.
   virtual void RaiseWatermark(PartitionKey key, Offset high_watermark) = 0;
 

@@ -10,13 +10,13 @@
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/string_view.h"
+#include "base/mutex.h"
 #include "journal/catalog/change.h"
 #include "journal/catalog/partition_log.h"
 #include "journal/journal.h"
@@ -80,18 +80,18 @@ class SharedCatalog {
  public:
   template <typename F>
   auto With(F&& f) {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     return std::forward<F>(f)(catalog_);
   }
   template <typename F>
   auto With(F&& f) const {
-    std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     return std::forward<F>(f)(std::as_const(catalog_));
   }
 
  private:
-  mutable std::mutex mutex_;
-  Catalog catalog_;  // guarded by mutex_
+  mutable Mutex mutex_;
+  Catalog catalog_ QUORATE_GUARDED_BY(mutex_);
 };
 
 // Bodies of frames that aren't batches.

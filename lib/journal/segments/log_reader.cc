@@ -19,7 +19,7 @@
 namespace quorate::journal {
 
 std::shared_ptr<OpenSegmentFiles> OpenFiles::Find(const PartitionKey& key, Offset base, uint64_t generation) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = entries_.find(Name(key, base));
   if (found == entries_.end()) return nullptr;
   if (found->second->second->generation != generation) {
@@ -32,7 +32,7 @@ std::shared_ptr<OpenSegmentFiles> OpenFiles::Find(const PartitionKey& key, Offse
 }
 
 void OpenFiles::Add(const PartitionKey& key, Offset base, std::shared_ptr<OpenSegmentFiles> log) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   while (!order_.empty() && order_.size() >= logs_max_) {
     entries_.erase(order_.back().first);
     order_.pop_back();
@@ -42,8 +42,9 @@ void OpenFiles::Add(const PartitionKey& key, Offset base, std::shared_ptr<OpenSe
 }
 
 void OpenFiles::CloseIf(absl::FunctionRef<bool(const PartitionKey& key, uint64_t generation)> unwanted) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   order_.remove_if([&](const Entry& entry) {
+    mutex_.AssertHeld();
     return unwanted(entry.first.first, entry.second->generation) && entries_.erase(entry.first) > 0;
   });
 }

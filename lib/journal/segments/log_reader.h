@@ -13,7 +13,6 @@
 #include <list>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
@@ -23,6 +22,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "base/buffer_slice.h"
+#include "base/mutex.h"
 #include "journal/catalog/catalog.h"
 #include "journal/journal.h"
 #include "journal/segments/damage_tracker.h"
@@ -61,9 +61,9 @@ class OpenFiles {
   using Entry = std::pair<Name, std::shared_ptr<OpenSegmentFiles>>;
 
   const size_t logs_max_;
-  std::mutex mutex_;        // guards all below
-  std::list<Entry> order_;  // the latest first
-  std::map<Name, std::list<Entry>::iterator> entries_;
+  Mutex mutex_;
+  std::list<Entry> order_ QUORATE_GUARDED_BY(mutex_);  // the latest first
+  std::map<Name, std::list<Entry>::iterator> entries_ QUORATE_GUARDED_BY(mutex_);
 };
 
 class LogReader {

@@ -47,9 +47,9 @@ void UnusableDirectories::OnFailure(const PartitionKey& key, const absl::Status&
   if (!leaves_queue || !name.has_value()) return;
   const absl::Status refusal = MakeError(Reason::kStorage, Outcome::kNotApplied,
                                          absl::StrCat("the directory of ", *name, " can't be used: ", cause.message()));
-  std::unique_lock<std::mutex> lock(mutex_);
+  RelockableLock lock(mutex_);
   if (!refusals_.insert_or_assign(key, refusal).second) return;
-  lock.unlock();
+  lock.Unlock();
   options_.log_sink->Write(
       LogLevel::kError, "journal",
       absl::StrCat("event=partition_directory_unusable partition=", *name, " error=\"", cause.message(), "\""));
@@ -67,9 +67,9 @@ bool UnusableDirectories::ForgetSettled() {
     });
     if (is_unusable) continue;
     failures_.erase(key);
-    std::unique_lock<std::mutex> lock(mutex_);
+    RelockableLock lock(mutex_);
     if (refusals_.erase(key) == 0) continue;
-    lock.unlock();
+    lock.Unlock();
     was_refused = true;
     if (name.empty()) continue;
     options_.log_sink->Write(LogLevel::kInfo, "journal",
@@ -95,13 +95,13 @@ void UnusableDirectories::RetryDue(Instant until) {
 
 absl::Status UnusableDirectories::Check(const PartitionKey& key) const {
   if (empty()) return absl::OkStatus();
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = refusals_.find(key);
   return found == refusals_.end() ? absl::OkStatus() : found->second;
 }
 
 absl::Status UnusableDirectories::CheckAll() const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   return refusals_.empty() ? absl::OkStatus() : refusals_.begin()->second;
 }
 

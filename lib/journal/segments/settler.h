@@ -16,11 +16,11 @@
 #include <deque>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "base/mutex.h"
 #include "journal/catalog/catalog.h"
 #include "journal/catalog/catalog_file.h"
 #include "journal/journal.h"
@@ -65,8 +65,8 @@ class UnusableDirectories {
   std::map<PartitionKey, Failure> failures_;
   std::atomic<bool> any_{false};  // of failures_; it spares appends the lock
 
-  mutable std::mutex mutex_;
-  std::map<PartitionKey, absl::Status> refusals_;  // guarded by mutex_
+  mutable Mutex mutex_;
+  std::map<PartitionKey, absl::Status> refusals_ QUORATE_GUARDED_BY(mutex_);
 };
 
 class Settler {

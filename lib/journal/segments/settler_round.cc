@@ -27,18 +27,18 @@ bool IsAboutOnePath(const absl::Status& error) {
 }  // namespace
 
 void SegmentLimitsTable::Set(const PartitionKey& key, const SegmentLimits& limits) {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   limits_[key] = limits;
 }
 
 SegmentLimits SegmentLimitsTable::Of(const PartitionKey& key) const {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = limits_.find(key);
   return found == limits_.end() ? SegmentLimits() : found->second;
 }
 
 void SegmentLimitsTable::Forget(const PartitionKey& key) {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   limits_.erase(key);
 }
 

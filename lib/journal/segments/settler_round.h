@@ -14,13 +14,13 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "base/mutex.h"
 #include "journal/catalog/catalog.h"
 #include "journal/journal.h"
 #include "journal/segments/damage_tracker.h"
@@ -38,8 +38,8 @@ class SegmentLimitsTable {
   void Forget(const PartitionKey& key);
 
  private:
-  mutable std::mutex mutex_;
-  std::map<PartitionKey, SegmentLimits> limits_;  // guarded by mutex_
+  mutable Mutex mutex_;
+  std::map<PartitionKey, SegmentLimits> limits_ QUORATE_GUARDED_BY(mutex_);
 };
 
 class SettlerRound {

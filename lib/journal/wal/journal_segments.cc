@@ -23,19 +23,19 @@ JournalSegments::JournalSegments(FileSystem* files, std::string directory, uint6
     : files_(files), directory_(std::move(directory)), segment_bytes_(segment_bytes), journal_bytes_(journal_bytes) {}
 
 void JournalSegments::AddUsed(JournalSegment segment) {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   QUORATE_INVARIANT(used_.empty() || segment.position >= used_.back().end(), "position=", segment.position,
                     " after=", used_.back().end());
   used_.push_back(std::move(segment));
 }
 
 void JournalSegments::AddFree(JournalSegment segment) {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   free_.push_back(std::move(segment));
 }
 
 std::optional<JournalSegment> JournalSegments::TakeFree() {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (free_.empty()) return std::nullopt;
   JournalSegment segment = std::move(free_.back());
   free_.pop_back();
@@ -85,7 +85,7 @@ absl::StatusOr<JournalSegment> JournalSegments::Begin(uint64_t position, uint64_
 }
 
 void JournalSegments::Release(uint64_t position, const std::vector<uint64_t>& pinned) {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   for (size_t i = 0; i + 1 < used_.size() && used_[i].end() <= position;) {
     if (HoldsAny(used_[i], pinned)) {
       ++i;
@@ -97,7 +97,7 @@ void JournalSegments::Release(uint64_t position, const std::vector<uint64_t>& pi
 }
 
 bool JournalSegments::CanRelease(uint64_t position, const std::vector<uint64_t>& pinned) const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   for (size_t i = 0; i + 1 < used_.size() && used_[i].end() <= position; ++i) {
     if (!HoldsAny(used_[i], pinned)) return true;
   }
@@ -105,7 +105,7 @@ bool JournalSegments::CanRelease(uint64_t position, const std::vector<uint64_t>&
 }
 
 uint64_t JournalSegments::PinnedBytes(const std::vector<uint64_t>& pinned) const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   uint64_t bytes = 0;
   for (const JournalSegment& segment : used_) bytes += HoldsAny(segment, pinned) ? segment.capacity : 0;
   return bytes;
@@ -114,7 +114,7 @@ uint64_t JournalSegments::PinnedBytes(const std::vector<uint64_t>& pinned) const
 void JournalSegments::RemoveSurplus() {
   std::vector<JournalSegment> surplus;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     uint64_t bytes = 0;
     for (const JournalSegment& segment : used_) bytes += segment.capacity;
     for (JournalSegment& segment : std::exchange(free_, {})) {
@@ -130,7 +130,7 @@ void JournalSegments::RemoveSurplus() {
 }
 
 std::optional<JournalSegment> JournalSegments::Find(uint64_t position) const {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto next =
       std::upper_bound(used_.begin(), used_.end(), position,
                        [](uint64_t value, const JournalSegment& segment) { return value < segment.position; });
@@ -139,7 +139,7 @@ std::optional<JournalSegment> JournalSegments::Find(uint64_t position) const {
 }
 
 uint64_t JournalSegments::used_bytes() const {
-  std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   uint64_t bytes = 0;
   for (const JournalSegment& segment : used_) bytes += segment.capacity;
   return bytes;

@@ -10,13 +10,13 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/mutex.h"
 #include "quorate/file_system.h"
 
 namespace quorate::journal {
@@ -62,9 +62,9 @@ class JournalSegments {
   const uint64_t segment_bytes_;
   const uint64_t journal_bytes_;
 
-  mutable std::mutex mutex_;
-  std::deque<JournalSegment> used_;   // guarded by mutex_; by position
-  std::vector<JournalSegment> free_;  // guarded by mutex_
+  mutable Mutex mutex_;
+  std::deque<JournalSegment> used_ QUORATE_GUARDED_BY(mutex_);  // by position
+  std::vector<JournalSegment> free_ QUORATE_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate::journal

@@ -1,7 +1,6 @@
 #include "journal/wal/write_loop.h"
 
 #include <algorithm>
-#include <mutex>
 #include <string>
 #include <utility>
 #include <variant>
@@ -21,7 +20,6 @@
 namespace quorate::journal {
 namespace {
 
-constexpr uint64_t kCallBytes = 256;                // a call's overhead besides its batches
 constexpr uint64_t kGroupBytes = 4u << 20;          // a group takes no further call beyond this
 constexpr uint64_t kUnflushedBytesMax = 32u << 20;  // with FlushMode::kNone
 constexpr absl::Duration kTimerInterval = absl::Seconds(1);
@@ -37,48 +35,34 @@ WriteLoop::WriteLoop(const JournalOptions& options, const Parts& parts, const Re
       reader_(*parts.reader),
       runner_(parts.runner),
       read_executor_(parts.read_executor),
-      writer_(options, parts.segments, parts.catalog, state) {}
+      writer_(options, parts.segments, parts.catalog, state) {
+  WriteQueue::Hooks hooks;
+  hooks.drain = [this] { runner_->Post([this] { Drain(); }); };
+  hooks.watermark_rose = [this] {
+    runner_->Post([this] {
+      mark_is_old_ = true;
+      ArmTimer();
+    });
+  };
+  hooks.waiter_added = [this] { runner_->Post([this] { WakeWaiters(); }); };
+  queue_.Attach(std::move(hooks));
+}
 
 Settler::Hooks WriteLoop::SettlerHooks() {
   Settler::Hooks hooks;
   hooks.durable_end = [this] { return writer_.durable_end(); };
   hooks.freed = [this] { runner_->Post([this] { WakeWaiters(); }); };
   hooks.failed = [this](const absl::Status& status) { runner_->Post([this, status] { GoOffline(status); }); };
-  hooks.touch = [this] {
-    std::lock_guard<std::mutex> lock(queue_.mutex);
-    Enqueue(WatermarksCall{}, 0);
-  };
+  hooks.touch = [this] { queue_.Push(WatermarksCall{}); };
   return hooks;
 }
 
-void WriteLoop::Enqueue(CallBody body, uint64_t bytes) {
-  Call call{std::move(body), ++queue_.last_call, bytes + kCallBytes};
-  queue_.bytes += call.bytes;
-  queue_.calls.push_back(std::move(call));
-  if (queue_.stopping || std::exchange(queue_.scheduled, true)) return;  // the destructor drains the rest
-  runner_->Post([this] { Drain(); });
-}
-
-bool WriteLoop::HasRoomLocked() const {
+bool WriteLoop::HasQueueSpace() const {
   // Waiting for a stalled settler might never end, so callers go on and are refused.
-  return queue_.bytes < options_.queue_bytes && (!IsJournalFull() || settler_->stalled());
+  return queue_.bytes() < options_.queue_bytes && (!IsJournalFull() || settler_->stalled());
 }
 
 bool WriteLoop::IsJournalFull() const { return segments_->used_bytes() > options_.journal_bytes / 4 * 3; }
-
-void WriteLoop::NoteRisen(const PartitionKey& key) {
-  queue_.risen.push_back(key);
-  if (queue_.risen.size() > 1 || queue_.stopping) return;
-  runner_->Post([this] {
-    mark_is_old_ = true;
-    ArmTimer();
-  });
-}
-
-void WriteLoop::WhenQueueSpace(Task ready) {
-  queue_.waiting_for_room.push_back(std::move(ready));
-  if (!queue_.stopping) runner_->Post([this] { WakeWaiters(); });
-}
 
 void WriteLoop::Close(const absl::Status& closing) {
   if (waits_for_disk_) {
@@ -89,36 +73,27 @@ void WriteLoop::Close(const absl::Status& closing) {
   // The last callbacks may have made further calls.
   GoOffline(closing);
   while (true) {
-    TakeCalls();
+    queue_.TakeGroup(kGroupBytes, &calls_);
     if (calls_.empty()) break;
     for (Call& call : calls_) Complete(&call);
   }
-  for (Task& ready : queue_.waiting_for_room) std::move(ready)();
+  for (Task& ready : queue_.TakeWaiters()) std::move(ready)();
 }
 
 // ---- On the thread ----
-
-void WriteLoop::TakeCalls() {
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  calls_.clear();
-  for (uint64_t bytes = 0; !queue_.calls.empty() && bytes < kGroupBytes; queue_.calls.pop_front()) {
-    bytes += queue_.calls.front().bytes;
-    calls_.push_back(std::move(queue_.calls.front()));
-  }
-}
 
 void WriteLoop::Drain() {
   const InvariantScope invariants;  // a broken one takes the directory offline, as a failed write does
   const bool has_waited = std::exchange(waits_for_disk_, false);
   if (!has_waited) {
-    TakeCalls();
+    queue_.TakeGroup(kGroupBytes, &calls_);
     staged_ = 0;
   }
   absl::Status status = StageAll();
   if (status.ok()) status = Commit();
   if (ReasonOf(status) == Reason::kDiskFull) return WaitForDisk(status, has_waited);
   if (!status.ok()) GoOffline(std::move(status));
-  Finish();
+  queue_.FinishGroup(calls_, /*is_durable=*/writer_.unflushed_bytes() == 0);
   CloseObsoleteFiles();
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) GoOffline(std::move(broken));
   for (Call& call : calls_) {
@@ -128,16 +103,12 @@ void WriteLoop::Drain() {
   ArmTimer();
   WakeWaiters();
   settler_->Wake();
-  {
-    std::lock_guard<std::mutex> lock(queue_.mutex);
-    queue_.scheduled = !queue_.calls.empty();
-    if (!queue_.scheduled) return;
-  }
+  if (queue_.IdleIfEmpty()) return;
   runner_->Post([this] { Drain(); });  // instead of a loop, so that timers get their turn
 }
 
 absl::Status WriteLoop::StageAll() {
-  if (!queue_.dead.ok()) return queue_.dead;
+  if (!failure_.ok()) return failure_;
   for (; staged_ < calls_.size(); ++staged_) {
     if (absl::Status status = Stage(&calls_[staged_]); !status.ok()) return status;
   }
@@ -147,10 +118,7 @@ absl::Status WriteLoop::StageAll() {
 // Others filled the disk, in spite of the reserve. The waiting calls are written as soon as there is space.
 void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
   waits_for_disk_ = true;
-  {
-    const std::lock_guard<std::mutex> lock(queue_.mutex);
-    queue_.waits_for_disk = true;
-  }
+  queue_.WaitForDisk();
   if (IsOutOfDescriptors(full)) reader_.CloseAllFiles();
   if (!again) {
     options_.log_sink->Write(LogLevel::kError, "journal",
@@ -163,19 +131,16 @@ void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
 // A removal makes room, and its frame needs room: so its directory goes first. After a crash in between the partition
 // counts as damaged until it is removed again.
 void WriteLoop::RemoveDirectoriesEarly() {
-  const std::lock_guard<std::mutex> lock(queue_.mutex);
-  if (queue_.stopping) return;
-  const auto remove = [&](const Call& call) {
-    const auto* change = std::get_if<ChangeCall>(&call.body);
-    if (change == nullptr || !change->change.has_value() || change->change->type != Change::Type::kRemove) return;
-    settler_->RemoveEarly(change->key);
-  };
+  std::vector<PartitionKey> keys;
   for (size_t i = 0; i < calls_.size(); ++i) {
     // A staged call may have taken effect, and the partition may be a new one by now.
-    const auto* change = std::get_if<ChangeCall>(&calls_[i].body);
-    if (i >= staged_ || (change != nullptr && writer_.IsRemoving(change->key))) remove(calls_[i]);
+    const std::optional<PartitionKey> key = RemovedBy(calls_[i]);
+    if (key.has_value() && (i >= staged_ || writer_.IsRemoving(*key))) keys.push_back(*key);
   }
-  for (const Call& call : queue_.calls) remove(call);
+  for (const PartitionKey& key : queue_.QueuedRemovals()) keys.push_back(key);
+  queue_.RunUnlessStopping([&] {
+    for (const PartitionKey& key : keys) settler_->RemoveEarly(key);
+  });
 }
 
 absl::Status WriteLoop::Stage(Call* call) {
@@ -307,38 +272,6 @@ absl::Status WriteLoop::Commit() {
   return writer_.Flush();
 }
 
-void WriteLoop::Finish() {
-  std::lock_guard<std::mutex> lock(queue_.mutex);
-  queue_.waits_for_disk = false;
-  for (Call& call : calls_) {
-    // Calls complete in order, each once.
-    QUORATE_INVARIANT(call.number > written_call_, "call=", call.number, " after=", written_call_);
-    QUORATE_INVARIANT(queue_.bytes >= call.bytes, "call=", call.bytes, " of=", queue_.bytes);
-    written_call_ = std::max(written_call_, call.number);
-    queue_.bytes -= call.bytes;
-    if (const auto* truncation = std::get_if<TruncateCall>(&call.body)) {
-      Tail::Partition* partition = queue_.tail.Find(truncation->key);
-      // A partition that was removed or recreated meanwhile has no truncation in flight.
-      if (partition == nullptr || partition->changing == 0) continue;
-      --partition->changing;
-      if (!queue_.dead.ok() || !truncation->refusal.ok() || truncation->offset >= partition->end) continue;
-      queue_.tail.Truncate(partition, truncation->offset);
-      partition->high_watermark = std::min(partition->high_watermark, partition->end);
-    } else if (const auto* change = std::get_if<ChangeCall>(&call.body)) {
-      Tail::Partition* partition = queue_.tail.Find(change->key);
-      if (partition == nullptr) continue;
-      if (change->refusal.ok() && change->change.has_value() && change->change->type == Change::Type::kReplace) {
-        // The tail still has records that compaction has removed.
-        queue_.tail.Forget(partition, change->change->offset);
-      }
-      // After an import, only the catalog knows where the partition ends.
-      const bool is_over = partition->removed ? partition->call == call.number : change->imports;
-      if (is_over) queue_.tail.Erase(change->key);
-    }
-  }
-  if (writer_.unflushed_bytes() == 0) queue_.tail.SetDurable(written_call_);
-}
-
 void WriteLoop::CloseObsoleteFiles() {
   const bool has_changes = std::any_of(calls_.begin(), calls_.end(), [](const Call& call) {
     return std::holds_alternative<ChangeCall>(call.body) || std::holds_alternative<TruncateCall>(call.body) ||
@@ -348,7 +281,7 @@ void WriteLoop::CloseObsoleteFiles() {
 }
 
 void WriteLoop::Complete(Call* call) {
-  const auto status_of = [&](const absl::Status& refusal) { return refusal.ok() ? queue_.dead : refusal; };
+  const auto status_of = [&](const absl::Status& refusal) { return refusal.ok() ? failure_ : refusal; };
   const auto offset_of = [&](const absl::Status& refusal, Offset offset) {
     const absl::Status status = status_of(refusal);
     return status.ok() ? absl::StatusOr<Offset>(offset) : absl::StatusOr<Offset>(status);
@@ -369,8 +302,8 @@ void WriteLoop::Complete(Call* call) {
 }
 
 void WriteLoop::CompleteOpen(OpenCall* open) {
-  if (!queue_.dead.ok()) {
-    std::move(open->done)(queue_.dead);
+  if (!failure_.ok()) {
+    std::move(open->done)(failure_);
     return;
   }
   // The producer snapshot may be in a file, so the reader's thread does this.
@@ -379,12 +312,10 @@ void WriteLoop::CompleteOpen(OpenCall* open) {
 }
 
 void WriteLoop::GoOffline(absl::Status status) {
-  {
-    std::lock_guard<std::mutex> lock(queue_.mutex);
-    if (!queue_.dead.ok()) return;
-    queue_.dead = status;
-    settler_->Stop();  // the next start may read a failed frame, so nothing may move after it
-  }
+  if (!failure_.ok()) return;
+  failure_ = status;
+  settler_->Stop();  // the next start may read a failed frame, so nothing may move after it
+  queue_.Fail(status);
   if (ReasonOf(status) == Reason::kShuttingDown) return;
   options_.log_sink->Write(
       LogLevel::kError, "journal",
@@ -395,7 +326,7 @@ void WriteLoop::GoOffline(absl::Status status) {
 // A second after the last batches, one more frame records that they are durable, and the current high watermarks.
 void WriteLoop::ArmTimer() {
   const bool wanted = mark_is_old_ || writer_.unflushed_bytes() > 0;
-  if (!wanted || !queue_.dead.ok() || std::exchange(timer_armed_, true)) return;
+  if (!wanted || !failure_.ok() || std::exchange(timer_armed_, true)) return;
   runner_->PostAt(options_.clock->Now() + kTimerInterval, [this] { OnTimer(); });
 }
 
@@ -403,31 +334,13 @@ void WriteLoop::OnTimer() {
   timer_armed_ = false;
   // Writes and syncs succeed on a file that was removed.
   if (absl::Status status = writer_.CheckSegmentExists(); !status.ok()) return GoOffline(std::move(status));
-  std::unique_lock<std::mutex> lock(queue_.mutex);
-  WatermarksCall call;
-  for (const PartitionKey& key : std::exchange(queue_.risen, {})) {
-    Tail::Partition* partition = queue_.tail.Find(key);
-    if (partition == nullptr || !std::exchange(partition->watermark_is_new, false)) continue;
-    call.watermarks.push_back(Watermark{key, partition->high_watermark});
-  }
-  const bool needed = std::exchange(mark_is_old_, false) || !call.watermarks.empty() || writer_.unflushed_bytes() > 0;
-  if (needed) {
-    must_flush_ = true;
-    Enqueue(std::move(call), 0);
-  } else {
-    lock.unlock();
-    ArmTimer();
-  }
+  const bool needs_frame = std::exchange(mark_is_old_, false) || writer_.unflushed_bytes() > 0;
+  if (queue_.PushWatermarks(needs_frame)) must_flush_ = true;
 }
 
 void WriteLoop::WakeWaiters() {
-  std::vector<Task> ready;
-  {
-    std::lock_guard<std::mutex> lock(queue_.mutex);
-    if (queue_.waiting_for_room.empty() || !HasRoomLocked()) return;
-    ready.swap(queue_.waiting_for_room);
-  }
-  for (Task& task : ready) std::move(task)();
+  if (!HasQueueSpace()) return;
+  for (Task& task : queue_.TakeWaiters()) std::move(task)();
 }
 
 }  // namespace quorate::journal

@@ -22,7 +22,7 @@ class WriteLoop {
  public:
   // The journal's own; they outlive the loop's last task.
   struct Parts {
-    CallQueue* queue;
+    WriteQueue* queue;
     JournalSegments* segments;
     SharedCatalog* catalog;
     LogReader* reader;
@@ -35,20 +35,15 @@ class WriteLoop {
   Settler::Hooks SettlerHooks();
   void Attach(Settler* settler) { settler_ = settler; }
 
-  // ---- From any thread, with the queue's lock held ----
-  void Enqueue(CallBody body, uint64_t bytes);
-  // Schedules a frame that records the partition's new high watermark within a second.
-  void NoteRisen(const PartitionKey& key);
-  [[nodiscard]] bool HasRoomLocked() const;
-  void WhenQueueSpace(Task ready);
-  [[nodiscard]] bool IsJournalFull() const;  // also without the lock
+  // Both from any thread.
+  [[nodiscard]] bool HasQueueSpace() const;
+  [[nodiscard]] bool IsJournalFull() const;
 
   // Completes the remaining calls, after the threads have ended.
   void Close(const absl::Status& closing);
 
  private:
   void Drain();
-  void TakeCalls();
   absl::Status StageAll();
   void WaitForDisk(const absl::Status& full, bool again);
   void RemoveDirectoriesEarly();
@@ -59,7 +54,6 @@ class WriteLoop {
   bool StageRetention(RetainCall* call);  // false: nothing is to be dropped
   absl::Status Commit();
   absl::Status FlushAll();
-  void Finish();  // the tail learns what is durable
   void CloseObsoleteFiles();
   void Complete(Call* call);
   void CompleteOpen(OpenCall* call);
@@ -69,7 +63,7 @@ class WriteLoop {
   void WakeWaiters();
 
   const JournalOptions& options_;
-  CallQueue& queue_;
+  WriteQueue& queue_;
   JournalSegments* const segments_;
   SharedCatalog& catalog_;
   LogReader& reader_;
@@ -83,7 +77,7 @@ class WriteLoop {
   size_t staged_ = 0;            // how many of them are staged
   bool waits_for_disk_ = false;  // the disk is full; the calls are resumed later
   bool must_flush_ = false;
-  uint64_t written_call_ = 0;
+  absl::Status failure_;  // the disk's first error
   bool timer_armed_ = false;
   bool mark_is_old_ = false;  // no later frame records yet that the last data frame is durable
 };

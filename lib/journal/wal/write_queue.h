@@ -1,24 +1,26 @@
 // File: journal/wal/write_queue.h
 //
-// The calls that wait for the journal's writer, and the rest of the state that callers (disk_journal.h) and writer
-// (write_loop.h) share.
+// The calls that wait for the journal's writer, and the tail that they have changed. A call is checked against the end
+// of its partition, changes the tail and gets its place in the queue in one step.
 //
-// Locks: the queue's first, the catalog's second; neither is held while the disk works or a callback runs.
+// Thread-safe. The queue's lock comes first, the catalog's second; neither is held while the disk works or a callback
+// runs.
 #ifndef QUORATE_JOURNAL_WAL_WRITE_QUEUE_H_
 #define QUORATE_JOURNAL_WAL_WRITE_QUEUE_H_
 
 #include <cstdint>
 #include <deque>
-#include <mutex>
+#include <functional>
 #include <optional>
 #include <string>
 #include <variant>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "base/mutex.h"
 #include "journal/catalog/catalog.h"
 #include "journal/journal.h"
-#include "journal/wal/group_writer.h"
 #include "journal/wal/tail.h"
 
 namespace quorate::journal {
@@ -32,7 +34,7 @@ struct AppendCall {
 };
 struct ChangeCall {
   PartitionKey key;
-  std::optional<Change> change;  // none: there is nothing to do
+  std::optional<Change> change;  // none: the call only flushes
   Journal::Done done;
   absl::Status refusal;
   bool imports = false;  // imports a copied log
@@ -70,21 +72,102 @@ struct Call {
   uint64_t bytes = 0;
 };
 
-struct CallQueue {
-  explicit CallQueue(uint64_t tail_bytes) : tail(tail_bytes) {}
+class WriteQueue {
+ public:
+  // Each posts a task for the writer. They run under the queue's lock, so that none follows Stop.
+  struct Hooks {
+    std::function<void()> drain;           // an idle writer has a call
+    std::function<void()> watermark_rose;  // for the first time since PushWatermarks
+    std::function<void()> waiter_added;
+  };
+  struct Health {
+    absl::Status failure;         // the disk's first error
+    bool waits_for_disk = false;  // the disk is full, so new records are refused
+  };
 
-  mutable std::mutex mutex;  // guards all below
-  Tail tail;
-  std::deque<Call> calls;
-  uint64_t bytes = 0;  // of calls that haven't completed yet
-  uint64_t last_call = 0;
-  bool scheduled = false;
-  bool stopping = false;
-  std::vector<PartitionKey> risen;  // partitions whose new high watermark is in no frame yet
-  std::vector<Task> waiting_for_room;
-  bool waits_for_disk = false;  // the writer has no room, so new records are refused
-  absl::Status dead;            // the first error of the disk
+  // `catalog` outlives it.
+  WriteQueue(const JournalOptions& options, const SharedCatalog* catalog);
+  void Attach(Hooks hooks) { hooks_ = std::move(hooks); }  // before the first call
+
+  // ---- For callers; as the Journal's methods of these names ----
+  bool Has(PartitionKey key);
+  void Create(PartitionKey key, std::string topic, Journal::Done done);
+  void Remove(PartitionKey key, Journal::Done done);
+  // Refuses the call with `obstacle` unless that is OK. Returns whether the batches are accepted.
+  bool Append(AppendCall call, uint64_t bytes, const absl::Status& obstacle);
+  void StartEpoch(PartitionKey key, Epoch epoch, Journal::Done done);
+  void AdvanceLogStart(PartitionKey key, Offset start, Journal::Done done);
+  void Truncate(PartitionKey key, Offset offset, Journal::OffsetDone done);
+  void Reset(PartitionKey key, Offset offset, Journal::Done done);
+  void SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Journal::Done done);
+  void Retain(PartitionKey key, RetentionLimits limits, Journal::OffsetDone done);
+  void RaiseWatermark(PartitionKey key, Offset high_watermark);
+  std::optional<std::vector<BufferSlice>> ReadTail(PartitionKey key, Offset from, size_t max_bytes);
+
+  // Reads the first batches in memory, after the disk had none from `from` on. nullopt: the tail's beginning isn't
+  // `*tail_from`, so batches may have been evicted since. The caller reads the disk again, and passes the updated
+  // value.
+  std::optional<std::vector<BufferSlice>> ReadAfterGap(const PartitionKey& key, Offset from, size_t max_bytes,
+                                                       std::optional<Offset>* tail_from);
+  // Refuses appends to an unused partition until a ChangeCall with `imports` has completed.
+  absl::Status BeginImport(const PartitionKey& key);
+  // Both queue a call that needs no check.
+  void Push(CallBody body);
+  void PushChange(const PartitionKey& key, std::optional<Change> change, Journal::Done done);
+  void AddWaiter(Task ready);  // for queue space
+
+  [[nodiscard]] uint64_t bytes() const;  // of the calls that haven't completed
+  [[nodiscard]] Health health() const;
+
+  // From now on the queue wakes no writer; WriteLoop::Close completes the remaining calls.
+  void Stop();
+  [[nodiscard]] bool stopping() const;
+  // Runs `post` under the lock, so that the journal's executors still exist. False: it is too late.
+  bool RunUnlessStopping(absl::FunctionRef<void()> post) const;
+
+  // ---- For the writer ----
+  // Replaces `*calls` with the oldest ones, up to the first that reaches `bytes_max`.
+  void TakeGroup(uint64_t bytes_max, std::vector<Call>* calls);
+  // The group is written or has failed: applies its results to the tail. `is_durable`: the tail may evict its batches.
+  void FinishGroup(const std::vector<Call>& calls, bool is_durable);
+  // True: the writer is idle from now on, and the next call wakes it.
+  bool IdleIfEmpty();
+  // Queues a frame with the high watermarks that have risen. Without any, it does so only if `even_if_empty`.
+  bool PushWatermarks(bool even_if_empty);
+  std::vector<Task> TakeWaiters();
+  // The partitions whose removal waits in the queue.
+  [[nodiscard]] std::vector<PartitionKey> QueuedRemovals() const;
+  void WaitForDisk();  // until FinishGroup
+  void Fail(absl::Status cause);
+
+ private:
+  Tail::Partition* FindPartition(const PartitionKey& key) QUORATE_REQUIRES(mutex_);
+  absl::Status CheckAppends(const std::vector<PartitionAppend>& appends, const std::vector<BatchesSummary>& summaries)
+      QUORATE_REQUIRES(mutex_);
+  void AppendToTail(const std::vector<PartitionAppend>& appends, const std::vector<BatchesSummary>& summaries)
+      QUORATE_REQUIRES(mutex_);
+  void PushLocked(CallBody body, uint64_t bytes = 0) QUORATE_REQUIRES(mutex_);
+
+  const uint64_t bytes_max_;
+  const SharedCatalog* const catalog_;
+  Hooks hooks_;
+
+  mutable Mutex mutex_;
+  Tail tail_ QUORATE_GUARDED_BY(mutex_);
+  std::deque<Call> calls_ QUORATE_GUARDED_BY(mutex_);
+  uint64_t bytes_ QUORATE_GUARDED_BY(mutex_) = 0;
+  uint64_t last_call_ QUORATE_GUARDED_BY(mutex_) = 0;
+  uint64_t written_call_ QUORATE_GUARDED_BY(mutex_) = 0;
+  bool scheduled_ QUORATE_GUARDED_BY(mutex_) = false;  // the writer isn't idle
+  bool stopping_ QUORATE_GUARDED_BY(mutex_) = false;
+  std::vector<PartitionKey> risen_ QUORATE_GUARDED_BY(mutex_);  // their new high watermark is in no frame yet
+  std::vector<Task> waiters_ QUORATE_GUARDED_BY(mutex_);
+  bool waits_for_disk_ QUORATE_GUARDED_BY(mutex_) = false;
+  absl::Status failure_ QUORATE_GUARDED_BY(mutex_);
 };
+
+// The partition that `call` removes, if it does.
+std::optional<PartitionKey> RemovedBy(const Call& call);
 
 }  // namespace quorate::journal
 

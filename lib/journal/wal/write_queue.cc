@@ -1,0 +1,392 @@
+#include "journal/wal/write_queue.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/invariant.h"
+#include "journal/errors.h"
+#include "quorate/limits.h"
+#include "quorate/status.h"
+
+namespace quorate::journal {
+namespace {
+
+constexpr uint64_t kCallBytes = 256;     // a call's overhead besides its batches
+constexpr uint64_t kQueueOverdraft = 4;  // times queue_bytes: a caller that ignores HasQueueSpace is refused there
+
+absl::Status UnknownPartition(const PartitionKey& key) {
+  return InvalidError(absl::StrCat("the journal has no partition ", key.topic.ToString(), "-", key.partition));
+}
+
+}  // namespace
+
+std::optional<PartitionKey> RemovedBy(const Call& call) {
+  const auto* one = std::get_if<ChangeCall>(&call.body);
+  if (one == nullptr || !one->change.has_value() || one->change->type != Change::Type::kRemove) return std::nullopt;
+  return one->key;
+}
+
+WriteQueue::WriteQueue(const JournalOptions& options, const SharedCatalog* catalog)
+    : bytes_max_(kQueueOverdraft * options.queue_bytes), catalog_(catalog), tail_(options.tail_bytes) {}
+
+// ---- For callers ----
+
+Tail::Partition* WriteQueue::FindPartition(const PartitionKey& key) {
+  Tail::Partition* partition = tail_.Find(key);
+  if (partition != nullptr) return partition->removed ? nullptr : partition;
+  return catalog_->With([&](const Catalog& catalog) -> Tail::Partition* {
+    mutex_.AssertHeld();
+    const PartitionLog* log = catalog.Find(key);
+    return log == nullptr ? nullptr : tail_.Add(key, log->end, log->high_watermark);
+  });
+}
+
+bool WriteQueue::Has(PartitionKey key) {
+  const MutexLock lock(mutex_);
+  return FindPartition(key) != nullptr;
+}
+
+void WriteQueue::Create(PartitionKey key, std::string topic, Journal::Done done) {
+  const MutexLock lock(mutex_);
+  ChangeCall call{key, std::nullopt, std::move(done), failure_};
+  if (topic.empty() || topic.size() > limits::kTopicNameBytesMax || key.partition < 0) {
+    call.refusal = InvalidError(absl::StrCat("no partition can be called ", topic, "-", key.partition));
+  }
+  if (call.refusal.ok() && FindPartition(key) == nullptr) {
+    tail_.Add(key, Offset(0), Offset(0));
+    call.change = Change{};
+    call.change->type = Change::Type::kCreate;
+    call.change->topic = std::move(topic);
+  }
+  PushLocked(std::move(call));
+}
+
+void WriteQueue::Remove(PartitionKey key, Journal::Done done) {
+  const MutexLock lock(mutex_);
+  ChangeCall call{key, std::nullopt, std::move(done), failure_};
+  Tail::Partition* partition = FindPartition(key);
+  if (call.refusal.ok() && partition != nullptr) {
+    partition = tail_.Add(key, Offset(0), Offset(0));
+    partition->removed = true;
+    partition->call = last_call_ + 1;
+    call.change = Change{};
+    call.change->type = Change::Type::kRemove;
+  }
+  PushLocked(std::move(call));
+}
+
+bool WriteQueue::Append(AppendCall call, uint64_t bytes, const absl::Status& obstacle) {
+  const MutexLock lock(mutex_);
+  if (call.refusal.ok()) call.refusal = failure_.ok() ? obstacle : failure_;
+  if (call.refusal.ok()) call.refusal = CheckAppends(call.appends, call.summaries);
+  const bool is_accepted = call.refusal.ok();
+  if (is_accepted) AppendToTail(call.appends, call.summaries);
+  PushLocked(std::move(call), is_accepted ? bytes : 0);
+  return is_accepted;
+}
+
+absl::Status WriteQueue::CheckAppends(const std::vector<PartitionAppend>& appends,
+                                      const std::vector<BatchesSummary>& summaries) {
+  if (bytes_ > bytes_max_) {
+    return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                     absl::StrCat("more than ", bytes_max_, " bytes wait for the journal"));
+  }
+  for (size_t i = 0; i < appends.size(); ++i) {
+    const PartitionKey& key = appends[i].key;
+    Tail::Partition* partition = FindPartition(key);
+    if (partition == nullptr) return UnknownPartition(key);
+    if (summaries[i].bytes > kFrameBodyBytesMax) {
+      return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
+                       absl::StrCat("one append to a partition has at most ", kFrameBodyBytesMax, " bytes"));
+    }
+    const bool twice = std::exchange(partition->call, last_call_ + 1) == last_call_ + 1;
+    const bool lacks_predecessor = appends[i].previous_end != kNoOffset && appends[i].previous_end != partition->end;
+    if (twice || lacks_predecessor || partition->changing > 0 || summaries[i].first < partition->end) {
+      return InvalidError(absl::StrCat("a batch at offset ", summaries[i].first.value(), " doesn't continue ",
+                                       key.topic.ToString(), "-", key.partition, ", which ",
+                                       partition->changing > 0 ? "is being truncated" : "ends at ",
+                                       partition->changing > 0 ? 0 : partition->end.value()));
+    }
+  }
+  return absl::OkStatus();
+}
+
+void WriteQueue::AppendToTail(const std::vector<PartitionAppend>& appends,
+                              const std::vector<BatchesSummary>& summaries) {
+  for (size_t i = 0; i < appends.size(); ++i) {
+    const PartitionAppend& append = appends[i];
+    Tail::Partition* partition = tail_.Find(append.key);
+    if (!QUORATE_INVARIANT(partition != nullptr, "partition=", append.key.partition)) continue;
+    for (const BufferSlice& slice : append.batches) {
+      Offset first = summaries[i].first;
+      Offset last = summaries[i].last;
+      if (append.batches.size() > 1) {
+        const BatchesSummary of_slice = Summarize({slice.memory}).value_or(BatchesSummary());
+        if (of_slice.bytes == 0) continue;  // an empty slice
+        first = of_slice.first;
+        last = of_slice.last;
+      }
+      tail_.Append(append.key, partition, Tail::Entry{first, last, last_call_ + 1, slice});
+    }
+    QUORATE_INVARIANT(partition->end == summaries[i].last + 1, "end=", partition->end.value(),
+                      " last=", summaries[i].last.value());
+    partition->high_watermark = std::max(partition->high_watermark, std::min(append.high_watermark, partition->end));
+  }
+}
+
+void WriteQueue::StartEpoch(PartitionKey key, Epoch epoch, Journal::Done done) {
+  const MutexLock lock(mutex_);
+  ChangeCall call{key, std::nullopt, std::move(done), failure_};
+  const Tail::Partition* partition = FindPartition(key);
+  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
+  if (call.refusal.ok() && partition->changing > 0) call.refusal = InvalidError("the partition is being truncated");
+  if (call.refusal.ok()) {
+    call.change = Change{};
+    call.change->type = Change::Type::kStartEpoch;
+    call.change->epoch = epoch;
+    call.change->offset = partition->end;
+  }
+  PushLocked(std::move(call));
+}
+
+void WriteQueue::AdvanceLogStart(PartitionKey key, Offset start, Journal::Done done) {
+  const MutexLock lock(mutex_);
+  ChangeCall call{key, std::nullopt, std::move(done), failure_};
+  Tail::Partition* partition = FindPartition(key);
+  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
+  if (call.refusal.ok() && start > partition->end) {
+    call.refusal = InvalidError(
+        absl::StrCat("the start can't be ", start.value(), " when the partition ends at ", partition->end.value()));
+  }
+  if (call.refusal.ok()) {
+    partition->high_watermark = std::max(partition->high_watermark, start);
+    tail_.Forget(partition, start);
+    call.change = Change{};
+    call.change->type = Change::Type::kAdvanceLogStart;
+    call.change->offset = start;
+  }
+  PushLocked(std::move(call));
+}
+
+void WriteQueue::Truncate(PartitionKey key, Offset offset, Journal::OffsetDone done) {
+  const MutexLock lock(mutex_);
+  TruncateCall call{key, offset, std::move(done), failure_};
+  Tail::Partition* partition = FindPartition(key);
+  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
+  if (call.refusal.ok() && offset.value() < 0) call.refusal = InvalidError("an offset isn't negative");
+  if (call.refusal.ok()) ++partition->changing;
+  PushLocked(std::move(call));
+}
+
+void WriteQueue::Reset(PartitionKey key, Offset offset, Journal::Done done) {
+  const MutexLock lock(mutex_);
+  ChangeCall call{key, std::nullopt, std::move(done), failure_};
+  Tail::Partition* partition = FindPartition(key);
+  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
+  if (call.refusal.ok() && offset.value() < 0) call.refusal = InvalidError("an offset isn't negative");
+  if (call.refusal.ok()) {
+    tail_.Truncate(partition, Offset(0));
+    partition->end = partition->known_from = partition->high_watermark = offset;
+    call.change = Change{};
+    call.change->type = Change::Type::kReset;
+    call.change->offset = offset;
+  }
+  PushLocked(std::move(call));
+}
+
+void WriteQueue::SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Journal::Done done) {
+  const MutexLock lock(mutex_);
+  SnapshotCall call{key, offset, std::move(snapshot), std::move(done), failure_};
+  const Tail::Partition* partition = FindPartition(key);
+  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
+  if (call.refusal.ok() && call.snapshot.size() > kProducerSnapshotBytesMax) {
+    call.refusal = MakeError(Reason::kTooLarge, Outcome::kNotApplied,
+                             absl::StrCat("a note has at most ", kProducerSnapshotBytesMax, " bytes"));
+  }
+  if (call.refusal.ok() && (offset.value() < 0 || offset > partition->end)) {
+    call.refusal = InvalidError(absl::StrCat("there is no offset ", offset.value(), " to note something at"));
+  }
+  const uint64_t bytes = call.snapshot.size();
+  PushLocked(std::move(call), bytes);
+}
+
+void WriteQueue::Retain(PartitionKey key, RetentionLimits limits, Journal::OffsetDone done) {
+  const MutexLock lock(mutex_);
+  const Tail::Partition* partition = FindPartition(key);
+  PushLocked(RetainCall{key, limits, std::move(done), partition == nullptr ? kNoOffset : partition->high_watermark});
+}
+
+void WriteQueue::RaiseWatermark(PartitionKey key, Offset high_watermark) {
+  const MutexLock lock(mutex_);
+  Tail::Partition* partition = FindPartition(key);
+  if (partition == nullptr || high_watermark <= partition->high_watermark) return;
+  partition->high_watermark = std::min(high_watermark, partition->end);
+  if (std::exchange(partition->watermark_is_new, true)) return;
+  risen_.push_back(key);
+  if (risen_.size() == 1 && !stopping_) hooks_.watermark_rose();
+}
+
+std::optional<std::vector<BufferSlice>> WriteQueue::ReadTail(PartitionKey key, Offset from, size_t max_bytes) {
+  const MutexLock lock(mutex_);
+  const Tail::Partition* partition = FindPartition(key);
+  if (partition == nullptr) return std::nullopt;
+  return tail_.Read(*partition, from, max_bytes);
+}
+
+std::optional<std::vector<BufferSlice>> WriteQueue::ReadAfterGap(const PartitionKey& key, Offset from, size_t max_bytes,
+                                                                 std::optional<Offset>* tail_from) {
+  const MutexLock lock(mutex_);
+  const Tail::Partition* partition = FindPartition(key);
+  if (partition == nullptr) return std::vector<BufferSlice>();
+  if (std::exchange(*tail_from, partition->known_from) != partition->known_from) return std::nullopt;
+  return tail_.Read(*partition, std::max(from, partition->known_from), max_bytes).value_or(std::vector<BufferSlice>());
+}
+
+absl::Status WriteQueue::BeginImport(const PartitionKey& key) {
+  const MutexLock lock(mutex_);
+  if (!failure_.ok()) return failure_;
+  Tail::Partition* partition = FindPartition(key);
+  if (partition == nullptr) return UnknownPartition(key);
+  if (partition->end > Offset(0) || partition->changing > 0) {
+    return InvalidError("the partition has records, or had some");
+  }
+  ++partition->changing;
+  return absl::OkStatus();
+}
+
+void WriteQueue::Push(CallBody body) {
+  const MutexLock lock(mutex_);
+  PushLocked(std::move(body));
+}
+
+void WriteQueue::PushChange(const PartitionKey& key, std::optional<Change> change, Journal::Done done) {
+  Push(ChangeCall{key, std::move(change), std::move(done), absl::OkStatus()});
+}
+
+void WriteQueue::PushLocked(CallBody body, uint64_t bytes) {
+  Call call{std::move(body), ++last_call_, bytes + kCallBytes};
+  bytes_ += call.bytes;
+  calls_.push_back(std::move(call));
+  if (!stopping_ && !std::exchange(scheduled_, true)) hooks_.drain();
+}
+
+void WriteQueue::AddWaiter(Task ready) {
+  const MutexLock lock(mutex_);
+  waiters_.push_back(std::move(ready));
+  if (!stopping_) hooks_.waiter_added();
+}
+
+uint64_t WriteQueue::bytes() const {
+  const MutexLock lock(mutex_);
+  return bytes_;
+}
+
+WriteQueue::Health WriteQueue::health() const {
+  const MutexLock lock(mutex_);
+  return {failure_, waits_for_disk_};
+}
+
+void WriteQueue::Stop() {
+  const MutexLock lock(mutex_);
+  stopping_ = true;
+}
+
+bool WriteQueue::stopping() const {
+  const MutexLock lock(mutex_);
+  return stopping_;
+}
+
+bool WriteQueue::RunUnlessStopping(absl::FunctionRef<void()> post) const {
+  const MutexLock lock(mutex_);
+  if (!stopping_) post();
+  return !stopping_;
+}
+
+// ---- For the writer ----
+
+void WriteQueue::TakeGroup(uint64_t bytes_max, std::vector<Call>* calls) {
+  calls->clear();
+  const MutexLock lock(mutex_);
+  for (uint64_t bytes = 0; !calls_.empty() && bytes < bytes_max; calls_.pop_front()) {
+    bytes += calls_.front().bytes;
+    calls->push_back(std::move(calls_.front()));
+  }
+}
+
+void WriteQueue::FinishGroup(const std::vector<Call>& calls, bool is_durable) {
+  const MutexLock lock(mutex_);
+  waits_for_disk_ = false;
+  for (const Call& call : calls) {
+    // Calls complete in order, each once.
+    QUORATE_INVARIANT(call.number > written_call_, "call=", call.number, " after=", written_call_);
+    QUORATE_INVARIANT(bytes_ >= call.bytes, "call=", call.bytes, " of=", bytes_);
+    written_call_ = std::max(written_call_, call.number);
+    bytes_ -= call.bytes;
+    if (const auto* truncation = std::get_if<TruncateCall>(&call.body)) {
+      Tail::Partition* partition = tail_.Find(truncation->key);
+      // A partition that was removed or recreated meanwhile has no truncation in flight.
+      if (partition == nullptr || partition->changing == 0) continue;
+      --partition->changing;
+      if (!failure_.ok() || !truncation->refusal.ok() || truncation->offset >= partition->end) continue;
+      tail_.Truncate(partition, truncation->offset);
+      partition->high_watermark = std::min(partition->high_watermark, partition->end);
+    } else if (const auto* change = std::get_if<ChangeCall>(&call.body)) {
+      Tail::Partition* partition = tail_.Find(change->key);
+      if (partition == nullptr) continue;
+      if (change->refusal.ok() && change->change.has_value() && change->change->type == Change::Type::kReplace) {
+        // The tail still has records that compaction has removed.
+        tail_.Forget(partition, change->change->offset);
+      }
+      // After an import, only the catalog knows where the partition ends.
+      const bool is_over = partition->removed ? partition->call == call.number : change->imports;
+      if (is_over) tail_.Erase(change->key);
+    }
+  }
+  if (is_durable) tail_.SetDurable(written_call_);
+}
+
+bool WriteQueue::IdleIfEmpty() {
+  const MutexLock lock(mutex_);
+  scheduled_ = !calls_.empty();
+  return !scheduled_;
+}
+
+bool WriteQueue::PushWatermarks(bool even_if_empty) {
+  const MutexLock lock(mutex_);
+  WatermarksCall call;
+  for (const PartitionKey& key : std::exchange(risen_, {})) {
+    Tail::Partition* partition = tail_.Find(key);
+    if (partition == nullptr || !std::exchange(partition->watermark_is_new, false)) continue;
+    call.watermarks.push_back(Watermark{key, partition->high_watermark});
+  }
+  if (call.watermarks.empty() && !even_if_empty) return false;
+  PushLocked(std::move(call));
+  return true;
+}
+
+std::vector<Task> WriteQueue::TakeWaiters() {
+  const MutexLock lock(mutex_);
+  return std::exchange(waiters_, {});
+}
+
+std::vector<PartitionKey> WriteQueue::QueuedRemovals() const {
+  const MutexLock lock(mutex_);
+  std::vector<PartitionKey> keys;
+  for (const Call& call : calls_) {
+    if (const std::optional<PartitionKey> key = RemovedBy(call)) keys.push_back(*key);
+  }
+  return keys;
+}
+
+void WriteQueue::WaitForDisk() {
+  const MutexLock lock(mutex_);
+  waits_for_disk_ = true;
+}
+
+void WriteQueue::Fail(absl::Status cause) {
+  const MutexLock lock(mutex_);
+  failure_ = std::move(cause);
+}
+
+}  // namespace quorate::journal
