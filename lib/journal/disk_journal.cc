@@ -25,7 +25,7 @@ absl::Status ClosingError() {
 
 absl::Status FullError(const std::string& path) {
   return MakeError(Reason::kDiskFull, Outcome::kNotApplied,
-                   absl::StrCat("the file system of ", path, " has too little room for records"));
+                   absl::StrCat("the file system of ", path, " has too little free space for records"));
 }
 
 absl::Status StalledError(const std::string& path) {

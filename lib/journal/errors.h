@@ -19,10 +19,10 @@
 
 namespace quorate::journal {
 
-// `what` is a clause: "a batch's checksum is wrong".
-inline absl::Status CorruptionError(absl::string_view path, uint64_t offset, absl::string_view what) {
+// `problem` is a clause: "a batch's checksum is wrong".
+inline absl::Status CorruptionError(absl::string_view path, uint64_t offset, absl::string_view problem) {
   return MakeError(Reason::kCorruption, Outcome::kNotApplied,
-                   absl::StrCat(path, " is damaged at byte ", offset, ": ", what));
+                   absl::StrCat(path, " is damaged at byte ", offset, ": ", problem));
 }
 
 inline constexpr char kDamagedOffsetUrl[] = "quorate/damaged-offset";

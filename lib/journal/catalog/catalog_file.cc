@@ -305,7 +305,7 @@ absl::StatusOr<CatalogHeader> ReadCatalog(FileSystem* files, const std::string& 
     }
     if (absl::Status status = (*file)->ReadAt(at + kBlockHeadBytes, length, &bytes); !status.ok()) return status;
     if (bytes.size() != length || Crc32c(bytes) != sum) return CorruptionError(path, at, "a block's checksum is wrong");
-    if (!ReadEntries(bytes, catalog)) return CorruptionError(path, at, "a block's entries make no sense");
+    if (!ReadEntries(bytes, catalog)) return CorruptionError(path, at, "a block's entries are malformed");
     at += kBlockHeadBytes + length;
   }
   if (header->broker_epoch >= 0) catalog->broker_epoch = header->broker_epoch;

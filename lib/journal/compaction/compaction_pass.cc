@@ -206,7 +206,7 @@ absl::Status CompactionPass::BeginGroup() {
   for (size_t i = group_begin_; i < segments_end_; ++i) bytes += job_.log[i].bytes;
   if (!job_.has_free_space(bytes)) {
     return MakeError(Reason::kDiskFull, Outcome::kNotApplied,
-                     absl::StrCat("no room to compact ", job_.directory, ": that takes ", bytes, " bytes for a while"));
+                     absl::StrCat("compacting ", job_.directory, " needs ", bytes, " bytes of free space"));
   }
   LogWriter::Options options;
   options.files = job_.files;

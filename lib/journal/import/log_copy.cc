@@ -80,7 +80,7 @@ absl::StatusOr<std::optional<wire::Batch>> LogScanner::Next() {
     if (rest.size() >= wanted || wanted > bytes_ - position_) break;
     if (absl::Status status = Fill(wanted); !status.ok()) return status;
   }
-  return CorruptionError(path_, position_, "there should be a batch and is none");
+  return CorruptionError(path_, position_, "no batch begins here");
 }
 
 constexpr uint64_t kProgressBytes = 64u << 20;
@@ -132,7 +132,7 @@ absl::Status Copier::FindFiles() {
   for (const std::string& name : *names) {
     if (absl::EndsWith(name, ".swap")) {
       return InvalidError(absl::StrCat(JoinPath(job_.from, name),
-                                       " is left of a compaction that was interrupted: start that Kafka broker once "
+                                       " is left from an interrupted compaction: start that Kafka broker once "
                                        "more, and stop it in order"));
     }
     const std::optional<Offset> base = ParseOffsetFileName(name, kLogSuffix);
@@ -262,7 +262,7 @@ absl::StatusOr<Change> PlaceCopy(FileSystem* files, const std::string& path, Sha
     partition->pass = kImportPass;
     return partition->topic;
   });
-  if (!topic.has_value()) return InvalidError("the partition has records, or isn't there");
+  if (!topic.has_value()) return InvalidError("the partition has records, or doesn't exist");
   const PartitionDirectories directories(files, path);
   if (absl::Status status = directories.Replace(key, *topic, log.directory); !status.ok()) return status;
   Change change;

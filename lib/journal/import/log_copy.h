@@ -1,6 +1,6 @@
 // File: journal/import/log_copy.h
 //
-// Copies the log of a partition that a Kafka broker wrote and closed, so that it can be imported (Journal::Adopt).
+// Copies the log of a partition that a Kafka broker wrote and closed, so that it can be imported (Journal::Import).
 // Every batch is checked: its checksum, its offsets, its leader epoch. The copy has the same batches in the same
 // segments, with new indexes, in a directory that belongs to no partition yet. After a crash the copy starts over.
 //
@@ -8,7 +8,7 @@
 // cluster's leaders continue above it. The checksums don't cover the epoch.
 //
 //   absl::StatusOr<CopiedLog> copy = CopyLog(job);
-//   if (copy.ok()) journal->Adopt(key, *copy, done);
+//   if (copy.ok()) journal->Import(key, *copy, done);
 //
 // Blocking; any thread, one copy at a time per data directory.
 #ifndef QUORATE_JOURNAL_IMPORT_LOG_COPY_H_

@@ -145,7 +145,7 @@ absl::StatusOr<std::vector<BufferSlice>> LogReader::Read(const PartitionKey& key
                                                                  : source->runs.back().last + 1;
     from = std::min(behind, source->readable_end);
   }
-  return MakeError(Reason::kOverloaded, Outcome::kNotApplied, "what is to be read moves all the time; read again");
+  return MakeError(Reason::kOverloaded, Outcome::kNotApplied, "the batches kept moving during the read; try again");
 }
 
 Offset LogReader::AfterSegment(const PartitionKey& key, const LogSegment& segment, Offset from) const {
@@ -420,7 +420,8 @@ absl::StatusOr<Change> LogReader::FindTruncation(const PartitionKey& key, Offset
     truncation.offset = std::min(offset, Offset((*place)->batch->header.base_offset));
     return truncation;
   }
-  return MakeError(Reason::kOverloaded, Outcome::kNotApplied, "what is to be cut moves all the time");
+  return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                   "the batches kept moving during the truncation; try again");
 }
 
 absl::StatusOr<std::string> LogReader::ReadSnapshot(const PartitionKey& key, const std::string& topic,
@@ -439,7 +440,7 @@ absl::StatusOr<std::string> LogReader::ReadSnapshot(const PartitionKey& key, con
     return bytes.substr(sizeof(uint32_t));
   }
   const std::optional<JournalSegment> segment = segments_->Find(snapshot.position);
-  if (!segment.has_value()) return InvalidError("the note has settled");
+  if (!segment.has_value()) return InvalidError("the producer snapshot has settled");
   const size_t head = FrameHeader::kBytes + kSnapshotHeadBytes;
   const uint64_t position = snapshot.position - head;
   if (absl::Status status = segment->file->ReadAt(position - segment->position, head + snapshot.bytes, &bytes);
@@ -448,7 +449,7 @@ absl::StatusOr<std::string> LogReader::ReadSnapshot(const PartitionKey& key, con
   }
   const std::optional<FrameHeader> header = FrameCodec::Peek(bytes, position);
   if (!header.has_value() || bytes.size() != head + snapshot.bytes || !codec_.IsValid(*header, bytes)) {
-    return CorruptionError(segment->path, position - segment->position, "a note's checksum is wrong");
+    return CorruptionError(segment->path, position - segment->position, "a producer snapshot's checksum is wrong");
   }
   return bytes.substr(head);
 }

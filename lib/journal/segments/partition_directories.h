@@ -33,8 +33,8 @@ class PartitionDirectories {
   absl::Status Make(const PartitionKey& key, absl::string_view topic, bool has_files) const;
   // Replaces the partition's directory with `prepared`, a directory beside it. Durable.
   absl::Status Replace(const PartitionKey& key, absl::string_view topic, const std::string& prepared) const;
-  // Removes the files that `log` doesn't name. With `cut`, no reader needs the bytes beyond the segments' ends, and
-  // they are truncated.
+  // Removes the files that `log` doesn't name. With `truncate`, no reader needs the bytes beyond the segments' ends,
+  // and they are truncated.
   absl::Status Sweep(const PartitionKey& key, const PartitionLog& log, bool truncate) const;
   // Renames a compaction's output over the old segments. False: there was none.
   absl::StatusOr<bool> RenameCleaned(const PartitionKey& key, const PartitionLog& log) const;

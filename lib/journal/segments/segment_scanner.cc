@@ -120,7 +120,7 @@ bool SegmentScanner::HasRightEpoch(const wire::BatchHeader& header) const {
 }
 
 absl::StatusOr<SegmentScanner::Item> SegmentScanner::Verify(uint64_t position, Offset begin) {
-  Item item{position, {begin, begin}, std::nullopt, "there should be a batch and is none"};
+  Item item{position, {begin, begin}, std::nullopt, "no batch begins here"};
   const absl::StatusOr<MaybeHeader> found = HeaderAt(position, read_ahead_);
   if (!found.ok()) return found.status();
   if (!found->has_value()) return item;

@@ -217,7 +217,7 @@ void Settler::RemoveEarly(const PartitionKey& key) {
     // The removal may be through by now, and the partition made anew.
     if (stopping_ || !doomed.has_value() || find() != doomed) return;
     reader_->CloseFilesOf(key);
-    // The regular removal follows, and reports what fails.
+    // The regular removal follows, and reports any error.
     PartitionDirectories(options_.files, options_.path).Remove({key, doomed->second}).IgnoreError();
   });
 }
@@ -252,7 +252,7 @@ void Settler::Step() {
   if (!status.ok()) return OnError(std::move(status));
   if (!round_.empty()) return Schedule(PacingDelay(begun));
   SetStalled(CheckPinned());
-  // Until the journal has moved on. Whoever waits for room appends nothing that would wake us.
+  // Poll until the journal has moved on: callers that wait for space append nothing that would wake the settler.
   if (hurry_until_.has_value() || catalogs_wanted_ > 0 || MustFree()) return Schedule(kShortTick);
   const bool idle =
       catalog_->With([](const Catalog& catalog) { return catalog.unsettled.empty() && catalog.removals.empty(); });
@@ -263,8 +263,8 @@ void Settler::Step() {
   if (missed || save_catalogs_) Wake();
 }
 
-// A full disk is waited for: the batches stay in the journal, and there they are safe. Whatever failed, also if it was
-// a sync, is written anew.
+// A full disk is waited for: the batches stay in the journal, and there they are safe. The round is written anew,
+// also after a failed sync.
 void Settler::OnError(absl::Status error) {
   error = ExplainFull(options_.files, options_.path, kSpaceToWork, std::move(error));
   // A missing file is one partition's damage, unless the whole data directory has gone.

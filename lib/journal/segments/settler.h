@@ -92,7 +92,7 @@ class Settler {
   void WantCatalogs();
   [[nodiscard]] bool IsSettling(const PartitionKey& key) const { return round_.Has(key); }  // likewise
   void SaveCatalogs();  // WantCatalogs from any thread
-  // Removes the directory of a partition whose removal waits for room in the journal.
+  // Removes the directory of a partition whose removal waits for space in the journal.
   void RemoveEarly(const PartitionKey& key);
   // Its last step has failed for a reason that may pass, such as a full disk. It tries again by itself.
   [[nodiscard]] bool stalled() const { return stalled_; }
@@ -112,7 +112,7 @@ class Settler {
   void Step();
   absl::Status Work();
   void OnError(absl::Status error);
-  // Not OK if partitions that can't settle pin so much of the journal that the others may never get room.
+  // Not OK if partitions that can't settle pin so much of the journal that the others may never get space.
   [[nodiscard]] absl::Status CheckPinned() const;
   void SetStalled(const absl::Status& cause);  // OK: it goes on
   void TakeTick();
@@ -154,7 +154,7 @@ class Settler {
   uint64_t catalogs_written_ = 0;
   uint64_t touched_at_ = 0;  // where the journal ended when it was last touched
   Journal::Done all_done_;
-  bool is_last_ = false;  // as SettleAll was told
+  bool is_last_ = false;  // SettleAll's argument
 };
 
 }  // namespace quorate::journal

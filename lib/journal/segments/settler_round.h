@@ -98,7 +98,7 @@ class SettlerRound {
 
   // Removes the directories for which `is_due` holds. Returns the first error.
   absl::Status RemoveDirectoriesIf(absl::FunctionRef<bool(const Removal&)> is_due);
-  // Neither cut nor removed since the visit began.
+  // Whether the partition was neither truncated nor removed since the visit began.
   [[nodiscard]] bool IsCurrent(const Visit& visit) const;
   absl::Status SettleRun(Visit* visit, const Run& run);
   absl::Status SettleSnapshots(Visit* visit);

@@ -110,8 +110,8 @@ absl::Status GroupWriter::BeginSegment() {
   return absl::OkStatus();
 }
 
-// There is no inode for this life's first segment, so the rest of the last life's is used. A crash may have left frames
-// with these very positions there: they are erased for good first.
+// There is no inode for this incarnation's first segment, so the rest of the last one is used. A crash may have left
+// frames with these very positions there: they are erased for good first.
 absl::Status GroupWriter::ResumeLastSegment(absl::Status full) {
   std::optional<JournalSegment> last = segments_->Find(written_end_);
   const uint64_t position = RoundUp(written_end_, kBlockBytes);

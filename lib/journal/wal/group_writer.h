@@ -53,7 +53,7 @@ class GroupWriter {
   absl::Status Write();
   // Makes everything written durable, and applies it to the catalog.
   absl::Status Flush();
-  // Not OK if the segment that is written to has lost its name: no start would find what it holds.
+  // Not OK if the segment that is written to has lost its name: no start would find its frames.
   [[nodiscard]] absl::Status CheckSegmentExists() const;
   [[nodiscard]] uint64_t unflushed_bytes() const { return unflushed_bytes_; }
   [[nodiscard]] uint64_t durable_end() const { return durable_end_.load(std::memory_order_relaxed); }

@@ -47,7 +47,7 @@ class JournalSegments {
   // Release would free a segment.
   [[nodiscard]] bool CanRelease(uint64_t position, const std::vector<uint64_t>& pinned) const;
   [[nodiscard]] uint64_t PinnedBytes(const std::vector<uint64_t>& pinned) const;  // of the segments that hold them
-  // Removes the free files that can't be used again, or that the journal's limit has no room for.
+  // Removes the free files that can't be used again, or that exceed the journal's limit.
   void RemoveSurplus();
 
   // The segment that holds `position`.

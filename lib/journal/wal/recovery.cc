@@ -233,13 +233,13 @@ absl::Status Recovery::ReplayAll() {
   }
   const std::string path = last_ == nullptr ? options_.path : last_->file.path;
   const uint64_t offset = last_ == nullptr || end < last_->file.position ? 0 : end - last_->file.position;
-  return CorruptionError(path, offset, absl::StrCat("a frame is missing that was durable", kRemedy));
+  return CorruptionError(path, offset, absl::StrCat("a durable frame is missing", kRemedy));
 }
 
 absl::Status Recovery::ReplaySegment(const OldSegment& segment, uint64_t limit) {
   const bool is_last = limit == UINT64_MAX;
   if (!segment.header.has_value() && !is_last) {
-    return CorruptionError(segment.file.path, 0, absl::StrCat("the segment's header is none", kRemedy));
+    return CorruptionError(segment.file.path, 0, absl::StrCat("the segment's header is invalid", kRemedy));
   }
   const uint64_t from = std::max(segment.file.position, RoundUp(replay_from_, kBlockBytes));
   FrameScanner scanner(&segment.file, &codec_, std::max(from, segment.file.position + kBlockBytes));
@@ -259,7 +259,7 @@ absl::Status Recovery::ReplaySegment(const OldSegment& segment, uint64_t limit) 
   }
   if (scanner.end() < limit) {
     return CorruptionError(segment.file.path, scanner.end() - segment.file.position,
-                           absl::StrCat("a frame is missing that was durable", kRemedy));
+                           absl::StrCat("a durable frame is missing", kRemedy));
   }
   RaiseMark(limit);  // the next segment was begun, so all of this one was durable
   return absl::OkStatus();

@@ -27,7 +27,7 @@ struct RecoveredJournal {
   uint64_t durable_end = 0;              // the end of the last valid frame
   // The segment that holds the copied frames, and in which writing continues; nullopt if nothing was copied.
   std::optional<JournalSegment> active;
-  bool ends_in_last_segment = false;  // no later one cancels what would be written behind `durable_end`
+  bool ends_in_last_segment = false;  // no later one cancels frames that are written after `durable_end`
   uint64_t write_position = 0;        // of the next group, or of the next segment if there is no active one
 };
 

@@ -128,7 +128,7 @@ void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
   runner_->PostAt(options_.clock->Now() + kFullDiskInterval, [this] { Drain(); });
 }
 
-// A removal makes room, and its frame needs room: so its directory goes first. After a crash in between the partition
+// A removal frees space, but its frame needs some. So its directory goes first. After a crash in between the partition
 // counts as damaged until it is removed again.
 void WriteLoop::RemoveDirectoriesEarly() {
   std::vector<PartitionKey> keys;

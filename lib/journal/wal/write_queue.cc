@@ -51,7 +51,7 @@ void WriteQueue::Create(PartitionKey key, std::string topic, Journal::Done done)
   const MutexLock lock(mutex_);
   ChangeCall call{key, std::nullopt, std::move(done), failure_};
   if (topic.empty() || topic.size() > limits::kTopicNameBytesMax || key.partition < 0) {
-    call.refusal = InvalidError(absl::StrCat("no partition can be called ", topic, "-", key.partition));
+    call.refusal = InvalidError(absl::StrCat(topic, "-", key.partition, " is no valid partition name"));
   }
   if (call.refusal.ok() && FindPartition(key) == nullptr) {
     tail_.Add(key, Offset(0), Offset(0));
@@ -156,8 +156,8 @@ void WriteQueue::AdvanceLogStart(PartitionKey key, Offset start, Journal::Done d
   Tail::Partition* partition = FindPartition(key);
   if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
   if (call.refusal.ok() && start > partition->end) {
-    call.refusal = InvalidError(
-        absl::StrCat("the start can't be ", start.value(), " when the partition ends at ", partition->end.value()));
+    call.refusal = InvalidError(absl::StrCat("the log start offset can't be ", start.value(),
+                                             " when the partition ends at ", partition->end.value()));
   }
   if (call.refusal.ok()) {
     partition->high_watermark = std::max(partition->high_watermark, start);
@@ -174,7 +174,7 @@ void WriteQueue::Truncate(PartitionKey key, Offset offset, Journal::OffsetDone d
   TruncateCall call{key, offset, std::move(done), failure_};
   Tail::Partition* partition = FindPartition(key);
   if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
-  if (call.refusal.ok() && offset.value() < 0) call.refusal = InvalidError("an offset isn't negative");
+  if (call.refusal.ok() && offset.value() < 0) call.refusal = InvalidError("the offset must not be negative");
   if (call.refusal.ok()) ++partition->changing;
   PushLocked(std::move(call));
 }
@@ -184,7 +184,7 @@ void WriteQueue::Reset(PartitionKey key, Offset offset, Journal::Done done) {
   ChangeCall call{key, std::nullopt, std::move(done), failure_};
   Tail::Partition* partition = FindPartition(key);
   if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
-  if (call.refusal.ok() && offset.value() < 0) call.refusal = InvalidError("an offset isn't negative");
+  if (call.refusal.ok() && offset.value() < 0) call.refusal = InvalidError("the offset must not be negative");
   if (call.refusal.ok()) {
     tail_.Truncate(partition, Offset(0));
     partition->end = partition->known_from = partition->high_watermark = offset;
@@ -202,10 +202,10 @@ void WriteQueue::SaveProducerSnapshot(PartitionKey key, Offset offset, std::stri
   if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
   if (call.refusal.ok() && call.snapshot.size() > kProducerSnapshotBytesMax) {
     call.refusal = MakeError(Reason::kTooLarge, Outcome::kNotApplied,
-                             absl::StrCat("a note has at most ", kProducerSnapshotBytesMax, " bytes"));
+                             absl::StrCat("a producer snapshot has at most ", kProducerSnapshotBytesMax, " bytes"));
   }
   if (call.refusal.ok() && (offset.value() < 0 || offset > partition->end)) {
-    call.refusal = InvalidError(absl::StrCat("there is no offset ", offset.value(), " to note something at"));
+    call.refusal = InvalidError(absl::StrCat("the producer snapshot's offset ", offset.value(), " is outside the log"));
   }
   const uint64_t bytes = call.snapshot.size();
   PushLocked(std::move(call), bytes);
