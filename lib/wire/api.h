@@ -3,6 +3,9 @@
 // Kafka's APIs: their keys, and the versions of each that this library reads and writes. A listener offers only those
 // that it serves, because an advertised API that fails is worse for clients than a missing one.
 //
+// The APIs that Kafka's nodes use among themselves (Vote, BrokerHeartbeat and others) are listed for their names. They
+// have no messages here, because quorate's nodes use gRPC for that.
+//
 // Constants; any thread.
 #ifndef QUORATE_WIRE_API_H_
 #define QUORATE_WIRE_API_H_

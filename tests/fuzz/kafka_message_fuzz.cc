@@ -11,6 +11,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size < 2) return 0;
   const wire::Api& api = wire::Apis()[data[0] % wire::Apis().size()];
   const auto version = static_cast<int16_t>(data[1] & 0x7f);
+  if (!wire::AllCodecs().contains(std::string(api.name))) return 0;
   const wire::Codecs& codecs = wire::AllCodecs().at(std::string(api.name));
   const wire::Codecs::Codec codec = (data[1] & 0x80) != 0 ? codecs.request : codecs.response;
   const absl::StatusOr<wire::Again> first = codec(fuzz::AsText(data + 2, size - 2), version);

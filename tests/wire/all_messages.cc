@@ -7,7 +7,6 @@
 #include "wire/messages/cluster.h"
 #include "wire/messages/configs.h"
 #include "wire/messages/consumer_groups.h"
-#include "wire/messages/controller.h"
 #include "wire/messages/delete_records.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/find_coordinator.h"
@@ -20,7 +19,6 @@
 #include "wire/messages/offset_for_leader_epoch.h"
 #include "wire/messages/produce.h"
 #include "wire/messages/quorum.h"
-#include "wire/messages/raft.h"
 #include "wire/messages/replicas.h"
 #include "wire/messages/sasl.h"
 #include "wire/messages/scram_credentials.h"
@@ -57,20 +55,13 @@ const std::map<std::string, Codecs>& AllCodecs() {
       QUORATE_CODECS(AddOffsetsToTxn),
       QUORATE_CODECS(AddPartitionsToTxn),
       QUORATE_CODECS(AddRaftVoter),
-      QUORATE_CODECS(AllocateProducerIds),
       QUORATE_CODECS(AlterClientQuotas),
       QUORATE_CODECS(AlterConfigs),
-      QUORATE_CODECS(AlterPartition),
       QUORATE_CODECS(AlterPartitionReassignments),
       QUORATE_CODECS(AlterUserScramCredentials),
       QUORATE_CODECS(ApiVersions),
-      QUORATE_CODECS(AssignReplicasToDirs),
-      QUORATE_CODECS(BeginQuorumEpoch),
-      QUORATE_CODECS(BrokerHeartbeat),
-      QUORATE_CODECS(BrokerRegistration),
       QUORATE_CODECS(ConsumerGroupDescribe),
       QUORATE_CODECS(ConsumerGroupHeartbeat),
-      QUORATE_CODECS(ControllerRegistration),
       QUORATE_CODECS(CreateAcls),
       QUORATE_CODECS(CreatePartitions),
       QUORATE_CODECS(CreateTopics),
@@ -90,11 +81,8 @@ const std::map<std::string, Codecs>& AllCodecs() {
       QUORATE_CODECS(DescribeTransactions),
       QUORATE_CODECS(DescribeUserScramCredentials),
       QUORATE_CODECS(ElectLeaders),
-      QUORATE_CODECS(EndQuorumEpoch),
       QUORATE_CODECS(EndTxn),
-      QUORATE_CODECS(Envelope),
       QUORATE_CODECS(Fetch),
-      QUORATE_CODECS(FetchSnapshot),
       QUORATE_CODECS(FindCoordinator),
       QUORATE_CODECS(Heartbeat),
       QUORATE_CODECS(IncrementalAlterConfigs),
@@ -119,8 +107,6 @@ const std::map<std::string, Codecs>& AllCodecs() {
       QUORATE_CODECS(TxnOffsetCommit),
       QUORATE_CODECS(UnregisterBroker),
       QUORATE_CODECS(UpdateFeatures),
-      QUORATE_CODECS(UpdateRaftVoter),
-      QUORATE_CODECS(Vote),
       QUORATE_CODECS(WriteTxnMarkers),
   };
   return *codecs;

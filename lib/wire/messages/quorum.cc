@@ -100,43 +100,6 @@ void Describe(Fields& f, RemoveRaftVoterResponse& m) {
 
 QUORATE_WIRE_MESSAGE(RemoveRaftVoterResponse)
 
-void Describe(Fields& f, UpdateRaftVoterRequest::Listener& m) {
-  f("Name", m.name);
-  f("Host", m.host);
-  f("Port", m.port);
-}
-
-void Describe(Fields& f, UpdateRaftVoterRequest::KRaftVersionFeature& m) {
-  f("MinSupportedVersion", m.min_supported_version);
-  f("MaxSupportedVersion", m.max_supported_version);
-}
-
-void Describe(Fields& f, UpdateRaftVoterRequest& m) {
-  f("ClusterId", m.cluster_id);
-  f("CurrentLeaderEpoch", m.current_leader_epoch);
-  f("VoterId", m.voter_id);
-  f("VoterDirectoryId", m.voter_directory_id);
-  f("Listeners", m.listeners);
-  f("KRaftVersionFeature", m.kraft_version_feature);
-}
-
-QUORATE_WIRE_MESSAGE(UpdateRaftVoterRequest)
-
-void Describe(Fields& f, UpdateRaftVoterResponse::CurrentLeader& m) {
-  f("LeaderId", m.leader_id);
-  f("LeaderEpoch", m.leader_epoch);
-  f("Host", m.host);
-  f("Port", m.port);
-}
-
-void Describe(Fields& f, UpdateRaftVoterResponse& m) {
-  f("ThrottleTimeMs", m.throttle_time_ms);
-  f("ErrorCode", m.error_code);
-  f("CurrentLeader", m.current_leader, Tag(0));
-}
-
-QUORATE_WIRE_MESSAGE(UpdateRaftVoterResponse)
-
 void Describe(Fields& f, UpdateFeaturesRequest::FeatureUpdateKey& m) {
   f("Feature", m.feature);
   f("MaxVersionLevel", m.max_version_level);

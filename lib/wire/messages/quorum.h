@@ -112,43 +112,6 @@ struct RemoveRaftVoterResponse {
   std::optional<std::string> error_message;
 };
 
-struct UpdateRaftVoterRequest {
-  static constexpr ApiKey kKey = ApiKey::kUpdateRaftVoter;
-
-  struct Listener {
-    std::string name;
-    std::string host;
-    uint16_t port = 0;
-  };
-  struct KRaftVersionFeature {
-    int16_t min_supported_version = 0;
-    int16_t max_supported_version = 0;
-  };
-
-  std::optional<std::string> cluster_id;
-  int32_t current_leader_epoch = 0;
-  int32_t voter_id = 0;
-  Uuid voter_directory_id;
-  std::vector<Listener> listeners;
-  KRaftVersionFeature kraft_version_feature;
-};
-
-struct UpdateRaftVoterResponse {
-  static constexpr ApiKey kKey = ApiKey::kUpdateRaftVoter;
-
-  struct CurrentLeader {
-    int32_t leader_id = -1;
-    int32_t leader_epoch = -1;
-    std::string host;
-    int32_t port = 0;
-    friend bool operator==(const CurrentLeader&, const CurrentLeader&) = default;
-  };
-
-  int32_t throttle_time_ms = 0;
-  ErrorCode error_code = kNone;
-  CurrentLeader current_leader;
-};
-
 struct UpdateFeaturesRequest {
   static constexpr ApiKey kKey = ApiKey::kUpdateFeatures;
 
