@@ -21,8 +21,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "groups/records.h"
-#include "wire/field_reader.h"
-#include "wire/field_writer.h"
+#include "wire/codec.h"
 
 namespace quorate::groups {
 

@@ -13,7 +13,6 @@
 
 #include "wire/errors.h"
 #include "wire/messages/consumer_groups.h"
-#include "wire/messages/group_members.h"
 #include "wire/messages/group_offsets.h"
 #include "wire/messages/groups.h"
 

@@ -17,12 +17,22 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "wire/api.h"
-#include "wire/field_printer.h"
-#include "wire/field_writer.h"
 #include "wire/fields.h"
+#include "wire/reader.h"
 #include "wire/writer.h"
 
 namespace quorate::wire {
+
+// Fills a struct from bytes by its description (wire/describe.h). `in` records success or failure. Returns the name of
+// the first field that couldn't be read, or null.
+const char* ReadFields(Value of_struct, int16_t version, bool flexible, Reader* in);
+
+// Writes a struct by its description.
+void WriteFields(Value of_struct, int16_t version, bool flexible, Writer* out);
+
+// Shows a struct as JSON, with its fields in wire order. Bytes appear as text if they are printable, else as
+// "hex:00ff".
+std::string PrintFields(Value of_struct, int16_t version);
 
 // A message with its description, which is in its .cc file (QUORATE_WIRE_MESSAGE).
 template <typename Message>

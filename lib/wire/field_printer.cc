@@ -1,11 +1,11 @@
-#include "wire/field_printer.h"
-
+// PrintFields of wire/codec.h. It has its own file because it is compiled as cold code.
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "wire/codec.h"
 
 namespace quorate::wire {
 namespace {

@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "wire/errors.h"
 #include "wire/messages/find_coordinator.h"
-#include "wire/messages/group_members.h"
 #include "wire/messages/group_offsets.h"
+#include "wire/messages/groups.h"
 
 namespace quorate::cluster_simulator {
 

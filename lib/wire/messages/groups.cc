@@ -77,4 +77,113 @@ void Describe(Fields& f, DeleteGroupsResponse& m) {
 
 QUORATE_WIRE_MESSAGE(DeleteGroupsResponse)
 
+void Describe(Fields& f, JoinGroupRequest::Protocol& m) {
+  f("Name", m.name);
+  f("Metadata", m.metadata, kBytes);
+}
+
+void Describe(Fields& f, JoinGroupRequest& m) {
+  f("GroupId", m.group_id);
+  f("SessionTimeoutMs", m.session_timeout_ms);
+  f("RebalanceTimeoutMs", m.rebalance_timeout_ms, Since(1));
+  f("MemberId", m.member_id);
+  f("GroupInstanceId", m.group_instance_id, Since(5));
+  f("ProtocolType", m.protocol_type);
+  f("Protocols", m.protocols);
+  f("Reason", m.reason, Since(8));
+}
+
+QUORATE_WIRE_MESSAGE(JoinGroupRequest)
+
+void Describe(Fields& f, JoinGroupResponse::Member& m) {
+  f("MemberId", m.member_id);
+  f("GroupInstanceId", m.group_instance_id, Since(5));
+  f("Metadata", m.metadata, kBytes);
+}
+
+void Describe(Fields& f, JoinGroupResponse& m) {
+  f("ThrottleTimeMs", m.throttle_time_ms, Since(2));
+  f("ErrorCode", m.error_code);
+  f("GenerationId", m.generation_id);
+  f("ProtocolType", m.protocol_type, Since(7));
+  f("ProtocolName", m.protocol_name, NullableSince(7));
+  f("Leader", m.leader);
+  f("SkipAssignment", m.skip_assignment, Since(9));
+  f("MemberId", m.member_id);
+  f("Members", m.members);
+}
+
+QUORATE_WIRE_MESSAGE(JoinGroupResponse)
+
+void Describe(Fields& f, SyncGroupRequest::Assignment& m) {
+  f("MemberId", m.member_id);
+  f("Assignment", m.assignment, kBytes);
+}
+
+void Describe(Fields& f, SyncGroupRequest& m) {
+  f("GroupId", m.group_id);
+  f("GenerationId", m.generation_id);
+  f("MemberId", m.member_id);
+  f("GroupInstanceId", m.group_instance_id, Since(3));
+  f("ProtocolType", m.protocol_type, Since(5));
+  f("ProtocolName", m.protocol_name, Since(5));
+  f("Assignments", m.assignments);
+}
+
+QUORATE_WIRE_MESSAGE(SyncGroupRequest)
+
+void Describe(Fields& f, SyncGroupResponse& m) {
+  f("ThrottleTimeMs", m.throttle_time_ms, Since(1));
+  f("ErrorCode", m.error_code);
+  f("ProtocolType", m.protocol_type, Since(5));
+  f("ProtocolName", m.protocol_name, Since(5));
+  f("Assignment", m.assignment, kBytes);
+}
+
+QUORATE_WIRE_MESSAGE(SyncGroupResponse)
+
+void Describe(Fields& f, HeartbeatRequest& m) {
+  f("GroupId", m.group_id);
+  f("GenerationId", m.generation_id);
+  f("MemberId", m.member_id);
+  f("GroupInstanceId", m.group_instance_id, Since(3));
+}
+
+QUORATE_WIRE_MESSAGE(HeartbeatRequest)
+
+void Describe(Fields& f, HeartbeatResponse& m) {
+  f("ThrottleTimeMs", m.throttle_time_ms, Since(1));
+  f("ErrorCode", m.error_code);
+}
+
+QUORATE_WIRE_MESSAGE(HeartbeatResponse)
+
+void Describe(Fields& f, LeaveGroupRequest::MemberIdentity& m) {
+  f("MemberId", m.member_id);
+  f("GroupInstanceId", m.group_instance_id);
+  f("Reason", m.reason, Since(5));
+}
+
+void Describe(Fields& f, LeaveGroupRequest& m) {
+  f("GroupId", m.group_id);
+  f("MemberId", m.member_id, Until(2));
+  f("Members", m.members, Since(3));
+}
+
+QUORATE_WIRE_MESSAGE(LeaveGroupRequest)
+
+void Describe(Fields& f, LeaveGroupResponse::MemberResponse& m) {
+  f("MemberId", m.member_id);
+  f("GroupInstanceId", m.group_instance_id);
+  f("ErrorCode", m.error_code);
+}
+
+void Describe(Fields& f, LeaveGroupResponse& m) {
+  f("ThrottleTimeMs", m.throttle_time_ms, Since(1));
+  f("ErrorCode", m.error_code);
+  f("Members", m.members, Since(3));
+}
+
+QUORATE_WIRE_MESSAGE(LeaveGroupResponse)
+
 }  // namespace quorate::wire

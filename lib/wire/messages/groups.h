@@ -1,6 +1,7 @@
 // File: wire/messages/groups.h
 //
-// Groups as tools see them.
+// The requests that tools send about groups, and those of a classic group's members: JoinGroup, SyncGroup, Heartbeat
+// and LeaveGroup.
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_GROUPS_H_
@@ -88,6 +89,115 @@ struct DeleteGroupsResponse {
 
   int32_t throttle_time_ms = 0;
   std::vector<DeletableGroupResult> results;
+};
+
+struct JoinGroupRequest {
+  static constexpr ApiKey kKey = ApiKey::kJoinGroup;
+
+  struct Protocol {
+    std::string name;
+    std::string metadata;
+  };
+
+  std::string group_id;
+  int32_t session_timeout_ms = 0;
+  int32_t rebalance_timeout_ms = -1;
+  std::string member_id;
+  std::optional<std::string> group_instance_id;
+  std::string protocol_type;
+  std::vector<Protocol> protocols;
+  std::optional<std::string> reason;
+};
+
+struct JoinGroupResponse {
+  static constexpr ApiKey kKey = ApiKey::kJoinGroup;
+
+  struct Member {
+    std::string member_id;
+    std::optional<std::string> group_instance_id;
+    std::string metadata;
+  };
+
+  int32_t throttle_time_ms = 0;
+  ErrorCode error_code = kNone;
+  int32_t generation_id = -1;
+  std::optional<std::string> protocol_type;
+  std::optional<std::string> protocol_name;
+  std::string leader;
+  bool skip_assignment = false;
+  std::string member_id;
+  std::vector<Member> members;
+};
+
+struct SyncGroupRequest {
+  static constexpr ApiKey kKey = ApiKey::kSyncGroup;
+
+  struct Assignment {
+    std::string member_id;
+    std::string assignment;
+  };
+
+  std::string group_id;
+  int32_t generation_id = 0;
+  std::string member_id;
+  std::optional<std::string> group_instance_id;
+  std::optional<std::string> protocol_type;
+  std::optional<std::string> protocol_name;
+  std::vector<Assignment> assignments;
+};
+
+struct SyncGroupResponse {
+  static constexpr ApiKey kKey = ApiKey::kSyncGroup;
+
+  int32_t throttle_time_ms = 0;
+  ErrorCode error_code = kNone;
+  std::optional<std::string> protocol_type;
+  std::optional<std::string> protocol_name;
+  std::string assignment;
+};
+
+struct HeartbeatRequest {
+  static constexpr ApiKey kKey = ApiKey::kHeartbeat;
+
+  std::string group_id;
+  int32_t generation_id = 0;
+  std::string member_id;
+  std::optional<std::string> group_instance_id;
+};
+
+struct HeartbeatResponse {
+  static constexpr ApiKey kKey = ApiKey::kHeartbeat;
+
+  int32_t throttle_time_ms = 0;
+  ErrorCode error_code = kNone;
+};
+
+struct LeaveGroupRequest {
+  static constexpr ApiKey kKey = ApiKey::kLeaveGroup;
+
+  struct MemberIdentity {
+    std::string member_id;
+    std::optional<std::string> group_instance_id;
+    std::optional<std::string> reason;
+  };
+
+  std::string group_id;
+  std::string member_id;
+  std::vector<MemberIdentity> members;
+};
+
+struct LeaveGroupResponse {
+  static constexpr ApiKey kKey = ApiKey::kLeaveGroup;
+
+  struct MemberResponse {
+    std::string member_id;
+    std::optional<std::string> group_instance_id;
+    ErrorCode error_code = kNone;
+  };
+
+  int32_t throttle_time_ms = 0;
+  ErrorCode error_code = kNone;
+  std::vector<MemberResponse> members;
 };
 
 }  // namespace quorate::wire
