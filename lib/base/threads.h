@@ -17,9 +17,12 @@
 #include <signal.h>
 
 #include <string>
+#include <system_error>
 #include <thread>
 #include <utility>
 
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 
 namespace quorate {
@@ -49,6 +52,16 @@ std::thread StartThread(absl::string_view name, Run run) {
   // The kernel keeps 15 characters of a thread's name.
   pthread_setname_np(thread.native_handle(), std::string(name.substr(0, 15)).c_str());
   return thread;
+}
+
+// The same, but returns ResourceExhausted when the system has no thread to give.
+template <typename Run>
+absl::StatusOr<std::thread> TryStartThread(absl::string_view name, Run run) {
+  try {
+    return StartThread(name, std::move(run));
+  } catch (const std::system_error& error) {
+    return absl::ResourceExhaustedError(absl::StrCat("can't start the thread ", name, ": ", error.what()));
+  }
 }
 
 }  // namespace quorate

@@ -1,6 +1,6 @@
 # net: one listening port for several protocols, told apart by their first bytes; connection limits.
 quorate_room(net
-  SOURCES accept_loop.cc connection_registry.cc descriptor_budget.cc names.cc sniffer.cc sockets.cc thread.cc
+  SOURCES accept_loop.cc connection_registry.cc descriptor_budget.cc names.cc sniffer.cc sockets.cc
   DEPENDS quorate::base
   PRIVATE_DEPENDS Threads::Threads)
 

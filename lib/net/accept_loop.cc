@@ -14,14 +14,24 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/threads.h"
 #include "net/descriptor_budget.h"
 #include "net/monotonic.h"
-#include "net/refusals.h"
 #include "net/sockets.h"
-#include "net/thread.h"
 
 namespace quorate::net {
 namespace {
+
+// Refusals for a client that speaks another protocol than the port. Each is in the client's own protocol, so that its
+// user sees the reason instead of a broken connection. The HTTP body ends with the connection.
+constexpr absl::string_view kHttp1Refusal =
+    "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n"
+    "This is the gRPC port of a quorate node; it doesn't speak HTTP/1. Use the quorate command-line tools, a gRPC "
+    "client or, where the node is a broker, a Kafka client.\n";
+
+// A fatal alert, handshake_failure (RFC 8446, section 6). Kafka's clients report that at once, whereas they keep
+// retrying a connection that just breaks.
+constexpr absl::string_view kTlsRefusal("\x15\x03\x01\x00\x02\x02\x28", 7);
 
 constexpr int kAcceptsPerRound = 64;
 constexpr absl::Duration kAcceptBackoffMin = absl::Milliseconds(10);
@@ -78,7 +88,7 @@ AcceptLoop::~AcceptLoop() {
 }
 
 absl::Status AcceptLoop::Start() {
-  absl::StatusOr<std::thread> thread = StartThread("quorate-accept", [this] { Run(); });
+  absl::StatusOr<std::thread> thread = TryStartThread("quorate-accept", [this] { Run(); });
   if (!thread.ok()) return thread.status();
   thread_ = *std::move(thread);
   if (options_.kafka == nullptr) return BeginListening();

@@ -4,9 +4,9 @@
 #include <asio/post.hpp>
 #include <utility>
 
+#include "base/threads.h"
 #include "net/io_thread_impl.h"
 #include "net/monotonic.h"
-#include "net/thread.h"
 
 namespace quorate::net {
 namespace {
@@ -50,7 +50,7 @@ void IoThread::Impl::RunDueTimers() {
 
 absl::StatusOr<std::unique_ptr<IoThread>> IoThread::Start() {
   auto impl = std::make_unique<Impl>();
-  absl::StatusOr<std::thread> thread = StartThread("quorate-io", [impl = impl.get()] { impl->context.run(); });
+  absl::StatusOr<std::thread> thread = TryStartThread("quorate-io", [impl = impl.get()] { impl->context.run(); });
   if (!thread.ok()) return thread.status();
   impl->thread = *std::move(thread);
   return std::unique_ptr<IoThread>(new IoThread(std::move(impl)));

@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "net/thread.h"
+#include "base/threads.h"
 #include "quorate/status.h"
 
 namespace quorate::net {
@@ -106,7 +106,7 @@ Names::Addresses Names::Ask(const void* asker, const std::string& host, Done don
       return entry.Ordered();
     }
     absl::StatusOr<std::thread> thread =
-        StartThread("quorate-names", [state = state_, host] { state->Answer(host, state->look_up(host)); });
+        TryStartThread("quorate-names", [state = state_, host] { state->Answer(host, state->look_up(host)); });
     if (!thread.ok()) {
       std::move(done)(Unresolved(host, thread.status().message()));
       return entry.Ordered();
