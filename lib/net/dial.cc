@@ -39,7 +39,7 @@ class DialImpl final : public Dial, public std::enable_shared_from_this<DialImpl
         deadline_(MonotonicNow() + timeout),
         done_(std::move(done)) {}
 
-  ~DialImpl() override { StopAsking(); }
+  ~DialImpl() override { StopResolving(); }
 
   void Begin();
   void Cancel() override {
@@ -48,7 +48,7 @@ class DialImpl final : public Dial, public std::enable_shared_from_this<DialImpl
 
  private:
   void OnResolved(const absl::StatusOr<Names::Addresses>& response);
-  void StopAsking() {
+  void StopResolving() {
     if (std::exchange(requesting_, false)) names_->Forget(this);
   }
   void TryNext();
@@ -84,7 +84,7 @@ void DialImpl::Begin() {
     return TryNext();
   }
   requesting_ = true;
-  remembered_ = names_->Ask(
+  remembered_ = names_->Resolve(
       this, to_.host, [thread = thread_, weak = weak_from_this()](const absl::StatusOr<Names::Addresses>& response) {
         thread->Post([weak, response] {
           if (const std::shared_ptr<DialImpl> self = weak.lock()) self->OnResolved(response);
@@ -178,7 +178,7 @@ void DialImpl::End(int socket, absl::string_view problem) {
   }
   thread_->Cancel(timer_);
   socket_.reset();
-  StopAsking();
+  StopResolving();
   Dialled result;
   result.socket = socket;
   if (socket < 0) {

@@ -87,7 +87,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   bool ReadOnce();
   // Delivers the complete frames. False: reading must stop for now.
   bool Deliver();
-  bool OutputIsInTheWay();
+  bool OutputBlocksInput();
   bool HasBudget();
   void StopReading(Stop why);
   void WaitReadable();
@@ -322,7 +322,7 @@ void StreamImpl::WaitReadable() {
 void StreamImpl::ReadTurn() {
   if (stopped_ != Stop::kNone) return;
   for (int i = 0; i < kReadsPerTurn; ++i) {
-    if (OutputIsInTheWay() || !HasBudget()) return;
+    if (OutputBlocksInput() || !HasBudget()) return;
     if (!ReadOnce()) return;
     // More may have arrived meanwhile, but other connections need their turn.
     if (reader_.memory() == 0) break;
@@ -360,7 +360,7 @@ bool StreamImpl::ReadOnce() {
 
 bool StreamImpl::Deliver() {
   while (true) {
-    if (stopped_ != Stop::kNone || OutputIsInTheWay()) return false;
+    if (stopped_ != Stop::kNone || OutputBlocksInput()) return false;
     absl::StatusOr<std::optional<Frame>> frame = reader_.Next(&rest_);
     if (!frame.ok()) {
       Finish(frame.status());
@@ -389,7 +389,7 @@ void StreamImpl::StopReading(Stop why) {
   rest_ = backlog_;
 }
 
-bool StreamImpl::OutputIsInTheWay() {
+bool StreamImpl::OutputBlocksInput() {
   if (!options_.waits_for_output) return false;
   const MutexLock lock(mutex_);
   if (output_.bytes() == 0 && !closing_) return false;

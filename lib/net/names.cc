@@ -48,13 +48,13 @@ absl::StatusOr<Names::Addresses> ResolveWithSystem(const std::string& host) {
 
 struct Names::State {
   struct Waiting {
-    const void* asker = nullptr;
+    const void* caller = nullptr;
     Done done;
   };
   struct Entry {
     Addresses addresses;    // as they were last found
     std::string preferred;  // the address that last accepted a connection
-    bool asking = false;
+    bool in_flight = false;
     std::vector<Waiting> waiting;
 
     [[nodiscard]] Addresses Ordered() const {
@@ -65,11 +65,11 @@ struct Names::State {
     }
   };
 
-  void Answer(const std::string& host, absl::StatusOr<Addresses> found) {
+  void Complete(const std::string& host, absl::StatusOr<Addresses> found) {
     const std::lock_guard<std::mutex> lock(mutex);
     --running;
     Entry& entry = entries[host];
-    entry.asking = false;
+    entry.in_flight = false;
     if (found.ok()) {
       entry.addresses = *std::move(found);
       found = entry.Ordered();
@@ -79,7 +79,7 @@ struct Names::State {
   // With `mutex` held.
   void MakeRoom() {
     for (auto it = entries.begin(); entries.size() >= kNamesMax && it != entries.end();) {
-      it = it->second.asking ? std::next(it) : entries.erase(it);
+      it = it->second.in_flight ? std::next(it) : entries.erase(it);
     }
   }
 
@@ -96,33 +96,33 @@ Names* Names::System() {
   return names;
 }
 
-Names::Addresses Names::Ask(const void* asker, const std::string& host, Done done) {
+Names::Addresses Names::Resolve(const void* caller, const std::string& host, Done done) {
   const std::lock_guard<std::mutex> lock(state_->mutex);
   if (!state_->entries.contains(host)) state_->MakeRoom();
   State::Entry& entry = state_->entries[host];
-  if (!entry.asking) {
-    if (state_->running >= kLookUpsMax) {
+  if (!entry.in_flight) {
+    if (state_->running >= kLookupsMax) {
       std::move(done)(Unresolved(host, "too many other names are being looked up"));
       return entry.Ordered();
     }
     absl::StatusOr<std::thread> thread =
-        TryStartThread("quorate-names", [state = state_, host] { state->Answer(host, state->look_up(host)); });
+        TryStartThread("quorate-names", [state = state_, host] { state->Complete(host, state->look_up(host)); });
     if (!thread.ok()) {
       std::move(done)(Unresolved(host, thread.status().message()));
       return entry.Ordered();
     }
     thread->detach();
     ++state_->running;
-    entry.asking = true;
+    entry.in_flight = true;
   }
-  entry.waiting.push_back({asker, std::move(done)});
+  entry.waiting.push_back({caller, std::move(done)});
   return entry.Ordered();
 }
 
-void Names::Forget(const void* asker) {
+void Names::Forget(const void* caller) {
   const std::lock_guard<std::mutex> lock(state_->mutex);
   for (auto& [host, entry] : state_->entries) {
-    std::erase_if(entry.waiting, [asker](const State::Waiting& each) { return each.asker == asker; });
+    std::erase_if(entry.waiting, [caller](const State::Waiting& each) { return each.caller == caller; });
   }
 }
 

@@ -5,7 +5,7 @@
 // be resolved. So a lookup is independent of its callers: it continues when they give up, later callers join it, and
 // its result is cached for the next time that the resolver is slow.
 //
-// The resolver can't be interrupted. Each lookup has its own thread, at most kLookUpsMax at once. These threads are
+// The resolver can't be interrupted. Each lookup has its own thread, at most kLookupsMax at once. These threads are
 // never joined, not even at the end of the process.
 //
 // Thread-safe.
@@ -28,7 +28,7 @@ class Names {
   using LookUp = std::function<absl::StatusOr<Addresses>(const std::string& host)>;  // may block
   using Done = absl::AnyInvocable<void(const absl::StatusOr<Addresses>& response) &&>;
 
-  static constexpr size_t kLookUpsMax = 64;
+  static constexpr size_t kLookupsMax = 64;
 
   explicit Names(LookUp look_up);
   // The instance that uses the system's resolver; one for the whole process, and never destroyed.
@@ -36,9 +36,9 @@ class Names {
 
   // Looks `host` up, or joins a lookup in flight. `done` runs once, perhaps before this returns, and with a lock held:
   // it must only pass the result on, and not call this class. Returns the cached addresses, which may be empty.
-  Addresses Ask(const void* asker, const std::string& host, Done done);
-  // After it returns, no callback of `asker` runs any more.
-  void Forget(const void* asker);
+  Addresses Resolve(const void* caller, const std::string& host, Done done);
+  // After it returns, no callback of `caller` runs any more.
+  void Forget(const void* caller);
   // Records a successful connection to this address of `host`, which is tried first from now on.
   void Prefer(const std::string& host, const std::string& address);
   // Records that this address no longer responds.

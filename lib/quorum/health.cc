@@ -65,7 +65,7 @@ void Health::WatchDisk() {
 
 void Health::WatchVoters() {
   const std::vector<Voter>& voters = context_.core->voters();
-  const bool at_start = std::exchange(voters_told_, voters.size()) == 0;
+  const bool at_start = std::exchange(voters_logged_, voters.size()) == 0;
   std::string advice;
   // Operators expect a second voter to make the quorum safer, but a quorum of two needs both.
   if (voters.size() == 2)
@@ -80,7 +80,7 @@ void Health::WatchVoters() {
 }
 
 void Health::LogRefusedLife(const raft::RefusedLife& life) {
-  refused_lives_.Holds(context_.Now(), [&](absl::string_view lasts) {
+  refused_incarnations_.Holds(context_.Now(), [&](absl::string_view lasts) {
     context_.Log(
         LogLevel::kWarning, "quorum",
         absl::StrCat(
@@ -97,7 +97,7 @@ void Health::LeaderIsKnown() {
 }
 
 void Health::AfterEvents() {
-  if (context_.core->voters().size() != voters_told_) WatchVoters();
+  if (context_.core->voters().size() != voters_logged_) WatchVoters();
   if (slow_disk_.holds()) WatchDisk();
 }
 

@@ -36,10 +36,10 @@ class Health {
   EngineContext& context_;
   PeerLinks& peers_;
 
-  size_t voters_told_ = 0;  // the number of voters as last logged
+  size_t voters_logged_ = 0;  // the number of voters as last logged
   LastingCondition leaderless_;
   LastingCondition slow_disk_;
-  LastingCondition refused_lives_;
+  LastingCondition refused_incarnations_;
 };
 
 }  // namespace quorate::quorum

@@ -26,7 +26,7 @@ bool Candidacy::IsLastResort() const {
   return !MayLead() && state_.config.may_vote && CountsInQuorum() && !state_.shutting_down;
 }
 
-void Candidacy::StandAtLast(int timeouts) {
+void Candidacy::CampaignAtLatest(int timeouts) {
   if (!IsLastResort()) return;
   const absl::Duration wait =
       timeouts == kInAMoment ? state_.timing.Stagger(past_rounds_.round_trip) : timeouts * state_.timing.Election();

@@ -37,7 +37,7 @@ struct PastRounds {
   int failed = 0;  // in a row
 };
 
-// For StandAtLast.
+// For CampaignAtLatest.
 inline constexpr int kInAMoment = 0;
 inline constexpr int kOthersFirst = 4;  // gives willing voters several rounds first
 
@@ -51,7 +51,7 @@ class Candidacy {
   bool IsLastResort() const;
   // Schedules a last resort's pre-vote after this many election timeouts, unless it hears from a leader first. An
   // earlier deadline is kept.
-  void StandAtLast(int timeouts);
+  void CampaignAtLatest(int timeouts);
   void CancelLastResort() { last_resort_at_ = Instant::Infinite(); }
   Instant last_resort_at() const { return last_resort_at_; }
 

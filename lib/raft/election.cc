@@ -74,7 +74,7 @@ void Elections::PreElectionFailed() {
   if (state_.leader.id() == kNoNode || state_.leader.deposed()) {
     roles_.BecomeUnattached(state_.epoch);
     if (candidacy_.MayLead()) *state_.ElectionDeadline() = state_.now + backoff;
-    candidacy_.StandAtLast(1);
+    candidacy_.CampaignAtLatest(1);
     return;
   }
   // A majority still hears the leader, or can't be reached: follow it again. If its connection is what broke, ask
@@ -182,7 +182,7 @@ void Elections::On(const Message& message, const VoteRequest& request) {
   // M-06: also a node that knows itself for an observer answers: the record that made it a voter may be on its way.
   // This node may be the only one that has the last committed record. Another one that has it, too, stands within a
   // moment.
-  if (!IsUpToDate(request.log_end) && MissesLeader()) candidacy_.StandAtLast(kInAMoment);
+  if (!IsUpToDate(request.log_end) && MissesLeader()) candidacy_.CampaignAtLatest(kInAMoment);
   if (request.pre_vote) {
     // M-08: nothing is written, no timer and no last-contact time moves.
     Prospective* const rival = state_.As<Prospective>();
@@ -196,7 +196,7 @@ void Elections::On(const Message& message, const VoteRequest& request) {
       state_.lost_records.VotedFor(request.log_end, state_.epoch);
       state_.StoreElection();
       candidacy_.CancelLastResort();
-      candidacy_.StandAtLast(kOthersFirst);
+      candidacy_.CampaignAtLatest(kOthersFirst);
       discovery_.ForgetLeaderless();
       if (state_.As<Prospective>() != nullptr) roles_.BecomeUnattached(state_.epoch);
       // M-10: only a granted vote resets the timer.
@@ -307,7 +307,7 @@ void Elections::PriorityChanged() {
   } else if (Unattached* unattached = state_.As<Unattached>()) {
     if (!candidacy_.MayLead()) {
       unattached->election_deadline = Instant::Infinite();
-      candidacy_.StandAtLast(kOthersFirst);
+      candidacy_.CampaignAtLatest(kOthersFirst);
     } else if (unattached->election_deadline.is_infinite()) {
       unattached->election_deadline = state_.now + state_.timing.Election();
     }

@@ -19,7 +19,7 @@ void Roles::LeaveRole() {
     protocol_.reads.FailReads(Reason::kNoLeader,
                               absl::StrCat("the leader of epoch ", state_.epoch.value(), " was lost sight of"));
   }
-  protocol_.snapshot_fetch.ForgetQuestion();
+  protocol_.snapshot_fetch.ForgetRequest();
 }
 
 void Roles::EnterEpoch(Epoch epoch, ReplicaKey vote, const LeaderInfo& leader) {
@@ -40,7 +40,7 @@ void Roles::BecomeUnattached(Epoch epoch) {
   state_.leader.Forget();
   if (!protocol_.candidacy.MayLead()) {
     next.election_deadline = Instant::Infinite();
-    protocol_.candidacy.StandAtLast(kOthersFirst);
+    protocol_.candidacy.CampaignAtLatest(kOthersFirst);
   } else if (next.election_deadline.is_infinite()) {
     next.election_deadline = state_.now + state_.timing.Election();
   }

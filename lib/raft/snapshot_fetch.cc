@@ -16,7 +16,7 @@ void SnapshotFetch::AbandonIfCommitted() {
   if (download_.has_value() && download_->file.id().end <= state_.high_watermark) AbandonDownload();
 }
 
-void SnapshotFetch::ForgetQuestion() {
+void SnapshotFetch::ForgetRequest() {
   if (download_.has_value()) download_->question = PieceQuestion();
 }
 

@@ -51,7 +51,7 @@ class SnapshotFetch {
   void Resume(const SnapshotInfo& info, uint64_t bytes);
   void AbandonIfCommitted();
   // Called when the role ends.
-  void ForgetQuestion();
+  void ForgetRequest();
   // The leader of our session reports that our position is only available as a snapshot.
   void OnSnapshotOffered(Follower& role, LogPosition id);
   void AskForPiece();

@@ -19,7 +19,7 @@ constexpr absl::Duration kRefusalBackoff = absl::Seconds(2);
 // A bootstrap list usually names the node itself, too; that is no mistake, and won't change.
 constexpr absl::Duration kOurselvesBackoff = absl::Seconds(30);
 // A name lookup that takes longer than this isn't awaited if earlier addresses are cached.
-constexpr absl::Duration kNamePatience = absl::Milliseconds(250);
+constexpr absl::Duration kNameTimeout = absl::Milliseconds(250);
 // A stream that lasted this long was healthy, so its loss triggers an immediate reconnect.
 constexpr absl::Duration kProvenAfter = absl::Milliseconds(100);
 
@@ -64,8 +64,8 @@ void PeerDialer::SetPeer(NodeId peer, const Endpoint& endpoint) {
     link.next_attempt = net::MonotonicNow();
     link.unreachable = false;
     link.loss_reported = false;
-    if (std::exchange(link.detour, false)) TellLost(peer, &link);  // as if its own stream had ended
-    old = link.stream;                                             // its end schedules the next attempt
+    if (std::exchange(link.detour, false)) ReportLost(peer, &link);  // as if its own stream had ended
+    old = link.stream;                                               // its end schedules the next attempt
     Wake();
   }
   if (old != nullptr) old->Cancel();
@@ -83,7 +83,7 @@ void PeerDialer::ForgetPeer(NodeId peer) {
   if (old != nullptr) old->Cancel();
 }
 
-void PeerDialer::OnSignOfLife(NodeId peer) {
+void PeerDialer::OnPeerAlive(NodeId peer) {
   const std::lock_guard<std::mutex> lock(mutex_);
   auto it = links_.find(peer);
   if (it != links_.end() && it->second.stream == nullptr) {
@@ -159,9 +159,9 @@ void PeerDialer::Do(const Work& work) {
   for (const auto& stream : work.give_up) stream->GiveUp();
   for (const Work::Question& question : work.questions) {
     const NodeId peer = question.peer;
-    net::Names::Addresses remembered = names_->Ask(
+    net::Names::Addresses remembered = names_->Resolve(
         this, question.host, [this, peer, host = question.host](const absl::StatusOr<net::Names::Addresses>& answer) {
-          OnNameAnswered(peer, host, answer);
+          OnNameResolved(peer, host, answer);
         });
     const std::lock_guard<std::mutex> lock(mutex_);
     const auto it = links_.find(peer);
@@ -220,7 +220,7 @@ Instant PeerDialer::BeginRound(NodeId peer, Link* link, Instant now, Work* work)
     work->questions.push_back({peer, link->endpoint.host});
   }
   if (link->question == Question::kAsked) {
-    const Instant late = link->asked_at + kNamePatience;
+    const Instant late = link->asked_at + kNameTimeout;
     if (now < late) return late;
     if (link->remembered.empty()) {
       const Instant lost = link->asked_at + context_.options.connect_timeout;
@@ -244,11 +244,11 @@ Instant PeerDialer::BeginRound(NodeId peer, Link* link, Instant now, Work* work)
 
 void PeerDialer::NoAddress(NodeId peer, Link* link, const absl::Status& why, Work* work) {
   link->unreachable = true;
-  if (TellLost(peer, link)) work->failures.push_back({peer, link->endpoint, why});
+  if (ReportLost(peer, link)) work->failures.push_back({peer, link->endpoint, why});
 }
 
 // On a thread of names_, with its lock held.
-void PeerDialer::OnNameAnswered(NodeId peer, const std::string& host,
+void PeerDialer::OnNameResolved(NodeId peer, const std::string& host,
                                 const absl::StatusOr<net::Names::Addresses>& answer) {
   const std::lock_guard<std::mutex> lock(mutex_);
   const auto it = links_.find(peer);
@@ -294,12 +294,12 @@ void PeerDialer::UpdateDetours() {
       link.loss_reported = false;
       Tell(id, true);
     } else if (!link.up) {
-      TellLost(id, &link);
+      ReportLost(id, &link);
     }
   }
 }
 
-bool PeerDialer::TellLost(NodeId peer, Link* link) {
+bool PeerDialer::ReportLost(NodeId peer, Link* link) {
   if (link->detour || std::exchange(link->loss_reported, true)) return false;
   context_.disconnects.fetch_add(1, std::memory_order_relaxed);
   Tell(peer, false);
@@ -370,7 +370,7 @@ void PeerDialer::OnOutboundDone(OutboundStream* stream, const absl::Status& why)
       link->attempt_deadline = Instant::Infinite();
       // While there are other addresses to try, nothing is known of the peer.
       if (!was_up && !link->addresses.HasNext()) link->unreachable = true;
-      if (was_up || link->unreachable) told = TellLost(peer, link);
+      if (was_up || link->unreachable) told = ReportLost(peer, link);
       UpdateDetours();
     }
   }

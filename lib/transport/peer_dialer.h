@@ -61,7 +61,7 @@ class PeerDialer {
   void SetPeer(NodeId peer, const Endpoint& endpoint);
   void ForgetPeer(NodeId peer);
   // The peer has connected to us, so a link that waits for it retries at once.
-  void OnSignOfLife(NodeId peer);
+  void OnPeerAlive(NodeId peer);
   // Null: no link leads there at present.
   std::shared_ptr<OutboundStream> StreamTo(NodeId peer);
   // Once: ends the thread, and cancels the streams.
@@ -119,7 +119,7 @@ class PeerDialer {
 
   void DialLoop();
   void Do(const Work& work);
-  void OnNameAnswered(NodeId peer, const std::string& host, const absl::StatusOr<net::Names::Addresses>& answer);
+  void OnNameResolved(NodeId peer, const std::string& host, const absl::StatusOr<net::Names::Addresses>& answer);
   // The next five: with mutex_ held. The first three return the time of the next check.
   Instant CollectWork(Instant now, Work* work);
   Instant AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* work);
@@ -129,7 +129,7 @@ class PeerDialer {
 
   // Reports for the handler. The next three: with mutex_ held.
   void Tell(NodeId peer, bool connected) { reports_.push_back({peer, connected}); }
-  bool TellLost(NodeId peer, Link* link);  // false: already reported, or the peer isn't lost
+  bool ReportLost(NodeId peer, Link* link);  // false: already reported, or the peer isn't lost
   void UpdateDetours();
   // Passes the queued reports to the handler. Runs on a thread for which Stop waits.
   void DeliverReports();

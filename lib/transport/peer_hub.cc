@@ -130,7 +130,7 @@ absl::Status PeerHub::OnInboundHello(const Hello& hello, const std::string& addr
                                        " reason=\"", refusal.message(), "\""));
     return refusal;
   }
-  dialer_.OnSignOfLife(hello.who.self.id);
+  dialer_.OnPeerAlive(hello.who.self.id);
   return absl::OkStatus();
 }
 

@@ -78,9 +78,9 @@ TEST_CASE("A look-up goes on when those who waited for it gave up, and who asks 
   Names names(server.look_up());
   const int first = 0;
   const int second = 0;
-  CHECK(names.Ask(&first, "one.example", answers.Take(1)).empty());
+  CHECK(names.Resolve(&first, "one.example", answers.Take(1)).empty());
   names.Forget(&first);
-  CHECK(names.Ask(&second, "one.example", answers.Take(2)).empty());
+  CHECK(names.Resolve(&second, "one.example", answers.Take(2)).empty());
   CHECK(WaitUntil([&] { return server.asked() == 1; }, absl::Seconds(30)));
   server.Answer({"192.0.2.1", "192.0.2.2"});
   CHECK(*answers.Of(2) == Names::Addresses{"192.0.2.1", "192.0.2.2"});
@@ -88,7 +88,7 @@ TEST_CASE("A look-up goes on when those who waited for it gave up, and who asks 
   CHECK_FALSE(answers.Has(1));
   // From now on it is known, and where somebody was reached comes first.
   names.Prefer("one.example", "192.0.2.2");
-  CHECK(names.Ask(&second, "one.example", answers.Take(3)) == Names::Addresses{"192.0.2.2", "192.0.2.1"});
+  CHECK(names.Resolve(&second, "one.example", answers.Take(3)) == Names::Addresses{"192.0.2.2", "192.0.2.1"});
   CHECK(*answers.Of(3) == Names::Addresses{"192.0.2.2", "192.0.2.1"});
   names.Doubt("one.example", "192.0.2.2");
   CHECK(names.Preferred("one.example").empty());
@@ -97,9 +97,9 @@ TEST_CASE("A look-up goes on when those who waited for it gave up, and who asks 
 TEST_CASE("A name that nobody knows is an error, and one that the machine knows has addresses", "[net]") {
   Answers answers;
   const int asker = 0;
-  Names::System()->Ask(&asker, "no such host", answers.Take(1));
+  Names::System()->Resolve(&asker, "no such host", answers.Take(1));
   CHECK(ReasonOf(answers.Of(1).status()) == Reason::kUnreachable);
-  Names::System()->Ask(&asker, "localhost", answers.Take(2));
+  Names::System()->Resolve(&asker, "localhost", answers.Take(2));
   const absl::StatusOr<Names::Addresses> local = answers.Of(2);
   INFO(local.status());
   REQUIRE(local.ok());
