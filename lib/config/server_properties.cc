@@ -63,7 +63,7 @@ void ReadListeners(PropertiesReader& reader, NodeOptions& options) {
     SecurityProtocol protocol;
     if (halves.first.empty() || !ParseProtocol(absl::AsciiStrToUpper(halves.second), &protocol)) {
       reader.Refuse(property, absl::StrCat("has '", Shown(part),
-                                           "': each piece is LISTENER:PROTOCOL with the protocol PLAINTEXT, SSL, "
+                                           "': each entry is LISTENER:PROTOCOL with the protocol PLAINTEXT, SSL, "
                                            "SASL_PLAINTEXT or SASL_SSL"));
       return;
     }
@@ -103,7 +103,7 @@ void ReadQuorum(PropertiesReader& reader, NodeOptions& options) {
     if (!server.ok()) {
       reader.Refuse(property, Shown(absl::string_view(server.status().message())));
     } else if (IsAnyAddress(server->host)) {
-      reader.Refuse(property, absl::StrCat("has '", part, "': nobody can connect to that address"));
+      reader.Refuse(property, absl::StrCat("has '", part, "': no client can connect to that address"));
     } else {
       server->listener = listener;
       options.bootstrap_servers.push_back(*std::move(server));

@@ -18,7 +18,7 @@ namespace {
 
 absl::Status TooMany(absl::string_view what, size_t limit) {
   return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
-                   absl::StrCat("There is no room for another ", what, ": ", limit, " is the limit."));
+                   absl::StrCat("The cluster can't hold another ", what, ": the limit is ", limit, "."));
 }
 
 // The first half of a partition's hash, which a change of leader or ISR doesn't affect. HashLeadership adds the rest.

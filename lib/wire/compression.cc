@@ -22,7 +22,7 @@ absl::Status Broken(Compression compression) {
   return absl::InvalidArgumentError(absl::StrCat("the records aren't ", ToString(compression), " as the batch says"));
 }
 absl::Status TooLarge(size_t max) {
-  return absl::ResourceExhaustedError(absl::StrCat("the records unpack to more than ", max, " bytes"));
+  return absl::ResourceExhaustedError(absl::StrCat("the records decompress to more than ", max, " bytes"));
 }
 
 // The decompression buffer. It doubles as it fills, up to the limit plus one byte, which detects an overflow.

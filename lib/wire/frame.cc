@@ -45,7 +45,8 @@ absl::StatusOr<ResponseFrame> DecodeResponseFrame(absl::string_view frame, const
   ResponseFrame response;
   response.correlation_id = in.Int<int32_t>();
   if (HasTagsInResponseHeader(api, version)) SkipTags(&in);
-  if (!in.ok()) return absl::InvalidArgumentError(absl::StrCat("the header of an answer to ", api.name, " ends early"));
+  if (!in.ok())
+    return absl::InvalidArgumentError(absl::StrCat("the header of a response to ", api.name, " ends early"));
   response.body = in.rest();
   return response;
 }
