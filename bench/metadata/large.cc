@@ -44,7 +44,7 @@ struct Took {
 
 // A question is a read of the quorum, on the cores that are being measured. So the pauses grow with the time that has
 // passed, which makes a figure up to a twentieth too long.
-bool SendUntil(absl::FunctionRef<bool()> is_done) {
+bool AskUntil(absl::FunctionRef<bool()> is_done) {
   const Instant began = SystemClock()->Now();
   Instant next = began;
   return testing::WaitUntil(
@@ -117,7 +117,7 @@ class LargeCluster {
       Kill(victim_);
       // The newest topic is the last to be looked after.
       const std::vector<std::string> last = {Name(topics_ - 1)};
-      const bool done = SendUntil([&] {
+      const bool done = AskUntil([&] {
         const auto described = (*survivors)->DescribeTopics(last);
         return described.ok() && is_led(*described);
       });
@@ -142,7 +142,7 @@ class LargeCluster {
       // The very newest has records by now, and goes before those that are dormant.
       const std::vector<std::string> last = {Name(std::max(topics_ - 2, 0))};
       const auto is_whole = [](const PartitionDescription& partition) { return partition.isr.size() == kNodes; };
-      const bool done = SendUntil([&] {
+      const bool done = AskUntil([&] {
         const auto topics = (*admin)->DescribeTopics(last);
         return topics.ok() &&
                std::all_of(topics->front().partitions.begin(), topics->front().partitions.end(), is_whole);
