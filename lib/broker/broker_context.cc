@@ -3,12 +3,13 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "base/backoff.h"
 
 namespace quorate::broker {
 
 absl::Duration BrokerContext::BackoffAfter(int tries) const {
   constexpr absl::Duration kMin = absl::Milliseconds(2);
-  return std::min(kMin * (1 << std::min(tries, 16)), std::max(options.fetch_backoff, kMin));
+  return ExponentialBackoff(kMin, std::max(options.fetch_backoff, kMin), std::min(tries, 16));
 }
 
 void BrokerContext::OnBroken(absl::string_view where, absl::Status broken) {

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "base/backoff.h"
 #include "base/simulation.h"
 #include "base/text.h"
 #include "broker/batch_walk.h"
@@ -19,7 +20,7 @@ namespace quorate::broker {
 namespace {
 
 constexpr absl::Duration kReopenBackoffMin = absl::Milliseconds(10);
-constexpr int kReopenDoublingsMax = 8;
+constexpr absl::Duration kReopenBackoffMax = absl::Milliseconds(2560);
 constexpr int kOpenRetriesMax = 5;
 constexpr absl::Duration kReportInterval = absl::Minutes(1);
 constexpr size_t kWaitingToOpenMax = 10'000;
@@ -406,8 +407,7 @@ void Partition::Fail(const absl::Status& why) {
   replica_.OnFailed(now, &effects_);
   CarryOut();
   for (Action& action : std::exchange(waiting_to_open_, {})) Run(std::move(action));
-  const absl::Duration backoff = kReopenBackoffMin * (1 << failures_);
-  failures_ = std::min(failures_ + 1, kReopenDoublingsMax);
+  const absl::Duration backoff = ExponentialBackoff(kReopenBackoffMin, kReopenBackoffMax, failures_++);
   context_->executor->PostAt(now + backoff, [weak = weak_from_this()] {
     const std::shared_ptr<Partition> self = weak.lock();
     if (self == nullptr) return;

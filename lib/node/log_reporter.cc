@@ -8,8 +8,6 @@
 namespace quorate::node {
 namespace {
 
-constexpr absl::Duration kReportBackoffMin = absl::Milliseconds(100);
-constexpr absl::Duration kReportBackoffMax = absl::Seconds(8);
 constexpr absl::Duration kReportTimeout = absl::Seconds(5);
 
 bool NeedsLogReport(const metadata::PartitionState& partition, NodeId self) {
@@ -88,7 +86,7 @@ void LogReporter::Stop() {
 }
 
 void LogReporter::ReportSoonLocked() {
-  backoff_ = kReportBackoffMin;
+  backoff_.Reset();
   if (!batch_.has_value()) ScheduleRoundLocked(absl::ZeroDuration());
 }
 
@@ -168,8 +166,7 @@ void LogReporter::OnSent(bool ok) {
     return;
   }
   batch_.reset();
-  ScheduleRoundLocked(backoff_);
-  backoff_ = std::min(backoff_ * 2, kReportBackoffMax);
+  ScheduleRoundLocked(backoff_.Next());
 }
 
 }  // namespace quorate::node

@@ -19,6 +19,7 @@
 
 #include "absl/container/btree_set.h"
 #include "absl/time/time.h"
+#include "base/backoff.h"
 #include "controller/requests.h"
 #include "journal/journal.h"
 #include "quorate/environment.h"
@@ -66,7 +67,7 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   BrokerEpoch epoch_ = kNoBrokerEpoch;
   absl::btree_set<PartitionId> watched_;  // without a leader, or with this broker in the ELR
   std::optional<Batch> batch_;            // set during a round
-  absl::Duration backoff_;
+  Backoff backoff_{absl::Milliseconds(100), absl::Seconds(8)};
   Executor::TimerId timer_ = Executor::kNoTimer;
   bool stopped_ = false;
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/backoff.h"
 #include "base/invariant.h"
 #include "base/simulation.h"
 
@@ -11,7 +12,7 @@ namespace {
 
 // Each return of a slow follower costs the producers another timeout.
 constexpr absl::Duration kRejoinBackoffMin = absl::Seconds(1);
-constexpr int kRejoinDoublingsMax = 6;
+constexpr absl::Duration kRejoinBackoffMax = absl::Seconds(64);
 constexpr absl::Duration kStallsForgottenAfter = absl::Minutes(2);
 
 }  // namespace
@@ -86,8 +87,7 @@ void Followers::MarkStalled(Instant now, NodeId id) {
     if (follower.id != id) continue;
     if (now - follower.rejoin_at > kStallsForgottenAfter) follower.stalls = 0;
     follower.stalled = true;
-    follower.rejoin_at = now + kRejoinBackoffMin * (1 << follower.stalls);
-    follower.stalls = std::min(follower.stalls + 1, kRejoinDoublingsMax);
+    follower.rejoin_at = now + ExponentialBackoff(kRejoinBackoffMin, kRejoinBackoffMax, follower.stalls++);
   }
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/backoff.h"
 #include "base/invariant.h"
 #include "base/simulation.h"
 #include "wire/errors.h"
@@ -11,7 +12,7 @@ namespace quorate::partition {
 namespace {
 
 constexpr absl::Duration kHandOverBackoffMin = absl::Seconds(5);
-constexpr int kHandOverDoublingsMax = 6;
+constexpr absl::Duration kHandOverBackoffMax = absl::Seconds(320);
 constexpr absl::Duration kHandOversForgottenAfter = absl::Minutes(10);
 
 }  // namespace
@@ -129,8 +130,7 @@ Instant Replica::NextHandOver() const {
 void Replica::HandOver(Instant now, Effects* out) {
   if (now < NextHandOver()) return;
   if (now - hand_over_at_ > kHandOversForgottenAfter) hand_overs_ = 0;
-  hand_over_at_ = now + kHandOverBackoffMin * (1 << hand_overs_);
-  hand_overs_ = std::min(hand_overs_ + 1, kHandOverDoublingsMax);
+  hand_over_at_ = now + ExponentialBackoff(kHandOverBackoffMin, kHandOverBackoffMax, hand_overs_++);
   Resign(now, out);
 }
 

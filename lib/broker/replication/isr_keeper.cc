@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/backoff.h"
 #include "base/text.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
@@ -57,7 +58,7 @@ void IsrKeeper::SetBrokerEpoch(BrokerEpoch epoch) {
   Post([epoch](IsrKeeper& self) {
     if (self.stopped_ || self.epoch_ == epoch) return;
     self.epoch_ = epoch;
-    self.backoff_ = absl::ZeroDuration();
+    self.failures_ = 0;
     self.waiting_ = false;
     self.LookAtAll();
     self.SendDue();
@@ -66,7 +67,7 @@ void IsrKeeper::SetBrokerEpoch(BrokerEpoch epoch) {
 
 void IsrKeeper::OnControllerChanged() {
   Post([](IsrKeeper& self) {
-    self.backoff_ = absl::ZeroDuration();
+    self.failures_ = 0;
     self.waiting_ = false;
     self.SendDue();
   });
@@ -191,16 +192,16 @@ void IsrKeeper::OnReply(std::vector<PartitionId> asked, BrokerEpoch asked_as,
   if (retry) {
     RetryLater();
   } else {
-    backoff_ = absl::ZeroDuration();
+    failures_ = 0;
     SendDue();
   }
 }
 
 void IsrKeeper::RetryLater() {
-  backoff_ = backoff_ == absl::ZeroDuration() ? kProposalBackoffMin : std::min(backoff_ * 2, kProposalBackoffMax);
+  const absl::Duration backoff = ExponentialBackoff(kProposalBackoffMin, kProposalBackoffMax, failures_++);
   waiting_ = true;
   const uint64_t round = ++timer_round_;
-  executor_->PostAt(clock_->Now() + backoff_, [self = shared_from_this(), round] {
+  executor_->PostAt(clock_->Now() + backoff, [self = shared_from_this(), round] {
     if (self->timer_round_ != round || self->stopped_) return;
     self->waiting_ = false;
     self->SendDue();

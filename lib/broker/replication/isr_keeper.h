@@ -80,7 +80,7 @@ class IsrKeeper : public std::enable_shared_from_this<IsrKeeper> {
   bool in_flight_ = false;
   bool waiting_ = false;  // for the timer
   uint64_t timer_round_ = 0;
-  absl::Duration backoff_ = absl::ZeroDuration();
+  int failures_ = 0;  // in a row
 };
 
 }  // namespace quorate::broker

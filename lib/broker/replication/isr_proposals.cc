@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "base/backoff.h"
 #include "base/text.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
@@ -19,9 +20,7 @@ constexpr absl::Duration kResendBackoffMin = absl::Milliseconds(50);
 constexpr absl::Duration kResendBackoffMax = absl::Seconds(1);
 constexpr absl::Duration kRequestTimeoutMax = absl::Seconds(5);
 
-absl::Duration BackoffAfter(int failures) {
-  return std::min(kResendBackoffMin * (1 << std::min(failures, 5)), kResendBackoffMax);
-}
+absl::Duration BackoffAfter(int failures) { return ExponentialBackoff(kResendBackoffMin, kResendBackoffMax, failures); }
 
 // Only these errors guarantee that nothing changed.
 bool IsRefusal(wire::ErrorCode error) {
