@@ -16,9 +16,11 @@ set(kafka_client_sources "")
 set(kafka_client_tools "")
 if(RDKAFKA_FOUND)
   set(kafka_client_sources
-    assigned_groups.cc console_consumer_command.cc console_producer_command.cc consumer_groups_command.cc
-    delete_records_command.cc get_offsets_command.cc group_client.cc group_reset.cc groups_text.cc kafka_admin.cc
-    kafka_client.cc kafka_settings.cc offset_reset.cc record_reader.cc record_source.cc record_text.cc)
+    groups/assigned_groups.cc groups/consumer_groups_command.cc groups/group_client.cc groups/group_reset.cc
+    groups/groups_text.cc groups/offset_reset.cc
+    records/console_consumer_command.cc records/console_producer_command.cc records/delete_records_command.cc
+    records/get_offsets_command.cc records/kafka_admin.cc records/kafka_client.cc records/kafka_settings.cc
+    records/record_reader.cc records/record_source.cc records/record_text.cc)
   set(kafka_client_tools
     kafka-console-consumer kafka-console-producer kafka-consumer-groups kafka-delete-records kafka-get-offsets)
 else()
@@ -30,12 +32,17 @@ set_property(GLOBAL PROPERTY QUORATE_KAFKA_TOOLS
   kafka-server-start kafka-storage kafka-topics ${kafka_client_tools})
 
 add_library(quorate_cli STATIC
-  arguments.cc broker_api_versions_command.cc brokers_command.cc client_properties.cc cluster_command.cc cluster_text.cc
-  configs_command.cc configs_text.cc connection.cc context.cc controller_endpoints.cc initial_controllers.cc
-  kafka_options.cc leader_election_command.cc log_dirs_command.cc metadata_quorum_command.cc output.cc partition_file.cc
-  partition_list.cc program.cc program_name.cc quorum_change.cc quorum_text.cc release_versions.cc server_command.cc
-  signals.cc spdlog_sink.cc storage_command.cc storage_format.cc storage_import.cc storage_info.cc text_input.cc
-  topic_creation.cc topics_command.cc topics_text.cc ${kafka_client_sources})
+  arguments.cc kafka_options.cc program.cc program_name.cc
+  admin/broker_api_versions_command.cc admin/brokers_command.cc admin/cluster_command.cc admin/configs_command.cc
+  admin/configs_text.cc admin/leader_election_command.cc admin/log_dirs_command.cc admin/metadata_quorum_command.cc
+  admin/quorum_change.cc admin/quorum_text.cc admin/topic_creation.cc admin/topics_command.cc admin/topics_text.cc
+  common/client_properties.cc common/cluster_text.cc common/connection.cc common/context.cc common/output.cc
+  common/partition_file.cc common/signals.cc common/text_input.cc
+  records/partition_list.cc
+  server/server_command.cc server/spdlog_sink.cc
+  storage/controller_endpoints.cc storage/initial_controllers.cc storage/release_versions.cc
+  storage/storage_command.cc storage/storage_format.cc storage/storage_import.cc storage/storage_info.cc
+  ${kafka_client_sources})
 target_include_directories(quorate_cli PUBLIC ${PROJECT_SOURCE_DIR}/lib)
 target_compile_definitions(quorate_cli PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(quorate_cli

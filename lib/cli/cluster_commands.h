@@ -2,7 +2,7 @@
 #ifndef QUORATE_CLI_CLUSTER_COMMANDS_H_
 #define QUORATE_CLI_CLUSTER_COMMANDS_H_
 
-#include "cli/context.h"
+#include "cli/common/context.h"
 
 namespace CLI {
 class App;

@@ -6,7 +6,7 @@
 #ifndef QUORATE_CLI_COMMANDS_H_
 #define QUORATE_CLI_COMMANDS_H_
 
-#include "cli/context.h"
+#include "cli/common/context.h"
 
 namespace CLI {
 class App;

@@ -2,7 +2,7 @@
 #ifndef QUORATE_CLI_LOG_DIRS_H_
 #define QUORATE_CLI_LOG_DIRS_H_
 
-#include "cli/context.h"
+#include "cli/common/context.h"
 
 namespace CLI {
 class App;

@@ -1,7 +1,7 @@
 // quorate configs, with Kafka's output to the byte.
 #include <nlohmann/json.hpp>
 
-#include "cli/configs_text.h"
+#include "cli/admin/configs_text.h"
 #include "cli/harness.h"
 #include "cli/temp_dir.h"
 #include "support/catch.h"

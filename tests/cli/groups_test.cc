@@ -3,9 +3,9 @@
 #include <string>
 #include <vector>
 
-#include "cli/groups_text.h"
+#include "cli/groups/groups_text.h"
+#include "cli/groups/offset_reset.h"
 #include "cli/harness.h"
-#include "cli/offset_reset.h"
 #include "support/catch.h"
 
 namespace quorate::cli {

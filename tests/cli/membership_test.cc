@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "cli/admin/quorum_text.h"
 #include "cli/harness.h"
-#include "cli/quorum_text.h"
 #include "cli/temp_dir.h"
 #include "quorate/storage_adapters.h"
 #include "support/catch.h"

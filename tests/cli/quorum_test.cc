@@ -1,8 +1,8 @@
 // quorate metadata-quorum describe, with Kafka's output to the byte.
 #include <nlohmann/json.hpp>
 
+#include "cli/admin/quorum_text.h"
 #include "cli/harness.h"
-#include "cli/quorum_text.h"
 #include "support/catch.h"
 
 namespace quorate::cli {

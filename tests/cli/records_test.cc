@@ -4,12 +4,12 @@
 #include <utility>
 #include <vector>
 
+#include "cli/common/partition_file.h"
 #include "cli/harness.h"
-#include "cli/kafka_settings.h"
-#include "cli/partition_file.h"
-#include "cli/partition_list.h"
-#include "cli/record_reader.h"
-#include "cli/record_text.h"
+#include "cli/records/kafka_settings.h"
+#include "cli/records/partition_list.h"
+#include "cli/records/record_reader.h"
+#include "cli/records/record_text.h"
 #include "support/catch.h"
 
 namespace quorate::cli {

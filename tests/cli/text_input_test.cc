@@ -1,12 +1,12 @@
 // Text as people have it: byte order marks, UTF-16, the line ends of Windows, and pieces of any size.
-#include "cli/text_input.h"
+#include "cli/common/text_input.h"
 
 #include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "cli/client_properties.h"
+#include "cli/common/client_properties.h"
 #include "support/catch.h"
 
 namespace quorate::cli {

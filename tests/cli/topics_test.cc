@@ -1,8 +1,8 @@
 // quorate topics, with Kafka's output to the byte.
 #include <nlohmann/json.hpp>
 
+#include "cli/admin/topics_text.h"
 #include "cli/harness.h"
-#include "cli/topics_text.h"
 #include "support/catch.h"
 
 namespace quorate::cli {

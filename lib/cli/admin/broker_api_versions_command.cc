@@ -1,0 +1,99 @@
+// quorate broker-api-versions: kafka-broker-api-versions.sh. Lists each broker's APIs and versions. Since it queries
+// every broker, it also shows whether they serve clients.
+#include <CLI/CLI.hpp>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "cli/cluster_commands.h"
+#include "cli/common/connection.h"
+#include "cli/common/output.h"
+#include "quorate/broker_versions.h"
+#include "quorate/status.h"
+
+namespace quorate::cli {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+struct VersionsArgs {
+  ConnectionArgs connection;
+  OutputFormat format = OutputFormat::kHuman;
+};
+
+// "Produce(0): 0 to 13 [usable: 13]"
+std::string RangeText(const ApiVersionRange& api) {
+  const std::string name = absl::StrCat(api.name.empty() ? "UNKNOWN" : api.name, "(", api.key, "): ");
+  if (api.newest < api.oldest) return absl::StrCat(name, "UNSUPPORTED");
+  const std::string range =
+      api.newest == api.oldest ? absl::StrCat(api.newest) : absl::StrCat(api.oldest, " to ", api.newest);
+  if (api.name.empty()) return absl::StrCat(name, range);
+  return absl::StrCat(name, range, api.usable < 0 ? " [unusable]" : absl::StrCat(" [usable: ", api.usable, "]"));
+}
+
+Json ToJson(const BrokerVersions& broker) {
+  Json json{{"id", broker.id.value()},
+            {"host", broker.endpoint.host},
+            {"port", broker.endpoint.port},
+            {"rack", broker.rack.empty() ? Json(nullptr) : Json(broker.rack)}};
+  if (!broker.apis.ok()) {
+    json["error"] = broker.apis.status().message();
+    return json;
+  }
+  json["apis"] = Json::array();
+  for (const ApiVersionRange& api : *broker.apis) {
+    if (api.newest < api.oldest) continue;
+    json["apis"].push_back({{"key", api.key},
+                            {"name", api.name.empty() ? Json(nullptr) : Json(api.name)},
+                            {"minVersion", api.oldest},
+                            {"maxVersion", api.newest},
+                            {"usableVersion", api.usable < 0 ? Json(nullptr) : Json(api.usable)}});
+  }
+  return json;
+}
+
+int Run(const VersionsArgs& args, const Context& context) {
+  const absl::StatusOr<AdminClientOptions> options = ResolveConnection(context, args.connection);
+  if (!options.ok()) return Fail(context, options.status());
+  const auto brokers = DescribeBrokerVersions(options->servers, options->timeout);
+  if (!brokers.ok()) return Fail(context, brokers.status());
+  Json list = Json::array();
+  int exit_code = kExitOk;
+  for (const BrokerVersions& broker : *brokers) {
+    if (!broker.apis.ok()) exit_code = kExitFailure;
+    if (args.format == OutputFormat::kJson) {
+      list.push_back(ToJson(broker));
+      continue;
+    }
+    *context.out << broker.endpoint.Address() << " (id: " << broker.id.value()
+                 << " rack: " << (broker.rack.empty() ? "null" : broker.rack) << " isFenced: false) -> ";
+    if (!broker.apis.ok()) {
+      *context.out << "ERROR: " << broker.apis.status().message() << '\n';
+      continue;
+    }
+    const char* separator = "(\n\t";
+    for (const ApiVersionRange& api : *broker.apis) *context.out << std::exchange(separator, ",\n\t") << RangeText(api);
+    *context.out << "\n)\n";
+  }
+  if (args.format == OutputFormat::kJson) *context.out << Json{{"brokers", std::move(list)}}.dump(2) << '\n';
+  return exit_code;
+}
+
+}  // namespace
+
+void AddBrokerApiVersionsCommand(CLI::App* app, Context* context) {
+  CLI::App* command =
+      app->add_subcommand("broker-api-versions",
+                          "Show which requests each broker knows, and that it serves (kafka-broker-api-versions.sh)");
+  auto args = std::make_shared<VersionsArgs>();
+  AddConnectionOptions(command, &args->connection);
+  // A controller's port doesn't list brokers.
+  command->remove_option(command->get_option("--bootstrap-controller"));
+  AddOutputOption(command, &args->format);
+  command->callback([args, context] { context->exit_code = Run(*args, *context); });
+}
+
+}  // namespace quorate::cli

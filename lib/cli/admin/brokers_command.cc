@@ -1,0 +1,104 @@
+// quorate brokers: lists the cluster's brokers and their load. Kafka has no such tool; kafka-cluster.sh list-endpoints
+// and kafka-broker-api-versions.sh show parts of it.
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/cluster_commands.h"
+#include "cli/common/connection.h"
+#include "cli/common/output.h"
+
+namespace quorate::cli {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+struct BrokersArgs {
+  ConnectionArgs connection;
+  OutputFormat format = OutputFormat::kHuman;
+};
+
+struct Work {
+  int leads = 0;
+  int follows = 0;
+  int behind = 0;  // its replicas that aren't in sync
+};
+
+std::string StateOf(const BrokerDescription& broker) {
+  if (broker.in_controlled_shutdown && !broker.fenced) return "shutting down";
+  return broker.fenced ? "fenced" : "running";
+}
+
+std::map<NodeId, Work> WorkOf(const std::vector<TopicDescription>& topics) {
+  std::map<NodeId, Work> work;
+  for (const TopicDescription& topic : topics) {
+    for (const PartitionDescription& partition : topic.partitions) {
+      for (const NodeId replica : partition.replicas) {
+        Work& one = work[replica];
+        ++(replica == partition.leader ? one.leads : one.follows);
+        one.behind += std::find(partition.isr.begin(), partition.isr.end(), replica) == partition.isr.end();
+      }
+    }
+  }
+  return work;
+}
+
+int RunBrokers(const BrokersArgs& args, const Context& context) {
+  const auto admin = Connect(context, args.connection);
+  if (!admin.ok()) return Fail(context, admin.status());
+  absl::StatusOr<ClusterDescription> cluster = (*admin)->DescribeCluster();
+  if (!cluster.ok()) return Fail(context, OfRead(cluster.status()));
+  const auto topics = (*admin)->DescribeTopics(std::nullopt);
+  if (!topics.ok()) return Fail(context, OfRead(topics.status()));
+  WarnIfStale(context, cluster->stale);
+  std::sort(cluster->brokers.begin(), cluster->brokers.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
+  std::map<NodeId, Work> work = WorkOf(*topics);
+  Json list = Json::array();
+  std::vector<std::vector<std::string>> rows = {
+      {"BrokerId", "State", "Leads", "Follows", "OutOfSync", "Controller", "Rack", "Endpoints"}};
+  for (const BrokerDescription& broker : cluster->brokers) {
+    const Work& does = work[broker.id];
+    const bool active = broker.id == cluster->controller;
+    std::vector<std::string> endpoints;
+    for (const Endpoint& endpoint : broker.endpoints) {
+      endpoints.push_back(absl::StrCat(endpoint.listener, "://", endpoint.Address()));
+    }
+    rows.push_back({absl::StrCat(broker.id.value()), StateOf(broker), absl::StrCat(does.leads),
+                    absl::StrCat(does.follows), absl::StrCat(does.behind), active ? "active" : "-",
+                    broker.rack.empty() ? "-" : broker.rack, absl::StrJoin(endpoints, ",")});
+    list.push_back(Json{{"brokerId", broker.id.value()},
+                        {"state", StateOf(broker)},
+                        {"leads", does.leads},
+                        {"follows", does.follows},
+                        {"outOfSync", does.behind},
+                        {"activeController", active},
+                        {"rack", broker.rack.empty() ? Json(nullptr) : Json(broker.rack)},
+                        {"endpoints", endpoints}});
+  }
+  if (args.format == OutputFormat::kJson) {
+    *context.out << Json{{"clusterId", cluster->cluster_id.ToString()}, {"brokers", std::move(list)}}.dump(2) << '\n';
+  } else {
+    PrintTable(*context.out, rows);
+  }
+  return kExitOk;
+}
+
+}  // namespace
+
+void AddBrokersCommand(CLI::App* app, Context* context) {
+  CLI::App* command = app->add_subcommand("brokers", "Show the brokers of a cluster, and what they are doing");
+  auto args = std::make_shared<BrokersArgs>();
+  AddConnectionOptions(command, &args->connection);
+  AddOutputOption(command, &args->format);
+  command->callback([args, context] { context->exit_code = RunBrokers(*args, *context); });
+}
+
+}  // namespace quorate::cli

@@ -1,0 +1,123 @@
+// quorate cluster: kafka-cluster.sh. Shows the cluster id and the brokers' endpoints, and unregisters brokers.
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "cli/cluster_commands.h"
+#include "cli/common/checks.h"
+#include "cli/common/cluster_text.h"
+#include "cli/common/connection.h"
+#include "cli/common/output.h"
+#include "quorate/maintenance_client.h"
+#include "quorate/status.h"
+
+namespace quorate::cli {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+struct ClusterArgs {
+  ConnectionArgs connection;
+  OutputFormat format = OutputFormat::kHuman;
+  int32_t id = -1;
+  bool fenced = false;
+};
+
+absl::StatusOr<ClusterDescription> Describe(const ClusterArgs& args, const Context& context) {
+  const auto admin = Connect(context, args.connection);
+  if (!admin.ok()) return admin.status();
+  absl::StatusOr<ClusterDescription> cluster = (*admin)->DescribeCluster();
+  if (!cluster.ok()) return OfRead(cluster.status());
+  WarnIfStale(context, cluster->stale);
+  return cluster;
+}
+
+int PrintId(const ClusterArgs& args, const Context& context) {
+  const absl::StatusOr<ClusterDescription> cluster = Describe(args, context);
+  if (!cluster.ok()) return Fail(context, cluster.status());
+  const absl::StatusOr<AdminClientOptions> connection = ResolveConnection(context, args.connection);
+  if (!connection.ok()) return Fail(context, connection.status());
+  const std::string id = ClusterText(connection->servers, cluster->cluster_id);
+  if (args.format == OutputFormat::kJson) {
+    *context.out << Json{{"clusterId", id}}.dump(2) << '\n';
+  } else {
+    *context.out << "Cluster ID: " << id << '\n';
+  }
+  return kExitOk;
+}
+
+int ListEndpoints(const ClusterArgs& args, const Context& context) {
+  absl::StatusOr<ClusterDescription> cluster = Describe(args, context);
+  if (!cluster.ok()) return Fail(context, cluster.status());
+  std::sort(cluster->brokers.begin(), cluster->brokers.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
+  std::vector<std::vector<std::string>> rows = {{"ID", "HOST", "PORT", "RACK", "STATE", "ENDPOINT_TYPE"}};
+  Json list = Json::array();
+  for (const BrokerDescription& broker : cluster->brokers) {
+    if (broker.fenced && !args.fenced) continue;
+    const std::string state = broker.fenced ? "fenced" : "unfenced";
+    for (const Endpoint& endpoint : broker.endpoints) {
+      rows.push_back({absl::StrCat(broker.id.value()), endpoint.host, absl::StrCat(endpoint.port),
+                      broker.rack.empty() ? "null" : broker.rack, state, "broker"});
+      list.push_back(Json{{"id", broker.id.value()},
+                          {"listener", endpoint.listener},
+                          {"host", endpoint.host},
+                          {"port", endpoint.port},
+                          {"rack", broker.rack.empty() ? Json(nullptr) : Json(broker.rack)},
+                          {"state", state}});
+    }
+  }
+  if (args.format == OutputFormat::kJson) {
+    *context.out << Json{{"endpoints", std::move(list)}}.dump(2) << '\n';
+  } else {
+    PrintTable(*context.out, rows);
+  }
+  return kExitOk;
+}
+
+int Unregister(const ClusterArgs& args, const Context& context) {
+  absl::StatusOr<AdminClientOptions> options = ResolveConnection(context, args.connection);
+  if (!options.ok()) return Fail(context, options.status());
+  const auto client = MaintenanceClient::Create(*std::move(options));
+  if (!client.ok()) return Fail(context, client.status());
+  if (absl::Status done = (*client)->UnregisterBroker(NodeId(args.id)); !done.ok()) return Fail(context, done);
+  if (args.format == OutputFormat::kJson) {
+    *context.out << Json{{"unregistered", args.id}}.dump(2) << '\n';
+  } else {
+    *context.out << "Broker " << args.id << " is no longer registered.\n";
+  }
+  return kExitOk;
+}
+
+}  // namespace
+
+void AddClusterCommand(CLI::App* app, Context* context) {
+  CLI::App* cluster =
+      app->add_subcommand("cluster", "Show the cluster's id and endpoints, unregister brokers (kafka-cluster.sh)");
+  cluster->require_subcommand(1);
+  auto args = std::make_shared<ClusterArgs>();
+  const auto add = [&](const char* name, const char* description, int (*run)(const ClusterArgs&, const Context&)) {
+    CLI::App* command = cluster->add_subcommand(name, description);
+    AddConnectionOptions(command, &args->connection);
+    command->add_option("--config", args->connection.command_config, "The same as --command-config")->type_name("FILE");
+    AddOutputOption(command, &args->format);
+    command->callback([args, context, run] { context->exit_code = run(*args, *context); });
+    return command;
+  };
+  add("cluster-id", "Print the cluster's id", &PrintId);
+  add("list-endpoints", "List where the brokers are", &ListEndpoints)
+      ->add_flag("--include-fenced-brokers", args->fenced, "Also of brokers that are out of service");
+  add("unregister", "Forget a broker that won't come back", &Unregister)
+      ->add_option("--id,-i", args->id, "The broker's id")
+      ->type_name("N")
+      ->required()
+      ->check(WholeNumber(0, INT32_MAX));
+}
+
+}  // namespace quorate::cli

@@ -1,0 +1,163 @@
+#include "cli/admin/configs_text.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "cli/common/bad_input.h"
+#include "quorate/status.h"
+
+namespace quorate::cli {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+// Kafka's names.
+absl::string_view NameOf(ConfigSource source) {
+  switch (source) {
+    case ConfigSource::kTopic:
+      return "DYNAMIC_TOPIC_CONFIG";
+    case ConfigSource::kBroker:
+      return "DYNAMIC_BROKER_CONFIG";
+    case ConfigSource::kAllBrokers:
+      return "DYNAMIC_DEFAULT_BROKER_CONFIG";
+    case ConfigSource::kFile:
+      return "STATIC_BROKER_CONFIG";
+    case ConfigSource::kDefault:
+      return "DEFAULT_CONFIG";
+  }
+  return "UNKNOWN";
+}
+
+// Splits at the commas that are outside of brackets.
+std::vector<absl::string_view> SplitOutsideBrackets(absl::string_view text) {
+  std::vector<absl::string_view> parts;
+  size_t begin = 0;
+  bool inside = false;
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == '[') inside = true;
+    if (text[i] == ']') inside = false;
+    if (text[i] != ',' || inside) continue;
+    parts.push_back(text.substr(begin, i - begin));
+    begin = i + 1;
+  }
+  parts.push_back(text.substr(begin));
+  return parts;
+}
+
+// Whether the value was set for the resource itself.
+bool IsOwn(const ConfigResource& resource, const ConfigDescription& config) {
+  if (resource.type == ConfigResource::Type::kTopic) return config.source == ConfigSource::kTopic;
+  return config.source == (resource.name.empty() ? ConfigSource::kAllBrokers : ConfigSource::kBroker);
+}
+
+Json AsJson(const ConfigDescription& config) {
+  Json synonyms = Json::array();
+  for (const ConfigDescription::Synonym& synonym : config.synonyms) {
+    synonyms.push_back(Json{{"name", synonym.key},
+                            {"value", synonym.value ? Json(*synonym.value) : Json(nullptr)},
+                            {"source", NameOf(synonym.source)}});
+  }
+  return Json{{"name", config.key},
+              {"value", config.value ? Json(*config.value) : Json(nullptr)},
+              {"source", NameOf(config.source)},
+              {"sensitive", config.sensitive},
+              {"readOnly", config.read_only},
+              {"synonyms", std::move(synonyms)}};
+}
+
+void PrintConfig(std::ostream& out, const ConfigDescription& config) {
+  const std::string synonyms =
+      absl::StrJoin(config.synonyms, ", ", [](std::string* text, const ConfigDescription::Synonym& synonym) {
+        absl::StrAppend(text, NameOf(synonym.source), ":", synonym.key, "=", synonym.value.value_or("null"));
+      });
+  out << "  " << config.key << '=' << config.value.value_or("null")
+      << " sensitive=" << (config.sensitive ? "true" : "false") << " synonyms={" << synonyms << "}\n";
+}
+
+}  // namespace
+
+absl::StatusOr<ConfigChange> ParseConfig(absl::string_view pair, absl::string_view where) {
+  const size_t equals = pair.find('=');
+  const absl::string_view key = absl::StripAsciiWhitespace(pair.substr(0, equals));
+  if (equals == absl::string_view::npos || key.empty()) {
+    return Bad(absl::StrCat(where, ": '", pair, "' isn't KEY=VALUE; a value with commas is written [a,b]"));
+  }
+  ConfigChange change;
+  change.key = std::string(key);
+  change.value = std::string(absl::StripAsciiWhitespace(pair.substr(equals + 1)));
+  return change;
+}
+
+absl::StatusOr<std::vector<ConfigChange>> ParseAddedConfigs(absl::string_view text) {
+  std::vector<ConfigChange> changes;
+  for (const absl::string_view pair : SplitOutsideBrackets(text)) {
+    absl::StatusOr<ConfigChange> change = ParseConfig(pair, "--add-config");
+    if (!change.ok()) return change.status();
+    std::string& value = change->value;
+    value.erase(std::remove_if(value.begin(), value.end(), [](char c) { return c == '[' || c == ']'; }), value.end());
+    changes.push_back(*std::move(change));
+  }
+  return changes;
+}
+
+absl::StatusOr<std::vector<ConfigChange>> ParseConfigFile(absl::string_view text, absl::string_view path) {
+  std::vector<ConfigChange> changes;
+  int number = 0;
+  for (absl::string_view line : absl::StrSplit(text, '\n')) {
+    ++number;
+    line = absl::StripAsciiWhitespace(line);
+    if (line.empty() || line.front() == '#' || line.front() == '!') continue;
+    absl::StatusOr<ConfigChange> change = ParseConfig(line, absl::StrCat(path, ", line ", number));
+    if (!change.ok()) return change.status();
+    changes.push_back(*std::move(change));
+  }
+  return changes;
+}
+
+std::vector<ConfigChange> ParseDeletedConfigs(absl::string_view text) {
+  std::vector<ConfigChange> changes;
+  for (const absl::string_view key : absl::StrSplit(text, ',')) {
+    if (const absl::string_view name = absl::StripAsciiWhitespace(key); !name.empty()) {
+      changes.push_back({std::string(name), ConfigChange::Operation::kDelete, ""});
+    }
+  }
+  return changes;
+}
+
+std::string ShownResource(const ConfigResource& resource) {
+  if (resource.name.empty()) return "";
+  return absl::StrCat(resource.type == ConfigResource::Type::kTopic ? "topic " : "broker ", resource.name);
+}
+
+void PrintConfigs(std::ostream& out, OutputFormat format, const std::vector<ResourceDescription>& resources, bool all) {
+  Json list = Json::array();
+  for (const ResourceDescription& resource : resources) {
+    const std::string shown = ShownResource(resource.resource);
+    const bool as_json = format == OutputFormat::kJson;
+    if (!as_json && shown.empty()) {
+      out << "Default configs for brokers in the cluster are:\n";
+    } else if (!as_json) {
+      out << (all ? "All" : "Dynamic") << " configs for " << shown << " are:\n";
+    }
+    Json configs = Json::array();
+    for (const ConfigDescription& config : resource.configs) {
+      if (!all && !IsOwn(resource.resource, config)) continue;
+      if (as_json) {
+        configs.push_back(AsJson(config));
+      } else {
+        PrintConfig(out, config);
+      }
+    }
+    list.push_back(Json{{"type", resource.resource.type == ConfigResource::Type::kTopic ? "topic" : "broker"},
+                        {"name", resource.resource.name.empty() ? Json(nullptr) : Json(resource.resource.name)},
+                        {"configs", std::move(configs)}});
+  }
+  if (format == OutputFormat::kJson) out << Json{{"resources", std::move(list)}}.dump(2) << '\n';
+}
+
+}  // namespace quorate::cli

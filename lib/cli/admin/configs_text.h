@@ -1,0 +1,35 @@
+// Parses and prints the text of `quorate configs`, in the formats of Kafka's kafka-configs.sh.
+//
+// Pure functions; any thread.
+#ifndef QUORATE_CLI_ADMIN_CONFIGS_TEXT_H_
+#define QUORATE_CLI_ADMIN_CONFIGS_TEXT_H_
+
+#include <ostream>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "cli/common/output.h"
+#include "quorate/admin_client.h"
+
+namespace quorate::cli {
+
+// --add-config: "retention.ms=1000,cleanup.policy=[compact,delete]". A value with commas is in square brackets.
+absl::StatusOr<std::vector<ConfigChange>> ParseAddedConfigs(absl::string_view text);
+// One KEY=VALUE, to be set. `where` begins the error.
+absl::StatusOr<ConfigChange> ParseConfig(absl::string_view pair, absl::string_view where);
+// --add-config-file: a line for each, KEY=VALUE.
+absl::StatusOr<std::vector<ConfigChange>> ParseConfigFile(absl::string_view text, absl::string_view path);
+// --delete-config: keys with commas between them.
+std::vector<ConfigChange> ParseDeletedConfigs(absl::string_view text);
+
+// "topic orders", "broker 1"; for all brokers "" .
+std::string ShownResource(const ConfigResource& resource);
+
+// `all`: also print the values that the resource inherits.
+void PrintConfigs(std::ostream& out, OutputFormat format, const std::vector<ResourceDescription>& resources, bool all);
+
+}  // namespace quorate::cli
+
+#endif  // QUORATE_CLI_ADMIN_CONFIGS_TEXT_H_

@@ -1,0 +1,129 @@
+// quorate leader-election: kafka-leader-election.sh. Starts preferred and unclean elections.
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/cluster_commands.h"
+#include "cli/common/checks.h"
+#include "cli/common/connection.h"
+#include "cli/common/output.h"
+#include "cli/common/partition_file.h"
+#include "quorate/kafka_errors.h"
+#include "quorate/maintenance_client.h"
+#include "quorate/status.h"
+
+namespace quorate::cli {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+struct ElectionArgs {
+  ConnectionArgs connection;
+  OutputFormat format = OutputFormat::kHuman;
+  Election election = Election::kPreferred;
+  std::string topic, file;
+  std::optional<int32_t> partition;
+  bool all = false;
+};
+
+// nullopt: all.
+absl::StatusOr<std::optional<std::vector<PartitionName>>> Partitions(const ElectionArgs& args, const Context& context) {
+  const auto bad = [](absl::string_view why) { return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, why); };
+  if (args.all + !args.topic.empty() + !args.file.empty() != 1) {
+    return bad(
+        "One and only one of the following options is required: --all-topic-partitions, --topic, "
+        "--path-to-json-file");
+  }
+  if (args.topic.empty() == args.partition.has_value()) return bad("--topic and --partition go together");
+  if (args.all) return std::optional<std::vector<PartitionName>>();
+  std::vector<PartitionName> partitions;
+  if (!args.topic.empty()) {
+    partitions.push_back({args.topic, *args.partition});
+  } else {
+    const absl::StatusOr<std::string> text = ReadFile(context.files, args.file);
+    if (!text.ok()) return text.status();
+    const absl::StatusOr<std::vector<PartitionEntry>> entries = ParsePartitionFile(*text, args.file, false);
+    if (!entries.ok()) return entries.status();
+    for (const PartitionEntry& entry : *entries) partitions.push_back({entry.topic, entry.partition});
+  }
+  return std::optional<std::vector<PartitionName>>(std::move(partitions));
+}
+
+int Report(const ElectionArgs& args, const Context& context, const std::vector<ElectionResult>& results) {
+  std::vector<std::string> elected, unneeded;
+  Json list = Json::array();
+  int exit_code = kExitOk;
+  for (const ElectionResult& result : results) {
+    const std::string name = absl::StrCat(result.partition.topic, "-", result.partition.partition);
+    const bool unchanged = KafkaErrorOf(result.status) == kafka_errors::kElectionNotNeeded;
+    if (result.status.ok()) elected.push_back(name);
+    if (unchanged) unneeded.push_back(name);
+    Json entry{{"topic", result.partition.topic}, {"partition", result.partition.partition}};
+    entry["elected"] = result.status.ok();
+    if (!result.status.ok() && !unchanged) {
+      entry["error"] = std::string(result.status.message());
+      exit_code = Fail(context, absl::StrCat("Error completing leader election for partition: ", name, ": ",
+                                             result.status.message()));
+    }
+    list.push_back(std::move(entry));
+  }
+  if (args.format == OutputFormat::kJson) {
+    *context.out << Json{{"partitions", std::move(list)}}.dump(2) << '\n';
+    return exit_code;
+  }
+  const std::string type = args.election == Election::kPreferred ? "PREFERRED" : "UNCLEAN";
+  if (!elected.empty()) {
+    *context.out << "Successfully completed leader election (" << type << ") for partitions "
+                 << absl::StrJoin(elected, ", ") << '\n';
+  }
+  if (!unneeded.empty()) {
+    *context.out << "Valid replica already elected for partitions " << absl::StrJoin(unneeded, ", ") << '\n';
+  }
+  return exit_code;
+}
+
+int RunElection(const ElectionArgs& args, const Context& context) {
+  absl::StatusOr<std::optional<std::vector<PartitionName>>> partitions = Partitions(args, context);
+  if (!partitions.ok()) return Fail(context, partitions.status());
+  absl::StatusOr<AdminClientOptions> options = ResolveConnection(context, args.connection);
+  if (!options.ok()) return Fail(context, options.status());
+  const auto client = MaintenanceClient::Create(*std::move(options));
+  if (!client.ok()) return Fail(context, client.status());
+  const auto results = (*client)->ElectLeaders(args.election, *std::move(partitions));
+  return results.ok() ? Report(args, context, *results) : Fail(context, results.status());
+}
+
+}  // namespace
+
+void AddLeaderElectionCommand(CLI::App* app, Context* context) {
+  CLI::App* command = app->add_subcommand(
+      "leader-election", "Elect the preferred leaders of partitions, or any (kafka-leader-election.sh)");
+  auto args = std::make_shared<ElectionArgs>();
+  AddConnectionOptions(command, &args->connection);
+  command->add_option("--admin.config", args->connection.command_config, "The same as --command-config")
+      ->type_name("FILE");
+  AddOutputOption(command, &args->format);
+  AddChoice<Election>(command, "--election-type", &args->election,
+                      {{"preferred", Election::kPreferred}, {"unclean", Election::kUnclean}},
+                      "preferred: the first replica shall lead; unclean: where nobody leads somebody shall, even if "
+                      "records are lost")
+      ->type_name("TYPE")
+      ->required();
+  command->add_flag("--all-topic-partitions", args->all, "All partitions for which there is something to do");
+  command->add_option("--topic", args->topic, "The topic of one partition")->type_name("NAME");
+  command->add_option("--partition", args->partition, "Its number")->type_name("N")->check(WholeNumber(0, INT32_MAX));
+  command
+      ->add_option("--path-to-json-file", args->file, R"(A file: {"partitions": [{"topic": "mail", "partition": 0}]})")
+      ->type_name("FILE");
+  command->callback([args, context] { context->exit_code = RunElection(*args, *context); });
+}
+
+}  // namespace quorate::cli

@@ -1,0 +1,77 @@
+// File: cli/common/text_input.h
+//
+// Reads text with Windows line ends, with a byte order mark, or in the UTF-16 that PowerShell writes into files and
+// pipes. Bytes in any other encoding are passed on unchanged.
+//
+//   LineReader lines(context.read_input);
+//   while (true) {
+//     absl::StatusOr<LineReader::Line> line = lines.Next(absl::Milliseconds(100));
+//     if (!line.ok() || line->state == LineReader::State::kEnd) break;
+//     …
+//   }
+#ifndef QUORATE_CLI_COMMON_TEXT_INPUT_H_
+#define QUORATE_CLI_COMMON_TEXT_INPUT_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+
+namespace quorate::cli {
+
+// Strips a byte order mark, and converts UTF-16 that begins with one to UTF-8. The input may be split anywhere.
+class TextDecoder {
+ public:
+  void Add(absl::string_view bytes, std::string* text);
+  // Flushes the remaining bytes at the end of the input.
+  void End(std::string* text);
+
+ private:
+  enum class Encoding { kUnknown, kBytes, kUtf16Little, kUtf16Big };
+  void AddUnit(uint16_t unit, std::string* text);
+
+  Encoding encoding_ = Encoding::kUnknown;
+  std::string waiting_;          // bytes that can't be decoded until more arrive
+  uint32_t high_surrogate_ = 0;  // the first half of a character; 0: none
+};
+
+// The text of a whole file.
+std::string DecodeText(absl::string_view bytes);
+
+// Reads up to `size` bytes as soon as some are available. Returns 0 at the end, and nullopt on timeout.
+using ReadInput = std::function<absl::StatusOr<std::optional<size_t>>(char* to, size_t size, absl::Duration timeout)>;
+
+class LineReader {
+ public:
+  enum class State { kLine, kNothingYet, kEnd };
+  struct Line {
+    State state = State::kEnd;
+    std::string text = {};  // without its line end
+  };
+
+  // A line may have this many bytes: no record can be larger.
+  static constexpr size_t kLineBytesMax = 1'000'000'000;
+
+  explicit LineReader(ReadInput read) : read_(std::move(read)) {}
+
+  // Returns the next line, waiting at most `timeout`. Text after the last line end counts as a line if it isn't empty.
+  absl::StatusOr<Line> Next(absl::Duration timeout);
+
+ private:
+  std::optional<std::string> Cut();
+
+  const ReadInput read_;
+  TextDecoder decoder_;
+  std::string text_;  // decoded input; from `begin_` on not yet returned
+  size_t begin_ = 0;
+  size_t searched_ = 0;  // there is no line end before
+  bool ended_ = false;
+};
+
+}  // namespace quorate::cli
+
+#endif  // QUORATE_CLI_COMMON_TEXT_INPUT_H_

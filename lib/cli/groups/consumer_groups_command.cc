@@ -1,0 +1,325 @@
+// quorate consumer-groups: kafka-consumer-groups.sh. Shows groups and their lag, deletes them, and resets their
+// offsets.
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "cli/commands.h"
+#include "cli/common/checks.h"
+#include "cli/groups/assigned_groups.h"
+#include "cli/groups/consumer_groups.h"
+#include "cli/groups/groups_text.h"
+#include "quorate/status.h"
+
+namespace quorate::cli {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr absl::string_view kStates[] = {"PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty"};
+
+int Count(std::initializer_list<bool> flags) { return static_cast<int>(std::count(flags.begin(), flags.end(), true)); }
+
+absl::StatusOr<std::set<std::string>> ParseStates(const std::string& text) {
+  std::set<std::string> states;
+  for (absl::string_view part : absl::StrSplit(text, ',')) {
+    part = absl::StripAsciiWhitespace(part);
+    if (part.empty()) continue;
+    const auto* found = std::find_if(std::begin(kStates), std::end(kStates),
+                                     [&](absl::string_view state) { return absl::EqualsIgnoreCase(state, part); });
+    if (found == std::end(kStates)) {
+      return MakeError(
+          Reason::kInvalidArgument, Outcome::kNotApplied,
+          absl::StrCat("Invalid state list '", text, "'. Valid states are: ", absl::StrJoin(kStates, ", ")));
+    }
+    states.emplace(*found);
+  }
+  return states;
+}
+
+int List(const GroupsArgs& args, const Context& context, GroupClient* client) {
+  const absl::StatusOr<std::set<std::string>> states = ParseStates(args.states);
+  if (!states.ok()) return Fail(context, states.status());
+  absl::StatusOr<std::vector<GroupListing>> groups = client->List();
+  if (!groups.ok()) return Fail(context, groups.status());
+  Json list = Json::array();
+  std::vector<std::vector<std::string>> rows = {{"GROUP", "STATE"}};
+  for (const GroupListing& group : *groups) {
+    if (!states->empty() && !states->contains(group.state)) continue;
+    list.push_back(Json{{"group", group.group}, {"state", group.state}});
+    rows.push_back({group.group, group.state});
+  }
+  if (args.format == OutputFormat::kJson) {
+    *context.out << Json{{"groups", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
+  } else if (args.state) {
+    PrintColumns(*context.out, rows);
+  } else {
+    for (size_t i = 1; i < rows.size(); ++i) *context.out << rows[i].front() << '\n';
+  }
+  return kExitOk;
+}
+
+// The partitions that a group has committed offsets for or is assigned, with their log end offsets.
+absl::StatusOr<std::vector<GroupPosition>> PositionsOf(const GroupDescription& group, GroupClient* client) {
+  absl::StatusOr<Offsets> committed = client->Committed(group.group);
+  if (!committed.ok()) return committed.status();
+  std::map<TopicPartition, GroupPosition> positions;
+  for (const auto& [partition, offset] : *committed) positions[partition].committed = offset;
+  for (const GroupMember& member : group.members) {
+    for (const TopicPartition& partition : member.partitions) positions[partition].member = &member;
+  }
+  std::vector<TopicPartition> partitions;
+  for (auto& [partition, position] : positions) {
+    position.partition = partition;
+    partitions.push_back(partition);
+  }
+  const auto ends = FindOffsets(client->client(), partitions, kLatest, client->timeout());
+  if (!ends.ok()) return ends.status();
+  for (const auto& [partition, end] : *ends) {
+    if (end.ok()) positions[partition].end = *end;  // else its topic was deleted, or has no leader: unknown
+  }
+  std::vector<GroupPosition> list;
+  for (auto& [partition, position] : positions) list.push_back(std::move(position));
+  return list;
+}
+
+int DescribeOne(const GroupsArgs& args, const Context& context, GroupClient* client, const GroupDescription& group,
+                Json* list) {
+  const bool offsets = !args.members && !args.state;
+  absl::StatusOr<std::vector<GroupPosition>> positions{std::vector<GroupPosition>()};
+  if (offsets) positions = PositionsOf(group, client);
+  if (!positions.ok()) return Fail(context, positions.status());
+  // A group that only stores offsets exists, even though it never had a member.
+  if (!group.status.ok() || (group.state == "Dead" && positions->empty())) {
+    return Fail(context, absl::StrCat("Consumer group '", group.group, "' does not exist."));
+  }
+  if (args.format == OutputFormat::kJson) {
+    list->push_back(Json::parse(GroupAsJson(group, offsets ? &*positions : nullptr)));
+    return kExitOk;
+  }
+  context.out->flush();
+  if (const std::string remark = StateRemark(group); !remark.empty()) *context.err << '\n' << remark << '\n';
+  if (args.members) {
+    PrintMembers(*context.out, group, args.verbose);
+  } else if (args.state) {
+    PrintState(*context.out, group, args.verbose);
+  } else {
+    const Bars bars = !context.terminal ? Bars::kNone : context.utf8 ? Bars::kBlocks : Bars::kAscii;
+    PrintPositions(*context.out, group.group, *positions, args.verbose, bars);
+  }
+  return kExitOk;
+}
+
+int Describe(const GroupsArgs& args, const Context& context, GroupClient* client) {
+  const absl::StatusOr<std::vector<std::string>> groups = SelectGroups(args, client);
+  if (!groups.ok()) return Fail(context, groups.status());
+  absl::StatusOr<std::vector<GroupDescription>> descriptions = client->Describe(*groups);
+  if (!descriptions.ok()) return Fail(context, descriptions.status());
+  FillInAssignedGroups(args.kafka.bootstrap_server, client->timeout(), &*descriptions);
+  Json list = Json::array();
+  int exit_code = kExitOk;
+  for (const GroupDescription& group : *descriptions) {
+    if (DescribeOne(args, context, client, group, &list) != kExitOk) exit_code = kExitFailure;
+  }
+  if (args.format == OutputFormat::kJson) *context.out << Json{{"groups", std::move(list)}}.dump(2) << '\n';
+  return exit_code;
+}
+
+int Delete(const GroupsArgs& args, const Context& context, GroupClient* client) {
+  const absl::StatusOr<std::vector<std::string>> groups = SelectGroups(args, client);
+  if (!groups.ok()) return Fail(context, groups.status());
+  if (groups->empty()) return kExitOk;
+  const absl::StatusOr<std::map<std::string, absl::Status>> results = client->Delete(*groups);
+  if (!results.ok()) return Fail(context, results.status());
+  std::vector<std::string> deleted, failed;
+  for (const auto& [group, status] : *results) {
+    if (status.ok()) {
+      deleted.push_back(group);
+    } else {
+      failed.push_back(absl::StrCat("* Group '", group, "' could not be deleted due to: ", status.message()));
+    }
+  }
+  if (!failed.empty()) {
+    *context.err << "\nError: Deletion of some consumer groups failed:\n" << absl::StrJoin(failed, "\n") << '\n';
+  }
+  if (args.format == OutputFormat::kJson) {
+    *context.out << Json{{"deleted", deleted}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
+  } else if (!deleted.empty()) {
+    *context.out << (failed.empty() ? "Deletion of requested consumer groups ("
+                                    : "\nThese consumer groups were deleted successfully: ")
+                 << absl::StrJoin(
+                        deleted, ", ",
+                        [](std::string* out, const std::string& name) { absl::StrAppend(out, "'", name, "'"); })
+                 << (failed.empty() ? ") was successful.\n" : "\n");
+  }
+  return failed.empty() ? kExitOk : kExitFailure;
+}
+
+int RunGroups(const GroupsArgs& args, const Context& context) {
+  if (std::string misuse = GroupsMisuse(args); !misuse.empty()) {
+    return Fail(context, misuse, "See quorate consumer-groups --help");
+  }
+  auto kafka = KafkaClient::Create(context, args.kafka, RD_KAFKA_CONSUMER, {{"isolation.level", "read_uncommitted"}});
+  if (!kafka.ok()) return Fail(context, kafka.status());
+  GroupClient client(kafka->get(), absl::Milliseconds(args.timeout_ms));
+  if (args.list) return List(args, context, &client);
+  if (args.describe) return Describe(args, context, &client);
+  if (args.remove) return Delete(args, context, &client);
+  if (args.delete_offsets) return DeleteOffsets(args, context, &client);
+  return ResetOffsets(args, context, &client);
+}
+
+}  // namespace
+
+std::string GroupsMisuse(const GroupsArgs& args) {
+  if (Count({args.list, args.describe, args.remove, args.delete_offsets, args.reset_offsets}) != 1) {
+    return "Command must include exactly one action: --list, --describe, --delete, --reset-offsets, --delete-offsets";
+  }
+  if (!args.list && args.groups.empty() == !args.all_groups) return "Say which groups: --group GROUP, or --all-groups";
+  if (!args.describe && (args.members || args.offsets || args.verbose)) {
+    return "--members, --offsets and --verbose go with --describe only";
+  }
+  if (Count({args.members, args.offsets, args.state}) > 1) {
+    return "Option [describe] takes at most one of these options: [members], [offsets], [state]";
+  }
+  if (args.state && !args.list && !args.describe) return "--state goes with --list and --describe only";
+  const bool topics = !args.topics.empty() || args.all_topics;
+  if (topics && !args.reset_offsets && !args.delete_offsets) {
+    return "--topic and --all-topics go with --reset-offsets and --delete-offsets only";
+  }
+  if (args.delete_offsets && (args.groups.size() != 1 || args.topics.empty())) {
+    return "Option [delete-offsets] takes the following options: [topic], [group], one group at a time";
+  }
+  const int ways =
+      Count({args.to_earliest, args.to_latest, args.to_current, args.to_offset.has_value(), args.shift_by.has_value(),
+             !args.to_datetime.empty(), !args.by_duration.empty(), !args.from_file.empty()});
+  if (!args.reset_offsets) {
+    return ways > 0 || args.execute || args.dry_run || args.export_csv
+               ? "--to-…, --shift-by, --by-duration, --from-file, --execute, --dry-run and --export go with "
+                 "--reset-offsets only"
+               : "";
+  }
+  if (args.execute && args.dry_run) return "Option [reset-offsets] only accepts one of [execute], [dry-run]";
+  if (ways != 1) {
+    return "Say where to, in one way: --to-earliest, --to-latest, --to-current, --to-offset, --shift-by, "
+           "--to-datetime, "
+           "--by-duration or --from-file";
+  }
+  if (args.from_file.empty() && !topics) {
+    return "One of the reset scopes should be defined: --all-topics, --topic.";  // Kafka's words
+  }
+  return "";
+}
+
+absl::StatusOr<std::vector<std::string>> SelectGroups(const GroupsArgs& args, GroupClient* client) {
+  if (!args.all_groups) {
+    const std::set<std::string> once(args.groups.begin(), args.groups.end());
+    return std::vector<std::string>(once.begin(), once.end());
+  }
+  absl::StatusOr<std::vector<GroupListing>> listed = client->List();
+  if (!listed.ok()) return listed.status();
+  std::vector<std::string> groups;
+  for (GroupListing& group : *listed) groups.push_back(std::move(group.group));
+  return groups;
+}
+
+absl::StatusOr<std::vector<TopicPartition>> SelectPartitions(const std::vector<std::string>& topics,
+                                                             GroupClient* client) {
+  const auto bad = [](absl::string_view why) { return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, why); };
+  std::set<TopicPartition> selected;
+  for (const std::string& text : topics) {
+    const size_t colon = text.find(':');
+    const std::string name = text.substr(0, colon);
+    const absl::StatusOr<KafkaTopics> found = client->client()->Topics({{name}}, client->timeout());
+    if (!found.ok()) return found.status();
+    const int32_t count = found->at(name).partitions;
+    if (count == 0) return bad(absl::StrCat("Topic '", name, "' does not exist"));
+    if (colon == std::string::npos) {
+      for (int32_t partition = 0; partition < count; ++partition) selected.emplace(name, partition);
+      continue;
+    }
+    for (const absl::string_view part : absl::StrSplit(text.substr(colon + 1), ',')) {
+      int32_t partition = 0;
+      if (!absl::SimpleAtoi(part, &partition) || partition < 0 || partition >= count) {
+        return bad(
+            absl::StrCat("--topic: '", part, "' is no partition of '", name, "', which has ", count, ", from 0 on"));
+      }
+      selected.emplace(name, partition);
+    }
+  }
+  return std::vector<TopicPartition>(selected.begin(), selected.end());
+}
+
+namespace {
+
+void AddResetFlags(CLI::App* command, GroupsArgs* args) {
+  command->add_flag("--reset-offsets", args->reset_offsets, "Let groups without members go on from another place");
+  command->add_option("--topic", args->topics, "TOPIC or TOPIC:0,2; once for each")
+      ->type_name("TOPIC")
+      ->allow_extra_args(false);
+  command->add_flag("--all-topics", args->all_topics, "All that a group has read");
+  command->add_flag("--to-earliest", args->to_earliest, "To the oldest record");
+  command->add_flag("--to-latest", args->to_latest, "Behind the newest one");
+  command->add_flag("--to-current", args->to_current, "To where they are");
+  command->add_option("--to-offset", args->to_offset, "To this one")->type_name("N")->check(WholeNumber(0, INT64_MAX));
+  command->add_option("--shift-by", args->shift_by, "So many further, or back with a minus")
+      ->type_name("N")
+      ->check(WholeNumber(INT64_MIN, INT64_MAX));
+  command->add_option("--to-datetime", args->to_datetime, "To the first record from then on, in UTC or with a zone")
+      ->type_name("YYYY-MM-DDThh:mm:ss.sss");
+  command->add_option("--by-duration", args->by_duration, "To the first record since so long ago: PT1H30M, P7D")
+      ->type_name("PnDTnHnMnS");
+  command->add_option("--from-file", args->from_file, "To the offsets of a file that --export made")->type_name("FILE");
+  command->add_flag("--execute", args->execute, "Do it");
+  command->add_flag("--dry-run", args->dry_run, "Only show what would be done, as without --execute");
+  command->add_flag("--export", args->export_csv, "Print the offsets as lines for --from-file");
+}
+
+}  // namespace
+
+void AddConsumerGroupsCommand(CLI::App* app, Context* context) {
+  CLI::App* command = app->add_subcommand(
+      "consumer-groups", "Show consumer groups and their lag, delete them, reset offsets (kafka-consumer-groups.sh)");
+  auto args = std::make_shared<GroupsArgs>();
+  AddKafkaOptions(command, &args->kafka);
+  AddOutputOption(command, &args->format);
+  command->add_flag("--list", args->list, "List the groups");
+  command->add_flag("--describe", args->describe, "Show how far groups are, and who reads");
+  command->add_flag("--delete", args->remove, "Delete groups that have no members");
+  command->add_flag("--delete-offsets", args->delete_offsets, "Forget what a group has read of topics");
+  command->add_option("--group", args->groups, "The group; once for each")->type_name("GROUP")->allow_extra_args(false);
+  command->add_flag("--all-groups", args->all_groups, "All groups");
+  command->add_flag("--members", args->members, "With --describe: the members");
+  command->add_flag("--offsets", args->offsets, "With --describe: offsets and lag, as without it");
+  command->add_flag("--verbose", args->verbose, "With --describe: more columns");
+  command
+      ->add_option_function<std::string>(
+          "--state",
+          [args = args.get()](const std::string& states) {
+            args->state = true;
+            args->states = states;
+          },
+          "With --describe: the state; with --list: also of groups in these states only")
+      ->type_name("STATE,...")
+      ->expected(0, 1);
+  command->add_option("--timeout", args->timeout_ms, "How long to try [30000]")
+      ->type_name("MS")
+      ->check(WholeNumber(1, INT32_MAX));
+  AddResetFlags(command, args.get());
+  command->callback([args, context] { context->exit_code = RunGroups(*args, *context); });
+}
+
+}  // namespace quorate::cli

@@ -1,0 +1,195 @@
+#include "cli/groups/groups_text.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/common/shown_text.h"
+
+namespace quorate::cli {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr size_t kColumnWidth = 15;
+constexpr int kBarWidth = 10;
+
+// Columns on a terminal: a UTF-8 continuation byte takes none.
+size_t WidthOf(const std::string& text) {
+  return static_cast<size_t>(
+      std::count_if(text.begin(), text.end(), [](char c) { return (static_cast<uint8_t>(c) & 0xc0) != 0x80; }));
+}
+
+std::string OrDash(const std::string& text) { return text.empty() ? "-" : text; }
+std::string OrDash(const std::optional<int64_t>& number) { return number ? absl::StrCat(*number) : "-"; }
+
+// "a:0,1 b:2", as Kafka's tool writes a member's assignment.
+std::string AssignmentText(const std::vector<TopicPartition>& partitions) {
+  std::map<std::string, std::vector<int32_t>> topics;
+  for (const auto& [topic, partition] : partitions) topics[topic].push_back(partition);
+  return OrDash(absl::StrJoin(topics, " ", [](std::string* out, const auto& topic) {
+    absl::StrAppend(out, topic.first, ":", absl::StrJoin(topic.second, ","));
+  }));
+}
+
+Json OrNull(const std::optional<int64_t>& number) { return number ? Json(*number) : Json(nullptr); }
+
+}  // namespace
+
+void PrintColumns(std::ostream& out, std::vector<std::vector<std::string>> rows) {
+  for (std::vector<std::string>& row : rows) {
+    for (std::string& cell : row) cell = ShownText(cell);
+  }
+  std::vector<size_t> widths;
+  for (const std::vector<std::string>& row : rows) {
+    widths.resize(std::max(widths.size(), row.size()), kColumnWidth);
+    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], WidthOf(row[i]));
+  }
+  // Kafka's table has a fixed width for this column.
+  for (size_t i = 0; !rows.empty() && i < rows.front().size(); ++i) {
+    if (rows.front()[i] == "PARTITION") widths[i] = 10;
+  }
+  for (const std::vector<std::string>& row : rows) {
+    std::string line;
+    for (size_t i = 0; i < row.size(); ++i) {
+      absl::StrAppend(&line, i == 0 ? "" : " ", row[i],
+                      std::string(widths[i] - std::min(widths[i], WidthOf(row[i])), ' '));
+    }
+    out << absl::StripTrailingAsciiWhitespace(line) << '\n';
+  }
+}
+
+std::optional<int64_t> GroupPosition::lag() const {
+  return committed && end ? std::optional<int64_t>(*end - *committed) : std::nullopt;
+}
+
+std::string Bar(int64_t value, int64_t most, int width, Bars bars) {
+  if (bars == Bars::kNone || value <= 0 || most <= 0) return "";
+  const double share = std::min(1.0, static_cast<double>(value) / static_cast<double>(most));
+  if (bars == Bars::kAscii) return std::string(std::max(1, static_cast<int>(share * width + 0.5)), '#');
+  constexpr int kParts = 8;
+  constexpr std::array<absl::string_view, kParts> kBegun = {"", "▏", "▎", "▍", "▌", "▋", "▊", "▉"};
+  const int parts = std::max(1, static_cast<int>(share * width * kParts + 0.5));
+  std::string bar;
+  for (int i = 0; i < parts / kParts; ++i) bar += "█";
+  return absl::StrCat(bar, kBegun[parts % kParts]);
+}
+
+void PrintPositions(std::ostream& out, const std::string& group, const std::vector<GroupPosition>& positions,
+                    bool verbose, Bars bars) {
+  if (positions.empty()) return;
+  int64_t most = 0;
+  size_t digits = 0;
+  for (const GroupPosition& position : positions) {
+    most = std::max(most, position.lag().value_or(0));
+    digits = std::max(digits, OrDash(position.lag()).size());
+  }
+  std::vector<std::vector<std::string>> rows = {{"GROUP", "TOPIC", "PARTITION"}};
+  if (verbose) rows.front().emplace_back("LEADER-EPOCH");
+  for (const char* title : {"CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST", "CLIENT-ID"}) {
+    rows.front().emplace_back(title);
+  }
+  for (const GroupPosition& position : positions) {
+    std::vector<std::string>& row = rows.emplace_back();
+    row = {group, position.partition.first, absl::StrCat(position.partition.second)};
+    if (verbose) row.emplace_back("-");  // librdkafka 2.0 doesn't report it
+    row.push_back(OrDash(position.committed));
+    row.push_back(OrDash(position.end));
+    std::string lag = OrDash(position.lag());
+    const std::string bar = Bar(position.lag().value_or(0), most, kBarWidth, bars);
+    if (!bar.empty()) absl::StrAppend(&lag, std::string(digits - lag.size() + 1, ' '), bar);
+    row.push_back(std::move(lag));
+    row.push_back(position.member == nullptr ? "-" : OrDash(position.member->consumer_id));
+    row.push_back(position.member == nullptr ? "-" : OrDash(position.member->host));
+    row.push_back(position.member == nullptr ? "-" : OrDash(position.member->client_id));
+  }
+  out << '\n';
+  PrintColumns(out, rows);
+}
+
+void PrintMembers(std::ostream& out, const GroupDescription& group, bool verbose) {
+  const bool fixed = std::any_of(group.members.begin(), group.members.end(),
+                                 [](const GroupMember& member) { return !member.instance_id.empty(); });
+  std::vector<std::vector<std::string>> rows = {{"GROUP", "CONSUMER-ID"}};
+  if (fixed) rows.front().emplace_back("GROUP-INSTANCE-ID");
+  for (const char* title : {"HOST", "CLIENT-ID", "#PARTITIONS"}) rows.front().emplace_back(title);
+  if (verbose) {
+    for (const char* title : {"CURRENT-EPOCH", "CURRENT-ASSIGNMENT", "TARGET-EPOCH", "TARGET-ASSIGNMENT"}) {
+      rows.front().emplace_back(title);
+    }
+  }
+  for (const GroupMember& member : group.members) {
+    std::vector<std::string>& row = rows.emplace_back();
+    row = {group.group, member.consumer_id};
+    if (fixed) row.push_back(OrDash(member.instance_id));
+    row.push_back(OrDash(member.host));
+    row.push_back(OrDash(member.client_id));
+    row.push_back(absl::StrCat(member.partitions.size()));
+    if (verbose) {
+      row.insert(row.end(), {OrDash(member.epoch), AssignmentText(member.partitions), OrDash(group.assignment_epoch),
+                             AssignmentText(member.target)});
+    }
+  }
+  out << '\n';
+  PrintColumns(out, rows);
+}
+
+void PrintState(std::ostream& out, const GroupDescription& group, bool verbose) {
+  std::vector<std::vector<std::string>> rows = {{"GROUP", "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY", "STATE"},
+                                                {group.group, group.coordinator, OrDash(group.assignor), group.state}};
+  if (verbose) {
+    rows[0].insert(rows[0].end(), {"GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH"});
+    rows[1].insert(rows[1].end(), {OrDash(group.epoch), OrDash(group.assignment_epoch)});
+  }
+  rows[0].emplace_back("#MEMBERS");
+  rows[1].push_back(absl::StrCat(group.members.size()));
+  out << '\n';
+  PrintColumns(out, rows);
+}
+
+std::string GroupAsJson(const GroupDescription& group, const std::vector<GroupPosition>* positions) {
+  Json members = Json::array();
+  for (const GroupMember& member : group.members) {
+    Json partitions = Json::array();
+    for (const auto& [topic, partition] : member.partitions) {
+      partitions.push_back(Json{{"topic", topic}, {"partition", partition}});
+    }
+    Json entry{{"consumerId", member.consumer_id}, {"clientId", member.client_id}, {"host", member.host}};
+    if (!member.instance_id.empty()) entry["groupInstanceId"] = member.instance_id;
+    entry["partitions"] = std::move(partitions);
+    members.push_back(std::move(entry));
+  }
+  Json json{{"group", group.group}, {"state", group.state}, {"coordinator", group.coordinator}};
+  if (!group.assignor.empty()) json["assignmentStrategy"] = group.assignor;
+  json["members"] = std::move(members);
+  if (positions != nullptr) {
+    Json offsets = Json::array();
+    for (const GroupPosition& position : *positions) {
+      offsets.push_back(
+          Json{{"topic", position.partition.first},
+               {"partition", position.partition.second},
+               {"currentOffset", OrNull(position.committed)},
+               {"logEndOffset", OrNull(position.end)},
+               {"lag", OrNull(position.lag())},
+               {"consumerId", position.member == nullptr ? Json(nullptr) : Json(position.member->consumer_id)}});
+    }
+    json["offsets"] = std::move(offsets);
+  }
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+std::string StateRemark(const GroupDescription& group) {
+  if (group.state == "Empty") return absl::StrCat("Consumer group '", group.group, "' has no active members.");
+  if (group.state == "PreparingRebalance" || group.state == "CompletingRebalance") {
+    return absl::StrCat("Warning: Consumer group '", group.group, "' is rebalancing.");
+  }
+  return "";
+}
+
+}  // namespace quorate::cli

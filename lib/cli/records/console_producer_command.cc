@@ -1,0 +1,266 @@
+// quorate console-producer: kafka-console-producer.sh. Each line of the standard input becomes a record.
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "cli/commands.h"
+#include "cli/common/checks.h"
+#include "cli/common/output.h"
+#include "cli/common/signals.h"
+#include "cli/common/text_input.h"
+#include "cli/records/kafka_client.h"
+#include "cli/records/record_reader.h"
+#include "quorate/status.h"
+
+namespace quorate::cli {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr absl::Duration kCreation = absl::Seconds(3);  // the time for a broker to auto-create the topic
+constexpr int kPollMs = 10;
+constexpr int64_t kLinesPerGlance = 4096;
+constexpr size_t kReasonsMax = 5;
+
+struct ProducerArgs {
+  KafkaArgs kafka;
+  OutputFormat format = OutputFormat::kHuman;
+  std::string topic;
+  std::vector<std::string> reader_files, reader_properties;
+  std::string line_reader;
+  int64_t max_block_ms = absl::ToInt64Milliseconds(kKafkaPatience);
+  bool sync = false;
+};
+
+// The outcomes of the records. librdkafka's callback fills it in on the polling thread, which is this command's.
+struct Deliveries {
+  struct Span {
+    int64_t first = -1, last = -1, records = 0;
+  };
+  std::map<int32_t, Span> partitions;
+  int64_t written = 0, failed = 0;
+  std::map<std::string, int64_t> reasons;  // each with the first line that it affected
+
+  void Fail(int64_t line, const std::string& reason) {
+    ++failed;
+    if (reasons.size() < kReasonsMax) reasons.emplace(reason, line);
+  }
+  static void OnDelivery(rd_kafka_t*, const rd_kafka_message_t* message, void* opaque) {
+    auto* self = static_cast<Deliveries*>(static_cast<KafkaClient*>(opaque)->owner);
+    const auto line = static_cast<int64_t>(reinterpret_cast<intptr_t>(message->_private));
+    if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) return self->Fail(line, rd_kafka_err2str(message->err));
+    ++self->written;
+    Span& span = self->partitions[message->partition];
+    ++span.records;
+    if (message->offset < 0) return;  // with acks=0 the offset is unknown
+    span.first = span.first < 0 ? message->offset : std::min(span.first, message->offset);
+    span.last = std::max(span.last, message->offset);
+  }
+};
+
+absl::StatusOr<RecordReader> MakeReader(const ProducerArgs& args, const Context& context) {
+  constexpr absl::string_view kOnlyOne = "LineMessageReader";
+  if (!args.line_reader.empty() && !absl::EndsWith(args.line_reader, kOnlyOne)) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     absl::StrCat("--line-reader: '", args.line_reader, "' can't be loaded; there is ", kOnlyOne));
+  }
+  std::vector<ClientProperty> properties;
+  for (const std::string& path : args.reader_files) {
+    absl::StatusOr<std::vector<ClientProperty>> read = ReadClientProperties(context.files, path);
+    if (!read.ok()) return read.status();
+    properties.insert(properties.end(), read->begin(), read->end());
+  }
+  for (const std::string& pair : args.reader_properties) {
+    absl::StatusOr<ClientProperty> property = ParseClientProperty(pair, "--reader-property");
+    if (!property.ok()) return property.status();
+    properties.push_back(*std::move(property));
+  }
+  RecordReader reader;
+  if (absl::Status set = reader.Set(properties); !set.ok()) return set;
+  return reader;
+}
+
+// Waits until the topic exists and has partitions, since the metadata request may auto-create it.
+absl::Status AwaitTopic(const ProducerArgs& args, const Context& context, KafkaClient* client) {
+  const Instant limit = context.clock->Now() + kCreation;
+  while (true) {
+    auto topics = client->Topics({{args.topic}}, absl::Milliseconds(args.max_block_ms));
+    if (!topics.ok()) return topics.status();
+    const KafkaTopic& topic = topics->at(args.topic);
+    if (topic.partitions > 0) return absl::OkStatus();
+    const bool coming =
+        topic.error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART || topic.error == RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;
+    if (!coming || context.clock->Now() >= limit) {
+      return RdError(topic.error, absl::StrCat("can't write to topic '", args.topic, "'"));
+    }
+    rd_kafka_poll(client->handle(), kPollMs);
+  }
+}
+
+// Hands a record to librdkafka, which sends it by itself. Waits while its buffer is full.
+void Send(const InputRecord& record, const std::string& topic, int64_t line, rd_kafka_t* client, Deliveries* done) {
+  rd_kafka_headers_t* headers = nullptr;
+  if (!record.headers.empty()) {
+    headers = rd_kafka_headers_new(record.headers.size());
+    for (const RecordHeader& header : record.headers) {
+      rd_kafka_header_add(headers, header.key.data(), static_cast<ssize_t>(header.key.size()),
+                          header.value ? header.value->data() : nullptr,
+                          header.value ? static_cast<ssize_t>(header.value->size()) : 0);
+    }
+  }
+  const auto data = [](const std::optional<std::string>& bytes) {
+    return bytes ? const_cast<char*>(bytes->data()) : nullptr;  // librdkafka copies it, and isn't const-correct
+  };
+  const auto size = [](const std::optional<std::string>& bytes) { return bytes ? bytes->size() : 0; };
+  while (true) {
+    const rd_kafka_resp_err_t error =
+        rd_kafka_producev(client, RD_KAFKA_V_TOPIC(topic.c_str()), RD_KAFKA_V_KEY(data(record.key), size(record.key)),
+                          RD_KAFKA_V_VALUE(data(record.value), size(record.value)),
+                          RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_HEADERS(headers),
+                          RD_KAFKA_V_OPAQUE(reinterpret_cast<void*>(static_cast<intptr_t>(line))), RD_KAFKA_V_END);
+    if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return;
+    if (error == RD_KAFKA_RESP_ERR__QUEUE_FULL) {
+      rd_kafka_poll(client, kPollMs);
+      continue;
+    }
+    if (headers != nullptr) rd_kafka_headers_destroy(headers);
+    return done->Fail(line, rd_kafka_err2str(error));
+  }
+}
+
+// Waits until each record was written or has failed. A signal ends the wait.
+void Flush(rd_kafka_t* client, Signals* signals) {
+  while (rd_kafka_flush(client, static_cast<int>(absl::ToInt64Milliseconds(kGlance))) != RD_KAFKA_RESP_ERR_NO_ERROR) {
+    if (signals->Wait(absl::ZeroDuration()) == Signals::Event::kStop) return;
+  }
+}
+
+// Sends lines until the end of the input, a line that can't be parsed, or a signal.
+absl::Status SendAll(const ProducerArgs& args, const RecordReader& reader, const Context& context, KafkaClient* client,
+                     Signals* signals, Deliveries* done) {
+  LineReader lines(context.read_input);
+  const bool prompt = context.interactive && args.format == OutputFormat::kHuman;
+  int64_t number = 0;
+  bool requested = false;
+  while (true) {
+    if (prompt && !std::exchange(requested, true)) *context.out << '>' << std::flush;
+    absl::StatusOr<LineReader::Line> line = lines.Next(kGlance);
+    if (!line.ok()) return line.status();
+    if (line->state == LineReader::State::kEnd) return absl::OkStatus();
+    if (line->state == LineReader::State::kLine) {
+      requested = false;
+      absl::StatusOr<InputRecord> record = reader.Read(line->text, ++number);
+      if (!record.ok()) return record.status();
+      Send(*record, args.topic, number, client->handle(), done);
+      if (args.sync) Flush(client->handle(), signals);
+    }
+    rd_kafka_poll(client->handle(), 0);
+    const bool glance = line->state == LineReader::State::kNothingYet || number % kLinesPerGlance == 0;
+    if (glance && signals->Wait(absl::ZeroDuration()) == Signals::Event::kStop) return absl::OkStatus();
+  }
+}
+
+int Report(const ProducerArgs& args, const Context& context, const Deliveries& done, const absl::Status& read) {
+  if (args.format == OutputFormat::kJson) {
+    Json partitions = Json::array();
+    for (const auto& [partition, span] : done.partitions) {
+      Json entry{{"partition", partition}, {"records", span.records}};
+      if (span.first >= 0) {
+        entry["firstOffset"] = span.first;
+        entry["lastOffset"] = span.last;
+      }
+      partitions.push_back(std::move(entry));
+    }
+    *context.out << Json{{"topic", args.topic},
+                         {"written", done.written},
+                         {"failed", done.failed},
+                         {"partitions", std::move(partitions)}}
+                        .dump(2)
+                 << '\n';
+  }
+  for (const auto& [reason, line] : done.reasons) {
+    Fail(context, absl::StrCat("the record of line ", line, " wasn't written: ", reason));
+  }
+  if (done.failed > 1)
+    Fail(context, absl::StrCat(done.failed, " of ", done.failed + done.written, " records weren't written"));
+  if (!read.ok()) {
+    return Fail(context, read.message(),
+                absl::StrCat("What comes before was sent: ", done.written, " records written"));
+  }
+  return done.failed == 0 ? kExitOk : kExitFailure;
+}
+
+int RunProducer(const ProducerArgs& args, const Context& context) {
+  absl::StatusOr<RecordReader> reader = MakeReader(args, context);
+  if (!reader.ok()) return Fail(context, reader.status());
+  Deliveries done;
+  // The same partition for a key as with Kafka's own producers.
+  auto client = KafkaClient::Create(
+      context, args.kafka, RD_KAFKA_PRODUCER,
+      {{"client.id", "console-producer"}, {"partitioner", "murmur2_random"}, {"delivery.timeout.ms", "120000"}},
+      [](rd_kafka_conf_t* conf) { rd_kafka_conf_set_dr_msg_cb(conf, &Deliveries::OnDelivery); });
+  if (!client.ok()) return Fail(context, client.status());
+  (*client)->owner = &done;
+  if (absl::Status there = AwaitTopic(args, context, client->get()); !there.ok()) return Fail(context, there);
+  auto signals = Signals::Create();
+  if (!signals.ok()) return Fail(context, signals.status());
+  const absl::Status read = SendAll(args, *reader, context, client->get(), signals->get(), &done);
+  (*signals)->LetTheNextOneKill();
+  Flush((*client)->handle(), signals->get());
+  const int exit_code = Report(args, context, done, read);
+  return (*signals)->last_signal() != 0 ? 128 + (*signals)->last_signal() : exit_code;
+}
+
+void AddFlagsOfKafka(CLI::App* command, ProducerArgs* args) {
+  KafkaArgs* const kafka = &args->kafka;
+  AddPropertyFlag(command, kafka, "--request-required-acks", "acks", "ACKS",
+                  "Who must have a record: all (-1), 1, 0 [all]");
+  AddPropertyFlag(command, kafka, "--compression-codec", "compression.type", "CODEC",
+                  "none, gzip, snappy, lz4 or zstd; gzip if no word follows")
+      ->expected(0, 1)
+      ->default_str("gzip");
+  AddPropertyFlag(command, kafka, "--batch-size", "batch.size", "BYTES", "Of records that are sent together, at most");
+  AddPropertyFlag(command, kafka, "--max-partition-memory-bytes", "batch.size", "BYTES", "The same as --batch-size");
+  AddPropertyFlag(command, kafka, "--max-memory-bytes", "buffer.memory", "BYTES", "Of records that wait, at most");
+  AddPropertyFlag(command, kafka, "--timeout", "linger.ms", "MS", "How long a record may wait for others [5]");
+  AddPropertyFlag(command, kafka, "--message-send-max-retries", "retries", "N", "How often a record is sent again");
+  AddPropertyFlag(command, kafka, "--retry-backoff-ms", "retry.backoff.ms", "MS", "The pause before");
+  AddPropertyFlag(command, kafka, "--request-timeout-ms", "request.timeout.ms", "MS", "How long the brokers may take");
+  AddPropertyFlag(command, kafka, "--metadata-expiry-ms", "metadata.max.age.ms", "MS", "How old metadata may become");
+  AddPropertyFlag(command, kafka, "--socket-buffer-size", "send.buffer.bytes", "BYTES", "Of the connections");
+  command->add_option("--max-block-ms", args->max_block_ms, "How long to try to reach the cluster [15000]")
+      ->type_name("MS")
+      ->check(WholeNumber(1, INT32_MAX));
+}
+
+}  // namespace
+
+void AddConsoleProducerCommand(CLI::App* app, Context* context) {
+  CLI::App* command = app->add_subcommand(
+      "console-producer", "Write the lines of the standard input to a topic (kafka-console-producer.sh)");
+  auto args = std::make_shared<ProducerArgs>();
+  AddKafkaOptions(command, &args->kafka, "producer");
+  AddOutputOption(command, &args->format);
+  command->add_option("--topic", args->topic, "The topic")->type_name("NAME")->required();
+  command
+      ->add_option("--reader-property,--property", args->reader_properties,
+                   "How lines are read: parse.key=true, key.separator=, and so on; once for each")
+      ->type_name("KEY=VALUE")
+      ->allow_extra_args(false);
+  command->add_option("--reader-config", args->reader_files, "A file of such properties")
+      ->type_name("FILE")
+      ->allow_extra_args(false);
+  command->add_option("--line-reader", args->line_reader, "Only Kafka's LineMessageReader")->type_name("CLASS");
+  command->add_flag("--sync", args->sync, "Send a record only when the one before is written");
+  AddFlagsOfKafka(command, args.get());
+  command->callback([args, context] { context->exit_code = RunProducer(*args, *context); });
+}
+
+}  // namespace quorate::cli

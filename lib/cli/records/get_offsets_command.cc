@@ -1,0 +1,140 @@
+// quorate get-offsets: kafka-get-offsets.sh. Shows the earliest and latest offsets of partitions, or the offset of a
+// timestamp.
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "cli/admin/topics_text.h"
+#include "cli/commands.h"
+#include "cli/common/bad_input.h"
+#include "cli/common/output.h"
+#include "cli/records/kafka_admin.h"
+#include "cli/records/partition_list.h"
+#include "quorate/status.h"
+
+namespace quorate::cli {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+struct OffsetsArgs {
+  KafkaArgs kafka;
+  OutputFormat format = OutputFormat::kHuman;
+  std::string topic, partitions, topic_partitions;
+  std::string time = "latest";
+  bool exclude_internal = false;
+};
+
+absl::StatusOr<int64_t> ParseTime(const std::string& text) {
+  constexpr std::array<std::pair<absl::string_view, int64_t>, 3> kNames = {
+      {{"latest", kLatest}, {"earliest", kEarliest}, {"max-timestamp", kMaxTimestamp}}};
+  const std::string lower = absl::AsciiStrToLower(text);
+  for (const auto& [name, time] : kNames) {
+    if (lower == name) return time;
+  }
+  int64_t time = 0;
+  if (absl::SimpleAtoi(text, &time) && time >= kMaxTimestamp) return time;
+  return Bad(absl::StrCat("Malformed time argument ", text,
+                          ". Use milliseconds since 1970, -1 or latest, -2 or earliest, -3 or max-timestamp"));
+}
+
+absl::StatusOr<std::vector<PartitionRange>> RangesOf(const OffsetsArgs& args) {
+  if (args.topic_partitions.empty()) return ParsePartitions(args.topic, args.partitions, "--partitions");
+  if (!args.topic.empty() || !args.partitions.empty()) {
+    return Bad("--topic-partitions cannot be used with --topic or --partitions");
+  }
+  return ParseTopicPartitions(args.topic_partitions, "--topic-partitions");
+}
+
+// The existing partitions that the ranges select.
+absl::StatusOr<std::vector<TopicPartition>> Select(const std::vector<PartitionRange>& ranges, const KafkaTopics& topics,
+                                                   bool exclude_internal) {
+  std::vector<std::string> names;
+  for (const auto& [name, topic] : topics) {
+    if (!exclude_internal || !IsInternalTopic(name)) names.push_back(name);
+  }
+  std::set<TopicPartition> selected;
+  for (const PartitionRange& range : ranges) {
+    TopicSelection matched{names, {}};
+    if (!range.topics.empty()) {
+      absl::StatusOr<TopicSelection> found = MatchTopics(SplitTopicList(range.topics), names);
+      if (!found.ok()) return found.status();
+      matched = *std::move(found);
+    }
+    for (const std::string& name : matched.names) {
+      const int32_t end = std::min(range.end, topics.at(name).partitions);
+      for (int32_t partition = range.first; partition < end; ++partition) selected.emplace(name, partition);
+    }
+  }
+  if (selected.empty()) return Bad("Could not match any topic-partitions with the specified filters");
+  return std::vector<TopicPartition>(selected.begin(), selected.end());
+}
+
+int RunGetOffsets(const OffsetsArgs& args, const Context& context) {
+  const absl::StatusOr<int64_t> time = ParseTime(args.time);
+  if (!time.ok()) return Fail(context, time.status());
+  const absl::StatusOr<std::vector<PartitionRange>> ranges = RangesOf(args);
+  if (!ranges.ok()) return Fail(context, ranges.status());
+  // The log end offset includes the records of open transactions.
+  auto client = KafkaClient::Create(context, args.kafka, RD_KAFKA_CONSUMER, {{"isolation.level", "read_uncommitted"}});
+  if (!client.ok()) return Fail(context, client.status());
+  const auto topics = (*client)->Topics(std::nullopt, kKafkaPatience);
+  if (!topics.ok()) return Fail(context, topics.status());
+  const auto partitions = Select(*ranges, *topics, args.exclude_internal);
+  if (!partitions.ok()) return Fail(context, partitions.status());
+  const auto found = FindOffsets(client->get(), *partitions, *time, kKafkaPatience);
+  if (!found.ok()) return Fail(context, found.status());
+  Json list = Json::array();
+  int exit_code = kExitOk;
+  for (const auto& [partition, offset] : *found) {
+    if (!offset.ok()) {
+      exit_code = Fail(context, offset.status());
+      continue;
+    }
+    if (args.format == OutputFormat::kJson) {
+      list.push_back(Json{{"topic", partition.first},
+                          {"partition", partition.second},
+                          {"offset", offset->has_value() ? Json(**offset) : Json(nullptr)}});
+    } else {
+      *context.out << partition.first << ':' << partition.second << ':'
+                   << (offset->has_value() ? absl::StrCat(**offset) : "") << '\n';
+    }
+  }
+  if (args.format == OutputFormat::kJson) *context.out << Json{{"offsets", std::move(list)}}.dump(2) << '\n';
+  return exit_code;
+}
+
+}  // namespace
+
+void AddGetOffsetsCommand(CLI::App* app, Context* context) {
+  CLI::App* command = app->add_subcommand("get-offsets", "Show the offsets of partitions (kafka-get-offsets.sh)");
+  auto args = std::make_shared<OffsetsArgs>();
+  AddKafkaOptions(command, &args->kafka);
+  AddOutputOption(command, &args->format);
+  command->add_option("--topic", args->topic, "Names and regular expressions, by commas; without it all topics")
+      ->type_name("NAME");
+  command->add_option("--partitions", args->partitions, "Only these")->type_name("N,N,...");
+  command
+      ->add_option("--topic-partitions", args->topic_partitions,
+                   "Instead of both, by commas: TOPIC, TOPIC:N, TOPIC:N-M (without M), TOPIC:N-, TOPIC:-M")
+      ->type_name("LIST");
+  command
+      ->add_option("--time", args->time,
+                   "latest (-1): the end; earliest (-2): the first record; max-timestamp (-3): the youngest one; or "
+                   "milliseconds since 1970: the first record from then on")
+      ->type_name("TIME");
+  command->add_flag("--exclude-internal-topics", args->exclude_internal, "Leave out what brokers made for themselves");
+  command->callback([args, context] { context->exit_code = RunGetOffsets(*args, *context); });
+}
+
+}  // namespace quorate::cli

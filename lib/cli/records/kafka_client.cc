@@ -1,0 +1,241 @@
+#include "cli/records/kafka_client.h"
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <array>
+#include <atomic>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/string_view.h"
+#include "cli/common/bad_input.h"
+#include "cli/common/connection.h"
+#include "cli/records/kafka_settings.h"
+#include "quorate/status.h"
+
+namespace quorate::cli {
+
+namespace {
+
+constexpr int kBackoffMs = 20;
+
+// A client with an abandoned request isn't destroyed, because librdkafka 2.0 may then deadlock (seen while a group had
+// no coordinator). The command has failed, and the process's exit frees the client.
+std::atomic<bool> given_up = false;
+
+// Defaults for a client that lives for milliseconds.
+const KafkaDefaults& ShortLife() {
+  static const auto* const defaults = new KafkaDefaults{
+      {"socket.nagle.disable", "true"},    {"reconnect.backoff.ms", "10"},
+      {"reconnect.backoff.max.ms", "500"}, {"topic.metadata.refresh.fast.interval.ms", "10"},
+      {"api.version.request", "true"},     {"log.connection.close", "false"},
+      {"log.thread.name", "false"},
+  };
+  return *defaults;
+}
+
+absl::Status Set(rd_kafka_conf_t* conf, const KafkaSetting& setting, const Context& context) {
+  std::array<char, 512> why{};
+  switch (rd_kafka_conf_set(conf, setting.key.c_str(), setting.value.c_str(), why.data(), why.size())) {
+    case RD_KAFKA_CONF_OK:
+      return absl::OkStatus();
+    case RD_KAFKA_CONF_UNKNOWN:
+      // Programs that know different properties share these files; Kafka's tools only warn, too.
+      Warn(context, absl::StrCat(setting.where, ": '", setting.key, "' isn't known, and has no effect"));
+      return absl::OkStatus();
+    default: {
+      const bool secret = absl::StrContains(setting.key, "password") || absl::StrContains(setting.key, "pem");
+      const std::string value = secret ? "the value" : absl::StrCat("'", setting.value, "'");
+      return Bad(absl::StrCat(setting.where, ": ", value, " isn't allowed: ", why.data()));
+    }
+  }
+}
+
+// All of the user's settings, lowest precedence first.
+absl::StatusOr<std::vector<KafkaSetting>> SettingsOf(const Context& context, const KafkaArgs& args) {
+  std::vector<ClientProperty> properties;
+  for (const std::string& path : args.config_files) {
+    absl::StatusOr<std::vector<ClientProperty>> read = ReadClientProperties(context.files, path);
+    if (!read.ok()) return read.status();
+    properties.insert(properties.end(), read->begin(), read->end());
+  }
+  for (const std::string& pair : args.properties) {
+    absl::StatusOr<ClientProperty> property = ParseClientProperty(pair, "--command-property");
+    if (!property.ok()) return property.status();
+    properties.push_back(*std::move(property));
+  }
+  properties.insert(properties.end(), args.flags.begin(), args.flags.end());
+  std::vector<KafkaSetting> settings;
+  for (const ClientProperty& property : properties) {
+    if (property.key == "bootstrap.servers") continue;  // --bootstrap-server takes precedence
+    absl::StatusOr<std::vector<KafkaSetting>> known = ToLibrdkafka(property);
+    if (!known.ok()) return known.status();
+    settings.insert(settings.end(), known->begin(), known->end());
+  }
+  return settings;
+}
+
+struct ConfDeleter {
+  void operator()(rd_kafka_conf_t* conf) const { rd_kafka_conf_destroy(conf); }
+};
+
+}  // namespace
+
+void AddKafkaOptions(CLI::App* command, KafkaArgs* args) {
+  command->add_option("--bootstrap-server", args->bootstrap_server, "Brokers to begin with, by commas")
+      ->type_name("HOST:PORT")
+      ->required();
+  command->add_option("--command-config", args->config_files, "Properties of a Kafka client")
+      ->type_name("FILE")
+      ->allow_extra_args(false);
+}
+
+void AddKafkaOptions(CLI::App* command, KafkaArgs* args, const std::string& role) {
+  AddKafkaOptions(command, args);
+  command
+      ->add_option("--command-property", args->properties,
+                   absl::StrCat("A property of the ", role, ", over those of --command-config; once for each"))
+      ->type_name("KEY=VALUE")
+      ->allow_extra_args(false);
+  // The names of these flags until Kafka 4.2.
+  command->add_option(absl::StrCat("--", role, ".config"), args->config_files, "The same as --command-config")
+      ->type_name("FILE")
+      ->allow_extra_args(false);
+  command->add_option(absl::StrCat("--", role, "-property"), args->properties, "The same as --command-property")
+      ->type_name("KEY=VALUE")
+      ->allow_extra_args(false);
+}
+
+CLI::Option* AddPropertyFlag(CLI::App* command, KafkaArgs* args, const std::string& flag, const std::string& property,
+                             const std::string& type_name, const std::string& description) {
+  return command
+      ->add_option_function<std::string>(
+          flag,
+          [args, flag, property](const std::string& value) {
+            args->flags.push_back({property, value, flag});
+          },
+          description)
+      ->type_name(type_name);
+}
+
+absl::Status RdError(rd_kafka_resp_err_t error, absl::string_view what) {
+  const std::string message = absl::StrCat(what, ": ", rd_kafka_err2str(error));
+  if (error > 0) return MakeKafkaError(static_cast<int16_t>(error), message);
+  const bool timeout = error == RD_KAFKA_RESP_ERR__TIMED_OUT || error == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT;
+  return MakeError(timeout ? Reason::kDeadlineExceeded : Reason::kUnspecified, Outcome::kUnknown, message);
+}
+
+absl::StatusOr<std::unique_ptr<KafkaClient>> KafkaClient::Create(const Context& context, const KafkaArgs& args,
+                                                                 rd_kafka_type_t type, const KafkaDefaults& defaults,
+                                                                 const Prepare& prepare) {
+  absl::StatusOr<std::vector<Endpoint>> servers = ParseEndpointList(args.bootstrap_server, "--bootstrap-server");
+  if (!servers.ok()) return servers.status();
+  absl::StatusOr<std::vector<KafkaSetting>> settings = SettingsOf(context, args);
+  if (!settings.ok()) return settings.status();
+
+  std::unique_ptr<KafkaClient> client(new KafkaClient(context));
+  client->servers_ = absl::StrJoin(*servers, ",", [](std::string* out, const Endpoint& server) {
+    const bool v6 = server.host.find(':') != std::string::npos;
+    absl::StrAppend(out, v6 ? "[" : "", server.host, v6 ? "]" : "", ":", server.port);
+  });
+  std::unique_ptr<rd_kafka_conf_t, ConfDeleter> conf(rd_kafka_conf_new());
+  std::vector<KafkaSetting> all = {{"bootstrap.servers", client->servers_, "--bootstrap-server"}};
+  for (const auto& [key, value] : ShortLife()) all.push_back({key, value, key});
+  for (const auto& [key, value] : defaults) all.push_back({key, value, key});
+  all.insert(all.end(), settings->begin(), settings->end());
+  bool debug = false;
+  for (const KafkaSetting& setting : all) {
+    if (absl::Status set = Set(conf.get(), setting, context); !set.ok()) return set;
+    debug = debug || setting.key == "debug";
+  }
+  rd_kafka_conf_set_opaque(conf.get(), client.get());
+  // With librdkafka's debug setting, its log lines go out unfiltered.
+  if (!debug) rd_kafka_conf_set_log_cb(conf.get(), &KafkaClient::OnLog);
+  if (prepare) prepare(conf.get());
+  std::array<char, 512> why{};
+  client->client_ = rd_kafka_new(type, conf.get(), why.data(), why.size());
+  if (client->client_ == nullptr) return Bad(why.data());
+  (void)conf.release();  // the client owns it now
+  if (type == RD_KAFKA_CONSUMER) rd_kafka_poll_set_consumer(client->client_);
+  return client;
+}
+
+KafkaClient::~KafkaClient() {
+  if (client_ == nullptr) return;
+  if (given_up) {
+    rd_kafka_set_log_level(client_, 0);  // its log callback would use a destroyed object
+    return;
+  }
+  // A consumer that joined a group has already left it.
+  rd_kafka_destroy_flags(client_, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
+}
+
+// Runs on librdkafka's threads. It is the only way to learn why a connection fails while no thread polls.
+void KafkaClient::OnLog(const rd_kafka_t* client, int, const char* facility, const char* text) {
+  if (absl::string_view(facility) != "FAIL") return;
+  absl::string_view line = text;  // "localhost:1/bootstrap: Connect to ipv4#… failed: Connection refused (after 0ms …"
+  constexpr absl::string_view kFailed = "failed: ";
+  const size_t failed = line.find(kFailed);
+  if (failed != absl::string_view::npos) line.remove_prefix(failed + kFailed.size());
+  line = line.substr(0, line.find(" (after "));
+  auto* self = static_cast<KafkaClient*>(rd_kafka_opaque(client));
+  const std::lock_guard<std::mutex> lock(self->mutex_);
+  self->trouble_ = std::string(line);
+}
+
+absl::Status KafkaClient::Unreachable() const {
+  given_up = true;
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return MakeError(Reason::kUnreachable, Outcome::kNotApplied,
+                   trouble_.empty() ? absl::StrCat("no answer in time from ", servers_)
+                                    : absl::StrCat("can't reach ", servers_, ": ", trouble_));
+}
+
+absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> KafkaClient::Metadata(const std::optional<std::string>& topic,
+                                                                         absl::Duration timeout) {
+  RdOwned<rd_kafka_topic_t> only;
+  if (topic) {
+    only.reset(rd_kafka_topic_new(client_, topic->c_str(), nullptr));
+    if (only == nullptr) return RdError(rd_kafka_last_error(), absl::StrCat("topic '", *topic, "'"));
+  }
+  // Wait in steps, so that the user learns the reason for the delay.
+  const Instant deadline = context_.clock->Now() + timeout;
+  absl::Duration part = absl::Seconds(1);
+  for (bool reported = false;; reported = true) {
+    const absl::Duration left = deadline - context_.clock->Now();
+    if (left < absl::Milliseconds(1)) return Unreachable();
+    if (reported) part *= 2;
+    const rd_kafka_metadata_t* metadata = nullptr;
+    const rd_kafka_resp_err_t error =
+        rd_kafka_metadata(client_, only == nullptr, only.get(), &metadata,
+                          static_cast<int>(absl::ToInt64Milliseconds(std::min(left, part))));
+    if (error == RD_KAFKA_RESP_ERR_NO_ERROR) {
+      given_up = false;
+      return RdOwned<const rd_kafka_metadata_t>(metadata);
+    }
+    if (!reported && left > part) Warn(context_, absl::StrCat(Unreachable().message(), "; trying again"));
+    rd_kafka_poll(client_, kBackoffMs);  // an error may come at once
+  }
+}
+
+absl::StatusOr<KafkaTopics> KafkaClient::Topics(const std::optional<std::vector<std::string>>& names,
+                                                absl::Duration timeout) {
+  // A single topic is requested by name. For several, one request for all topics is the quickest.
+  const bool one = names && names->size() == 1;
+  absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> metadata =
+      Metadata(one ? std::optional<std::string>(names->front()) : std::nullopt, timeout);
+  if (!metadata.ok()) return metadata.status();
+  KafkaTopics topics;
+  if (names) {
+    for (const std::string& name : *names) topics[name].error = RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
+  }
+  for (int i = 0; i < (*metadata)->topic_cnt; ++i) {
+    const rd_kafka_metadata_topic_t& topic = (*metadata)->topics[i];
+    if (names && !topics.contains(topic.topic)) continue;
+    topics[topic.topic] = {topic.partition_cnt, topic.err};
+  }
+  return topics;
+}
+
+}  // namespace quorate::cli

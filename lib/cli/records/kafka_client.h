@@ -1,0 +1,128 @@
+// File: cli/records/kafka_client.h
+//
+// The commands for records and groups are ordinary Kafka clients (librdkafka), so they work with any broker that speaks
+// Kafka's protocol. This file has their shared parts: the connection flags, a client tuned for short runs, and readable
+// error messages.
+//
+//   KafkaArgs args;                                       // filled by AddKafkaOptions
+//   auto client = KafkaClient::Create(context, args, RD_KAFKA_PRODUCER, {{"linger.ms", "0"}});
+//   auto topics = (*client)->Topics({{"email.send"}}, kKafkaPatience);
+//
+// librdkafka is tuned for programs that run for months: it backs off between attempts, and batches records. Here it
+// sends at once, so that a command that reads or writes one record ends within milliseconds.
+#ifndef QUORATE_CLI_RECORDS_KAFKA_CLIENT_H_
+#define QUORATE_CLI_RECORDS_KAFKA_CLIENT_H_
+
+#include <librdkafka/rdkafka.h>
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "cli/common/client_properties.h"
+#include "cli/common/context.h"
+
+namespace CLI {
+class App;
+class Option;
+}  // namespace CLI
+
+namespace quorate::cli {
+
+// Durations as librdkafka takes them.
+inline int Millis(absl::Duration duration) { return static_cast<int>(absl::ToInt64Milliseconds(duration)); }
+
+inline constexpr absl::Duration kGlance = absl::Milliseconds(100);  // between two checks for signals and responses
+
+struct KafkaArgs {
+  std::string bootstrap_server;
+  std::vector<std::string> config_files;
+  std::vector<std::string> properties;
+  std::vector<ClientProperty> flags;  // properties that have their own flag; highest precedence
+};
+
+// --bootstrap-server and --command-config.
+void AddKafkaOptions(CLI::App* command, KafkaArgs* args);
+// Also --command-property. `role`: "producer" or "consumer", for the names that these flags had before.
+void AddKafkaOptions(CLI::App* command, KafkaArgs* args, const std::string& role);
+
+// A flag that stands for a property of Kafka's clients: --batch-size for batch.size.
+CLI::Option* AddPropertyFlag(CLI::App* command, KafkaArgs* args, const std::string& flag, const std::string& property,
+                             const std::string& type_name, const std::string& description);
+
+struct RdDeleter {
+  void operator()(rd_kafka_t* client) const { rd_kafka_destroy(client); }
+  void operator()(rd_kafka_topic_t* topic) const { rd_kafka_topic_destroy(topic); }
+  void operator()(rd_kafka_queue_t* queue) const { rd_kafka_queue_destroy(queue); }
+  void operator()(rd_kafka_event_t* event) const { rd_kafka_event_destroy(event); }
+  void operator()(rd_kafka_message_t* message) const { rd_kafka_message_destroy(message); }
+  void operator()(rd_kafka_error_t* error) const { rd_kafka_error_destroy(error); }
+  void operator()(rd_kafka_topic_partition_list_t* list) const { rd_kafka_topic_partition_list_destroy(list); }
+  void operator()(rd_kafka_AdminOptions_t* options) const { rd_kafka_AdminOptions_destroy(options); }
+  void operator()(const rd_kafka_metadata_t* metadata) const { rd_kafka_metadata_destroy(metadata); }
+};
+template <typename T>
+using RdOwned = std::unique_ptr<T, RdDeleter>;
+
+// Converts a librdkafka error; `what` names the attempted action. An error from a broker keeps its Kafka code.
+absl::Status RdError(rd_kafka_resp_err_t error, absl::string_view what);
+
+using KafkaDefaults = std::vector<std::pair<std::string, std::string>>;
+
+struct KafkaTopic {
+  int32_t partitions = 0;
+  rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR;  // UNKNOWN_TOPIC_OR_PART: it doesn't exist
+};
+using KafkaTopics = std::map<std::string, KafkaTopic>;  // by name
+
+class KafkaClient {
+ public:
+  using Prepare = std::function<void(rd_kafka_conf_t*)>;
+
+  // `defaults`, with librdkafka's keys, apply unless the user's properties override them. `prepare` sets callbacks;
+  // their opaque pointer is this client, whose `owner` they may use. Nothing is sent yet.
+  static absl::StatusOr<std::unique_ptr<KafkaClient>> Create(const Context& context, const KafkaArgs& args,
+                                                             rd_kafka_type_t type, const KafkaDefaults& defaults,
+                                                             const Prepare& prepare = nullptr);
+  ~KafkaClient();
+  KafkaClient(const KafkaClient&) = delete;
+  KafkaClient& operator=(const KafkaClient&) = delete;
+
+  [[nodiscard]] rd_kafka_t* handle() const { return client_; }
+  void* owner = nullptr;
+
+  // Describes the named topics, or all topics. Tries to reach the cluster for `patience`, and reports the reason for a
+  // delay on the error stream.
+  absl::StatusOr<KafkaTopics> Topics(const std::optional<std::vector<std::string>>& names, absl::Duration timeout);
+
+  // Why the cluster can't be reached, as far as that is known: "can't reach localhost:9092: Connection refused".
+  [[nodiscard]] absl::Status Unreachable() const;
+
+ private:
+  explicit KafkaClient(const Context& context) : context_(context) {}
+  static void OnLog(const rd_kafka_t* client, int level, const char* facility, const char* text);
+  absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> Metadata(const std::optional<std::string>& topic,
+                                                              absl::Duration timeout);
+
+  const Context& context_;
+  std::string servers_;
+  rd_kafka_t* client_ = nullptr;
+  mutable std::mutex mutex_;
+  std::string trouble_;  // the latest connection error
+};
+
+// How long a command tries to reach a cluster by default.
+inline constexpr absl::Duration kKafkaPatience = absl::Seconds(15);
+
+}  // namespace quorate::cli
+
+#endif  // QUORATE_CLI_RECORDS_KAFKA_CLIENT_H_

@@ -1,0 +1,33 @@
+// File: cli/records/kafka_settings.h
+//
+// Users' client properties are written for the Java client. The client here is librdkafka, which names some of them
+// differently and has no use for others. This file translates them, so that existing property files keep working:
+//
+//   ToLibrdkafka({"max.request.size", "2000000", …})  →  {{"message.max.bytes", "2000000"}}
+//
+// Other keys are passed on unchanged: most are the same in both clients, and librdkafka's own keys work, too.
+//
+// Pure functions.
+#ifndef QUORATE_CLI_RECORDS_KAFKA_SETTINGS_H_
+#define QUORATE_CLI_RECORDS_KAFKA_SETTINGS_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "cli/common/client_properties.h"
+
+namespace quorate::cli {
+
+struct KafkaSetting {
+  std::string key = {};  // librdkafka's
+  std::string value = {};
+  std::string where = {};
+};
+
+// None for a property that only concerns Java. The error says what the value must be.
+absl::StatusOr<std::vector<KafkaSetting>> ToLibrdkafka(const ClientProperty& property);
+
+}  // namespace quorate::cli
+
+#endif  // QUORATE_CLI_RECORDS_KAFKA_SETTINGS_H_

@@ -1,0 +1,227 @@
+#include "cli/records/record_text.h"
+
+#include <array>
+#include <charconv>
+#include <cstring>
+#include <nlohmann/json.hpp>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "cli/common/bad_input.h"
+#include "quorate/status.h"
+#include "quorate/types.h"
+
+namespace quorate::cli {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+using Bytes = std::optional<absl::string_view>;
+
+constexpr std::array<std::pair<absl::string_view, Deserializer>, 10> kDeserializers = {{
+    {"String", Deserializer::kString},
+    {"ByteArray", Deserializer::kString},
+    {"Bytes", Deserializer::kString},
+    {"Short", Deserializer::kShort},
+    {"Integer", Deserializer::kInteger},
+    {"Long", Deserializer::kLong},
+    {"Float", Deserializer::kFloat},
+    {"Double", Deserializer::kDouble},
+    {"Boolean", Deserializer::kBoolean},
+    {"UUID", Deserializer::kUuid},
+}};
+
+// "org.apache.kafka.common.serialization.LongDeserializer", or its last words.
+absl::Status SetDeserializer(const ClientProperty& property, Deserializer* target) {
+  absl::string_view name = property.value;
+  const size_t dot = name.rfind('.');
+  if (dot != absl::string_view::npos) name.remove_prefix(dot + 1);
+  absl::ConsumeSuffix(&name, "Deserializer");
+  for (const auto& [known, deserializer] : kDeserializers) {
+    if (!absl::EqualsIgnoreCase(name, known)) continue;
+    *target = deserializer;
+    return absl::OkStatus();
+  }
+  return Bad(absl::StrCat(property.where, ": '", property.value, "' isn't a deserializer of Kafka's own; there are ",
+                          "String, ByteArray, Short, Integer, Long, Float, Double, Boolean and UUID"));
+}
+
+uint64_t BigEndian(absl::string_view bytes) {
+  uint64_t number = 0;
+  for (const char c : bytes) number = number << 8 | static_cast<uint8_t>(c);
+  return number;
+}
+
+template <typename Float, typename Bits>
+std::string FloatText(absl::string_view bytes) {
+  const Bits bits = static_cast<Bits>(BigEndian(bytes));
+  Float number;
+  std::memcpy(&number, &bits, sizeof(number));
+  // The shortest text that round-trips, as Java writes it except for exponents.
+  std::array<char, 64> text;
+  const auto end = std::to_chars(text.data(), text.data() + text.size(), number).ptr;
+  const absl::string_view digits(text.data(), static_cast<size_t>(end - text.data()));
+  return absl::StrCat(digits, digits.find_first_of(".en") == absl::string_view::npos ? ".0" : "");
+}
+
+// Formats `bytes` as the deserializer's type; nullopt if they aren't of that type.
+std::optional<std::string> Text(Deserializer deserializer, absl::string_view bytes) {
+  constexpr std::array<size_t, 8> kSizes = {0, 2, 4, 8, 4, 8, 1, 0};  // 0: any
+  const size_t size = kSizes[static_cast<size_t>(deserializer)];
+  if (size != 0 && bytes.size() != size) return std::nullopt;
+  switch (deserializer) {
+    case Deserializer::kShort:
+      return absl::StrCat(static_cast<int16_t>(BigEndian(bytes)));
+    case Deserializer::kInteger:
+      return absl::StrCat(static_cast<int32_t>(BigEndian(bytes)));
+    case Deserializer::kLong:
+      return absl::StrCat(static_cast<int64_t>(BigEndian(bytes)));
+    case Deserializer::kFloat:
+      return FloatText<float, uint32_t>(bytes);
+    case Deserializer::kDouble:
+      return FloatText<double, uint64_t>(bytes);
+    case Deserializer::kBoolean:
+      return bytes.front() == 0 ? "false" : "true";
+    case Deserializer::kUuid:  // written as text
+    case Deserializer::kString:
+      break;
+  }
+  return std::string(bytes);
+}
+
+absl::Status Misfit(const OutputRecord& record, absl::string_view what, size_t size) {
+  return Bad(absl::StrCat("the ", what, " of the record at offset ", record.offset, " of ", record.topic, "-",
+                          record.partition, " has ", size, " bytes, which its deserializer doesn't understand"));
+}
+
+void PutBytes(absl::string_view name, const std::optional<std::string>& bytes, Json* json) {
+  const std::string key(name);
+  if (!bytes) {
+    (*json)[key] = nullptr;
+    return;
+  }
+  try {
+    const std::string checked = Json(*bytes).dump();  // throws for invalid UTF-8
+    (*json)[key] = *bytes;
+  } catch (const Json::exception&) {
+    (*json)[key + "Base64"] = absl::Base64Escape(*bytes);
+  }
+}
+
+}  // namespace
+
+absl::Status RecordFormat::Set(const std::vector<ClientProperty>& properties) {
+  const std::array<std::pair<absl::string_view, bool*>, 7> switches = {{{"print.timestamp", &print_timestamp},
+                                                                        {"print.partition", &print_partition},
+                                                                        {"print.offset", &print_offset},
+                                                                        {"print.epoch", &print_epoch},
+                                                                        {"print.headers", &print_headers},
+                                                                        {"print.key", &print_key},
+                                                                        {"print.value", &print_value}}};
+  const std::array<std::pair<absl::string_view, std::string*>, 4> texts = {{{"key.separator", &key_separator},
+                                                                            {"line.separator", &line_separator},
+                                                                            {"headers.separator", &headers_separator},
+                                                                            {"null.literal", &null_literal}}};
+  const std::array<std::pair<absl::string_view, Deserializer*>, 3> deserializers = {
+      {{"key.deserializer", &key}, {"value.deserializer", &value}, {"headers.deserializer", &header}}};
+  for (const ClientProperty& property : properties) {
+    bool known = property.key == "print.delivery";  // of share groups
+    for (const auto& [name, target] : switches) {
+      if (property.key != name) continue;
+      known = true;
+      const std::string text = absl::AsciiStrToLower(absl::StripAsciiWhitespace(property.value));
+      if (text != "true" && text != "false") {
+        return Bad(absl::StrCat(property.where, ": ", name, " is '", property.value, "'; true and false are allowed"));
+      }
+      *target = text == "true";
+    }
+    for (const auto& [name, target] : texts) {
+      if (property.key != name) continue;
+      known = true;
+      *target = property.value;
+    }
+    for (const auto& [name, target] : deserializers) {
+      if (property.key != name) continue;
+      known = true;
+      if (absl::Status set = SetDeserializer(property, target); !set.ok()) return set;
+    }
+    if (!known) {
+      return Bad(absl::StrCat(property.where, ": '", property.key, "' isn't known; there are print.timestamp, ",
+                              "print.partition, print.offset, print.epoch, print.headers, print.key, print.value, "
+                              "key.separator, line.separator, headers.separator, null.literal, key.deserializer, "
+                              "value.deserializer and headers.deserializer"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status AppendRecord(const RecordFormat& format, const OutputRecord& record, std::string* out) {
+  std::string line;
+  const auto add = [&](absl::string_view text) { absl::StrAppend(&line, text, format.key_separator); };
+  const auto text_of = [&](Deserializer deserializer, const Bytes& bytes) {
+    return bytes ? Text(deserializer, *bytes) : std::optional<std::string>(format.null_literal);
+  };
+  if (format.print_timestamp) {
+    constexpr std::array<absl::string_view, 3> kNames = {"NO_TIMESTAMP", "CreateTime:", "LogAppendTime:"};
+    const absl::string_view name = kNames[static_cast<size_t>(record.time)];
+    add(record.time == OutputRecord::Time::kNone ? std::string(name) : absl::StrCat(name, record.timestamp));
+  }
+  if (format.print_partition) add(absl::StrCat("Partition:", record.partition));
+  if (format.print_offset) add(absl::StrCat("Offset:", record.offset));
+  if (format.print_epoch) add("Epoch:NOT_PRESENT");  // librdkafka 2.0 doesn't report it
+  if (format.print_headers) {
+    std::string headers;
+    for (const auto& [name, value] : record.headers) {
+      const std::optional<std::string> text = text_of(format.header, value);
+      if (!text) return Misfit(record, "header", value->size());
+      absl::StrAppend(&headers, headers.empty() ? "" : format.headers_separator, name, ":", *text);
+    }
+    add(record.headers.empty() ? "NO_HEADERS" : headers);
+  }
+  if (format.print_key) {
+    const std::optional<std::string> text = text_of(format.key, record.key);
+    if (!text) return Misfit(record, "key", record.key->size());
+    add(*text);
+  }
+  if (format.print_value) {
+    const std::optional<std::string> text = text_of(format.value, record.value);
+    if (!text) return Misfit(record, "value", record.value->size());
+    line += *text;
+  } else if (!line.empty()) {
+    line.resize(line.size() - format.key_separator.size());
+  } else {
+    return absl::OkStatus();
+  }
+  absl::StrAppend(out, line, format.line_separator);
+  return absl::OkStatus();
+}
+
+absl::Status AppendRecordAsJson(const RecordFormat& format, const OutputRecord& record, std::string* out) {
+  Json json{{"topic", std::string(record.topic)}, {"partition", record.partition}, {"offset", record.offset}};
+  if (record.time != OutputRecord::Time::kNone) {
+    json["timestamp"] = record.timestamp;
+    json["timestampType"] = record.time == OutputRecord::Time::kCreate ? "CreateTime" : "LogAppendTime";
+  }
+  Json headers = Json::array();
+  for (const auto& [name, value] : record.headers) {
+    Json header{{"key", std::string(name)}};
+    const auto text = value ? Text(format.header, *value) : std::nullopt;
+    if (value && !text) return Misfit(record, "header", value->size());
+    PutBytes("value", text, &header);
+    headers.push_back(std::move(header));
+  }
+  if (!headers.empty()) json["headers"] = std::move(headers);
+  const auto key = record.key ? Text(format.key, *record.key) : std::nullopt;
+  if (record.key && !key) return Misfit(record, "key", record.key->size());
+  const auto value = record.value ? Text(format.value, *record.value) : std::nullopt;
+  if (record.value && !value) return Misfit(record, "value", record.value->size());
+  PutBytes("key", key, &json);
+  PutBytes("value", value, &json);
+  absl::StrAppend(out, json.dump(-1, ' ', false, Json::error_handler_t::replace), "\n");
+  return absl::OkStatus();
+}
+
+}  // namespace quorate::cli

@@ -1,0 +1,68 @@
+// File: cli/records/record_text.h
+//
+// How console-consumer prints a record: as Kafka's DefaultMessageFormatter does, by the same properties
+// (--formatter-property), or as one line of JSON. The bytes of a value are printed as they are.
+//
+//   CreateTime:1797983934116 <tab> Partition:0 <tab> Offset:7 <tab> h1:v1,h2:v2 <tab> key <tab> value
+//
+// Pure functions.
+#ifndef QUORATE_CLI_RECORDS_RECORD_TEXT_H_
+#define QUORATE_CLI_RECORDS_RECORD_TEXT_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "cli/common/client_properties.h"
+
+namespace quorate::cli {
+
+// Points into the memory of the client.
+struct OutputRecord {
+  enum class Time { kNone, kCreate, kLogAppend };
+  absl::string_view topic = {};
+  int32_t partition = 0;
+  int64_t offset = 0;
+  Time time = Time::kNone;
+  int64_t timestamp = -1;
+  std::vector<std::pair<absl::string_view, std::optional<absl::string_view>>> headers = {};
+  std::optional<absl::string_view> key = {};
+  std::optional<absl::string_view> value = {};
+};
+
+// The Kafka deserializers whose output is printable.
+enum class Deserializer { kString, kShort, kInteger, kLong, kFloat, kDouble, kBoolean, kUuid };
+
+struct RecordFormat {
+  bool print_timestamp = false;
+  bool print_partition = false;
+  bool print_offset = false;
+  bool print_epoch = false;
+  bool print_headers = false;
+  bool print_key = false;
+  bool print_value = true;
+  std::string key_separator = "\t";
+  std::string line_separator = "\n";
+  std::string headers_separator = ",";
+  std::string null_literal = "null";
+  Deserializer key = Deserializer::kString;
+  Deserializer value = Deserializer::kString;
+  Deserializer header = Deserializer::kString;
+
+  // Later properties win.
+  absl::Status Set(const std::vector<ClientProperty>& properties);
+};
+
+// The error names the record whose bytes aren't what the deserializer expects; nothing is appended then.
+absl::Status AppendRecord(const RecordFormat& format, const OutputRecord& record, std::string* out);
+
+// One line of JSON with all fields. Bytes that aren't UTF-8 go into keyBase64 and valueBase64.
+absl::Status AppendRecordAsJson(const RecordFormat& format, const OutputRecord& record, std::string* out);
+
+}  // namespace quorate::cli
+
+#endif  // QUORATE_CLI_RECORDS_RECORD_TEXT_H_

@@ -1,0 +1,36 @@
+// A cluster's features in the terms of Kafka's storage tool: releases, levels, and the levels of a new cluster.
+//
+// quorate has one metadata.version, with all the rules that it knows, whichever release is named. Scripts do name
+// releases, so `format` accepts any of Kafka's, and prints the version that the cluster got.
+#ifndef QUORATE_CLI_STORAGE_RELEASE_VERSIONS_H_
+#define QUORATE_CLI_STORAGE_RELEASE_VERSIONS_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "cli/common/context.h"
+
+namespace quorate::cli {
+
+// Kafka's name of the level that a new cluster gets: "4.0-IV3".
+absl::string_view MetadataVersionName();
+
+// storage version-mapping: the levels of all features at a release; empty: at the newest one.
+int RunVersionMapping(const std::string& release, const Context& context);
+
+// storage feature-dependencies: of each "feature=level".
+int RunFeatureDependencies(const std::vector<std::string>& features, const Context& context);
+
+// The versions requested from `storage format`. Those without an effect cause a warning.
+struct WantedVersions {
+  std::string release;
+  std::vector<std::string> features;
+};
+// `dynamic`: the quorum's voters are in its log, and can be changed.
+absl::Status CheckWantedVersions(const WantedVersions& wanted, bool dynamic, const Context& context);
+
+}  // namespace quorate::cli
+
+#endif  // QUORATE_CLI_STORAGE_RELEASE_VERSIONS_H_
