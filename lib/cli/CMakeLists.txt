@@ -32,10 +32,10 @@ set_property(GLOBAL PROPERTY QUORATE_KAFKA_TOOLS
   kafka-server-start kafka-storage kafka-topics ${kafka_client_tools})
 
 add_library(quorate_cli STATIC
-  arguments.cc kafka_options.cc program.cc program_name.cc
+  program.cc program_name.cc
   admin/broker_api_versions_command.cc admin/brokers_command.cc admin/cluster_command.cc admin/configs_command.cc
   admin/configs_text.cc admin/leader_election_command.cc admin/log_dirs_command.cc admin/metadata_quorum_command.cc
-  admin/quorum_change.cc admin/quorum_text.cc admin/topic_creation.cc admin/topics_command.cc admin/topics_text.cc
+  admin/quorum_change.cc admin/quorum_text.cc admin/topics_command.cc admin/topics_text.cc
   common/client_properties.cc common/cluster_text.cc common/connection.cc common/context.cc common/output.cc
   common/partition_file.cc common/signals.cc common/text_input.cc
   records/partition_list.cc

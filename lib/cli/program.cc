@@ -2,22 +2,78 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/arguments.h"
-#include "cli/cluster_commands.h"
+#include "absl/strings/str_split.h"
 #include "cli/commands.h"
-#include "cli/kafka_options.h"
-#include "cli/log_dirs.h"
 #include "cli/program_name.h"
 
 namespace quorate::cli {
 
 namespace {
+
+struct MissingOptions {
+  absl::string_view command;
+  absl::string_view options;
+};
+
+// The options and tools of Kafka 4.4 that quorate lacks. A user who types one is told so, instead of getting a usage
+// error.
+constexpr MissingOptions kMissingOptions[] = {
+    {"quorate topics", "--delete-config --partition-size-limit-per-response --topic-id"},
+    {"quorate configs",
+     "--broker-logger --client --client-defaults --client-metrics --group --ip --ip-defaults --user --user-defaults"},
+    {"quorate consumer-groups", "--type --validate-regex"},
+    {"quorate console-consumer", "--enable-systest-events"},
+    {"quorate storage format", "--add-scram"},
+};
+
+constexpr absl::string_view kMissingTools =
+    "acls client-metrics consumer-perf-test delegation-tokens dump-log e2e-latency features groups "
+    "metadata-shell producer-perf-test reassign-partitions replica-verification share-groups streams-application-reset "
+    "streams-groups transactions verifiable-consumer verifiable-producer";
+
+bool Has(absl::string_view words, absl::string_view word) {
+  const std::vector<absl::string_view> all = absl::StrSplit(words, ' ');
+  return std::find(all.begin(), all.end(), word) != all.end();
+}
+
+bool IsMissingKafkaOption(absl::string_view command, absl::string_view option) {
+  return std::any_of(std::begin(kMissingOptions), std::end(kMissingOptions), [&](const MissingOptions& missing) {
+    return missing.command == command && Has(missing.options, option);
+  });
+}
+
+bool IsMissingKafkaTool(absl::string_view name) { return Has(kMissingTools, name); }
+
+bool Knows(const CLI::App* command, const std::string& option) {
+  for (; command != nullptr; command = command->get_parent()) {
+    if (command->get_option_no_throw(option) != nullptr) return true;
+  }
+  return false;
+}
+
+// Kafka's tools accept a long option with one dash, as in `-topic mail`. This gives such options their second dash.
+void CompleteDashes(const CLI::App& app, std::vector<std::string>* args) {
+  const CLI::App* command = &app;
+  for (std::string& arg : *args) {
+    if (arg == "--") return;
+    for (const CLI::App* below : command->get_subcommands([](const CLI::App*) { return true; })) {
+      if (below->get_name() == arg) {
+        command = below;
+        break;
+      }
+    }
+    // Short options, -t and -tvalue, stay as they are.
+    if (arg.size() < 3 || arg[0] != '-' || arg[1] == '-') continue;
+    if (Knows(command, absl::StrCat("-", arg.substr(0, arg.find('='))))) arg.insert(0, 1, '-');
+  }
+}
 
 constexpr char kFooter[] =
     "\nquorate COMMAND --help says more about each. Exit codes: 0 done, 1 failed, with the reason on stderr.\n"

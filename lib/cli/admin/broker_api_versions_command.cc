@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/cluster_commands.h"
+#include "cli/commands.h"
 #include "cli/common/connection.h"
 #include "cli/common/output.h"
 #include "quorate/broker_versions.h"

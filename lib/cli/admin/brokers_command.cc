@@ -11,7 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/cluster_commands.h"
+#include "cli/commands.h"
 #include "cli/common/connection.h"
 #include "cli/common/output.h"
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/cluster_commands.h"
+#include "cli/commands.h"
 #include "cli/common/checks.h"
 #include "cli/common/cluster_text.h"
 #include "cli/common/connection.h"

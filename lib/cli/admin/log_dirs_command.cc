@@ -12,10 +12,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "cli/common/bad_input.h"
+#include "cli/commands.h"
 #include "cli/common/connection.h"
+#include "cli/common/context.h"
 #include "cli/common/output.h"
-#include "cli/log_dirs.h"
 #include "quorate/inspection_client.h"
 
 namespace quorate::cli {

@@ -8,9 +8,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "cli/common/bad_input.h"
 #include "cli/common/checks.h"
 #include "cli/common/client_properties.h"
+#include "cli/common/context.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 

@@ -20,6 +20,7 @@
 #include "quorate/admin_client.h"
 #include "quorate/environment.h"
 #include "quorate/file_system.h"
+#include "quorate/status.h"
 
 namespace quorate::cli {
 
@@ -66,6 +67,11 @@ absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path)
 // A fresh random id: version 4, never a reserved one, and never with a leading '-', which a command line
 // would take for an option (as Kafka's random-uuid does).
 Uuid NewUuid(Random* random);
+
+// The error for an invalid argument or input file.
+inline absl::Status Bad(absl::string_view message) {
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, message);
+}
 
 }  // namespace quorate::cli
 

@@ -12,7 +12,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "cli/common/bad_input.h"
+#include "cli/common/context.h"
 #include "cli/common/text_input.h"
 #include "quorate/status.h"
 

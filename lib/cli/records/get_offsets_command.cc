@@ -15,7 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/admin/topics_text.h"
 #include "cli/commands.h"
-#include "cli/common/bad_input.h"
+#include "cli/common/context.h"
 #include "cli/common/output.h"
 #include "cli/records/kafka_admin.h"
 #include "cli/records/partition_list.h"

@@ -9,8 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/string_view.h"
-#include "cli/common/bad_input.h"
 #include "cli/common/connection.h"
+#include "cli/common/context.h"
 #include "cli/records/kafka_settings.h"
 #include "quorate/status.h"
 

@@ -6,7 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "cli/common/bad_input.h"
+#include "cli/common/context.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {

@@ -10,7 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "cli/common/bad_input.h"
+#include "cli/common/context.h"
 #include "quorate/status.h"
 #include "quorate/types.h"
 

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/common/bad_input.h"
+#include "cli/common/context.h"
 #include "cli/storage/storage_format.h"
 #include "quorate/limits.h"
 #include "quorate/metadata_directory.h"

@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "cli/common/bad_input.h"
+#include "cli/common/context.h"
 #include "quorate/metadata.h"
 
 namespace quorate::cli {

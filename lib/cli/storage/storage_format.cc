@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/common/bad_input.h"
+#include "cli/common/context.h"
 #include "cli/storage/controller_endpoints.h"
 #include "cli/storage/initial_controllers.h"
 #include "quorate/cluster_name.h"
