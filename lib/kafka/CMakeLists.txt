@@ -1,16 +1,16 @@
 # kafka: the Kafka protocol at work: connections, and one handler file per API.
 quorate_room(kafka
-  SOURCES client_connection.cc connection.cc replica_client.cc server.cc handlers/consumer_group_describe.cc
+  SOURCES connection.cc replica_client.cc server.cc handlers/consumer_group_describe.cc
           handlers/consumer_group_heartbeat.cc handlers/delete_groups.cc handlers/delete_records.cc
           handlers/describe_groups.cc handlers/errors.cc handlers/fetch.cc handlers/heartbeat.cc
           handlers/init_producer_id.cc handlers/join_group.cc handlers/leave_group.cc handlers/list_groups.cc
           handlers/list_offsets.cc handlers/listener_view.cc handlers/metadata.cc handlers/offset_commit.cc
           handlers/offset_delete.cc handlers/offset_fetch.cc handlers/offset_for_leader_epoch.cc handlers/produce.cc
           handlers/sync_group.cc
-  COLD_SOURCES api_versions.cc broker_versions.cc inspection_client.cc handlers/alter_configs.cc handlers/backend.cc
+  COLD_SOURCES api_versions.cc handlers/alter_configs.cc handlers/backend.cc
           handlers/coordinator_key.cc handlers/create_partitions.cc handlers/create_topics.cc handlers/delete_topics.cc
           handlers/describe_cluster.cc handlers/describe_configs.cc handlers/describe_log_dirs.cc
           handlers/describe_quorum.cc handlers/describe_topic_partitions.cc handlers/elect_leaders.cc
           handlers/find_coordinator.cc handlers/list_config_resources.cc handlers/list_reassignments.cc
           handlers/raft_voters.cc handlers/unregister_broker.cc handlers/update_features.cc
-  DEPENDS quorate::broker quorate::config quorate::io quorate::requests quorate::system quorate::wire)
+  DEPENDS quorate::broker quorate::client quorate::config quorate::io quorate::requests quorate::system quorate::wire)

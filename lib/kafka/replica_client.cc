@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
-#include "kafka/client_connection.h"
+#include "client/client_connection.h"
 #include "kafka/handlers.h"
 #include "quorate/status.h"
 #include "wire/messages/fetch.h"
@@ -17,6 +17,10 @@
 
 namespace quorate::kafka {
 namespace {
+
+using client::ClientCall;
+using client::ClientConnection;
+using client::ClientConnectionOptions;
 
 // The first versions that name topics by id, and that carry the leader epoch.
 constexpr int16_t kFetchOldest = 13;
@@ -129,7 +133,7 @@ void ClientImpl::Send(Key key, std::shared_ptr<const Request> request, int16_t o
   call.encode = [request = std::move(request)](const wire::RequestHeader& header) {
     return wire::EncodeRequestFrame(header, *request);
   };
-  call.done = [done = std::move(done)](absl::StatusOr<ClientCall::Answer> reply) mutable {
+  call.done = [done = std::move(done)](absl::StatusOr<ClientCall::Response> reply) mutable {
     if (!reply.ok()) return std::move(done)(reply.status());
     absl::StatusOr<Response> response = wire::Decode<Response>(reply->body, reply->version, reply->frame);
     if (!response.ok()) return std::move(done)(response.status());

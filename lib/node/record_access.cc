@@ -1,95 +1,265 @@
 #include "node/record_access.h"
 
-#include <algorithm>
 #include <utility>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "broker/coordinator/group_coordinators.h"
+#include "client/errors.h"
+#include "kafka/handlers/coordinator_key.h"
+#include "quorate/node.h"
 
 namespace quorate::node {
+namespace {
+
+// The versions in which this node's own broker handles requests.
+constexpr int16_t kLocalProduceVersion = 12;  // the last one that names topics
+constexpr int16_t kLocalFetchVersion = 12;    // likewise
+constexpr int16_t kLocalListOffsetsVersion = 9;
+constexpr int16_t kLocalInitProducerIdVersion = 4;
+constexpr int16_t kLocalOffsetsVersion = 10;
+
+// Adapts a client's callback to this node's broker.
+template <typename Response>
+auto FromThisBroker(client::LocalNode::Done<Response>* done) {
+  return [done = std::move(*done)](Response response) mutable { std::move(done)(std::move(response)); };
+}
+
+// Adapts it to the connections to other brokers. The records of a response own their bytes.
+template <typename Response>
+auto FromOtherBroker(client::LocalNode::Done<Response>* done) {
+  return [done = std::move(*done)](const absl::StatusOr<broker::Received<Response>>& received) mutable {
+    received.ok() ? std::move(done)(*received->response) : std::move(done)(received.status());
+  };
+}
+
+absl::Status NoCoordinator(absl::string_view text) {
+  return client::RecordError(wire::kCoordinatorNotAvailable, Outcome::kNotApplied, text);
+}
+
+}  // namespace
+
+// ---- Lifecycle -----------------------------------------------------------------------------------------
 
 void RecordAccess::Open(broker::Replicas* replicas, broker::ReplicaChannel* channel,
                         broker::ConsumerChannel* consumers) {
-  std::unique_lock<std::mutex> lock(mutex_);
-  changed_.wait(lock, [this] { return inside_ == 0; });
-  parts_.replicas = replicas;
-  parts_.channel = channel;
-  parts_.consumers = consumers;
+  const MutexLock lock(mutex_);
+  running_ = {running_.worker, replicas, channel, consumers};
 }
 
-void RecordAccess::Close(const absl::Status& why) {
-  std::vector<std::weak_ptr<User>> users;
+void RecordAccess::Close(const absl::Status& cause) {
+  std::vector<std::weak_ptr<Client>> clients;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    if (!why_.ok()) return;
-    why_ = why;
-    users.swap(users_);
+    const MutexLock lock(mutex_);
+    if (!close_cause_.ok()) return;
+    close_cause_ = cause;
+    clients.swap(clients_);
   }
-  for (const std::weak_ptr<User>& weak : users) {
-    if (const std::shared_ptr<User> user = weak.lock()) user->End(why);
+  for (const std::weak_ptr<Client>& weak : clients) {
+    if (const std::shared_ptr<Client> client = weak.lock()) client->Close(cause);
   }
   std::unique_ptr<Executor> worker;
   {
-    std::unique_lock<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     closed_ = true;
-    changed_.wait(lock, [this] { return inside_ == 0; });
+    while (users_ > 0) unused_.Wait(mutex_);
     worker = std::move(worker_);
   }
-  worker.reset();  // runs the posted tasks, whose Enter now fails
+  worker.reset();  // runs the posted tasks, which find the node stopped
 }
 
-absl::Status RecordAccess::Join(const std::shared_ptr<User>& user) {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  if (!why_.ok()) return why_;
-  std::erase_if(users_, [](const std::weak_ptr<User>& other) { return other.expired(); });
-  users_.push_back(user);
+absl::Status RecordAccess::Register(const std::shared_ptr<Client>& client) {
+  const MutexLock lock(mutex_);
+  if (!close_cause_.ok()) return close_cause_;
+  std::erase_if(clients_, [](const std::weak_ptr<Client>& other) { return other.expired(); });
+  clients_.push_back(client);
   // A node whose application neither produces nor consumes doesn't need this thread.
   if (worker_ == nullptr) {
     worker_ = parts_.executors->MakeSerial("quorate-records");
-    parts_.worker = worker_.get();
+    running_.worker = worker_.get();
   }
   return absl::OkStatus();
 }
 
 uint64_t RecordAccess::DrawSeed() {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  return why_.ok() ? parts_.random->Next() : 0;
+  const MutexLock lock(mutex_);
+  return close_cause_.ok() ? parts_.random->Next() : 0;
 }
 
-bool RecordAccess::Enter(absl::FunctionRef<void(const Parts&)> use) {
+bool RecordAccess::WithNode(absl::FunctionRef<void(const Running&)> use) {
+  Running running;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (closed_ || worker_ == nullptr) return false;
-    ++inside_;
+    ++users_;
+    running = running_;
   }
-  use(parts_);
-  const std::lock_guard<std::mutex> lock(mutex_);
-  if (--inside_ == 0) changed_.notify_all();
+  use(running);
+  const MutexLock lock(mutex_);
+  if (--users_ == 0) unused_.NotifyAll();
   return true;
 }
 
+// ---- Time and threads ----------------------------------------------------------------------------------
+
+std::optional<client::NodeView> RecordAccess::View() {
+  std::optional<client::NodeView> view;
+  WithNode([&](const Running& node) {
+    view = client::NodeView{parts_.clock->Now(), parts_.clock->WallNow(), parts_.image(), node.replicas != nullptr};
+  });
+  return view;
+}
+
+std::optional<Instant> RecordAccess::Now() {
+  std::optional<Instant> now;
+  WithNode([&](const Running&) { now = parts_.clock->Now(); });
+  return now;
+}
+
 void RecordAccess::Post(Task task) {
-  Enter([&](const Parts& node) { node.worker->Post(std::move(task)); });
+  WithNode([&](const Running& node) { node.worker->Post(std::move(task)); });
 }
 
 void RecordAccess::PostAt(Instant when, Task task) {
-  Enter([&](const Parts& node) { node.worker->PostAt(when, std::move(task)); });
+  WithNode([&](const Running& node) { node.worker->PostAt(when, std::move(task)); });
 }
 
 void RecordAccess::PostAfter(absl::Duration delay, Task task) {
-  Enter([&](const Parts& node) { node.worker->PostAt(node.clock->Now() + delay, std::move(task)); });
+  WithNode([&](const Running& node) { node.worker->PostAt(parts_.clock->Now() + delay, std::move(task)); });
 }
 
-void RecordAccess::CallHost(Task call) {
-  if (Enter([&](const Parts& node) { node.run_on_apply(std::move(call)); })) return;
-  std::move(call)();
+void RecordAccess::CallApplication(Task call) {
+  if (!WithNode([&](const Running&) { parts_.run_on_apply(std::move(call)); })) std::move(call)();
 }
 
-void RecordAccess::ReportException(const absl::Status& status) {
-  Enter([&](const Parts& node) { node.on_exception(status); });
-}
-
-bool RecordAccess::IsInHost() {
+bool RecordAccess::IsInApplication() {
   bool inside = false;
-  Enter([&](const Parts& node) { inside = node.is_in_host(); });
+  WithNode([&](const Running&) { inside = parts_.is_in_host(); });
   return inside;
 }
 
+void RecordAccess::ReportException(const absl::Status& status) {
+  WithNode([&](const Running&) { parts_.on_exception(status); });
+}
+
+// ---- Requests ------------------------------------------------------------------------------------------
+
+template <typename Response>
+void RecordAccess::WithBroker(Done<Response>* done, absl::FunctionRef<void(const Running&)> use) {
+  const bool runs = WithNode([&](const Running& node) {
+    if (node.replicas != nullptr) return use(node);
+    std::move (*done)(MakeError(Reason::kUnreachable, Outcome::kNotApplied, "this broker hasn't started yet"));
+  });
+  if (!runs) std::move (*done)(client::NodeStopped());
+}
+
+void RecordAccess::CreateTopic(std::string name, absl::AnyInvocable<void(absl::Status) &&> done) {
+  const bool runs = WithNode([&](const Running&) { parts_.create_topic(std::move(name), std::move(done)); });
+  if (!runs) std::move(done)(client::NodeStopped());
+}
+
+void RecordAccess::InitProducerId(wire::InitProducerIdRequest request, Done<wire::InitProducerIdResponse> done) {
+  WithBroker(&done, [&](const Running& node) {
+    node.replicas->InitProducerId({}, kLocalInitProducerIdVersion, std::move(request), FromThisBroker(&done));
+  });
+}
+
+void RecordAccess::Produce(NodeId broker, wire::ProduceRequest request, std::shared_ptr<const void> records,
+                           Instant deadline, Done<wire::ProduceResponse> done) {
+  WithBroker(&done, [&](const Running& node) {
+    if (broker == parts_.self) {
+      CallContext context;
+      context.deadline = deadline;
+      context.listener = parts_.listener;
+      return node.replicas->Produce(context, kLocalProduceVersion, std::move(request), std::move(records),
+                                    FromThisBroker(&done));
+    }
+    if (request.acks == 0) request.acks = 1;  // with acks=0 no response would complete the call
+    const absl::Duration timeout = absl::Milliseconds(request.timeout_ms) + client::kResponseGrace;
+    using RequestAndRecords = std::pair<wire::ProduceRequest, std::shared_ptr<const void>>;
+    const auto sent = std::make_shared<const RequestAndRecords>(std::move(request), std::move(records));
+    node.channel->Produce(broker, {sent, &sent->first}, timeout, FromOtherBroker(&done));
+  });
+}
+
+void RecordAccess::Fetch(NodeId broker, wire::FetchRequest request, Done<wire::FetchResponse> done) {
+  WithBroker(&done, [&](const Running& node) {
+    if (broker == parts_.self) {
+      return node.replicas->Fetch({}, kLocalFetchVersion, std::move(request), FromThisBroker(&done));
+    }
+    const absl::Duration timeout = absl::Milliseconds(request.max_wait_ms) + client::kResponseGrace;
+    node.consumers->Read(broker, std::make_shared<const wire::FetchRequest>(std::move(request)), timeout,
+                         FromOtherBroker(&done));
+  });
+}
+
+void RecordAccess::ListOffsets(NodeId broker, wire::ListOffsetsRequest request, Done<wire::ListOffsetsResponse> done) {
+  WithBroker(&done, [&](const Running& node) {
+    if (broker == parts_.self) {
+      return node.replicas->ListOffsets({}, kLocalListOffsetsVersion, std::move(request), FromThisBroker(&done));
+    }
+    const absl::Duration timeout = absl::Milliseconds(request.timeout_ms);
+    node.channel->ListOffsets(broker, std::make_shared<const wire::ListOffsetsRequest>(std::move(request)), timeout,
+                              FromOtherBroker(&done));
+  });
+}
+
+// The coordinator is the leader of the group's partition of __consumer_offsets (K-M7).
+template <typename Request, typename Response>
+void RecordAccess::RouteToCoordinator(const std::string& group, const Request& request, Done<Response>* done,
+                                      absl::FunctionRef<void(broker::ConsumerChannel*, NodeId)> send) {
+  const bool runs = WithNode([&](const Running& node) {
+    const MetadataImagePtr image = parts_.image();
+    if (node.replicas == nullptr || node.replicas->groups() == nullptr || image->broker_count() == 0) {
+      return std::move(*done)(NoCoordinator("this broker hasn't joined its cluster yet"));
+    }
+    const std::optional<TopicInfo> topic = image->FindTopic(broker::kGroupsTopic);
+    if (!topic.has_value()) {
+      // The client retries whatever the outcome: another broker may have been faster, or this one may soon learn of
+      // the topic.
+      return parts_.create_groups_topic([done = std::move(*done)]() mutable {
+        std::move(done)(NoCoordinator(absl::StrCat(broker::kGroupsTopic, " couldn't be created")));
+      });
+    }
+    const int32_t partition = kafka::CoordinatorPartition(group, topic->partition_count);
+    const std::optional<PartitionInfo> info = image->FindPartition(topic->id, partition);
+    if (!info.has_value() || info->leader == kNoNode) {
+      return std::move(*done)(NoCoordinator("the group has no coordinator at the moment"));
+    }
+    if (info->leader != parts_.self) return send(node.consumers, info->leader);
+    node.replicas->groups()->Handle(partition, {kLocalOffsetsVersion, "", "/in-process"}, request,
+                                    [done = std::move(*done)](groups::Response response) mutable {
+                                      std::move(done)(std::get<Response>(std::move(response)));
+                                    });
+  });
+  if (!runs) std::move (*done)(client::NodeStopped());
+}
+
+void RecordAccess::ToCoordinator(std::shared_ptr<const wire::OffsetCommitRequest> request, absl::Duration timeout,
+                                 Done<wire::OffsetCommitResponse> done) {
+  RouteToCoordinator(request->group_id, *request, &done, [&](broker::ConsumerChannel* channel, NodeId coordinator) {
+    channel->Commit(coordinator, request, timeout, FromOtherBroker(&done));
+  });
+}
+
+void RecordAccess::ToCoordinator(std::shared_ptr<const wire::OffsetFetchRequest> request, absl::Duration timeout,
+                                 Done<wire::OffsetFetchResponse> done) {
+  const std::string& group = request->groups.front().group_id;
+  RouteToCoordinator(group, *request, &done, [&](broker::ConsumerChannel* channel, NodeId coordinator) {
+    channel->Committed(coordinator, request, timeout, FromOtherBroker(&done));
+  });
+}
+
 }  // namespace quorate::node
+
+namespace quorate {
+
+absl::StatusOr<std::unique_ptr<Producer>> Producer::Create(Node* node, ProducerOptions options) {
+  return client::NewProducer(node->record_access(), options);
+}
+
+absl::StatusOr<std::unique_ptr<Consumer>> Consumer::Create(Node* node, ConsumerOptions options) {
+  return client::NewConsumer(node->record_access(), options);
+}
+
+}  // namespace quorate

@@ -1,36 +1,31 @@
 // File: node/record_access.h
 //
-// The access of in-process producers and consumers to their node. The application may keep them longer than the node,
-// so they hold this object instead of the node, and use the node's parts only while those are certainly alive.
-//
-//   access->Enter([&](const RecordAccess::Parts& node) { node.replicas->Fetch(…); });   // false: the node has ended
-//
-// When it stops, the node calls Close. All users fail their pending calls, whose callbacks still run on the thread for
-// application code. After that, Enter fails.
+// Connects in-process producers and consumers to their node: the implementation of client::LocalNode. The application
+// may keep them longer than the node, so they hold this object, which uses the node's parts only until Close.
 //
 // Thread-safe.
 #ifndef QUORATE_NODE_RECORD_ACCESS_H_
 #define QUORATE_NODE_RECORD_ACCESS_H_
 
-#include <condition_variable>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "base/mutex.h"
 #include "broker/replicas.h"
 #include "broker/replication/consumer_channel.h"
 #include "broker/replication/replica_channel.h"
+#include "client/local_node.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
 
 namespace quorate::node {
 
-class RecordAccess {
+class RecordAccess final : public client::LocalNode {
  public:
   // Pointers are the node's.
   struct Parts {
@@ -47,58 +42,71 @@ class RecordAccess {
     std::function<void(absl::Status)> on_exception;
     // Auto-creates a topic, as for a Kafka client that names a missing one. Null: auto-creation is disabled.
     std::function<void(std::string topic, absl::AnyInvocable<void(absl::Status) &&> done)> create_topic;
-
     // Creates the offsets topic, and calls back when the attempt has ended, whatever its outcome.
     std::function<void(Task done)> create_groups_topic;
-
-    // ---- Null before Open ----
-    broker::Replicas* replicas = nullptr;
-    broker::ReplicaChannel* channel = nullptr;
-    broker::ConsumerChannel* consumers = nullptr;
-    // For work that neither the application's thread nor the journal's should do, and for timers.
-    Executor* worker = nullptr;  // never null
-  };
-
-  // A producer or a consumer.
-  class User {
-   public:
-    virtual ~User() = default;
-    // Fails all pending and later calls with `why`.
-    virtual void End(const absl::Status& why) = 0;
   };
 
   explicit RecordAccess(Parts parts) : parts_(std::move(parts)) {}
 
-  // ---- For the node ----
+  // Call it once the node has opened its partitions.
   void Open(broker::Replicas* replicas, broker::ReplicaChannel* channel, broker::ConsumerChannel* consumers);
-  // Returns when no thread is inside Enter. Only the first call acts.
-  void Close(const absl::Status& why);
+  // Closes all clients, whose callbacks still run on the thread for application code. Returns when no thread uses the
+  // node's parts. Only the first call acts.
+  void Close(const absl::Status& cause);
 
-  // ---- For producers and consumers ----
-  // Fails if the node has ended; `user` is then never called.
-  absl::Status Join(const std::shared_ptr<User>& user);
-  // A seed for the user's own random generator; 0 once the node has ended.
-  uint64_t DrawSeed();
-  // Runs `use` while the parts are certainly alive. It must not block, or call the application.
-  bool Enter(absl::FunctionRef<void(const Parts&)> use);
-  // Each runs the task on the worker, soon or at a given time. It never runs if the node ends first.
-  void Post(Task task);
-  void PostAt(Instant when, Task task);
-  void PostAfter(absl::Duration delay, Task task);
-  // Runs application code on its thread, or in place once the node has ended.
-  void CallHost(Task call);
-  void ReportException(const absl::Status& status);
-  [[nodiscard]] bool IsInHost();
+  absl::Status Register(const std::shared_ptr<Client>& client) override;
+  uint64_t DrawSeed() override;
+  [[nodiscard]] NodeId id() const override { return parts_.self; }
+  [[nodiscard]] bool auto_creates_topics() const override { return parts_.create_topic != nullptr; }
+  std::optional<client::NodeView> View() override;
+  std::optional<Instant> Now() override;
+
+  void Post(Task task) override;
+  void PostAt(Instant when, Task task) override;
+  void PostAfter(absl::Duration delay, Task task) override;
+  void CallApplication(Task call) override;
+  [[nodiscard]] bool IsInApplication() override;
+  void ReportException(const absl::Status& status) override;
+
+  void CreateTopic(std::string name, absl::AnyInvocable<void(absl::Status) &&> done) override;
+  void InitProducerId(wire::InitProducerIdRequest request, Done<wire::InitProducerIdResponse> done) override;
+  void Produce(NodeId broker, wire::ProduceRequest request, std::shared_ptr<const void> records, Instant deadline,
+               Done<wire::ProduceResponse> done) override;
+  void Fetch(NodeId broker, wire::FetchRequest request, Done<wire::FetchResponse> done) override;
+  void ListOffsets(NodeId broker, wire::ListOffsetsRequest request, Done<wire::ListOffsetsResponse> done) override;
+  void ToCoordinator(std::shared_ptr<const wire::OffsetCommitRequest> request, absl::Duration timeout,
+                     Done<wire::OffsetCommitResponse> done) override;
+  void ToCoordinator(std::shared_ptr<const wire::OffsetFetchRequest> request, absl::Duration timeout,
+                     Done<wire::OffsetFetchResponse> done) override;
 
  private:
-  std::mutex mutex_;                 // guards what follows
-  std::condition_variable changed_;  // signals changes of inside_
-  Parts parts_;                      // changes only while no thread is inside Enter
-  std::unique_ptr<Executor> worker_;
-  std::vector<std::weak_ptr<User>> users_;
-  absl::Status why_;  // why the node is ending; OK until then
-  bool closed_ = false;
-  int inside_ = 0;
+  // The parts that the node provides after this object is made.
+  struct Running {
+    Executor* worker = nullptr;            // set by the first Register
+    broker::Replicas* replicas = nullptr;  // these three are set by Open
+    broker::ReplicaChannel* channel = nullptr;
+    broker::ConsumerChannel* consumers = nullptr;
+  };
+
+  // Runs `use` while the parts are certainly alive, or returns false. `use` must not block, or call the application.
+  bool WithNode(absl::FunctionRef<void(const Running&)> use) QUORATE_EXCLUDES(mutex_);
+  // The same for a request, which is failed if the broker doesn't run.
+  template <typename Response>
+  void WithBroker(Done<Response>* done, absl::FunctionRef<void(const Running&)> use);
+  // Handles the request if this broker is the group's coordinator, and else passes the coordinator to `send`.
+  template <typename Request, typename Response>
+  void RouteToCoordinator(const std::string& group, const Request& request, Done<Response>* done,
+                          absl::FunctionRef<void(broker::ConsumerChannel*, NodeId)> send);
+
+  const Parts parts_;
+  Mutex mutex_;
+  CondVar unused_;  // signalled when users_ reaches 0
+  Running running_ QUORATE_GUARDED_BY(mutex_);
+  std::unique_ptr<Executor> worker_ QUORATE_GUARDED_BY(mutex_);
+  std::vector<std::weak_ptr<Client>> clients_ QUORATE_GUARDED_BY(mutex_);
+  absl::Status close_cause_ QUORATE_GUARDED_BY(mutex_);  // OK until Close begins
+  bool closed_ QUORATE_GUARDED_BY(mutex_) = false;       // set once the clients are closed
+  int users_ QUORATE_GUARDED_BY(mutex_) = 0;             // threads inside WithNode
 };
 
 }  // namespace quorate::node

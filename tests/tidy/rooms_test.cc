@@ -13,9 +13,10 @@ namespace quorate::tidy {
 namespace {
 
 // From the ground up. A room may include headers of those before it, and of itself.
-const std::vector<std::string> kRooms = {
-    "base",     "wire",       "raft",    "storage",   "net",    "transport", "quorum",   "service", "testing", "config",
-    "metadata", "controller", "journal", "partition", "groups", "broker",    "requests", "kafka",   "node",    "cli"};
+const std::vector<std::string> kRooms = {"base",    "wire",      "raft",    "storage", "net",      "transport",
+                                         "quorum",  "service",   "testing", "config",  "metadata", "controller",
+                                         "journal", "partition", "groups",  "broker",  "requests", "client",
+                                         "kafka",   "node",      "cli"};
 
 // What a room may not know although it lies below it.
 const std::map<std::string, std::set<std::string>> kStrangers = {
@@ -36,11 +37,12 @@ const std::map<std::string, std::set<std::string>> kStrangers = {
     {"broker", {"raft", "storage", "net", "transport", "quorum", "service", "testing", "controller"}},
     {"config", {"raft", "storage", "net", "transport", "quorum", "service", "testing"}},
     {"requests", {"raft", "storage", "net", "testing", "journal", "partition", "groups", "broker"}},
+    {"client", {"raft", "storage", "service", "testing", "journal", "partition", "groups", "broker"}},
     {"kafka", {"raft", "storage", "transport", "quorum", "service", "testing", "journal", "partition"}},
     // The program is built from the public headers alone.
-    {"cli",
-     {"base", "wire", "raft", "storage", "net", "transport", "quorum", "service", "testing", "metadata", "controller",
-      "journal", "partition", "groups", "broker", "config", "requests", "kafka", "node"}},
+    {"cli", {"base",    "wire",    "raft",     "storage",    "net",     "transport", "quorum",
+             "service", "testing", "metadata", "controller", "journal", "partition", "groups",
+             "broker",  "config",  "requests", "client",     "kafka",   "node"}},
 };
 
 int Height(const std::string& room) {

@@ -1,4 +1,4 @@
-// File: kafka/client_connection.h
+// File: client/client_connection.h
 //
 // An outgoing connection to another broker. It connects at the first call, negotiates API versions, and then pipelines
 // calls. Responses arrive in the order of the calls.
@@ -9,8 +9,8 @@
 //
 // Thread-safe. The calling thread writes the request. `done` runs exactly once, mostly on the I/O thread, never with a
 // lock held.
-#ifndef QUORATE_KAFKA_CLIENT_CONNECTION_H_
-#define QUORATE_KAFKA_CLIENT_CONNECTION_H_
+#ifndef QUORATE_CLIENT_CLIENT_CONNECTION_H_
+#define QUORATE_CLIENT_CLIENT_CONNECTION_H_
 
 #include <cstdint>
 #include <functional>
@@ -28,7 +28,7 @@
 #include "quorate/types.h"
 #include "wire/frame.h"
 
-namespace quorate::kafka {
+namespace quorate::client {
 
 struct ClientConnectionOptions {
   // Returns the broker's current endpoint, or nullopt if it is unknown. Thread-safe; called before each attempt.
@@ -49,12 +49,12 @@ struct ClientCall {
   // Encodes the whole frame, in the version that the header names. Runs once, unless the call fails first.
   absl::AnyInvocable<std::vector<BufferSlice>(const wire::RequestHeader&) &&> encode;
 
-  struct Answer {
+  struct Response {
     int16_t version = 0;
     std::shared_ptr<const void> frame;  // owns `body`
     absl::string_view body;
   };
-  absl::AnyInvocable<void(absl::StatusOr<Answer>) &&> done;
+  absl::AnyInvocable<void(absl::StatusOr<Response>) &&> done;
 };
 
 class ClientConnection {
@@ -71,6 +71,6 @@ class ClientConnection {
   virtual void Stop() = 0;
 };
 
-}  // namespace quorate::kafka
+}  // namespace quorate::client
 
-#endif  // QUORATE_KAFKA_CLIENT_CONNECTION_H_
+#endif  // QUORATE_CLIENT_CLIENT_CONNECTION_H_

@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "kafka/client_connection.h"
+#include "client/client_connection.h"
 #include "net/io_threads.h"
 #include "quorate/status.h"
 #include "wire/api.h"
@@ -38,18 +38,19 @@ constexpr int16_t kApiVersionsOldest = 0;
 template <typename Response, typename Request>
 absl::StatusOr<Response> Send(net::IoThread* thread, const Endpoint& server, Request request, int16_t oldest,
                               absl::Duration timeout) {
-  kafka::ClientConnectionOptions options;
+  client::ClientConnectionOptions options;
   options.locate = [server] { return server; };
   options.client_id = "quorate";
   options.connect_timeout = timeout;
-  const std::shared_ptr<kafka::ClientConnection> connection = kafka::ClientConnection::Make(thread, std::move(options));
+  const std::shared_ptr<client::ClientConnection> connection =
+      client::ClientConnection::Make(thread, std::move(options));
   std::promise<absl::StatusOr<Response>> responded;
-  kafka::ClientCall call;
+  client::ClientCall call;
   call.api = &wire::ApiOf(Request::kKey);
   call.oldest = oldest;
   call.timeout = timeout;
   call.encode = [&request](const wire::RequestHeader& header) { return wire::EncodeRequestFrame(header, request); };
-  call.done = [&responded](absl::StatusOr<kafka::ClientCall::Answer> reply) {
+  call.done = [&responded](absl::StatusOr<client::ClientCall::Response> reply) {
     if (!reply.ok()) return responded.set_value(reply.status());
     responded.set_value(wire::Decode<Response>(reply->body, reply->version));
   };

@@ -11,7 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "kafka/client_connection.h"
+#include "client/client_connection.h"
 #include "net/io_threads.h"
 #include "net/monotonic.h"
 #include "quorate/status.h"
@@ -24,8 +24,8 @@
 namespace quorate {
 namespace {
 
-using kafka::ClientCall;
-using kafka::ClientConnection;
+using client::ClientCall;
+using client::ClientConnection;
 
 constexpr int8_t kControllers = 2;  // EndpointType of DescribeCluster
 
@@ -201,7 +201,7 @@ class Inspector final : public InspectionClient {
     call.encode = [request = std::move(request)](const wire::RequestHeader& header) {
       return wire::EncodeRequestFrame(header, request);
     };
-    call.done = [responded](absl::StatusOr<ClientCall::Answer> bytes) {
+    call.done = [responded](absl::StatusOr<ClientCall::Response> bytes) {
       responded->set_value(bytes.ok() ? wire::Decode<Response>(bytes->body, bytes->version, bytes->frame)
                                       : absl::StatusOr<Response>(bytes.status()));
     };
@@ -213,7 +213,7 @@ class Inspector final : public InspectionClient {
     const std::lock_guard<std::mutex> lock(mutex_);
     std::shared_ptr<ClientConnection>& connection = connections_[server.Address()];
     if (connection == nullptr) {
-      kafka::ClientConnectionOptions options;
+      client::ClientConnectionOptions options;
       options.locate = [server] { return server; };
       options.client_id = "quorate-inspection";
       options.connect_timeout = std::min(options.connect_timeout * 2, options_.timeout);

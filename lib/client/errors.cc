@@ -1,13 +1,12 @@
-#include "node/record_errors.h"
+#include "client/errors.h"
 
 #include "absl/strings/str_cat.h"
-#include "wire/errors.h"
 
-namespace quorate::node {
+namespace quorate::client {
 namespace {
 
-Reason ReasonFor(wire::ErrorCode kafka_error) {
-  switch (kafka_error) {
+Reason ReasonFor(wire::ErrorCode error) {
+  switch (error) {
     case wire::kMessageTooLarge:
     case wire::kRecordListTooLarge:
       return Reason::kTooLarge;
@@ -31,12 +30,18 @@ Reason ReasonFor(wire::ErrorCode kafka_error) {
 
 }  // namespace
 
-absl::Status RecordError(wire::ErrorCode kafka_error, Outcome outcome, absl::string_view text) {
+absl::Status RecordError(wire::ErrorCode error, Outcome outcome, absl::string_view text) {
   StatusDetail detail;
-  detail.reason = ReasonFor(kafka_error);
+  detail.reason = ReasonFor(error);
   detail.outcome = outcome;
-  detail.kafka_error = kafka_error;
-  return MakeError(detail, absl::StrCat(text, " (Kafka's error ", kafka_error, ")"));
+  detail.kafka_error = error;
+  return MakeError(detail, absl::StrCat(text, " (", KafkaErrorName(error), ")"));
 }
 
-}  // namespace quorate::node
+absl::Status NodeStopped() { return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node was shut down"); }
+
+absl::Status NoBroker() {
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "the node is no broker (process.roles)");
+}
+
+}  // namespace quorate::client

@@ -1,4 +1,4 @@
-#include "kafka/client_connection.h"
+#include "client/client_connection.h"
 
 #include <algorithm>
 #include <condition_variable>
@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/backoff.h"
 #include "base/invariant.h"
 #include "net/dial.h"
 #include "net/frame_stream.h"
@@ -15,7 +16,7 @@
 #include "quorate/status.h"
 #include "wire/messages/api_versions.h"
 
-namespace quorate::kafka {
+namespace quorate::client {
 namespace {
 
 constexpr size_t kWaitingCallsMax = 1024;
@@ -36,7 +37,7 @@ class ConnectionImpl final : public ClientConnection,
                              public std::enable_shared_from_this<ConnectionImpl> {
  public:
   ConnectionImpl(net::IoThread* thread, ClientConnectionOptions options)
-      : thread_(thread), options_(std::move(options)) {}
+      : thread_(thread), options_(std::move(options)), backoff_(options_.backoff_min, options_.backoff_max) {}
 
   void Call(ClientCall call) override;
   void Connect(absl::Duration after) override;
@@ -86,7 +87,7 @@ class ConnectionImpl final : public ClientConnection,
   Calls waiting_;                    // for the connection
   Calls in_flight_;                  // in the order of their responses
   int32_t last_correlation_id_ = 0;
-  int failures_ = 0;
+  Backoff backoff_;
   Instant stands_since_;
   bool lost_ = false;  // an established connection broke, and the cause isn't known yet
   Instant lost_at_;
@@ -165,7 +166,7 @@ bool ConnectionImpl::OnFrame(net::Frame frame, net::BudgetShare) {
     }
   }
   if (responded.call.api == nullptr) return OnApiVersions(frame.bytes);
-  std::move(responded.call.done)(ClientCall::Answer{responded.version, std::move(frame.owner), response->body});
+  std::move(responded.call.done)(ClientCall::Response{responded.version, std::move(frame.owner), response->body});
   return true;
 }
 
@@ -177,7 +178,7 @@ void ConnectionImpl::Connect(absl::Duration after) {
     if (self->stopped_ || self->state_ == State::kReady) return;
     if (self->gone_ && !std::exchange(self->lost_, true)) self->lost_at_ = net::MonotonicNow();
     // The caller has a reason to look now, so the backoff of earlier failures ends.
-    self->failures_ = 0;
+    self->backoff_.Reset();
     self->next_attempt_ = Instant();
     if (self->state_ == State::kIdle || self->thread_->Cancel(self->attempt_timer_)) self->ConnectLocked();
   });
@@ -200,10 +201,7 @@ void ConnectionImpl::ConnectLocked() {
   }
 }
 
-void ConnectionImpl::BackOffLocked() {
-  const absl::Duration backoff = options_.backoff_min * (1 << std::min(failures_++, 16));
-  next_attempt_ = net::MonotonicNow() + std::min(backoff, options_.backoff_max);
-}
+void ConnectionImpl::BackOffLocked() { next_attempt_ = net::MonotonicNow() + backoff_.Next(); }
 
 void ConnectionImpl::Attempt() {
   {
@@ -311,7 +309,7 @@ void ConnectionImpl::OnClosed(absl::Status why) {
       if (net::MonotonicNow() - stands_since_ < kShortLifetime) {
         BackOffLocked();
       } else {
-        failures_ = 0;
+        backoff_.Reset();
       }
       if (!stopped_) ConnectLocked();
     }
@@ -393,4 +391,4 @@ std::shared_ptr<ClientConnection> ClientConnection::Make(net::IoThread* thread, 
   return std::make_shared<ConnectionImpl>(thread, std::move(options));
 }
 
-}  // namespace quorate::kafka
+}  // namespace quorate::client

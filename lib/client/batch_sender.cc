@@ -1,0 +1,436 @@
+#include "client/batch_sender.h"
+
+#include <algorithm>
+#include <deque>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "base/backoff.h"
+#include "base/retry.h"
+#include "client/errors.h"
+#include "quorate/status.h"
+#include "wire/compression.h"
+#include "wire/errors.h"
+#include "wire/record_batch.h"
+#include "wire/records.h"
+
+namespace quorate::client {
+
+// The identity under which a producer writes to a partition (KIP-98). Without an id: not idempotent.
+struct ProducerStamp {
+  int64_t id = -1;
+  int16_t epoch = -1;
+  int32_t sequence = -1;  // of the next record
+};
+
+// Records of one partition that are sent together: encoded as they come, compressed once, and sent as often as needed.
+// The broker keeps the buffer that it is given, since it stores a batch in place, so each retry gets a copy.
+class OutgoingBatch {
+ public:
+  OutgoingBatch(wire::Compression compression, Instant deadline)
+      : compression_(compression), deadline_(deadline), builder_({.compression = compression}) {}
+
+  // `bytes`: the record's charge against the producer's memory limit.
+  void Add(const wire::NewRecord& record, size_t bytes, Producer::Done done) {
+    builder_.Add(record);
+    bytes_ += bytes;
+    done_.push_back(std::move(done));
+    sizes_.push_back(bytes);
+  }
+
+  [[nodiscard]] int32_t count() const { return static_cast<int32_t>(done_.size()); }
+  [[nodiscard]] size_t size() const { return encoded_ == nullptr ? builder_.size() : size_; }  // before compression
+  [[nodiscard]] size_t bytes() const { return bytes_; }
+  [[nodiscard]] Instant deadline() const { return deadline_; }  // of its oldest record
+  [[nodiscard]] Outcome outcome() const { return may_be_stored ? Outcome::kUnknown : Outcome::kNotApplied; }
+
+  // The encoded batch for one attempt. Nothing can be added afterwards.
+  std::shared_ptr<std::string> Encode(const ProducerStamp& stamp);
+  // The same records in batches of about `size` bytes, at least two if there are two records. This batch can't be used
+  // afterwards.
+  std::vector<std::shared_ptr<OutgoingBatch>> Split(size_t size);
+  // The records' callbacks, in their order.
+  std::vector<Producer::Done>& callbacks() { return done_; }
+
+  int attempts = 0;
+  Backoff backoff{absl::Milliseconds(5), absl::Milliseconds(100)};  // up to Kafka's retry.backoff.ms
+  bool may_be_stored = false;                                       // by one of the attempts
+
+ private:
+  const wire::Compression compression_;
+  const Instant deadline_;
+  wire::BatchBuilder builder_;
+  size_t bytes_ = 0;
+  std::vector<Producer::Done> done_;
+  std::vector<size_t> sizes_;             // as charged, for Split
+  std::shared_ptr<std::string> encoded_;  // null before the first attempt
+  size_t size_ = 0;                       // 0 before the first attempt
+  wire::BatchHeader header_;              // of the last attempt, as it was sent
+};
+
+std::shared_ptr<std::string> OutgoingBatch::Encode(const ProducerStamp& stamp) {
+  if (encoded_ == nullptr) {
+    size_ = builder_.size();
+    encoded_ = std::make_shared<std::string>(builder_.Build());
+    builder_ = wire::BatchBuilder({});
+    header_ = wire::ReadBatchHeader(encoded_->data());
+  } else {
+    encoded_ = std::make_shared<std::string>(*encoded_);
+  }
+  if (stamp.id != header_.producer_id || stamp.epoch != header_.producer_epoch ||
+      stamp.sequence != header_.base_sequence) {
+    header_.producer_id = stamp.id;
+    header_.producer_epoch = stamp.epoch;
+    header_.base_sequence = stamp.sequence;
+    header_.crc = wire::CrcOf(header_, absl::string_view(*encoded_).substr(wire::kBatchHeaderBytes));
+  }
+  // Rewrite the whole header, because a broker may have changed more than offset and epoch.
+  wire::WriteBatchHeader(header_, encoded_->data());
+  return encoded_;
+}
+
+std::vector<std::shared_ptr<OutgoingBatch>> OutgoingBatch::Split(size_t size) {
+  std::vector<std::shared_ptr<OutgoingBatch>> parts;
+  std::string records = encoded_->substr(wire::kBatchHeaderBytes);
+  // This can't fail: we compressed these records ourselves, and know their size.
+  if (compression_ != wire::Compression::kNone) records = *wire::Decompress(compression_, records, size_);
+  wire::RecordReader reader(records);
+  for (size_t i = 0; i < done_.size(); ++i) {
+    const std::optional<wire::RecordView> view = reader.Next();
+    wire::NewRecord record{header_.base_timestamp + view->timestamp_delta, view->key, view->value, {}};
+    wire::HeaderReader headers(*view);
+    while (const std::optional<wire::HeaderView> header = headers.Next()) {
+      record.headers.emplace_back(header->key, header->value);
+    }
+    const bool is_half = parts.size() == 1 && i >= done_.size() / 2;
+    if (parts.empty() || is_half || parts.back()->size() + sizes_[i] > size) {
+      parts.push_back(std::make_shared<OutgoingBatch>(compression_, deadline_));
+    }
+    parts.back()->Add(record, sizes_[i], std::move(done_[i]));
+  }
+  done_.clear();
+  return parts;
+}
+
+struct BatchSender::Partition {
+  std::string topic;
+  int32_t index = 0;
+  std::deque<BatchPtr> waiting;  // the last one accepts records while it has space
+  BatchPtr in_flight;
+  uint64_t turn = 0;           // counts batches, so that a late response is recognized
+  ProducerStamp stamp;         // of its next record; the id is assigned before the first batch
+  size_t batch_bytes_max = 0;  // halved when the topic refuses a batch as too large
+};
+
+namespace {
+
+constexpr absl::Duration kProduceTimeoutMax = absl::Seconds(30);  // request.timeout.ms
+constexpr size_t kBatchBytesMin = 1024;
+
+// The leader's state for this producer differs from ours. So it doesn't have the batch, whatever became of earlier
+// attempts at other leaders.
+bool IsProducerStateMismatch(wire::ErrorCode error) {
+  return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
+         error == wire::kUnknownProducerId;
+}
+
+bool IsTooLarge(wire::ErrorCode error) { return error == wire::kMessageTooLarge || error == wire::kRecordListTooLarge; }
+
+}  // namespace
+
+// ---- Batches -------------------------------------------------------------------------------------------
+
+absl::Status BatchSender::Reserve(size_t bytes) {
+  const size_t max = options_.buffer_bytes;
+  if (bytes > max) {
+    return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
+                     absl::StrCat("the record takes ", bytes, " bytes, and buffer_bytes is ", max));
+  }
+  if (const size_t buffered = buffered_.load(); buffered + bytes > max) {
+    return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                     absl::StrCat("records of ", buffered, " bytes are in flight, and buffer_bytes is ", max,
+                                  ": wait for callbacks, or for Flush"));
+  }
+  buffered_.fetch_add(bytes);
+  return absl::OkStatus();
+}
+
+BatchSender::PartitionPtr BatchSender::AddPartition(absl::string_view topic, int32_t index) {
+  auto partition = std::make_shared<Partition>();
+  partition->topic = std::string(topic);
+  partition->index = index;
+  partition->batch_bytes_max = options_.batch_bytes;
+  const MutexLock lock(mutex_);
+  return partitions_.emplace_back(std::move(partition));
+}
+
+BatchSender::Turn BatchSender::Append(const PartitionPtr& partition, const wire::NewRecord& record, size_t bytes,
+                                      Instant deadline, Producer::Done done) {
+  const MutexLock lock(mutex_);
+  std::deque<BatchPtr>& waiting = partition->waiting;
+  if (waiting.empty() || waiting.back()->size() + bytes > partition->batch_bytes_max) {
+    waiting.push_back(std::make_shared<OutgoingBatch>(static_cast<wire::Compression>(options_.compression), deadline));
+  }
+  waiting.back()->Add(record, bytes, std::move(done));
+  return partition->in_flight == nullptr ? StartNextLocked(partition) : Turn();
+}
+
+BatchSender::Turn BatchSender::StartNextLocked(const PartitionPtr& partition) {
+  ++partition->turn;  // even without a next batch, so that a late response for the last one is ignored
+  if (partition->waiting.empty()) return {};
+  partition->in_flight = std::move(partition->waiting.front());
+  partition->waiting.pop_front();
+  WatchLocked(partition->in_flight->deadline());
+  return {partition, partition->turn};
+}
+
+bool BatchSender::IsCurrentLocked(const Turn& turn) const { return !closed_ && turn.partition->turn == turn.number; }
+
+BatchSender::BatchPtr BatchSender::BatchOf(const Turn& turn) {
+  if (turn.partition == nullptr) return nullptr;
+  const MutexLock lock(mutex_);
+  return IsCurrentLocked(turn) ? turn.partition->in_flight : nullptr;
+}
+
+void BatchSender::ForEachLastCallback(absl::FunctionRef<void(Producer::Done*)> visit) {
+  const MutexLock lock(mutex_);
+  for (const PartitionPtr& partition : partitions_) {
+    const BatchPtr& last = partition->waiting.empty() ? partition->in_flight : partition->waiting.back();
+    if (last != nullptr && !last->callbacks().empty()) visit(&last->callbacks().back());
+  }
+}
+
+void BatchSender::Close(const absl::Status& cause) {
+  const auto fail = [&](OutgoingBatch& batch, Outcome outcome) {
+    StatusDetail detail = DetailOf(cause).value_or(StatusDetail());
+    detail.outcome = outcome;
+    const absl::Status status = MakeError(detail, cause.message());
+    for (Producer::Done& done : batch.callbacks()) callbacks_->Push({std::move(done), status});
+  };
+  const MutexLock lock(mutex_);
+  closed_ = true;
+  for (const PartitionPtr& partition : partitions_) {
+    if (partition->in_flight != nullptr) fail(*partition->in_flight, Outcome::kUnknown);
+    for (const BatchPtr& batch : partition->waiting) fail(*batch, Outcome::kNotApplied);
+  }
+  partitions_.clear();
+  waiting_for_id_.clear();
+}
+
+// ---- Sending -------------------------------------------------------------------------------------------
+
+void BatchSender::Send(const Turn& turn) {
+  const BatchPtr batch = BatchOf(turn);
+  if (batch == nullptr) return;
+  const std::optional<NodeView> view = node_->View();
+  if (!view.has_value()) return;
+  if (view->now >= batch->deadline()) {
+    return Complete(turn, MakeError(Reason::kDeadlineExceeded, batch->outcome(),
+                                    absl::StrCat("delivery_timeout passed after ", batch->attempts, " tries")));
+  }
+  const std::optional<TopicInfo> topic = view->image->FindTopic(turn.partition->topic);
+  const std::optional<PartitionInfo> info =
+      topic.has_value() ? view->image->FindPartition(topic->id, turn.partition->index) : std::nullopt;
+  if (!info.has_value()) {
+    const std::string text = absl::StrCat("the topic ", turn.partition->topic, " was deleted");
+    return Complete(turn, RecordError(wire::kUnknownTopicOrPartition, batch->outcome(), text));
+  }
+  if (!view->serves_records || info->leader == kNoNode) return RetryLater(turn);
+  if (!options_.idempotence || HasProducerId(turn)) Produce(turn, batch, topic->id, info->leader, view->now);
+}
+
+void BatchSender::SendOnWorker(const Turn& turn) {
+  if (turn.partition != nullptr) node_->Post([self = shared_from_this(), turn] { self->Send(turn); });
+}
+
+void BatchSender::RetryLater(const Turn& turn) {
+  const MutexLock lock(mutex_);
+  if (!IsCurrentLocked(turn)) return;
+  node_->PostAfter(turn.partition->in_flight->backoff.Next(), [self = shared_from_this(), turn] { self->Send(turn); });
+}
+
+void BatchSender::Produce(const Turn& turn, const BatchPtr& batch, const TopicId& topic, NodeId leader, Instant now) {
+  ProducerStamp stamp;
+  {
+    const MutexLock lock(mutex_);
+    stamp = turn.partition->stamp;
+  }
+  const std::shared_ptr<std::string> bytes = batch->Encode(stamp);
+  ++batch->attempts;
+  wire::ProduceRequest request;
+  request.acks = static_cast<int16_t>(options_.acks);
+  request.timeout_ms =
+      static_cast<int32_t>(absl::ToInt64Milliseconds(std::min(batch->deadline() - now, kProduceTimeoutMax)));
+  request.topic_data.resize(1);
+  request.topic_data[0].name = turn.partition->topic;
+  request.topic_data[0].topic_id = topic.value();  // newer versions name the topic by id
+  request.topic_data[0].partition_data.push_back({turn.partition->index, *bytes});
+  node_->Produce(leader, std::move(request), bytes, batch->deadline(),
+                 [self = shared_from_this(), turn](const absl::StatusOr<wire::ProduceResponse>& response) {
+                   self->OnResponse(turn, response);
+                 });
+}
+
+// ---- The producer id -----------------------------------------------------------------------------------
+
+bool BatchSender::HasProducerId(const Turn& turn) {
+  {
+    const MutexLock lock(mutex_);
+    ProducerStamp& stamp = turn.partition->stamp;
+    if (stamp.id < 0 && producer_id_ >= 0) stamp = {producer_id_, 0, 0};
+    if (stamp.id >= 0) return true;
+    waiting_for_id_.push_back(turn);
+    if (std::exchange(requests_id_, true)) return false;
+  }
+  node_->InitProducerId({}, [self = shared_from_this()](const absl::StatusOr<wire::InitProducerIdResponse>& response) {
+    self->OnProducerId(response.ok() && response->error_code == wire::kNone ? response->producer_id : -1);
+  });
+  return false;
+}
+
+void BatchSender::OnProducerId(int64_t id) {
+  std::vector<Turn> waiting;
+  {
+    const MutexLock lock(mutex_);
+    requests_id_ = false;
+    if (id >= 0) producer_id_ = id;
+    waiting.swap(waiting_for_id_);
+  }
+  for (const Turn& turn : waiting) id >= 0 ? SendOnWorker(turn) : RetryLater(turn);
+}
+
+void BatchSender::BumpEpochLocked(Partition* partition) {
+  ProducerStamp& stamp = partition->stamp;
+  if (stamp.id < 0) return;
+  if (stamp.epoch < INT16_MAX) {
+    stamp = {stamp.id, static_cast<int16_t>(stamp.epoch + 1), 0};
+  } else {
+    if (producer_id_ == stamp.id) producer_id_ = -1;
+    stamp = {};
+  }
+}
+
+// ---- Responses -----------------------------------------------------------------------------------------
+
+void BatchSender::OnResponse(const Turn& turn, const absl::StatusOr<wire::ProduceResponse>& response) {
+  const BatchPtr batch = BatchOf(turn);
+  if (batch == nullptr) return;
+  if (!response.ok()) {
+    batch->may_be_stored |= OutcomeOf(response.status()) == Outcome::kUnknown;
+    return options_.idempotence || !batch->may_be_stored ? RetryLater(turn) : Complete(turn, response.status());
+  }
+  if (response->responses.size() != 1 || response->responses[0].partition_responses.size() != 1) {
+    return Complete(turn, MakeError(Reason::kCorruption, Outcome::kUnknown, "the response isn't about the batch"));
+  }
+  const wire::ProduceResponse::PartitionProduceResponse& result = response->responses[0].partition_responses[0];
+  if (result.error_code == wire::kNone) return Complete(turn, Offset(result.base_offset));
+  OnError(turn, batch.get(), result);
+}
+
+void BatchSender::OnError(const Turn& turn, OutgoingBatch* batch,
+                          const wire::ProduceResponse::PartitionProduceResponse& result) {
+  // An error with an offset came after the batch was appended, so the next leader may have it.
+  batch->may_be_stored |= result.base_offset >= 0;
+  if (IsProducerStateMismatch(result.error_code) && options_.idempotence) {
+    batch->may_be_stored = false;
+    {
+      const MutexLock lock(mutex_);
+      BumpEpochLocked(turn.partition.get());
+    }
+    return RetryLater(turn);
+  }
+  if (IsTooLarge(result.error_code) && batch->count() > 1 && !batch->may_be_stored) return Split(turn);
+  const bool may_repeat = options_.idempotence || !batch->may_be_stored;
+  if (RetryConditionOfKafkaError(result.error_code) != RetryCondition::kNone && may_repeat) return RetryLater(turn);
+  std::string message = absl::StrCat(turn.partition->topic, "-", turn.partition->index, " doesn't take the records");
+  if (result.error_message.has_value()) absl::StrAppend(&message, ": ", *result.error_message);
+  for (const auto& record : result.record_errors) {
+    if (record.batch_index_error_message.has_value()) {
+      absl::StrAppend(&message, "; record ", record.batch_index, ": ", *record.batch_index_error_message);
+    }
+  }
+  Complete(turn, RecordError(result.error_code, batch->outcome(), message));
+}
+
+// The topic's size limit is below the size of this batch.
+void BatchSender::Split(const Turn& turn) {
+  Turn next;
+  {
+    const MutexLock lock(mutex_);
+    if (!IsCurrentLocked(turn)) return;
+    Partition& partition = *turn.partition;
+    const BatchPtr batch = std::exchange(partition.in_flight, nullptr);
+    partition.batch_bytes_max =
+        std::max<size_t>(std::min(partition.batch_bytes_max, batch->size()) / 2, kBatchBytesMin);
+    std::vector<BatchPtr> parts = batch->Split(partition.batch_bytes_max);
+    partition.waiting.insert(partition.waiting.begin(), parts.begin(), parts.end());
+    next = StartNextLocked(turn.partition);
+  }
+  SendOnWorker(next);
+}
+
+void BatchSender::Complete(const Turn& turn, const absl::StatusOr<Offset>& result) {
+  Turn next;
+  {
+    const MutexLock lock(mutex_);
+    if (!IsCurrentLocked(turn)) return;
+    Partition& partition = *turn.partition;
+    const BatchPtr batch = std::exchange(partition.in_flight, nullptr);
+    Release(batch->bytes());
+    int32_t index = 0;
+    for (Producer::Done& done : batch->callbacks()) {
+      if (result.ok()) {
+        // If the response has no offset, neither do the records.
+        const Offset offset = *result < Offset(0) ? kNoOffset : *result + index++;
+        callbacks_->Push({std::move(done), RecordPosition{partition.index, offset}});
+      } else {
+        callbacks_->Push({std::move(done), result.status()});
+      }
+    }
+    if (result.ok() && partition.stamp.id >= 0) {
+      // Sequences wrap around to 0.
+      partition.stamp.sequence = static_cast<int32_t>((int64_t{partition.stamp.sequence} + batch->count()) & INT32_MAX);
+    } else if (!result.ok() && OutcomeOf(result.status()) == Outcome::kUnknown) {
+      BumpEpochLocked(&partition);
+    }
+    next = StartNextLocked(turn.partition);
+  }
+  callbacks_->Schedule();
+  SendOnWorker(next);
+}
+
+// A response arrives by the batch's deadline unless the disk hangs. This timer fails the batch in that case.
+void BatchSender::WatchLocked(Instant deadline) {
+  if (std::exchange(watched_, true)) return;
+  node_->PostAt(deadline + kResponseGrace, [weak = weak_from_this()] {
+    if (const std::shared_ptr<BatchSender> self = weak.lock()) self->ExpireLateBatches();
+  });
+}
+
+void BatchSender::ExpireLateBatches() {
+  const std::optional<Instant> now = node_->Now();
+  if (!now.has_value()) return;
+  std::vector<Turn> late;
+  {
+    const MutexLock lock(mutex_);
+    watched_ = false;
+    Instant earliest = Instant::Infinite();
+    for (const PartitionPtr& partition : partitions_) {
+      if (partition->in_flight == nullptr) continue;
+      const Instant deadline = partition->in_flight->deadline();
+      if (*now >= deadline + kResponseGrace) {
+        late.push_back({partition, partition->turn});
+      } else {
+        earliest = std::min(earliest, deadline);
+      }
+    }
+    if (!earliest.is_infinite()) WatchLocked(earliest);
+  }
+  for (const Turn& turn : late) {
+    Complete(turn, MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
+                             "the partition's leader didn't respond within delivery_timeout"));
+  }
+}
+
+}  // namespace quorate::client

@@ -1,0 +1,117 @@
+// File: client/batch_sender.h
+//
+// Collects a producer's records in batches, and sends these to their partitions' leaders. Each partition has one batch
+// in flight at a time. So retries keep the order, and records that arrive meanwhile are batched without any linger.
+//
+// A retry carries the same producer id, epoch and sequence, by which the leader detects duplicates. After a batch with
+// an unknown outcome, or when the leader's producer state doesn't match, the partition gets the next epoch, whose
+// sequences begin at 0 (KIP-360).
+//
+// The thread that appends a partition's first record compresses and sends it. The worker compresses later batches,
+// because responses arrive on the journal's thread, which must stay free.
+//
+// Thread-safe. The bytes of a batch in flight belong to the thread that has its Turn, and the lock guards the rest. The
+// application is called, and requests are sent, without the lock.
+#ifndef QUORATE_CLIENT_BATCH_SENDER_H_
+#define QUORATE_CLIENT_BATCH_SENDER_H_
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "base/mutex.h"
+#include "client/callback_queue.h"
+#include "client/local_node.h"
+#include "quorate/producer.h"
+#include "wire/batch_builder.h"
+
+namespace quorate::client {
+
+// An application's callback for one record, and its result.
+struct Delivery {
+  Producer::Done done;
+  absl::StatusOr<RecordPosition> result;
+  void operator()() && {
+    if (done) std::move(done)(std::move(result));
+  }
+};
+
+class OutgoingBatch;
+
+class BatchSender : public std::enable_shared_from_this<BatchSender> {
+ public:
+  struct Partition;
+  using PartitionPtr = std::shared_ptr<Partition>;
+
+  // The right to send a partition's batch in flight. The caller passes it to Send, without holding a lock.
+  struct Turn {
+    PartitionPtr partition = {};  // null: nothing to send
+    uint64_t number = 0;
+  };
+
+  BatchSender(std::shared_ptr<LocalNode> node, const ProducerOptions& options,
+              std::shared_ptr<CallbackQueue<Delivery>> callbacks)
+      : node_(std::move(node)), options_(options), callbacks_(std::move(callbacks)) {}
+
+  // Charges a record against buffer_bytes, or returns kTooLarge or kOverloaded. One thread at a time. The charge ends
+  // with the record's batch, or with Release if the record is never appended.
+  absl::Status Reserve(size_t bytes);
+  void Release(size_t bytes) { buffered_.fetch_sub(bytes); }
+
+  PartitionPtr AddPartition(absl::string_view topic, int32_t index) QUORATE_EXCLUDES(mutex_);
+  // Encodes the record into the partition's newest batch. `bytes` is its charge.
+  Turn Append(const PartitionPtr& partition, const wire::NewRecord& record, size_t bytes, Instant deadline,
+              Producer::Done done) QUORATE_EXCLUDES(mutex_);
+  void Send(const Turn& turn) QUORATE_EXCLUDES(mutex_);
+
+  // Visits the callback of each partition's newest record, under the lock.
+  void ForEachLastCallback(absl::FunctionRef<void(Producer::Done*)> visit) QUORATE_EXCLUDES(mutex_);
+  // Queues all callbacks with `cause`; the caller schedules them. Nothing may be appended afterwards.
+  void Close(const absl::Status& cause) QUORATE_EXCLUDES(mutex_);
+
+ private:
+  using BatchPtr = std::shared_ptr<OutgoingBatch>;
+
+  // Starts the next batch of a partition that has none in flight.
+  Turn StartNextLocked(const PartitionPtr& partition) QUORATE_REQUIRES(mutex_);
+  [[nodiscard]] bool IsCurrentLocked(const Turn& turn) const QUORATE_REQUIRES(mutex_);
+  // Null if the turn is over.
+  BatchPtr BatchOf(const Turn& turn);
+  void SendOnWorker(const Turn& turn);
+  void RetryLater(const Turn& turn);
+  void Produce(const Turn& turn, const BatchPtr& batch, const TopicId& topic, NodeId leader, Instant now);
+  // False: the batch is sent once the producer has an id.
+  bool HasProducerId(const Turn& turn);
+  void OnProducerId(int64_t id);
+  void BumpEpochLocked(Partition* partition) QUORATE_REQUIRES(mutex_);
+  void OnResponse(const Turn& turn, const absl::StatusOr<wire::ProduceResponse>& response);
+  void OnError(const Turn& turn, OutgoingBatch* batch, const wire::ProduceResponse::PartitionProduceResponse& result);
+  void Split(const Turn& turn);
+  // Completes the batch, and starts the next one.
+  void Complete(const Turn& turn, const absl::StatusOr<Offset>& result);
+  void WatchLocked(Instant deadline) QUORATE_REQUIRES(mutex_);
+  void ExpireLateBatches();
+
+  const std::shared_ptr<LocalNode> node_;
+  const ProducerOptions options_;
+  const std::shared_ptr<CallbackQueue<Delivery>> callbacks_;
+  std::atomic<size_t> buffered_ = 0;
+
+  Mutex mutex_;  // also guards the fields of each Partition
+  bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
+  std::vector<PartitionPtr> partitions_ QUORATE_GUARDED_BY(mutex_);
+  int64_t producer_id_ QUORATE_GUARDED_BY(mutex_) = -1;  // for partitions that have none
+  bool requests_id_ QUORATE_GUARDED_BY(mutex_) = false;
+  std::vector<Turn> waiting_for_id_ QUORATE_GUARDED_BY(mutex_);
+  bool watched_ QUORATE_GUARDED_BY(mutex_) = false;  // a timer checks for batches that never get a response
+};
+
+}  // namespace quorate::client
+
+#endif  // QUORATE_CLIENT_BATCH_SENDER_H_

@@ -1,0 +1,100 @@
+// File: client/callback_queue.h
+//
+// A queue of application callbacks that are due. They run one after the other, on the thread for application code.
+// Their owner may be destroyed before their turn comes, together with the objects that they refer to; Drain then runs
+// them at once.
+//
+//   struct Callback { void operator()() &&; };   // movable; runs the application's function
+//   auto callbacks = std::make_shared<CallbackQueue<Callback>>(node);
+//   callbacks->Add(std::move(callback));
+//   callbacks->Drain();                          // none runs from here on
+//
+// Thread-safe.
+#ifndef QUORATE_CLIENT_CALLBACK_QUEUE_H_
+#define QUORATE_CLIENT_CALLBACK_QUEUE_H_
+
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "base/mutex.h"
+#include "client/local_node.h"
+#include "quorum/host_code.h"
+
+namespace quorate::client {
+
+template <typename Callback>
+class CallbackQueue : public std::enable_shared_from_this<CallbackQueue<Callback>> {
+ public:
+  explicit CallbackQueue(std::shared_ptr<LocalNode> node) : node_(std::move(node)) {}
+
+  // Queues a callback. It runs after the earlier ones, once Schedule is called.
+  void Push(Callback callback) {
+    const MutexLock lock(mutex_);
+    due_.push_back(std::move(callback));
+  }
+  // Call without a lock held: once the node has stopped, the callbacks run inside this call.
+  void Schedule() {
+    {
+      const MutexLock lock(mutex_);
+      if (due_.empty() || std::exchange(scheduled_, true)) return;
+    }
+    node_->CallApplication([self = this->shared_from_this()] { self->Run(); });
+  }
+  void Add(Callback callback) {
+    Push(std::move(callback));
+    Schedule();
+  }
+
+  // Runs the remaining callbacks here, and returns when none runs on another thread.
+  void Drain() {
+    Run();
+    while (!application_.AwaitOthers(absl::Hours(1))) {
+    }
+  }
+
+  // Whether the calling thread is inside one of the callbacks.
+  [[nodiscard]] bool RunsHere() const { return application_.RunsHere(); }
+
+ private:
+  void Run() {
+    const auto name = [] { return std::string("a completion of records"); };
+    const absl::Status status = application_.Run(name, [this] {
+      absl::Status failed;
+      while (std::optional<Callback> callback = Next()) {
+        // A callback that throws doesn't keep the others from running.
+        failed.Update(quorum::Guarded("", [&] {
+          std::move (*callback)();
+          return absl::OkStatus();
+        }));
+      }
+      return failed;
+    });
+    if (!status.ok()) node_->ReportException(status);
+  }
+
+  std::optional<Callback> Next() {
+    const MutexLock lock(mutex_);
+    if (due_.empty()) {
+      scheduled_ = false;
+      return std::nullopt;
+    }
+    std::optional<Callback> next(std::move(due_.front()));
+    due_.pop_front();
+    return next;
+  }
+
+  const std::shared_ptr<LocalNode> node_;
+  quorum::HostCode application_;
+  Mutex mutex_;
+  std::deque<Callback> due_ QUORATE_GUARDED_BY(mutex_);
+  bool scheduled_ QUORATE_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace quorate::client
+
+#endif  // QUORATE_CLIENT_CALLBACK_QUEUE_H_

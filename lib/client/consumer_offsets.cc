@@ -1,0 +1,239 @@
+#include "client/consumer_offsets.h"
+
+#include <algorithm>
+#include <map>
+
+#include "absl/strings/str_cat.h"
+#include "base/retry.h"
+#include "client/errors.h"
+#include "wire/errors.h"
+
+namespace quorate::client {
+namespace {
+
+constexpr absl::Duration kCoordinatorRetryInterval = absl::Milliseconds(10);
+constexpr absl::Duration kCoordinatorAttemptMax = absl::Seconds(10);
+constexpr absl::Duration kLastAttemptMax = absl::Seconds(15);  // beyond the deadline
+
+template <typename Topics>
+wire::ErrorCode FirstPartitionError(const Topics& topics) {
+  for (const auto& topic : topics) {
+    for (const auto& partition : topic.partitions) {
+      if (partition.error_code != wire::kNone) return partition.error_code;
+    }
+  }
+  return wire::kNone;
+}
+
+wire::ErrorCode FirstError(const wire::OffsetCommitResponse& response) { return FirstPartitionError(response.topics); }
+
+wire::ErrorCode FirstError(const wire::OffsetFetchResponse& response) {
+  for (const auto& group : response.groups) {
+    if (group.error_code != wire::kNone) return group.error_code;
+    if (const wire::ErrorCode error = FirstPartitionError(group.topics); error != wire::kNone) return error;
+  }
+  return response.error_code;
+}
+
+// Whether this node knows all topics of the commit. Then a coordinator that doesn't will soon learn of them.
+bool KnowsTopics(LocalNode& node, const wire::OffsetCommitRequest& request) {
+  const std::optional<NodeView> view = node.View();
+  return view.has_value() && std::all_of(request.topics.begin(), request.topics.end(), [&](const auto& topic) {
+           return view->image->FindTopic(TopicId(topic.topic_id)).has_value();
+         });
+}
+bool KnowsTopics(LocalNode&, const wire::OffsetFetchRequest&) { return false; }
+
+// One request to the group's coordinator, with its retries. `done` runs once, unless the node stops first.
+template <typename Request, typename Response>
+class CoordinatorCall : public std::enable_shared_from_this<CoordinatorCall<Request, Response>> {
+ public:
+  CoordinatorCall(std::shared_ptr<LocalNode> node, Request request, Instant deadline, LocalNode::Done<Response> done)
+      : node_(std::move(node)), request_(std::move(request)), deadline_(deadline), done_(std::move(done)) {}
+
+  void Attempt() {
+    const std::optional<Instant> now = node_->Now();
+    if (!now.has_value()) return std::move(done_)(NodeStopped());
+    const auto self = this->shared_from_this();
+    node_->ToCoordinator(std::shared_ptr<const Request>(self, &request_),
+                         std::clamp(deadline_ - *now, kCoordinatorRetryInterval, kCoordinatorAttemptMax),
+                         LocalNode::Done<Response>([self](absl::StatusOr<Response> response) {
+                           response.ok() ? self->OnResponse(*std::move(response)) : self->RetryLater(response.status());
+                         }));
+  }
+
+ private:
+  void OnResponse(Response response) {
+    const wire::ErrorCode error = FirstError(response);
+    const RetryCondition condition = RetryConditionOfKafkaError(error);
+    // For a group, an unknown topic is a final error.
+    const bool is_transient = condition != RetryCondition::kNone && condition != RetryCondition::kFreshMetadata;
+    if (!is_transient && !(error == wire::kUnknownTopicId && KnowsTopics(*node_, request_))) {
+      return std::move(done_)(std::move(response));
+    }
+    RetryLater(RecordError(error, Outcome::kUnknown, "the group's coordinator isn't ready"));
+  }
+
+  void RetryLater(absl::Status cause) {
+    const std::optional<Instant> now = node_->Now();
+    if (!now.has_value()) return;
+    if (*now >= deadline_) return std::move(done_)(std::move(cause));
+    node_->PostAt(std::min(*now + kCoordinatorRetryInterval, deadline_),
+                  [self = this->shared_from_this()] { self->Attempt(); });
+  }
+
+  const std::shared_ptr<LocalNode> node_;
+  const Request request_;
+  const Instant deadline_;
+  LocalNode::Done<Response> done_;
+};
+
+// The partitions of each topic, as indexes into the application's list.
+using IndexesByTopic = std::map<std::string, std::vector<size_t>>;
+
+IndexesByTopic IndexByTopic(const std::vector<TopicPartition>& partitions) {
+  IndexesByTopic indexes;
+  for (size_t i = 0; i < partitions.size(); ++i) indexes[partitions[i].topic].push_back(i);
+  return indexes;
+}
+
+// The topic id, which newer versions use; zero for an unknown topic.
+Uuid TopicIdOf(const MetadataImage& image, const std::string& topic) {
+  const std::optional<TopicInfo> info = image.FindTopic(topic);
+  return info.has_value() ? info->id.value() : Uuid();
+}
+
+absl::Status GroupError(const std::string& group, wire::ErrorCode error) {
+  if (error == wire::kNone) return absl::OkStatus();
+  return RecordError(
+      error, Outcome::kUnknown,
+      absl::StrCat(
+          "the coordinator of the group ", group,
+          error == wire::kUnknownMemberId ? " refuses: it has members, who commit for themselves" : " refuses"));
+}
+
+// The response has the topics and partitions in request order. A deleted topic (UNKNOWN_TOPIC_ID) has no positions.
+absl::StatusOr<Positions> PositionsOf(const std::string& group, const std::vector<TopicPartition>& partitions,
+                                      const absl::StatusOr<wire::OffsetFetchResponse>& response) {
+  if (!response.ok()) return response.status();
+  if (response->groups.size() != 1) return GroupError(group, wire::kUnknownServerError);
+  if (response->groups[0].error_code != wire::kNone) return GroupError(group, response->groups[0].error_code);
+  Positions positions;
+  for (const TopicPartition& partition : partitions) positions.emplace_back(partition, kNoOffset);
+  const std::vector<wire::OffsetFetchResponse::Topics>& topics = response->groups[0].topics;
+  size_t at = 0;
+  for (const auto& [name, indexes] : IndexByTopic(partitions)) {
+    if (at >= topics.size() || topics[at].partitions.size() != indexes.size()) {
+      return GroupError(group, wire::kUnknownServerError);
+    }
+    for (size_t i = 0; i < indexes.size(); ++i) {
+      const wire::OffsetFetchResponse::Partitions& found = topics[at].partitions[i];
+      if (found.error_code != wire::kNone && found.error_code != wire::kUnknownTopicId) {
+        return GroupError(group, found.error_code);
+      }
+      if (found.committed_offset >= 0) positions[indexes[i]].second = Offset(found.committed_offset);
+    }
+    ++at;
+  }
+  return positions;
+}
+
+}  // namespace
+
+absl::Status ConsumerOffsets::CheckArguments(const std::vector<TopicPartition>& partitions) const {
+  absl::string_view wrong;
+  if (options_.group_id.empty()) wrong = "positions are kept for a group: ConsumerOptions::group_id names it";
+  if (partitions.empty()) wrong = "no partition is named";
+  for (const TopicPartition& partition : partitions) {
+    if (partition.topic.empty() || partition.partition < 0) wrong = "a topic has a name, and partitions are from 0 on";
+  }
+  return wrong.empty() ? absl::OkStatus() : MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, wrong);
+}
+
+void ConsumerOffsets::Commit(Positions positions, Consumer::CommitDone done) {
+  std::vector<TopicPartition> partitions;
+  for (const auto& [partition, offset] : positions) partitions.push_back(partition);
+  const auto report = [done = std::make_shared<Consumer::CommitDone>(std::move(done))](absl::Status status) {
+    if (*done) std::move (*done)(std::move(status));
+  };
+  const absl::Status invalid = CheckArguments(partitions);
+  if (!invalid.ok()) return calls_->Refuse([report, invalid] { report(invalid); });
+  QueuedCommit commit;
+  commit.id = calls_->Add(options_.commit_timeout + kLastAttemptMax, report);
+  const std::optional<NodeView> view = node_->View();
+  if (commit.id == 0 || !view.has_value()) return;  // a node that stops has failed the call
+  commit.deadline = view->now + options_.commit_timeout;
+  commit.request.group_id = options_.group_id;
+  for (const auto& [name, indexes] : IndexByTopic(partitions)) {
+    wire::OffsetCommitRequest::Topic& topic = commit.request.topics.emplace_back();
+    topic.name = name;
+    topic.topic_id = TopicIdOf(*view->image, name);
+    for (const size_t i : indexes) {
+      topic.partitions.push_back({partitions[i].partition, positions[i].second.value(), -1, std::nullopt});
+    }
+  }
+  commit.done = [self = shared_from_this(), id = commit.id,
+                 report](const absl::StatusOr<wire::OffsetCommitResponse>& response) {
+    const absl::Status status =
+        response.ok() ? GroupError(self->options_.group_id, FirstError(*response)) : response.status();
+    self->calls_->Complete(id, [report, status] { report(status); });
+    {
+      const MutexLock lock(self->mutex_);
+      self->commit_in_flight_ = false;
+    }
+    self->StartNextCommit();
+  };
+  {
+    const MutexLock lock(mutex_);
+    commits_.push_back(std::move(commit));
+  }
+  StartNextCommit();
+}
+
+void ConsumerOffsets::StartNextCommit() {
+  QueuedCommit next;
+  {
+    const MutexLock lock(mutex_);
+    // Skip the commits that have already failed, by timeout or because the consumer was closed.
+    while (!commits_.empty() && !calls_->IsPending(commits_.front().id)) commits_.pop_front();
+    if (commits_.empty() || std::exchange(commit_in_flight_, true)) return;
+    next = std::move(commits_.front());
+    commits_.pop_front();
+  }
+  using Call = CoordinatorCall<wire::OffsetCommitRequest, wire::OffsetCommitResponse>;
+  std::make_shared<Call>(node_, std::move(next.request), next.deadline, std::move(next.done))->Attempt();
+}
+
+void ConsumerOffsets::Committed(const std::vector<TopicPartition>& partitions, Consumer::CommittedDone done) {
+  const auto report =
+      [done = std::make_shared<Consumer::CommittedDone>(std::move(done))](absl::StatusOr<Positions> positions) {
+        if (*done) std::move (*done)(std::move(positions));
+      };
+  const absl::Status invalid = CheckArguments(partitions);
+  if (!invalid.ok()) return calls_->Refuse([report, invalid] { report(invalid); });
+  const uint64_t id = calls_->Add(options_.commit_timeout + kLastAttemptMax,
+                                  [report](absl::Status cause) { report(std::move(cause)); });
+  const std::optional<NodeView> view = node_->View();
+  if (id == 0 || !view.has_value()) return;
+  wire::OffsetFetchRequest request;
+  request.require_stable = true;
+  wire::OffsetFetchRequest::Group& group = request.groups.emplace_back();
+  group.group_id = options_.group_id;
+  group.topics.emplace();
+  for (const auto& [name, indexes] : IndexByTopic(partitions)) {
+    wire::OffsetFetchRequest::Topics& topic = group.topics->emplace_back();
+    topic.name = name;
+    topic.topic_id = TopicIdOf(*view->image, name);
+    for (const size_t i : indexes) topic.partition_indexes.push_back(partitions[i].partition);
+  }
+  auto on_response = [self = shared_from_this(), id, report,
+                      partitions](const absl::StatusOr<wire::OffsetFetchResponse>& response) {
+    self->calls_->Complete(id, [report, positions = PositionsOf(self->options_.group_id, partitions,
+                                                                response)]() mutable { report(std::move(positions)); });
+  };
+  using Call = CoordinatorCall<wire::OffsetFetchRequest, wire::OffsetFetchResponse>;
+  std::make_shared<Call>(node_, std::move(request), view->now + options_.commit_timeout, std::move(on_response))
+      ->Attempt();
+}
+
+}  // namespace quorate::client

@@ -1,0 +1,99 @@
+// File: client/local_node.h
+//
+// The node in this process, as Producer and Consumer see it. A request for this node's own broker is a function call,
+// without a socket or an encoding. The node sends a request for another broker over its own connections.
+//
+// The application may keep a producer longer than its node. When the node stops, it closes its clients. From then on
+// View and Now return nullopt, tasks are dropped, and requests fail with kShuttingDown.
+//
+// Thread-safe. A request's `done` runs once, on any thread, perhaps inside the call, and must not block.
+#ifndef QUORATE_CLIENT_LOCAL_NODE_H_
+#define QUORATE_CLIENT_LOCAL_NODE_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "quorate/consumer.h"
+#include "quorate/environment.h"
+#include "quorate/metadata.h"
+#include "quorate/producer.h"
+#include "wire/messages/fetch.h"
+#include "wire/messages/group_offsets.h"
+#include "wire/messages/init_producer_id.h"
+#include "wire/messages/list_offsets.h"
+#include "wire/messages/produce.h"
+
+namespace quorate::client {
+
+// The time that a broker's response may take beyond the timeout in the request.
+inline constexpr absl::Duration kResponseGrace = absl::Seconds(5);
+
+// The node's time and metadata at one moment.
+struct NodeView {
+  Instant now;
+  absl::Time wall_time;
+  MetadataImagePtr image = {};
+  bool serves_records = false;  // false until the node has opened its partitions
+};
+
+class LocalNode {
+ public:
+  template <typename Response>
+  using Done = absl::AnyInvocable<void(absl::StatusOr<Response>) &&>;
+
+  // A producer or a consumer.
+  class Client {
+   public:
+    virtual ~Client() = default;
+    // Fails all pending and later calls with `cause`.
+    virtual void Close(const absl::Status& cause) = 0;
+  };
+
+  virtual ~LocalNode() = default;
+
+  // The node closes `client` when it stops. Fails if it has stopped already.
+  virtual absl::Status Register(const std::shared_ptr<Client>& client) = 0;
+  // A seed for a client's own random generator.
+  virtual uint64_t DrawSeed() = 0;
+  [[nodiscard]] virtual NodeId id() const = 0;
+  [[nodiscard]] virtual bool auto_creates_topics() const = 0;
+  virtual std::optional<NodeView> View() = 0;
+  virtual std::optional<Instant> Now() = 0;
+
+  // These run a task on the worker, which takes the work that neither the application's thread nor the journal's
+  // should do.
+  virtual void Post(Task task) = 0;
+  virtual void PostAt(Instant when, Task task) = 0;
+  virtual void PostAfter(absl::Duration delay, Task task) = 0;
+  // Runs application code on its thread, or in place once the node has stopped.
+  virtual void CallApplication(Task call) = 0;
+  [[nodiscard]] virtual bool IsInApplication() = 0;
+  virtual void ReportException(const absl::Status& status) = 0;
+
+  // Auto-creates a topic, as for a Kafka client that names a missing one.
+  virtual void CreateTopic(std::string name, absl::AnyInvocable<void(absl::Status) &&> done) = 0;
+  virtual void InitProducerId(wire::InitProducerIdRequest request, Done<wire::InitProducerIdResponse> done) = 0;
+  // `records` owns the bytes that the request points into. A request with acks=0 gets a response, too.
+  virtual void Produce(NodeId broker, wire::ProduceRequest request, std::shared_ptr<const void> records,
+                       Instant deadline, Done<wire::ProduceResponse> done) = 0;
+  virtual void Fetch(NodeId broker, wire::FetchRequest request, Done<wire::FetchResponse> done) = 0;
+  virtual void ListOffsets(NodeId broker, wire::ListOffsetsRequest request, Done<wire::ListOffsetsResponse> done) = 0;
+  // These go to the coordinator of the request's only group, and name each topic by name and id. They fail with
+  // COORDINATOR_NOT_AVAILABLE while the group has no coordinator, and have __consumer_offsets created if it is missing.
+  virtual void ToCoordinator(std::shared_ptr<const wire::OffsetCommitRequest> request, absl::Duration timeout,
+                             Done<wire::OffsetCommitResponse> done) = 0;
+  virtual void ToCoordinator(std::shared_ptr<const wire::OffsetFetchRequest> request, absl::Duration timeout,
+                             Done<wire::OffsetFetchResponse> done) = 0;
+};
+
+// The implementations of Producer::Create and Consumer::Create. `node` is null on a node that is no broker.
+absl::StatusOr<std::unique_ptr<Producer>> NewProducer(std::shared_ptr<LocalNode> node, const ProducerOptions& options);
+absl::StatusOr<std::unique_ptr<Consumer>> NewConsumer(std::shared_ptr<LocalNode> node, const ConsumerOptions& options);
+
+}  // namespace quorate::client
+
+#endif  // QUORATE_CLIENT_LOCAL_NODE_H_

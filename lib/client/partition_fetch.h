@@ -1,0 +1,47 @@
+// File: client/partition_fetch.h
+//
+// Fetches records of one partition, from the replica on this node or else from the leader, and decodes them. The first
+// offset may have to be requested from the leader, since only the leader knows it. Transient errors, such as an
+// election, are retried for as long as the consumer would wait for records anyway.
+//
+// Any thread.
+#ifndef QUORATE_CLIENT_PARTITION_FETCH_H_
+#define QUORATE_CLIENT_PARTITION_FETCH_H_
+
+#include <cstdint>
+#include <memory>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "client/local_node.h"
+#include "quorate/consumer.h"
+#include "wire/messages/fetch.h"
+
+namespace quorate::client {
+
+struct FetchParams {
+  TopicPartition partition;
+  ReadFrom from;
+  int32_t bytes_max = 0;
+  absl::Duration wait_max;
+  bool read_committed = false;
+};
+
+// The response as it came. It is cheap to keep, because the bytes are the journal's.
+struct RawRecords {
+  Offset from;  // the requested offset; the first batch may begin before it
+  wire::FetchResponse::PartitionData data;
+};
+
+// `done` runs on any thread, perhaps inside the call, and must not block. It runs once, unless the node stops first. If
+// the disk hangs, it runs late.
+void FetchPartition(std::shared_ptr<LocalNode> node, FetchParams params, LocalNode::Done<RawRecords> done);
+
+// Checks and decompresses the batches, and leaves out control batches and the records of aborted transactions (K-T6).
+// Reads the slices that are in files. Returns kCorruption if the first new batch can't be read; the records before a
+// corrupt batch are returned first.
+absl::StatusOr<FetchedRecords> DecodeRecords(const RawRecords& raw);
+
+}  // namespace quorate::client
+
+#endif  // QUORATE_CLIENT_PARTITION_FETCH_H_

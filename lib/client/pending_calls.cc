@@ -1,0 +1,97 @@
+#include "client/pending_calls.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "client/errors.h"
+#include "quorate/status.h"
+
+namespace quorate::client {
+namespace {
+
+constexpr size_t kPendingCallsMax = 10'000;
+
+Task Failing(PendingCalls::OnFailure fail, absl::Status cause) {
+  return [fail = std::move(fail), cause = std::move(cause)]() mutable { std::move(fail)(std::move(cause)); };
+}
+
+}  // namespace
+
+uint64_t PendingCalls::Add(absl::Duration timeout, OnFailure fail) {
+  const std::optional<Instant> now = node_->Now();
+  absl::Status refused;
+  {
+    const MutexLock lock(mutex_);
+    if (!closed_.ok()) {
+      refused = closed_;
+    } else if (!now.has_value()) {
+      refused = NodeStopped();
+    } else if (calls_.size() >= kPendingCallsMax) {
+      refused =
+          MakeError(Reason::kOverloaded, Outcome::kNotApplied, absl::StrCat(kPendingCallsMax, " calls are in flight"));
+    } else {
+      calls_.emplace(++last_id_, Call{std::move(fail), *now + timeout});
+      WatchLocked(*now + timeout);
+      return last_id_;
+    }
+  }
+  callbacks_->Add(Failing(std::move(fail), std::move(refused)));
+  return 0;
+}
+
+void PendingCalls::Complete(uint64_t id, Task callback) {
+  {
+    const MutexLock lock(mutex_);
+    if (calls_.erase(id) == 0) return;
+    callbacks_->Push(std::move(callback));
+  }
+  callbacks_->Schedule();
+}
+
+void PendingCalls::WatchLocked(Instant deadline) {
+  if (std::exchange(watched_, true)) return;
+  node_->PostAt(deadline, [weak = weak_from_this()] {
+    if (const std::shared_ptr<PendingCalls> self = weak.lock()) self->ExpireLateCalls();
+  });
+}
+
+void PendingCalls::ExpireLateCalls() {
+  const std::optional<Instant> now = node_->Now();
+  if (!now.has_value()) return;
+  {
+    const MutexLock lock(mutex_);
+    watched_ = false;
+    Instant earliest = Instant::Infinite();
+    for (auto call = calls_.begin(); call != calls_.end();) {
+      if (*now < call->second.deadline) {
+        earliest = std::min(earliest, call->second.deadline);
+        ++call;
+        continue;
+      }
+      callbacks_->Push(Failing(std::move(call->second.fail),
+                               MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown, "no response came in time")));
+      call = calls_.erase(call);
+    }
+    if (!earliest.is_infinite()) WatchLocked(earliest);
+  }
+  callbacks_->Schedule();
+}
+
+bool PendingCalls::IsPending(uint64_t id) {
+  const MutexLock lock(mutex_);
+  return calls_.contains(id);
+}
+
+void PendingCalls::Close(const absl::Status& cause) {
+  {
+    const MutexLock lock(mutex_);
+    if (!closed_.ok()) return;
+    closed_ = cause;
+    for (auto& [id, call] : calls_) callbacks_->Push(Failing(std::move(call.fail), cause));
+    calls_.clear();
+  }
+  callbacks_->Schedule();
+}
+
+}  // namespace quorate::client

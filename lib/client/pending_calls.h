@@ -1,0 +1,61 @@
+// File: client/pending_calls.h
+//
+// A consumer's pending calls. Each completes once: with its result, at its timeout, or when the consumer is closed.
+// Their number is bounded, and the callbacks run on the thread for application code.
+//
+// Thread-safe.
+#ifndef QUORATE_CLIENT_PENDING_CALLS_H_
+#define QUORATE_CLIENT_PENDING_CALLS_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "base/mutex.h"
+#include "client/callback_queue.h"
+#include "client/local_node.h"
+
+namespace quorate::client {
+
+class PendingCalls : public std::enable_shared_from_this<PendingCalls> {
+ public:
+  using OnFailure = absl::AnyInvocable<void(absl::Status) &&>;
+
+  explicit PendingCalls(std::shared_ptr<LocalNode> node)
+      : node_(std::move(node)), callbacks_(std::make_shared<CallbackQueue<Task>>(node_)) {}
+
+  // Registers a call, and returns its id. Returns 0 if the call is refused; `fail` then gets the reason.
+  uint64_t Add(absl::Duration timeout, OnFailure fail);
+  // Runs `callback`, which gives the application the result, unless the call has already completed.
+  void Complete(uint64_t id, Task callback);
+  // Runs the callback of a call that was never added.
+  void Refuse(Task callback) { callbacks_->Add(std::move(callback)); }
+  [[nodiscard]] bool IsPending(uint64_t id);
+  // Fails all current and later calls.
+  void Close(const absl::Status& cause);
+  // After Close: no callback runs from here on.
+  void Drain() { callbacks_->Drain(); }
+
+ private:
+  struct Call {
+    OnFailure fail;
+    Instant deadline;  // reached only if a disk hangs
+  };
+
+  void WatchLocked(Instant deadline) QUORATE_REQUIRES(mutex_);
+  void ExpireLateCalls();
+
+  const std::shared_ptr<LocalNode> node_;
+  const std::shared_ptr<CallbackQueue<Task>> callbacks_;
+
+  Mutex mutex_;
+  absl::Status closed_ QUORATE_GUARDED_BY(mutex_);  // OK until the consumer is closed
+  std::map<uint64_t, Call> calls_ QUORATE_GUARDED_BY(mutex_);
+  uint64_t last_id_ QUORATE_GUARDED_BY(mutex_) = 0;
+  bool watched_ QUORATE_GUARDED_BY(mutex_) = false;  // a timer checks for calls that never complete
+};
+
+}  // namespace quorate::client
+
+#endif  // QUORATE_CLIENT_PENDING_CALLS_H_
