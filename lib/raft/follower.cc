@@ -2,11 +2,30 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "base/simulation.h"
+#include "raft/control_records.h"
 
 namespace quorate::raft {
+namespace {
+
+// The voter that begins its epoch with this batch.
+std::optional<ReplicaKey> NewLeaderIn(const Batch& batch) {
+  if (batch.kind() != BatchKind::kControl) return std::nullopt;
+  for (absl::string_view bytes : batch.Records()) {
+    const absl::StatusOr<ControlRecord> record = DecodeControlRecord(bytes);
+    const auto* change = record.ok() ? std::get_if<LeaderChange>(&*record) : nullptr;
+    if (change == nullptr) continue;
+    const auto leader = std::ranges::find(change->voters, change->leader, &ReplicaKey::id);
+    if (leader != change->voters.end()) return *leader;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
 
 void Following::On(const Message& message, const BeginEpochRequest& request) {
   const auto reply = [&](PeerError error) { state_.Reply(message, state_.Response<BeginEpochResponse>(error)); };
@@ -67,6 +86,9 @@ void Following::On(const Message& message, const FetchResponse& response) {
     QUORATE_MARK("C-09");
     return;
   }
+  // This log has every voter that can lead one of its epochs.
+  const bool leads_known_epoch = response.leader.id == message.from.id && response.epoch <= state_.log.end().epoch;
+  if (leads_known_epoch && roles_.HaltIfFormattedAgain(message.from)) return;
   const uint64_t session = in_session ? role->session->id : 0;
   if (discovers && response.leader.id == kNoNode) discovery_.HeardOfNoLeader(*searching, message.from);
   if (!roles_.AcceptAnswer(message, response.epoch, response.leader)) return;
@@ -125,6 +147,8 @@ bool Following::AppendFetched(Follower& role, const FetchResponse& response) {
       return false;
     }
     if (batch.header().cluster_hash != state_.config.cluster_id.value().low()) return false;
+    if (const auto leader = NewLeaderIn(batch); leader.has_value() && roles_.HaltIfFormattedAgain(*leader))
+      return false;
     const size_t bytes = batch.size();
     if (batch.kind() == BatchKind::kControl) state_.peers.Recheck();
     // Contiguous, epochs don't fall, control records can be read.

@@ -96,7 +96,9 @@ void Leading::On(const Message& message, const BeginEpochResponse& response) {
   replica.begin_acknowledged = true;
   // M-09: the answer came on the leader's connection, and fetches come on the voter's, which a firewall may refuse. A
   // voter that only answers acknowledges nothing, so it counts for a limited time after its last fetch.
-  replica.Hears(std::min(state_.now, replica.last_fetch.value_or(role->since) + state_.timing.FetchGrace()));
+  const Instant counts_until = replica.last_fetch.has_value() ? *replica.last_fetch + state_.timing.ReconnectGrace()
+                                                              : role->since + state_.timing.FetchGrace();
+  replica.Hears(std::min(state_.now, counts_until));
 }
 
 // ---- Fetch sessions ---------------------------------------------------------------------------------

@@ -167,6 +167,21 @@ void Roles::Halt(const absl::Status& cause) {
   state_.life = Life::kHalted;
 }
 
+bool Roles::HaltIfFormattedAgain(const ReplicaKey& voter) {
+  const VoterSet& known = state_.log.voters();
+  if (!state_.log.has_voters_record() || known.size() != 1 || known.Contains(voter) || known.WasRemoved(voter)) {
+    return false;
+  }
+  const ReplicaKey& sole = known.voters().front().key;
+  if (sole.id != voter.id) return false;
+  HaltWith(Reason::kCorruption,
+           absl::StrCat("node ", sole.id.value(), ", the sole voter, was formatted again: it has the directory id ",
+                        voter.directory.ToString(), " and another history, and this node's log is from directory ",
+                        sole.directory.ToString(), ". This node keeps its data. Start node ", sole.id.value(),
+                        " on its old directory, or see \"A lost sole controller\" in docs/manual/operations.md"));
+  return true;
+}
+
 void Roles::HaltWith(Reason reason, absl::string_view what) {
   if (state_.life == Life::kHalted) return;
   absl::Status cause = MakeError(reason, Outcome::kUnknown, what);

@@ -39,6 +39,9 @@ class Roles {
   // Both halt for good. HaltWith also notifies the driver.
   void Halt(const absl::Status& cause);
   void HaltWith(Reason reason, absl::string_view what);
+  // Halts, and returns true, if `voter` has the id of this log's sole voter and another directory. The caller knows
+  // that no change of the voters lies between the two, so the sole voter was formatted again.
+  bool HaltIfFormattedAgain(const ReplicaKey& voter);
 
  private:
   // Completes the calls that depend on the present role.

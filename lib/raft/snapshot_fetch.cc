@@ -1,5 +1,6 @@
 #include "raft/snapshot_fetch.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -177,6 +178,13 @@ void SnapshotFetch::SnapshotVerified(uint64_t id, absl::StatusOr<RecoveredState:
                            absl::StrCat("the snapshot up to offset ", info.id.end.value(), " names ",
                                         voters->voters.size(), " voters as of offset ", voters->offset.value(),
                                         "; it must be a valid set, recorded before the snapshot's end (M-40)"));
+  }
+  // A later voter set of the same history remembers the voters that it has replaced.
+  for (const Voter& voter : voters->voters) {
+    const Voter* known = state_.log.voters().FindById(voter.key.id);
+    const bool is_replaced = known == nullptr || voters->removed.size() >= limits::kRemovedVotersMax ||
+                             std::ranges::find(voters->removed, known->key) != voters->removed.end();
+    if (!is_replaced && roles_.HaltIfFormattedAgain(voter.key)) return;
   }
   download_.reset();
   failed_ = 0;

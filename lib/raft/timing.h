@@ -66,6 +66,8 @@ class Timing {
   [[nodiscard]] absl::Duration CheckQuorum() const { return t_.fetch; }
   // For so long a voter that answers BeginEpoch counts without a fetch: its own connection may still be on its way.
   [[nodiscard]] absl::Duration FetchGrace() const { return 2 * t_.fetch; }
+  // The same after a fetch. It is shorter, because the quorum commits nothing meanwhile and has worked a moment ago.
+  [[nodiscard]] absl::Duration ReconnectGrace() const { return t_.fetch / 2; }
   // So a leader that nobody can fetch from lasts this long, with its election.
   [[nodiscard]] absl::Duration FutileTerm() const { return t_.election + FetchGrace() + CheckQuorum(); }
   // A leader reminds voters that don't fetch that it leads.

@@ -73,6 +73,21 @@ TEST_CASE("M-09: a voter whose new session has nothing to acknowledge is asked w
   CHECK(one.core->role() != ReplicaRole::kLeader);
 }
 
+TEST_CASE("M-09: a voter that stops fetching and only responds keeps a leader for half a fetch timeout more") {
+  OneCore one;
+  Lead(one);
+  one.Request(2, one.Fetch(3, 3));
+  const Instant fetched = one.now;
+  const absl::Duration fetch = QuorumTimeouts().fetch;
+  while (one.core->role() == ReplicaRole::kLeader && one.now - fetched < 5 * fetch) {
+    one.Wait(fetch / 10);
+    if (one.core->role() != ReplicaRole::kLeader) break;
+    one.Respond(2, BeginEpochResponse{PeerError::kNone, one.core->epoch(), {}});
+  }
+  CHECK(one.now - fetched > 1.2 * fetch);
+  CHECK(one.now - fetched < 1.8 * fetch);
+}
+
 TEST_CASE("F-P06: a leader that was paused resigns before it accepts anything") {
   OneCore one;
   Lead(one);
