@@ -26,8 +26,8 @@ constexpr Key kBrokerRows[] = {
     Text("inter.broker.listener.name", kNone, kAnything, "The listener that brokers reach each other through."),
     Text("security.inter.broker.protocol", kNone, kAnything,
          "Selects the inter-broker listener by its security protocol."),
-    Int("max.connections", "1024", AtLeast(0), "Connections on one listener."),
-    Int("max.connections.per.ip", "512", AtLeast(0), "Connections on one listener from one address."),
+    Int("max.connections", "2147483647", AtLeast(0), "Kafka clients in all; at most half of the descriptor limit."),
+    Int("max.connections.per.ip", kNone, AtLeast(0), "Kafka clients from one address; if unset, half of all."),
 
     // ---- The quorum ----
     List("controller.quorum.voters", kNone, kAnything, "A static quorum: id@host:port for each controller."),
@@ -123,7 +123,7 @@ constexpr Key kBrokerRows[] = {
     Int("num.network.threads", "2", Bounds{1, 256}, "The threads that read and handle clients' requests."),
     Int("socket.request.max.bytes", "104857600", AtLeast(1), "The largest request."),
     Long("connections.max.idle.ms", "600000", kAny,
-         "A client that is silent for as long is disconnected; negative: never."),
+         "A client that is silent for as long, and for a second at least, is disconnected; negative: never."),
     Int("fetch.max.bytes", "57671680", AtLeast(1024), "The most bytes in one Fetch response to a consumer."),
     Long("quorate.queued.max.response.bytes", "268435456", AtLeast(1 << 20),
          "Memory for the responses that clients haven't read yet, all together."),

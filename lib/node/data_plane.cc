@@ -200,7 +200,7 @@ absl::Status DataPlane::Serve(NodeListener* listener, const std::string& name, b
     if (replicas_ == nullptr || is_controller) return absl::OkStatus();
     ServeReplicas(listener->server(), replicas_.get());
     if (rpc_table_ == nullptr) rpc_table_ = std::make_shared<const kafka::ApiTable>(MakeTable());
-    ServeKafkaCalls(listener->server(), rpc_table_, name, given_.clock);
+    ServeKafkaCalls(listener->server(), rpc_table_, name, given_.clock, [this] { return stopped_.load(); });
     return absl::OkStatus();
   }
   if (server_ == nullptr) {
@@ -240,7 +240,8 @@ void DataPlane::MakeServer() {
                   .supported_features = given_.features,
                   .image = [requests = given_.requests] { return requests->Image(); }};
   server.request_bytes_max = static_cast<size_t>(options.broker.request_bytes_max);
-  server.idle_max = options.broker.connection_idle_max;
+  // A client needs a moment for its first request, and a follower's fetch waits in silence.
+  server.idle_max = std::max(options.broker.connection_idle_max, absl::Seconds(1));
   if (options.connections_max > 0) server.connections_max = options.connections_max;
   server.connections_per_address_max = options.connections_per_address_max;
   server.clock = given_.clock;
@@ -327,7 +328,7 @@ void DataPlane::OnControllerChanged() {
 
 void DataPlane::Stop(absl::Duration limit) {
   const std::lock_guard<std::mutex> one_at_a_time(stop_);
-  if (std::exchange(stopped_, true)) return;
+  if (stopped_.exchange(true)) return;
   const bool in_order = limit > absl::ZeroDuration();
   if (replicas_ != nullptr) {
     WaitFor(limit / kSteps, [this](auto through) { replicas_->Stop(std::move(through)); });

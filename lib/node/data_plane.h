@@ -137,8 +137,8 @@ class DataPlane {
   std::atomic<bool> listening_{false};                // on the brokers' ports
   std::shared_ptr<const kafka::ApiTable> rpc_table_;  // instead, for ports that carry no streams
   std::atomic<bool> failed_{false};
-  std::mutex stop_;  // guards the one below
-  bool stopped_ = false;
+  std::mutex stop_;  // held during Stop
+  std::atomic<bool> stopped_{false};
 };
 
 }  // namespace quorate::node

@@ -34,9 +34,12 @@ class RpcExchange final : public kafka::Exchange {
 }  // namespace
 
 void ServeKafkaCalls(RpcServer* server, std::shared_ptr<const kafka::ApiTable> table, std::string listener,
-                     Clock* clock) {
-  server->Handle(kKafkaCall, [table = std::move(table), listener = std::move(listener), clock](RpcRequest request,
-                                                                                               RpcReply reply) {
+                     Clock* clock, std::function<bool()> is_stopped) {
+  server->Handle(kKafkaCall, [table = std::move(table), listener = std::move(listener), clock,
+                              is_stopped = std::move(is_stopped)](RpcRequest request, RpcReply reply) {
+    if (is_stopped != nullptr && is_stopped()) {
+      return std::move(reply)(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this broker has stopped"));
+    }
     const auto frame = std::make_shared<std::string>(std::move(request.payload));
     absl::StatusOr<wire::RequestFrame> decoded = wire::DecodeRequestFrame(*frame);
     if (!decoded.ok()) return std::move(reply)(decoded.status());

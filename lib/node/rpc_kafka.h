@@ -8,6 +8,7 @@
 #ifndef QUORATE_NODE_RPC_KAFKA_H_
 #define QUORATE_NODE_RPC_KAFKA_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -20,9 +21,10 @@ namespace quorate::node {
 inline constexpr char kKafkaCall[] = "/quorate.v1.Kafka/Ask";
 
 // `listener`: the port's name. A request that would close its connection gets an error; one that expects no response
-// gets an empty reply.
+// gets an empty reply. All calls fail once `is_stopped` returns true: a halted node keeps its listeners, and would keep
+// its partitions for a whole session if it responded to probes.
 void ServeKafkaCalls(RpcServer* server, std::shared_ptr<const kafka::ApiTable> table, std::string listener,
-                     Clock* clock);
+                     Clock* clock, std::function<bool()> is_stopped = nullptr);
 
 }  // namespace quorate::node
 

@@ -1,4 +1,5 @@
-// A broker whose disk takes no records any more makes room for the others.
+// A broker whose disk takes no records any more makes room for the others, and one whose controller lost its disk
+// halts.
 #include <memory>
 #include <string>
 
@@ -57,6 +58,53 @@ TEST_CASE("F-D08: a broker that can't keep records any more hands over what it l
   cluster.At(kVictim).files.SetHook(nullptr);
   REQUIRE(cluster.Start(kVictim).ok());
   CHECK(cluster.Await([&] { return cluster.Partition(controller, "orders", 0)->isr.size() == 4; }));
+}
+
+TEST_CASE("A broker that halts without a hand-over loses its partitions long before its session ends") {
+  NodeCluster cluster(3, 1);
+  cluster.StartAll();
+  REQUIRE(cluster.Await([&] { return cluster.AllBrokersRunning(); }));
+  const int controller = cluster.AwaitController();
+  REQUIRE(cluster.Create(controller, "orders", 1, 4).ok());
+  cluster.At(4).files.SetHook([](const testing::FileCallInfo& /*call*/) {
+    return MakeError(Reason::kStorage, Outcome::kUnknown, "Input/output error");
+  });
+  REQUIRE(cluster.Create(controller, "meets-the-disk", 1, 1).ok());
+  REQUIRE(cluster.Await([&] { return !cluster.At(4).fault.ok(); }));
+  CHECK(cluster.Await([&] { return !cluster.Partition(controller, "orders", 0)->InIsr(NodeId(4)); }, absl::Seconds(2)));
+}
+
+TEST_CASE("A broker halts, and keeps its metadata, when its sole controller was formatted again") {
+  const bool static_voters = GENERATE(false, true);
+  const bool broker_runs = GENERATE(false, true);
+  const bool has_snapshot = GENERATE(false, true);
+  CAPTURE(static_voters, broker_runs, has_snapshot);
+  NodeCluster cluster(1, 1, 1, static_voters);
+  cluster.StartAll();
+  REQUIRE(cluster.Await([&] { return cluster.AllBrokersRunning(); }));
+  REQUIRE(cluster.Create(1, "old", 1, 2).ok());
+  REQUIRE(cluster.Await([&] { return cluster.Partition(2, "old", 0).has_value(); }));
+  if (!broker_runs) cluster.Crash(2);
+  cluster.Crash(1);
+  NodeCluster::Member& controller = cluster.At(1);
+  controller.path = "/again";
+  controller.options.log_dirs = {controller.path};
+  controller.identity.directory_id = DirectoryId(Uuid(6, 6));
+  if (!static_voters) controller.identity.initial_voters = {cluster.VoterOf(1)};
+  REQUIRE(FormatDirectory(&controller.files, controller.path, controller.identity).ok());
+  // The new log is longer than the old one, and has a later epoch.
+  for (int life = 0; life < 2; ++life) {
+    if (life > 0) cluster.Crash(1);
+    REQUIRE(cluster.Start(1).ok());
+    cluster.Await([] { return false; }, absl::Seconds(12));
+  }
+  if (has_snapshot) REQUIRE(cluster.TakeSnapshot(1).ok());
+  if (!broker_runs) REQUIRE(cluster.Start(2).ok());
+  REQUIRE(cluster.Await([&] { return !cluster.At(2).fault.ok(); }));
+  CHECK(absl::StrContains(cluster.At(2).fault.message(), "was formatted again"));
+  const MetadataImagePtr image = cluster.Image(1);
+  const BrokerInfo* broker = image->FindBroker(NodeId(2));
+  CHECK((broker == nullptr || broker->fenced));
 }
 
 }  // namespace
