@@ -1,15 +1,17 @@
 """A minimal Kafka client that retries at once, so that its write gaps are the cluster's.
 
 It has one acks=all write in flight for each partition. After an error, or half a second without a response, it sends
-the write to the next broker. It keeps no metadata and isn't idempotent, so its records prove nothing.
+the write to the next broker. If no other broker takes it, it goes on waiting for the silent one, which may only be slow.
+It keeps no metadata and isn't idempotent, so its records prove nothing.
 """
 
+import select
 import socket
 import struct
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from itertools import cycle
 
 TIMEOUT_S = 0.5
@@ -37,6 +39,11 @@ def produce_request(topic: str, partition: int) -> bytes:
     return struct.pack(">i", len(frame)) + frame
 
 
+def close_all(connections: dict[int, socket.socket]) -> None:
+    while connections:
+        connections.popitem()[1].close()
+
+
 class EagerWriter:
     def __init__(self, ports: list[int], topic: str) -> None:
         self.ports = ports
@@ -45,15 +52,28 @@ class EagerWriter:
         self.gaps: list[tuple[float, float]] = []  # as Load.gaps
         self.acknowledged_at: dict[int, float] = {}  # by partition
 
-    def write_until_error(self, port: int, partition: int, request: bytes) -> None:
-        connection = socket.create_connection(("127.0.0.1", port), TIMEOUT_S)
-        with connection, connection.makefile("rb") as stream:
+    def write_until_error(self, port: int, partition: int, request: bytes, silent: dict[int, socket.socket]) -> None:
+        """`silent` has the connections, by port, whose response to this write is still due."""
+        connection = silent.pop(port, None)
+        in_flight = connection is not None
+        if connection is None:
+            connection = socket.create_connection(("127.0.0.1", port), TIMEOUT_S)
+        with ExitStack() as stack:
+            stack.enter_context(connection)
             while not self.stopped.is_set():
-                connection.sendall(request)
-                (size,) = struct.unpack(">i", stream.read(4))
-                (error,) = struct.unpack_from(">h", stream.read(size), 18 + len(self.topic))
+                if not in_flight:
+                    connection.sendall(request)
+                in_flight = False
+                if not select.select([connection], [], [], TIMEOUT_S)[0]:
+                    silent[port] = connection
+                    stack.pop_all()
+                    return
+                with connection.makefile("rb") as stream:
+                    (size,) = struct.unpack(">i", stream.read(4))
+                    (error,) = struct.unpack_from(">h", stream.read(size), 18 + len(self.topic))
                 if error != 0:
                     return
+                close_all(silent)  # a late response must not pass for that of a later write
                 now = time.monotonic()
                 last = self.acknowledged_at.get(partition, now)
                 if now - last > GAP_S:
@@ -63,11 +83,13 @@ class EagerWriter:
 
     def write(self, partition: int) -> None:
         request = produce_request(self.topic, partition)
+        silent: dict[int, socket.socket] = {}
         for port in cycle(self.ports):
             with suppress(OSError, struct.error):  # refused, timed out or closed
-                self.write_until_error(port, partition, request)
+                self.write_until_error(port, partition, request, silent)
             if self.stopped.wait(BACKOFF_S):
-                return
+                break
+        close_all(silent)
 
     def has_written_since(self, moment: float) -> bool:
         """Each partition has."""
