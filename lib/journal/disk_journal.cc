@@ -87,7 +87,11 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
   settler_ = std::make_unique<Settler>(options_, segments_.get(), &catalog_, &reader_, &damage_, settle_executor_.get(),
                                        loop_.SettlerHooks(), std::move(state.catalogs));
   loop_.Attach(settler_.get());
-  compactor_ = std::make_unique<Compactor>(options_, &catalog_, settle_executor_.get(), CompactorHooks());
+  const Compactor::Hooks hooks = CompactorHooks();
+  compactor_ = std::make_unique<Compactor>(options_, &catalog_, settle_executor_.get(), hooks);
+  repairer_ = std::make_unique<Repairer>(
+      options_,
+      Repairer::Parts{&catalog_, &damage_, settler_.get(), settle_executor_.get(), hooks.has_free_space, hooks.write});
   scrubber_ = std::make_unique<Scrubber>(
       options_, Scrubber::Parts{&catalog_, &damage_, &reader_, settler_.get(), settle_executor_.get()});
   scrubber_->Start();
@@ -102,11 +106,13 @@ DiskJournal::~DiskJournal() {
   queue_.Stop();
   settler_->Stop();
   compactor_->Stop();
+  repairer_->Stop();
   scrubber_->Stop();
   settle_executor_.reset();
   executor_.reset();  // drains the queue
   read_executor_.reset();
   compactor_->CompleteAll(ClosingError());
+  repairer_->CompleteAll(ClosingError());
   loop_.Close(ClosingError());
 }
 
@@ -336,6 +342,12 @@ void DiskJournal::Retain(PartitionKey key, RetentionLimits limits, OffsetDone do
 
 void DiskJournal::Compact(PartitionKey key, CompactionLimits limits, Done done) {
   compactor_->Compact(key, limits, std::move(done));
+}
+
+void DiskJournal::Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) {
+  if (queue_.RunUnlessStopping([&] { repairer_->Repair(key, range, std::move(batches), std::move(done)); })) return;
+  // NOLINTNEXTLINE(bugprone-use-after-move): it wasn't posted
+  Flush([done = std::move(done)](const absl::Status& /*status*/) mutable { std::move(done)(ClosingError()); });
 }
 
 void DiskJournal::SetSegmentLimits(PartitionKey key, SegmentLimits limits) { settler_->SetSegmentLimits(key, limits); }

@@ -19,6 +19,7 @@
 #include "journal/journal.h"
 #include "journal/segments/damage_tracker.h"
 #include "journal/segments/log_reader.h"
+#include "journal/segments/repairer.h"
 #include "journal/segments/scrubber.h"
 #include "journal/segments/settler.h"
 #include "journal/wal/journal_segments.h"
@@ -54,6 +55,7 @@ class DiskJournal final : public Journal {
   void Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) override;
   void Compact(PartitionKey key, CompactionLimits limits, Done done) override;
   void SetSegmentLimits(PartitionKey key, SegmentLimits limits) override;
+  void Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) override;
   void Import(PartitionKey key, const CopiedLog& log, Done done) override;
 
   std::optional<std::vector<BufferSlice>> ReadTail(PartitionKey key, Offset from, size_t max_bytes) override;
@@ -110,6 +112,7 @@ class DiskJournal final : public Journal {
   WriteLoop loop_;
   std::unique_ptr<Settler> settler_;
   std::unique_ptr<Compactor> compactor_;
+  std::unique_ptr<Repairer> repairer_;
   std::unique_ptr<Scrubber> scrubber_;
 };
 

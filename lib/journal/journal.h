@@ -85,11 +85,10 @@ struct PartitionState {
   std::vector<EpochStart> epochs;      // both numbers rise
   Offset snapshot_offset = kNoOffset;  // kNoOffset: there is no producer snapshot
   std::string snapshot;
-  // Names the corrupt file and position, if known; else empty. Everything else can be read. A follower should Reset the
-  // partition and fetch it again.
+  // Names the corrupt file and position, if known; else empty. Everything else can be read.
   std::string damage;
   // The offsets that can't be read: sorted, disjoint, between start and end. A range is removed when its offsets leave
-  // the log, or when the scrubber finds them intact again.
+  // the log, when they are repaired, or when the scrubber finds them intact again.
   std::vector<OffsetRange> damaged = {};
 };
 
@@ -239,6 +238,11 @@ class Journal {
   virtual void Compact(PartitionKey key, CompactionLimits limits, Done done) = 0;
   // Applies to new segments. Not stored: the caller sets non-default limits again after each start.
   virtual void SetSegmentLimits(PartitionKey key, SegmentLimits limits) = 0;
+  // Fills damaged offsets with another replica's batches, which are in memory and checked by the caller. Offsets of
+  // `range` without a batch become a gap. Returns the offset up to which it took them; the caller goes on there. The
+  // range stops being damaged when it or a segment is complete, or soon after the last call. All other records stay.
+  // Completes in any order. kOverloaded: try again in a moment.
+  virtual void Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) = 0;
   // Imports a copy of another broker's segments as the log of a partition that never had a record, all or nothing.
   virtual void Import(PartitionKey key, const CopiedLog& log, Done done) = 0;
 

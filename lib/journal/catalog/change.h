@@ -27,7 +27,8 @@ struct Change {
     kTruncate = 5,         // offset: the new end; segment_base and segment_bytes if it is in a segment
     kReset = 6,            // offset
     kBrokerEpoch = 7,      // offset: the broker's epoch; no partition
-    kReplace = 8,          // file: replaces the segments from its base up to `offset`; cleaned_to
+    kReplace = 8,          // file: replaces the segments from its base up to `offset`; cleaned_to. A repair
+                           // has filled `segment_bytes` offsets from `segment_base` on
     kImport = 9,           // files, start, offset: the end; epoch, of all batches
     kDamage = 10,          // damage. Only a start applies it: the running catalog has had it before.
   };

@@ -149,8 +149,11 @@ void PartitionLog::Replace(const Change& change) {
   const auto behind = segments.erase(first, last);
   if (change.segment.bytes > 0) {
     LogSegment made = change.segment;
-    made.complete_at = 0;
+    made.complete_at = behind == segments.end() ? UINT64_MAX : 0;
     segments.insert(behind, made);
+  }
+  if (change.segment_base != kNoOffset) {
+    ClearDamage({change.segment_base, change.segment_base + static_cast<int64_t>(change.segment_bytes)});
   }
   sweep = true;
   ++generation;

@@ -75,7 +75,7 @@ struct PartitionLog {
   bool truncating = false;      // a truncation in flight names the batches' location: nothing may move
   bool queued = false;          // waits for the settler
   bool unusable = false;        // its last visit failed on its directory (UnusableDirectories)
-  uint64_t pass = 0;            // the number of the compaction in flight; a truncation ends it
+  uint64_t pass = 0;            // the number of the compaction or repair in flight; a truncation ends it
 
   // ---- Changes ----
   void Append(const BatchesSummary& batches, uint64_t position, Offset watermark);

@@ -67,7 +67,7 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
   const uint64_t catalogs = hooks_.catalogs_written();
   return catalog_->With([&](const Catalog& catalog) -> std::optional<Candidate> {
     const PartitionLog* log = catalog.Find(key);
-    if (log == nullptr) return std::nullopt;
+    if (log == nullptr || log->pass != 0) return std::nullopt;  // a segment is being repaired
     const Offset end = std::min(log->high_watermark, limits.last_stable);
     Candidate found;
     found.known = true;

@@ -109,9 +109,9 @@ absl::Status SegmentScanner::SkipContiguous(Offset from) {
   return header.status();
 }
 
-bool SegmentScanner::HasRightEpoch(const wire::BatchHeader& header) const {
-  const std::vector<EpochStart>& epochs = bounds_.epochs;
-  if (epochs.empty() || header.next_offset() <= bounds_.log_start.value()) return true;
+bool HasRightEpoch(const SegmentBounds& bounds, const wire::BatchHeader& header) {
+  const std::vector<EpochStart>& epochs = bounds.epochs;
+  if (epochs.empty() || header.next_offset() <= bounds.log_start.value()) return true;
   const auto next = std::upper_bound(epochs.begin(), epochs.end(), Offset(header.base_offset),
                                      [](Offset offset, const EpochStart& epoch) { return offset < epoch.start; });
   // The first epoch begins at the log's start, which may lie inside a batch.
@@ -144,7 +144,7 @@ absl::StatusOr<SegmentScanner::Item> SegmentScanner::Verify(uint64_t position, O
     item.problem = "a batch's checksum is wrong";
   } else if (header.base_offset < begin.value() || !EndsAtOrBelow(header, limit)) {
     item.problem = "a batch's offset is wrong";
-  } else if (!HasRightEpoch(header)) {
+  } else if (!HasRightEpoch(bounds_, header)) {
     item.problem = "a batch's leader epoch is wrong";
   } else {
     item.problem = {};

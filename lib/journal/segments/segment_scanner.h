@@ -33,6 +33,9 @@ struct SegmentBounds {
   std::vector<EpochStart> epochs;  // empty: unknown
 };
 
+// Whether the batch has the leader epoch that the catalog knows for its offset.
+[[nodiscard]] bool HasRightEpoch(const SegmentBounds& bounds, const wire::BatchHeader& header);
+
 class SegmentScanner {
  public:
   // An intact batch, or a damaged stretch of the file.
@@ -71,7 +74,6 @@ class SegmentScanner {
   absl::Status SkipContiguous(Offset from);
   // The batch at `position`, or its problem. All earlier batches end at or below `begin`.
   absl::StatusOr<Item> Verify(uint64_t position, Offset begin);
-  [[nodiscard]] bool HasRightEpoch(const wire::BatchHeader& header) const;
 
   absl::Status SkipDamage();
   // Moves to `position` if an intact batch is there whose offset is beyond doubt: it isn't below `trusted_from`, or

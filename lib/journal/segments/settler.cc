@@ -200,6 +200,11 @@ void Settler::WantCatalogs() {
   Wake();
 }
 
+void Settler::SettleSoon() {
+  due_below_ = catalog_->With([](const Catalog& catalog) { return catalog.applied; });
+  Wake();
+}
+
 void Settler::SaveCatalogs() {
   save_catalogs_ = true;
   Wake();
@@ -364,8 +369,8 @@ void Settler::TakeTick() {
 bool Settler::IsDue(const Catalog& catalog, uint64_t position) const {
   const bool old =
       ticks_.front().when + options_.settle_age <= options_.clock->Now() && position < ticks_.front().position;
-  return old || hurry_until_.has_value() || catalog.unsettled_bytes > options_.journal_bytes / 4 ||
-         segments_->used_bytes() > options_.journal_bytes / 2;
+  return old || position < due_below_ || hurry_until_.has_value() ||
+         catalog.unsettled_bytes > options_.journal_bytes / 4 || segments_->used_bytes() > options_.journal_bytes / 2;
 }
 
 // The delay that keeps the settler just a little faster than the incoming data.

@@ -91,6 +91,7 @@ class Settler {
   [[nodiscard]] uint64_t catalogs_written() const { return catalogs_written_; }
   void WantCatalogs();
   [[nodiscard]] bool IsSettling(const PartitionKey& key) const { return round_.Has(key); }  // likewise
+  void SettleSoon();    // likewise: all batches that are in the journal now are due
   void SaveCatalogs();  // WantCatalogs from any thread
   // Removes the directory of a partition whose removal waits for space in the journal.
   void RemoveEarly(const PartitionKey& key);
@@ -150,6 +151,7 @@ class Settler {
   uint64_t step_bytes_ = 0;
   bool offline_ = false;
   std::optional<Instant> hurry_until_;  // SettleAll: everything is due
+  uint64_t due_below_ = 0;              // a position, by SettleSoon
   int catalogs_wanted_ = 0;             // still to be written, even if little has changed
   uint64_t catalogs_written_ = 0;
   uint64_t touched_at_ = 0;  // where the journal ended when it was last touched

@@ -1,0 +1,380 @@
+#include "journal/segments/repairer.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
+#include "base/invariant.h"
+#include "journal/catalog/damaged_ranges.h"
+#include "journal/errors.h"
+#include "journal/names.h"
+#include "journal/segments/log_segment.h"
+#include "journal/segments/log_writer.h"
+#include "journal/segments/partition_directories.h"
+#include "journal/segments/segment_scanner.h"
+#include "quorate/status.h"
+#include "wire/batch_builder.h"
+
+namespace quorate::journal {
+namespace {
+
+constexpr uint64_t kRepairStepBytes = 1u << 20;
+constexpr size_t kRepairCallsMax = 16;  // each holds a fetch response in memory
+constexpr absl::Duration kContinuationWait = absl::Seconds(2);
+constexpr absl::Duration kCatalogsWait = absl::Seconds(30);
+constexpr absl::Duration kCatalogsCheck = absl::Milliseconds(20);
+
+absl::Status RepairLater(absl::string_view why) { return MakeError(Reason::kOverloaded, Outcome::kNotApplied, why); }
+
+}  // namespace
+
+// The new segment. Blocks for the disk.
+class Repairer::Rewrite {
+ public:
+  Rewrite(SegmentBounds bounds, Offset from, LogWriter::Options options)
+      : bounds_(std::move(bounds)),
+        options_(std::move(options)),
+        writer_(options_, {}),
+        repaired_{from, from},
+        written_end_(bounds_.segment.base) {}
+
+  [[nodiscard]] const SegmentBounds& bounds() const { return bounds_; }
+  [[nodiscard]] OffsetRange repaired() const { return repaired_; }
+  [[nodiscard]] const std::vector<OffsetRange>& left_damaged() const { return left_damaged_; }
+
+  absl::Status Open() {
+    std::string path;
+    absl::StatusOr<std::unique_ptr<File>> index =
+        OpenSegmentFile(options_.files, options_.directory, bounds_.segment, kIndexSuffix, &path);
+    if (!index.ok() && !IsMissingFile(index.status())) return index.status();
+    if (index.ok()) index_ = *std::move(index);
+    absl::StatusOr<std::unique_ptr<File>> file =
+        OpenSegmentFile(options_.files, options_.directory, bounds_.segment, kLogSuffix, &path);
+    if (file.ok()) {
+      file_ = *std::move(file);
+      scanner_.emplace(file_.get(), index_.get(), bounds_, kRepairStepBytes);
+    } else if (IsMissingFile(file.status())) {
+      item_ = SegmentScanner::Item{0, {bounds_.segment.base, bounds_.end}, std::nullopt, {}};
+    } else {
+      return file.status();
+    }
+    return writer_.BeginSegment(bounds_.segment.base);
+  }
+
+  // Copies a part of the old segment, of the offsets before or behind the repaired range. True when all are copied.
+  absl::StatusOr<bool> Copy(bool is_before) {
+    const OffsetRange wanted = is_before ? OffsetRange{bounds_.segment.base, repaired_.begin}
+                                         : OffsetRange{std::max(repaired_.end, written_end_), bounds_.end};
+    for (uint64_t bytes = 0; bytes < kRepairStepBytes; item_.reset()) {
+      if (!item_.has_value() && scanner_.has_value()) {
+        absl::StatusOr<std::optional<SegmentScanner::Item>> next = scanner_->Next(Offset(0));
+        if (!next.ok()) return next.status();
+        item_ = *next;
+      }
+      if (!item_.has_value()) return true;
+      if (!item_->batch.has_value()) {
+        KeepDamage({std::max({item_->offsets.begin, wanted.begin, bounds_.log_start}),
+                    std::min(item_->offsets.end, wanted.end)});
+        if (item_->offsets.end > wanted.end) return true;  // the rest of it may lie behind the repaired range
+        continue;
+      }
+      const wire::Batch& batch = *item_->batch;
+      if (Offset(batch.header.base_offset) >= wanted.end) return true;
+      bytes += batch.bytes.size();
+      if (Offset(batch.header.next_offset()) <= wanted.begin) continue;
+      if (absl::Status status = Add(batch); !status.ok()) return status;
+    }
+    return false;
+  }
+
+  // `batches` stand for the offsets up to `end`, which lies in this segment.
+  absl::Status Patch(Offset end, const std::vector<BufferSlice>& batches) {
+    for (const BufferSlice& slice : batches) {
+      for (absl::string_view rest = slice.memory; const auto batch = wire::TakeBatch(&rest);) {
+        const Offset behind(batch->header.next_offset());
+        if (behind <= repaired_.end || Offset(batch->header.base_offset) >= end) continue;
+        if (behind > bounds_.end) return InvalidError("a batch reaches beyond the segment that it is to repair");
+        // This log has never had a batch of an epoch that it doesn't know: compaction had removed it.
+        if (!HasRightEpoch(bounds_, batch->header)) continue;
+        if (absl::Status status = Add(*batch); !status.ok()) return status;
+      }
+    }
+    repaired_.end = end;
+    return absl::OkStatus();
+  }
+
+  // Makes the segment durable, and returns the change that swaps it in.
+  absl::StatusOr<Change> Finish() {
+    absl::Status status = AddPlaceholderBelow(bounds_.end);
+    if (status.ok()) status = writer_.Finish();
+    if (status.ok()) status = writer_.MakeIndexes();
+    if (status.ok()) status = writer_.SyncEach();
+    if (!status.ok()) return status;
+    if (writer_.segments().size() != 1) return InvalidError("the repaired batches don't fit into one segment");
+    Change change;
+    change.type = Change::Type::kReplace;
+    change.offset = bounds_.end;
+    change.segment_base = repaired_.begin;
+    change.segment_bytes = static_cast<uint64_t>(repaired_.end - repaired_.begin);
+    change.segment = writer_.segments().front();
+    change.segment.pass = options_.pass;
+    // Retention must wait for the records that are still missing, too.
+    const LogSegment& old = bounds_.segment;
+    if (!left_damaged_.empty() && old.max_timestamp_offset != kNoOffset &&
+        (change.segment.max_timestamp_offset == kNoOffset || old.max_timestamp > change.segment.max_timestamp)) {
+      change.segment.max_timestamp = old.max_timestamp;
+      change.segment.max_timestamp_offset = old.max_timestamp_offset;
+    }
+    return change;
+  }
+
+  void Discard() { writer_.RemoveAll(); }
+
+ private:
+  void KeepDamage(OffsetRange range) {
+    if (range.begin >= range.end) return;
+    AddRange(range, &left_damaged_);
+    if (!placeholder_.has_value()) placeholder_ = range.begin;
+  }
+
+  // Damage that stays must not pass for a gap of compaction. An empty batch with a wrong checksum stands for it: its
+  // length leads a scanner to the next batch.
+  absl::Status AddPlaceholderBelow(Offset limit) {
+    const std::optional<Offset> wanted = std::exchange(placeholder_, std::nullopt);
+    if (!wanted.has_value()) return absl::OkStatus();
+    const Offset offset = std::max(*wanted, written_end_);
+    if (offset >= limit) return absl::OkStatus();
+    std::string batch = wire::EmptyBatch(offset.value(), -1);
+    wire::BatchHeader header = wire::ReadBatchHeader(batch.data());
+    header.crc = ~header.crc;
+    wire::WriteBatchHeader(header, batch.data());
+    return writer_.Append(std::move(batch));
+  }
+
+  absl::Status Add(const wire::Batch& batch) {
+    const Offset base(batch.header.base_offset);
+    if (base < written_end_) return absl::OkStatus();
+    if (absl::Status status = AddPlaceholderBelow(base); !status.ok()) return status;
+    written_end_ = Offset(batch.header.next_offset());
+    return writer_.Append(std::string(batch.bytes));
+  }
+
+  const SegmentBounds bounds_;
+  const LogWriter::Options options_;
+  LogWriter writer_;
+  std::unique_ptr<File> file_;
+  std::unique_ptr<File> index_;
+  std::optional<SegmentScanner> scanner_;     // none if the old segment is gone
+  std::optional<SegmentScanner::Item> item_;  // scanned, and not yet copied
+  OffsetRange repaired_;
+  Offset written_end_;
+  std::optional<Offset> placeholder_;  // is due before the next batch
+  std::vector<OffsetRange> left_damaged_;
+};
+
+Repairer::Repairer(const JournalOptions& options, Parts parts) : options_(options), parts_(std::move(parts)) {}
+
+Repairer::~Repairer() = default;
+
+void Repairer::Repair(const PartitionKey& key, OffsetRange range, std::vector<BufferSlice> batches,
+                      Journal::OffsetDone done) {
+  parts_.executor->Post([this, call = Call{key, range, std::move(batches), std::move(done)}]() mutable {
+    const bool has_turn = rewrite_ != nullptr && call.key == key_;
+    if (calls_.size() >= kRepairCallsMax && !has_turn) {
+      return std::move(call.done)(RepairLater("other partitions are being repaired"));
+    }
+    calls_.push_back(std::move(call));
+    if (rewrite_ == nullptr || phase_ == Phase::kPatch) Schedule(absl::ZeroDuration());
+  });
+}
+
+void Repairer::Schedule(absl::Duration delay) {
+  if (stopping_) return;
+  if (timer_ != Executor::kNoTimer) parts_.executor->Cancel(timer_);
+  timer_ = parts_.executor->PostAt(options_.clock->Now() + delay, [this] {
+    timer_ = Executor::kNoTimer;
+    Step();
+  });
+}
+
+void Repairer::Step() {
+  if (stopping_ || (rewrite_ == nullptr ? calls_.empty() : phase_ == Phase::kCommitting)) return;
+  const InvariantScope invariants;
+  const Instant begun = options_.clock->Now();
+  if (rewrite_ == nullptr) {
+    if (const absl::Status refusal = Begin(calls_.front()); !refusal.ok()) {
+      Call call = std::move(calls_.front());
+      calls_.pop_front();
+      std::move(call.done)(refusal);
+      return Schedule(absl::ZeroDuration());
+    }
+  }
+  const absl::StatusOr<absl::Duration> wait = Advance();
+  if (const absl::Status broken = InvariantScope::Take(); !broken.ok() && phase_ != Phase::kCommitting) {
+    return Finish(broken);
+  }
+  if (!wait.ok()) return Finish(wait.status());
+  if (phase_ != Phase::kCommitting) Schedule(std::max(*wait, options_.clock->Now() - begun));  // half of a core at most
+}
+
+absl::Status Repairer::Begin(const Call& call) {
+  const Offset from = call.range.begin;
+  SegmentBounds bounds;
+  std::string topic;
+  bool is_in_journal = false;
+  bool is_last = false;
+  absl::Status status = parts_.catalog->With([&](Catalog& catalog) {
+    PartitionLog* log = catalog.Find(call.key);
+    const OffsetRange* damaged = log == nullptr ? nullptr : NextRange(log->damaged, from);
+    if (damaged == nullptr || damaged->begin > from || call.range.end <= from) {
+      return InvalidError(absl::StrCat("offset ", from.value(), " isn't damaged"));
+    }
+    is_in_journal = log->segments.empty() || from >= log->SegmentEnd(log->segments.size() - 1);
+    if (is_in_journal) return RepairLater("the damaged batches haven't settled yet");
+    if (log->pass != 0 || parts_.settler->IsSettling(call.key)) return RepairLater("the segments are being written");
+    bounds = log->BoundsAt(from);
+    topic = log->topic;
+    is_last = bounds.segment.base == log->segments.back().base;
+    if (is_last) log->roll = true;  // the old segment must not grow any more
+    number_ = log->pass = catalog.applied;
+    return absl::OkStatus();
+  });
+  if (is_in_journal) parts_.settler->SettleSoon();
+  if (!status.ok()) return status;
+
+  // Recovery must never find the batches of a replaced segment as runs in the journal.
+  const uint64_t catalogs = parts_.settler->catalogs_written();
+  catalogs_needed_ = (is_last ? catalogs : std::min(catalogs, bounds.segment.complete_at)) + 2;
+
+  const PartitionDirectories directories(options_.files, options_.path);
+  LogWriter::Options options;
+  options.files = options_.files;
+  options.directory = directories.PathOf(call.key, topic);
+  options.limits.segment_bytes = INT32_MAX;
+  options.limits.segment_age = absl::InfiniteDuration();
+  options.limits.index_interval_bytes =
+      std::max(parts_.settler->LimitsOf(call.key).index_interval_bytes, kIndexIntervalMin);
+  options.now_ms = absl::ToUnixMillis(options_.clock->WallNow());
+  options.pass = number_;
+  const uint64_t bytes = bounds.segment.bytes;
+  rewrite_ = std::make_unique<Rewrite>(std::move(bounds), from, std::move(options));
+  key_ = call.key;
+  phase_ = Phase::kBefore;
+  if (!parts_.has_free_space(bytes)) {
+    status = MakeError(Reason::kDiskFull, Outcome::kNotApplied,
+                       absl::StrCat("no space to repair a segment: that takes ", bytes, " bytes for a while"));
+  }
+  // The directory may be gone, or be another topic's.
+  if (status.ok()) status = directories.Make(call.key, topic, /*has_files=*/true);
+  if (status.ok()) status = rewrite_->Open();
+  if (status.ok()) return status;
+  phase_ = Phase::kPatch;  // the caller completes the call
+  Finish(status);
+  return status;
+}
+
+absl::StatusOr<absl::Duration> Repairer::Advance() {
+  if (!IsCurrent()) return RepairLater("the partition has changed meanwhile");
+  if (phase_ == Phase::kPatch) return TakeNextCall();
+  if (phase_ == Phase::kCommit) {
+    if (parts_.settler->catalogs_written() < catalogs_needed_) {
+      if (parts_.settler->stalled() || options_.clock->Now() >= continue_by_)
+        return RepairLater("no catalog can be written");
+      parts_.settler->WantCatalogs();
+      return kCatalogsCheck;
+    }
+    if (absl::Status status = Commit(); !status.ok()) return status;
+    return absl::ZeroDuration();
+  }
+  const absl::StatusOr<bool> is_copied = rewrite_->Copy(phase_ == Phase::kBefore);
+  if (!is_copied.ok()) return is_copied.status();
+  if (*is_copied) phase_ = phase_ == Phase::kBefore ? Phase::kPatch : Phase::kCommit;
+  continue_by_ = options_.clock->Now() + kCatalogsWait;
+  return absl::ZeroDuration();
+}
+
+absl::StatusOr<absl::Duration> Repairer::TakeNextCall() {
+  const Instant now = options_.clock->Now();
+  const auto next = std::find_if(calls_.begin(), calls_.end(), [this](const Call& call) { return call.key == key_; });
+  if (next == calls_.end() && now < continue_by_) return continue_by_ - now;
+  if (next == calls_.end() || next->range.begin != rewrite_->repaired().end) {
+    phase_ = Phase::kBehind;
+    return absl::ZeroDuration();
+  }
+  Call call = std::move(*next);
+  calls_.erase(next);
+  last_done_ = std::move(call.done);
+  const Offset damage_end = parts_.catalog->With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(key_);
+    const OffsetRange* damaged = log == nullptr ? nullptr : NextRange(log->damaged, call.range.begin);
+    return damaged == nullptr ? call.range.begin : damaged->end;
+  });
+  const Offset limit = std::min(damage_end, rewrite_->bounds().end);
+  const Offset end = std::min(std::max(call.range.end, call.range.begin), limit);
+  if (absl::Status status = rewrite_->Patch(end, call.batches); !status.ok()) return status;
+  if (end == limit) {
+    phase_ = Phase::kBehind;
+  } else {
+    continue_by_ = now + kContinuationWait;
+    std::exchange(last_done_, nullptr)(end);
+  }
+  return absl::ZeroDuration();
+}
+
+absl::Status Repairer::Commit() {
+  absl::StatusOr<Change> change = rewrite_->Finish();
+  if (!change.ok()) return change.status();
+  if (absl::Status status = options_.files->SyncDirectory(options_.path); !status.ok()) return status;
+  if (absl::Status broken = InvariantScope::Take(); !broken.ok()) return broken;
+  const uint64_t generation = parts_.catalog->With([this](const Catalog& catalog) -> uint64_t {
+    const PartitionLog* log = catalog.Find(key_);
+    return log == nullptr ? 0 : log->generation;
+  });
+  for (const OffsetRange& range : rewrite_->left_damaged()) {
+    if (IsCurrent()) parts_.damage->Mark(key_, generation, range, "found during the repair of its segment");
+  }
+  phase_ = Phase::kCommitting;
+  parts_.write(key_, *std::move(change), [this](const absl::Status& status) {
+    if (!stopping_) parts_.executor->Post([this, status] { Finish(status); });
+  });
+  return absl::OkStatus();
+}
+
+// A truncation cancels the repair, and so does the deletion of a segment or of damage at the start.
+bool Repairer::IsCurrent() const {
+  return parts_.catalog->With([this](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(key_);
+    if (log == nullptr || log->pass != number_ || log->segments.empty()) return false;
+    const LogSegment& old = rewrite_->bounds().segment;
+    const LogSegment now = log->BoundsAt(old.base).segment;
+    return now.base == old.base && now.bytes == old.bytes;
+  });
+}
+
+void Repairer::Finish(const absl::Status& status) {
+  const Offset end = rewrite_->repaired().end;
+  // After a failed write the journal may name the new segment all the same.
+  if (phase_ != Phase::kCommitting) rewrite_->Discard();
+  rewrite_ = nullptr;
+  parts_.catalog->With([this](Catalog& catalog) {
+    PartitionLog* log = catalog.Find(key_);
+    if (log != nullptr && log->pass == number_) log->pass = 0;
+  });
+  if (status.ok() && options_.on_damage != nullptr) options_.on_damage(key_);
+  if (phase_ == Phase::kBefore) {  // the call that began it would begin it again
+    last_done_ = std::move(calls_.front().done);
+    calls_.pop_front();
+  }
+  if (last_done_ != nullptr) std::exchange(last_done_, nullptr)(status.ok() ? absl::StatusOr<Offset>(end) : status);
+  Schedule(absl::ZeroDuration());
+}
+
+void Repairer::CompleteAll(const absl::Status& status) {
+  if (last_done_ != nullptr) std::exchange(last_done_, nullptr)(status);
+  for (Call& call : std::exchange(calls_, {})) std::move(call.done)(status);
+}
+
+}  // namespace quorate::journal

@@ -1,0 +1,86 @@
+// File: journal/segments/repairer.h
+//
+// Fills a damaged range with another replica's batches. It writes a new segment beside the damaged one: the intact
+// batches before the range, the new batches, and the intact batches behind it. One journal frame then swaps the
+// segments, as after a compaction. Until then nothing has changed, and a repair that fails leaves everything as it was.
+//
+// A long range arrives in several calls. The segment is finished when the damage or the segment ends, or when no call
+// continues it. One segment is written at a time, in small steps between the settler's.
+//
+// Repair may be called from any thread; the work is done on `executor`, which it shares with the settler.
+#ifndef QUORATE_JOURNAL_SEGMENTS_REPAIRER_H_
+#define QUORATE_JOURNAL_SEGMENTS_REPAIRER_H_
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "journal/catalog/catalog.h"
+#include "journal/journal.h"
+#include "journal/segments/damage_tracker.h"
+#include "journal/segments/settler.h"
+
+namespace quorate::journal {
+
+class Repairer {
+ public:
+  // The objects that the pointers refer to outlive it.
+  struct Parts {
+    SharedCatalog* catalog = nullptr;
+    DamageTracker* damage = nullptr;
+    Settler* settler = nullptr;
+    Executor* executor = nullptr;
+    std::function<bool(uint64_t bytes)> has_free_space;                     // on the disk
+    std::function<void(const PartitionKey&, Change, Journal::Done)> write;  // into the journal
+  };
+  Repairer(const JournalOptions& options, Parts parts);
+  ~Repairer();
+
+  // As Journal::Repair.
+  void Repair(const PartitionKey& key, OffsetRange range, std::vector<BufferSlice> batches, Journal::OffsetDone done);
+  void Stop() { stopping_ = true; }  // no further step begins
+  // Completes all pending calls. Call it when nothing runs on the executor any more.
+  void CompleteAll(const absl::Status& status);
+
+ private:
+  struct Call {
+    PartitionKey key;
+    OffsetRange range;
+    std::vector<BufferSlice> batches;
+    Journal::OffsetDone done;
+  };
+  class Rewrite;
+  enum class Phase { kBefore, kPatch, kBehind, kCommit, kCommitting };
+
+  void Schedule(absl::Duration delay);
+  void Step();
+  absl::Status Begin(const Call& call);
+  // Both return how long the next step should wait.
+  absl::StatusOr<absl::Duration> Advance();
+  absl::StatusOr<absl::Duration> TakeNextCall();
+  absl::Status Commit();
+  [[nodiscard]] bool IsCurrent() const;
+  void Finish(const absl::Status& status);
+
+  const JournalOptions& options_;
+  const Parts parts_;
+  std::atomic<bool> stopping_{false};
+
+  // The executor's thread only.
+  std::deque<Call> calls_;
+  Executor::TimerId timer_ = Executor::kNoTimer;
+  std::unique_ptr<Rewrite> rewrite_;  // null: no segment is being written, and the rest has no meaning
+  Phase phase_ = Phase::kBefore;
+  PartitionKey key_;
+  uint64_t number_ = 0;           // of the pass
+  uint64_t catalogs_needed_ = 0;  // after so many, both catalogs on disk know the old segment
+  Instant continue_by_;
+  Journal::OffsetDone last_done_;  // of the call that completed the range
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_SEGMENTS_REPAIRER_H_
