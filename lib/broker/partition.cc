@@ -46,13 +46,17 @@ std::string DescribeIncident(absl::string_view topic, int32_t partition, const p
     case Kind::kFollowerAhead:
       return line("leader_lacks_records", "follower",
                   "the follower has committed records from this offset on that this replica lacks, so it stops "
-                  "leading; if no other replica takes over, stop this broker, and if the partition then stays offline, "
-                  "run an unclean election, which gives up this replica's newer records");
+                  "leading; if no other replica takes over, stop this broker and run an unclean election, which gives "
+                  "up this replica's newer records");
     case Kind::kRepairStarted:
-      return line("replica_repair_started", "leader", "this replica copies the log again from this offset on");
+      return line("replica_repair_started", "leader", "this replica fetches its damaged ranges, and keeps the rest");
     case Kind::kRepairImpossible:
       return line("replica_repair_postponed", "leader",
-                  "the leader lacks records at this offset; this replica keeps its damaged log until the next leader");
+                  "the leader's log is damaged at this offset, too; this range waits for the next leader");
+    case Kind::kGapCopied:
+      return line("gap_copied", "follower",
+                  "no registered replica has the damaged records at this offset; they are lost, and the follower's log "
+                  "gets a gap");
   }
   return {};
 }
@@ -293,6 +297,23 @@ void Partition::Store(std::vector<BufferSlice> batches, Offset end) {
   QUORATE_INVARIANT(to_store_.empty(), "batches=", to_store_.size(), " end=", end.value());
   to_store_ = std::move(batches);
   to_store_end_ = end;
+}
+
+void Partition::Repair(const partition::FetchPosition& requested, partition::OffsetRange range,
+                       std::vector<BufferSlice> batches) {
+  auto done = [self = shared_from_this(), generation = generation_, requested](absl::StatusOr<Offset> reached) {
+    self->Notify(
+        [&partition = *self, generation, requested, reached = std::move(reached)](Replica& replica, Effects* out) {
+          if (generation != partition.generation_ || partition.closed_) return;
+          const bool passes = ReasonOf(reached.status()) == Reason::kOverloaded;
+          if (!reached.ok() && !passes && !absl::IsInvalidArgument(reached.status()))
+            partition.ReportFailure(reached.status());
+          const Instant now = partition.context_->clock->Now();
+          replica.OnDamage(now, partition.DamagedRanges(), out);
+          replica.OnRepaired(now, requested, reached.ok() ? std::optional(*reached) : std::nullopt, out);
+        });
+  };
+  context_->journal->Repair(key(), {range.begin, range.end}, std::move(batches), std::move(done));
 }
 
 void Partition::StoreNow() {

@@ -93,6 +93,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Inside an action: stores whole batches from a leader's response, which the state machine has accepted, up to `end`.
   // They are written once the action's other effects are carried out.
   void Store(std::vector<BufferSlice> batches, Offset end);
+  // Inside an action: has the journal fill a damaged range with the response to `requested`.
+  void Repair(const partition::FetchPosition& requested, partition::OffsetRange range,
+              std::vector<BufferSlice> batches);
 
   // Inside an action: `done` gets `error` once the quorum has confirmed this leader, or else NOT_LEADER_OR_FOLLOWER.
   // For errors that follow from the log and that clients don't retry. `done` runs on any thread.

@@ -65,7 +65,9 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
     if (ReasonOf(status) == Reason::kCorruption) {
       // The replica deals with the damage once it is open.
       for (const journal::OffsetRange& range : journal_->DamagedRanges(key_)) {
-        if (range.end > std::max(from, next_)) return Walk(range.end);
+        if (range.end <= std::max(from, next_)) continue;
+        log_.producers_partial = true;
+        return Walk(range.end);
       }
     }
     if (!status.ok()) return std::move(done_)(status);
@@ -99,7 +101,7 @@ void ProducerSnapshots::Flush(const partition::Replica& replica) {
 }
 
 void ProducerSnapshots::Save(const partition::Replica& replica) {
-  if (!replica.open()) return;
+  if (!replica.open() || replica.awaits_producers()) return;
   std::string snapshot = replica.producers().Encode(journal::kProducerSnapshotBytesMax);
   unsaved_bytes_ = 0;
   snapshot_bytes_ = snapshot.size();

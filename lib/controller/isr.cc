@@ -101,6 +101,10 @@ absl::Status CheckVersion(const AlterPartitionRequest& request, const AlterParti
   return absl::OkStatus();
 }
 
+bool MayTakeOver(NodeId replica, const MetadataImage& image, Instant now, const Suspicions& suspicions) {
+  return IsActive(image, replica) && !suspicions.IsSuspect(*image.FindBroker(replica), now);
+}
+
 absl::Status CheckMembers(const AlterPartitionRequest::Partition& asked, const PartitionInfo& current,
                           const MetadataImage& image, Instant now, const Suspicions& suspicions,
                           const std::string& name) {
@@ -115,7 +119,13 @@ absl::Status CheckMembers(const AlterPartitionRequest::Partition& asked, const P
     seen.push_back(member.broker);
   }
   const bool resigns = std::find(seen.begin(), seen.end(), current.leader) == seen.end();
-  // Only a member of the ISR is known to have all committed records.
+  // The only member resigns in favour of an eligible leader replica.
+  if (seen.empty() && current.isr.size() == 1 && !current.elr.empty()) {
+    const auto may_lead = [&](NodeId id) { return MayTakeOver(id, image, now, suspicions); };
+    if (std::any_of(current.elr.begin(), current.elr.end(), may_lead)) return absl::OkStatus();
+    return MakeKafkaError(kIneligibleReplica, absl::StrCat("No eligible leader replica of ", name, " is running."));
+  }
+  // Otherwise only a member of the ISR is known to have all committed records.
   if (resigns &&
       (seen.empty() || !std::all_of(seen.begin(), seen.end(), [&](NodeId id) { return current.InIsr(id); }))) {
     return MakeKafkaError(kInvalidRequest,
@@ -171,7 +181,11 @@ absl::StatusOr<PartitionInfo> AlterOne(const AlterPartitionRequest& request,
 
   PartitionTarget target{{}, ElectionMode::kOnline, asked.recovery};
   for (const IsrMember& member : asked.new_isr) target.isr.push_back(member.broker);
-  auto acceptable = [&](NodeId replica) { return IsActive(image, replica); };
+  // A leader resigns to the ELR because it lacks committed records, so it must not become eligible itself.
+  if (target.isr.empty()) target.distrusted = request.broker;
+  auto acceptable = [&](NodeId replica) {
+    return target.isr.empty() ? MayTakeOver(replica, image, now, suspicions) : IsActive(image, replica);
+  };
   auto record = BuildPartitionChange(asked.id, *current, target, acceptable, RulesOf(image, asked.id.topic));
   if (!record) return *current;
   const bool resigns = std::find(target.isr.begin(), target.isr.end(), request.broker) == target.isr.end();

@@ -37,13 +37,14 @@ struct OffsetRange {
   friend bool operator==(const OffsetRange&, const OffsetRange&) = default;
 };
 
-// A decision that must be logged for the operator. Each is reported at most once per role.
+// A decision that must be logged for the operator. Each but kGapCopied is reported at most once per role.
 struct Incident {
   enum class Kind : uint8_t {
     kTruncationRefused,  // leader `peer` lacks committed records from `offset` on, and this follower keeps them
     kFollowerAhead,      // follower `peer` has committed records from `offset` on that this leader lacks
-    kRepairStarted,      // this damaged follower copies the log of `peer` again from `offset` on
-    kRepairImpossible,   // leader `peer` lacks records at `offset` that this damaged follower has
+    kRepairStarted,      // this follower fetches its damaged ranges from `peer`, the first at `offset`
+    kRepairImpossible,   // the log of leader `peer` is damaged at `offset`, too
+    kGapCopied,          // no replica has the records at `offset`, and follower `peer` gets a gap there
   };
   Kind kind = Kind::kTruncationRefused;
   NodeId peer = kNoNode;
@@ -88,6 +89,8 @@ struct Effects {
   std::vector<Finished> finished;  // writes and deletions of records
   std::vector<uint64_t> wake;      // readers that should check again
   std::vector<Incident> incidents;
+  // The fetched batches fill this damaged range. Store them, and report with OnRepaired.
+  std::optional<OffsetRange> repair;
   bool fetch = false;  // NextFetch may have changed
   bool isr = false;    // ProposeIsr may have a proposal
 
@@ -96,6 +99,7 @@ struct Effects {
     finished.clear();
     wake.clear();
     incidents.clear();
+    repair.reset();
     fetch = false;
     isr = false;
   }
@@ -110,6 +114,7 @@ struct StoredLog {
   Producers producers;
   uint64_t replayed_bytes = 0;            // of the batches after the producer snapshot
   std::vector<OffsetRange> damaged = {};  // offsets whose records are lost, in order
+  bool producers_partial = false;         // damage hid batches from `producers`
 };
 
 struct Write {
@@ -150,6 +155,8 @@ struct ReadPlan {
   Offset last_stable = kNoOffset;
   Offset start = kNoOffset;
   Offset skip_to = kNoOffset;  // if set, the fetch offset is in a damaged range; read from here instead
+  // With an error for a follower's repair: where this log's own damage ends. The response has it as its log start.
+  Offset damage_end = kNoOffset;
 };
 
 struct ClientRead {
@@ -160,11 +167,15 @@ struct ClientRead {
   bool from_follower = true;  // Fetch from version 11 on
 };
 
+// As a follower's last epoch: the fetch is for a damaged range, and its high watermark is the end of that range.
+// Earlier releases take it for a fetch without an epoch.
+inline constexpr int32_t kRepairEpoch = -2;
+
 struct FollowerFetch {
   NodeId replica = kNoNode;
   BrokerEpoch epoch = kNoBrokerEpoch;
   Offset from;
-  Offset start = kNoOffset;  // kNoOffset: the follower only checks the leader's log, and must not join the ISR
+  Offset start = kNoOffset;  // kNoOffset: the follower checks or repairs its log, and must not join the ISR
   int32_t leader_epoch = -1;
   int32_t last_epoch = -1;
   Offset high_watermark = kNoOffset;  // the follower's, if it sends one
@@ -178,6 +189,7 @@ struct FetchPosition {
   Offset start;
   bool request_offsets = false;  // first request the leader's start and end offsets (K-R32)
   bool in_isr = true;  // a change makes the follower name the partition again, so that it rejoins without traffic
+  Offset repair_end = kNoOffset;  // with kRepairEpoch
   friend bool operator==(const FetchPosition&, const FetchPosition&) = default;
 };
 

@@ -21,7 +21,7 @@ bool MayHaveLostRecords(const ReplicaOptions& options, const PartitionInfo& assi
 std::optional<FetchPosition> Following::NextFetch(Instant now) const {
   // The fetch offset acknowledges the records below it, so they have to be durable.
   const bool all_durable = log_.durable() == log_.end();
-  if (!log_.open() || !all_durable || stands_still_ || now < backoff_until_) return std::nullopt;
+  if (!log_.open() || !all_durable || repair_in_flight_ || stands_still_ || now < backoff_until_) return std::nullopt;
   FetchPosition position{.leader = assignment_.leader,
                          .leader_epoch = assignment_.leader_epoch,
                          .last_epoch = log_.epochs().last_epoch(),
@@ -29,16 +29,18 @@ std::optional<FetchPosition> Following::NextFetch(Instant now) const {
                          .start = log_.durable_start(),
                          .request_offsets = request_offsets_,
                          .in_isr = Contains(assignment_.isr, options_.self)};
-  // The leader doesn't admit a follower that sends no log start offset to the ISR, so this log may still shrink.
-  if (IsVerifying() || MayHideRecords()) position.start = kNoOffset;
-  if (IsVerifying() && history_matches_) {
-    position.from = VerifyFrom();
-    position.last_epoch = -1;
+  const std::optional<OffsetRange> repair = NextRepair();
+  // The leader doesn't admit a follower that sends no log start offset to the ISR.
+  if (repair.has_value() || MayHideRecords()) position.start = kNoOffset;
+  if (repair.has_value() && history_matches_) {
+    position.from = repair->begin;
+    position.last_epoch = kRepairEpoch;
+    position.repair_end = repair->end;
   }
   return position;
 }
 
-// Whether a response to `asked` still applies. The leader may have changed since, for example.
+// Whether a response to `requested` still applies. The leader may have changed since, for example.
 bool Following::IsCurrent(Instant now, const FetchPosition& requested) const {
   const std::optional<FetchPosition> next = NextFetch(now);
   return next.has_value() && next->leader_epoch == requested.leader_epoch && next->from == requested.from &&
@@ -57,7 +59,11 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
     stands_still_ = true;  // the leader is ahead; our metadata will follow
     return 0;
   }
-  if (response.error != wire::kNone && !(requested.start == kNoOffset && response.error == wire::kCorruptMessage)) {
+  if (requested.last_epoch == kRepairEpoch) {
+    Repair(now, requested, response, out);
+    return 0;
+  }
+  if (response.error != wire::kNone) {
     BackOff(now + kBackoff);
     return 0;
   }
@@ -71,14 +77,13 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
     return 0;
   }
   const bool hides_records = MayHideRecords() && response.start >= Offset(0) && response.start < log_.start();
-  const bool matched_before = std::exchange(history_matches_, true);
+  history_matches_ = true;
   if (hides_records) {
     log_.Reset(response.start, out);
     return 0;
   }
-  if (!IsVerifying()) return AppendBatches(now, response, wall_ms, out);
-  if (matched_before) Verify(now, response, out);
-  return 0;
+  ReloadIfDue(out);
+  return !log_.open() || NextRepair().has_value() ? 0 : AppendBatches(now, response, wall_ms, out);
 }
 
 // A log without epochs can't diverge, so nothing else reveals that its start lies above records of an unclean leader.
@@ -125,7 +130,7 @@ void Following::Discard(Instant now, Offset offset, Offset leader_start, Effects
     return BackOff(now + kBackoff);
   }
   history_matches_ = false;
-  verified_ = {};
+  repaired_ = {};
   if (offset >= log_.start()) return log_.Truncate(offset, out);
   // The logs diverge below this one's start, at an offset that the remaining epochs don't show.
   log_.Reset(std::max(leader_start, Offset(0)), out);
@@ -142,48 +147,73 @@ void Following::OnLeaderOffsets(Instant now, const FetchPosition& requested, Off
     log_.Reset(leader_start, out);
     history_matches_ = true;
   } else {
-    if (history_matches_) TakeLeaderStart(leader_start, out);  // the leader may have deleted the range that is verified
+    if (history_matches_) TakeLeaderStart(leader_start, out);  // the leader may have deleted the damaged range
     BackOff(now + kBackoff);                                   // the offset was in range after all, or will be
   }
 }
 
 // ---- Repair of a damaged log ----
 
-bool Following::IsVerifying() const { return !log_.damaged().empty() && !repair_impossible_; }
-
-Offset Following::VerifyFrom() const {
-  const Offset first_damaged = log_.damaged().front().begin;
-  return verified_.begin <= first_damaged ? std::clamp(verified_.end, first_damaged, log_.end()) : first_damaged;
+std::optional<OffsetRange> Following::NextRepair() const {
+  for (OffsetRange range : log_.damaged()) {
+    const auto skip = [&range](const OffsetRange& other) {
+      if (other.begin <= range.begin) range.begin = std::max(range.begin, other.end);
+    };
+    for (const OffsetRange& lacking : leader_damage_) {
+      skip(repaired_);
+      skip(lacking);
+    }
+    skip(repaired_);
+    if (range.begin < range.end) return range;
+  }
+  return std::nullopt;
 }
 
-void Following::Verify(Instant now, const Fetched& response, Effects* out) {
-  // The controller relies on the members of the ISR and the ELR to hold every committed record. Fetching from an
-  // earlier offset takes the follower out of the ISR, and its broker's damage report takes it out of the ELR.
-  if (Contains(assignment_.isr, options_.self) || Contains(assignment_.elr, options_.self))
+void Following::Repair(Instant now, const FetchPosition& requested, const Fetched& response, Effects* out) {
+  if (response.error == wire::kCorruptMessage) {
+    if (leader_damage_.empty())
+      out->incidents.push_back({Incident::Kind::kRepairImpossible, requested.leader, requested.from});
+    // A leader of an earlier release doesn't say where its damage ends.
+    const OffsetRange lacking{requested.from, response.start > requested.from ? response.start : requested.repair_end};
+    leader_damage_.insert(std::ranges::upper_bound(leader_damage_, lacking.begin, {}, &OffsetRange::begin), lacking);
+    return ReloadIfDue(out);
+  }
+  if (response.error != wire::kNone) return BackOff(now + kBackoff);
+  if (response.batches.empty()) return;
+  const Offset end = std::min(response.batches.back().end(), requested.repair_end);
+  if (end <= requested.from) return BackOff(now + kBackoff);
+  // Damage to the last batch's count has left the log's end inside that batch. No intact record lies behind it.
+  const auto holds_end = [this](const BatchInfo& batch) { return batch.base < log_.end() && batch.end() > log_.end(); };
+  if (end == log_.end() && std::ranges::any_of(response.batches, holds_end)) {
+    // The controller relies on the members of the ISR and the ELR to know where the committed records end.
+    if (Contains(assignment_.isr, options_.self) || Contains(assignment_.elr, options_.self))
+      return BackOff(now + kBackoff);
+    repaired_ = {};
+    return requested.from > log_.start() ? log_.Truncate(requested.from, out) : log_.Reset(log_.start(), out);
+  }
+  if (!std::exchange(repair_reported_, true)) {
+    out->incidents.push_back({Incident::Kind::kRepairStarted, requested.leader, requested.from});
+  }
+  repair_in_flight_ = true;
+  out->repair = OffsetRange{requested.from, end};
+}
+
+void Following::OnRepaired(Instant now, const FetchPosition& requested, std::optional<Offset> reached, Effects* out) {
+  if (requested.leader_epoch != assignment_.leader_epoch || !std::exchange(repair_in_flight_, false)) return;
+  out->fetch = true;
+  if (!reached.has_value()) {
+    repaired_ = {};
     return BackOff(now + kBackoff);
-  const Offset first_damaged = log_.damaged().front().begin;
-  Offset reached = VerifyFrom();
-  bool leader_lacks = false;
-  if (response.error != wire::kNone) {
-    // A range that both have lost stays lost, whatever this follower does.
-    leader_lacks = log_.SkipDamage(reached) == reached;
-    reached = log_.SkipDamage(reached);
   }
-  for (const BatchInfo& batch : response.batches) {
-    leader_lacks = !options_.compacted && log_.SkipDamage(reached) < std::min(batch.base, log_.end());
-    if (leader_lacks) break;
-    reached = std::max(reached, batch.end());
-  }
-  if (leader_lacks) {
-    repair_impossible_ = true;
-    out->incidents.push_back({Incident::Kind::kRepairImpossible, assignment_.leader, reached});
-    return;
-  }
-  verified_ = {first_damaged, reached};
-  if (log_.SkipDamage(reached) < log_.end()) return;
-  verified_ = {};
-  out->incidents.push_back({Incident::Kind::kRepairStarted, assignment_.leader, first_damaged});
-  first_damaged > log_.start() ? log_.Truncate(first_damaged, out) : log_.Reset(log_.start(), out);
+  repaired_ = {repaired_.end == requested.from ? repaired_.begin : requested.from, *reached};
+  // The store has finished a segment. Damage that turns up there later is new.
+  if (log_.SkipDamage(requested.from) == requested.from) repaired_ = {};
+  ReloadIfDue(out);
+}
+
+void Following::ReloadIfDue(Effects* out) {
+  const bool is_idle = log_.open() && log_.durable() == log_.end() && !repair_in_flight_;
+  if (is_idle && log_.producers_outdated() && !NextRepair().has_value()) log_.Truncate(log_.end(), out);
 }
 
 }  // namespace quorate::partition

@@ -5,9 +5,8 @@
 //
 // A follower never gives up what may be the last copy of a committed record:
 //   - It refuses to truncate below its own high watermark, unless a lossy election came after its last epoch.
-//   - With a damaged log it first leaves ISR and ELR, and reads the leader's log from the first damaged offset to its
-//     own end without storing it. Only if the leader has all of that does it truncate and copy the range again.
-//     Otherwise it keeps its log, and follows as usual for the rest of the leader epoch.
+//   - With a damaged log it fetches only the damaged ranges, and its store patches them in. It stays out of the ISR
+//     meanwhile. A range that is damaged on the leader, too, waits for the next leader.
 //
 // replica.h documents the events. One thread at a time.
 #ifndef QUORATE_PARTITION_FOLLOWING_H_
@@ -15,6 +14,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "partition/events.h"
 #include "partition/log_state.h"
@@ -35,6 +35,9 @@ class Following {
   size_t OnFetched(Instant now, const FetchPosition& requested, const Fetched& response, int64_t wall_ms, Effects* out);
   void OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
                        Effects* out);
+  void OnRepaired(Instant now, const FetchPosition& requested, std::optional<Offset> reached, Effects* out);
+  // Has the log opened again, if repaired batches are missing from the producer state.
+  void ReloadIfDue(Effects* out);
   void BackOff(Instant until) { backoff_until_ = until; }
   [[nodiscard]] Instant backoff_until() const { return backoff_until_; }
   [[nodiscard]] bool stands_still() const { return stands_still_; }
@@ -48,17 +51,19 @@ class Following {
   void Discard(Instant now, Offset offset, Offset leader_start, Effects* out);
 
   // ---- Repair of a damaged log ----
-  [[nodiscard]] bool IsVerifying() const;
-  [[nodiscard]] Offset VerifyFrom() const;
-  void Verify(Instant now, const Fetched& response, Effects* out);
+  // The first damaged offsets that this leader may still supply.
+  [[nodiscard]] std::optional<OffsetRange> NextRepair() const;
+  void Repair(Instant now, const FetchPosition& requested, const Fetched& response, Effects* out);
 
   const ReplicaOptions& options_;
   const PartitionInfo& assignment_;
   LogState& log_;
   bool history_matches_ = false;  // the leader has accepted this log's end and last epoch
   bool refusal_reported_ = false;
-  bool repair_impossible_ = false;  // a leader's log regains nothing within its epoch
-  OffsetRange verified_;            // the range in which the leader has all of this log's records
+  bool repair_reported_ = false;
+  bool repair_in_flight_ = false;
+  OffsetRange repaired_;                    // the store has taken these offsets, though it may list them as damaged yet
+  std::vector<OffsetRange> leader_damage_;  // in order; a leader's log regains nothing within its epoch
   bool request_offsets_ = false;
   bool stands_still_ = false;  // until the next leader epoch (K-R36)
   Instant backoff_until_;

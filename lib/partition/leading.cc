@@ -228,6 +228,10 @@ void Leading::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* 
   const ReadPlan plan = PlanFollowerRead(fetch);
   if (plan.error != wire::kNone || plan.diverging.has_value()) return;
   const Follower* follower = followers_.Find(fetch.replica);
+  const bool shares_damage = fetch.last_epoch == kRepairEpoch && log_.SkipDamage(fetch.from) != fetch.from;
+  if (shares_damage && DamageEndOf(fetch.replica, fetch.from) < fetch.high_watermark) {
+    shared_damage_.push_back({fetch.replica, {fetch.from, fetch.high_watermark}});
+  }
   // A follower that works through a backlog isn't stalled, as long as no producer waits for it.
   const bool gains = round_.has_value() && !HasRound(*follower) && fetch.from > follower->end;
   if (gains && committed_writes_.size() == 0 && Contains(assignment_.isr, fetch.replica)) {
@@ -243,6 +247,14 @@ void Leading::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* 
   } else if (IsJoining(*follower, now) && follower->end >= log_.high_watermark()) {
     out->isr = true;
   }
+}
+
+Offset Leading::DamageEndOf(NodeId follower, Offset offset) const {
+  Offset end = offset;
+  for (const FollowerDamage& damage : shared_damage_) {
+    if (damage.follower == follower && damage.range.begin <= offset) end = std::max(end, damage.range.end);
+  }
+  return end;
 }
 
 // A follower may join the ISR once it has all records that consumers may have seen: up to the high watermark, and up to
@@ -271,6 +283,13 @@ std::vector<IsrMember> Leading::Successors(Instant now, bool resigns) const {
     if (Contains(assignment_.isr, follower.id) && follower.IsCaughtUp(log_.end(), now, options_.lag_time_max)) {
       successors.push_back({follower.id, follower.epoch});
     }
+  }
+  // Two replicas with the same damage would pass the leadership back and forth, past a third that has the records.
+  const auto shares_damage = [this](const IsrMember& member) {
+    return std::ranges::find(shared_damage_, member.id, &FollowerDamage::follower) != shared_damage_.end();
+  };
+  if (resigns && !std::all_of(successors.begin(), successors.end(), shares_damage)) {
+    std::erase_if(successors, shares_damage);
   }
   const bool is_early = !resigns && round_.has_value() && now - round_->began <= options_.lag_time_max;
   if (is_early && successors.size() < EarlyIsrFloor()) successors.clear();

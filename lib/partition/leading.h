@@ -68,6 +68,8 @@ class Leading {
   [[nodiscard]] ReplicaList FollowersToWake() const;
 
   [[nodiscard]] const Follower* FindFollower(NodeId id) const { return followers_.Find(id); }
+  // The end of the damaged range at `offset` that the follower has reported, or else `offset`.
+  [[nodiscard]] Offset DamageEndOf(NodeId follower, Offset offset) const;
   [[nodiscard]] bool KnowsLatest() const { return log_.high_watermark() >= epoch_start_; }
   void CheckInvariants() const;
 
@@ -80,6 +82,10 @@ class Leading {
     bool others_done = false;    // enough replicas have the records to go on without the rest
     absl::Duration waited = {};  // since then, counted in checks
     bool found_stall = false;
+  };
+  struct FollowerDamage {
+    NodeId follower = kNoNode;
+    OffsetRange range;
   };
   struct RoundProgress {
     size_t members_done = 0;  // of the ISR
@@ -111,8 +117,9 @@ class Leading {
   LastRefusal& refusal_;
 
   Followers followers_;
-  Offset epoch_start_;         // the end when this leader epoch began
-  bool epoch_durable_ = true;  // whether the epoch's start is on disk
+  std::vector<FollowerDamage> shared_damage_;  // each range begins in damage of this log
+  Offset epoch_start_;                         // the end when this leader epoch began
+  bool epoch_durable_ = true;                  // whether the epoch's start is on disk
   std::optional<IsrProposal> proposal_;
   WaitingWrites committed_writes_;  // acks=all
   WaitingWrites durable_writes_;    // acks=1

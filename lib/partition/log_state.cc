@@ -103,6 +103,8 @@ void LogState::Open(StoredLog log, Effects* out) {
   high_watermark_ = std::min(std::max({high_watermark_, log.high_watermark, start_}), end_);
   producers_.OnHighWatermark(high_watermark_);
   SetDamage(std::move(log.damaged));
+  producers_partial_ = log.producers_partial;
+  producers_outdated_ = producers_partial_ && damaged_.empty();
   open_ = true;
   readers_.WakeAll(&out->wake);
 }
@@ -129,7 +131,8 @@ void LogState::RaiseStart(Offset offset, Effects* out) {
   if (!open_ || offset <= start_ || offset > high_watermark_) return;
   start_ = offset;
   producers_.RaiseStart(offset);
-  SetDamage(std::move(damaged_));
+  SetDamage(std::exchange(damaged_, {}));
+  if (damaged_.empty() && !producers_outdated_) producers_partial_ = false;
   out->log.push_back({.kind = LogChange::Kind::kRaiseStart, .offset = offset});
 }
 
@@ -159,6 +162,7 @@ void LogState::Reset(Offset offset, Effects* out) {
   epochs_ = EpochList();
   producers_ = Producers();
   damaged_.clear();
+  producers_partial_ = producers_outdated_ = false;
   out->log.push_back({.kind = LogChange::Kind::kReset, .offset = offset});
   readers_.WakeAll(&out->wake);
 }
@@ -166,7 +170,9 @@ void LogState::Reset(Offset offset, Effects* out) {
 void LogState::SetDamage(std::vector<OffsetRange> damaged) {
   for (OffsetRange& range : damaged) range = {std::max(range.begin, start_), std::min(range.end, end_)};
   std::erase_if(damaged, [](const OffsetRange& range) { return range.begin >= range.end; });
-  damaged_ = std::move(damaged);
+  for (const OffsetRange& before : std::exchange(damaged_, std::move(damaged))) {
+    if (producers_partial_ && SkipDamage(before.begin) < before.end) producers_outdated_ = true;
+  }
 }
 
 Offset LogState::SkipDamage(Offset offset) const {

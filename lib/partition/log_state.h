@@ -92,6 +92,10 @@ class LogState {
   // The first offset from `offset` on that lies in no damaged range.
   [[nodiscard]] Offset SkipDamage(Offset offset) const;
 
+  // Damage hid batches when the producer state was built. It is outdated once some of them are readable again.
+  [[nodiscard]] bool producers_partial() const { return producers_partial_; }
+  [[nodiscard]] bool producers_outdated() const { return producers_outdated_; }
+
   // The response for a reader whose log diverges from this one before `from`, if it does. `last_epoch` is that of the
   // reader's previous record (K-R11).
   [[nodiscard]] std::optional<ReadPlan> CheckHistory(Offset from, int32_t last_epoch) const;
@@ -120,6 +124,8 @@ class LogState {
   Producers producers_;
   WaitingReaders readers_;
   std::vector<OffsetRange> damaged_;
+  bool producers_partial_ = false;
+  bool producers_outdated_ = false;
 };
 
 }  // namespace quorate::partition

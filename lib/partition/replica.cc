@@ -117,7 +117,10 @@ void Replica::OnFailed(Instant now, Effects* out) {
 void Replica::OnDamage(Instant now, std::vector<OffsetRange> damaged, Effects* out) {
   if (!open()) return;
   log_.SetDamage(std::move(damaged));
-  if (following() != nullptr) out->fetch = true;
+  if (following() != nullptr) {
+    out->fetch = true;
+    following()->ReloadIfDue(out);
+  }
   HandOverIfDamaged(now, out);
 }
 
@@ -217,7 +220,12 @@ std::optional<IsrProposal> Replica::ProposeIsr(Instant now, Effects* out) {
     for (const NodeId member : assignment().isr) {
       if (member != options_.self) others.isr.push_back({member, kNoBrokerEpoch});
     }
-    if (others.isr.empty()) return std::nullopt;
+    // An empty ISR asks for an eligible leader replica. A log that has only failed may be back in a moment, with
+    // records of acks=1 that those replicas lack.
+    const bool has_eligible = std::any_of(placement_.peers.begin(), placement_.peers.end(), [this](const Peer& peer) {
+      return peer.active && Contains(assignment().elr, peer.id);
+    });
+    if (others.isr.empty() && !(has_eligible && open())) return std::nullopt;
     return others;
   }
   std::optional<IsrProposal> proposal = leading()->ProposeIsr(now, resigns, out);
@@ -278,14 +286,17 @@ ReadPlan Replica::PlanRead(const ClientRead& read) const {
 
 bool Replica::KnowsLatest() const { return leading() == nullptr || leading()->KnowsLatest(); }
 
-// Whether a registered broker other than this follower may have the record at its fetch offset. Only a fetch from below
-// that offset proves the opposite, and not one that verifies a damaged log.
-bool Replica::MayOthersHave(const FollowerFetch& fetch) const {
-  return std::any_of(placement_.peers.begin(), placement_.peers.end(), [&](const Peer& peer) {
+// The end of the range from the fetch offset on that neither this replica nor any other registered one has. A replica
+// proves that with a fetch from below the range, or with a fetch to repair it.
+Offset Replica::LostEverywhereUntil(const FollowerFetch& fetch) const {
+  Offset end = log_.SkipDamage(fetch.from);
+  for (const Peer& peer : placement_.peers) {
     const Follower* other = leading()->FindFollower(peer.id);
-    if (peer.id == fetch.replica || other == nullptr) return false;
-    return Contains(assignment().isr, peer.id) || other->start == kNoOffset || other->end > fetch.from;
-  });
+    if (peer.id == fetch.replica || other == nullptr) continue;
+    const bool may_have = Contains(assignment().isr, peer.id) || other->start == kNoOffset || other->end > fetch.from;
+    if (may_have) end = std::min(end, leading()->DamageEndOf(peer.id, fetch.from));
+  }
+  return end;
 }
 
 ReadPlan Replica::PlanFollowerRead(const FollowerFetch& fetch) const {
@@ -293,11 +304,15 @@ ReadPlan Replica::PlanFollowerRead(const FollowerFetch& fetch) const {
   ReadPlan plan = leading()->PlanFollowerRead(fetch);
   const Offset intact = log_.SkipDamage(fetch.from);
   if (plan.error != wire::kNone || plan.diverging.has_value() || intact == fetch.from) return plan;
-  // A follower that verifies this log must not take the hole for a gap of compaction.
-  if (fetch.start == kNoOffset) return {.error = wire::kCorruptMessage};
+  // A follower that checks this log must not take the hole for a gap of compaction.
+  const bool repairs = fetch.last_epoch == kRepairEpoch;
+  if (fetch.start == kNoOffset && !repairs) return {.error = wire::kCorruptMessage};
   // The follower's copy would show consumers an ordinary gap, so it waits while another replica may have the records.
-  if (MayOthersHave(fetch)) return {.error = wire::kKafkaStorageError};
-  plan.skip_to = intact;
+  const Offset lost_end = LostEverywhereUntil(fetch);
+  if (lost_end == fetch.from && repairs) return {.error = wire::kCorruptMessage, .damage_end = intact};
+  if (lost_end == fetch.from) return {.error = wire::kKafkaStorageError};
+  plan.skip_to = lost_end;
+  if (lost_end < intact) plan.limit = std::min(plan.limit, lost_end);
   return plan;
 }
 
@@ -311,7 +326,12 @@ bool Replica::LacksRecordsOf(const FollowerFetch& fetch, const ReadPlan& plan) c
 void Replica::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* out) {
   if (CheckLeader(fetch.leader_epoch) != 0) return;
   const ReadPlan plan = leading()->PlanFollowerRead(fetch);
-  if (!LacksRecordsOf(fetch, plan)) return leading()->OnFollowerFetch(now, fetch, out);
+  if (!LacksRecordsOf(fetch, plan)) {
+    if (!log_.damaged().empty() && PlanFollowerRead(fetch).skip_to != kNoOffset) {
+      out->incidents.push_back({Incident::Kind::kGapCopied, fetch.replica, fetch.from});
+    }
+    return leading()->OnFollowerFetch(now, fetch, out);
+  }
   out->incidents.push_back({Incident::Kind::kFollowerAhead, fetch.replica, plan.diverging->end});
   EndRole(wire::kNotLeaderOrFollower, out);
   Resign(now, out);
@@ -334,6 +354,11 @@ size_t Replica::OnFetched(Instant now, const FetchPosition& requested, const Fet
 void Replica::OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
                               Effects* out) {
   if (following() != nullptr) following()->OnLeaderOffsets(now, requested, leader_start, leader_end, out);
+  CheckInvariants();
+}
+
+void Replica::OnRepaired(Instant now, const FetchPosition& requested, std::optional<Offset> reached, Effects* out) {
+  if (following() != nullptr) following()->OnRepaired(now, requested, reached, out);
   CheckInvariants();
 }
 

@@ -49,7 +49,7 @@ class Replica {
   // The log failed. Waits and later requests end with KAFKA_STORAGE_ERROR until OnOpened, and a leader resigns. If no
   // other replica takes over, it resumes its leader epoch then: the store must still have every batch that it accepted.
   void OnFailed(Instant now, Effects* out);
-  // All damage that the store knows of. A leader resigns, and a follower copies the log again (following.h).
+  // All damage that the store knows of. A leader resigns, and a follower fetches those ranges (following.h).
   void OnDamage(Instant now, std::vector<OffsetRange> damaged, Effects* out);
   // Resigns if another member of the ISR exists, unless it did so a moment ago: replicas with the same fault, such as
   // a full disk, would pass the leadership around without end.
@@ -82,7 +82,8 @@ class Replica {
   // `error` is the Kafka error code for this partition.
   void OnIsrResponse(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out);
   // This replica can't serve. For the rest of this leader epoch it proposes an ISR without itself whenever another
-  // member can take over. Needs no open log; does nothing unless the metadata name it the leader. Forget undoes it.
+  // member, or after it has stopped leading an eligible leader replica, can take over. Needs no open log; does nothing
+  // unless the metadata name it the leader. Forget undoes it.
   void Resign(Instant now, Effects* out);
   // Before the log is open: this was proposed while the partition was dormant, and counts like the replica's own.
   void InheritProposal(IsrProposal proposal) { inherited_ = std::move(proposal); }
@@ -116,10 +117,13 @@ class Replica {
   [[nodiscard]] Instant backoff_until() const;
   [[nodiscard]] bool stands_still() const;
 
-  // Returns how many of the batches to append, after the effects. `asked` is the result of NextFetch.
+  // Returns how many of the batches to append, after the effects. `requested` is the result of NextFetch.
   size_t OnFetched(Instant now, const FetchPosition& requested, const Fetched& response, int64_t wall_ms, Effects* out);
   void OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
                        Effects* out);
+  // The store has taken the batches of Effects::repair up to `reached`; nullopt: it has refused them. Call OnDamage
+  // first.
+  void OnRepaired(Instant now, const FetchPosition& requested, std::optional<Offset> reached, Effects* out);
   // A follower fetches nothing before `until`.
   void BackOff(Instant until);
 
@@ -134,6 +138,8 @@ class Replica {
   [[nodiscard]] Offset durable() const { return log_.durable(); }
   [[nodiscard]] const EpochList& epochs() const { return log_.epochs(); }
   [[nodiscard]] const std::vector<OffsetRange>& damaged() const { return log_.damaged(); }
+  // A repair may still add batches to the producer state, so it is unfit for a snapshot.
+  [[nodiscard]] bool awaits_producers() const { return log_.producers_partial() && assignment().replicas.size() > 1; }
   [[nodiscard]] const Producers& producers() const { return log_.producers(); }
   [[nodiscard]] Producers& producers() { return log_.producers(); }
 
@@ -151,7 +157,7 @@ class Replica {
   [[nodiscard]] Instant NextHandOver() const;
   [[nodiscard]] bool IsDamagedLeader() const { return leading() != nullptr && !log_.damaged().empty(); }
   void HandOverIfDamaged(Instant now, Effects* out);
-  [[nodiscard]] bool MayOthersHave(const FollowerFetch& fetch) const;
+  [[nodiscard]] Offset LostEverywhereUntil(const FollowerFetch& fetch) const;
   [[nodiscard]] bool LacksRecordsOf(const FollowerFetch& fetch, const ReadPlan& plan) const;
   [[nodiscard]] wire::ErrorCode CheckEpoch(int32_t leader_epoch) const;
   // At the end of each event that changes the log or the role.

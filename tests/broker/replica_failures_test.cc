@@ -95,7 +95,7 @@ TEST_CASE("a deletion on a quiet partition reaches every follower, also one that
   CHECK(q.cluster.totals().fetches - fetches <= 2 * 101);  // each waits 100 ms
 }
 
-TEST_CASE("a damaged replica of a quiet partition copies the log again") {
+TEST_CASE("a damaged replica of a quiet partition fetches the damaged batch again") {
   QuietCluster q;
   const int leader = q.Leader();
   const int damaged = GENERATE(true, false) ? leader : leader % 3 + 1;
@@ -110,6 +110,40 @@ TEST_CASE("replicas that are all damaged in different places mend each other") {
   for (int broker = 1; broker <= 3; ++broker) q.Damage(broker, 20 + 30 * ((first + static_cast<size_t>(broker)) % 3));
   const auto is_mended = [&] { return q.IsWhole(1) && q.IsWhole(2) && q.IsWhole(3) && q.AllInSync(); };
   REQUIRE(q.cluster.RunUntil(is_mended, absl::Minutes(2)));
+}
+
+TEST_CASE("replicas whose holes alternate mend each other, and never shorten their logs") {
+  QuietCluster q;
+  const int first = q.Leader();
+  const int second = first % 3 + 1;
+  q.cluster.Crash(second % 3 + 1, testing::Survival::kAll);
+  REQUIRE(q.cluster.RunUntil([&] { return !q.AllInSync(); }, absl::Seconds(30)));
+  for (const size_t percent : {20u, 60u}) q.Damage(first, percent);
+  for (const size_t percent : {40u, 80u}) q.Damage(second, percent);
+  bool has_shrunk = false;
+  const auto is_mended = [&] {
+    has_shrunk = has_shrunk || q.Log(first).end < q.end || q.Log(second).end < q.end;
+    return q.cluster.clock().Now() > Instant() + absl::Minutes(2) && !q.Log(first).damaged && !q.Log(second).damaged;
+  };
+  REQUIRE(q.cluster.RunUntil(is_mended, absl::Minutes(3)));
+  CHECK_FALSE(has_shrunk);
+  CHECK(q.IsWhole(first));
+  CHECK(q.IsWhole(second));
+}
+
+TEST_CASE("two replicas with the same hole get it from the third, and all three give it up") {
+  QuietCluster q;
+  const int intact = GENERATE(0, 1, 2, 3);
+  for (int broker = 1; broker <= 3; ++broker) {
+    if (broker != intact) q.Damage(broker, 50);
+  }
+  q.cluster.RunFor(absl::Minutes(1));
+  CHECK(q.AllInSync());
+  for (int broker = 1; broker <= 3; ++broker) {
+    CHECK_FALSE(q.Log(broker).damaged);
+    CHECK(q.IsWhole(broker) == (intact != 0));
+    CHECK(q.Batches(broker).size() > q.batches.size() * 9 / 10);
+  }
 }
 
 TEST_CASE("a sole replica serves around a damaged batch, and takes new records") {

@@ -110,6 +110,25 @@ TEST_CASE("a leader resigns to members of the ISR, and balancing waits longer af
   }
 }
 
+TEST_CASE("the only member of an ISR resigns to an eligible leader replica, and isn't eligible itself") {
+  ControllerConfig config = TestConfig();
+  config.min_insync_replicas = 3;
+  Cluster cluster(config);
+  cluster.Start({1, 2, 3});
+  REQUIRE(cluster.Take(cluster.controller().Tick(cluster.ctx())).ok());
+  const PartitionId id = cluster.CreateOn("t", {1, 2, 3});
+  REQUIRE(ProposeIsr(cluster, id, {1}) == 0);
+  REQUIRE(cluster.At(id).elr == ReplicaList{NodeId(2), NodeId(3)});
+  for (const int witness : {1, 3}) REQUIRE_FALSE(Fences(cluster, Silent(cluster, witness, 2)));
+  REQUIRE(ProposeIsr(cluster, id, {}) == 0);
+  CHECK(cluster.At(id).leader == NodeId(3));
+  CHECK(cluster.At(id).isr == ReplicaList{NodeId(3)});
+  CHECK(cluster.At(id).elr == ReplicaList{NodeId(2)});
+  CHECK(cluster.At(id).lossy_leader_epoch < cluster.At(id).leader_epoch);
+  for (const int witness : {1, 3}) REQUIRE_FALSE(Fences(cluster, Silent(cluster, witness, 2)));
+  CHECK(ProposeIsr(cluster, id, {}) == kIneligibleReplica);
+}
+
 TEST_CASE("a broker that has shut down gracefully is fenced, and still gets replicas of new topics") {
   Cluster cluster;
   cluster.Start({1, 2, 3});

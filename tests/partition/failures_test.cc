@@ -204,56 +204,96 @@ TEST_CASE("readers pass a hole only if no other replica can serve it", "[failure
   }
 }
 
-TEST_CASE("a damaged follower truncates once it is out of the ISR and the leader has shown the range", "[failures]") {
+TEST_CASE("a damaged follower fetches only its damaged ranges, and truncates nothing", "[failures]") {
   Troubled t;
-  t.Open(TwentyToThirty());
+  t.Open({{Offset(20), Offset(30)}, {Offset(60), Offset(70)}});
   t.Assign(2, 5, {1, 2, 3});
   CHECK(t.Position().from == Offset(100));
   CHECK(t.Position().start == kNoOffset);
   t.Send({});
-  t.Send({{20, 100}});
-  CHECK(t.effects.log.empty());
-  CHECK(t.Position().from == Offset(20));
-
-  t.info.elr = {NodeId(1)};
-  t.Assign(2, 5, {2});
-  t.Send({{20, 100}});
-  CHECK(t.effects.log.empty());
-
-  t.info.elr.clear();
-  t.Assign(2, 5, {2, 3});
-  SECTION("whole") { t.Send({{20, 60}}); }
-  SECTION("but for a hole that both have") {
-    t.Answer({.error = wire::kCorruptMessage});
-    t.Send({{30, 60}});
-  }
-  SECTION("but for gaps of compaction") {
-    t.replica.SetCompacted(true);
-    t.Send({{20, 40}, {50, 60}});
-  }
-  CHECK(t.effects.log.empty());
-  CHECK(t.Position().from == Offset(60));
-  t.Send({{60, 100}});
-  CHECK(t.Changed(ChangeKind::kTruncate, 20));
+  const FetchPosition asked = t.Position();
+  CHECK(asked.from == Offset(20));
+  CHECK(asked.repair_end == Offset(30));
+  t.Send({{20, 25}});
+  CHECK(t.effects.repair == OffsetRange{Offset(20), Offset(25)});
   CHECK(t.Reported(Incident::Kind::kRepairStarted));
+  CHECK_FALSE(t.replica.NextFetch(t.now).has_value());
+
+  t.replica.OnRepaired(t.now, asked, std::nullopt, &t.effects);
+  CHECK(t.Position() == asked);
+  t.Send({{20, 25}});
+  t.replica.OnRepaired(t.now, asked, Offset(25), &t.effects);
+  CHECK(t.Position().from == Offset(25));
+  t.Send({{25, 30}, {30, 100}});
+  CHECK(t.effects.repair == OffsetRange{Offset(25), Offset(30)});
+  t.replica.OnDamage(t.now, {{Offset(60), Offset(70)}}, &t.effects);
+  t.replica.OnRepaired(t.now, asked, Offset(30), &t.effects);
+  CHECK(t.Position().from == Offset(60));
+  CHECK(t.effects.log.empty());
 }
 
-TEST_CASE("a damaged follower keeps its log if the leader is damaged elsewhere", "[failures]") {
+TEST_CASE("a damaged follower leaves a range that the leader lacks to the next leader", "[failures]") {
   Troubled t;
   t.Open(TwentyToThirty());
   t.Assign(2, 5, {2});
   t.Send({});
-  t.Send({{20, 60}});
-  SECTION("and knows it") { t.Answer({.error = wire::kCorruptMessage}); }
-  SECTION("and has copied a hole") { t.Send({{70, 100}}); }
-  CHECK(t.effects.log.empty());
+  t.Answer({.error = wire::kCorruptMessage, .start = Offset(24)});
   CHECK(t.Reported(Incident::Kind::kRepairImpossible));
+  CHECK(t.Position().from == Offset(24));
+  t.Answer({.error = wire::kCorruptMessage});
+  CHECK(t.effects.log.empty());
   CHECK(t.Position().from == Offset(100));
   CHECK(t.Position().start == Offset(0));
 
   t.Assign(3, 6, {3});
   t.Send({});
   CHECK(t.Position().from == Offset(20));
+}
+
+TEST_CASE("a follower builds its producer state again after a repair, if damage had hidden batches", "[failures]") {
+  Troubled t;
+  StoredLog log;
+  log.end = log.high_watermark = Offset(100);
+  log.damaged = TwentyToThirty();
+  const bool is_partial = GENERATE(false, true);
+  log.producers_partial = is_partial;
+  t.replica.OnOpened(t.now, std::move(log), &t.effects);
+  t.Assign(2, 5, {2});
+  CHECK(t.replica.awaits_producers() == is_partial);
+  t.replica.OnDamage(t.now, {}, &t.effects);
+  CHECK(t.Changed(ChangeKind::kTruncate, 100) == is_partial);
+}
+
+TEST_CASE("a leader gives up only the offsets that are damaged on every replica", "[failures]") {
+  Troubled t;
+  t.Open(TwentyToThirty());
+  t.Assign(1, 5, {1});
+  const auto repair = [&](int follower, int64_t end) {
+    const FollowerFetch fetch{
+        .replica = NodeId(follower), .from = Offset(20), .last_epoch = kRepairEpoch, .high_watermark = Offset(end)};
+    t.effects.clear();
+    t.replica.OnFollowerFetch(t.now, fetch, &t.effects);
+    return t.replica.PlanFollowerRead(fetch);
+  };
+  CHECK(repair(2, 26).damage_end == Offset(30));
+  CHECK(t.effects.incidents.empty());
+  const ReadPlan plan = repair(3, 40);
+  CHECK(plan.skip_to == Offset(26));
+  CHECK(plan.limit == Offset(26));
+  CHECK(t.Reported(Incident::Kind::kGapCopied));
+}
+
+TEST_CASE("a leader that lacks records and is alone in the ISR resigns to an eligible replica", "[failures]") {
+  Troubled t;
+  t.Open();
+  const bool has_eligible = GENERATE(false, true);
+  if (has_eligible) t.info.elr = {NodeId(2)};
+  t.Assign(1, 5, {1});
+  FollowerFetch fetch{.replica = NodeId(2), .from = Offset(120), .leader_epoch = 5, .last_epoch = 1};
+  fetch.high_watermark = Offset(110);
+  t.replica.OnFollowerFetch(t.now, fetch, &t.effects);
+  const std::optional<IsrProposal> proposal = t.replica.ProposeIsr(t.now, &t.effects);
+  CHECK((proposal.has_value() && proposal->isr.empty()) == has_eligible);
 }
 
 }  // namespace

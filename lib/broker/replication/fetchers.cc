@@ -305,7 +305,8 @@ void Fetchers::Update(Follower& follower, const PartitionId& id, const Replica& 
   const bool writing = !next.has_value() && replica.open() && replica.durable() != replica.end();
   SetWriting(follower, writing);
   if (next.has_value() && !next->request_offsets) {
-    leader.session.Set(id, *next, replica.high_watermark());
+    const bool repairs = next->last_epoch == partition::kRepairEpoch;
+    leader.session.Set(id, *next, repairs ? next->repair_end : replica.high_watermark());
   } else if (next.has_value()) {
     leader.session.Remove(id);
     leader.lost.emplace(id, *next);
@@ -502,6 +503,7 @@ void Fetchers::Deliver(Delivery delivery) {
     response.batches = batches.infos;
     const size_t taken = replica.OnFetched(now, requested, response, context->WallMs(), out);
     if (taken > 0) partition.Store(batches.First(taken), replica.end());
+    if (out->repair.has_value()) partition.Repair(requested, *out->repair, std::move(batches.bytes));
     // Without a backoff the leader would send the same batches again at once.
     const bool in_vain = taken == 0 && !batches.infos.empty() && replica.NextFetch(now) == requested;
     if (in_vain || replica.backoff_until() > now) replica.BackOff(now + backoff);

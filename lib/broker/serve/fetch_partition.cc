@@ -182,7 +182,7 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     named_ = named_ && plan.error != wire::kNone;
     if (meets_damage()) {
       fetch.from = gap_end;
-      fetch.last_epoch = -1;
+      fetch.last_epoch = std::min(fetch.last_epoch, -1);
       plan = replica.PlanFollowerRead(fetch);
     }
   } else {
@@ -200,6 +200,7 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
   }
   if (plan.error != wire::kNone) {
     result_ = Failure(requested_.partition, plan.error);
+    result_.log_start_offset = plan.damage_end.value();
     return owner->OnEntryRead();
   }
   PartitionData& data = result_;
