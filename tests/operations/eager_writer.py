@@ -1,8 +1,8 @@
 """A minimal Kafka client that retries at once, so that its write gaps are the cluster's.
 
 It has one acks=all write in flight for each partition. After an error, or half a second without a response, it sends
-the write to the next broker. If no other broker takes it, it goes on waiting for the silent one, which may only be slow.
-It keeps no metadata and isn't idempotent, so its records prove nothing.
+the write to the next broker. If no other broker takes it, it goes on waiting for the silent one, which may only be
+slow. It keeps no metadata and isn't idempotent, so its records prove nothing.
 """
 
 import select
