@@ -20,7 +20,14 @@
 //   (*consumer)->Commit({{partition, fetched.next}}, [](absl::Status stored) { … });
 //   (*consumer)->Committed({partition}, [](absl::StatusOr<quorate::Positions> positions) { … });   // then Seek
 //
-// The consumer doesn't join the group: the application assigns partitions. Kafka's tools show the group and its lag.
+// With Assign the application chooses the partitions, and Kafka's tools show the group's lag. With Subscribe the
+// consumer joins the group, and shares the topics' partitions with its other members, which may be any Kafka clients:
+//
+//   auto consumer = quorate::Consumer::Create(node.get(), {.group_id = "billing"});
+//   (*consumer)->Subscribe({"orders"}, {});   // then Poll as above
+//
+// If an assigned topic is deleted and created again, Poll reads the new one from its beginning, or reports
+// OFFSET_OUT_OF_RANGE under OffsetReset::kError.
 //
 // Only committed records are returned, so a record that was read is never rolled back. Records arrive decompressed and
 // point into memory that their FetchedRecords owns.
@@ -33,6 +40,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -107,6 +115,23 @@ struct ConsumerOptions {
   size_t buffer_bytes = 50u << 20;    // fetch.max.bytes: the total that is prefetched for Poll
   std::string group_id = {};          // group.id: the group that Commit and Committed use
   absl::Duration commit_timeout = absl::Minutes(1);  // default.api.timeout.ms: of Commit and Committed
+  // The others apply to Subscribe only.
+  // enable.auto.commit: commit the positions after the records of earlier Polls, periodically and before giving
+  // partitions up. Handle all records of a Poll before the next one, or turn this off.
+  bool auto_commit = true;
+  absl::Duration auto_commit_interval = absl::Seconds(5);  // auto.commit.interval.ms
+  absl::Duration session_timeout = absl::Seconds(45);      // session.timeout.ms
+  absl::Duration heartbeat_interval = absl::Seconds(3);    // heartbeat.interval.ms
+  absl::Duration max_poll_interval = absl::Minutes(5);     // max.poll.interval.ms: without a Poll, leave the group
+};
+
+// These run inside Poll, on its thread, and may call the consumer. Each may be null. Rebalances are eager: all
+// partitions are revoked before the next ones are assigned.
+struct RebalanceCallbacks {
+  using Callback = std::function<void(const std::vector<TopicPartition>&)>;
+  Callback on_assigned = {};  // they begin at the committed offsets, or as offset_reset says; Seek overrides that
+  Callback on_revoked = {};   // a Commit from here is stored before another member takes over
+  Callback on_lost = {};      // the membership has ended, so it is too late to commit; null: on_revoked runs
 };
 
 struct ReadOptions {
@@ -121,26 +146,29 @@ class Consumer {
   using Polled = std::vector<std::pair<TopicPartition, FetchedRecords>>;
   using CommitDone = absl::AnyInvocable<void(absl::Status) &&>;
   using CommittedDone = absl::AnyInvocable<void(absl::StatusOr<Positions>) &&>;
+  using OffsetDone = absl::AnyInvocable<void(absl::StatusOr<Offset>) &&>;
 
-  // `node` is a broker; it needn't be started yet.
+  // `node` is a broker; it needn't be started yet. kInvalidArgument names what is wrong with it or with the options.
   static absl::StatusOr<std::unique_ptr<Consumer>> Create(Node* node, ConsumerOptions options);
-  // Fails pending calls with kShuttingDown before it returns. No callback runs afterwards.
+  // Leaves the group like Unsubscribe, but without a rebalance callback. Then fails pending calls with kShuttingDown
+  // before it returns. No callback runs afterwards.
   virtual ~Consumer() = default;
 
   // Reads once. An offset outside the log fails with OFFSET_OUT_OF_RANGE.
   virtual void Read(const TopicPartition& partition, ReadFrom from, ReadOptions options, ReadDone done) = 0;
 
   // Replaces the set of partitions that Poll reads. A partition that was already assigned also seeks to `from`.
+  // Assign and Seek look up End() and Time() at once, so Poll returns the records that are sent after them. They wait
+  // up to two seconds for the leaders, except in a node's callback and on an application's own executors.
   virtual absl::Status Assign(std::vector<TopicPartition> partitions, ReadFrom from) = 0;
   // Changes the position of an assigned partition and discards its prefetched records.
   virtual absl::Status Seek(const TopicPartition& partition, ReadFrom from) = 0;
-  // The next offset that Poll reads. nullopt until the first records arrive, unless reading began at an explicit
-  // offset.
+  // The next offset that Poll reads; nullopt while it isn't known.
   [[nodiscard]] virtual std::optional<Offset> Position(const TopicPartition& partition) const = 0;
 
   // Blocks until an assigned partition has records, or returns none after `timeout`. A zero timeout takes only
-  // prefetched records and never blocks, so it also works under virtual time. An error concerns one partition, and is
-  // reported again a second later if it persists.
+  // prefetched records and never blocks, so it also works under virtual time. An error concerns one partition, such as
+  // a missing one, or the group. It is reported again if it persists.
   virtual absl::StatusOr<Polled> Poll(absl::Duration timeout) = 0;
 
   // Commits positions for the group; OK once they are on the disks of all in-sync replicas. Commits apply in call
@@ -148,6 +176,37 @@ class Consumer {
   virtual void Commit(Positions positions, CommitDone done) = 0;
   // Returns the committed offsets of these partitions, in their order; kNoOffset where there is none.
   virtual void Committed(std::vector<TopicPartition> partitions, CommittedDone done) = 0;
+
+  // The methods below have defaults only so that older subclasses compile.
+
+  // Joins ConsumerOptions::group_id on the classic protocol, with the range and roundrobin assignors. It replaces an
+  // earlier subscription, and excludes Assign. Rebalances proceed only while the application calls Poll.
+  virtual absl::Status Subscribe(const std::vector<std::string>& /*topics*/, const RebalanceCallbacks& /*callbacks*/) {
+    return Unimplemented();
+  }
+  // Revokes the partitions, completes the commits, and leaves the group. Waits up to five seconds for that, with the
+  // exceptions of Assign.
+  virtual absl::Status Unsubscribe() { return Unimplemented(); }
+  // The partitions that Poll reads, including paused ones, ascending.
+  [[nodiscard]] virtual std::vector<TopicPartition> Assignment() const { return {}; }
+
+  // Poll returns no records of a paused partition until Resume, Assign or a rebalance. Its position stays.
+  virtual absl::Status Pause(const std::vector<TopicPartition>& /*partitions*/) { return Unimplemented(); }
+  virtual absl::Status Resume(const std::vector<TopicPartition>& /*partitions*/) { return Unimplemented(); }
+  // Makes a Poll that waits, or else the next one, return at once without records.
+  virtual void Wake() {}
+
+  // The topic's partitions in this node's metadata, or UNKNOWN_TOPIC_OR_PARTITION.
+  [[nodiscard]] virtual absl::StatusOr<std::vector<TopicPartition>> ListPartitions(absl::string_view /*topic*/) const {
+    return Unimplemented();
+  }
+  // Returns the offset that `from` means now: the partition's beginning or end, or its first record since a time.
+  virtual void FindOffset(const TopicPartition& /*partition*/, ReadFrom /*from*/, OffsetDone done) {
+    if (done) std::move(done)(Unimplemented());
+  }
+
+ private:
+  static absl::Status Unimplemented() { return absl::UnimplementedError("this subclass of Consumer lacks the method"); }
 };
 
 }  // namespace quorate

@@ -14,8 +14,10 @@
 //
 // Guarantees: a record that completes with OK is stored as `acks` says. The records that one thread sends to one
 // partition are stored in order. With idempotence, retries store no duplicates. A leader change causes a retry, and
-// only the delivery timeout causes an error; OutcomeOf says whether the record may have been stored anyway. Memory is
-// bounded: beyond the limit, Send fails with kOverloaded.
+// only the delivery timeout causes an error; OutcomeOf says whether the record may have been stored anyway.
+//
+// Memory is bounded: a record counts against buffer_bytes until its callback begins. When the buffer is full,
+// SendOrWait waits, TrySend returns kOverloaded, and Send passes kOverloaded to the callback.
 //
 // All methods are thread-safe, and don't block unless they say so. Callbacks run exactly once, without a lock held, on
 // the node's apply thread like all application code; they may send. Once the node is shut down every callback has run,
@@ -27,6 +29,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -82,18 +85,30 @@ class Producer {
  public:
   using Done = absl::AnyInvocable<void(absl::StatusOr<RecordPosition>) &&>;
 
-  // `node` is a broker; it needn't be started yet. kInvalidArgument names what is wrong with the options.
+  // `node` is a broker; it needn't be started yet. kInvalidArgument names what is wrong with it or with the options.
   static absl::StatusOr<std::unique_ptr<Producer>> Create(Node* node, ProducerOptions options);
   // Fails pending records with kShuttingDown before it returns. No callback runs afterwards. Call Flush first.
   virtual ~Producer() = default;
 
-  // Copies the record. `done` may be null.
+  // Copies the record. `done` may be null. A later record may be stored although this one was refused as kOverloaded.
+  // While thousands of refusals wait for a slow callback, each further refusal blocks for a millisecond.
   virtual void Send(const ProducerRecord& record, Done done) = 0;
 
   // Blocks until the callbacks of all earlier records have run, and returns OK even if some records failed.
   // kDeadlineExceeded after `timeout`. Don't call it from a callback (kRefused), or under virtual time, which wouldn't
   // advance meanwhile.
   virtual absl::Status Flush(absl::Duration timeout) = 0;
+
+  // Like Send, but returns a refusal, such as kOverloaded. `done` is taken only if the result is OK.
+  virtual absl::Status TrySend(const ProducerRecord& record, Done&& done) {
+    return SendOrWait(record, std::move(done), absl::ZeroDuration());
+  }
+  // Like TrySend, but blocks for up to `timeout` while the buffer is full. In a callback it doesn't wait, because only
+  // callbacks free the buffer. Don't call it under virtual time. The default, for subclasses, calls Send.
+  virtual absl::Status SendOrWait(const ProducerRecord& record, Done&& done, absl::Duration /*timeout*/) {
+    Send(record, std::move(done));
+    return absl::OkStatus();
+  }
 };
 
 }  // namespace quorate

@@ -34,14 +34,13 @@ class OutgoingBatch {
   // `bytes`: the record's charge against the producer's memory limit.
   void Add(const wire::NewRecord& record, size_t bytes, Producer::Done done) {
     builder_.Add(record);
-    bytes_ += bytes;
     done_.push_back(std::move(done));
     sizes_.push_back(bytes);
   }
 
   [[nodiscard]] int32_t count() const { return static_cast<int32_t>(done_.size()); }
   [[nodiscard]] size_t size() const { return encoded_ == nullptr ? builder_.size() : size_; }  // before compression
-  [[nodiscard]] size_t bytes() const { return bytes_; }
+  [[nodiscard]] size_t charge(size_t record) const { return sizes_[record]; }
   [[nodiscard]] Instant deadline() const { return deadline_; }  // of its oldest record
   [[nodiscard]] Outcome outcome() const { return may_be_stored ? Outcome::kUnknown : Outcome::kNotApplied; }
 
@@ -61,9 +60,8 @@ class OutgoingBatch {
   const wire::Compression compression_;
   const Instant deadline_;
   wire::BatchBuilder builder_;
-  size_t bytes_ = 0;
   std::vector<Producer::Done> done_;
-  std::vector<size_t> sizes_;             // as charged, for Split
+  std::vector<size_t> sizes_;             // as charged
   std::shared_ptr<std::string> encoded_;  // null before the first attempt
   size_t size_ = 0;                       // 0 before the first attempt
   wire::BatchHeader header_;              // of the last attempt, as it was sent
@@ -139,22 +137,23 @@ bool IsTooLarge(wire::ErrorCode error) { return error == wire::kMessageTooLarge 
 
 }  // namespace
 
-// ---- Batches -------------------------------------------------------------------------------------------
+// ---- The buffer ----------------------------------------------------------------------------------------
 
-absl::Status BatchSender::Reserve(size_t bytes) {
-  const size_t max = options_.buffer_bytes;
-  if (bytes > max) {
-    return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
-                     absl::StrCat("the record takes ", bytes, " bytes, and buffer_bytes is ", max));
-  }
-  if (const size_t buffered = buffered_.load(); buffered + bytes > max) {
-    return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                     absl::StrCat("records of ", buffered, " bytes are in flight, and buffer_bytes is ", max,
-                                  ": wait for callbacks, or for Flush"));
-  }
-  buffered_.fetch_add(bytes);
-  return absl::OkStatus();
+void BufferBudget::Release(size_t bytes) {
+  if (used_.fetch_sub(bytes) - bytes >= wake_below_.load()) return;
+  const MutexLock lock(mutex_);
+  wake_below_ = 0;
+  freed_.NotifyAll();
 }
+
+void BufferBudget::AwaitSpace(size_t bytes, absl::Duration timeout) {
+  const size_t below = max_ - std::clamp(bytes, max_ / 8, max_) + 1;
+  const MutexLock lock(mutex_);
+  wake_below_ = std::max(wake_below_.load(), below);
+  if (used_.load() >= below) freed_.WaitFor(mutex_, timeout);
+}
+
+// ---- Batches -------------------------------------------------------------------------------------------
 
 BatchSender::PartitionPtr BatchSender::AddPartition(absl::string_view topic, int32_t index) {
   auto partition = std::make_shared<Partition>();
@@ -377,15 +376,14 @@ void BatchSender::Complete(const Turn& turn, const absl::StatusOr<Offset>& resul
     if (!IsCurrentLocked(turn)) return;
     Partition& partition = *turn.partition;
     const BatchPtr batch = std::exchange(partition.in_flight, nullptr);
-    Release(batch->bytes());
-    int32_t index = 0;
-    for (Producer::Done& done : batch->callbacks()) {
+    std::vector<Producer::Done>& done = batch->callbacks();
+    for (size_t i = 0; i < done.size(); ++i) {
       if (result.ok()) {
         // If the response has no offset, neither do the records.
-        const Offset offset = *result < Offset(0) ? kNoOffset : *result + index++;
-        callbacks_->Push({std::move(done), RecordPosition{partition.index, offset}});
+        const Offset offset = *result < Offset(0) ? kNoOffset : *result + static_cast<int64_t>(i);
+        callbacks_->Push({std::move(done[i]), RecordPosition{partition.index, offset}, &budget_, batch->charge(i)});
       } else {
-        callbacks_->Push({std::move(done), result.status()});
+        callbacks_->Push({std::move(done[i]), result.status(), &budget_, batch->charge(i)});
       }
     }
     if (result.ok() && partition.stamp.id >= 0) {

@@ -33,11 +33,35 @@
 
 namespace quorate::client {
 
+// Counts the bytes of the records whose callbacks haven't begun. Thread-safe.
+class BufferBudget {
+ public:
+  explicit BufferBudget(size_t max) : max_(max) {}
+
+  [[nodiscard]] bool Fits(size_t bytes) const { return used_.load() + bytes <= max_; }
+  void Charge(size_t bytes) { used_.fetch_add(bytes); }
+  void Release(size_t bytes);
+  // Returns after `timeout`, or earlier once `bytes` fit and an eighth of the buffer is free. Waking the sender for
+  // each record would cost a context switch per record.
+  void AwaitSpace(size_t bytes, absl::Duration timeout);
+
+ private:
+  const size_t max_;
+  std::atomic<size_t> used_ = 0;
+  std::atomic<size_t> wake_below_ = 0;  // 0: no thread waits
+  Mutex mutex_;
+  CondVar freed_;
+};
+
 // An application's callback for one record, and its result.
 struct Delivery {
   Producer::Done done;
   absl::StatusOr<RecordPosition> result;
+  BufferBudget* budget = nullptr;  // the producer drains its callbacks before this is destroyed
+  size_t bytes = 0;
   void operator()() && {
+    // Release first, so that the callback can send a record in this one's place.
+    if (budget != nullptr) budget->Release(bytes);
     if (done) std::move(done)(std::move(result));
   }
 };
@@ -57,12 +81,10 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
 
   BatchSender(std::shared_ptr<LocalNode> node, const ProducerOptions& options,
               std::shared_ptr<CallbackQueue<Delivery>> callbacks)
-      : node_(std::move(node)), options_(options), callbacks_(std::move(callbacks)) {}
+      : node_(std::move(node)), options_(options), callbacks_(std::move(callbacks)), budget_(options.buffer_bytes) {}
 
-  // Charges a record against buffer_bytes, or returns kTooLarge or kOverloaded. One thread at a time. The charge ends
-  // with the record's batch, or with Release if the record is never appended.
-  absl::Status Reserve(size_t bytes);
-  void Release(size_t bytes) { buffered_.fetch_sub(bytes); }
+  // The caller charges each record before Append. The record's Delivery releases it.
+  BufferBudget& budget() { return budget_; }
 
   PartitionPtr AddPartition(absl::string_view topic, int32_t index) QUORATE_EXCLUDES(mutex_);
   // Encodes the record into the partition's newest batch. `bytes` is its charge.
@@ -101,7 +123,7 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   const std::shared_ptr<LocalNode> node_;
   const ProducerOptions options_;
   const std::shared_ptr<CallbackQueue<Delivery>> callbacks_;
-  std::atomic<size_t> buffered_ = 0;
+  BufferBudget budget_;
 
   Mutex mutex_;  // also guards the fields of each Partition
   bool closed_ QUORATE_GUARDED_BY(mutex_) = false;

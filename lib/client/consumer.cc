@@ -1,37 +1,50 @@
-// The implementation of Consumer. Read is one fetch whose response is decoded on the thread for application code. For
-// Poll, each assigned partition is prefetched, one response at a time. The next fetch begins when the previous response
-// is taken, so it runs while the application works. The polling thread decodes the records.
-//
-//   fetching → ready → taken → fetching …
+// The implementation of Consumer. Read is one fetch whose response is decoded on the thread for application code. Poll
+// takes records from the Prefetcher. With a subscription it first handles the GroupMember's events, so partitions
+// change hands only between the application's batches.
 #include "quorate/consumer.h"
 
 #include <algorithm>
-#include <map>
+#include <atomic>
+#include <future>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
-#include "base/retry.h"
 #include "client/consumer_offsets.h"
 #include "client/errors.h"
+#include "client/group_member.h"
 #include "client/local_node.h"
 #include "client/partition_fetch.h"
 #include "client/pending_calls.h"
+#include "client/prefetcher.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "quorum/guarded.h"
 #include "wire/errors.h"
 
 namespace quorate::client {
 namespace {
 
 constexpr absl::Duration kReadGrace = absl::Seconds(35);  // beyond a read's wait, because its lookups may take a while
-constexpr absl::Duration kPrefetchWait = absl::Seconds(5);  // of one fetch for Poll, which is then repeated
-constexpr absl::Duration kTransientErrorBackoff = absl::Milliseconds(50);
-constexpr absl::Duration kErrorBackoff = absl::Seconds(1);
+constexpr absl::Duration kFindOffsetWait = absl::Seconds(5);
+constexpr absl::Duration kLeaveWait = absl::Seconds(5);
+constexpr size_t kTopicNameMax = 249;
 
-std::string NameOf(const TopicPartition& partition) { return absl::StrCat(partition.topic, "-", partition.partition); }
+absl::Status Misuse(absl::string_view text) { return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, text); }
+
+absl::Status RunRebalanceCallback(const RebalanceCallbacks::Callback& callback,
+                                  const std::vector<TopicPartition>& partitions) {
+  if (callback == nullptr) return absl::OkStatus();
+  return quorum::Guarded(
+      "a rebalance callback",
+      [&] {
+        callback(partitions);
+        return absl::OkStatus();
+      },
+      Reason::kRefused);
+}
 
 class ConsumerCore final : public LocalNode::Client, public std::enable_shared_from_this<ConsumerCore> {
  public:
@@ -39,46 +52,66 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
       : node_(std::move(node)),
         options_(std::move(options)),
         calls_(std::make_shared<PendingCalls>(node_)),
-        offsets_(std::make_shared<ConsumerOffsets>(node_, options_, calls_)) {}
+        offsets_(std::make_shared<ConsumerOffsets>(node_, options_, calls_)),
+        prefetcher_(std::make_shared<Prefetcher>(node_, options_)) {}
 
   void Read(const TopicPartition& partition, ReadFrom from, ReadOptions options, Consumer::ReadDone done);
+  void FindOffset(const TopicPartition& partition, ReadFrom from, Consumer::OffsetDone done);
+  absl::StatusOr<std::vector<TopicPartition>> ListPartitions(absl::string_view topic);
   absl::Status Assign(std::vector<TopicPartition> partitions, ReadFrom from);
-  absl::Status Seek(const TopicPartition& partition, ReadFrom from);
-  std::optional<Offset> Position(const TopicPartition& partition);
+  absl::Status Subscribe(const std::vector<std::string>& topics, const RebalanceCallbacks& callbacks);
+  absl::Status Unsubscribe(bool calls_back);
   absl::StatusOr<Consumer::Polled> Poll(absl::Duration timeout);
+  void Wake() {
+    woken_ = true;
+    prefetcher_->Interrupt();
+  }
+  void Commit(const Positions& positions, Consumer::CommitDone done) {
+    offsets_->Commit(positions, membership(), prefetcher_->Topics(), std::move(done));
+  }
   ConsumerOffsets& offsets() { return *offsets_; }
+  Prefetcher& prefetcher() { return *prefetcher_; }
   void Close(const absl::Status& cause) override;
   // After Close: no callback runs from here on.
   void Drain() { calls_->Drain(); }
 
  private:
-  // A partition that Poll reads.
-  struct Assigned {
-    ReadFrom from = ReadFrom::Beginning();  // the next fetch
-    uint64_t generation = 0;  // changes with Assign and Seek; responses of earlier generations are dropped
-    bool fetching = false;    // until the response is taken
-    std::optional<absl::StatusOr<RawRecords>> ready;  // an error is passed to the application
-    Instant backoff_until;
+  struct Subscription {
+    std::shared_ptr<GroupMember> member;
+    RebalanceCallbacks callbacks;
   };
-  using Assignment = std::map<TopicPartition, Assigned>;
+  using SubscriptionPtr = std::shared_ptr<const Subscription>;
 
-  void Prefetch();
-  void OnFetched(const TopicPartition& partition, uint64_t generation, absl::StatusOr<RawRecords> raw);
-  // Waits for results and takes them: records, or else one error. `until` is real time.
-  absl::StatusOr<Assignment> TakeReady(Instant until);
-  void ContinueAt(const TopicPartition& partition, uint64_t generation, ReadFrom from, absl::Duration backoff);
+  // Handles the member's events, and commits if that is due.
+  absl::Status ServeGroup(const SubscriptionPtr& subscription);
+  absl::Status OnAssigned(const SubscriptionPtr& subscription, const GroupEvent& event);
+  absl::Status OnRevoked(const SubscriptionPtr& subscription, bool lost);
+  void AutoCommit() {
+    if (options_.auto_commit) offsets_->AutoCommit(prefetcher_->KnownPositions(), membership(), prefetcher_->Topics());
+  }
+  Membership membership() {
+    const MutexLock lock(mutex_);
+    return membership_;
+  }
 
   const std::shared_ptr<LocalNode> node_;
   const ConsumerOptions options_;
   const std::shared_ptr<PendingCalls> calls_;
   const std::shared_ptr<ConsumerOffsets> offsets_;
+  const std::shared_ptr<Prefetcher> prefetcher_;
+  std::atomic<bool> woken_ = false;
 
-  Mutex mutex_;
-  CondVar changed_;                                 // a response is ready, or the consumer was closed
+  Mutex mutex_;                                     // taken before the prefetcher's
   absl::Status closed_ QUORATE_GUARDED_BY(mutex_);  // OK until the consumer is closed
-  Assignment assigned_ QUORATE_GUARDED_BY(mutex_);
-  uint64_t last_generation_ QUORATE_GUARDED_BY(mutex_) = 0;
+  SubscriptionPtr subscription_ QUORATE_GUARDED_BY(mutex_);
+  // The generation of the application's latest partitions. The coordinator refuses a commit once they have moved on.
+  Membership membership_ QUORATE_GUARDED_BY(mutex_);
+  bool owns_partitions_ QUORATE_GUARDED_BY(mutex_) = false;  // from on_assigned until on_revoked begins
+  bool serves_group_ QUORATE_GUARDED_BY(mutex_) = false;     // a thread is inside ServeGroup
+  Instant next_auto_commit_ QUORATE_GUARDED_BY(mutex_);
 };
+
+// ---- Single requests -----------------------------------------------------------------------------------
 
 void ConsumerCore::Read(const TopicPartition& partition, ReadFrom from, ReadOptions options, Consumer::ReadDone done) {
   const auto callback = std::make_shared<Consumer::ReadDone>(std::move(done));
@@ -94,174 +127,215 @@ void ConsumerCore::Read(const TopicPartition& partition, ReadFrom from, ReadOpti
                  });
 }
 
+void ConsumerCore::FindOffset(const TopicPartition& partition, ReadFrom from, Consumer::OffsetDone done) {
+  const auto report = [done = std::make_shared<Consumer::OffsetDone>(std::move(done))](absl::StatusOr<Offset> found) {
+    if (*done) std::move (*done)(std::move(found));
+  };
+  const uint64_t id = calls_->Add(kReadGrace, [report](absl::Status cause) { report(std::move(cause)); });
+  if (id == 0) return;
+  FetchParams params{partition, from, 0, kFindOffsetWait, options_.read_committed};
+  params.offset_only = true;
+  FetchPartition(node_, std::move(params), [calls = calls_, id, report](const absl::StatusOr<RawRecords>& raw) {
+    const absl::StatusOr<Offset> found = raw.ok() ? absl::StatusOr<Offset>(raw->from) : raw.status();
+    calls->Complete(id, [report, found] { report(found); });
+  });
+}
+
+absl::StatusOr<std::vector<TopicPartition>> ConsumerCore::ListPartitions(absl::string_view topic) {
+  const std::optional<NodeView> view = node_->View();
+  if (!view.has_value()) return NodeStopped();
+  const std::optional<TopicInfo> info = view->image->FindTopic(topic);
+  if (!info.has_value()) {
+    return RecordError(wire::kUnknownTopicOrPartition, Outcome::kNotApplied, absl::StrCat("there is no topic ", topic));
+  }
+  std::vector<TopicPartition> partitions;
+  for (int32_t i = 0; i < info->partition_count; ++i) partitions.push_back({std::string(topic), i});
+  return partitions;
+}
+
+// ---- Choosing partitions -------------------------------------------------------------------------------
+
 absl::Status ConsumerCore::Assign(std::vector<TopicPartition> partitions, ReadFrom from) {
-  for (const TopicPartition& partition : partitions) {
-    if (partition.topic.empty() || partition.partition < 0) {
-      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                       absl::StrCat(NameOf(partition), ": a topic has a name, and its partitions are counted from 0"));
-    }
-  }
-  const MutexLock lock(mutex_);
-  if (!closed_.ok()) return closed_;
-  assigned_.clear();
-  ++last_generation_;
+  Prefetcher::Starts starts;
   for (TopicPartition& partition : partitions) {
-    Assigned& assigned = assigned_[std::move(partition)];
-    assigned.from = from;
-    assigned.generation = last_generation_;
+    if (partition.topic.empty() || partition.partition < 0) {
+      return Misuse(absl::StrCat(partition.topic, "-", partition.partition,
+                                 ": a topic has a name, and its partitions are counted from 0"));
+    }
+    starts.emplace_back(std::move(partition), from);
   }
-  changed_.NotifyAll();
-  return absl::OkStatus();
-}
-
-absl::Status ConsumerCore::Seek(const TopicPartition& partition, ReadFrom from) {
-  const MutexLock lock(mutex_);
-  if (!closed_.ok()) return closed_;
-  const auto found = assigned_.find(partition);
-  if (found == assigned_.end()) {
-    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                     absl::StrCat(NameOf(partition), " isn't assigned to this consumer"));
-  }
-  found->second = Assigned();
-  found->second.from = from;
-  found->second.generation = ++last_generation_;
-  changed_.NotifyAll();
-  return absl::OkStatus();
-}
-
-std::optional<Offset> ConsumerCore::Position(const TopicPartition& partition) {
-  const MutexLock lock(mutex_);
-  const auto found = assigned_.find(partition);
-  if (found == assigned_.end() || found->second.from.kind() != ReadFrom::Kind::kOffset) return std::nullopt;
-  return found->second.from.offset();
-}
-
-void ConsumerCore::Prefetch() {
-  const std::optional<Instant> now = node_->Now();
-  if (!now.has_value()) return;
-  std::vector<std::pair<uint64_t, FetchParams>> fetches;
   {
     const MutexLock lock(mutex_);
-    if (!closed_.ok()) return;
-    const size_t share = std::max<size_t>(options_.buffer_bytes / std::max<size_t>(assigned_.size(), 1), 1);
-    const auto bytes = static_cast<int32_t>(std::min<size_t>(share, static_cast<size_t>(options_.partition_bytes)));
-    for (auto& [partition, assigned] : assigned_) {
-      if (assigned.fetching || *now < assigned.backoff_until) continue;
-      assigned.fetching = true;
-      fetches.emplace_back(assigned.generation,
-                           FetchParams{partition, assigned.from, bytes, kPrefetchWait, options_.read_committed});
-    }
+    if (!closed_.ok()) return closed_;
+    if (subscription_ != nullptr) return Misuse("the group assigns this consumer's partitions: Unsubscribe first");
+    prefetcher_->Assign(starts);
   }
-  for (auto& [generation, params] : fetches) {
-    const TopicPartition partition = params.partition;
-    FetchPartition(node_, std::move(params),
-                   [self = shared_from_this(), partition, generation = generation](absl::StatusOr<RawRecords> raw) {
-                     self->OnFetched(partition, generation, std::move(raw));
-                   });
-  }
+  prefetcher_->LookUpPositions();
+  return absl::OkStatus();
 }
 
-void ConsumerCore::OnFetched(const TopicPartition& partition, uint64_t generation, absl::StatusOr<RawRecords> raw) {
-  if (!raw.ok() && KafkaErrorOf(raw.status()) == wire::kOffsetOutOfRange &&
-      options_.offset_reset != OffsetReset::kError) {
-    const bool to_end = options_.offset_reset == OffsetReset::kEnd;
-    return ContinueAt(partition, generation, to_end ? ReadFrom::End() : ReadFrom::Beginning(), absl::ZeroDuration());
+absl::Status ConsumerCore::Subscribe(const std::vector<std::string>& topics, const RebalanceCallbacks& callbacks) {
+  if (options_.group_id.empty()) return Misuse("Subscribe needs a group: ConsumerOptions::group_id names it");
+  const auto is_invalid = [](const std::string& topic) { return topic.empty() || topic.size() > kTopicNameMax; };
+  if (topics.empty() || std::any_of(topics.begin(), topics.end(), is_invalid)) {
+    return Misuse("Subscribe needs topics, with names of 1 to 249 characters");
   }
-  const MutexLock lock(mutex_);
-  const auto found = assigned_.find(partition);
-  if (found == assigned_.end() || found->second.generation != generation) return;
-  found->second.ready = std::move(raw);
-  changed_.NotifyAll();
+  if (absl::Status left = Unsubscribe(true); !left.ok()) return left;
+  const auto member =
+      std::make_shared<GroupMember>(node_, options_, topics, [prefetcher = prefetcher_] { prefetcher->Interrupt(); });
+  {
+    const MutexLock lock(mutex_);
+    if (!closed_.ok()) return closed_;
+    if (subscription_ != nullptr) return Misuse("another call of Subscribe came in between");
+    if (!prefetcher_->IsEmpty()) return Misuse("this consumer has partitions from Assign: assign none first");
+    subscription_ = std::make_shared<const Subscription>(Subscription{member, callbacks});
+  }
+  member->OnPoll();
+  member->Join();
+  prefetcher_->Interrupt();
+  return absl::OkStatus();
 }
 
-void ConsumerCore::ContinueAt(const TopicPartition& partition, uint64_t generation, ReadFrom from,
-                              absl::Duration backoff) {
-  const std::optional<Instant> now = node_->Now();
-  const MutexLock lock(mutex_);
-  const auto found = assigned_.find(partition);
-  if (found == assigned_.end() || found->second.generation != generation || !now.has_value()) return;
-  found->second.from = from;
-  found->second.fetching = false;
-  found->second.ready.reset();
-  found->second.backoff_until = *now + backoff;
-  changed_.NotifyAll();
+absl::Status ConsumerCore::Unsubscribe(bool calls_back) {
+  SubscriptionPtr subscription;
+  bool owned = false;
+  {
+    const MutexLock lock(mutex_);
+    if (!closed_.ok() || subscription_ == nullptr) return closed_;
+    subscription = std::exchange(subscription_, nullptr);
+    owned = std::exchange(owns_partitions_, false);
+  }
+  absl::Status status;
+  if (owned && calls_back) status = RunRebalanceCallback(subscription->callbacks.on_revoked, prefetcher_->Assignment());
+  AutoCommit();
+  {
+    const MutexLock lock(mutex_);
+    membership_ = {};
+    prefetcher_->Assign({});
+  }
+  // Releasing the token wakes this thread, also if a node that stops drops the task.
+  const auto left = std::make_shared<std::promise<void>>();
+  const std::future<void> future = left->get_future();
+  std::shared_ptr<void> token(nullptr, [left](void*) { left->set_value(); });
+  offsets_->AfterCommits([member = subscription->member, token = std::move(token)] { member->Leave(token); });
+  if (node_->MayBlock()) future.wait_for(absl::ToChronoMilliseconds(kLeaveWait));
+  return status;
 }
 
-absl::StatusOr<ConsumerCore::Assignment> ConsumerCore::TakeReady(Instant until) {
-  const auto is_ready = [](const Assignment::value_type& entry) { return entry.second.ready.has_value(); };
-  Assignment taken;
-  const MutexLock lock(mutex_);
-  if (closed_.ok() && assigned_.empty()) {
-    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "Poll needs partitions: call Assign first");
-  }
-  if (closed_.ok() && std::none_of(assigned_.begin(), assigned_.end(), is_ready)) {
-    // A partition without a fetch in flight is backing off, or has just been given another position.
-    const bool all_fetching = std::all_of(assigned_.begin(), assigned_.end(),
-                                          [](const Assignment::value_type& entry) { return entry.second.fetching; });
-    const absl::Duration left = std::max(until - SystemClock()->Now(), absl::ZeroDuration());
-    changed_.WaitFor(mutex_, all_fetching ? left : std::min(left, kTransientErrorBackoff));
-  }
-  if (!closed_.ok()) return closed_;
-  for (auto& [partition, assigned] : assigned_) {
-    if (assigned.ready.has_value() && assigned.ready->ok()) {
-      taken.emplace(partition, assigned);
-      assigned.ready.reset();  // `fetching` stays set, so that no fetch starts before the position is known
-    }
-  }
-  if (!taken.empty()) return taken;
-  const auto failed = std::find_if(assigned_.begin(), assigned_.end(), is_ready);
-  if (failed != assigned_.end()) taken.insert(*failed);
-  return taken;
-}
+// ---- Poll ----------------------------------------------------------------------------------------------
 
 absl::StatusOr<Consumer::Polled> ConsumerCore::Poll(absl::Duration timeout) {
   // A blocking call waits in real time.
   const Instant until = SystemClock()->Now() + std::clamp(timeout, absl::ZeroDuration(), absl::Hours(24));
-  Consumer::Polled polled;
-  absl::Status failed;
   while (true) {
-    Prefetch();
-    absl::StatusOr<Assignment> taken = TakeReady(until);
-    if (!taken.ok()) return taken.status();
-    for (auto& [partition, assigned] : *taken) {
-      absl::StatusOr<FetchedRecords> records = assigned.ready->ok()
-                                                   ? DecodeRecords(**assigned.ready)
-                                                   : absl::StatusOr<FetchedRecords>(assigned.ready->status());
-      if (!records.ok()) {
-        const bool is_transient = RetryConditionOfKafkaError(KafkaErrorOf(records.status())) != RetryCondition::kNone;
-        ContinueAt(partition, assigned.generation, assigned.from,
-                   is_transient ? kTransientErrorBackoff : kErrorBackoff);
-        if (!is_transient) failed = records.status();
-        continue;
-      }
-      ContinueAt(partition, assigned.generation, ReadFrom::At(records->next), absl::ZeroDuration());
-      if (!records->records.empty()) polled.emplace_back(partition, *std::move(records));
+    SubscriptionPtr subscription;
+    {
+      const MutexLock lock(mutex_);
+      if (!closed_.ok()) return closed_;
+      subscription = subscription_;
     }
-    if (!polled.empty()) break;
-    // An error is returned only when there are no records to return.
-    if (!failed.ok()) return failed;
-    if (SystemClock()->Now() >= until) break;
+    if (woken_.exchange(false)) return Consumer::Polled();
+    absl::Duration wait_max = absl::InfiniteDuration();
+    if (subscription != nullptr) {
+      if (absl::Status served = ServeGroup(subscription); !served.ok()) return served;
+      wait_max = std::min(options_.max_poll_interval / 4, options_.auto_commit_interval);
+    } else if (prefetcher_->IsEmpty()) {
+      return Misuse("Poll needs partitions: call Assign or Subscribe first");
+    }
+    absl::StatusOr<Consumer::Polled> polled =
+        prefetcher_->Take(std::clamp(until - SystemClock()->Now(), absl::ZeroDuration(), wait_max));
+    if (subscription != nullptr) subscription->member->OnPoll();
+    if (!polled.ok() || !polled->empty() || SystemClock()->Now() >= until) return polled;
   }
-  Prefetch();
-  return polled;
+}
+
+absl::Status ConsumerCore::ServeGroup(const SubscriptionPtr& subscription) {
+  subscription->member->OnPoll();
+  const Instant now = node_->Now().value_or(Instant());
+  bool commits = false;
+  {
+    const MutexLock lock(mutex_);
+    if (std::exchange(serves_group_, true)) return absl::OkStatus();
+    commits = now >= next_auto_commit_;
+    if (commits) next_auto_commit_ = now + options_.auto_commit_interval;
+  }
+  if (commits && !offsets_->IsCommitting()) AutoCommit();
+  absl::Status status;
+  while (status.ok()) {
+    const std::optional<GroupEvent> event = subscription->member->TakeEvent();
+    if (!event.has_value()) break;
+    if (event->kind == GroupEvent::Kind::kError) {
+      status = event->error;
+    } else if (event->kind == GroupEvent::Kind::kAssigned) {
+      status = OnAssigned(subscription, *event);
+    } else {
+      status = OnRevoked(subscription, event->kind == GroupEvent::Kind::kLost);
+    }
+  }
+  const MutexLock lock(mutex_);
+  serves_group_ = false;
+  return status;
+}
+
+absl::Status ConsumerCore::OnAssigned(const SubscriptionPtr& subscription, const GroupEvent& event) {
+  Prefetcher::Starts starts;
+  for (const auto& [partition, committed] : event.positions) {
+    starts.emplace_back(partition, committed != kNoOffset ? ReadFrom::At(committed) : ResetOf(options_.offset_reset));
+  }
+  {
+    const MutexLock lock(mutex_);
+    if (subscription_ != subscription) return absl::OkStatus();
+    membership_ = event.membership;
+    owns_partitions_ = true;
+    prefetcher_->Assign(starts);
+  }
+  prefetcher_->LookUpPositions();
+  return RunRebalanceCallback(subscription->callbacks.on_assigned, prefetcher_->Assignment());
+}
+
+absl::Status ConsumerCore::OnRevoked(const SubscriptionPtr& subscription, bool lost) {
+  {
+    const MutexLock lock(mutex_);
+    if (subscription_ != subscription) return absl::OkStatus();
+    owns_partitions_ = false;
+  }
+  const RebalanceCallbacks& callbacks = subscription->callbacks;
+  absl::Status status = RunRebalanceCallback(lost && callbacks.on_lost ? callbacks.on_lost : callbacks.on_revoked,
+                                             prefetcher_->Assignment());
+  Positions positions;
+  TopicIds topics;
+  Membership member;
+  {
+    const MutexLock lock(mutex_);
+    if (subscription_ != subscription) return status;
+    if (options_.auto_commit && !lost) positions = prefetcher_->KnownPositions();
+    topics = prefetcher_->Topics();
+    member = membership_;
+    prefetcher_->Assign({});
+  }
+  offsets_->AutoCommit(positions, member, topics);
+  offsets_->AfterCommits([member = subscription->member] { member->Join(); });
+  return status;
 }
 
 void ConsumerCore::Close(const absl::Status& cause) {
+  SubscriptionPtr subscription;  // the application's callbacks are destroyed without the lock
   {
     const MutexLock lock(mutex_);
     closed_.Update(cause);
-    assigned_.clear();
-    changed_.NotifyAll();
+    subscription.swap(subscription_);
+    prefetcher_->Close(cause);
   }
   calls_->Close(cause);
   offsets_->Close();
 }
 
-// The application owns the handle. Fetches in flight keep the core alive.
+// The application owns the handle. A rebalance callback may destroy it, so the calls that run one keep the core alive.
 class ConsumerHandle final : public Consumer {
  public:
   explicit ConsumerHandle(std::shared_ptr<ConsumerCore> core) : core_(std::move(core)) {}
   ~ConsumerHandle() override {
+    core_->Unsubscribe(false).IgnoreError();
     core_->Close(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the consumer was destroyed"));
     core_->Drain();
   }
@@ -271,29 +345,62 @@ class ConsumerHandle final : public Consumer {
   absl::Status Assign(std::vector<TopicPartition> partitions, ReadFrom from) override {
     return core_->Assign(std::move(partitions), from);
   }
-  absl::Status Seek(const TopicPartition& partition, ReadFrom from) override { return core_->Seek(partition, from); }
+  absl::Status Seek(const TopicPartition& partition, ReadFrom from) override {
+    return core_->prefetcher().Seek(partition, from);
+  }
   [[nodiscard]] std::optional<Offset> Position(const TopicPartition& partition) const override {
-    return core_->Position(partition);
+    return core_->prefetcher().Position(partition);
   }
-  absl::StatusOr<Polled> Poll(absl::Duration timeout) override { return core_->Poll(timeout); }
-  void Commit(Positions positions, CommitDone done) override {
-    core_->offsets().Commit(std::move(positions), std::move(done));
-  }
+  absl::StatusOr<Polled> Poll(absl::Duration timeout) override { return core_->shared_from_this()->Poll(timeout); }
+  void Commit(Positions positions, CommitDone done) override { core_->Commit(positions, std::move(done)); }
   void Committed(std::vector<TopicPartition> partitions, CommittedDone done) override {
     core_->offsets().Committed(partitions, std::move(done));
+  }
+  absl::Status Subscribe(const std::vector<std::string>& topics, const RebalanceCallbacks& callbacks) override {
+    return core_->shared_from_this()->Subscribe(topics, callbacks);
+  }
+  absl::Status Unsubscribe() override { return core_->shared_from_this()->Unsubscribe(true); }
+  [[nodiscard]] std::vector<TopicPartition> Assignment() const override { return core_->prefetcher().Assignment(); }
+  absl::Status Pause(const std::vector<TopicPartition>& partitions) override {
+    return core_->prefetcher().SetPaused(partitions, true);
+  }
+  absl::Status Resume(const std::vector<TopicPartition>& partitions) override {
+    return core_->prefetcher().SetPaused(partitions, false);
+  }
+  void Wake() override { core_->Wake(); }
+  [[nodiscard]] absl::StatusOr<std::vector<TopicPartition>> ListPartitions(absl::string_view topic) const override {
+    return core_->ListPartitions(topic);
+  }
+  void FindOffset(const TopicPartition& partition, ReadFrom from, OffsetDone done) override {
+    core_->FindOffset(partition, from, std::move(done));
   }
 
  private:
   const std::shared_ptr<ConsumerCore> core_;
 };
 
+absl::Status CheckOptions(const ConsumerOptions& options) {
+  std::string problems;
+  if (options.partition_bytes < 1 || options.buffer_bytes < 1) {
+    absl::StrAppend(&problems, "\npartition_bytes, buffer_bytes: at least 1");
+  }
+  for (const absl::Duration time :
+       {options.auto_commit_interval, options.session_timeout, options.heartbeat_interval, options.max_poll_interval}) {
+    if (time >= absl::Milliseconds(1) && time <= absl::Hours(24)) continue;
+    absl::StrAppend(&problems,
+                    "\nauto_commit_interval, session_timeout, heartbeat_interval, max_poll_interval: 1 ms to a day");
+    break;
+  }
+  if (options.heartbeat_interval >= options.session_timeout) {
+    absl::StrAppend(&problems, "\nheartbeat_interval: less than session_timeout");
+  }
+  return problems.empty() ? absl::OkStatus() : Misuse(absl::StrCat("a consumer's options:", problems));
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Consumer>> NewConsumer(std::shared_ptr<LocalNode> node, const ConsumerOptions& options) {
-  if (options.partition_bytes < 1 || options.buffer_bytes < 1) {
-    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                     "a consumer's options: partition_bytes and buffer_bytes are at least 1");
-  }
+  if (absl::Status invalid = CheckOptions(options); !invalid.ok()) return invalid;
   if (node == nullptr) return NoBroker();
   auto core = std::make_shared<ConsumerCore>(node, options);
   if (absl::Status registered = node->Register(core); !registered.ok()) return registered;

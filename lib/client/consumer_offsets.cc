@@ -97,6 +97,12 @@ IndexesByTopic IndexByTopic(const std::vector<TopicPartition>& partitions) {
   return indexes;
 }
 
+std::vector<TopicPartition> PartitionsOf(const Positions& positions) {
+  std::vector<TopicPartition> partitions;
+  for (const auto& [partition, offset] : positions) partitions.push_back(partition);
+  return partitions;
+}
+
 // The topic id, which newer versions use; zero for an unknown topic.
 Uuid TopicIdOf(const MetadataImage& image, const std::string& topic) {
   const std::optional<TopicInfo> info = image.FindTopic(topic);
@@ -107,9 +113,8 @@ absl::Status GroupError(const std::string& group, wire::ErrorCode error) {
   if (error == wire::kNone) return absl::OkStatus();
   return RecordError(
       error, Outcome::kUnknown,
-      absl::StrCat(
-          "the coordinator of the group ", group,
-          error == wire::kUnknownMemberId ? " refuses: it has members, who commit for themselves" : " refuses"));
+      absl::StrCat("the coordinator of the group ", group,
+                   error == wire::kUnknownMemberId ? " refuses: only its members may commit" : " refuses"));
 }
 
 // The response has the topics and partitions in request order. A deleted topic (UNKNOWN_TOPIC_ID) has no positions.
@@ -150,39 +155,43 @@ absl::Status ConsumerOffsets::CheckArguments(const std::vector<TopicPartition>& 
   return wrong.empty() ? absl::OkStatus() : MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, wrong);
 }
 
-void ConsumerOffsets::Commit(Positions positions, Consumer::CommitDone done) {
-  std::vector<TopicPartition> partitions;
-  for (const auto& [partition, offset] : positions) partitions.push_back(partition);
+void ConsumerOffsets::Commit(const Positions& positions, const Membership& member, const TopicIds& topics,
+                             Consumer::CommitDone done) {
   const auto report = [done = std::make_shared<Consumer::CommitDone>(std::move(done))](absl::Status status) {
     if (*done) std::move (*done)(std::move(status));
   };
-  const absl::Status invalid = CheckArguments(partitions);
+  const absl::Status invalid = CheckArguments(PartitionsOf(positions));
   if (!invalid.ok()) return calls_->Refuse([report, invalid] { report(invalid); });
   QueuedCommit commit;
   commit.id = calls_->Add(options_.commit_timeout + kLastAttemptMax, report);
+  if (commit.id == 0) return;
+  commit.done = [calls = calls_, id = commit.id, report](const absl::Status& status) {
+    calls->Complete(id, [report, status] { report(status); });
+  };
+  Enqueue(std::move(commit), positions, member, topics);
+}
+
+void ConsumerOffsets::AutoCommit(const Positions& positions, const Membership& member, const TopicIds& topics) {
+  if (!positions.empty()) Enqueue(QueuedCommit(), positions, member, topics);
+}
+
+void ConsumerOffsets::Enqueue(QueuedCommit commit, const Positions& positions, const Membership& member,
+                              const TopicIds& topics) {
   const std::optional<NodeView> view = node_->View();
-  if (commit.id == 0 || !view.has_value()) return;  // a node that stops has failed the call
+  if (!view.has_value()) return;  // a node that stops has failed the call
   commit.deadline = view->now + options_.commit_timeout;
   commit.request.group_id = options_.group_id;
-  for (const auto& [name, indexes] : IndexByTopic(partitions)) {
+  commit.request.generation_id_or_member_epoch = member.generation;
+  commit.request.member_id = member.member_id;
+  for (const auto& [name, indexes] : IndexByTopic(PartitionsOf(positions))) {
     wire::OffsetCommitRequest::Topic& topic = commit.request.topics.emplace_back();
     topic.name = name;
-    topic.topic_id = TopicIdOf(*view->image, name);
+    const auto known = topics.find(name);
+    topic.topic_id = known != topics.end() ? known->second.value() : TopicIdOf(*view->image, name);
     for (const size_t i : indexes) {
-      topic.partitions.push_back({partitions[i].partition, positions[i].second.value(), -1, std::nullopt});
+      topic.partitions.push_back({positions[i].first.partition, positions[i].second.value(), -1, std::nullopt});
     }
   }
-  commit.done = [self = shared_from_this(), id = commit.id,
-                 report](const absl::StatusOr<wire::OffsetCommitResponse>& response) {
-    const absl::Status status =
-        response.ok() ? GroupError(self->options_.group_id, FirstError(*response)) : response.status();
-    self->calls_->Complete(id, [report, status] { report(status); });
-    {
-      const MutexLock lock(self->mutex_);
-      self->commit_in_flight_ = false;
-    }
-    self->StartNextCommit();
-  };
   {
     const MutexLock lock(mutex_);
     commits_.push_back(std::move(commit));
@@ -190,18 +199,52 @@ void ConsumerOffsets::Commit(Positions positions, Consumer::CommitDone done) {
   StartNextCommit();
 }
 
+void ConsumerOffsets::AfterCommits(Task task) {
+  {
+    const MutexLock lock(mutex_);
+    commits_.emplace_back().task = std::move(task);
+  }
+  StartNextCommit();
+}
+
+bool ConsumerOffsets::IsCommitting() {
+  const MutexLock lock(mutex_);
+  return commit_in_flight_;
+}
+
 void ConsumerOffsets::StartNextCommit() {
   QueuedCommit next;
   {
     const MutexLock lock(mutex_);
     // Skip the commits that have already failed, by timeout or because the consumer was closed.
-    while (!commits_.empty() && !calls_->IsPending(commits_.front().id)) commits_.pop_front();
+    while (!commits_.empty() && commits_.front().id != 0 && !calls_->IsPending(commits_.front().id)) {
+      commits_.pop_front();
+    }
     if (commits_.empty() || std::exchange(commit_in_flight_, true)) return;
     next = std::move(commits_.front());
     commits_.pop_front();
   }
+  if (next.task) {
+    std::move(next.task)();
+    return OnCommitEnded();
+  }
+  auto on_response = [self = shared_from_this(),
+                      done = std::move(next.done)](const absl::StatusOr<wire::OffsetCommitResponse>& response) mutable {
+    if (done) {
+      std::move(done)(response.ok() ? GroupError(self->options_.group_id, FirstError(*response)) : response.status());
+    }
+    self->OnCommitEnded();
+  };
   using Call = CoordinatorCall<wire::OffsetCommitRequest, wire::OffsetCommitResponse>;
-  std::make_shared<Call>(node_, std::move(next.request), next.deadline, std::move(next.done))->Attempt();
+  std::make_shared<Call>(node_, std::move(next.request), next.deadline, std::move(on_response))->Attempt();
+}
+
+void ConsumerOffsets::OnCommitEnded() {
+  {
+    const MutexLock lock(mutex_);
+    commit_in_flight_ = false;
+  }
+  StartNextCommit();
 }
 
 void ConsumerOffsets::Committed(const std::vector<TopicPartition>& partitions, Consumer::CommittedDone done) {
@@ -213,12 +256,20 @@ void ConsumerOffsets::Committed(const std::vector<TopicPartition>& partitions, C
   if (!invalid.ok()) return calls_->Refuse([report, invalid] { report(invalid); });
   const uint64_t id = calls_->Add(options_.commit_timeout + kLastAttemptMax,
                                   [report](absl::Status cause) { report(std::move(cause)); });
-  const std::optional<NodeView> view = node_->View();
-  if (id == 0 || !view.has_value()) return;
+  if (id == 0) return;
+  FetchCommitted(node_, options_, partitions, [calls = calls_, id, report](absl::StatusOr<Positions> positions) {
+    calls->Complete(id, [report, positions = std::move(positions)]() mutable { report(std::move(positions)); });
+  });
+}
+
+void FetchCommitted(const std::shared_ptr<LocalNode>& node, const ConsumerOptions& options,
+                    const std::vector<TopicPartition>& partitions, LocalNode::Done<Positions> done) {
+  const std::optional<NodeView> view = node->View();
+  if (!view.has_value()) return;
   wire::OffsetFetchRequest request;
   request.require_stable = true;
   wire::OffsetFetchRequest::Group& group = request.groups.emplace_back();
-  group.group_id = options_.group_id;
+  group.group_id = options.group_id;
   group.topics.emplace();
   for (const auto& [name, indexes] : IndexByTopic(partitions)) {
     wire::OffsetFetchRequest::Topics& topic = group.topics->emplace_back();
@@ -226,13 +277,12 @@ void ConsumerOffsets::Committed(const std::vector<TopicPartition>& partitions, C
     topic.topic_id = TopicIdOf(*view->image, name);
     for (const size_t i : indexes) topic.partition_indexes.push_back(partitions[i].partition);
   }
-  auto on_response = [self = shared_from_this(), id, report,
-                      partitions](const absl::StatusOr<wire::OffsetFetchResponse>& response) {
-    self->calls_->Complete(id, [report, positions = PositionsOf(self->options_.group_id, partitions,
-                                                                response)]() mutable { report(std::move(positions)); });
+  auto on_response = [group_id = options.group_id, partitions,
+                      done = std::move(done)](const absl::StatusOr<wire::OffsetFetchResponse>& response) mutable {
+    std::move(done)(PositionsOf(group_id, partitions, response));
   };
   using Call = CoordinatorCall<wire::OffsetFetchRequest, wire::OffsetFetchResponse>;
-  std::make_shared<Call>(node_, std::move(request), view->now + options_.commit_timeout, std::move(on_response))
+  std::make_shared<Call>(node, std::move(request), view->now + options.commit_timeout, std::move(on_response))
       ->Attempt();
 }
 

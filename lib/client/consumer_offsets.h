@@ -9,7 +9,9 @@
 #define QUORATE_CLIENT_CONSUMER_OFFSETS_H_
 
 #include <deque>
+#include <map>
 #include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -20,26 +22,47 @@
 
 namespace quorate::client {
 
+// The member that commits. The default is a consumer that hasn't joined its group.
+struct Membership {
+  int32_t generation = -1;
+  std::string member_id = {};
+};
+
+// The topics that positions refer to. A position in a deleted topic must not be stored for its successor.
+using TopicIds = std::map<std::string, TopicId>;
+
+// `done` runs once, on any thread, unless the node stops first.
+void FetchCommitted(const std::shared_ptr<LocalNode>& node, const ConsumerOptions& options,
+                    const std::vector<TopicPartition>& partitions, LocalNode::Done<Positions> done);
+
 class ConsumerOffsets : public std::enable_shared_from_this<ConsumerOffsets> {
  public:
   ConsumerOffsets(std::shared_ptr<LocalNode> node, ConsumerOptions options, std::shared_ptr<PendingCalls> calls)
       : node_(std::move(node)), options_(std::move(options)), calls_(std::move(calls)) {}
 
-  void Commit(Positions positions, Consumer::CommitDone done);
+  void Commit(const Positions& positions, const Membership& member, const TopicIds& topics, Consumer::CommitDone done);
+  // A commit without a callback, which goes on after Close. The next one makes up for a failure.
+  void AutoCommit(const Positions& positions, const Membership& member, const TopicIds& topics);
+  // Runs `task` once the earlier commits have ended, on any thread, unless the node stops first.
+  void AfterCommits(Task task);
+  [[nodiscard]] bool IsCommitting();
   void Committed(const std::vector<TopicPartition>& partitions, Consumer::CommittedDone done);
-  // Drops the commits that wait. Call it after the pending calls were closed.
+  // Drops the application's commits that wait. Call it after the pending calls were closed.
   void Close() { StartNextCommit(); }
 
  private:
   struct QueuedCommit {
-    uint64_t id = 0;
+    uint64_t id = 0;  // of the pending call; 0: it has none
     wire::OffsetCommitRequest request;
     Instant deadline;
-    LocalNode::Done<wire::OffsetCommitResponse> done;
+    Consumer::CommitDone done;  // may be null
+    Task task;                  // if set, it runs instead of a request
   };
 
   [[nodiscard]] absl::Status CheckArguments(const std::vector<TopicPartition>& partitions) const;
+  void Enqueue(QueuedCommit commit, const Positions& positions, const Membership& member, const TopicIds& topics);
   void StartNextCommit();
+  void OnCommitEnded();
 
   const std::shared_ptr<LocalNode> node_;
   const ConsumerOptions options_;

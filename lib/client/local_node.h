@@ -23,6 +23,7 @@
 #include "quorate/producer.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/group_offsets.h"
+#include "wire/messages/groups.h"
 #include "wire/messages/init_producer_id.h"
 #include "wire/messages/list_offsets.h"
 #include "wire/messages/produce.h"
@@ -72,6 +73,9 @@ class LocalNode {
   // Runs application code on its thread, or in place once the node has stopped.
   virtual void CallApplication(Task call) = 0;
   [[nodiscard]] virtual bool IsInApplication() = 0;
+  // Whether the node certainly makes progress while the calling thread blocks: it has threads of its own, and the
+  // caller isn't one of its callbacks.
+  [[nodiscard]] virtual bool MayBlock() = 0;
   virtual void ReportException(const absl::Status& status) = 0;
 
   // Auto-creates a topic, as for a Kafka client that names a missing one.
@@ -88,6 +92,14 @@ class LocalNode {
                              Done<wire::OffsetCommitResponse> done) = 0;
   virtual void ToCoordinator(std::shared_ptr<const wire::OffsetFetchRequest> request, absl::Duration timeout,
                              Done<wire::OffsetFetchResponse> done) = 0;
+  virtual void ToCoordinator(std::shared_ptr<const wire::JoinGroupRequest> request, absl::Duration timeout,
+                             Done<wire::JoinGroupResponse> done) = 0;
+  virtual void ToCoordinator(std::shared_ptr<const wire::SyncGroupRequest> request, absl::Duration timeout,
+                             Done<wire::SyncGroupResponse> done) = 0;
+  virtual void ToCoordinator(std::shared_ptr<const wire::HeartbeatRequest> request, absl::Duration timeout,
+                             Done<wire::HeartbeatResponse> done) = 0;
+  virtual void ToCoordinator(std::shared_ptr<const wire::LeaveGroupRequest> request, absl::Duration timeout,
+                             Done<wire::LeaveGroupResponse> done) = 0;
 };
 
 // The implementations of Producer::Create and Consumer::Create. `node` is null on a node that is no broker.

@@ -37,32 +37,33 @@ int64_t TimestampOf(const ReadFrom& from) {
 class PartitionFetch : public std::enable_shared_from_this<PartitionFetch> {
  public:
   PartitionFetch(std::shared_ptr<LocalNode> node, FetchParams params, LocalNode::Done<RawRecords> done)
-      : node_(std::move(node)), params_(std::move(params)), done_(std::move(done)) {
+      : node_(std::move(node)), params_(std::move(params)), done_(std::move(done)), topic_(params_.topic) {
     if (params_.from.kind() == ReadFrom::Kind::kOffset) offset_ = params_.from.offset();
   }
 
-  void Attempt();
+  // `at_leader`: even if this node has a replica.
+  void Attempt(bool at_leader = false);
 
  private:
   void RetryLater(absl::Status cause);
   void ListOffset(int64_t timestamp, std::function<void(Offset)> then);
   void Fetch(Instant now);
   void OnFetched(wire::FetchResponse response);
-  void CheckRangeAtLeader();
   void OnUnreachable(const absl::Status& cause);
   void Fail(wire::ErrorCode error, absl::string_view text);
 
   const std::shared_ptr<LocalNode> node_;
   const FetchParams params_;
   LocalNode::Done<RawRecords> done_;
-  Instant deadline_ = Instant::Infinite();  // set by the first attempt
-  Offset offset_ = kNoOffset;               // the first offset to fetch; kNoOffset until the leader has named it
+  Instant deadline_ = Instant::Infinite();       // set by the first attempt
+  Instant missing_until_ = Instant::Infinite();  // set when the partition is first found missing
+  Offset offset_ = kNoOffset;                    // the first offset to fetch; kNoOffset until the leader has named it
   TopicId topic_;
   NodeId leader_ = kNoNode;
-  bool is_local_ = false;  // this node has a replica
+  bool is_local_ = false;  // the fetch goes to this node's replica
 };
 
-void PartitionFetch::Attempt() {
+void PartitionFetch::Attempt(bool at_leader) {
   const std::optional<NodeView> view = node_->View();
   if (!view.has_value()) return std::move(done_)(NodeStopped());
   if (deadline_.is_infinite()) {
@@ -73,12 +74,22 @@ void PartitionFetch::Attempt() {
   const std::optional<PartitionInfo> info =
       topic.has_value() ? view->image->FindPartition(topic->id, wanted.partition) : std::nullopt;
   if (!info.has_value() || !view->serves_records) {
-    return RetryLater(RecordError(wire::kUnknownTopicOrPartition, Outcome::kNotApplied,
-                                  absl::StrCat("there is no ", wanted.topic, "-", wanted.partition)));
+    absl::Status missing = RecordError(wire::kUnknownTopicOrPartition, Outcome::kNotApplied,
+                                       absl::StrCat("there is no ", wanted.topic, "-", wanted.partition));
+    if (params_.missing_wait < kFetchWaitMax && IsMissing(*view, node_->id(), wanted)) {
+      missing_until_ = std::min(missing_until_, view->now + params_.missing_wait);
+      if (view->now >= missing_until_) return std::move(done_)(std::move(missing));
+    }
+    return RetryLater(std::move(missing));
+  }
+  if (topic_ != TopicId() && topic_ != topic->id && offset_ != kNoOffset) {
+    if (!params_.follows_new_topic) return Fail(wire::kOffsetOutOfRange, "the topic was deleted and created again");
+    offset_ = Offset(0);
   }
   topic_ = topic->id;
   leader_ = info->leader;
-  is_local_ = info->HasReplica(node_->id());
+  is_local_ = at_leader ? leader_ == node_->id() : info->HasReplica(node_->id());
+  if (offset_ != kNoOffset && params_.offset_only) return std::move(done_)(RawRecords{offset_, {}, topic_});
   if (offset_ != kNoOffset) return Fetch(view->now);
   const auto start_at = [self = shared_from_this()](Offset offset) {
     self->offset_ = offset;
@@ -156,7 +167,12 @@ void PartitionFetch::OnFetched(wire::FetchResponse response) {
     return Fail(wire::kNotLeaderOrFollower, "it is being closed");
   }
   wire::FetchResponse::PartitionData& data = response.responses[0].partitions[0];
-  if (data.error_code == wire::kOffsetOutOfRange && is_local_ && leader_ != node_->id()) return CheckRangeAtLeader();
+  // A follower may lag or have lost a range, so only the leader can say that an offset doesn't exist.
+  const bool lacks_offset = data.error_code == wire::kOffsetOutOfRange || data.error_code == wire::kNotLeaderOrFollower;
+  if (lacks_offset && is_local_ && leader_ != node_->id()) return Attempt(true);
+  if (data.error_code == wire::kUnknownTopicId || data.error_code == wire::kInconsistentTopicId) {
+    return Fail(wire::kUnknownTopicOrPartition, "its topic is being created or deleted");
+  }
   if (data.error_code != wire::kNone) {
     return Fail(data.error_code, absl::StrCat("nothing can be read at offset ", offset_.value()));
   }
@@ -164,22 +180,7 @@ void PartitionFetch::OnFetched(wire::FetchResponse response) {
   if (!is_local_ && data.records.empty() && node_->Now().value_or(deadline_) < deadline_) {
     return node_->Post([self = shared_from_this()] { self->Attempt(); });
   }
-  std::move(done_)(RawRecords{offset_, std::move(data)});
-}
-
-// A follower may not yet have an offset that the leader has.
-void PartitionFetch::CheckRangeAtLeader() {
-  const auto refuse = [self = shared_from_this()] {
-    self->Fail(wire::kOffsetOutOfRange, absl::StrCat("there is no offset ", self->offset_.value()));
-  };
-  ListOffset(wire::kEarliestTimestamp, [self = shared_from_this(), refuse](Offset start) {
-    if (self->offset_ < start) return refuse();
-    self->ListOffset(wire::kLatestTimestamp, [self, refuse](Offset end) {
-      if (self->offset_ > end) return refuse();
-      self->Fail(wire::kOffsetNotAvailable,
-                 absl::StrCat("this replica is still behind offset ", self->offset_.value()));
-    });
-  });
+  std::move(done_)(RawRecords{offset_, std::move(data), topic_});
 }
 
 // ---- Decoding ------------------------------------------------------------------------------------------
@@ -241,6 +242,13 @@ bool DecodeBatch(const wire::Batch& batch, Offset from, FetchedRecords* out) {
 }
 
 }  // namespace
+
+bool IsMissing(const NodeView& view, NodeId self, const TopicPartition& partition) {
+  const BrokerInfo* const broker = view.image->FindBroker(self);
+  if (!view.serves_records || broker == nullptr || broker->fenced) return false;
+  const std::optional<TopicInfo> topic = view.image->FindTopic(partition.topic);
+  return !topic.has_value() || partition.partition >= topic->partition_count;
+}
 
 void FetchPartition(std::shared_ptr<LocalNode> node, FetchParams params, LocalNode::Done<RawRecords> done) {
   std::make_shared<PartitionFetch>(std::move(node), std::move(params), std::move(done))->Attempt();

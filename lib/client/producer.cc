@@ -1,7 +1,7 @@
 // The implementation of Producer. It chooses each record's partition, and passes the record to the BatchSender. A
-// record whose topic the metadata lacks is held here until the topic is known.
+// record whose topic or partition the metadata lacks is held here until that is known.
 //
-//   Send → held (the topic isn't known yet) → waiting (in a batch) → in flight → its callback
+//   Send → held (the partition isn't known yet) → waiting (in a batch) → in flight → its callback
 #include "quorate/producer.h"
 
 #include <algorithm>
@@ -20,6 +20,7 @@
 #include "client/errors.h"
 #include "client/local_node.h"
 #include "quorate/status.h"
+#include "quorate/system.h"
 #include "wire/errors.h"
 
 namespace quorate::client {
@@ -31,6 +32,13 @@ constexpr absl::Duration kUnknownTopicWait = absl::Seconds(5);
 constexpr absl::Duration kHeldCheckInterval = absl::Milliseconds(10);
 // The charge per record besides its bytes: lengths, deltas, its callback, and their bookkeeping.
 constexpr size_t kRecordOverhead = 96;
+// A sender that waits for space checks this often whether less than it waits for is enough, or the producer was closed.
+constexpr absl::Duration kSpaceCheckInterval = absl::Milliseconds(10);
+// The callbacks of refused records take memory, too. Beyond this many, Send slows down.
+constexpr size_t kQueuedRefusalsMax = 4096;
+constexpr absl::Duration kRefusalDelay = absl::Milliseconds(1);
+// The key of the records that wait for their topic, among those that wait for a partition.
+constexpr int32_t kWholeTopic = -1;
 
 // ---- Partitions are chosen as by Kafka's clients, so that one key has one partition, whichever client sends it ----
 
@@ -116,9 +124,15 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
         options_(options),
         callbacks_(std::make_shared<CallbackQueue<Delivery>>(node_)),
         sender_(std::make_shared<BatchSender>(node_, options, callbacks_)),
+        full_(MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                        absl::StrCat("the buffer is full (buffer_bytes is ", options.buffer_bytes,
+                                     "): use SendOrWait, or wait for callbacks"))),
         random_(node_->DrawSeed()) {}
 
   void Send(const ProducerRecord& record, Producer::Done done);
+  // These two take `done` only if they return OK.
+  absl::Status TrySend(const ProducerRecord& record, Producer::Done* done);
+  absl::Status SendOrWait(const ProducerRecord& record, Producer::Done* done, absl::Duration timeout);
   absl::Status Flush(absl::Duration timeout);
   void Close(const absl::Status& cause) override;
   // After Close: no callback runs from here on.
@@ -138,31 +152,40 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
     Instant deadline;
     Producer::Done done;
   };
+  struct HeldQueue {
+    std::deque<HeldRecord> records;
+    // How long the records wait for their topic or partition; nullopt before the first check.
+    std::optional<Instant> unknown_until;
+  };
   struct Topic {
     StickyPartitioner sticky;
     std::map<int32_t, BatchSender::PartitionPtr> partitions;
-    std::deque<HeldRecord> held;
-    // How long the held records wait for their topic or partition; nullopt before the first check.
-    std::optional<Instant> unknown_until;
+    std::map<int32_t, HeldQueue> held;  // by partition, or kWholeTopic; no queue is empty
+    bool checks_held = false;           // RetryHeld is scheduled
   };
 
   absl::Status AdmitLocked(const ProducerRecord& record, size_t bytes, bool node_runs) QUORATE_REQUIRES(mutex_);
-  // Nullopt: the metadata doesn't have the partition yet, and `done` is untouched.
-  std::optional<Turn> AppendLocked(const MetadataImage& image, absl::string_view topic,
-                                   std::optional<int32_t> partition, const wire::NewRecord& record, size_t bytes,
-                                   Instant deadline, Producer::Done* done) QUORATE_REQUIRES(mutex_);
-  void HoldLocked(const ProducerRecord& record, int64_t timestamp, size_t bytes, Instant deadline, Producer::Done done)
+  int32_t ChooseLocked(const MetadataImage& image, const TopicInfo& info, Topic* state,
+                       std::optional<int32_t> partition, std::optional<absl::string_view> key, size_t bytes)
+      QUORATE_REQUIRES(mutex_);
+  const BatchSender::PartitionPtr& PartitionLocked(absl::string_view topic, Topic* state, int32_t partition)
+      QUORATE_REQUIRES(mutex_);
+  // Appends the held records whose partitions exist by now.
+  std::vector<Turn> ReleaseHeldLocked(const MetadataImage& image, const TopicInfo& info, Topic* state)
       QUORATE_REQUIRES(mutex_);
   void RetryHeld(const std::string& topic);
-  [[nodiscard]] absl::Status CheckHeld(const NodeView& view, const std::string& topic, Topic* state,
+  [[nodiscard]] absl::Status CheckHeld(const NodeView& view, const std::string& topic, HeldQueue* queue,
                                        bool* create) const;
-  void FailHeldLocked(Topic* state, const absl::Status& cause) QUORATE_REQUIRES(mutex_);
+  void FailHeldLocked(HeldQueue* queue, const absl::Status& cause) QUORATE_REQUIRES(mutex_);
   void OnTopicCreated(const std::string& topic, const absl::Status& status);
+  [[nodiscard]] bool IsInCallback() const { return callbacks_->RunsHere() || node_->IsInApplication(); }
 
   const std::shared_ptr<LocalNode> node_;
   const ProducerOptions options_;
   const std::shared_ptr<CallbackQueue<Delivery>> callbacks_;
   const std::shared_ptr<BatchSender> sender_;
+  const absl::Status full_;                    // all refusals share its memory
+  BufferBudget refusals_{kQueuedRefusalsMax};  // counts callbacks, not bytes
 
   Mutex mutex_;                                     // taken before the sender's
   absl::Status closed_ QUORATE_GUARDED_BY(mutex_);  // OK until the producer is closed
@@ -177,64 +200,110 @@ absl::Status ProducerCore::AdmitLocked(const ProducerRecord& record, size_t byte
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      absl::StrCat("partition ", *record.partition, ": they are counted from 0"));
   }
-  return sender_->Reserve(bytes);
+  if (bytes > options_.buffer_bytes) {
+    return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
+                     absl::StrCat("the record takes ", bytes, " bytes, and buffer_bytes is ", options_.buffer_bytes));
+  }
+  if (!sender_->budget().Fits(bytes)) return full_;
+  sender_->budget().Charge(bytes);
+  return absl::OkStatus();
 }
 
 void ProducerCore::Send(const ProducerRecord& record, Producer::Done done) {
+  absl::Status refused = TrySend(record, &done);
+  if (refused.ok() || done == nullptr) return;
+  // The wait is short, because the caller may hold a lock that a callback needs.
+  if (!refusals_.Fits(1) && node_->MayBlock() && !IsInCallback()) refusals_.AwaitSpace(1, kRefusalDelay);
+  refusals_.Charge(1);
+  callbacks_->Add(Delivery{std::move(done), std::move(refused), &refusals_, 1});
+}
+
+absl::Status ProducerCore::SendOrWait(const ProducerRecord& record, Producer::Done* done, absl::Duration timeout) {
+  absl::Status status = TrySend(record, done);
+  if (status.ok() || status != full_ || timeout <= absl::ZeroDuration() || IsInCallback()) return status;
+  const Instant until = SystemClock()->Now() + std::min(timeout, absl::Hours(24));
+  for (Instant now = SystemClock()->Now(); status == full_ && now < until; now = SystemClock()->Now()) {
+    sender_->budget().AwaitSpace(ChargeOf(record), std::min(until - now, kSpaceCheckInterval));
+    status = TrySend(record, done);
+  }
+  return status;
+}
+
+absl::Status ProducerCore::TrySend(const ProducerRecord& record, Producer::Done* done) {
   const std::optional<NodeView> view = node_->View();
   const size_t bytes = ChargeOf(record);
-  absl::Status refused;
-  std::optional<Turn> turn;
+  Turn turn;
   {
     const MutexLock lock(mutex_);
-    refused = AdmitLocked(record, bytes, view.has_value());
-    if (refused.ok()) {
-      const int64_t timestamp = absl::ToUnixMillis(record.timestamp.value_or(view->wall_time));
-      const Instant deadline = view->now + options_.delivery_timeout;
-      wire::NewRecord encoded{timestamp, record.key, record.value, {}};
-      for (const RecordHeader& header : record.headers) encoded.headers.emplace_back(header.key, header.value);
-      const auto known = topics_.find(absl::string_view(record.topic));
-      // If earlier records of the topic are held, this one must queue behind them.
-      if (known == topics_.end() || known->second.held.empty()) {
-        turn = AppendLocked(*view->image, record.topic, record.partition, encoded, bytes, deadline, &done);
+    if (absl::Status refused = AdmitLocked(record, bytes, view.has_value()); !refused.ok()) return refused;
+    const int64_t timestamp = absl::ToUnixMillis(record.timestamp.value_or(view->wall_time));
+    const Instant deadline = view->now + options_.delivery_timeout;
+    auto known = topics_.find(record.topic);
+    if (known == topics_.end()) known = topics_.try_emplace(std::string(record.topic)).first;
+    Topic& state = known->second;
+    const std::optional<TopicInfo> info = view->image->FindTopic(record.topic);
+    // A record queues behind the held ones that may share its partition.
+    const int32_t partition = info.has_value() && !state.held.contains(kWholeTopic)
+                                  ? ChooseLocked(*view->image, *info, &state, record.partition, record.key, bytes)
+                                  : kWholeTopic;
+    if (partition == kWholeTopic || partition >= info->partition_count || state.held.contains(partition)) {
+      std::deque<HeldRecord>& held = state.held[partition].records;
+      held.push_back(
+          {record.partition, Owned(record.key), Owned(record.value), {}, timestamp, bytes, deadline, std::move(*done)});
+      for (const RecordHeader& header : record.headers) {
+        held.back().headers.emplace_back(std::string(header.key), Owned(header.value));
       }
-      if (!turn.has_value()) return HoldLocked(record, timestamp, bytes, deadline, std::move(done));
+      if (!std::exchange(state.checks_held, true)) {
+        node_->Post([self = shared_from_this(), topic = known->first] { self->RetryHeld(topic); });
+      }
+      return absl::OkStatus();
+    }
+    wire::NewRecord encoded{timestamp, record.key, record.value, {}};
+    for (const RecordHeader& header : record.headers) encoded.headers.emplace_back(header.key, header.value);
+    turn =
+        sender_->Append(PartitionLocked(record.topic, &state, partition), encoded, bytes, deadline, std::move(*done));
+  }
+  sender_->Send(turn);
+  return absl::OkStatus();
+}
+
+int32_t ProducerCore::ChooseLocked(const MetadataImage& image, const TopicInfo& info, Topic* state,
+                                   std::optional<int32_t> partition, std::optional<absl::string_view> key,
+                                   size_t bytes) {
+  if (partition.has_value()) return *partition;
+  return key.has_value() ? PartitionOfKey(*key, info.partition_count)
+                         : state->sticky.Next(image, info, bytes, &random_);
+}
+
+const BatchSender::PartitionPtr& ProducerCore::PartitionLocked(absl::string_view topic, Topic* state,
+                                                               int32_t partition) {
+  BatchSender::PartitionPtr& target = state->partitions[partition];
+  if (target == nullptr) target = sender_->AddPartition(topic, partition);
+  return target;
+}
+
+// ---- Records whose partition isn't known ---------------------------------------------------------------
+
+std::vector<ProducerCore::Turn> ProducerCore::ReleaseHeldLocked(const MetadataImage& image, const TopicInfo& info,
+                                                                Topic* state) {
+  if (auto waited = state->held.extract(kWholeTopic); !waited.empty()) {
+    for (HeldRecord& held : waited.mapped().records) {
+      const int32_t partition = ChooseLocked(image, info, state, held.partition, Borrowed(held.key), held.bytes);
+      state->held[partition].records.push_back(std::move(held));
     }
   }
-  if (!refused.ok()) return callbacks_->Add(Delivery{std::move(done), std::move(refused)});
-  sender_->Send(*turn);
-}
-
-std::optional<ProducerCore::Turn> ProducerCore::AppendLocked(const MetadataImage& image, absl::string_view topic,
-                                                             std::optional<int32_t> partition,
-                                                             const wire::NewRecord& record, size_t bytes,
-                                                             Instant deadline, Producer::Done* done) {
-  const std::optional<TopicInfo> info = image.FindTopic(topic);
-  if (!info.has_value() || partition.value_or(0) >= info->partition_count) return std::nullopt;
-  auto known = topics_.find(topic);
-  if (known == topics_.end()) known = topics_.try_emplace(std::string(topic)).first;
-  Topic& state = known->second;
-  if (!partition.has_value()) {
-    partition = record.key.has_value() ? PartitionOfKey(*record.key, info->partition_count)
-                                       : state.sticky.Next(image, *info, bytes, &random_);
+  std::vector<Turn> turns;
+  auto queue = state->held.begin();
+  for (; queue != state->held.end() && queue->first < info.partition_count; queue = state->held.erase(queue)) {
+    const BatchSender::PartitionPtr& target = PartitionLocked(info.name, state, queue->first);
+    for (HeldRecord& held : queue->second.records) {
+      wire::NewRecord record{held.timestamp, Borrowed(held.key), Borrowed(held.value), {}};
+      for (const auto& [key, value] : held.headers) record.headers.emplace_back(key, Borrowed(value));
+      Turn turn = sender_->Append(target, record, held.bytes, held.deadline, std::move(held.done));
+      if (turn.partition != nullptr) turns.push_back(std::move(turn));
+    }
   }
-  BatchSender::PartitionPtr& target = state.partitions[*partition];
-  if (target == nullptr) target = sender_->AddPartition(topic, *partition);
-  return sender_->Append(target, record, bytes, deadline, std::move(*done));
-}
-
-// ---- Records whose topic isn't known -------------------------------------------------------------------
-
-void ProducerCore::HoldLocked(const ProducerRecord& record, int64_t timestamp, size_t bytes, Instant deadline,
-                              Producer::Done done) {
-  std::string topic(record.topic);
-  std::deque<HeldRecord>& all = topics_[topic].held;
-  all.push_back(
-      {record.partition, Owned(record.key), Owned(record.value), {}, timestamp, bytes, deadline, std::move(done)});
-  for (const RecordHeader& header : record.headers) {
-    all.back().headers.emplace_back(std::string(header.key), Owned(header.value));
-  }
-  if (all.size() == 1) node_->Post([self = shared_from_this(), topic = std::move(topic)] { self->RetryHeld(topic); });
+  return turns;
 }
 
 void ProducerCore::RetryHeld(const std::string& topic) {
@@ -245,22 +314,21 @@ void ProducerCore::RetryHeld(const std::string& topic) {
   {
     const MutexLock lock(mutex_);
     Topic& state = topics_[topic];
-    while (!state.held.empty()) {
-      HeldRecord& first = state.held.front();
-      wire::NewRecord record{first.timestamp, Borrowed(first.key), Borrowed(first.value), {}};
-      for (const auto& [key, value] : first.headers) record.headers.emplace_back(key, Borrowed(value));
-      const std::optional<Turn> turn =
-          AppendLocked(*view->image, topic, first.partition, record, first.bytes, first.deadline, &first.done);
-      if (!turn.has_value()) break;
-      turns.push_back(*turn);
-      state.held.pop_front();
+    if (const std::optional<TopicInfo> info = view->image->FindTopic(topic)) {
+      turns = ReleaseHeldLocked(*view->image, *info, &state);
     }
-    if (state.held.empty()) {
-      state.unknown_until.reset();
-    } else if (const absl::Status failed = CheckHeld(*view, topic, &state, &create); !failed.ok()) {
-      FailHeldLocked(&state, failed);
-    } else {
+    for (auto queue = state.held.begin(); queue != state.held.end();) {
+      // Only a record that was sent to a missing topic creates it.
+      const absl::Status failed =
+          CheckHeld(*view, topic, &queue->second, queue->first == kWholeTopic ? &create : nullptr);
+      if (!failed.ok()) FailHeldLocked(&queue->second, failed);
+      queue = failed.ok() ? std::next(queue) : state.held.erase(queue);
+    }
+    state.checks_held = !state.held.empty();
+    if (state.checks_held) {
       node_->PostAfter(kHeldCheckInterval, [self = shared_from_this(), topic] { self->RetryHeld(topic); });
+    } else if (state.partitions.empty()) {
+      topics_.erase(topic);
     }
   }
   if (create) {
@@ -271,34 +339,35 @@ void ProducerCore::RetryHeld(const std::string& topic) {
   for (const Turn& turn : turns) sender_->Send(turn);
 }
 
-// OK while the records should keep waiting. Sets `create` if the caller must have the topic created.
-absl::Status ProducerCore::CheckHeld(const NodeView& view, const std::string& topic, Topic* state, bool* create) const {
+// OK while the records should keep waiting. Sets `create`, unless it is null, if the caller must create the topic.
+absl::Status ProducerCore::CheckHeld(const NodeView& view, const std::string& topic, HeldQueue* queue,
+                                     bool* create) const {
   const std::optional<TopicInfo> info = view.image->FindTopic(topic);
   const bool knows_cluster = view.image->provenance().end > Offset(0);
-  if (view.now >= state->held.front().deadline) {
+  const bool is_late = view.now >= queue->records.front().deadline;
+  if (is_late && !info.has_value()) {
     return MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
                      knows_cluster ? absl::StrCat("the topic ", topic, " couldn't be created in time")
                                    : std::string("the node didn't join its cluster in time"));
   }
   if (!knows_cluster) return absl::OkStatus();
-  if (!state->unknown_until.has_value()) {
-    *create = !info.has_value() && node_->auto_creates_topics();
-    state->unknown_until = *create ? Instant::Infinite() : view.now + kUnknownTopicWait;
+  if (!queue->unknown_until.has_value()) {
+    const bool creates = create != nullptr && node_->auto_creates_topics();
+    if (creates) *create = true;
+    queue->unknown_until = creates ? Instant::Infinite() : view.now + kUnknownTopicWait;
   }
-  if (view.now < *state->unknown_until) return absl::OkStatus();
+  if (!is_late && view.now < *queue->unknown_until) return absl::OkStatus();
   return MakeKafkaError(wire::kUnknownTopicOrPartition,
                         info.has_value() ? absl::StrCat("the topic ", topic, " has only ", info->partition_count,
                                                         " partitions, counted from 0")
                                          : absl::StrCat("there is no topic ", topic));
 }
 
-void ProducerCore::FailHeldLocked(Topic* state, const absl::Status& cause) {
-  for (HeldRecord& record : state->held) {
-    sender_->Release(record.bytes);
-    callbacks_->Push({std::move(record.done), cause});
+// The caller erases the queue.
+void ProducerCore::FailHeldLocked(HeldQueue* queue, const absl::Status& cause) {
+  for (HeldRecord& record : queue->records) {
+    callbacks_->Push({std::move(record.done), cause, &sender_->budget(), record.bytes});
   }
-  state->held.clear();
-  state->unknown_until.reset();
 }
 
 void ProducerCore::OnTopicCreated(const std::string& topic, const absl::Status& status) {
@@ -306,14 +375,16 @@ void ProducerCore::OnTopicCreated(const std::string& topic, const absl::Status& 
   if (!now.has_value()) return;
   {
     const MutexLock lock(mutex_);
-    Topic& state = topics_[topic];
-    if (state.held.empty()) return;
+    const auto state = topics_.find(topic);
+    if (state == topics_.end() || !state->second.held.contains(kWholeTopic)) return;
+    HeldQueue& queue = state->second.held[kWholeTopic];
     if (status.ok() || KafkaErrorOf(status) == wire::kTopicAlreadyExists) {
-      state.unknown_until = *now + kUnknownTopicWait;
+      queue.unknown_until = *now + kUnknownTopicWait;
     } else if (IsRetriable(status)) {
-      state.unknown_until.reset();  // the creation is retried
+      queue.unknown_until.reset();  // the creation is retried
     } else {
-      FailHeldLocked(&state, status);
+      FailHeldLocked(&queue, status);
+      state->second.held.erase(kWholeTopic);
     }
   }
   callbacks_->Schedule();
@@ -322,7 +393,7 @@ void ProducerCore::OnTopicCreated(const std::string& topic, const absl::Status& 
 // ---- Flush and Close -----------------------------------------------------------------------------------
 
 absl::Status ProducerCore::Flush(absl::Duration timeout) {
-  if (callbacks_->RunsHere() || node_->IsInApplication()) {
+  if (IsInCallback()) {
     return MakeError(Reason::kRefused, Outcome::kNotApplied,
                      "Flush was called by a callback, and would wait for that to return");
   }
@@ -338,7 +409,9 @@ absl::Status ProducerCore::Flush(absl::Duration timeout) {
   {
     const MutexLock lock(mutex_);
     for (auto& [name, topic] : topics_) {
-      for (HeldRecord& held : topic.held) attach_token(&held.done);
+      for (auto& [partition, queue] : topic.held) {
+        for (HeldRecord& held : queue.records) attach_token(&held.done);
+      }
     }
     // A partition's callbacks run in order, so its last one is enough.
     sender_->ForEachLastCallback(attach_token);
@@ -361,7 +434,9 @@ void ProducerCore::Close(const absl::Status& cause) {
     if (!closed_.ok()) return;
     closed_ = cause;
     sender_->Close(cause);
-    for (auto& [name, topic] : topics_) FailHeldLocked(&topic, cause);
+    for (auto& [name, topic] : topics_) {
+      for (auto& [partition, queue] : topic.held) FailHeldLocked(&queue, cause);
+    }
     topics_.clear();
   }
   callbacks_->Schedule();
@@ -377,6 +452,9 @@ class ProducerHandle final : public Producer {
   }
   void Send(const ProducerRecord& record, Done done) override { core_->Send(record, std::move(done)); }
   absl::Status Flush(absl::Duration timeout) override { return core_->Flush(timeout); }
+  absl::Status SendOrWait(const ProducerRecord& record, Done&& done, absl::Duration timeout) override {
+    return core_->SendOrWait(record, &done, timeout);
+  }
 
  private:
   const std::shared_ptr<ProducerCore> core_;

@@ -12,6 +12,7 @@
 #include "quorate/status.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/group_offsets.h"
+#include "wire/messages/groups.h"
 #include "wire/messages/list_offsets.h"
 #include "wire/messages/produce.h"
 
@@ -28,7 +29,10 @@ constexpr int16_t kListOffsetsOldest = 4;
 constexpr int16_t kProduceOldest = 9;
 constexpr int16_t kOffsetsOldest = 9;
 
-constexpr int kReadsMax = 64;  // concurrent reads per broker
+constexpr int16_t kMembershipOldest = 3;  // LeaveGroup lists its members
+
+// Per broker, this many reads may be parked, and as many members that wait for a rebalance.
+constexpr int kParkedMax = 64;
 
 class ClientImpl final : public ReplicaClient {
  public:
@@ -52,7 +56,25 @@ class ClientImpl final : public ReplicaClient {
     Send({leader, Lane::kProduce}, std::move(request), kProduceOldest, timeout, std::move(done));
   }
   void Read(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
-            Done<wire::FetchResponse> done) override;
+            Done<wire::FetchResponse> done) override {
+    SendParked(leader, 0, std::move(request), kFetchOldest, timeout, std::move(done));
+  }
+  void JoinGroup(NodeId coordinator, std::shared_ptr<const wire::JoinGroupRequest> request, absl::Duration timeout,
+                 Done<wire::JoinGroupResponse> done) override {
+    SendParked(coordinator, kParkedMax, std::move(request), kMembershipOldest, timeout, std::move(done));
+  }
+  void SyncGroup(NodeId coordinator, std::shared_ptr<const wire::SyncGroupRequest> request, absl::Duration timeout,
+                 Done<wire::SyncGroupResponse> done) override {
+    SendParked(coordinator, kParkedMax, std::move(request), kMembershipOldest, timeout, std::move(done));
+  }
+  void Heartbeat(NodeId coordinator, std::shared_ptr<const wire::HeartbeatRequest> request, absl::Duration timeout,
+                 Done<wire::HeartbeatResponse> done) override {
+    Send({coordinator, Lane::kGroups}, std::move(request), kMembershipOldest, timeout, std::move(done));
+  }
+  void LeaveGroup(NodeId coordinator, std::shared_ptr<const wire::LeaveGroupRequest> request, absl::Duration timeout,
+                  Done<wire::LeaveGroupResponse> done) override {
+    Send({coordinator, Lane::kGroups}, std::move(request), kMembershipOldest, timeout, std::move(done));
+  }
   void Commit(NodeId coordinator, std::shared_ptr<const wire::OffsetCommitRequest> request, absl::Duration timeout,
               Done<wire::OffsetCommitResponse> done) override {
     Send({coordinator, Lane::kGroups}, std::move(request), kOffsetsOldest, timeout, std::move(done));
@@ -83,13 +105,17 @@ class ClientImpl final : public ReplicaClient {
   template <typename Request, typename Response>
   void Send(Key key, std::shared_ptr<const Request> request, int16_t oldest, absl::Duration timeout,
             Done<Response> done);
+  // Takes a connection of its own, among the kParkedMax lanes that begin `first` after kFirstRead.
+  template <typename Request, typename Response>
+  void SendParked(NodeId broker, int first, std::shared_ptr<const Request> request, int16_t oldest,
+                  absl::Duration timeout, Done<Response> done);
 
   net::IoThreads* const threads_;
   const ReplicaClientOptions options_;
 
   Mutex mutex_;
   std::map<Key, std::shared_ptr<ClientConnection>> connections_ QUORATE_GUARDED_BY(mutex_);
-  std::set<Key> reading_ QUORATE_GUARDED_BY(mutex_);  // lanes with a read in flight
+  std::set<Key> reading_ QUORATE_GUARDED_BY(mutex_);  // lanes with a parked request
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 
@@ -143,24 +169,24 @@ void ClientImpl::Send(Key key, std::shared_ptr<const Request> request, int16_t o
   connection->Call(std::move(call));
 }
 
-void ClientImpl::Read(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
-                      Done<wire::FetchResponse> done) {
-  Key free{leader, Lane::kFirstRead};
+template <typename Request, typename Response>
+void ClientImpl::SendParked(NodeId broker, int first, std::shared_ptr<const Request> request, int16_t oldest,
+                            absl::Duration timeout, Done<Response> done) {
+  Key free{kNoNode, Lane::kFirstRead};
   {
     const MutexLock lock(mutex_);
-    int taken = 0;
-    while (taken < kReadsMax && !reading_.insert(free).second) {
-      free.second = static_cast<Lane>(static_cast<int>(Lane::kFirstRead) + ++taken);
+    for (int i = first; i < first + kParkedMax && free.first == kNoNode; ++i) {
+      const Key key{broker, static_cast<Lane>(static_cast<int>(Lane::kFirstRead) + i)};
+      if (reading_.insert(key).second) free = key;
     }
-    if (taken == kReadsMax) free.first = kNoNode;
   }
   if (free.first == kNoNode) {
     return std::move(done)(MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                                     absl::StrCat(kReadsMax, " reads wait at broker ", leader.value())));
+                                     absl::StrCat(kParkedMax, " requests wait at broker ", broker.value())));
   }
-  Send<wire::FetchRequest, wire::FetchResponse>(
-      free, std::move(request), kFetchOldest, timeout,
-      [this, free, done = std::move(done)](absl::StatusOr<broker::Received<wire::FetchResponse>> response) mutable {
+  Send<Request, Response>(
+      free, std::move(request), oldest, timeout,
+      [this, free, done = std::move(done)](absl::StatusOr<broker::Received<Response>> response) mutable {
         {
           const MutexLock lock(mutex_);
           reading_.erase(free);

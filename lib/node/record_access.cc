@@ -8,16 +8,17 @@
 #include "client/errors.h"
 #include "kafka/handlers/coordinator_key.h"
 #include "quorate/node.h"
+#include "quorate/system.h"
 
 namespace quorate::node {
 namespace {
 
 // The versions in which this node's own broker handles requests.
 constexpr int16_t kLocalProduceVersion = 12;  // the last one that names topics
-constexpr int16_t kLocalFetchVersion = 12;    // likewise
+constexpr int16_t kLocalFetchVersion = 13;    // by id, so that a re-created topic is another one
 constexpr int16_t kLocalListOffsetsVersion = 9;
 constexpr int16_t kLocalInitProducerIdVersion = 4;
-constexpr int16_t kLocalOffsetsVersion = 10;
+constexpr char kLocalClientId[] = "in-process";  // member ids begin with it
 
 // Adapts a client's callback to this node's broker.
 template <typename Response>
@@ -138,6 +139,8 @@ bool RecordAccess::IsInApplication() {
   return inside;
 }
 
+bool RecordAccess::MayBlock() { return parts_.executors == ThreadExecutorFactory() && !IsInApplication(); }
+
 void RecordAccess::ReportException(const absl::Status& status) {
   WithNode([&](const Running&) { parts_.on_exception(status); });
 }
@@ -227,7 +230,8 @@ void RecordAccess::RouteToCoordinator(const std::string& group, const Request& r
       return std::move(*done)(NoCoordinator("the group has no coordinator at the moment"));
     }
     if (info->leader != parts_.self) return send(node.consumers, info->leader);
-    node.replicas->groups()->Handle(partition, {kLocalOffsetsVersion, "", "/in-process"}, request,
+    const int16_t version = wire::ApiOf(Request::kKey).max_version;
+    node.replicas->groups()->Handle(partition, {version, kLocalClientId, "/in-process"}, request,
                                     [done = std::move(*done)](groups::Response response) mutable {
                                       std::move(done)(std::get<Response>(std::move(response)));
                                     });
@@ -250,15 +254,45 @@ void RecordAccess::ToCoordinator(std::shared_ptr<const wire::OffsetFetchRequest>
   });
 }
 
+void RecordAccess::ToCoordinator(std::shared_ptr<const wire::JoinGroupRequest> request, absl::Duration timeout,
+                                 Done<wire::JoinGroupResponse> done) {
+  RouteToCoordinator(request->group_id, *request, &done, [&](broker::ConsumerChannel* channel, NodeId coordinator) {
+    channel->JoinGroup(coordinator, request, timeout, FromOtherBroker(&done));
+  });
+}
+
+void RecordAccess::ToCoordinator(std::shared_ptr<const wire::SyncGroupRequest> request, absl::Duration timeout,
+                                 Done<wire::SyncGroupResponse> done) {
+  RouteToCoordinator(request->group_id, *request, &done, [&](broker::ConsumerChannel* channel, NodeId coordinator) {
+    channel->SyncGroup(coordinator, request, timeout, FromOtherBroker(&done));
+  });
+}
+
+void RecordAccess::ToCoordinator(std::shared_ptr<const wire::HeartbeatRequest> request, absl::Duration timeout,
+                                 Done<wire::HeartbeatResponse> done) {
+  RouteToCoordinator(request->group_id, *request, &done, [&](broker::ConsumerChannel* channel, NodeId coordinator) {
+    channel->Heartbeat(coordinator, request, timeout, FromOtherBroker(&done));
+  });
+}
+
+void RecordAccess::ToCoordinator(std::shared_ptr<const wire::LeaveGroupRequest> request, absl::Duration timeout,
+                                 Done<wire::LeaveGroupResponse> done) {
+  RouteToCoordinator(request->group_id, *request, &done, [&](broker::ConsumerChannel* channel, NodeId coordinator) {
+    channel->LeaveGroup(coordinator, request, timeout, FromOtherBroker(&done));
+  });
+}
+
 }  // namespace quorate::node
 
 namespace quorate {
 
 absl::StatusOr<std::unique_ptr<Producer>> Producer::Create(Node* node, ProducerOptions options) {
+  if (node == nullptr) return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a producer's node is null");
   return client::NewProducer(node->record_access(), options);
 }
 
 absl::StatusOr<std::unique_ptr<Consumer>> Consumer::Create(Node* node, ConsumerOptions options) {
+  if (node == nullptr) return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a consumer's node is null");
   return client::NewConsumer(node->record_access(), options);
 }
 

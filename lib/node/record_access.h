@@ -66,6 +66,7 @@ class RecordAccess final : public client::LocalNode {
   void PostAfter(absl::Duration delay, Task task) override;
   void CallApplication(Task call) override;
   [[nodiscard]] bool IsInApplication() override;
+  [[nodiscard]] bool MayBlock() override;
   void ReportException(const absl::Status& status) override;
 
   void CreateTopic(std::string name, absl::AnyInvocable<void(absl::Status) &&> done) override;
@@ -78,6 +79,14 @@ class RecordAccess final : public client::LocalNode {
                      Done<wire::OffsetCommitResponse> done) override;
   void ToCoordinator(std::shared_ptr<const wire::OffsetFetchRequest> request, absl::Duration timeout,
                      Done<wire::OffsetFetchResponse> done) override;
+  void ToCoordinator(std::shared_ptr<const wire::JoinGroupRequest> request, absl::Duration timeout,
+                     Done<wire::JoinGroupResponse> done) override;
+  void ToCoordinator(std::shared_ptr<const wire::SyncGroupRequest> request, absl::Duration timeout,
+                     Done<wire::SyncGroupResponse> done) override;
+  void ToCoordinator(std::shared_ptr<const wire::HeartbeatRequest> request, absl::Duration timeout,
+                     Done<wire::HeartbeatResponse> done) override;
+  void ToCoordinator(std::shared_ptr<const wire::LeaveGroupRequest> request, absl::Duration timeout,
+                     Done<wire::LeaveGroupResponse> done) override;
 
  private:
   // The parts that the node provides after this object is made.

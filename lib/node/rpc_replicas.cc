@@ -11,6 +11,7 @@
 #include "wire/frame.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/group_offsets.h"
+#include "wire/messages/groups.h"
 #include "wire/messages/list_offsets.h"
 #include "wire/messages/produce.h"
 
@@ -24,6 +25,10 @@ constexpr char kProduce[] = "/quorate.v1.Replicas/Produce";
 // Release 0.2.0 serves these versions under kKafkaCall. Its own Fetch is version 17, which lacks only a tagged field.
 constexpr int16_t kFetchVersion = 18;
 constexpr int16_t kListOffsetsVersion = 9;
+constexpr int16_t kJoinGroupVersion = 9;
+constexpr int16_t kSyncGroupVersion = 5;
+constexpr int16_t kHeartbeatVersion = 4;
+constexpr int16_t kLeaveGroupVersion = 5;
 constexpr int16_t kProduceVersion = 12;
 constexpr int16_t kOffsetsVersion = 10;
 // A call carries kRpcMessageBytesMax. The other half is for the partitions' headers.
@@ -114,6 +119,26 @@ void RpcReplicaChannel::Send(NodeId broker, int16_t version, const Request& requ
          std::move(done)(
              broker::Received<Response>{std::make_shared<const Response>(*std::move(response)), std::move(frame)});
        });
+}
+
+void RpcReplicaChannel::JoinGroup(NodeId coordinator, std::shared_ptr<const wire::JoinGroupRequest> request,
+                                  absl::Duration timeout, Done<wire::JoinGroupResponse> done) {
+  Send(coordinator, kJoinGroupVersion, *request, timeout, std::move(done));
+}
+
+void RpcReplicaChannel::SyncGroup(NodeId coordinator, std::shared_ptr<const wire::SyncGroupRequest> request,
+                                  absl::Duration timeout, Done<wire::SyncGroupResponse> done) {
+  Send(coordinator, kSyncGroupVersion, *request, timeout, std::move(done));
+}
+
+void RpcReplicaChannel::Heartbeat(NodeId coordinator, std::shared_ptr<const wire::HeartbeatRequest> request,
+                                  absl::Duration timeout, Done<wire::HeartbeatResponse> done) {
+  Send(coordinator, kHeartbeatVersion, *request, timeout, std::move(done));
+}
+
+void RpcReplicaChannel::LeaveGroup(NodeId coordinator, std::shared_ptr<const wire::LeaveGroupRequest> request,
+                                   absl::Duration timeout, Done<wire::LeaveGroupResponse> done) {
+  Send(coordinator, kLeaveGroupVersion, *request, timeout, std::move(done));
 }
 
 void RpcReplicaChannel::Commit(NodeId coordinator, std::shared_ptr<const wire::OffsetCommitRequest> request,

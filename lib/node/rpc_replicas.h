@@ -41,6 +41,14 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
             Done<wire::FetchResponse> done) override {
     Fetch(leader, std::move(request), timeout, std::move(done));
   }
+  void JoinGroup(NodeId coordinator, std::shared_ptr<const wire::JoinGroupRequest> request, absl::Duration timeout,
+                 Done<wire::JoinGroupResponse> done) override;
+  void SyncGroup(NodeId coordinator, std::shared_ptr<const wire::SyncGroupRequest> request, absl::Duration timeout,
+                 Done<wire::SyncGroupResponse> done) override;
+  void Heartbeat(NodeId coordinator, std::shared_ptr<const wire::HeartbeatRequest> request, absl::Duration timeout,
+                 Done<wire::HeartbeatResponse> done) override;
+  void LeaveGroup(NodeId coordinator, std::shared_ptr<const wire::LeaveGroupRequest> request, absl::Duration timeout,
+                  Done<wire::LeaveGroupResponse> done) override;
   void Commit(NodeId coordinator, std::shared_ptr<const wire::OffsetCommitRequest> request, absl::Duration timeout,
               Done<wire::OffsetCommitResponse> done) override;
   void Committed(NodeId coordinator, std::shared_ptr<const wire::OffsetFetchRequest> request, absl::Duration timeout,

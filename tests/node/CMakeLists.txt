@@ -1,5 +1,10 @@
+set(kafka_client_tests "")
+if(RDKAFKA_FOUND)
+  set(kafka_client_tests librdkafka_test.cc)
+endif()
 quorate_test(node
-  SOURCES active_controller_test.cc broker_probes_test.cc broker_watch_test.cc chaos_test.cc consumer_test.cc
+  SOURCES ${kafka_client_tests}
+          active_controller_test.cc broker_probes_test.cc broker_watch_test.cc chaos_test.cc consumer_test.cc
           failing_disk_test.cc groups_test.cc host_test.cc load_test.cc log_dirs_test.cc log_recovery_test.cc
           membership_test.cc metadata_applier_test.cc node_cluster.cc node_test.cc power_cut_test.cc producer_test.cc
           publisher_hub_test.cc real_node_test.cc records_crash_test.cc requests_test.cc rolling_restart_test.cc
@@ -7,3 +12,6 @@ quorate_test(node
           first_format_test.cc
   DEPENDS quorate::node quorate::testing
   DEFINITIONS QUORATE_KAFKA_DEFAULTS="${CMAKE_CURRENT_SOURCE_DIR}/kafka_defaults.properties")
+if(RDKAFKA_FOUND)
+  target_link_libraries(test_node PRIVATE PkgConfig::RDKAFKA)
+endif()

@@ -1,13 +1,21 @@
 // Records to the host's own process.
+#include <functional>
+#include <map>
 #include <set>
+#include <stdexcept>
 
-#include "node/fetched_records.h"
+#include "client/group_assignor.h"
+#include "client/partition_fetch.h"
 #include "node/records_fixture.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 #include "wire/batch_builder.h"
 
 namespace quorate::node {
 namespace {
+
+using client::DecodeRecords;
+using client::RawRecords;
 
 // What Poll gives until `count` records came, under virtual time.
 std::vector<std::string> PollFor(RecordsCluster& cluster, Consumer& consumer, size_t count) {
@@ -139,6 +147,131 @@ TEST_CASE("Each node reads the replicas that it has, also those that it follows;
   CHECK(PollFor(cluster, *stranger, 2) == std::vector<std::string>{"from afar", "later"});
 }
 
+// Polls until an error comes, and drops the records.
+absl::Status PollForError(RecordsCluster& cluster, Consumer& consumer) {
+  absl::Status error;
+  cluster.Await([&] { return !(error = consumer.Poll(absl::ZeroDuration()).status()).ok(); });
+  return error;
+}
+
+void SendValues(RecordsCluster& cluster, const TopicPartition& to, const std::vector<std::string>& values) {
+  const std::unique_ptr<Producer> producer = cluster.MakeProducer(1);
+  for (const std::string& value : values) {
+    REQUIRE(cluster.Send(*producer, {.topic = to.topic, .partition = to.partition, .value = value}).ok());
+  }
+}
+
+TEST_CASE("A re-created topic is read from its beginning, or reported if the consumer doesn't reset") {
+  RecordsCluster cluster;
+  cluster.StartAll();
+  REQUIRE(cluster.Create(1, "orders", 1, 1).ok());
+  const OffsetReset reset = GENERATE(OffsetReset::kBeginning, OffsetReset::kEnd, OffsetReset::kError);
+  const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(1, {.offset_reset = reset});
+  REQUIRE(consumer->Assign({{"orders", 0}}, ReadFrom::Beginning()).ok());
+  SendValues(cluster, {"orders", 0}, {"a", "b"});
+  CHECK(PollFor(cluster, *consumer, 2).size() == 2);
+  REQUIRE(cluster.Delete(1, "orders").ok());
+  REQUIRE(cluster.Create(1, "orders", 1, 1).ok());
+  SendValues(cluster, {"orders", 0}, {"x", "y", "z"});
+  if (reset == OffsetReset::kError) {
+    CHECK(KafkaErrorOf(PollForError(cluster, *consumer)) == kafka_errors::kOffsetOutOfRange);
+    REQUIRE(consumer->Seek({"orders", 0}, ReadFrom::Beginning()).ok());
+  }
+  CHECK(PollFor(cluster, *consumer, 3) == std::vector<std::string>{"x", "y", "z"});
+}
+
+TEST_CASE("End() is the end at the time of Assign and Seek, not of the first Poll") {
+  RecordsCluster cluster;
+  cluster.StartAll();
+  SendValues(cluster, {"orders", 0}, {"old"});
+  const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(1);
+  REQUIRE(consumer->Assign({{"orders", 0}, {"later", 0}}, ReadFrom::End()).ok());
+  SendValues(cluster, {"orders", 0}, {"new"});
+  SendValues(cluster, {"later", 0}, {"new"});
+  CHECK(PollFor(cluster, *consumer, 2) == std::vector<std::string>{"new", "new"});
+  SendValues(cluster, {"orders", 0}, {"skipped"});
+  REQUIRE(consumer->Seek({"orders", 0}, ReadFrom::End()).ok());
+  SendValues(cluster, {"orders", 0}, {"last"});
+  CHECK(PollFor(cluster, *consumer, 1) == std::vector<std::string>{"last"});
+}
+
+TEST_CASE("A position beyond the end is reset on followers, too") {
+  RecordsCluster cluster(3);
+  cluster.StartAll();
+  REQUIRE(cluster.Create(1, "orders", 1, 3).ok());
+  SendValues(cluster, {"orders", 0}, {"a"});
+  for (const int at : {1, 2, 3}) {
+    INFO(at);
+    const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(at);
+    REQUIRE(consumer->Assign({{"orders", 0}}, ReadFrom::At(Offset(1000))).ok());
+    CHECK(PollFor(cluster, *consumer, 1) == std::vector<std::string>{"a"});
+  }
+}
+
+TEST_CASE("Poll reports a missing topic or partition, also while another partition always has records") {
+  RecordsCluster cluster;
+  cluster.StartAll();
+  SendValues(cluster, {"orders", 0}, {"a"});
+  const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(1);
+  const TopicPartition missing = GENERATE(TopicPartition{"nothing", 0}, TopicPartition{"orders", 1});
+  REQUIRE(consumer->Assign({{"orders", 0}, missing}, ReadFrom::Beginning()).ok());
+  int errors = 0;
+  int batches = 0;
+  for (int i = 0; i < 20; ++i) {
+    const absl::StatusOr<Consumer::Polled> polled = consumer->Poll(absl::ZeroDuration());
+    if (!polled.ok()) CHECK(KafkaErrorOf(polled.status()) == kafka_errors::kUnknownTopicOrPartition);
+    ++(polled.ok() ? batches : errors);
+    SendValues(cluster, {"orders", 0}, {"a"});
+    cluster.executor().RunFor(absl::Seconds(1));
+  }
+  CHECK(errors >= 3);
+  CHECK(batches >= 10);
+}
+
+TEST_CASE("A paused partition keeps its position and returns no records until it is resumed") {
+  RecordsCluster cluster;
+  cluster.StartAll();
+  REQUIRE(cluster.Create(1, "orders", 2, 1).ok());
+  const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(1);
+  const std::vector<TopicPartition> both = {{"orders", 0}, {"orders", 1}};
+  CHECK(*consumer->ListPartitions("orders") == both);
+  CHECK(KafkaErrorOf(consumer->ListPartitions("nothing").status()) == kafka_errors::kUnknownTopicOrPartition);
+  REQUIRE(consumer->Assign(both, ReadFrom::At(Offset(0))).ok());
+  REQUIRE(consumer->Poll(absl::ZeroDuration()).ok());
+  SendValues(cluster, both[0], {"prefetched"});
+  REQUIRE(consumer->Pause({both[0]}).ok());
+  CHECK(ReasonOf(consumer->Pause({{"orders", 2}})) == Reason::kInvalidArgument);
+  SendValues(cluster, both[1], {"other"});
+  CHECK(PollFor(cluster, *consumer, 1) == std::vector<std::string>{"other"});
+  CHECK(consumer->Position(both[0]) == Offset(0));
+  CHECK(consumer->Assignment() == both);
+  REQUIRE(consumer->Resume({both[0]}).ok());
+  CHECK(PollFor(cluster, *consumer, 1) == std::vector<std::string>{"prefetched"});
+}
+
+TEST_CASE("Seek and FindOffset find the first record since a time") {
+  RecordsCluster cluster;
+  cluster.StartAll();
+  const std::unique_ptr<Producer> producer = cluster.MakeProducer(1);
+  const auto time = [](int i) { return absl::FromUnixSeconds(1'577'836'000 + i); };
+  for (int i = 0; i < 4; ++i) {
+    REQUIRE(cluster.Send(*producer, {.topic = "orders", .value = absl::StrCat(i), .timestamp = time(i)}).ok());
+  }
+  const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(1);
+  REQUIRE(consumer->Assign({{"orders", 0}}, ReadFrom::End()).ok());
+  REQUIRE(consumer->Seek({"orders", 0}, ReadFrom::Time(time(2))).ok());
+  CHECK(PollFor(cluster, *consumer, 2) == std::vector<std::string>{"2", "3"});
+  const auto find = [&](ReadFrom from) {
+    std::optional<Offset> found;
+    consumer->FindOffset({"orders", 0}, from, [&](absl::StatusOr<Offset> at) { found = at.value_or(kNoOffset); });
+    REQUIRE(cluster.Await([&] { return found.has_value(); }));
+    return found->value();
+  };
+  CHECK(find(ReadFrom::Beginning()) == 0);
+  CHECK(find(ReadFrom::Time(time(1))) == 1);
+  CHECK(find(ReadFrom::End()) == 4);
+}
+
 absl::Status Commit(RecordsCluster& cluster, Consumer& consumer, Positions positions) {
   std::optional<absl::Status> done;
   consumer.Commit(std::move(positions), [&](absl::Status status) { done = std::move(status); });
@@ -208,6 +341,151 @@ TEST_CASE("What can't be committed is told once, and a consumer without a group 
   CHECK(told == 3);
 }
 
+// ---- Subscribe ----
+
+// A member that records its rebalance callbacks and its records.
+struct Subscriber {
+  Subscriber(RecordsCluster& cluster, int at, const ConsumerOptions& options = {.group_id = "g"})
+      : consumer(cluster.MakeConsumer(at, options)) {
+    const auto note = [this](const char* name) {
+      return [this, name](const std::vector<TopicPartition>& partitions) {
+        calls.push_back(absl::StrCat(name, " ", partitions.size()));
+        if (on_call) on_call(name);
+      };
+    };
+    REQUIRE(consumer->Subscribe({"orders"}, {note("assigned"), note("revoked"), note("lost")}).ok());
+  }
+  // Returns the number of its partitions.
+  size_t Poll() {
+    const absl::StatusOr<Consumer::Polled> polled = consumer->Poll(absl::ZeroDuration());
+    if (!polled.ok()) error = polled.status();
+    for (const auto& [partition, fetched] : polled.value_or(Consumer::Polled())) {
+      for (const ConsumerRecord& record : fetched.records) values.emplace(*record.value);
+    }
+    return consumer->Assignment().size();
+  }
+
+  std::unique_ptr<Consumer> consumer;
+  std::function<void(const std::string&)> on_call;
+  std::vector<std::string> calls;
+  std::multiset<std::string> values;
+  absl::Status error;
+};
+
+TEST_CASE("Members share a topic, hand partitions over without repeats, and leave when they are destroyed") {
+  RecordsCluster cluster(3);
+  cluster.StartAll();
+  REQUIRE(cluster.Create(1, "orders", 3, 3).ok());
+  const auto send = [&](const std::string& value) {
+    for (int32_t i = 0; i < 3; ++i) SendValues(cluster, {"orders", i}, {value});
+  };
+  send("a");
+  Subscriber first(cluster, 1);
+  REQUIRE(cluster.Await([&] { return first.Poll() == 3 && first.values.size() == 3; }));
+  CHECK(ReasonOf(first.consumer->Assign({{"orders", 0}}, ReadFrom::End())) == Reason::kInvalidArgument);
+  Subscriber second(cluster, 2);
+  const auto poll_both = [&] { return first.Poll() * second.Poll(); };
+  REQUIRE(cluster.Await([&] { return poll_both() == 2; }));
+  send("b");
+  REQUIRE(cluster.Await([&] { return poll_both() == 2 && first.values.size() + second.values.size() >= 6; }));
+  CHECK(second.values.count("a") == 0);
+  const size_t shared = first.consumer->Assignment().size();
+  second.consumer.reset();
+  send("c");
+  // That is less than the session timeout.
+  REQUIRE(cluster.Await([&] { return first.Poll() == 3 && first.values.count("c") == 3; }, absl::Seconds(10)));
+  CHECK(first.values.count("a") == 3);
+  CHECK(first.values.count("b") == shared);
+  REQUIRE(first.consumer->Unsubscribe().ok());
+  CHECK(first.calls == std::vector<std::string>{"assigned 3", "revoked 3", absl::StrCat("assigned ", shared),
+                                                absl::StrCat("revoked ", shared), "assigned 3", "revoked 3"});
+  CHECK(Committed(cluster, *first.consumer, {{"orders", 0}})[0].second >= Offset(2));
+  CHECK(first.error.ok());
+}
+
+TEST_CASE("A commit in on_revoked reaches the next owner, and a Seek in on_assigned overrides it") {
+  RecordsCluster cluster;
+  cluster.StartAll();
+  SendValues(cluster, {"orders", 0}, {"a", "b", "c"});
+  Subscriber first(cluster, 1, {.group_id = "g", .auto_commit = false});
+  absl::Status committed = absl::UnknownError("not called");
+  first.on_call = [&](const std::string& call) {
+    if (call == "assigned") CHECK(first.consumer->Seek({"orders", 0}, ReadFrom::At(Offset(2))).ok());
+    if (call == "revoked") first.consumer->Commit({{{"orders", 0}, Offset(1)}}, [&](absl::Status s) { committed = s; });
+  };
+  REQUIRE(cluster.Await([&] { return first.Poll() == 1 && !first.values.empty(); }));
+  CHECK(first.values == std::multiset<std::string>{"c"});
+  REQUIRE(first.consumer->Unsubscribe().ok());
+  Subscriber second(cluster, 1);
+  REQUIRE(cluster.Await([&] { return second.Poll() == 1 && second.values.size() >= 2; }));
+  CHECK(second.values == std::multiset<std::string>{"b", "c"});
+  CHECK(committed.ok());
+}
+
+TEST_CASE("A member that stops polling loses its partitions, can't commit, and joins again with its next Poll") {
+  RecordsCluster cluster;
+  cluster.StartAll();
+  REQUIRE(cluster.Create(1, "orders", 2, 1).ok());
+  Subscriber slow(cluster, 1, {.group_id = "g", .max_poll_interval = absl::Seconds(8)});
+  Subscriber other(cluster, 1);
+  const auto poll_both = [&] { return slow.Poll() * other.Poll() == 1; };
+  REQUIRE(cluster.Await(poll_both));
+  REQUIRE(cluster.Await([&] { return other.Poll() == 2; }));
+  CHECK(KafkaErrorOf(Commit(cluster, *slow.consumer, {{{"orders", 0}, Offset(1)}})) == kafka_errors::kUnknownMemberId);
+  REQUIRE(cluster.Await(poll_both));
+  CHECK(slow.calls == std::vector<std::string>{"assigned 1", "lost 1", "assigned 1"});
+}
+
+TEST_CASE("A group follows a topic that appears, and outlives its coordinator") {
+  RecordsCluster cluster(3, 1, 1);
+  cluster.StartAll();
+  Subscriber member(cluster, 4);
+  REQUIRE(cluster.Await([&] { return member.Poll() == 0 && !member.error.ok(); }));
+  CHECK(KafkaErrorOf(member.error) == kafka_errors::kUnknownTopicOrPartition);
+  REQUIRE(cluster.Create(1, "orders", 2, 3).ok());
+  REQUIRE(cluster.Await([&] { return member.Poll() == 2; }));
+  const std::unique_ptr<Producer> producer = cluster.MakeProducer(4);
+  for (const int id : {1, 2, 3}) {
+    cluster.Crash(id);
+    const std::string value = absl::StrCat(id);
+    REQUIRE(cluster.Send(*producer, {.topic = "orders", .value = value}).ok());
+    REQUIRE(cluster.Await([&] { return member.Poll() == 2 && member.values.contains(value); }));
+    CHECK(Commit(cluster, *member.consumer, {{{"orders", 0}, Offset(0)}}).ok());
+    REQUIRE(cluster.Start(id).ok());
+    REQUIRE(cluster.Await([&] { return cluster.AllBrokersRunning(); }));
+    cluster.executor().RunFor(absl::Seconds(3));
+  }
+  CHECK(member.calls == std::vector<std::string>{"assigned 0", "revoked 0", "assigned 2"});
+}
+
+TEST_CASE("Subscribe names what it lacks, and Poll reports a refused join and a callback that throws") {
+  RecordsCluster cluster;
+  cluster.StartAll();
+  REQUIRE(cluster.Create(1, "orders", 1, 1).ok());
+  CHECK(ReasonOf(cluster.MakeConsumer(1)->Subscribe({"orders"}, {})) == Reason::kInvalidArgument);
+  CHECK(ReasonOf(cluster.MakeConsumer(1, {.group_id = "g"})->Subscribe({}, {})) == Reason::kInvalidArgument);
+  Subscriber hasty(cluster, 1, {.group_id = "g", .session_timeout = absl::Seconds(4)});
+  CHECK(KafkaErrorOf(PollForError(cluster, *hasty.consumer)) == kafka_errors::kInvalidSessionTimeout);
+  Subscriber throwing(cluster, 1);
+  throwing.on_call = [](const std::string&) { throw std::runtime_error("unwell"); };
+  CHECK(ReasonOf(PollForError(cluster, *throwing.consumer)) == Reason::kRefused);
+  CHECK(throwing.Poll() == 1);
+}
+
+TEST_CASE("The assignors divide partitions as Kafka's do") {
+  const std::map<std::string, std::set<std::string>> members = {{"a", {"s", "t"}}, {"b", {"s", "t"}}, {"c", {}}};
+  using Partitions = std::vector<TopicPartition>;
+  auto range = client::AssignPartitions("range", members, {{"s", 3}, {"t", 3}, {"unwanted", 1}});
+  CHECK(range["a"] == Partitions{{"s", 0}, {"s", 1}, {"t", 0}, {"t", 1}});
+  CHECK(range["b"] == Partitions{{"s", 2}, {"t", 2}});
+  auto round = client::AssignPartitions("roundrobin", members, {{"s", 3}, {"t", 3}, {"unwanted", 1}});
+  CHECK(round["a"] == Partitions{{"s", 0}, {"s", 2}, {"t", 1}});
+  CHECK(round["b"] == Partitions{{"s", 1}, {"t", 0}, {"t", 2}});
+  const std::string bytes = client::EncodeAssignment(round["a"]);
+  CHECK(client::DecodeAssignment(bytes) == round["a"]);
+  CHECK(client::DecodeAssignment(bytes.substr(0, 15)) == std::nullopt);
+}
+
 // ---- What a batch may hold ----
 
 RawRecords RawOf(std::vector<std::string> batches, Offset from = Offset(0)) {
@@ -243,16 +521,16 @@ TEST_CASE("K-T6: markers are no records, and aborted transactions are left out u
   RawRecords raw =
       RawOf({Batch(0, 7, true, {"a", "b"}), Batch(2, 8, true, {"c"}), MarkerAt(3, 7, false), Batch(4, 7, true, {"d"}),
              MarkerAt(5, 8, true), Batch(6, -1, false, {"e"}), MarkerAt(7, 7, true)});
-  CHECK(ValuesOf(*Unpack(raw)) == std::vector<std::string>{"a", "b", "c", "d", "e"});
+  CHECK(ValuesOf(*DecodeRecords(raw)) == std::vector<std::string>{"a", "b", "c", "d", "e"});
   raw.data.aborted_transactions = {{7, 0}};
-  const absl::StatusOr<FetchedRecords> committed = Unpack(raw);
+  const absl::StatusOr<FetchedRecords> committed = DecodeRecords(raw);
   REQUIRE(committed.ok());
   CHECK(ValuesOf(*committed) == std::vector<std::string>{"c", "d", "e"});
   CHECK(committed->next == Offset(8));
 }
 
 TEST_CASE("A batch that begins earlier is shown from the offset that was asked for") {
-  const absl::StatusOr<FetchedRecords> read = Unpack(RawOf({Batch(0, -1, false, {"a", "b", "c"})}, Offset(2)));
+  const absl::StatusOr<FetchedRecords> read = DecodeRecords(RawOf({Batch(0, -1, false, {"a", "b", "c"})}, Offset(2)));
   REQUIRE(read.ok());
   CHECK(ValuesOf(*read) == std::vector<std::string>{"c"});
   CHECK(read->next == Offset(3));
@@ -261,11 +539,11 @@ TEST_CASE("A batch that begins earlier is shown from the offset that was asked f
 TEST_CASE("What comes before a rotten batch is read, and then the batch is named") {
   std::string rotten = Batch(1, -1, false, {"b"});
   rotten.back() ^= 1;
-  const absl::StatusOr<FetchedRecords> read = Unpack(RawOf({Batch(0, -1, false, {"a"}), rotten}));
+  const absl::StatusOr<FetchedRecords> read = DecodeRecords(RawOf({Batch(0, -1, false, {"a"}), rotten}));
   REQUIRE(read.ok());
   CHECK(ValuesOf(*read) == std::vector<std::string>{"a"});
   CHECK(read->next == Offset(1));
-  CHECK(ReasonOf(Unpack(RawOf({rotten}, Offset(1))).status()) == Reason::kCorruption);
+  CHECK(ReasonOf(DecodeRecords(RawOf({rotten}, Offset(1))).status()) == Reason::kCorruption);
 }
 
 }  // namespace

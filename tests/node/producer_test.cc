@@ -2,22 +2,30 @@
 #include <stdexcept>
 
 #include "absl/strings/match.h"
-#include "node/partitioner.h"
 #include "node/records_fixture.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 
 namespace quorate::node {
 namespace {
 
 TEST_CASE("Keys go where Kafka's clients send them") {
-  // The vectors of Kafka's own tests.
-  CHECK(static_cast<int32_t>(Murmur2("21")) == -973932308);
-  CHECK(static_cast<int32_t>(Murmur2("foobar")) == -790332482);
-  CHECK(static_cast<int32_t>(Murmur2("a-little-bit-long-string")) == -985981536);
-  CHECK(static_cast<int32_t>(Murmur2("a-little-bit-longer-string")) == -1486304829);
-  CHECK(static_cast<int32_t>(Murmur2("lkjh234lh9fiuh90y23oiuhsafujhadof229phr9h19h89h8")) == -58897971);
-  CHECK(static_cast<int32_t>(Murmur2("abc")) == 479470107);
-  CHECK(PartitionOfKey("foobar", 7) == static_cast<int32_t>((-790332482 & 0x7fffffff) % 7));
+  RecordsCluster cluster;
+  cluster.StartAll();
+  constexpr int32_t kPartitions = 97;
+  REQUIRE(cluster.Create(1, "orders", kPartitions, 1).ok());
+  const std::unique_ptr<Producer> producer = cluster.MakeProducer(1);
+  // The murmur2 vectors of Kafka's own tests.
+  const std::vector<std::pair<const char*, int32_t>> hashes = {
+      {"21", -973932308},
+      {"foobar", -790332482},
+      {"a-little-bit-long-string", -985981536},
+      {"a-little-bit-longer-string", -1486304829},
+      {"lkjh234lh9fiuh90y23oiuhsafujhadof229phr9h19h89h8", -58897971},
+      {"abc", 479470107}};
+  for (const auto& [key, hash] : hashes) {
+    CHECK(cluster.Send(*producer, {.topic = "orders", .key = key})->partition == (hash & 0x7fffffff) % kPartitions);
+  }
 }
 
 TEST_CASE("A record is stored as it was given, packed or not, and a topic that doesn't exist is made") {
@@ -90,9 +98,8 @@ TEST_CASE(
   cluster.StartAll();
   REQUIRE(cluster.Create(1, "orders", 8, 1).ok());
   const std::unique_ptr<Producer> producer = cluster.MakeProducer(1);
-  for (const char* key : {"a", "b", "a", "foobar"}) {
-    CHECK(cluster.Send(*producer, {.topic = "orders", .key = key})->partition == PartitionOfKey(key, 8));
-  }
+  const int32_t of_key = cluster.Send(*producer, {.topic = "orders", .key = "a"})->partition;
+  CHECK(cluster.Send(*producer, {.topic = "orders", .key = "a"})->partition == of_key);
   CHECK(cluster.Send(*producer, {.topic = "orders", .partition = 5, .key = "a"})->partition == 5);
   std::vector<bool> used(8);
   const std::string large(20'000, 'x');
@@ -160,6 +167,74 @@ TEST_CASE("Over buffer_bytes records are refused at once, and taken again when t
     CHECK(OutcomeOf(status) == Outcome::kNotApplied);
   }
   CHECK(cluster.Send(*producer, {.topic = "orders", .value = "x"}).ok());
+}
+
+TEST_CASE("TrySend refuses at once, keeps the callback, and counts a record until its callback begins") {
+  RecordsCluster cluster;
+  cluster.StartAll();
+  REQUIRE(cluster.Create(1, "orders", 1, 1).ok());
+  const std::unique_ptr<Producer> producer = cluster.MakeProducer(1, {.buffer_bytes = 10'000});
+  const std::string value(1'000, 'x');
+  const ProducerRecord record{.topic = "orders", .value = value};
+  int called = 0;
+  const auto refill = [&](const absl::StatusOr<RecordPosition>&) {
+    ++called;
+    // Only this record's space is free, although the rest of its batch is stored, too.
+    CHECK(producer->TrySend(record, nullptr).ok());
+    CHECK(ReasonOf(producer->SendOrWait(record, nullptr, absl::Hours(1))) == Reason::kOverloaded);
+  };
+  for (int i = 0; i < 9; ++i) REQUIRE(producer->TrySend(record, refill).ok());
+  Producer::Done kept = refill;
+  const absl::Status full = producer->TrySend(record, static_cast<Producer::Done&&>(kept));
+  CHECK(ReasonOf(full) == Reason::kOverloaded);
+  CHECK(OutcomeOf(full) == Outcome::kNotApplied);
+  CHECK(static_cast<bool>(kept));
+  REQUIRE(cluster.Await([&] { return called == 9; }));
+}
+
+TEST_CASE("A record for a missing partition neither fails nor delays the records behind it") {
+  RecordsCluster cluster;
+  cluster.StartAll();
+  if (GENERATE(true, false)) REQUIRE(cluster.Create(1, "orders", 1, 1).ok());
+  const std::unique_ptr<Producer> producer = cluster.MakeProducer(1);
+  Stored wrong;
+  producer->Send({.topic = "orders", .partition = 7},
+                 [&](absl::StatusOr<RecordPosition> result) { wrong = std::move(result); });
+  int64_t stored = 0;
+  for (int i = 0; i < 1000; ++i) {
+    producer->Send({.topic = "orders"}, [&](const absl::StatusOr<RecordPosition>& result) {
+      if (result.ok() && result->offset == Offset(stored)) ++stored;
+    });
+  }
+  REQUIRE(cluster.Await([&] { return stored == 1000; }));
+  CHECK_FALSE(wrong.has_value());
+  REQUIRE(cluster.Await([&] { return wrong.has_value(); }));
+  CHECK(KafkaErrorOf(wrong->status()) == kafka_errors::kUnknownTopicOrPartition);
+}
+
+TEST_CASE("A null node is an invalid argument") {
+  CHECK(ReasonOf(Producer::Create(nullptr, {}).status()) == Reason::kInvalidArgument);
+  CHECK(ReasonOf(Consumer::Create(nullptr, {}).status()) == Reason::kInvalidArgument);
+}
+
+TEST_CASE("Subclasses that were written for release 0.2 still work") {
+  struct OldProducer : Producer {
+    void Send(const ProducerRecord&, Done) override { ++sent; }
+    absl::Status Flush(absl::Duration) override { return absl::OkStatus(); }
+    int sent = 0;
+  } producer;
+  CHECK(producer.TrySend({}, nullptr).ok());
+  CHECK(producer.sent == 1);
+  struct OldConsumer : Consumer {
+    void Read(const TopicPartition&, ReadFrom, ReadOptions, ReadDone) override {}
+    absl::Status Assign(std::vector<TopicPartition>, ReadFrom) override { return absl::OkStatus(); }
+    absl::Status Seek(const TopicPartition&, ReadFrom) override { return absl::OkStatus(); }
+    [[nodiscard]] std::optional<Offset> Position(const TopicPartition&) const override { return std::nullopt; }
+    absl::StatusOr<Polled> Poll(absl::Duration) override { return Polled(); }
+    void Commit(Positions, CommitDone) override {}
+    void Committed(std::vector<TopicPartition>, CommittedDone) override {}
+  } consumer;
+  CHECK(absl::IsUnimplemented(consumer.Subscribe({"orders"}, {})));
 }
 
 TEST_CASE("A producer survives its node: what was pending has ended, and what comes then ends at once") {

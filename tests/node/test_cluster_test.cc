@@ -128,6 +128,43 @@ TEST_CASE("Producers of many threads: each keeps its order, nothing is lost, and
   CHECK(ReasonOf(within.get_future().get()) == Reason::kRefused);
 }
 
+TEST_CASE("SendOrWait leaves no holes, and a blocked callback keeps the buffer full") {
+  const std::unique_ptr<TestCluster> cluster = Make();
+  REQUIRE(cluster->CreateTopic({.name = "orders"}).ok());
+  const std::unique_ptr<Producer> producer = *Producer::Create(cluster->node(1), {.buffer_bytes = 10'000});
+  std::promise<void> go_on;
+  producer->Send({.topic = "orders", .value = "0"},
+                 [gate = go_on.get_future()](const absl::StatusOr<RecordPosition>&) { gate.wait(); });
+  size_t sent = 1;
+  const auto send = [&](absl::Duration timeout) {
+    return producer->SendOrWait({.topic = "orders", .value = std::to_string(sent)}, nullptr, timeout).ok();
+  };
+  while (sent < 1000 && send(absl::Milliseconds(50))) ++sent;
+  CHECK(sent < 110);
+  go_on.set_value();
+  for (; sent < 2000; ++sent) REQUIRE(send(absl::Minutes(1)));
+  const std::vector<std::string> values = ReadAll(cluster->node(1), "orders", sent);
+  REQUIRE(values.size() == sent);
+  for (size_t i = 0; i < sent; ++i) REQUIRE(values[i] == std::to_string(i));
+}
+
+TEST_CASE("Assign knows the end when it returns, on every node, and Wake ends a Poll") {
+  const std::unique_ptr<TestCluster> cluster = Make({.nodes = 2});
+  REQUIRE(cluster->CreateTopic({.name = "orders", .replication_factor = 1}).ok());
+  REQUIRE(Send(**Producer::Create(cluster->node(1), {}), {.topic = "orders"}).ok());
+  for (const int id : {1, 2}) {
+    const std::unique_ptr<Consumer> consumer = *Consumer::Create(cluster->node(id), {});
+    REQUIRE(consumer->Assign({{"orders", 0}}, ReadFrom::End()).ok());
+    CHECK(consumer->Position({"orders", 0}) == Offset(1));
+    consumer->Wake();
+    CHECK(consumer->Poll(absl::Hours(1))->empty());
+    auto polled = std::async(std::launch::async, [&] { return consumer->Poll(absl::Hours(1)); });
+    CHECK(polled.wait_for(std::chrono::milliseconds(20)) == std::future_status::timeout);
+    consumer->Wake();
+    CHECK(polled.get()->empty());
+  }
+}
+
 TEST_CASE("F-H05: a node goes while other threads produce and consume: each callback runs once, and nobody hangs") {
   const std::unique_ptr<TestCluster> cluster = Make();
   REQUIRE(cluster->CreateTopic({.name = "orders"}).ok());

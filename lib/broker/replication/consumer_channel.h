@@ -1,8 +1,8 @@
 // File: broker/replication/consumer_channel.h
 //
 // The requests of an in-process consumer to other brokers: records of partitions that have no replica here, and its
-// group's offsets at the coordinator. It is an interface for the same reasons as broker/replication/replica_channel.h,
-// with the same guarantees.
+// group's offsets and membership at the coordinator. It is an interface for the same reasons as
+// broker/replication/replica_channel.h, with the same guarantees.
 //
 // Implementations are thread-safe. `done` runs exactly once, on any thread, also inside the call.
 #ifndef QUORATE_BROKER_REPLICATION_CONSUMER_CHANNEL_H_
@@ -15,6 +15,14 @@
 #include "quorate/types.h"
 
 namespace quorate::wire {
+struct HeartbeatRequest;
+struct HeartbeatResponse;
+struct JoinGroupRequest;
+struct JoinGroupResponse;
+struct LeaveGroupRequest;
+struct LeaveGroupResponse;
+struct SyncGroupRequest;
+struct SyncGroupResponse;
 struct OffsetCommitRequest;
 struct OffsetCommitResponse;
 struct OffsetFetchRequest;
@@ -35,6 +43,15 @@ class ConsumerChannel {
                       absl::Duration timeout, ReplicaChannel::Done<wire::OffsetCommitResponse> done) = 0;
   virtual void Committed(NodeId coordinator, std::shared_ptr<const wire::OffsetFetchRequest> request,
                          absl::Duration timeout, ReplicaChannel::Done<wire::OffsetFetchResponse> done) = 0;
+  // A member of a classic group. The first two are parked until the other members arrive, like a Read.
+  virtual void JoinGroup(NodeId coordinator, std::shared_ptr<const wire::JoinGroupRequest> request,
+                         absl::Duration timeout, ReplicaChannel::Done<wire::JoinGroupResponse> done) = 0;
+  virtual void SyncGroup(NodeId coordinator, std::shared_ptr<const wire::SyncGroupRequest> request,
+                         absl::Duration timeout, ReplicaChannel::Done<wire::SyncGroupResponse> done) = 0;
+  virtual void Heartbeat(NodeId coordinator, std::shared_ptr<const wire::HeartbeatRequest> request,
+                         absl::Duration timeout, ReplicaChannel::Done<wire::HeartbeatResponse> done) = 0;
+  virtual void LeaveGroup(NodeId coordinator, std::shared_ptr<const wire::LeaveGroupRequest> request,
+                          absl::Duration timeout, ReplicaChannel::Done<wire::LeaveGroupResponse> done) = 0;
 };
 
 }  // namespace quorate::broker

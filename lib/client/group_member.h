@@ -1,0 +1,104 @@
+// File: client/group_member.h
+//
+// A consumer's membership in a classic group, with eager rebalances. It joins, assigns the partitions if it is the
+// leader, fetches the committed offsets, and sends heartbeats. The consumer takes the results as events:
+//
+//   Join → JoinGroup → SyncGroup → OffsetFetch → kAssigned … kRevoked or kLost → Join …
+//
+// After kRevoked the member goes on sending heartbeats until the consumer has committed and calls Join again. So no
+// other member gets a partition that the application still works on.
+//
+// Thread-safe. The protocol runs on the node's worker, which alone uses the fields that have no lock.
+#ifndef QUORATE_CLIENT_GROUP_MEMBER_H_
+#define QUORATE_CLIENT_GROUP_MEMBER_H_
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+#include "client/consumer_offsets.h"
+#include "client/local_node.h"
+
+namespace quorate::client {
+
+struct GroupEvent {
+  enum class Kind : uint8_t { kAssigned, kRevoked, kLost, kError };
+  Kind kind = Kind::kError;
+  Membership membership = {};  // for kAssigned
+  Positions positions = {};    // likewise: the committed offsets, or kNoOffset
+  absl::Status error = {};     // for kError; the member keeps trying
+};
+
+class GroupMember : public std::enable_shared_from_this<GroupMember> {
+ public:
+  // `on_event` runs on the worker whenever there is a new event.
+  GroupMember(std::shared_ptr<LocalNode> node, ConsumerOptions options, const std::vector<std::string>& topics,
+              std::function<void()> on_event)
+      : node_(std::move(node)),
+        options_(std::move(options)),
+        topics_(topics.begin(), topics.end()),
+        on_event_(std::move(on_event)) {}
+
+  // Call it first, and once after each kRevoked or kLost.
+  void Join();
+  // Ends the membership for good. Releases `token` once the coordinator has responded or the member has given up.
+  void Leave(std::shared_ptr<void> token);
+  // The application is still polling.
+  void OnPoll();
+  std::optional<GroupEvent> TakeEvent();
+
+ private:
+  // The id and the number of partitions of each topic; zero for a missing one.
+  using TopicShapes = std::map<std::string, std::pair<TopicId, int32_t>>;
+  using Step = void (GroupMember::*)();
+
+  // These three run their continuation on the worker, unless `attempt_` has changed by then.
+  void After(absl::Duration delay, Step step);
+  template <typename Result>
+  LocalNode::Done<Result> Then(void (GroupMember::*handle)(const absl::StatusOr<Result>&));
+  template <typename Request, typename Response>
+  void Send(Request request, absl::Duration timeout, void (GroupMember::*handle)(const absl::StatusOr<Response>&));
+
+  void SendJoin();
+  void OnJoined(const absl::StatusOr<wire::JoinGroupResponse>& response);
+  std::vector<wire::SyncGroupRequest::Assignment> AssignAsLeader(const wire::JoinGroupResponse& response);
+  void OnSynced(const absl::StatusOr<wire::SyncGroupResponse>& response);
+  void RetryJoin(wire::ErrorCode error);
+  void FetchOffsets();
+  void OnOffsets(const absl::StatusOr<Positions>& positions);
+  void SendHeartbeat();
+  void OnHeartbeat(const absl::StatusOr<wire::HeartbeatResponse>& response);
+  void Rebalance(bool lost);
+  void SendLeave(const std::string& member_id, Instant deadline, std::shared_ptr<void> token);
+  void Report(GroupEvent event);
+
+  const std::shared_ptr<LocalNode> node_;
+  const ConsumerOptions options_;
+  const std::set<std::string> topics_;
+  const std::function<void()> on_event_;
+
+  uint64_t attempt_ = 0;  // changes with each JoinGroup, and when the membership ends
+  bool has_left_ = false;
+  Membership membership_;
+  std::vector<TopicPartition> partitions_;
+  bool owns_ = false;          // kAssigned was reported, and Join hasn't been called since
+  bool revokes_ = false;       // so was kRevoked or kLost
+  TopicShapes assigned_from_;  // of a leader: the metadata behind its assignment
+  Instant last_response_;      // that kept the session alive
+
+  Mutex mutex_;
+  std::deque<GroupEvent> events_ QUORATE_GUARDED_BY(mutex_);  // at most one of each kind
+  Instant last_poll_ QUORATE_GUARDED_BY(mutex_);
+};
+
+}  // namespace quorate::client
+
+#endif  // QUORATE_CLIENT_GROUP_MEMBER_H_

@@ -1,0 +1,98 @@
+// File: client/prefetcher.h
+//
+// Keeps the positions of a consumer's assigned partitions, and fetches ahead for Poll, one response per partition at a
+// time. The next fetch begins when the previous response is taken, so it runs while the application works. The polling
+// thread decodes the records.
+//
+//   idle → fetching → ready → taken → idle …
+//
+// Thread-safe.
+#ifndef QUORATE_CLIENT_PREFETCHER_H_
+#define QUORATE_CLIENT_PREFETCHER_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+#include "client/consumer_offsets.h"
+#include "client/local_node.h"
+#include "client/partition_fetch.h"
+#include "quorate/consumer.h"
+
+namespace quorate::client {
+
+// Where the policy begins to read; nullopt for kError.
+std::optional<ReadFrom> ResetOf(OffsetReset policy);
+
+class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
+ public:
+  // A partition without a start reports an error until Seek gives it one.
+  using Starts = std::vector<std::pair<TopicPartition, std::optional<ReadFrom>>>;
+
+  Prefetcher(std::shared_ptr<LocalNode> node, ConsumerOptions options)
+      : node_(std::move(node)), options_(std::move(options)) {}
+
+  // Sends nothing, so the caller may hold a lock. Call LookUpPositions afterwards.
+  void Assign(const Starts& starts);
+  // Requests the offsets of the positions that depend on the present, and waits briefly for them if it may block.
+  void LookUpPositions();
+  absl::Status Seek(const TopicPartition& partition, ReadFrom from);
+  absl::Status SetPaused(const std::vector<TopicPartition>& partitions, bool paused);
+
+  [[nodiscard]] bool IsEmpty();
+  std::vector<TopicPartition> Assignment();
+  std::optional<Offset> Position(const TopicPartition& partition);
+  Positions KnownPositions();
+  TopicIds Topics();
+
+  // Returns records, or one partition's error. Waits at most `wait`, in real time, and may return nothing earlier.
+  absl::StatusOr<Consumer::Polled> Take(absl::Duration wait);
+  // Ends the wait of the current or the next Take.
+  void Interrupt();
+  void Close(const absl::Status& cause);
+
+ private:
+  struct Assigned {
+    std::optional<ReadFrom> from;  // the next fetch
+    TopicId topic;                 // that `from` refers to; zero: not known yet
+    uint64_t generation = 0;       // changes with Assign and Seek; responses of earlier generations are dropped
+    bool paused = false;
+    bool fetching = false;                            // until the response is taken
+    bool awaited = false;                             // LookUpPositions waits for its offset
+    std::optional<absl::StatusOr<RawRecords>> ready;  // an error is passed to the application
+    Instant backoff_until;
+  };
+  struct Taken {
+    TopicPartition partition;
+    uint64_t generation = 0;
+    RawRecords raw;
+  };
+
+  Assigned StartLocked(const std::optional<NodeView>& view, const TopicPartition& partition,
+                       std::optional<ReadFrom> from) QUORATE_REQUIRES(mutex_);
+  // Null if the partition has been given another position since.
+  Assigned* FindLocked(const TopicPartition& partition, uint64_t generation) QUORATE_REQUIRES(mutex_);
+  void StartFetches(bool lookups_only) QUORATE_EXCLUDES(mutex_);
+  void OnFetched(const TopicPartition& partition, uint64_t generation, absl::StatusOr<RawRecords> raw);
+  absl::StatusOr<std::vector<Taken>> TakeReady(absl::Duration wait);
+
+  const std::shared_ptr<LocalNode> node_;
+  const ConsumerOptions options_;
+
+  Mutex mutex_;
+  CondVar changed_;
+  absl::Status closed_ QUORATE_GUARDED_BY(mutex_);  // OK until the consumer is closed
+  std::map<TopicPartition, Assigned> assigned_ QUORATE_GUARDED_BY(mutex_);
+  uint64_t last_generation_ QUORATE_GUARDED_BY(mutex_) = 0;
+  bool interrupted_ QUORATE_GUARDED_BY(mutex_) = false;
+  // Errors and records take turns, so that neither hides the other.
+  bool records_first_ QUORATE_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace quorate::client
+
+#endif  // QUORATE_CLIENT_PREFETCHER_H_
