@@ -47,6 +47,9 @@ Result Await(Call&& call) {
 inline absl::StatusOr<Proposed> ProposeAndWait(QuorumNode& node, Proposal proposal) {
   return Await<absl::StatusOr<Proposed>>([&](auto done) { node.Propose(std::move(proposal), std::move(done)); });
 }
+inline absl::StatusOr<SessionId> OpenSessionAndWait(QuorumNode& node, absl::Duration timeout = absl::Seconds(5)) {
+  return Await<absl::StatusOr<SessionId>>([&](auto done) { node.OpenSession(timeout, std::move(done)); });
+}
 inline absl::StatusOr<Offset> ReadBarrierAndWait(QuorumNode& node, absl::Duration timeout = absl::Seconds(5)) {
   return Await<absl::StatusOr<Offset>>([&](auto done) { node.ReadBarrier(timeout, std::move(done)); });
 }

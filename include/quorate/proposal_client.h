@@ -10,7 +10,8 @@
 //   });
 //
 // It finds the leader, follows its successors, and repeats what is known not to have been applied until the deadline.
-// What may have been applied is only repeated when the caller says that twice is as good as once (`idempotent`).
+// What may have been applied is only repeated when the caller says that twice is as good as once (`idempotent`),
+// or when a client session makes sure that it applies once (`exactly_once`).
 //
 // Two ways to the leader, with the same answers: over one stream, on which many proposals share a message; or by one
 // unary call each, for where streams aren't welcome. The stream takes a fraction of the CPU.
@@ -54,6 +55,10 @@ struct ProposalClientOptions {
   std::string group = {};                // ProposalServiceOptions::group of those servers
   Clock* clock = nullptr;                // null: SystemClock()
   ExecutorFactory* executors = nullptr;  // null: ThreadExecutorFactory(). One, "quorate-client": deadlines, retries
+  // Proposes in a client session (quorate/client_session.h), and repeats proposals whose outcome is unknown: each
+  // applies at most once. The outcome stays unknown only if the deadline passes, or the session expires between two
+  // attempts.
+  bool exactly_once = false;
 };
 
 struct ProposeOptions {

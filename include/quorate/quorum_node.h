@@ -31,6 +31,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "quorate/client_session.h"
 #include "quorate/environment.h"
 #include "quorate/host_version.h"
 #include "quorate/log_sink.h"
@@ -70,6 +71,8 @@ struct QuorumOptions {
   uint32_t fetch_credit_bytes = 4u << 20;  // what a leader may send ahead of our acknowledgement
   // What this program's state machine can read, as a number of the host's own (quorate/host_version.h).
   int32_t host_version = 0;
+  // Client sessions that the quorum keeps (quorate/client_session.h). The leader's value applies.
+  uint32_t sessions_max = 4096;
 };
 
 // What the node runs on. Pointers outlive the node; unique_ptrs are the node's.
@@ -96,6 +99,8 @@ struct Proposal {
   absl::Duration timeout = absl::Seconds(5);
   // Above 0: refuse (kUnsupportedVersion) unless the programs of all voters can read records of that version.
   int32_t host_version = 0;
+  // If set: the records apply once, however often a proposal with this id is made (quorate/client_session.h).
+  std::optional<ProposalId> id = {};
 };
 struct Proposed {
   Offset base_offset = {};  // of the first record
@@ -153,6 +158,10 @@ class QuorumNode {
   // Appends records and waits until they are committed and applied here. Must be sent to the leader:
   // elsewhere it fails at once with kNotLeader and a hint.
   virtual void Propose(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) = 0;
+
+  // Opens a client session, on the leader. May be repeated. A quorum's first session is refused (kUnsupportedVersion)
+  // until all its members are known to run a release with sessions.
+  void OpenSession(absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<SessionId>) &&> done);
 
   // Completes with an offset once everything that was committed when it was called is applied here: what the
   // state machine shows from then on is linearizable. No log entry is written (thesis 6.4). Any node.

@@ -27,8 +27,8 @@ struct CommittedRecord {
   Offset offset;
   Epoch epoch;
   absl::string_view data;  // valid during the call
-  // Where to leave an answer for the proposer; null unless it waits on this node. Never let the state
-  // depend on whether it is null: the other nodes see null.
+  // Where to leave an answer for the proposer; null unless it waits on this node, or a client session
+  // remembers the answer. Never let the state depend on whether it is null: the other nodes may see null.
   std::string* result = nullptr;
 };
 

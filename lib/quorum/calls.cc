@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/voter_check.h"
 #include "quorate/limits.h"
+#include "quorum/session_records.h"
 
 namespace quorate::quorum {
 namespace {
@@ -53,6 +54,30 @@ absl::Status CheckProposal(const std::vector<std::string>& records, size_t* byte
   return absl::OkStatus();
 }
 
+// Turns the records of a proposal with an id into those of the log.
+absl::Status EncodeForSession(Proposal* proposal, uint32_t sessions_max) {
+  const ProposalId& id = *proposal->id;
+  if (id.opens_session() != proposal->records.empty()) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "a proposal with an id needs at least one record, and a session from OpenSession");
+  }
+  if (id.settled_below > id.sequence) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     absl::StrCat("settled_below is ", id.settled_below, ", above the sequence ", id.sequence));
+  }
+  if (id.sequence - id.settled_below >= limits::kSessionWindowMax) {
+    return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                     absl::StrCat("sequence ", id.sequence, " must be less than ", limits::kSessionWindowMax,
+                                  " ahead of settled_below, which is ", id.settled_below));
+  }
+  if (id.opens_session()) {
+    proposal->records = {EncodeOpenSession(sessions_max)};
+  } else {
+    AddSessionPrefixes(id, absl::MakeSpan(proposal->records));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 // ---- Taking calls ----
@@ -81,10 +106,32 @@ absl::Status Calls::Refusal() const {
                                         leader.id.value(), " does, in epoch ", context_.core->epoch().value()));
 }
 
-void Calls::Propose(Proposal&& proposal, ProposalDone&& done) {
+// Once a session exists, members that can't read it are refused when they connect, so a voter that is down doesn't
+// matter any more. A follower checks only its leader, so that it never forwards a session to an earlier release.
+absl::Status Calls::CheckSessionReaders(bool is_active) const {
+  if (!context_.runs() || peers_.versions().required() >= kSessionsLevel) return absl::OkStatus();
+  const NodeId leader = context_.core->leader().id;
+  if (leader == kNoNode) return absl::OkStatus();
+  const bool leads = leader == context_.options.self.id;
+  if (!leads && !peers_.IsConnected(leader)) return absl::OkStatus();
+  const LeastVersion least = leads ? peers_.FindLeastVersion() : LeastVersion{leader, peers_.versions().Of(leader)};
+  if (least.version >= kSessionsLevel) return absl::OkStatus();
+  if (leads && !is_active) {
+    return MakeError(Reason::kNoLeader, Outcome::kNotApplied, "the leader was just elected, and is applying its log");
+  }
+  return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
+                   absl::StrCat("a quorum's first client session needs all members on quorate 0.3 or later, and node ",
+                                least.node.value(), " is older or hasn't been connected: upgrade or start it"));
+}
+
+void Calls::Propose(Proposal&& proposal, ProposalDone&& done, bool is_active) {
   auto waiter = std::make_shared<ProposalWaiter>();
   waiter->done = std::move(done);
-  absl::Status refusal = CheckProposal(proposal.records, &waiter->bytes);
+  waiter->in_session = proposal.id.has_value();
+  absl::Status refusal;
+  if (waiter->in_session) refusal = EncodeForSession(&proposal, context_.options.sessions_max);
+  if (refusal.ok()) refusal = CheckProposal(proposal.records, &waiter->bytes);
+  if (refusal.ok() && waiter->in_session) refusal = CheckSessionReaders(is_active);
   if (refusal.ok()) refusal = Refusal();
   if (refusal.ok() && proposal.expected_epoch.has_value() && *proposal.expected_epoch != context_.core->epoch()) {
     refusal = MakeError(Reason::kEpochMismatch, Outcome::kNotApplied,
@@ -172,6 +219,8 @@ bool Calls::AppendProposals() {
   std::vector<absl::string_view> records;
   batch.reserve(taken.size());
   records.reserve(taken.size());
+  const bool in_sessions =
+      std::any_of(taken.begin(), taken.end(), [](const ProposalWaiterPtr& waiter) { return waiter->in_session; });
   Offset next = base;
   for (ProposalWaiterPtr& waiter : taken) {
     if (waiter->epoch != context_.core->epoch() || (waiter->offset_promised && waiter->base_offset != next)) {
@@ -184,12 +233,14 @@ bool Calls::AppendProposals() {
     }
     waiter->base_offset = next;
     next += static_cast<int64_t>(waiter->record_count);
+    if (in_sessions && !waiter->in_session) AddSessionPrefixes(std::nullopt, absl::MakeSpan(waiter->records));
     records.insert(records.end(), waiter->records.begin(), waiter->records.end());
     batch.push_back(std::move(waiter));
   }
   if (batch.empty()) return false;
-  absl::StatusOr<Offset> appended =
-      context_.core->Propose(context_.Now(), records, absl::ToUnixMillis(context_.dependencies.clock->WallNow()));
+  const int64_t wall_ms = absl::ToUnixMillis(context_.dependencies.clock->WallNow());
+  absl::StatusOr<Offset> appended = in_sessions ? context_.core->ProposeInSessions(context_.Now(), records, wall_ms)
+                                                : context_.core->Propose(context_.Now(), records, wall_ms);
   for (ProposalWaiterPtr& waiter : batch) {
     if (appended.ok()) {
       proposals_.AddAppended(std::move(waiter));

@@ -33,7 +33,8 @@ class Calls {
       : context_(context), peers_(peers), health_(health), log_(log) {}
 
   [[nodiscard]] absl::Status Refusal() const;  // why a call for the leader is refused now; OK if it isn't
-  void Propose(Proposal&& proposal, ProposalDone&& done);
+  // `is_active`: this node leads, and has applied everything of earlier epochs.
+  void Propose(Proposal&& proposal, ProposalDone&& done, bool is_active);
   // Like Propose, in the present epoch; returns the base offset that the records will have. If the epoch ends first,
   // `done` gets an error. An error returned here means that `done` never runs.
   absl::StatusOr<Offset> ProposeOnStrand(std::vector<std::string> records, absl::Duration timeout, ProposalDone done);
@@ -59,6 +60,7 @@ class Calls {
   PendingReads& reads() { return reads_; }
 
  private:
+  [[nodiscard]] absl::Status CheckSessionReaders(bool is_active) const;
   void FinishRead(raft::ReadOutcome outcome);
   [[nodiscard]] absl::Status UnknownFate(Reason reason, absl::string_view why) const;
 

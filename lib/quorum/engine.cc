@@ -120,7 +120,7 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
 
 void Engine::Propose(Proposal proposal, ProposalDone done) {
   context_.strand.Enter([this, proposal = std::move(proposal), done = std::move(done)]() mutable {
-    calls_.Propose(std::move(proposal), std::move(done));
+    calls_.Propose(std::move(proposal), std::move(done), IsActiveLeader());
   });
 }
 

@@ -7,7 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "quorum/session_records.h"
 #include "quorum/snapshot_schedule.h"
+#include "raft/control_records.h"
 
 namespace quorate::quorum {
 namespace {
@@ -17,13 +19,16 @@ constexpr size_t kRecordsPerCall = 1024;
 // How long Shutdown waits silently, beyond its deadline, for a call of the host's code to return.
 constexpr absl::Duration kSilentWait = absl::Milliseconds(100);
 
-// The host's source, on the snapshot thread: its calls are known as the host's code, like all others.
+// The host's source, on the snapshot thread: its calls are known as the host's code, like all others. The records of
+// the client sessions go first.
 class KnownSource final : public SnapshotSource {
  public:
-  KnownSource(HostCode* host, const std::atomic<bool>* abandoned, std::unique_ptr<SnapshotSource> source)
-      : host_(host), abandoned_(abandoned), source_(std::move(source)) {}
+  KnownSource(HostCode* host, const std::atomic<bool>* abandoned, std::vector<std::string> sessions,
+              std::unique_ptr<SnapshotSource> source)
+      : host_(host), abandoned_(abandoned), sessions_(std::move(sessions)), source_(std::move(source)) {}
 
   absl::StatusOr<std::optional<std::string>> Next() override {
+    if (next_session_ < sessions_.size()) return std::make_optional(std::move(sessions_[next_session_++]));
     absl::StatusOr<std::optional<std::string>> next = std::nullopt;
     const absl::Status called =
         host_->Run([] { return std::string("the snapshot's source"); },
@@ -38,6 +43,8 @@ class KnownSource final : public SnapshotSource {
  private:
   HostCode* const host_;
   const std::atomic<bool>* const abandoned_;
+  std::vector<std::string> sessions_;
+  size_t next_session_ = 0;
   const std::unique_ptr<SnapshotSource> source_;
 };
 
@@ -64,6 +71,7 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies)
     };
   }
   engine_ = std::make_unique<Engine>(std::move(options), std::move(dependencies), static_cast<CommitSink*>(this));
+  engine_->versions().set_own(kSessionsLevel);
 }
 
 HostNode::~HostNode() {
@@ -276,13 +284,23 @@ void HostNode::ApplyChunk(CommittedChunk& chunk) {
     };
     std::vector<std::string> results(in_batch() ? batch.record_count() : 0);
     absl::Status applied = WhyNotApplied();
-    if (applied.ok() && batch.kind() == BatchKind::kData) applied = ApplyBatch(batch, in_batch() ? &results : nullptr);
+    Skipped skipped;
+    if (applied.ok() && batch.kind() == BatchKind::kData) {
+      applied =
+          ApplyRecords(batch.base_offset(), batch.epoch(), batch.Records(), in_batch() ? results.data() : nullptr);
+    } else if (applied.ok() && raft::CarriesProposals(batch)) {
+      applied = ApplySessionBatch(batch, &results, &skipped);
+    }
     // Committed, but not applied here: the others have it.
     if (!applied.ok()) return FailProposals(chunk, next, applied);
     applied_ = {batch.epoch(), batch.end_offset()};
     append_time_ms_ = batch.header().append_time_ms;
     for (; in_batch(); ++next) {
       const ProposalWaiterPtr& waiter = chunk.proposals[next];
+      if (const auto found = skipped.find(waiter->base_offset); found != skipped.end()) {
+        waiter->Complete(std::move(found->second));
+        continue;
+      }
       const auto first = results.begin() + (waiter->base_offset - batch.base_offset());
       const auto last = first + static_cast<int64_t>(waiter->record_count);
       waiter->Complete(Proposed{
@@ -298,13 +316,39 @@ void HostNode::FailProposals(CommittedChunk& chunk, size_t first, const absl::St
   engine_->RunOnStrand([this, why] { engine_->Halt(why); });
 }
 
-absl::Status HostNode::ApplyBatch(const Batch& batch, std::vector<std::string>* results) {
-  const std::vector<absl::string_view> data = batch.Records();
+// Every member asks for the results, because any of them may have to answer a repetition.
+absl::Status HostNode::ApplySessionBatch(const Batch& batch, std::vector<std::string>* results, Skipped* skipped) {
+  const absl::StatusOr<std::vector<LoggedProposal>> proposals = DecodeSessionBatch(batch);
+  if (!proposals.ok()) return proposals.status();
+  engine_->versions().Require(kSessionsLevel);
+  results->resize(batch.record_count());
+  for (const LoggedProposal& proposal : *proposals) {
+    if (proposal.records.empty()) {
+      sessions_.Open({batch.epoch(), proposal.offset}, proposal.sessions_max);
+      continue;
+    }
+    if (proposal.id.has_value()) {
+      if (std::optional<absl::StatusOr<Proposed>> response = sessions_.Admit(*proposal.id, proposal.offset)) {
+        skipped->emplace(proposal.offset, *std::move(response));
+        continue;
+      }
+    }
+    std::string* const own = results->data() + (proposal.offset - batch.base_offset());
+    absl::Status applied = ApplyRecords(proposal.offset, batch.epoch(), proposal.records, own);
+    if (!applied.ok()) return applied;
+    if (!proposal.id.has_value()) continue;
+    sessions_.Remember(*proposal.id,
+                       {proposal.offset, batch.epoch(), std::vector<std::string>(own, own + proposal.records.size())});
+  }
+  return absl::OkStatus();
+}
+
+absl::Status HostNode::ApplyRecords(Offset base, Epoch epoch, absl::Span<const absl::string_view> data,
+                                    std::string* results) {
   std::vector<CommittedRecord> records;
   records.reserve(data.size());
   for (size_t i = 0; i < data.size(); ++i) {
-    records.push_back({batch.base_offset() + static_cast<int64_t>(i), batch.epoch(), data[i],
-                       results == nullptr ? nullptr : &(*results)[i]});
+    records.push_back({base + static_cast<int64_t>(i), epoch, data[i], results == nullptr ? nullptr : results + i});
   }
   const absl::Span<const CommittedRecord> all = records;
   for (size_t at = 0; at < all.size(); at += kRecordsPerCall) {
@@ -326,17 +370,19 @@ absl::Status HostNode::ApplyBatch(const Batch& batch, std::vector<std::string>* 
 absl::StatusOr<CapturedState> HostNode::CaptureNow() {
   if (absl::Status stopped = WhyNotApplied(); !stopped.ok()) return stopped;
   CapturedState captured{applied_, append_time_ms_, nullptr};
-  const absl::Status called =
-      host_.Run([] { return std::string("the state machine's CaptureSnapshot"); },
-                [&]() -> absl::Status {
-                  if (abandoned_) return absl::OkStatus();
-                  absl::StatusOr<std::unique_ptr<SnapshotSource>> source = state_machine_->CaptureSnapshot();
-                  if (!source.ok()) return source.status();
-                  if (*source != nullptr)
-                    captured.source = std::make_unique<KnownSource>(&host_, &abandoned_, *std::move(source));
-                  return absl::OkStatus();
-                },
-                Reason::kUnspecified);
+  const absl::Status called = host_.Run(
+      [] { return std::string("the state machine's CaptureSnapshot"); },
+      [&]() -> absl::Status {
+        if (abandoned_) return absl::OkStatus();
+        absl::StatusOr<std::unique_ptr<SnapshotSource>> source = state_machine_->CaptureSnapshot();
+        if (!source.ok()) return source.status();
+        if (*source == nullptr) return absl::OkStatus();
+        std::vector<std::string> sessions = sessions_.Encode();
+        captured.session_records = sessions.size();
+        captured.source = std::make_unique<KnownSource>(&host_, &abandoned_, std::move(sessions), *std::move(source));
+        return absl::OkStatus();
+      },
+      Reason::kUnspecified);
   if (!called.ok()) return called;
   return captured;
 }
@@ -347,7 +393,9 @@ void HostNode::LoadNow(SnapshotToLoad& snapshot) {
       [&] { return absl::StrCat("the state machine's LoadSnapshot up to offset ", snapshot.position.end.value()); },
       [&] {
         if (abandoned_) return absl::OkStatus();
-        absl::Status status = state_machine_->LoadSnapshot(*snapshot.records, snapshot.position);
+        absl::Status status = sessions_.Load(*snapshot.records, snapshot.records->head().session_records);
+        if (sessions_.sessions() > 0) engine_->versions().Require(kSessionsLevel);
+        if (status.ok()) status = state_machine_->LoadSnapshot(*snapshot.records, snapshot.position);
         // Half a state must not pass for a whole one, whatever the state machine made of the error.
         return status.ok() ? snapshot.records->status() : status;
       });

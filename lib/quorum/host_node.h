@@ -13,6 +13,7 @@
 #ifndef QUORATE_QUORUM_HOST_NODE_H_
 #define QUORATE_QUORUM_HOST_NODE_H_
 
+#include <map>
 #include <memory>
 
 #include "absl/functional/function_ref.h"
@@ -21,6 +22,7 @@
 #include "quorum/completions.h"
 #include "quorum/engine.h"
 #include "quorum/host_code.h"
+#include "quorum/session_table.h"
 #include "quorum/watchers.h"
 
 namespace quorate::quorum {
@@ -66,7 +68,11 @@ class HostNode final : public QuorumNode, private CommitSink {
   void ApplyChunk(CommittedChunk& chunk);
   absl::StatusOr<CapturedState> CaptureNow();
   void LoadNow(SnapshotToLoad& snapshot);
-  absl::Status ApplyBatch(const Batch& batch, std::vector<std::string>* results);
+  // The responses of the proposals that weren't applied, by their offsets.
+  using Skipped = std::map<Offset, absl::StatusOr<Proposed>>;
+  absl::Status ApplySessionBatch(const Batch& batch, std::vector<std::string>* results, Skipped* skipped);
+  // `results` has one element for each record, or is null.
+  absl::Status ApplyRecords(Offset base, Epoch epoch, absl::Span<const absl::string_view> data, std::string* results);
   void FailProposals(CommittedChunk& chunk, size_t first, const absl::Status& why);
   // Why nothing more is applied; OK: it is.
   absl::Status WhyNotApplied() const;
@@ -90,6 +96,7 @@ class HostNode final : public QuorumNode, private CommitSink {
   Leadership reported_;         // apply thread: what the state machine was told last
   LogPosition applied_;         // apply thread: what the state machine reflects
   int64_t append_time_ms_ = 0;  // apply thread: of the last batch in it
+  SessionTable sessions_;       // apply thread
   std::shared_ptr<LogSink> log_sink_;
   Clock* const clock_;
   HostCode host_;

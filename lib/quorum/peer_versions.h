@@ -30,6 +30,7 @@ class PeerVersions {
   [[nodiscard]] int16_t own() const { return own_; }
   // The cluster is at this level.
   void Require(int16_t level) { required_.store(level, std::memory_order_relaxed); }
+  [[nodiscard]] int16_t required() const { return required_.load(std::memory_order_relaxed); }
 
   // Records the peer's versions. An error means that it can no longer be a member of this cluster.
   absl::Status Introduce(const PeerIntroduction& who);

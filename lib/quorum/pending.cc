@@ -4,6 +4,7 @@
 #include "base/invariant.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "quorum/session_records.h"
 
 namespace quorate::quorum {
 
@@ -38,6 +39,7 @@ std::vector<ProposalWaiterPtr> PendingProposals::TakeQueued(size_t bytes_max) {
   if (queued_bytes_ <= bytes_max) taken.reserve(queued_.size());
   size_t bytes = 0;
   size_t records = 0;
+  bool in_session = false;
   while (!queued_.empty()) {
     const ProposalWaiter& next = *queued_.front();
     if (next.left) {
@@ -47,6 +49,10 @@ std::vector<ProposalWaiterPtr> PendingProposals::TakeQueued(size_t bytes_max) {
     if (!taken.empty() && (bytes + next.bytes > bytes_max || records + next.record_count > limits::kBatchRecordsMax)) {
       break;
     }
+    // All records of a batch get a prefix if one of them has one.
+    in_session = in_session || next.in_session;
+    const size_t prefixed = bytes + next.bytes + (records + next.record_count) * kSessionPrefixBytes;
+    if (!taken.empty() && in_session && prefixed > limits::kProposalBytesMax) break;
     bytes += next.bytes;
     records += next.record_count;
     queued_bytes_ -= next.bytes;

@@ -114,6 +114,10 @@ absl::Status ValidateOptions(const QuorumOptions& options) {
   if (options.host_version < 0) {
     problems.push_back(absl::StrCat("host_version is ", options.host_version, ", it must not be negative"));
   }
+  if (options.sessions_max == 0 || options.sessions_max > limits::kSessionsMax) {
+    problems.push_back(
+        absl::StrCat("sessions_max is ", options.sessions_max, ", allowed are 1 to ", limits::kSessionsMax));
+  }
   CheckVoters(options, &problems);
   CheckMembership(options, &problems);
   CheckTimeouts(options.timeouts, &problems);
@@ -245,6 +249,15 @@ absl::StatusOr<std::unique_ptr<QuorumNode>> QuorumNode::Create(QuorumOptions opt
     return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                      absl::StrCat("the system gives this process no thread (", error.what(), "); see ulimit -u"));
   }
+}
+
+void QuorumNode::OpenSession(absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<SessionId>) &&> done) {
+  Propose({.timeout = timeout, .id = ProposalId()},
+          [done = std::move(done)](const absl::StatusOr<Proposed>& opened) mutable {
+            if (!done) return;
+            if (!opened.ok()) return std::move(done)(opened.status());
+            std::move(done)(SessionId{opened->epoch, opened->base_offset});
+          });
 }
 
 absl::string_view ToString(ReplicaRole role) {

@@ -51,7 +51,7 @@ void SnapshotDriver::OnCaptured(absl::StatusOr<CapturedState> captured) {
   const absl::Status sane = CheckCaptured(*captured);
   if (!sane.ok()) return OnSnapshotWritten(sane);
   capture_end_ = captured->position.end;
-  SnapshotHead head{captured->position, captured->append_time_ms, {}};
+  SnapshotHead head{captured->position, captured->append_time_ms, {}, captured->session_records};
   // M-40: the voters as of this position, not the current ones.
   head.voters = context_.core->VotersAsOf(head.position.end);
   context_.snapshots->Write(std::move(head), std::move(captured->source), [this](absl::StatusOr<SnapshotInfo> written) {

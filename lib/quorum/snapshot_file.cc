@@ -18,6 +18,28 @@ using VotersAt = raft::RecoveredState::VotersAt;
 // What is ready is written when it is this much: a system call per batch would cost more than the batch.
 constexpr size_t kWriteBytes = 256u << 10;
 
+// A snapshot with sessions begins its quorum state with this and their number of records. To a release without sessions
+// it looks like a voter set of an unknown type, so that release refuses the snapshot as written by a later one.
+std::string SessionsMarker() {
+  return std::string(sizeof(int64_t), '\0') + raft::SessionRecordPrefix(raft::SessionRecordType::kSnapshot);
+}
+
+std::string EncodeQuorumState(const SnapshotHead& head) {
+  if (head.session_records == 0) return EncodeVotersAt(head.voters);
+  std::string bytes = SessionsMarker();
+  AppendLittleEndian(head.session_records, &bytes);
+  return bytes + EncodeVotersAt(head.voters);
+}
+
+uint64_t TakeSessionRecords(absl::string_view* quorum_state) {
+  const std::string marker = SessionsMarker();
+  const size_t size = marker.size() + sizeof(uint64_t);
+  if (quorum_state->size() < size || quorum_state->substr(0, marker.size()) != marker) return 0;
+  const auto count = ReadLittleEndian<uint64_t>(quorum_state->data() + marker.size());
+  quorum_state->remove_prefix(size);
+  return count;
+}
+
 }  // namespace
 
 // ---- Voters ------------------------------------------------------------------------------------------
@@ -57,7 +79,7 @@ absl::StatusOr<VotersAt> DecodeVotersAt(absl::string_view bytes) {
 struct SnapshotFileWriter::Impl {
   Impl(std::unique_ptr<SnapshotWriter> writer, const SnapshotHead& head, ClusterId cluster)
       : out(std::move(writer)),
-        encoder({head.position, head.append_time_ms, EncodeVotersAt(head.voters)}, cluster.value().low()) {}
+        encoder({head.position, head.append_time_ms, EncodeQuorumState(head)}, cluster.value().low()) {}
 
   absl::Status Drain(size_t at_least) {
     if (buffer.size() < at_least) return absl::OkStatus();
@@ -115,7 +137,9 @@ absl::StatusOr<std::unique_ptr<SnapshotFileReader>> SnapshotFileReader::Open(
   auto impl = std::make_unique<Impl>(std::move(in), id, cluster, name, std::move(stopping));
   absl::StatusOr<storage::SnapshotHeader> header = impl->decoder.ReadHeader();
   if (!header.ok()) return header.status();
-  absl::StatusOr<VotersAt> voters = DecodeVotersAt(header->quorum_state);
+  absl::string_view quorum_state = header->quorum_state;
+  const uint64_t session_records = TakeSessionRecords(&quorum_state);
+  absl::StatusOr<VotersAt> voters = DecodeVotersAt(quorum_state);
   if (!voters.ok()) {
     return MakeError(ReasonOf(voters.status()), Outcome::kNotApplied,
                      absl::StrCat(name, ": its voter set: ", voters.status().message()));
@@ -125,7 +149,7 @@ absl::StatusOr<std::unique_ptr<SnapshotFileReader>> SnapshotFileReader::Open(
                      absl::StrCat(name, ": it ends at offset ", id.end.value(), ", but its voter set is of offset ",
                                   voters->offset.value()));
   }
-  impl->head = {id, header->last_append_time_ms, *std::move(voters)};
+  impl->head = {id, header->last_append_time_ms, *std::move(voters), session_records};
   return std::unique_ptr<SnapshotFileReader>(new SnapshotFileReader(std::move(impl)));
 }
 

@@ -26,6 +26,7 @@ struct SnapshotHead {
   LogPosition position;        // stands for everything below position.end
   int64_t append_time_ms = 0;  // of the last batch below it; display only
   raft::RecoveredState::VotersAt voters;
+  uint64_t session_records = 0;  // the first records belong to client sessions, not to the state machine
 };
 
 class SnapshotFileWriter {

@@ -172,6 +172,27 @@ absl::StatusOr<ControlRecord> DecodeControlRecord(absl::string_view bytes) {
   return record;
 }
 
+std::string SessionRecordPrefix(SessionRecordType type) {
+  std::string out;
+  AppendLittleEndian(kVersion, &out);
+  AppendLittleEndian(static_cast<uint16_t>(type), &out);
+  return out;
+}
+
+std::optional<SessionRecordType> SessionRecordTypeOf(absl::string_view record) {
+  ByteReader in(record);
+  const auto version = in.Take<uint16_t>();
+  const auto type = static_cast<SessionRecordType>(in.Take<uint16_t>());
+  const bool is_known = type >= SessionRecordType::kRecord && type <= SessionRecordType::kSnapshot;
+  return version == kVersion && is_known ? std::make_optional(type) : std::nullopt;
+}
+
+bool CarriesProposals(const Batch& batch) {
+  if (batch.kind() != BatchKind::kControl) return false;
+  ByteReader in(batch.bytes().view().substr(Batch::kHeaderBytes));
+  return SessionRecordTypeOf(in.TakeString<uint32_t>(limits::kBatchBytesMax)).has_value();
+}
+
 namespace {
 
 // As an operator needs it: where the record is, what is wrong with it, and what to do.
@@ -189,7 +210,7 @@ absl::Status At(Offset offset, Epoch epoch, const absl::Status& status) {
 
 absl::StatusOr<std::vector<std::pair<Offset, VoterSet>>> VoterSetsIn(const Batch& batch) {
   std::vector<std::pair<Offset, VoterSet>> sets;
-  if (batch.kind() != BatchKind::kControl) return sets;
+  if (batch.kind() != BatchKind::kControl || CarriesProposals(batch)) return sets;
   Offset offset = batch.base_offset();
   for (absl::string_view bytes : batch.Records()) {
     absl::StatusOr<ControlRecord> record = DecodeControlRecord(bytes);

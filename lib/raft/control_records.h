@@ -17,6 +17,7 @@
 #ifndef QUORATE_RAFT_CONTROL_RECORDS_H_
 #define QUORATE_RAFT_CONTROL_RECORDS_H_
 
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -53,6 +54,13 @@ using ControlRecord = std::variant<LeaderChange, KRaftVersion, VotersRecord>;
 std::string EncodeControlRecord(const ControlRecord& record);
 // kCorruption says what is wrong; kUnsupportedVersion, which version or type isn't known.
 absl::StatusOr<ControlRecord> DecodeControlRecord(absl::string_view bytes);
+
+// The types that belong to client sessions (quorum/session_records.h). The core passes them through unread.
+enum class SessionRecordType : uint16_t { kRecord = 100, kFirstRecord = 101, kOpenSession = 102, kSnapshot = 103 };
+std::string SessionRecordPrefix(SessionRecordType type);
+std::optional<SessionRecordType> SessionRecordTypeOf(absl::string_view record);
+// Whether this is a control batch of such records.
+bool CarriesProposals(const Batch& batch);
 
 // Checks every record of a control batch and returns the voter sets in it, each with its record's offset. A data
 // batch has none. Errors as above, with offset and remedy; also for a kraft.version that this build doesn't support.

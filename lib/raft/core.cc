@@ -19,17 +19,12 @@
 #include "base/simulation.h"
 #include "quorate/status.h"
 #include "raft/core_impl.h"
+#include "raft/epoch_gaps.h"
 
 namespace quorate::raft {
-namespace {
-
-// Epochs move one by one, with an election each. A message that speaks of one that is further away than sixteen million
-// elections has lost a bit, and to follow it would be to use up the epochs there are (F-N17).
-constexpr int64_t kEpochJumpMax = 1 << 24;
-
-}  // namespace
 
 std::unique_ptr<Core> Core::Make(CoreConfig config, RecoveredState recovered, Random* random) {
+  if (random == nullptr) return nullptr;
   return std::make_unique<CoreImpl>(std::move(config), std::move(recovered), random);
 }
 
@@ -123,12 +118,25 @@ bool CoreImpl::IsForUs(const Message& message) const {
 
 void CoreImpl::Receive(Instant now, const Message& message) {
   if (!Begin(now) || !IsForUs(message)) return;
+  if (HaltIfLeftBehind(message)) return;
   state_.leader.Spoke(state_.now, message.from.id, message.from_incarnation);
   if (message.IsResponse()) {
     // F-N08: an answer to a previous life of ours, or to somebody else.
     if (message.request_incarnation != state_.config.incarnation || !message.to.Matches(state_.config.self)) return;
   }
   protocol_.Deliver(message);
+}
+
+bool CoreImpl::HaltIfLeftBehind(const Message& message) {
+  const int64_t epoch = std::visit([](const auto& body) { return int64_t{body.epoch.value()}; }, message.body);
+  if (epoch - state_.epoch.value() < kLeftBehindEpochGap || state_.log.end_offset() == Offset(0)) return false;
+  roles_.HaltWith(
+      Reason::kWrongCluster,
+      absl::StrCat("this node was left behind: it is in epoch ", state_.epoch.value(), ", and node ",
+                   message.from.id.value(), " is in epoch ", epoch,
+                   " of a quorum that was formed anew after a lost majority. This log is unchanged. To discard it and "
+                   "join, run quorate storage recover-quorum --rejoin, or call RejoinQuorum"));
+  return true;
 }
 
 void CoreImpl::PeerConnected(Instant now, NodeId peer) {
@@ -252,7 +260,13 @@ void CoreImpl::Resign(Instant now, bool shutting_down) {
 
 absl::StatusOr<Offset> CoreImpl::Propose(Instant now, absl::Span<const absl::string_view> records, int64_t wall_ms) {
   Begin(now);
-  return protocol_.leading.Propose(records, wall_ms);
+  return protocol_.leading.Propose(BatchKind::kData, records, wall_ms);
+}
+
+absl::StatusOr<Offset> CoreImpl::ProposeInSessions(Instant now, absl::Span<const absl::string_view> records,
+                                                   int64_t wall_ms) {
+  Begin(now);
+  return protocol_.leading.Propose(BatchKind::kControl, records, wall_ms);
 }
 
 void CoreImpl::RequestRead(Instant now, uint64_t id) {

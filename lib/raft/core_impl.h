@@ -35,6 +35,8 @@ class CoreImpl final : public Core {
   void LogDurable(Instant now, Offset durable_end, uint64_t generation) override;
   void LogRead(Instant now, uint64_t id, absl::StatusOr<std::vector<Batch>> batches) override;
   absl::StatusOr<Offset> Propose(Instant now, absl::Span<const absl::string_view> records, int64_t wall_ms) override;
+  absl::StatusOr<Offset> ProposeInSessions(Instant now, absl::Span<const absl::string_view> records,
+                                           int64_t wall_ms) override;
   void RequestRead(Instant now, uint64_t id) override;
   void CancelRead(uint64_t id) override { protocol_.reads.CancelRead(id); }
   void RequestVoterChange(Instant now, uint64_t id, const VoterChange& change, Instant deadline, bool dry_run) override;
@@ -86,6 +88,7 @@ class CoreImpl final : public Core {
   bool Begin(Instant now);
   void RunTimers();
   bool IsForUs(const Message& message) const;
+  bool HaltIfLeftBehind(const Message& message);
   void UpdatePeers();
   Peers::Addresses WantedPeers() const;
 

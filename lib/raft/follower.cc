@@ -14,7 +14,7 @@ namespace {
 
 // The voter that begins its epoch with this batch.
 std::optional<ReplicaKey> NewLeaderIn(const Batch& batch) {
-  if (batch.kind() != BatchKind::kControl) return std::nullopt;
+  if (batch.kind() != BatchKind::kControl || CarriesProposals(batch)) return std::nullopt;
   for (absl::string_view bytes : batch.Records()) {
     const absl::StatusOr<ControlRecord> record = DecodeControlRecord(bytes);
     const auto* change = record.ok() ? std::get_if<LeaderChange>(&*record) : nullptr;
@@ -150,7 +150,7 @@ bool Following::AppendFetched(Follower& role, const FetchResponse& response) {
     if (const auto leader = NewLeaderIn(batch); leader.has_value() && roles_.HaltIfFormattedAgain(*leader))
       return false;
     const size_t bytes = batch.size();
-    if (batch.kind() == BatchKind::kControl) state_.peers.Recheck();
+    if (batch.kind() == BatchKind::kControl && !CarriesProposals(batch)) state_.peers.Recheck();
     // Contiguous, epochs don't fall, control records can be read.
     if (const absl::Status appended = state_.log.Append(batch); !appended.ok()) {
       RefuseFetched(appended);

@@ -1,8 +1,23 @@
 #include "raft/joining.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace quorate::raft {
+
+// The configuration names this node by its id alone, and the log shows that an earlier disk of it has voted. A node
+// that merely lists itself has no seat.
+const Voter* Joining::StaticSeat() const {
+  const ReplicaKey& self = state_.config.self;
+  const VoterSet& voters = state_.voters_in_force();
+  const bool has_voted =
+      voters.FindById(self.id) != nullptr || std::any_of(voters.removed().begin(), voters.removed().end(),
+                                                         [&](const ReplicaKey& key) { return key.id == self.id; });
+  for (const Voter& voter : state_.config.initial_voters) {
+    if (has_voted && voter.key.id == self.id && voter.key.directory.is_zero()) return &voter;
+  }
+  return nullptr;
+}
 
 std::optional<VoterChange> Joining::WishedChange() const {
   const VoterSet& voters = state_.voters_in_force();
@@ -16,7 +31,13 @@ std::optional<VoterChange> Joining::WishedChange() const {
     if (wish.voter.endpoints.empty()) wish.voter.endpoints = own->endpoints;
     return wish.voter == *own ? std::nullopt : std::make_optional(std::move(wish));
   }
-  if (!state_.config.auto_join || state_.config.advertised_endpoints.empty()) return std::nullopt;
+  const Voter* const seat = StaticSeat();
+  // The configured address is the one that the others are known to reach. Without a listener name it isn't accepted.
+  if (seat != nullptr && !seat->endpoints.empty() &&
+      (wish.voter.endpoints.empty() || !seat->endpoints.front().listener.empty())) {
+    wish.voter.endpoints = seat->endpoints;
+  }
+  if ((!state_.config.auto_join && seat == nullptr) || wish.voter.endpoints.empty()) return std::nullopt;
   if (voters.WasRemoved(state_.config.self)) return std::nullopt;
   if (const Voter* other = voters.FindById(state_.config.self.id)) {
     // M-37: our id votes from another directory, which is gone, or we would not be here.

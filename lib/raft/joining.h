@@ -3,6 +3,8 @@
 // The changes that a replica requests for itself: to update its address (KIP-853, UpdateRaftVoter), to become a voter
 // (KIP-1186), or to replace the disk that it lost. The leader decides; see membership.cc.
 //
+// A voter of a static quorum (controller.quorum.voters) replaces its lost disk in the same way, without being told to.
+//
 // A removed replica requests nothing (M-36), or it would rejoin at once (KAFKA-19850). It learns of its removal from
 // the voters record, and the leader knows of it, too.
 #ifndef QUORATE_RAFT_JOINING_H_
@@ -32,6 +34,7 @@ class Joining {
   const Wish& wish() const { return wish_; }
 
  private:
+  const Voter* StaticSeat() const;
   std::optional<VoterChange> WishedChange() const;
 
   CoreState& state_;

@@ -21,7 +21,7 @@ constexpr size_t kPushBytesMax = 1u << 20;
 
 // ---- Appending --------------------------------------------------------------------------------------
 
-absl::StatusOr<Offset> Leading::Propose(absl::Span<const absl::string_view> records, int64_t wall_ms) {
+absl::StatusOr<Offset> Leading::Propose(BatchKind kind, absl::Span<const absl::string_view> records, int64_t wall_ms) {
   Leader* const role = state_.As<Leader>();
   if (role == nullptr) return state_.NotLeaderError();
   if (transfers_.transferring()) {
@@ -31,7 +31,7 @@ absl::StatusOr<Offset> Leading::Propose(absl::Span<const absl::string_view> reco
     detail.leader = LeaderHint{transfers_.target().id, state_.epoch, Endpoint()};
     return MakeError(detail, absl::StrCat("leadership is being handed over to node ", transfers_.target().id.value()));
   }
-  return AppendAsLeader(*role, BatchKind::kData, records, wall_ms);
+  return AppendAsLeader(*role, kind, records, wall_ms);
 }
 
 absl::StatusOr<Offset> Leading::AppendAsLeader(Leader& role, BatchKind kind,

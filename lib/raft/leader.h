@@ -24,7 +24,7 @@ class Leading {
   Leading(CoreState& state, Roles& roles, Transfers& transfers, Snapshots& snapshots)
       : state_(state), roles_(roles), transfers_(transfers), snapshots_(snapshots) {}
 
-  absl::StatusOr<Offset> Propose(absl::Span<const absl::string_view> records, int64_t wall_ms);
+  absl::StatusOr<Offset> Propose(BatchKind kind, absl::Span<const absl::string_view> records, int64_t wall_ms);
   absl::StatusOr<Offset> AppendAsLeader(Leader& role, BatchKind kind, absl::Span<const absl::string_view> records,
                                         int64_t wall_ms);
   void AppendLeaderChange(Leader& role, const std::vector<ReplicaKey>& granting);

@@ -7,12 +7,16 @@
 // Deadlines are kept by the servers, which know best what became of a call. For servers that don't answer, a sweep over
 // the open calls runs every few milliseconds while there are any: cheaper than a timer for each, and late by no more
 // than its interval.
+//
+// With exactly_once, a proposal gets its id before its first attempt. While there is no session, proposals wait for a
+// call of the client's own that opens one.
 #include "quorate/proposal_client.h"
 
 #include <algorithm>
 #include <atomic>
 #include <list>
 #include <mutex>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -57,6 +61,7 @@ struct Call {
   bool under_way = false;
   bool may_have_applied = false;
   absl::Status last_error;
+  std::optional<ProposalId> id;  // changed only between attempts
   std::list<std::shared_ptr<Call>>::iterator place;
 
   // Of whoever is at it: the attempt, or what follows it.
@@ -102,6 +107,10 @@ class ProposalClientImpl final : public ProposalClient {
  private:
   void Begin(CallPtr call);
   absl::Status Admit(const CallPtr& call);
+  void Enlist(const CallPtr& call);  // with mutex_ held
+  bool GiveId(const CallPtr& call);
+  void OnSessionOpened(const absl::StatusOr<Proposed>& opened);
+  bool LeaveExpiredSession(const CallPtr& call);
   void Attempt(const CallPtr& call);
   void AttemptByStream(const CallPtr& call, absl::Duration left);
   void AttemptByUnaryCall(const CallPtr& call, absl::Duration left, uint64_t generation, const Endpoint& target);
@@ -138,6 +147,12 @@ class ProposalClientImpl final : public ProposalClient {
   bool sweeping_ = false;               // guarded by mutex_
   uint64_t stall_answered_ = 0;         // guarded by mutex_
   Instant stall_since_;                 // guarded by mutex_
+
+  std::optional<SessionId> session_;       // guarded by mutex_
+  CallPtr opening_;                        // guarded by mutex_; the call that opens a session, or null
+  std::vector<CallPtr> awaiting_session_;  // guarded by mutex_
+  uint64_t next_sequence_ = 0;             // guarded by mutex_
+  std::set<uint64_t> unsettled_;           // guarded by mutex_; sequences of open calls in session_
 };
 
 // ---- Calls -----------------------------------------------------------------------------------------
@@ -147,7 +162,7 @@ void ProposalClientImpl::ProposeAll(std::vector<std::string> records, const Prop
   auto call = std::make_shared<Call>();
   call->records = std::move(records);
   call->options = options;
-  call->proposed = std::move(done);
+  call->proposed = done ? std::move(done) : ProposedDone([](const absl::StatusOr<Proposed>&) {});
   Begin(std::move(call));
 }
 
@@ -157,7 +172,7 @@ void ProposalClientImpl::Read(std::string query, absl::Duration timeout, AnswerD
   call->records.push_back(std::move(query));
   call->options.timeout = timeout;
   call->options.idempotent = true;
-  call->answered = std::move(done);
+  call->answered = done ? std::move(done) : AnswerDone([](const absl::StatusOr<ReadAnswer>&) {});
   Begin(std::move(call));
 }
 
@@ -188,24 +203,96 @@ absl::Status ProposalClientImpl::Admit(const CallPtr& call) {
   call->deadline = options_.clock->Now() + timeout;
   const std::lock_guard<std::mutex> lock(mutex_);
   if (closed_) return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the client was closed");
-  if (open_.size() >= options_.window || open_bytes_ + call->bytes > options_.window_bytes) {
+  const size_t own = opening_ != nullptr && !opening_->done ? 1 : 0;
+  if (open_.size() - own >= options_.window || open_bytes_ + call->bytes > options_.window_bytes) {
     return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                      absl::StrCat(open_.size(), " calls with ", open_bytes_,
                                   " bytes have no answer yet (limits: window = ", options_.window,
                                   ", window_bytes = ", options_.window_bytes, ")"));
   }
+  Enlist(call);
+  return absl::OkStatus();
+}
+
+void ProposalClientImpl::Enlist(const CallPtr& call) {
   call->place = open_.insert(open_.end(), call);
   open_bytes_ += call->bytes;
   if (!std::exchange(sweeping_, true)) {
     stall_since_ = options_.clock->Now();
     executor_->PostAt(stall_since_ + kSweepInterval, [this] { Sweep(); });
   }
-  return absl::OkStatus();
 }
+
+// ---- The session -----------------------------------------------------------------------------------
+
+// False: the call has ended, or waits for a session.
+bool ProposalClientImpl::GiveId(const CallPtr& call) {
+  CallPtr open;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (call->done || closed_) return false;
+    if (!call->id.has_value() && session_.has_value()) {
+      call->id = ProposalId{*session_, next_sequence_++};
+      unsettled_.insert(call->id->sequence);
+    }
+    if (call->id.has_value()) {
+      if (call->id->session == session_) call->id->settled_below = *unsettled_.begin();
+      return true;
+    }
+    awaiting_session_.push_back(call);
+    if (opening_ != nullptr) return false;
+    open = opening_ = std::make_shared<Call>();
+    open->id = ProposalId();
+    open->options.timeout = call->options.timeout;
+    open->deadline = call->deadline;
+    open->proposed = [this](const absl::StatusOr<Proposed>& opened) { OnSessionOpened(opened); };
+    Enlist(open);
+  }
+  Attempt(open);
+  return false;
+}
+
+void ProposalClientImpl::OnSessionOpened(const absl::StatusOr<Proposed>& opened) {
+  std::vector<CallPtr> waiting;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    opening_ = nullptr;
+    waiting.swap(awaiting_session_);
+    if (opened.ok()) session_ = SessionId{opened->epoch, opened->base_offset};
+    for (const CallPtr& call : waiting) call->last_error = opened.status();
+  }
+  const Reason reason = ReasonOf(opened.status());
+  for (const CallPtr& call : waiting) {
+    if (opened.ok() || reason == Reason::kDeadlineExceeded) {
+      Attempt(call);  // one with a later deadline opens a session again
+    } else if (reason == Reason::kInvalidArgument) {
+      Fail(call, MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
+                           "the server has no client sessions: exactly_once needs quorate 0.3 or later"));
+    } else {
+      Fail(call, WithOutcome(opened.status(), Outcome::kNotApplied, "; no client session could be opened"));
+    }
+  }
+}
+
+// True: no attempt of the call can have been applied, so it may continue in a new session.
+bool ProposalClientImpl::LeaveExpiredSession(const CallPtr& call) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (!call->id.has_value()) return false;
+  if (call->id->session == session_) {
+    session_.reset();
+    unsettled_.clear();
+  }
+  if (call->may_have_applied) return false;
+  call->id.reset();
+  return true;
+}
+
+// ---- Attempts --------------------------------------------------------------------------------------
 
 void ProposalClientImpl::Attempt(const CallPtr& call) {
   const absl::Duration left = call->deadline - options_.clock->Now();
   if (left <= absl::ZeroDuration()) return Expire(call);
+  if (options_.exactly_once && !call->is_read && !GiveId(call)) return;
   if (!gate_.Enter()) return;  // Close answers
   Endpoint target;
   uint64_t generation = 0;
@@ -248,7 +335,7 @@ void ProposalClientImpl::AttemptByStream(const CallPtr& call, absl::Duration lef
     ProposedDone done = [this, call, generation](absl::StatusOr<Proposed> result) {
       result.ok() ? Finish(call, std::move(result)) : OnFailure(call, generation, result.status());
     };
-    taken = link->Propose(call->records, MillisLeft(left), call->options.expected_epoch, &done);
+    taken = link->Propose(call->records, MillisLeft(left), call->options.expected_epoch, call->id, &done);
   }
   if (!taken) {
     OnFailure(call, generation,
@@ -271,6 +358,7 @@ void ProposalClientImpl::AttemptByUnaryCall(const CallPtr& call, absl::Duration 
   service::WireProposal proposal;
   proposal.timeout_ms = MillisLeft(left);
   proposal.expected_epoch = call->options.expected_epoch;
+  proposal.proposal_id = call->id;
   const std::vector<absl::string_view> records(call->records.begin(), call->records.end());
   rpc_->Call(target, service::MethodOf(options_.group, "Propose"),
              service::EncodePropose(proposal, records, !options_.forwarding), left,
@@ -286,7 +374,7 @@ void ProposalClientImpl::AttemptByUnaryCall(const CallPtr& call, absl::Duration 
 bool ProposalClientImpl::MayRepeat(const Call& call, const absl::Status& error) const {
   // Who expected an epoch wants to hear that it is over. Else it was the leader's own, which ended before the append.
   if (ReasonOf(error) == Reason::kEpochMismatch && call.options.expected_epoch.has_value()) return false;
-  return MayTryAgain(error, call.options.idempotent,
+  return MayTryAgain(error, call.options.idempotent || options_.exactly_once,
                      {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode, RetryCondition::kQueueSpace,
                       RetryCondition::kConnection});
 }
@@ -298,6 +386,9 @@ void ProposalClientImpl::OnFailure(const CallPtr& call, uint64_t generation, con
     call->under_way = false;
     call->may_have_applied |= OutcomeOf(error) == Outcome::kUnknown && !call->is_read;
     call->last_error = error;
+  }
+  if (ReasonOf(error) == Reason::kSessionExpired && LeaveExpiredSession(call)) {
+    return executor_->Post([this, call] { Attempt(call); });
   }
   if (!MayRepeat(*call, error)) return Fail(call, error);
   const bool elsewhere = ReasonOf(error) != Reason::kOverloaded && Redirect(generation, error);
@@ -343,6 +434,7 @@ bool ProposalClientImpl::Claim(const CallPtr& call) {
   if (std::exchange(call->done, true)) return false;
   open_bytes_ -= call->bytes;
   open_.erase(call->place);
+  if (call->id.has_value() && call->id->session == session_) unsettled_.erase(call->id->sequence);
   return true;
 }
 

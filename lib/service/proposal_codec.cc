@@ -33,6 +33,39 @@ constexpr uint32_t kAbsent = UINT32_MAX;
 constexpr ProposalFields kStreamFields{V(1), B(2), V(3), V(4), kAbsent};
 constexpr ProposalFields kUnaryFields{kAbsent, B(1), V(2), V(3), V(4)};
 
+constexpr uint32_t kProposalIdField = 5;  // in both
+
+bool ParseProposalId(absl::string_view bytes, ProposalId* id) {
+  WireReader in(bytes);
+  while (const uint32_t key = in.NextKey()) {
+    if (key == V(1)) {
+      id->session.epoch = Epoch(static_cast<int32_t>(in.TakeVarint(INT32_MAX)));
+    } else if (key == V(2)) {
+      id->session.offset = Offset(static_cast<int64_t>(in.TakeVarint(INT64_MAX)));
+    } else if (key == V(3)) {
+      id->sequence = in.TakeVarint();
+    } else if (key == V(4)) {
+      id->settled_below = in.TakeVarint();
+    } else {
+      in.Fail();
+    }
+  }
+  return in.ok();
+}
+
+// The whole field, or nothing.
+std::string ProposalIdField(const std::optional<ProposalId>& id) {
+  std::string field;
+  if (!id.has_value()) return field;
+  std::string body;
+  AppendVarintField(1, static_cast<uint32_t>(id->session.epoch.value()), &body);
+  AppendVarintField(2, static_cast<uint64_t>(id->session.offset.value()), &body);
+  AppendVarintField(3, id->sequence, &body);
+  AppendVarintField(4, id->settled_below, &body);
+  AppendBytesField(kProposalIdField, body, &field);
+  return field;
+}
+
 bool ParseProposal(absl::string_view bytes, const ProposalFields& fields, StreamRequest* out) {
   WireProposal proposal;
   proposal.first_record = out->records.size();
@@ -48,6 +81,8 @@ bool ParseProposal(absl::string_view bytes, const ProposalFields& fields, Stream
       proposal.timeout_ms = static_cast<uint32_t>(in.TakeVarint(UINT32_MAX));
     } else if (key == fields.epoch) {
       proposal.expected_epoch = Epoch(static_cast<int32_t>(in.TakeVarint(INT32_MAX)));
+    } else if (key == B(kProposalIdField)) {
+      if (!ParseProposalId(in.TakeBytes(), &proposal.proposal_id.emplace())) in.Fail();
     } else if (key == fields.no_forwarding) {
       out->no_forwarding = in.TakeVarint(1) == 1;
     } else {
@@ -209,13 +244,15 @@ absl::Status DecodeRead(absl::string_view bytes, WireRead* out) {
 }
 
 void AppendStreamProposal(const WireProposal& proposal, absl::Span<const absl::string_view> records, std::string* out) {
+  const std::string proposal_id = ProposalIdField(proposal.proposal_id);
   const size_t size = VarintFieldSize(proposal.id) + RepeatedSize(records) + VarintFieldSize(proposal.timeout_ms) +
-                      EpochFieldSize(proposal.expected_epoch);
+                      EpochFieldSize(proposal.expected_epoch) + proposal_id.size();
   AppendBytesPrefix(1, size, out);
   AppendVarintField(1, proposal.id, out);
   for (const absl::string_view record : records) AppendBytesField(2, record, out);
   AppendVarintField(3, proposal.timeout_ms, out);
   AppendEpochField(4, proposal.expected_epoch, out);
+  out->append(proposal_id);
 }
 
 void AppendStreamRead(const WireRead& read, std::string* out) {
@@ -237,6 +274,7 @@ std::string EncodePropose(const WireProposal& proposal, absl::Span<const absl::s
   AppendVarintField(2, proposal.timeout_ms, &out);
   AppendEpochField(3, proposal.expected_epoch, &out);
   AppendVarintField(4, no_forwarding ? 1 : 0, &out);
+  out.append(ProposalIdField(proposal.proposal_id));
   return out;
 }
 

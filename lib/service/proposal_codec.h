@@ -36,6 +36,7 @@ struct WireProposal {
   size_t bytes = 0;  // of the records
   uint32_t timeout_ms = 0;
   std::optional<Epoch> expected_epoch;
+  std::optional<ProposalId> proposal_id = {};
 };
 
 struct WireRead {

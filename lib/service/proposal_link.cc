@@ -12,7 +12,7 @@
 namespace quorate::service {
 namespace {
 
-constexpr size_t kFramingBytes = 32;
+constexpr size_t kFramingBytes = 80;
 
 template <typename Text>
 size_t BytesOf(absl::Span<const Text> texts) {
@@ -51,7 +51,8 @@ std::shared_ptr<ProposalLink> ProposalLink::Open(transport::ByteStreamClient* cl
 }
 
 bool ProposalLink::Propose(absl::Span<const std::string> records, uint32_t timeout_ms,
-                           std::optional<Epoch> expected_epoch, ProposedDone* done) {
+                           std::optional<Epoch> expected_epoch, const std::optional<ProposalId>& proposal_id,
+                           ProposedDone* done) {
   const std::vector<absl::string_view> views(records.begin(), records.end());
   std::unique_lock<std::mutex> lock(mutex_);
   if (down_ || retiring_) return false;
@@ -59,6 +60,7 @@ bool ProposalLink::Propose(absl::Span<const std::string> records, uint32_t timeo
   proposal.id = ++last_id_;
   proposal.timeout_ms = timeout_ms;
   proposal.expected_epoch = expected_epoch;
+  proposal.proposal_id = proposal_id;
   std::string* const out = queue_.Open(kFramingBytes + BytesOf(records));
   if (no_forwarding_ && out->empty()) AppendNoForwarding(out);
   AppendStreamProposal(proposal, views, out);

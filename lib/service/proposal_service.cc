@@ -33,6 +33,7 @@ void HandlePropose(ServiceCore& core, const RpcRequest& request, RpcReply reply)
   submission.bytes = proposal.bytes;
   submission.timeout = Shorter(request.timeout, proposal.timeout_ms);
   submission.expected_epoch = proposal.expected_epoch;
+  submission.proposal_id = proposal.proposal_id;
   submission.may_forward = !decoded.no_forwarding;
   core.Submit(std::move(submission), [reply = std::move(reply)](absl::StatusOr<Proposed> result) mutable {
     result.ok() ? std::move(reply)(service::EncodeProposed(*result)) : std::move(reply)(result.status());

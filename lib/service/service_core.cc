@@ -142,7 +142,23 @@ void ServiceCore::Submit(Submission submission, ProposedDone done) {
     return;
   }
   tally.proposals.fetch_add(submission.proposals, std::memory_order_relaxed);
+  if (other.has_value() && submission.proposal_id.has_value() && submission.proposal_id->opens_session()) {
+    return OpenSessionAtLeader(*id, std::move(submission), *other);
+  }
   other.has_value() ? Forward(*id, std::move(submission), *other) : ProposeHere(*id, std::move(submission));
+}
+
+// A leader of an earlier release would end the stream that all forwarded proposals share. This node knows its leader's
+// release, so it gets the first say.
+void ServiceCore::OpenSessionAtLeader(uint64_t id, Submission submission, const Leadership& leadership) {
+  if (!gate_.Enter()) return Finish(id, ShuttingDown(Outcome::kNotApplied));
+  Proposal proposal{.records = submission.records, .timeout = submission.timeout, .id = submission.proposal_id};
+  options_.node->Propose(std::move(proposal), [self = shared_from_this(), id, submission = std::move(submission),
+                                               leadership](absl::StatusOr<Proposed> result) mutable {
+    if (ReasonOf(result.status()) != Reason::kNotLeader) return self->Finish(id, std::move(result));
+    self->Forward(id, std::move(submission), leadership);
+  });
+  gate_.Leave();
 }
 
 void ServiceCore::ProposeHere(uint64_t id, Submission submission) {
@@ -151,6 +167,7 @@ void ServiceCore::ProposeHere(uint64_t id, Submission submission) {
   proposal.records = std::move(submission.records);
   proposal.expected_epoch = submission.expected_epoch;
   proposal.timeout = submission.timeout;
+  proposal.id = submission.proposal_id;
   options_.node->Propose(std::move(proposal), [self = shared_from_this(), id](absl::StatusOr<Proposed> result) {
     self->Finish(id, std::move(result));
   });
@@ -166,8 +183,8 @@ void ServiceCore::Forward(uint64_t id, Submission submission, const Leadership& 
   ProposedDone done = [self = shared_from_this(), id](absl::StatusOr<Proposed> result) {
     self->Finish(id, std::move(result));
   };
-  if (link != nullptr &&
-      link->Propose(submission.records, Millis(submission.timeout), submission.expected_epoch, &done)) {
+  if (link != nullptr && link->Propose(submission.records, Millis(submission.timeout), submission.expected_epoch,
+                                       submission.proposal_id, &done)) {
     return;
   }
   StatusDetail detail;

@@ -37,6 +37,7 @@ struct Submission {
   size_t bytes = 0;
   absl::Duration timeout;
   std::optional<Epoch> expected_epoch;
+  std::optional<ProposalId> proposal_id = {};
   bool may_forward = true;
 };
 
@@ -84,6 +85,7 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   void AnswerQuery(uint64_t id, std::string query, absl::StatusOr<Offset> barrier);
 
   void ProposeHere(uint64_t id, Submission submission);
+  void OpenSessionAtLeader(uint64_t id, Submission submission, const Leadership& leadership);
   void Forward(uint64_t id, Submission submission, const Leadership& leadership);
   // Ends a call by its deadline whose end isn't the node's to keep: a leader that it was passed on to may hang, and so
   // may the host's state machine, which a query waits for.

@@ -74,10 +74,10 @@ size_t ServiceSession::SubmitFrom(size_t first) {
   size_t next = first;
   for (; next < request_.proposals.size(); ++next) {
     const WireProposal& proposal = request_.proposals[next];
-    // One without records is refused by itself.
+    // One without records is refused by itself, and one with an id has a fate of its own.
     const bool fits = proposal.timeout_ms == head.timeout_ms && proposal.expected_epoch == head.expected_epoch &&
                       group.bytes + proposal.bytes <= kGroupBytesMax && head.record_count > 0 &&
-                      proposal.record_count > 0;
+                      proposal.record_count > 0 && !head.proposal_id.has_value() && !proposal.proposal_id.has_value();
     if (next > first && !fits) break;
     const auto records = request_.RecordsOf(proposal);
     for (const absl::string_view record : records) submission.records.emplace_back(record);
@@ -88,6 +88,7 @@ size_t ServiceSession::SubmitFrom(size_t first) {
   submission.bytes = group.bytes;
   submission.timeout = TimeoutOf(head.timeout_ms);
   submission.expected_epoch = head.expected_epoch;
+  submission.proposal_id = head.proposal_id;
   submission.may_forward = !request_.no_forwarding;
   core_->Submit(std::move(submission),
                 [self = shared_from_this(), group = std::move(group)](absl::StatusOr<Proposed> result) {

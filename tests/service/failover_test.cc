@@ -126,6 +126,50 @@ TEST_CASE("M-31: a leader dies under load, and every answer is true of what its 
   CHECK(stream->counters().redirects > 0);
 }
 
+TEST_CASE("With exactly_once, proposals are repeated across a leader's death and each applies once") {
+  ProposalCluster cluster;
+  const int leader = cluster.Leader();
+  const int other = (leader + 1) % ProposalCluster::kSize;
+  std::vector<std::unique_ptr<ProposalClient>> clients;
+  std::vector<std::unique_ptr<Load>> loads;
+  for (const ProposalClientOptions& options : std::vector<ProposalClientOptions>{
+           {.servers = cluster.endpoints(), .exactly_once = true},
+           {.servers = cluster.endpoints(), .mode = ProposalMode::kUnary, .exactly_once = true},
+           {.servers = {cluster.endpoint(other)}, .forwarding = true, .exactly_once = true}}) {
+    clients.push_back(ProposalClient::Create(options).value());
+    // The first session needs a word from every voter.
+    REQUIRE(testing::WaitUntil([&] { return ProposeAndWait(*clients.back(), "first").ok(); }, absl::Seconds(60)));
+    loads.push_back(std::make_unique<Load>(clients.back().get(), absl::StrCat("once", loads.size()), 16, false));
+  }
+  for (const bool kill : {true, false}) {
+    for (const auto& load : loads) {
+      const int goal = load->acknowledged() + 100;
+      CHECK(testing::WaitUntil([&] { return load->acknowledged() >= goal; }, absl::Seconds(60)));
+    }
+    if (kill) cluster.member(leader).Kill();
+  }
+  for (const auto& load : loads) load->Stop();
+  REQUIRE(ReadAndWait(*clients.back(), "").ok());
+  for (const auto& load : loads) {
+    load->Check(&cluster.member(other).tally, /*idempotent=*/false);  // never twice
+    load->Check(&cluster.member(other).tally, /*idempotent=*/true);   // never unknown
+  }
+}
+
+TEST_CASE("A client whose session has expired opens another, unnoticed by its caller") {
+  ProposalCluster cluster;
+  const auto client = ProposalClient::Create({.servers = cluster.endpoints(), .exactly_once = true}).value();
+  REQUIRE(testing::WaitUntil([&] { return ProposeAndWait(*client, "before").ok(); }, absl::Seconds(60)));
+  Answers<SessionId> opened;
+  QuorumNode& node = *cluster.member(cluster.Leader()).node;
+  for (uint32_t i = 0; i < QuorumOptions().sessions_max; ++i) node.OpenSession(absl::Seconds(60), opened.Next());
+  REQUIRE_FALSE(opened.Wait().empty());
+  const uint64_t retries = client->counters().retries;
+  CHECK(ProposeAndWait(*client, "after").ok());
+  CHECK(client->counters().retries > retries);
+  CHECK(ReadAndWait(*client, "after").value().answer == "1");
+}
+
 TEST_CASE("Leadership is handed over under load, and no proposal is lost sight of") {
   ProposalCluster cluster;
   const auto client = cluster.Client(ProposalMode::kStream);

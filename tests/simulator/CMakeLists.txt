@@ -25,6 +25,7 @@ endif()
 set(QUORATE_SIMULATOR_SEEDS ${seeds} CACHE STRING "Fresh seeds that the test `simulator` runs")
 simulator_test(simulator TIMEOUT 900 ARGUMENTS --fresh ${QUORATE_SIMULATOR_SEEDS} --lasting --jobs 2
   PROPERTIES PROCESSORS 2)
+simulator_test(simulator_sessions TIMEOUT 900 ARGUMENTS --seeds 1..12 --sessions --static)
 if(stored)
   simulator_test(simulator_stored TIMEOUT 600 ARGUMENTS --replay ${stored})
 endif()

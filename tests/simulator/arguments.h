@@ -30,6 +30,8 @@ struct Arguments {
   bool hashes = false;
   bool canary = false;
   bool lasting = false;
+  bool sessions = false;
+  bool static_voters = false;
   uint64_t failures_max = 5;
 };
 

@@ -43,7 +43,9 @@ class Batch {
   void Work() {
     while (const std::optional<uint64_t> seed = TakeSeed()) {
       SimulationPlan plan = DrawPlan(*seed);
+      if (arguments_.static_voters) DrawStaticVoters(&plan);
       if (arguments_.lasting) DrawLasting(&plan);
+      if (arguments_.sessions) DrawSessions(&plan);
       if (arguments_.trace) std::puts(PrintPlan(plan).c_str());
       Note(plan, RunOwn(plan, OptionsOf(arguments_)));
     }

@@ -63,6 +63,9 @@ const std::vector<Mutant>& Mutants() {
       {"R-03", "the log is trimmed before the snapshot is verified", ""},
       {"R-04", "a corrupt batch is cut off like a torn one", ""},
       {"R-06", "what a start finds at the end of the log is taken for durable", ""},
+      {"S-01", "a repeated proposal is applied again", "I-21"},
+      {"S-02", "a snapshot lacks the proposals that its sessions have applied", ""},
+      {"S-03", "a proposal of an expired session is applied", ""},
       {"F-D09", "a failed sync is taken for a success", ""},
       {"F-D09b", "a failed write counts as one that is on the disk", ""},
   };
@@ -76,7 +79,8 @@ Hunt HuntFor(const Mutant& mutant, uint64_t first, uint64_t seeds_max) {
   options.mutant = mutant.id;
   for (uint64_t seed = first; hunt.seeds < seeds_max; ++seed) {
     ++hunt.seeds;
-    const SimulationPlan plan = DrawPlan(seed);
+    SimulationPlan plan = DrawPlan(seed);
+    if (absl::StartsWith(mutant.id, "S-")) DrawSessions(&plan);
     const RunResult result = RunOwn(plan, options);
     hunt.reached = hunt.reached || result.mutant_was_reached;
     if (!result.violation.has_value()) continue;

@@ -12,7 +12,8 @@ namespace quorate::testing::simulator {
 std::string ReplayCommand(const Arguments& arguments, uint64_t seed) {
   return absl::StrCat("quorate-sim --seeds ", seed, "..", seed,
                       arguments.mutant.empty() ? "" : absl::StrCat(" --mutant ", arguments.mutant),
-                      arguments.canary ? " --canary" : "", arguments.lasting ? " --lasting" : "", " --trace");
+                      arguments.canary ? " --canary" : "", arguments.lasting ? " --lasting" : "",
+                      arguments.sessions ? " --sessions" : "", arguments.static_voters ? " --static" : "", " --trace");
 }
 
 void PrintFailure(const SimulationPlan& plan, const RunResult& failed, const Arguments& arguments,

@@ -218,6 +218,7 @@ struct ReplicaProgress {
 
 class Core {
  public:
+  // Null if `random` is null.
   static std::unique_ptr<Core> Make(CoreConfig config, RecoveredState recovered, Random* random);
   virtual ~Core() = default;
 
@@ -234,6 +235,9 @@ class Core {
   // Appends one batch of records, in this node's epoch. Returns its base offset. Refuses with
   // kNotLeader (and a hint), kTooLarge. `wall_ms` is only recorded.
   virtual absl::StatusOr<Offset> Propose(Instant now, absl::Span<const absl::string_view> records, int64_t wall_ms) = 0;
+  // The same for the records of client sessions, which go into a control batch. QuorumNode's driver encodes them.
+  virtual absl::StatusOr<Offset> ProposeInSessions(Instant now, absl::Span<const absl::string_view> records,
+                                                   int64_t wall_ms) = 0;
   // A linearizable read; the answer comes as Effects::reads with this id, exactly once (also when it
   // fails). Any role. `id` is the caller's, unique.
   virtual void RequestRead(Instant now, uint64_t id) = 0;

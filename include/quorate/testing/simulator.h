@@ -144,6 +144,8 @@ struct SimulationOptions {
   std::function<void(const SimulationFailure& failure)> on_failure = {};
   // How long making it smaller may take, in real time. Then the least so far is reported.
   absl::Duration shrink_time_max = absl::Minutes(1);
+  // Clients repeat their proposals in sessions (quorate/client_session.h), and each must apply once.
+  bool exactly_once = false;
 };
 
 struct SimulationResult {

@@ -11,6 +11,7 @@ namespace {
 
 // A workload that makes both proposals and reads has made either by then, for all that matters.
 constexpr int kTriesForAKind = 1'000;
+constexpr int kAttemptsMax = 8;
 
 }  // namespace
 
@@ -20,7 +21,8 @@ Clients::Clients(Cluster* cluster, const SimulationPlan& plan, std::unique_ptr<W
       random_(plan.seed * 31 + 3),
       workload_(std::move(workload)),
       believed_leader_(static_cast<size_t>(plan.config.clients), -1),
-      waiting_(static_cast<size_t>(cluster->size())) {}
+      waiting_(static_cast<size_t>(cluster->size())),
+      sessions_(static_cast<size_t>(plan.config.clients)) {}
 
 void Clients::Begin() {
   for (int client = 0; client < static_cast<int>(config_.clients); ++client) Schedule(client);
@@ -59,8 +61,69 @@ void Clients::Next(int client) {
   }
   // A client is a thread of the process that it calls: stopped with it, and the first to call when that goes on.
   if (cluster_->At(call.node).machine.paused()) return Schedule(client);
+  if (config_.sessions > 0 && client % 4 != 3 && !call.call.read) {
+    Session& session = sessions_[static_cast<size_t>(client)];
+    if (session.id.has_value()) {
+      // It settles late, so that the quorum has several proposals to remember.
+      const uint64_t sequence = session.next_sequence++;
+      call.id = ProposalId{*session.id, sequence, sequence - sequence % 3};
+    } else {
+      OpenSession(client, call.node);
+      if (!cluster_->At(call.node).up) return Schedule(client);
+    }
+  }
+  Submit(std::move(call), DrawTimeout());
+}
+
+absl::Duration Clients::DrawTimeout() {
   const auto longest = static_cast<uint64_t>(std::max<int64_t>(1, config_.call_timeout)) * 1'000;
-  Submit(std::move(call), absl::Microseconds(1 + longest / 4 + random_.Below(longest)));
+  return absl::Microseconds(1 + longest / 4 + random_.Below(longest));
+}
+
+void Clients::OpenSession(int client, int node) {
+  Session& session = sessions_[static_cast<size_t>(client)];
+  if (std::exchange(session.is_opening, true)) return;
+  Cluster::Node& at = cluster_->At(node);
+  at.process->OpenSession(DrawTimeout(), [&session, &at, life = at.life](const absl::StatusOr<SessionId>& opened) {
+    session.is_opening = false;
+    if (opened.ok() && at.up && at.life == life) session.id = *opened;
+  });
+}
+
+bool Clients::Repeat(size_t index, const absl::Status& status) {
+  ClientCall& call = calls_[index];
+  if (!call.id.has_value()) return false;
+  call.may_have_applied = call.may_have_applied || status.ok() || OutcomeOf(status) == Outcome::kUnknown;
+  Session& session = sessions_[static_cast<size_t>(call.client)];
+  if (ReasonOf(status) == Reason::kSessionExpired) {
+    if (session.id == call.id->session) session.id.reset();
+    return false;
+  }
+  if (stopped_ || !call.may_have_applied || ++call.attempts >= kAttemptsMax) return false;
+  if (status.ok() && random_.Below(8) != 0) return false;
+  const std::optional<LeaderHint> hint = LeaderHintFrom(status);
+  if (!status.ok()) believed_leader_[static_cast<size_t>(call.client)] = hint.has_value() ? hint->id.value() : -1;
+  // Some repetitions come so late that snapshots and expiry get in between.
+  const auto backoff = static_cast<uint64_t>(config_.election_timeout) * (random_.Below(4) == 0 ? 8'000 : 1'000);
+  cluster_->scheduler().After(absl::Microseconds(1 + random_.Below(backoff)), EventKind::kClient, Scheduler::kNobody,
+                              [this, index] { Resend(index); });
+  return true;
+}
+
+void Clients::Resend(size_t index) {
+  ClientCall& call = calls_[index];
+  const int node = ChooseNode(call.client);
+  Cluster::Node& target = cluster_->At(node);
+  if (stopped_ || !target.up || target.process == nullptr || target.machine.paused()) {
+    const absl::Status down = MakeError(Reason::kUnreachable, Outcome::kUnknown, "the node is down");
+    if (!Repeat(index, down)) FinishWithStatus(&call, down);
+    return;
+  }
+  call.node = node;
+  call.life = target.life;
+  call.completed = false;
+  waiting_[static_cast<size_t>(node)].push_back(index);
+  Send(index, DrawTimeout());
 }
 
 size_t Clients::Call(int node, ClientCall::Kind kind, absl::Duration timeout) {
@@ -102,6 +165,7 @@ void Clients::Send(size_t index, absl::Duration timeout) {
       Proposal proposal;
       proposal.records = {call.call.record};
       proposal.timeout = timeout;
+      proposal.id = call.id;
       process->Propose(std::move(proposal), [this, index](absl::StatusOr<Proposed> result) {
         if (result.ok()) {
           calls_[index].offset = result->base_offset;
@@ -146,7 +210,7 @@ void Clients::Complete(size_t index, const absl::Status& status) {
   }
   call.completed = true;
   std::erase(waiting_[static_cast<size_t>(call.node)], index);
-  if (!Arrives(index)) return;
+  if (!Arrives(index) || Repeat(index, status)) return;
   FinishWithStatus(&call, status);
 }
 
@@ -158,7 +222,8 @@ void Clients::FinishWithStatus(ClientCall* call, const absl::Status& status) {
     call->end = ClientCall::End::kOk;
     ++succeeded_;
   } else {
-    call->end = OutcomeOf(status) == Outcome::kNotApplied ? ClientCall::End::kNotApplied : ClientCall::End::kUnknown;
+    const bool is_refused = OutcomeOf(status) == Outcome::kNotApplied && !call->may_have_applied;
+    call->end = is_refused ? ClientCall::End::kNotApplied : ClientCall::End::kUnknown;
   }
   if (call->client < 0) return;
   int& believed = believed_leader_[static_cast<size_t>(call->client)];
@@ -175,6 +240,8 @@ void Clients::NodeDied(int node) {
   for (const size_t index : waiting_[static_cast<size_t>(node)]) {
     ClientCall& call = calls_[index];
     if (call.end != ClientCall::End::kOpen) continue;
+    // The node is buried at this instant, so this attempt's callback runs before the next attempt.
+    if (Repeat(index, absl::UnavailableError("the node died"))) continue;
     call.end = ClientCall::End::kUnknown;
     --open_;
     if (call.client < 0) continue;

@@ -4,12 +4,17 @@
 // remembers when it called, when it was answered and what. A call to a node that dies is answered by nobody: its
 // outcome is unknown. In the end the judge (judge.h) holds all of it against the history that was committed.
 //
+// With sessions, a client repeats a proposal whose outcome is unknown, and sometimes one whose response it pretends to
+// have lost. All attempts are one call to the judge, so it finds a proposal that applies twice. Every fourth client has
+// no session, so that both kinds of proposals share batches.
+//
 // One thread.
 #ifndef QUORATE_TESTING_SIMULATOR_CLIENTS_H_
 #define QUORATE_TESTING_SIMULATOR_CLIENTS_H_
 
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -38,7 +43,10 @@ struct ClientCall {
   std::string answer;
   Offset offset;           // of a proposal: where it went; of a read: what it reflects, exclusive
   Epoch epoch;             // of a stale read: as it was told
-  bool completed = false;  // its callback ran
+  bool completed = false;  // the callback of its last attempt ran
+  std::optional<ProposalId> id;
+  int attempts = 0;
+  bool may_have_applied = false;  // by an earlier attempt
 };
 
 class Clients {
@@ -67,6 +75,11 @@ class Clients {
   void Next(int client);
   void Schedule(int client);
   int ChooseNode(int client);
+  absl::Duration DrawTimeout();
+  void OpenSession(int client, int node);
+  // True if the call continues with another attempt.
+  bool Repeat(size_t index, const absl::Status& status);
+  void Resend(size_t index);
   size_t Submit(ClientCall call, absl::Duration timeout);
   void Send(size_t index, absl::Duration timeout);
   void Complete(size_t index, const absl::Status& status);
@@ -81,6 +94,12 @@ class Clients {
   std::deque<ClientCall> calls_;              // addresses stay
   std::vector<int> believed_leader_;          // by client
   std::vector<std::vector<size_t>> waiting_;  // by node: calls whose callbacks have not run
+  struct Session {
+    std::optional<SessionId> id;
+    bool is_opening = false;
+    uint64_t next_sequence = 0;
+  };
+  std::vector<Session> sessions_;  // by client
   uint64_t serial_ = 0;
   size_t open_ = 0;
   uint64_t succeeded_ = 0;

@@ -67,7 +67,8 @@ Cluster::Cluster(Scheduler* scheduler, const SimulationPlan& plan, Subject subje
     node->files.SetCrashListener([this, i] { DieNow(i, /*announced=*/true); });
     Endpoint known = node->endpoint;
     if (config_.unnamed_voters != 0) known.listener.clear();
-    if (i < config_.voters) voters_.push_back({node->key, {known}, 0, 1});
+    const ReplicaKey listed = config_.static_voters != 0 ? ReplicaKey{node->key.id} : node->key;
+    if (i < config_.voters) voters_.push_back({listed, {known}, 0, 1});
     nodes_.push_back(std::move(node));
   }
 }
@@ -93,7 +94,7 @@ SimulatedStorage Cluster::StorageOf(int index) const {
   storage.identity.cluster_id = cluster_id_;
   storage.identity.node_id = node->key.id;
   storage.identity.directory_id = node->key.directory;
-  if (IsFounder(*node)) storage.identity.initial_voters = voters_;
+  if (IsFounder(*node) && config_.static_voters == 0) storage.identity.initial_voters = voters_;
   storage.segment_bytes = static_cast<uint64_t>(config_.segment_bytes);
   storage.executors = node->machine.executors();
   storage.clock = node->machine.clock();
@@ -101,8 +102,9 @@ SimulatedStorage Cluster::StorageOf(int index) const {
 }
 
 // Whether the node's configuration names the voters. With voters in the log only the founders' does; a later node
-// finds it through the bootstrap servers, and so does a machine with a new disk.
+// finds it through the bootstrap servers, and so does a machine with a new disk, unless the quorum is static.
 bool Cluster::IsFounder(const Node& node) const {
+  if (config_.static_voters != 0) return true;
   return node.disks == 0 && (config_.dynamic_voters == 0 || node.index < config_.voters);
 }
 

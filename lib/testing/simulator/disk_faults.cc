@@ -69,7 +69,20 @@ bool DiskFaults::DoToDisk(const FaultAction& fault, int index) {
 // Whether the cluster can permanently lose this disk's contents.
 bool DiskFaults::MayLose(int index) {
   Referee& referee = target_.cluster->referee();
-  if (!referee.Has(index) || lost_ >= (target_.plan.config.voters - 1) / 2) return false;
+  int lost = lost_;
+  if (target_.plan.config.static_voters != 0) {
+    // Until the log names a voter's directory, an empty disk with its id passes for it.
+    const auto* voters = referee.history().VotersAsOf(referee.history().committed_end());
+    if (voters == nullptr) return false;
+    lost = 0;  // a static voter that has its seat back counts again
+    for (int i = 0; i < target_.plan.config.voters; ++i) {
+      const Cluster::Node& node = target_.cluster->At(i);
+      const Voter* seat = voters->second.FindById(node.key.id);
+      if (seat != nullptr && seat->key.directory.is_zero()) return false;
+      lost += seat == nullptr || seat->key != node.key || node.lost ? 1 : 0;
+    }
+  }
+  if (!referee.Has(index) || lost >= (target_.plan.config.voters - 1) / 2) return false;
   const int leader = target_.cluster->ActingLeader();
   if (leader >= 0 && target_.cluster->At(leader).process != nullptr &&
       target_.cluster->At(leader).process->Describe().voter_change.has_value()) {

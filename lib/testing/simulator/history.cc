@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "quorum/session_records.h"
 #include "raft/control_records.h"
 #include "testing/simulator/scheduler.h"
 
@@ -96,8 +97,19 @@ std::optional<std::string> History::Commit(const LogEntry& entry, Epoch by) {
                         committed_end().value());
   }
   const Batch& batch = known_.at(std::make_pair(entry.base.value(), entry.epoch.value())).batch;
-  committed_.push_back({entry, batch, batch.Records(), by});
-  if (batch.kind() == BatchKind::kControl) {
+  const Fate usual = batch.kind() == BatchKind::kData ? Fate::kApplied : Fate::kSkipped;
+  committed_.push_back({entry, batch, batch.Records(), by, std::vector<Fate>(batch.record_count(), usual)});
+  if (raft::CarriesProposals(batch)) {
+    const absl::StatusOr<std::vector<quorum::LoggedProposal>> proposals = quorum::DecodeSessionBatch(batch);
+    if (!proposals.ok()) return std::string(proposals.status().message());
+    for (const quorum::LoggedProposal& proposal : *proposals) {
+      auto index = static_cast<size_t>(proposal.offset - entry.base);
+      for (const absl::string_view record : proposal.records) {
+        committed_.back().records[index] = record;
+        committed_.back().fates[index++] = proposal.id.has_value() ? Fate::kOpen : Fate::kApplied;
+      }
+    }
+  } else if (batch.kind() == BatchKind::kControl) {
     auto sets = raft::VoterSetsIn(batch);
     if (!sets.ok()) return absl::StrCat("control batch ", Name(entry), " can't be read: ", sets.status().message());
     for (const auto& record : *sets) {
@@ -108,6 +120,18 @@ std::optional<std::string> History::Commit(const LogEntry& entry, Epoch by) {
     }
   }
   return std::nullopt;
+}
+
+bool History::Decide(Offset offset, Fate fate) {
+  Committed& batch = committed_[IndexOf(offset)];
+  Fate& known = batch.fates[static_cast<size_t>(offset - batch.entry.base)];
+  if (known == Fate::kOpen) known = fate;
+  return known == fate;
+}
+
+History::Fate History::FateOf(Offset offset) const {
+  const Committed& batch = committed_[IndexOf(offset)];
+  return batch.fates[static_cast<size_t>(offset - batch.entry.base)];
 }
 
 size_t History::IndexOf(Offset offset) const {

@@ -58,11 +58,14 @@ class ShadowLog {
 
 class History {
  public:
+  // Whether state machines see a record. For a proposal with an id, the first node that reaches it decides.
+  enum class Fate : uint8_t { kApplied, kSkipped, kOpen };
   struct Committed {
     LogEntry entry;
     Batch batch;
-    std::vector<absl::string_view> records;
-    Epoch by;  // of the leader that committed it
+    std::vector<absl::string_view> records;  // without the prefixes of sessions
+    Epoch by;                                // of the leader that committed it
+    std::vector<Fate> fates;                 // of each record
   };
 
   // Somebody's log got this batch. What is wrong with it, or nullopt: I-05.
@@ -71,6 +74,10 @@ class History {
   [[nodiscard]] bool IsGenuine(const Batch& batch) const;
   // A node of epoch `by` believes this entry to be committed: I-07.
   std::optional<std::string> Commit(const LogEntry& entry, Epoch by);
+
+  // A node applied or skipped this committed record. False: another node, or the kind of record, says otherwise.
+  bool Decide(Offset offset, Fate fate);
+  [[nodiscard]] Fate FateOf(Offset offset) const;
 
   [[nodiscard]] const std::vector<Committed>& committed() const { return committed_; }
   [[nodiscard]] Offset committed_end() const { return committed_.empty() ? Offset(0) : committed_.back().entry.end; }

@@ -39,7 +39,7 @@ class Replay {
     }
     AnswerReadsUpTo(Offset(0));
     for (const History::Committed& batch : history_.committed()) {
-      if (batch.batch.kind() == BatchKind::kData) Feed(batch);
+      Feed(batch);
       AnswerReadsUpTo(batch.entry.end);
     }
     if (!reads_.empty()) {
@@ -51,7 +51,9 @@ class Replay {
  private:
   void Feed(const History::Committed& batch) {
     for (size_t i = 0; i < batch.records.size(); ++i) {
+      if (batch.fates[i] != History::Fate::kApplied) continue;
       const Offset offset = batch.entry.base + static_cast<int64_t>(i);
+      AnswerReadsUpTo(offset);
       std::string result;
       const CommittedRecord record{offset, batch.entry.epoch, batch.records[i], &result};
       if (absl::Status applied = fresh_->Apply(absl::MakeConstSpan(&record, 1)); !applied.ok()) {
@@ -158,8 +160,8 @@ void CheckCounts(const History& history, const Clients& clients, Referee* refere
     }
   }
   for (const History::Committed& batch : history.committed()) {
-    if (batch.batch.kind() != BatchKind::kData) continue;
     for (size_t i = 0; i < batch.records.size(); ++i) {
+      if (batch.fates[i] != History::Fate::kApplied) continue;
       const auto count = counts.find(std::string(batch.records[i]));
       if (count == counts.end()) {
         return referee->Fail("I-21", absl::StrCat("nobody proposed what is committed at offset ",
@@ -216,7 +218,7 @@ void CheckWithModel(const History& history, const Clients& clients, const Sequen
   for (const History::Committed& batch : history.committed()) {
     Offset offset = batch.entry.base;
     for (absl::string_view record : batch.records) {
-      committed.emplace(record, offset);
+      if (history.FateOf(offset) == History::Fate::kApplied) committed.emplace(record, offset);
       ++offset;
     }
   }

@@ -89,19 +89,17 @@ absl::Status MachineWatch::Apply(absl::Span<const CommittedRecord> records) {
 
 // I-23: what is committed, in order, without a gap.
 void MachineWatch::CheckRecords(absl::Span<const CommittedRecord> records) {
-  const std::vector<History::Committed>& committed = referee_->history().committed();
+  const History& history = referee_->history();
   for (const CommittedRecord& record : records) {
-    while (next_ < committed.size() &&
-           (committed[next_].entry.end <= end_ || committed[next_].batch.kind() == BatchKind::kControl)) {
-      ++next_;
+    const bool is_ahead = record.offset >= end_ && record.offset < history.committed_end();
+    Offset expected = end_;
+    while (is_ahead && expected < record.offset && referee_->Decide(expected, History::Fate::kSkipped)) ++expected;
+    if (!is_ahead || expected != record.offset || !referee_->Decide(expected, History::Fate::kApplied)) {
+      return referee_->Fail(
+          "I-23", absl::StrCat("node ", node_, " applies the record at offset ", record.offset.value(),
+                               ", which isn't the next one for state machines from offset ", end_.value(), " on"));
     }
-    const Offset expected = next_ == committed.size() ? kNoOffset : std::max(end_, committed[next_].entry.base);
-    if (record.offset != expected) {
-      return referee_->Fail("I-23",
-                            absl::StrCat("node ", node_, " applies the record at offset ", record.offset.value(),
-                                         ", the next committed one is at ", expected.value()));
-    }
-    const History::Committed& batch = committed[next_];
+    const History::Committed& batch = history.committed()[history.IndexOf(record.offset)];
     const auto index = static_cast<size_t>(record.offset - batch.entry.base);
     if (batch.records[index] != record.data || batch.entry.epoch != record.epoch) {
       return referee_->Fail("I-23", absl::StrCat("node ", node_, " applies other bytes at offset ",
@@ -185,10 +183,9 @@ absl::Status MachineWatch::LoadSnapshot(SnapshotRecords& records, LogPosition po
   if (!loaded.ok() || detached_) return loaded;
   loaded_ = true;
   // Counted in records that state machines see: what the quorum wrote for itself after the last of them is no news.
-  const std::vector<History::Committed>& committed = referee_->history().committed();
-  next_ = referee_->history().IndexOf(position.end);
-  while (next_ > 0 && committed[next_ - 1].batch.kind() == BatchKind::kControl) --next_;
-  end_ = next_ == 0 ? Offset(0) : committed[next_ - 1].entry.end;
+  const History& history = referee_->history();
+  end_ = std::min(position.end, history.committed_end());
+  while (end_ > Offset(0) && history.FateOf(end_ - 1) != History::Fate::kApplied) end_ = end_ - 1;
   twin_.reset();
   NoteState(nullptr);
   if (IsSampled(end_)) CheckState();
@@ -197,12 +194,13 @@ absl::Status MachineWatch::LoadSnapshot(SnapshotRecords& records, LogPosition po
 
 // I-23: whoever is told that it leads has applied all that was committed in earlier epochs.
 void MachineWatch::CheckCaughtUp() {
-  const std::vector<History::Committed>& committed = referee_->history().committed();
-  for (size_t i = next_; i < committed.size() && committed[i].entry.epoch < leadership_.epoch; ++i) {
-    if (committed[i].entry.end <= end_ || committed[i].batch.kind() == BatchKind::kControl) continue;
+  const History& history = referee_->history();
+  for (Offset offset = end_; offset < history.committed_end(); ++offset) {
+    if (history.committed()[history.IndexOf(offset)].entry.epoch >= leadership_.epoch) return;
+    if (referee_->Decide(offset, History::Fate::kSkipped)) continue;
     return referee_->Fail("I-23",
                           absl::StrCat("node ", node_, " is told that it leads epoch ", leadership_.epoch.value(),
-                                       " before it has applied offset ", committed[i].entry.base.value()));
+                                       " before it has applied offset ", offset.value()));
   }
 }
 

@@ -84,7 +84,6 @@ class MachineWatch final : public StateMachine {
   bool loaded_ = false;  // the state came from a snapshot, in this life
   bool takes_snapshots_ = true;
   Offset end_;
-  size_t next_ = 0;  // index of the committed batch in which the next record is looked for
   Leadership leadership_;
   std::unique_ptr<StateMachine> twin_;
 };

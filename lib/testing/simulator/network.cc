@@ -292,12 +292,21 @@ bool SimNetwork::CanConnect(const Port& port, NodeId id, const Peer& peer) const
   return target != nullptr && transport::CheckIntroduction(target->identity, port.identity, id).ok();
 }
 
+// All simulated nodes run one release, so none is refused.
+static void Introduce(const TransportIdentity& who, PeerHandler* to) {
+  if (to == nullptr) return;
+  to->OnIntroduction({who.self, who.incarnation, who.quorate_version, who.host_version}).IgnoreError();
+}
+
 void SimNetwork::Attempt(const std::shared_ptr<Port>& port, NodeId id) {
   Peer& peer = port->peers.at(id);
   if (peer.connected) return;
   if (CanConnect(*port, id, peer)) {
     peer.connected = true;
     peer.loss_reported = false;
+    const Port& target = *ports_[static_cast<size_t>(NodeAt(peer.address))];
+    Introduce(port->identity, target.handler);
+    Introduce(target.identity, port->handler);
     port->handler->OnPeerConnected(id);
     return;
   }

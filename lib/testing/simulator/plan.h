@@ -42,6 +42,7 @@ struct SimulationConfig {
   int64_t snapshot_interval = 0;
   int64_t dynamic_voters = 0;  // 1: the voter set is in the log from the start
   int64_t auto_join = 0;
+  int64_t static_voters = 0;   // 1: every disk is configured with the voters' ids, as by controller.quorum.voters
   int64_t priorities = 0;      // 1: node 0 is a last resort, the others like to lead more or less
   int64_t unnamed_voters = 0;  // 1: the first voter set has endpoints without the listener's name
   // What stays while the quorum is asked whether it lives (lasting_trouble.h).
@@ -69,6 +70,7 @@ struct SimulationConfig {
   int64_t read_permille = 300;
   int64_t stale_permille = 50;
   int64_t call_timeout = 2'000;
+  int64_t sessions = 0;  // above 0: clients repeat their proposals in sessions, of which the quorum keeps this many
   // Choices in the library that are unusual and legal (QUORATE_BUGGIFY).
   int64_t buggify = 0;
 
@@ -168,6 +170,10 @@ struct SimulationPlan {
 SimulationPlan DrawPlan(uint64_t seed);
 // Adds trouble that stays while the quorum is asked whether it lives, to about half of the plans.
 void DrawLasting(SimulationPlan* plan);
+// Gives the clients sessions; in half of the plans so few that they expire.
+void DrawSessions(SimulationPlan* plan);
+// Makes the quorum static, and replaces many of its disks.
+void DrawStaticVoters(SimulationPlan* plan);
 
 // Text, one thing a line, that ParsePlan understands: fields that have their calm value are left out.
 std::string PrintPlan(const SimulationPlan& plan);

@@ -214,6 +214,25 @@ void DrawLasting(SimulationPlan* plan) {
   config.event_us = lots.Between(1, std::clamp<int64_t>(beat_us / others / 12, 1, 2'000));
 }
 
+void DrawSessions(SimulationPlan* plan) {
+  Lots lots(plan->seed * 0x9e3779b97f4a7c15 + 0x5e55);
+  plan->config.sessions = lots.Half() ? lots.Between(1, plan->config.clients) : 64;
+}
+
+void DrawStaticVoters(SimulationPlan* plan) {
+  Lots lots(plan->seed * 0x9e3779b97f4a7c15 + 0x57a7);
+  SimulationConfig& config = plan->config;
+  config.static_voters = 1;
+  config.voters = std::max<int64_t>(config.voters, 3);
+  config.dynamic_voters = config.auto_join = config.minority_dead = 0;
+  for (int64_t at = 0; (at += lots.Between(1, config.duration / 4)) < config.duration;) {
+    const auto node = static_cast<int>(lots.Between(0, config.voters - 1));
+    plan->faults.push_back({at, FaultKind::kReplaceDisk, node, Length(&lots, config), 0});
+  }
+  std::stable_sort(plan->faults.begin(), plan->faults.end(),
+                   [](const FaultAction& x, const FaultAction& y) { return x.at < y.at; });
+}
+
 SimulationPlan DrawPlan(uint64_t seed) {
   Lots lots(seed * 0x9e3779b97f4a7c15 + 0x5eed);
   SimulationPlan plan;

@@ -40,6 +40,7 @@ QuorumTimeouts TimeoutsOf(const SimulationConfig& config, int64_t factor) {
 QuorumOptions CommonOptionsOf(const SimulationConfig& config) {
   QuorumOptions options;
   options.auto_join = config.auto_join != 0;
+  if (config.sessions > 0) options.sessions_max = static_cast<uint32_t>(config.sessions);
   options.snapshots.log_bytes = static_cast<uint64_t>(config.snapshot_log_bytes);
   options.snapshots.interval = absl::Milliseconds(config.snapshot_interval);
   options.batch_bytes_max = static_cast<size_t>(config.batch_bytes);

@@ -32,6 +32,7 @@ constexpr ConfigField kFields[] = {
     {"snapshot_interval", &C::snapshot_interval, 0},
     {"dynamic_voters", &C::dynamic_voters, 0},
     {"auto_join", &C::auto_join, 0},
+    {"static_voters", &C::static_voters, 0},
     {"priorities", &C::priorities, 0},
     {"unnamed_voters", &C::unnamed_voters, 0},
     {"minority_dead", &C::minority_dead, 0},
@@ -55,6 +56,7 @@ constexpr ConfigField kFields[] = {
     {"read_permille", &C::read_permille, 0},
     {"stale_permille", &C::stale_permille, 0},
     {"call_timeout", &C::call_timeout, 2'000},
+    {"sessions", &C::sessions, 0},
     {"buggify", &C::buggify, 0},
 };
 

@@ -93,6 +93,8 @@ class Referee {
   // The state machine of `node` has this state at `end`: I-17, I-18.
   void StateDigest(int node, Offset end, uint64_t digest, absl::string_view how);
 
+  bool Decide(Offset offset, History::Fate fate) { return evidence_.history.Decide(offset, fate); }
+
   // Anything that others found.
   void Fail(absl::string_view invariant, std::string what) { evidence_.Fail(invariant, std::move(what)); }
 

@@ -125,10 +125,20 @@ class OneRun {
     }
     return false;
   }
+  // A static voter on a new disk takes its seat back.
+  bool LacksAStaticVoter(int leader) {
+    const SimulationConfig& config = plan_.config;
+    if (config.static_voters == 0 || config.lasting_disk_ms != 0) return false;
+    for (int i = 0; i < config.voters; ++i) {
+      if (lasting_.TakesPart(i, leader) && !referee_.At(leader).voters().Contains(cluster_.At(i).key)) return true;
+    }
+    return false;
+  }
   bool IsSettled() {
     const int leader = AgreedLeader();
     // While its own disk is at the last write, a leader may still find that the others' are faster (F-D12).
-    return leader >= 0 && !OughtToHandOver(leader) && referee_.At(leader).durable == referee_.At(leader).log.end();
+    return leader >= 0 && !OughtToHandOver(leader) && !LacksAStaticVoter(leader) &&
+           referee_.At(leader).durable == referee_.At(leader).log.end();
   }
 
   // Calls until it succeeds or time is up.
@@ -220,7 +230,7 @@ class OneRun {
     if (!RunUntil([&] { return IsSettled(); }, HealTime(1) + lasting_.Delay())) {
       return referee_.Fail("I-26",
                            absl::StrCat("the leader that all agreed on was lost again, or doesn't hand over to ",
-                                        "one that likes to lead", Who()));
+                                        "one that likes to lead, or a static voter has no seat", Who()));
     }
     const int leader = AgreedLeader();
     const Epoch epoch = referee_.newest_epoch();

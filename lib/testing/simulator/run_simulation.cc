@@ -87,6 +87,7 @@ SimulationResult RunSimulation(const SimulationOptions& options, const StateMach
   for (uint64_t seed = options.first_seed; seed - options.first_seed < options.seeds; ++seed) {
     SimulationPlan plan = simulator::DrawPlan(seed);
     plan.config.duration = std::min(plan.config.duration, absl::ToInt64Milliseconds(options.duration_max));
+    if (options.exactly_once) simulator::DrawSessions(&plan);
     const RunResult ended = simulator::Run(plan, subject, workload, RunOptionsOf(options));
     Add(ended, &result);
     if (ended.violation.has_value()) {

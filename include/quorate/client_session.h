@@ -1,0 +1,60 @@
+// File: quorate/client_session.h
+//
+// Client sessions make a proposal apply once, however often it is repeated (Raft thesis, section 6.3).
+//
+//   const SessionId session = *OpenSessionAndWait(*node);                  // quorate/blocking.h; once
+//   Proposal proposal{.records = {"+1"}, .id = ProposalId{session, n, n}};  // n = 0, 1, 2 …, one at a time
+//   // Propose it, on whichever node leads, until the outcome is known.
+//
+// A repetition isn't shown to the state machine, and completes with the offset and the results of the first attempt.
+// The results must therefore be a function of the records. ProposalClientOptions::exactly_once does all this for a
+// remote client.
+//
+// The quorum keeps its sessions in the log and in snapshots, so all members agree on them. When a limit is reached, the
+// least recently used session expires, and its proposals fail with kSessionExpired. No clock is involved.
+#ifndef QUORATE_CLIENT_SESSION_H_
+#define QUORATE_CLIENT_SESSION_H_
+
+#include <cstddef>
+#include <cstdint>
+
+#include "quorate/types.h"
+
+namespace quorate {
+
+// The position of the record that opened the session.
+struct SessionId {
+  Epoch epoch = {};
+  Offset offset = {};  // 0: no session
+  friend bool operator==(const SessionId&, const SessionId&) = default;
+};
+
+// Names one proposal. Every attempt carries the same session and sequence.
+struct ProposalId {
+  SessionId session = {};
+  uint64_t sequence = 0;  // unique within the session; any order
+  // The caller no longer waits for any sequence below this. The quorum forgets their results, and never applies them
+  // from now on. At most `sequence`.
+  uint64_t settled_below = 0;
+
+  // A proposal without records and with an empty id opens a session; QuorumNode::OpenSession sends it.
+  [[nodiscard]] bool opens_session() const { return session == SessionId(); }
+  friend bool operator==(const ProposalId&, const ProposalId&) = default;
+};
+
+// All members must agree on these, so they are part of the log's format.
+namespace limits {
+inline constexpr uint32_t kSessionsMax = 1u << 18;
+// The distance from settled_below to sequence. A proposal beyond it is refused with kOverloaded.
+inline constexpr uint64_t kSessionWindowMax = 1u << 16;
+// Unsettled proposals of all sessions together.
+inline constexpr size_t kSessionProposalsMax = 1u << 18;
+// Remembered results, of one proposal and in all; the oldest go first. A repetition whose results are gone still isn't
+// applied again, and fails with kTooLarge.
+inline constexpr size_t kSessionResultBytesMax = 1u << 20;
+inline constexpr size_t kSessionResultsBytesMax = 32u << 20;
+}  // namespace limits
+
+}  // namespace quorate
+
+#endif  // QUORATE_CLIENT_SESSION_H_

@@ -1,0 +1,51 @@
+// File: quorate/quorum_recovery.h
+//
+// Brings a quorum back after a majority of its voters has lost their disks. This can lose committed records, so it is
+// never automatic. Stop all survivors first (docs/manual/operations.md, "A lost majority").
+//
+//   auto stored = InspectQuorumDirectory({.path = "/var/lib/counter"});   // on each survivor; compare log_end
+//   auto epoch = FormNewQuorum({.path = "/var/lib/counter"});             // on the one with the highest
+//   auto kept = RejoinQuorum({.path = "/var/lib/counter"}, *epoch);       // on each of the others
+//
+// The new quorum has one voter, and grows through AddVoter or auto_join. A member with records of the old quorum halts
+// when it hears from the new one, and keeps its files, until RejoinQuorum lets it in.
+//
+// Link quorate::quorum. The functions block, and need executors with real threads. Each fails with kInUse while the
+// directory's node runs, and repairs a torn log as a start does.
+#ifndef QUORATE_QUORUM_RECOVERY_H_
+#define QUORATE_QUORUM_RECOVERY_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "quorate/storage_adapters.h"
+#include "quorate/types.h"
+
+namespace quorate {
+
+struct StoredQuorum {
+  ClusterId cluster_id = {};
+  ReplicaKey replica = {};
+  Epoch epoch = {};          // the newest that this replica knows of
+  LogPosition log_end = {};  // the directory with the highest is the best
+  // Of the newest record that has a time. InfinitePast: the log has none.
+  absl::Time last_append = absl::InfinitePast();
+  std::vector<Voter> voters = {};  // the newest set in the log; empty: the log has none
+};
+
+absl::StatusOr<StoredQuorum> InspectQuorumDirectory(FileStorageOptions storage);
+
+// Makes this replica the only voter, and commits its whole log, including records that the old quorum never committed.
+// Returns the new quorum's first epoch. A crash leaves the old quorum or the new one. Call it on one directory only.
+absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage);
+
+// Empties this replica's log, so that it copies the log of the quorum that FormNewQuorum began in `epoch`. Returns the
+// subdirectory that keeps the old log and snapshots. Start the member with bootstrap_servers; it joins as an observer.
+// After a crash, call it again.
+absl::StatusOr<std::string> RejoinQuorum(FileStorageOptions storage, Epoch epoch);
+
+}  // namespace quorate
+
+#endif  // QUORATE_QUORUM_RECOVERY_H_

@@ -1,0 +1,215 @@
+// A new quorum is one control batch at the end of the survivor's log, in an epoch far ahead of the old quorum's. The
+// distance is the fence: a replica with records halts when it hears of such an epoch (raft/epoch_gaps.h).
+#include "quorate/quorum_recovery.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "quorate/blocking.h"
+#include "quorate/limits.h"
+#include "quorate/status.h"
+#include "quorate/system.h"
+#include "quorum/recover.h"
+#include "raft/control_records.h"
+#include "raft/epoch_gaps.h"
+#include "storage/identity_files.h"
+#include "storage/layout.h"
+#include "storage/lost_tail.h"
+#include "storage/snapshot_names.h"
+
+namespace quorate {
+namespace {
+
+constexpr size_t kRecoveryReadBytes = 4u << 20;
+
+template <typename... Parts>
+absl::Status RefuseRecovery(const Parts&... parts) {
+  return MakeError(Reason::kRefused, Outcome::kNotApplied, absl::StrCat(parts...));
+}
+
+// A directory, opened as a starting node opens it.
+class StoppedReplica {
+ public:
+  absl::Status Open(FileStorageOptions options) {
+    if (options.files == nullptr) options.files = PosixFileSystem();
+    if (options.log_sink == nullptr) options.log_sink = NullLogSink();
+    options_ = options;
+    absl::StatusOr<std::unique_ptr<DataDirectory>> directory = DataDirectory::Open(std::move(options));
+    if (!directory.ok()) return directory.status();
+    directory_ = *std::move(directory);
+    log_ = directory_->MakeLogStore();
+    const std::unique_ptr<ElectionStateStore> election = directory_->MakeElectionStateStore();
+    const std::unique_ptr<SnapshotStore> snapshots = directory_->MakeSnapshotStore();
+    const DirectoryIdentity& identity = directory_->identity();
+    const absl::StatusOr<quorum::RecoveredStores> stores = quorum::RecoverStores(
+        identity.cluster_id, log_.get(), election.get(), snapshots.get(), options_.log_sink.get());
+    if (!stores.ok()) return stores.status();
+    const raft::RecoveredState& state = stores->state;
+    stored_.cluster_id = identity.cluster_id;
+    stored_.replica = {identity.node_id, identity.directory_id};
+    stored_.log_end = state.log.end;
+    stored_.epoch = std::max(state.log.end.epoch, state.election.value_or(ElectionState()).epoch);
+    if (!state.voters.empty()) {
+      voters_ = state.voters.back();
+    } else if (state.snapshot.has_value()) {
+      voters_ = state.snapshot->voters;
+    }
+    stored_.voters = voters_.voters;
+    log_start_ = state.log.start.end;
+    return stores->reset_log_to.has_value() ? ResetLog(*stores->reset_log_to) : absl::OkStatus();
+  }
+
+  absl::StatusOr<StoredQuorum> Inspect() {
+    for (Offset next = log_start_; next < stored_.log_end.end;) {
+      const auto batches = Await<absl::StatusOr<std::vector<Batch>>>(
+          [&](auto done) { log_->Read(next, kRecoveryReadBytes, std::move(done)); });
+      if (!batches.ok()) return batches.status();
+      for (const Batch& batch : *batches) {
+        const int64_t time_ms = batch.header().append_time_ms;
+        if (time_ms != 0) stored_.last_append = absl::FromUnixMillis(time_ms);
+      }
+      next = batches->back().end_offset();
+    }
+    return stored_;
+  }
+
+  absl::StatusOr<Epoch> FormNewQuorum() {
+    if (stored_.log_end.end == Offset(0)) {
+      return RefuseRecovery("the log in ", options_.path, " is empty: choose a directory that has records");
+    }
+    const int64_t next = int64_t{stored_.epoch.value()} + raft::kRecoveryEpochGap;
+    if (next + raft::kLeftBehindEpochGap > raft::kEpochJumpMax) {
+      return RefuseRecovery("this quorum is in epoch ", stored_.epoch.value(),
+                            ", and empty nodes can't join one beyond ", raft::kEpochJumpMax,
+                            ": recover from an earlier backup, or copy the data to a new cluster");
+    }
+    const Epoch epoch(static_cast<int32_t>(next));
+    const ReplicaKey& self = stored_.replica;
+    const std::vector<std::string> records = {raft::EncodeControlRecord(raft::LeaderChange{self.id, {self}, {self}}),
+                                              raft::EncodeControlRecord(raft::KRaftVersion{raft::kKRaftVersion}),
+                                              raft::EncodeControlRecord(SoleVoter())};
+    const std::vector<absl::string_view> views(records.begin(), records.end());
+    const absl::StatusOr<Batch> batch =
+        Batch::Make({stored_.log_end.end, epoch, BatchKind::kControl, stored_.cluster_id.value().low(), 0}, views);
+    if (!batch.ok()) return batch.status();
+    const auto appended = Await<absl::StatusOr<Offset>>([&](auto done) { log_->Append({*batch}, std::move(done)); });
+    if (!appended.ok()) return appended.status();
+    return epoch;
+  }
+
+  // Until the last step the replica still has records, so it stays fenced.
+  absl::StatusOr<std::string> Rejoin(Epoch epoch) {
+    if (int64_t{epoch.value()} - stored_.epoch.value() < raft::kLeftBehindEpochGap ||
+        epoch.value() > raft::kEpochJumpMax) {
+      return RefuseRecovery(options_.path, " is in epoch ", stored_.epoch.value(),
+                            ", so no quorum that was formed in epoch ", epoch.value(),
+                            " has left it behind: give the epoch that forming the new quorum reported");
+    }
+    FileSystem* const files = options_.files;
+    const absl::StatusOr<std::vector<std::string>> names = files->List(options_.path);
+    if (!names.ok()) return names.status();
+    std::string kept = "before-recovery";
+    for (int n = 2; std::count(names->begin(), names->end(), kept) > 0; ++n) kept = absl::StrCat("before-recovery-", n);
+    kept = storage::JoinPath(options_.path, kept);
+    absl::Status status = CopyLog(*names, kept);
+    // This replica keeps its directory id but forgets what it acknowledged, so it must not vote in the old quorum.
+    if (status.ok()) {
+      status = storage::RememberLostEnd(files, options_.path, stored_.replica.directory, {epoch, Offset(1)});
+    }
+    DirectoryIdentity identity = directory_->identity();
+    identity.initial_voters.reset();
+    if (status.ok()) {
+      status = storage::ReplaceFile(files, options_.path, storage::kBootstrapName, storage::EncodeBootstrap(identity));
+    }
+    if (status.ok()) status = ResetLog(LogPosition());
+    for (const std::string& name : *names) {
+      const bool is_snapshot =
+          storage::ParseSnapshotName(name).has_value() || storage::ParsePartialSnapshotName(name).has_value();
+      if (status.ok() && is_snapshot) status = files->Remove(storage::JoinPath(options_.path, name));
+    }
+    if (status.ok()) status = files->SyncDirectory(options_.path);
+    if (!status.ok()) return status;
+    return kept;
+  }
+
+ private:
+  // The other voters are listed as removed by their ids alone: a static voter then takes its seat back on any disk.
+  raft::VotersRecord SoleVoter() const {
+    raft::VotersRecord record{{Voter{.key = stored_.replica}}, voters_.removed};
+    std::erase(record.removed, stored_.replica);
+    for (const Voter& voter : voters_.voters) {
+      const ReplicaKey seat{voter.key.id};
+      std::erase(record.removed, seat);
+      if (voter.key.id == stored_.replica.id) {
+        record.voters.front().endpoints = voter.endpoints;
+      } else {
+        record.removed.push_back(seat);
+      }
+    }
+    while (record.removed.size() > limits::kRemovedVotersMax) record.removed.erase(record.removed.begin());
+    return record;
+  }
+
+  absl::Status ResetLog(LogPosition start) {
+    return Await<absl::Status>([&](auto done) { log_->ResetTo(start, std::move(done)); });
+  }
+
+  // The copy is a data directory in its own right, without the records of a broker.
+  absl::Status CopyLog(const std::vector<std::string>& names, const std::string& to) const {
+    absl::Status status = options_.files->CreateDirectories(to);
+    for (const std::string& name : names) {
+      const bool belongs = storage::ParseSegmentName(name).has_value() ||
+                           storage::ParseSnapshotName(name).has_value() || name == storage::kMetaPropertiesName ||
+                           name == storage::kBootstrapName || name == storage::kElectionStateName ||
+                           name == storage::kCheckpointName;
+      if (status.ok() && belongs)
+        status = CopyFile(storage::JoinPath(options_.path, name), storage::JoinPath(to, name));
+    }
+    if (status.ok()) status = options_.files->SyncDirectory(to);
+    return status.ok() ? options_.files->SyncDirectory(options_.path) : status;
+  }
+
+  absl::Status CopyFile(const std::string& from, const std::string& to) const {
+    const absl::StatusOr<std::unique_ptr<File>> in = options_.files->Open(from, OpenMode::kRead);
+    if (!in.ok()) return in.status();
+    const absl::StatusOr<std::unique_ptr<File>> out = options_.files->Open(to, OpenMode::kCreate);
+    if (!out.ok()) return out.status();
+    std::string bytes;
+    for (uint64_t at = 0;; at += bytes.size()) {
+      if (absl::Status read = (*in)->ReadAt(at, kRecoveryReadBytes, &bytes); !read.ok()) return read;
+      if (bytes.empty()) return (*out)->Sync();
+      if (absl::Status written = (*out)->WriteAt(at, {bytes}); !written.ok()) return written;
+    }
+  }
+
+  FileStorageOptions options_;
+  std::unique_ptr<DataDirectory> directory_;
+  std::unique_ptr<LogStore> log_;
+  StoredQuorum stored_;
+  raft::RecoveredState::VotersAt voters_;
+  Offset log_start_;
+};
+
+}  // namespace
+
+absl::StatusOr<StoredQuorum> InspectQuorumDirectory(FileStorageOptions storage) {
+  StoppedReplica replica;
+  if (absl::Status opened = replica.Open(std::move(storage)); !opened.ok()) return opened;
+  return replica.Inspect();
+}
+
+absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage) {
+  StoppedReplica replica;
+  if (absl::Status opened = replica.Open(std::move(storage)); !opened.ok()) return opened;
+  return replica.FormNewQuorum();
+}
+
+absl::StatusOr<std::string> RejoinQuorum(FileStorageOptions storage, Epoch epoch) {
+  StoppedReplica replica;
+  if (absl::Status opened = replica.Open(std::move(storage)); !opened.ok()) return opened;
+  return replica.Rejoin(epoch);
+}
+
+}  // namespace quorate

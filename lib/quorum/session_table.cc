@@ -1,0 +1,170 @@
+#include "quorum/session_table.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/little_endian.h"
+#include "quorate/limits.h"
+#include "quorate/status.h"
+
+namespace quorate::quorum {
+namespace {
+
+// The first byte of a snapshot record. A session is followed by its proposals.
+constexpr uint8_t kSessionTag = 0;
+constexpr uint8_t kAppliedTag = 1;
+
+// Empty results take memory too.
+size_t ResultBytesOf(const Proposed& response) {
+  constexpr size_t kStringBytes = 32;
+  size_t bytes = 0;
+  for (const std::string& result : response.results) bytes += kStringBytes + result.size();
+  return bytes;
+}
+
+std::string EncodeApplied(uint64_t sequence, const Proposed& response) {
+  std::string out;
+  AppendLittleEndian(kAppliedTag, &out);
+  AppendLittleEndian(sequence, &out);
+  AppendLittleEndian(response.base_offset.value(), &out);
+  AppendLittleEndian(response.epoch.value(), &out);
+  for (const std::string& result : response.results) {
+    AppendLittleEndian(static_cast<uint32_t>(result.size()), &out);
+    out += result;
+  }
+  return out;
+}
+
+}  // namespace
+
+void SessionTable::Open(SessionId id, uint32_t sessions_max) {
+  Add({.id = id, .last_used = id.offset});
+  while (sessions_.size() > sessions_max) ExpireOldest();
+}
+
+std::optional<absl::StatusOr<Proposed>> SessionTable::Admit(const ProposalId& id, Offset offset) {
+  const auto found = sessions_.find(id.session.offset);
+  if (found == sessions_.end() || found->second.id != id.session) {
+    return MakeError(Reason::kSessionExpired, Outcome::kNotApplied,
+                     absl::StrCat("the client session of offset ", id.session.offset.value(),
+                                  " has expired; open another one. Earlier attempts may have been applied"));
+  }
+  Session& session = found->second;
+  by_last_use_.erase(std::exchange(session.last_used, offset));
+  by_last_use_.emplace(offset, &session);
+  if (id.settled_below > session.settled_below) {
+    session.settled_below = id.settled_below;
+    ForgetBelow(&session, id.settled_below);
+  }
+  if (id.sequence < session.settled_below) {
+    return MakeError(Reason::kRefused, Outcome::kUnknown,
+                     absl::StrCat("sequence ", id.sequence, " is skipped: its session has settled everything below ",
+                                  session.settled_below));
+  }
+  const auto applied = session.applied.find(id.sequence);
+  if (applied == session.applied.end()) return std::nullopt;
+  if (!applied->second.results.empty()) return applied->second;
+  return MakeError(Reason::kTooLarge, Outcome::kUnknown,
+                   absl::StrCat("the proposal was applied at offset ", applied->second.base_offset.value(),
+                                ", but its results were too large to be kept"));
+}
+
+void SessionTable::Remember(const ProposalId& id, const Proposed& response) {
+  const bool fits = ResultBytesOf(response) <= limits::kSessionResultBytesMax;
+  Keep(&sessions_.at(id.session.offset), id.sequence, fits ? response : Proposed{response.base_offset, response.epoch});
+  // The session in use is the last to go, and its window is smaller than this limit.
+  while (proposals_ > limits::kSessionProposalsMax && sessions_.size() > 1) ExpireOldest();
+  while (result_bytes_ > limits::kSessionResultsBytesMax) DropResults(with_results_.begin()->second);
+}
+
+SessionTable::Session* SessionTable::Add(Session session) {
+  const Offset key = session.id.offset;
+  Session* const added = &sessions_.emplace(key, std::move(session)).first->second;
+  by_last_use_.emplace(added->last_used, added);
+  return added;
+}
+
+void SessionTable::Keep(Session* session, uint64_t sequence, Proposed response) {
+  const auto [at, is_new] = session->applied.emplace(sequence, std::move(response));
+  if (!is_new) return;
+  ++proposals_;
+  result_bytes_ += ResultBytesOf(at->second);
+  if (!at->second.results.empty()) with_results_.emplace(at->second.base_offset, &at->second);
+}
+
+void SessionTable::DropResults(Proposed* response) {
+  result_bytes_ -= ResultBytesOf(*response);
+  with_results_.erase(response->base_offset);
+  response->results = std::vector<std::string>();
+}
+
+// UINT64_MAX forgets all.
+void SessionTable::ForgetBelow(Session* session, uint64_t sequence) {
+  auto& applied = session->applied;
+  while (!applied.empty() && (applied.begin()->first < sequence || sequence == UINT64_MAX)) {
+    DropResults(&applied.begin()->second);
+    applied.erase(applied.begin());
+    --proposals_;
+  }
+}
+
+void SessionTable::ExpireOldest() {
+  Session* const session = by_last_use_.begin()->second;
+  ForgetBelow(session, UINT64_MAX);
+  by_last_use_.erase(by_last_use_.begin());
+  const Offset key = session->id.offset;
+  sessions_.erase(key);
+}
+
+std::vector<std::string> SessionTable::Encode() const {
+  std::vector<std::string> records;
+  records.reserve(sessions_.size() + proposals_);
+  for (const auto& [offset, session] : sessions_) {
+    std::string& out = records.emplace_back();
+    AppendLittleEndian(kSessionTag, &out);
+    AppendLittleEndian(session.id.epoch.value(), &out);
+    AppendLittleEndian(offset.value(), &out);
+    AppendLittleEndian(session.last_used.value(), &out);
+    AppendLittleEndian(session.settled_below, &out);
+    for (const auto& [sequence, response] : session.applied) records.push_back(EncodeApplied(sequence, response));
+  }
+  return records;
+}
+
+absl::Status SessionTable::Load(SnapshotRecords& records, uint64_t count) {
+  *this = SessionTable();
+  Session* session = nullptr;
+  for (uint64_t i = 0; i < count; ++i) {
+    const absl::StatusOr<std::optional<absl::string_view>> record = records.Next();
+    if (!record.ok()) return record.status();
+    ByteReader in(record->value_or(""));
+    const auto tag = in.Take<uint8_t>();
+    bool is_valid = false;
+    if (tag == kSessionTag) {
+      Session next;
+      next.id.epoch = Epoch(in.Take<int32_t>());
+      next.id.offset = Offset(in.Take<int64_t>());
+      next.last_used = Offset(in.Take<int64_t>());
+      next.settled_below = in.Take<uint64_t>();
+      is_valid = in.AtEnd() && !sessions_.contains(next.id.offset) && !by_last_use_.contains(next.last_used);
+      if (is_valid) session = Add(std::move(next));
+    } else if (tag == kAppliedTag && session != nullptr) {
+      const auto sequence = in.Take<uint64_t>();
+      Proposed response;
+      response.base_offset = Offset(in.Take<int64_t>());
+      response.epoch = Epoch(in.Take<int32_t>());
+      while (in.ok() && !in.AtEnd()) {
+        response.results.emplace_back(in.TakeString<uint32_t>(limits::kSessionResultBytesMax));
+      }
+      is_valid = in.ok() && !with_results_.contains(response.base_offset);
+      if (is_valid) Keep(session, sequence, std::move(response));
+    }
+    if (!is_valid) {
+      return MakeError(Reason::kCorruption, Outcome::kUnknown,
+                       absl::StrCat("record ", i, " of the snapshot is no valid client session"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace quorate::quorum

@@ -1,0 +1,67 @@
+// File: quorum/session_table.h
+//
+// The client sessions of a quorum, and the proposals that they have applied (quorate/client_session.h).
+//
+// The table is a function of the log (M-30). The sizes of results decide only which results are kept, never which
+// sessions expire: a state machine whose results differ between members must not make them apply different records.
+//
+// One thread at a time: the apply thread.
+#ifndef QUORATE_QUORUM_SESSION_TABLE_H_
+#define QUORATE_QUORUM_SESSION_TABLE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "quorate/client_session.h"
+#include "quorate/quorum_node.h"
+#include "quorate/state_machine.h"
+
+namespace quorate::quorum {
+
+class SessionTable {
+ public:
+  // Expires the least recently used sessions beyond `sessions_max`.
+  void Open(SessionId id, uint32_t sessions_max);
+  // The log has this proposal at `offset`. nullopt: it is new; apply it and call Remember. Otherwise it must be
+  // skipped, and this is its response.
+  std::optional<absl::StatusOr<Proposed>> Admit(const ProposalId& id, Offset offset);
+  void Remember(const ProposalId& id, const Proposed& response);
+
+  // The records that precede the state machine's in a snapshot. None if no session was ever opened.
+  [[nodiscard]] std::vector<std::string> Encode() const;
+  // Replaces the table with the next `count` records.
+  absl::Status Load(SnapshotRecords& records, uint64_t count);
+
+  [[nodiscard]] size_t sessions() const { return sessions_.size(); }
+  [[nodiscard]] size_t proposals() const { return proposals_; }
+  [[nodiscard]] size_t result_bytes() const { return result_bytes_; }
+
+ private:
+  struct Session {
+    SessionId id = {};
+    Offset last_used = {};
+    uint64_t settled_below = 0;
+    std::map<uint64_t, Proposed> applied = {};  // by sequence; no results: they were dropped
+  };
+
+  Session* Add(Session session);
+  void Keep(Session* session, uint64_t sequence, Proposed response);
+  void DropResults(Proposed* response);
+  void ForgetBelow(Session* session, uint64_t sequence);
+  void ExpireOldest();
+
+  std::map<Offset, Session> sessions_;        // by the offset of their id
+  std::map<Offset, Session*> by_last_use_;    // the same
+  std::map<Offset, Proposed*> with_results_;  // by base offset, so the oldest is first
+  size_t proposals_ = 0;
+  size_t result_bytes_ = 0;
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_SESSION_TABLE_H_

@@ -1,0 +1,21 @@
+// File: raft/epoch_gaps.h
+//
+// Epochs advance by one with each election, so a large gap between a replica's epoch and a message's has another cause.
+#ifndef QUORATE_RAFT_EPOCH_GAPS_H_
+#define QUORATE_RAFT_EPOCH_GAPS_H_
+
+#include <cstdint>
+
+namespace quorate::raft {
+
+// A message that is further ahead has lost a bit, and following it would use up the epochs (F-N17).
+inline constexpr int64_t kEpochJumpMax = 1 << 24;
+// FormNewQuorum skips this many epochs (quorate/quorum_recovery.h).
+inline constexpr int64_t kRecoveryEpochGap = 1 << 19;
+// A replica that is this far behind belongs to the quorum before a recovery. It may hold the last copy of records that
+// the new quorum lacks, so it halts instead of truncating them.
+inline constexpr int64_t kLeftBehindEpochGap = kRecoveryEpochGap / 2;
+
+}  // namespace quorate::raft
+
+#endif  // QUORATE_RAFT_EPOCH_GAPS_H_

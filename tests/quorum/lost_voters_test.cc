@@ -1,0 +1,103 @@
+// A quorum comes back from lost disks: by itself if it is static and keeps a majority, and by force otherwise.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "quorate/quorum_recovery.h"
+#include "quorate/status.h"
+#include "quorum/quorum_cluster.h"
+#include "support/catch.h"
+
+namespace quorate::quorum {
+namespace {
+
+// Configures every disk as controller.quorum.voters does.
+void MakeStatic(QuorumCluster& cluster) {
+  std::vector<Voter> voters = cluster.At(1).initial_voters;
+  for (Voter& voter : voters) voter.key.directory = {};
+  cluster.adjust = [voters](QuorumOptions& options) { options.initial_voters = voters; };
+}
+
+// Whether the committed voter set is exactly the present disks of the first `count` members.
+bool AwaitAllSeats(QuorumCluster& cluster, int count) {
+  return cluster.Await([&] {
+    if (cluster.Leader() == 0) return false;
+    const QuorumDescription quorum = cluster.At(cluster.Leader()).node->Describe();
+    const auto is_present = [&](const ReplicaStatus& voter) {
+      return voter.key == cluster.At(voter.key.id.value()).key;
+    };
+    return static_cast<int>(quorum.voters.size()) == count && !quorum.committed_voters.has_value() &&
+           std::all_of(quorum.voters.begin(), quorum.voters.end(), is_present);
+  });
+}
+
+FileStorageOptions StorageOfMember(QuorumCluster& cluster, int id) {
+  return {.path = "/data", .segment_bytes = cluster.segment_bytes, .files = &cluster.At(id).files};
+}
+
+TEST_CASE("A static quorum outlives all of its disks, one after the other", "[quorum]") {
+  QuorumCluster cluster(3);
+  MakeStatic(cluster);
+  cluster.StartAll();
+  for (int id = 1; id <= 3; ++id) {
+    REQUIRE(AwaitAllSeats(cluster, 3));
+    REQUIRE(cluster.Propose(cluster.AwaitLeader(), {"1"}).ok());
+    cluster.Crash(id);
+    cluster.ReplaceDisk(id);
+    REQUIRE(cluster.Start(id).ok());
+  }
+  REQUIRE(AwaitAllSeats(cluster, 3));
+  CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).value().results.front() == "4");
+}
+
+TEST_CASE("A new quorum is formed from one survivor, and fences the others until they rejoin", "[quorum]") {
+  QuorumCluster cluster(3);
+  MakeStatic(cluster);
+  cluster.StartAll();
+  REQUIRE(AwaitAllSeats(cluster, 3));
+  REQUIRE(cluster.Propose(cluster.AwaitLeader(), {"1"}).ok());
+  REQUIRE(cluster.Read(1).ok());
+  CHECK(ReasonOf(FormNewQuorum(StorageOfMember(cluster, 1)).status()) == Reason::kInUse);
+  cluster.Crash(1);
+  // Node 2 gets a committed record, and a snapshot, that the new quorum lacks. Node 3 loses its disk.
+  REQUIRE(cluster.Propose(cluster.AwaitLeader(), {"1000"}).ok());
+  REQUIRE(cluster.Read(2).ok());
+  if (GENERATE(false, true)) REQUIRE(cluster.TakeSnapshot(2).ok());
+  cluster.Crash(2);
+  cluster.Crash(3);
+  cluster.ReplaceDisk(3);
+  const StoredQuorum behind = InspectQuorumDirectory(StorageOfMember(cluster, 2)).value();
+  CHECK(InspectQuorumDirectory(StorageOfMember(cluster, 1)).value().log_end < behind.log_end);
+  CHECK(behind.voters.size() == 3);
+  CHECK(ReasonOf(FormNewQuorum(StorageOfMember(cluster, 3)).status()) == Reason::kRefused);
+
+  const Epoch epoch = FormNewQuorum(StorageOfMember(cluster, 1)).value();
+  CHECK(ReasonOf(RejoinQuorum(StorageOfMember(cluster, 1), epoch).status()) == Reason::kRefused);
+  REQUIRE(cluster.Start(1).ok());
+  REQUIRE(cluster.AwaitLeader() == 1);
+  CHECK(cluster.Propose(1, {"10"}).value().results.front() == "11");
+
+  REQUIRE(cluster.Start(2).ok());
+  REQUIRE(cluster.Await([&] { return !cluster.At(2).fault.ok(); }));
+  CHECK(absl::StrContains(cluster.At(2).fault.message(), "left behind"));
+  cluster.Crash(2);
+  CHECK(InspectQuorumDirectory(StorageOfMember(cluster, 2)).value().log_end == behind.log_end);
+
+  FileStorageOptions kept = StorageOfMember(cluster, 2);
+  kept.path = RejoinQuorum(StorageOfMember(cluster, 2), epoch).value();
+  CHECK(InspectQuorumDirectory(kept).value().log_end == behind.log_end);
+
+  // Two empty members are a majority of the static voters, and still must not found a quorum of their own.
+  cluster.Crash(1);
+  REQUIRE(cluster.Start(2).ok());
+  REQUIRE(cluster.Start(3).ok());
+  CHECK_FALSE(cluster.Await([&] { return cluster.Leader() != 0; }, absl::Seconds(5)));
+  REQUIRE(cluster.Start(1).ok());
+  REQUIRE(AwaitAllSeats(cluster, 3));
+  cluster.Crash(1);
+  CHECK(cluster.Propose(cluster.AwaitLeader(), {"100"}).value().results.front() == "111");
+}
+
+}  // namespace
+}  // namespace quorate::quorum

@@ -1,0 +1,137 @@
+// A proposal with an id applies once: across leaders, snapshots and restarts, and within the table's limits.
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "quorate/status.h"
+#include "quorum/quorum_cluster.h"
+#include "quorum/session_records.h"
+#include "quorum/session_table.h"
+#include "raft/control_records.h"
+#include "support/catch.h"
+
+namespace quorate::quorum {
+namespace {
+
+absl::StatusOr<Proposed> ProposeWithId(QuorumCluster& cluster, int at, std::vector<std::string> records,
+                                       ProposalId id) {
+  std::optional<absl::StatusOr<Proposed>> response;
+  cluster.At(at).node->Propose({.records = std::move(records), .id = id},
+                               [&](absl::StatusOr<Proposed> result) { response = std::move(result); });
+  REQUIRE(cluster.Await([&] { return response.has_value(); }));
+  return *response;
+}
+
+absl::StatusOr<SessionId> OpenSessionAt(QuorumCluster& cluster, int at) {
+  std::optional<absl::StatusOr<SessionId>> response;
+  cluster.At(at).node->OpenSession(absl::Seconds(5), [&](const absl::StatusOr<SessionId>& id) { response = id; });
+  REQUIRE(cluster.Await([&] { return response.has_value(); }));
+  return *response;
+}
+
+TEST_CASE("M-30: a repeated proposal gets its first response from any later leader", "[quorum]") {
+  QuorumCluster cluster(3);
+  cluster.StartAll();
+  int leader = cluster.AwaitLeader();
+  const ProposalId id{OpenSessionAt(cluster, leader).value(), 7, 0};
+  const Proposed first = ProposeWithId(cluster, leader, {"1", "2"}, id).value();
+  CHECK(first.results == std::vector<std::string>{"1", "3"});
+  REQUIRE(cluster.Propose(leader, {"10"}).ok());
+  SECTION("after a failover") { cluster.Crash(leader); }
+  SECTION("after a restart from snapshots, with a voter that stays down") {
+    for (int node = 1; node <= 3; ++node) {
+      REQUIRE(cluster.Read(node).ok());
+      REQUIRE(cluster.TakeSnapshot(node).ok());
+    }
+    cluster.CrashAll();
+    REQUIRE(cluster.Start(1).ok());
+    REQUIRE(cluster.Start(2).ok());
+  }
+  leader = cluster.AwaitLeader();
+  const Proposed again = ProposeWithId(cluster, leader, {"1", "2"}, id).value();
+  CHECK(again.base_offset == first.base_offset);
+  CHECK(again.epoch == first.epoch);
+  CHECK(again.results == first.results);
+  CHECK(cluster.At(leader).machine->sum == 13);
+  CHECK(OpenSessionAt(cluster, leader).ok());
+
+  // A settled sequence stays skipped, although its response is forgotten.
+  CHECK(ProposeWithId(cluster, leader, {"100"}, {id.session, 8, 8}).ok());
+  CHECK(ReasonOf(ProposeWithId(cluster, leader, {"1", "2"}, id).status()) == Reason::kRefused);
+  CHECK(cluster.At(leader).machine->sum == 113);
+}
+
+TEST_CASE("The least recently used session expires, on all members alike", "[quorum]") {
+  QuorumCluster cluster(3);
+  cluster.adjust = [](QuorumOptions& options) { options.sessions_max = 2; };
+  cluster.StartAll();
+  const int leader = cluster.AwaitLeader();
+  const SessionId busy = OpenSessionAt(cluster, leader).value();
+  const SessionId idle = OpenSessionAt(cluster, leader).value();
+  REQUIRE(ProposeWithId(cluster, leader, {"1"}, {busy, 0, 0}).ok());
+  REQUIRE(OpenSessionAt(cluster, leader).ok());
+  CHECK(ReasonOf(ProposeWithId(cluster, leader, {"10"}, {idle, 0, 0}).status()) == Reason::kSessionExpired);
+  CHECK(ProposeWithId(cluster, leader, {"100"}, {busy, 1, 1}).ok());
+  for (int node = 1; node <= 3; ++node) {
+    REQUIRE(cluster.Read(node).ok());
+    CHECK(cluster.At(node).machine->sum == 101);
+  }
+}
+
+TEST_CASE("The first session waits until every voter has said that it reads sessions", "[quorum]") {
+  QuorumCluster cluster(3);
+  REQUIRE(cluster.Start(1).ok());
+  REQUIRE(cluster.Start(2).ok());
+  const int leader = cluster.AwaitLeader();
+  const absl::Status refused = OpenSessionAt(cluster, leader).status();
+  CHECK(ReasonOf(refused) == Reason::kUnsupportedVersion);
+  CHECK(OutcomeOf(refused) == Outcome::kNotApplied);
+  CHECK(cluster.Propose(leader, {"1"}).ok());
+  REQUIRE(cluster.Start(3).ok());
+  REQUIRE(cluster.Read(3).ok());
+  const SessionId session = OpenSessionAt(cluster, leader).value();
+
+  CHECK(ReasonOf(ProposeWithId(cluster, leader, {"1"}, {}).status()) == Reason::kInvalidArgument);
+  CHECK(ReasonOf(ProposeWithId(cluster, leader, {}, {session}).status()) == Reason::kInvalidArgument);
+  CHECK(ReasonOf(ProposeWithId(cluster, leader, {"1"}, {session, 1, 2}).status()) == Reason::kInvalidArgument);
+  CHECK(ReasonOf(ProposeWithId(cluster, leader, {"1"}, {session, limits::kSessionWindowMax, 0}).status()) ==
+        Reason::kOverloaded);
+}
+
+TEST_CASE("Session records have fixed bytes, which a release without sessions takes for a later one's", "[quorum]") {
+  using namespace std::string_literals;
+  std::vector<std::string> records = {"a", "b"};
+  AddSessionPrefixes(ProposalId{{Epoch(1), Offset(2)}, 4, 3}, absl::MakeSpan(records));
+  CHECK(records[0] == "\0\0e\0\1\0\0\0\2\0\0\0\0\0\0\0\4\0\0\0\0\0\0\0\3\0\0\0\0\0\0\0\2\0\0\0a"s);
+  CHECK(records[1] == "\0\0d\0b"s);
+  CHECK(EncodeOpenSession(5) == "\0\0f\0\5\0\0\0"s);
+  CHECK(ReasonOf(raft::DecodeControlRecord(records[0]).status()) == Reason::kUnsupportedVersion);
+
+  const auto decode = [](const std::vector<absl::string_view>& views) {
+    return DecodeSessionBatch(Batch::Make({Offset(9), Epoch(1), BatchKind::kControl}, views).value());
+  };
+  CHECK(decode({records[0], records[1], records[1]}).value().size() == 2);
+  CHECK(ReasonOf(decode({records[0]}).status()) == Reason::kCorruption);
+  CHECK(ReasonOf(decode({records[0], records[0]}).status()) == Reason::kCorruption);
+  CHECK(ReasonOf(decode({records[0].substr(0, 20), records[1]}).status()) == Reason::kCorruption);
+}
+
+TEST_CASE("Large results are dropped, but their proposals still apply once", "[quorum]") {
+  SessionTable table;
+  const SessionId session{Epoch(1), Offset(1)};
+  table.Open(session, 1);
+  Offset offset(2);
+  for (uint64_t sequence = 0; sequence < 40; ++sequence, ++offset) {
+    REQUIRE_FALSE(table.Admit({session, sequence, 0}, offset).has_value());
+    table.Remember({session, sequence, 0}, {offset, Epoch(1), {std::string(1'000'000, 'r')}});
+  }
+  CHECK(table.result_bytes() <= limits::kSessionResultsBytesMax);
+  CHECK(ReasonOf(table.Admit({session, 0, 0}, offset).value().status()) == Reason::kTooLarge);
+  CHECK(table.Admit({session, 39, 0}, offset + 1).value().ok());
+  CHECK_FALSE(table.Admit({session, 40, 40}, offset + 2).has_value());
+  CHECK(table.proposals() == 0);
+  CHECK(table.result_bytes() == 0);
+}
+
+}  // namespace
+}  // namespace quorate::quorum
