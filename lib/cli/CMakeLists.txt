@@ -42,6 +42,7 @@ add_library(quorate_cli STATIC
   server/server_command.cc server/spdlog_sink.cc
   storage/controller_endpoints.cc storage/initial_controllers.cc storage/release_versions.cc
   storage/storage_command.cc storage/storage_format.cc storage/storage_import.cc storage/storage_info.cc
+  storage/storage_recovery.cc
   ${kafka_client_sources})
 target_include_directories(quorate_cli PUBLIC ${PROJECT_SOURCE_DIR}/lib)
 target_compile_definitions(quorate_cli PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
@@ -61,6 +62,9 @@ quorate_optimize_lightly(quorate)
 set_target_properties(quorate PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 # Commands are short, and most of their time went into loading libraries. What tells the thread sanitizer of gRPC's order
 # (tests/support/tsan_grpc.cc) stands before the shared ones.
-if(NOT QUORATE_SANITIZE)
+if(BUILD_SHARED_LIBS)
+  file(RELATIVE_PATH libraries /prefix/${CMAKE_INSTALL_BINDIR} /prefix/${CMAKE_INSTALL_LIBDIR})
+  set_property(TARGET quorate APPEND PROPERTY INSTALL_RPATH $ORIGIN/${libraries})
+elseif(NOT QUORATE_SANITIZE)
   set_target_properties(quorate PROPERTIES RULE_LAUNCH_LINK ${PROJECT_SOURCE_DIR}/cmake/link_static.sh)
 endif()

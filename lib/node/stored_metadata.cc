@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "metadata/image_snapshot.h"
 #include "metadata/record_codec.h"
+#include "quorate/metadata_directory.h"
 #include "quorate/status.h"
 #include "quorum/recover.h"
 #include "quorum/snapshot_file.h"
@@ -85,3 +86,14 @@ absl::StatusOr<MetadataImagePtr> ReadStoredMetadata(DataDirectory* directory, Lo
 }
 
 }  // namespace quorate::node
+
+namespace quorate {
+
+absl::StatusOr<MetadataImagePtr> ReadMetadataDirectory(FileStorageOptions storage) {
+  const std::shared_ptr<LogSink> log_sink = storage.log_sink == nullptr ? NullLogSink() : storage.log_sink;
+  const absl::StatusOr<std::unique_ptr<DataDirectory>> directory = DataDirectory::Open(std::move(storage));
+  if (!directory.ok()) return directory.status();
+  return node::ReadStoredMetadata(directory->get(), log_sink.get());
+}
+
+}  // namespace quorate

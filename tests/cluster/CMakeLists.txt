@@ -6,7 +6,7 @@ endif()
 find_package(nlohmann_json REQUIRED)
 set(kafka_client_tests "")
 if(RDKAFKA_FOUND)
-  set(kafka_client_tests inspection tools)
+  set(kafka_client_tests inspection lost_majority tools)
 endif()
 quorate_test(cluster PREFIX cluster_ PARTS kafka_files operator survival bad_input membership crash_loop ${kafka_client_tests}
   SOURCES cluster.cc DEPENDS quorate::node nlohmann_json::nlohmann_json LABELS cluster TIMEOUT 600 PROCESSORS 2

@@ -10,6 +10,7 @@
 #include "cli/storage/storage_format.h"
 #include "cli/storage/storage_import.h"
 #include "cli/storage/storage_info.h"
+#include "cli/storage/storage_recovery.h"
 
 namespace quorate::cli {
 
@@ -78,6 +79,25 @@ void AddImport(CLI::App* storage, Context* context) {
   command->callback([args, context] { context->exit_code = RunStorageImport(*args, *context); });
 }
 
+void AddRecovery(CLI::App* storage, Context* context) {
+  CLI::App* command = storage->add_subcommand(
+      "recover-quorum", "After a lost majority: show what stopped survivors hold, and form a new quorum from the best");
+  auto args = std::make_shared<RecoveryArgs>();
+  command->add_option("-c,--config", args->configs, "A survivor's properties file; once for each on this machine")
+      ->type_name("FILE")
+      ->allow_extra_args(false)
+      ->required();
+  command->add_option("--other-brokers", args->other_brokers, "Brokers on other machines that still have their disks")
+      ->type_name("ID,...")
+      ->delimiter(',');
+  CLI::Option* execute = command->add_flag("--execute", args->execute, "Form the new quorum, and accept the loss");
+  command->add_option("--rejoin", args->rejoin_epoch, "Let these survivors join the quorum that --execute formed")
+      ->type_name("EPOCH")
+      ->check(CLI::PositiveNumber)
+      ->excludes(execute);
+  command->callback([args, context] { context->exit_code = RunStorageRecovery(*args, *context); });
+}
+
 }  // namespace
 
 void AddStorageCommand(CLI::App* app, Context* context) {
@@ -92,6 +112,7 @@ void AddStorageCommand(CLI::App* app, Context* context) {
   AddInfo(storage, context);
   AddVersions(storage, context);
   AddImport(storage, context);
+  AddRecovery(storage, context);
 }
 
 }  // namespace quorate::cli

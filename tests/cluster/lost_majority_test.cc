@@ -1,0 +1,91 @@
+// Real processes lose most of their disks, and the cluster serves again.
+#include <fstream>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "cluster/cluster.h"
+#include "support/catch.h"
+#include "support/wait.h"
+
+namespace quorate::testing {
+namespace {
+
+using Catch::Matchers::Contains;
+
+class LostMajority : public Cluster {
+ public:
+  // Nodes 1 to 3 vote; node 4 is an observer.
+  LostMajority() : Cluster(4, 3) {}
+
+  std::string Run(const std::string& command, int exit_code = 0) {
+    const CommandOutput output = RunCommand({"/bin/sh", "-c", command});
+    INFO(command << "\n" << output.text);
+    REQUIRE(output.exit_code == exit_code);
+    return output.text;
+  }
+  std::string Recover(int id, const std::string& flags, int exit_code = 0) {
+    return Run(absl::StrCat(Program(), " storage recover-quorum -c ", config(id), " ", flags), exit_code);
+  }
+  std::string Client(const std::string& command, int id) {
+    return absl::StrCat(Program(), " ", command, " --bootstrap-server localhost:", broker_port(id));
+  }
+};
+
+TEST_CASE("Two of three disks are destroyed, and the cluster serves again with the loss stated", "[cluster]") {
+  LostMajority cluster;
+  for (int id = 1; id <= 4; ++id) cluster.Start(id);
+  REQUIRE(cluster.WaitUntilInService({1, 2, 3, 4}));
+  cluster.Run(cluster.Client("topics --create --topic copied --replica-assignment 2:3:1", 1));
+  cluster.Run(cluster.Client("topics --create --topic doomed --replica-assignment 2:3", 1));
+  cluster.Run(cluster.Client("topics --create --topic aside --replica-assignment 4", 1));
+  for (const std::string topic : {"copied", "doomed", "aside"}) {
+    REQUIRE(cluster.WaitUntilKnown(topic, {1, 2, 3, 4}));
+    cluster.Run("printf 'one\\ntwo\\n' | " + cluster.Client("console-producer --topic " + topic, 1));
+  }
+  CHECK_THAT(cluster.Recover(1, "--execute", 1), Contains("is in use"));
+  for (int id : {2, 3, 1, 4}) cluster.Kill(id);
+  cluster.ReplaceDisk(2);
+  cluster.ReplaceDisk(3);
+
+  const std::string plan = cluster.Recover(1, "--other-brokers 4");
+  CHECK_THAT(plan, Contains("the missing voters (2,3)"));
+  CHECK_THAT(plan, Contains("Partitions that lose all records: 1 (doomed-0)."));
+  CHECK_THAT(plan, Contains("Nothing was changed"));
+  const std::string formed = cluster.Recover(1, "--execute");
+  const size_t flag = formed.find("--rejoin ");
+  REQUIRE(flag != std::string::npos);
+  cluster.Start(1);
+
+  // Node 4 was left behind, and stays out until the operator lets it in.
+  cluster.Start(4);
+  REQUIRE(cluster.process(4)->WaitForEnd(absl::Seconds(60)).has_value());
+  CHECK_THAT(ReadText(cluster.log(4)), Contains("left behind"));
+  cluster.Recover(4, "--rejoin 5", 1);
+  cluster.Recover(4, formed.substr(flag, formed.find('\n', flag) - flag));
+
+  for (int id : {2, 3}) std::ofstream(cluster.config(id), std::ios::app) << "controller.quorum.auto.join.enable=true\n";
+  for (int id : {2, 3, 4}) cluster.Start(id);
+  INFO(ReadText(cluster.log(1)));
+  REQUIRE(cluster.WaitUntilInService({1, 2, 3, 4}));
+  const auto read = [&](const std::string& topic, int count) {
+    return cluster.Run(cluster.Client(
+        absl::StrCat("console-consumer --partition 0 --offset earliest --topic ", topic, " --max-messages ", count),
+        1));
+  };
+  for (const std::string topic : {"copied", "doomed", "aside"}) {
+    cluster.Run("echo three | " + cluster.Client("console-producer --topic " + topic, 1));
+  }
+  CHECK_THAT(read("copied", 3), Contains("one\ntwo\nthree\n"));
+  CHECK_THAT(read("aside", 3), Contains("one\ntwo\nthree\n"));
+  CHECK_THAT(read("doomed", 1), Contains("three\n"));
+  CHECK(WaitUntil(
+      [&] {
+        const auto quorum = cluster.Admin({1})->DescribeQuorum();
+        return quorum.ok() && quorum->voters.size() == 3;
+      },
+      absl::Seconds(60)));
+}
+
+}  // namespace
+}  // namespace quorate::testing
