@@ -22,7 +22,7 @@
 namespace quorate {
 
 // ---- Memory: for tests and for quorums that need not survive a power failure -----------------------
-// Callbacks run on `executor`, which outlives the store.
+// Callbacks run on `executor`, which outlives the store. Null if it is null, which QuorumNode::Create refuses.
 std::unique_ptr<LogStore> NewMemoryLogStore(Executor* executor);
 std::unique_ptr<ElectionStateStore> NewMemoryElectionStateStore(Executor* executor);
 std::unique_ptr<SnapshotStore> NewMemorySnapshotStore();

@@ -29,6 +29,7 @@ class InProcessNetwork {
  public:
   // Everything is delivered on `executor`, in the order of sending if that is serial. `clock` is the one that the
   // executor's timers go by; calls that get no answer end by it. Both outlive the network and what it made.
+  // Null if either is null.
   static std::unique_ptr<InProcessNetwork> Create(Executor* executor, Clock* clock);
   virtual ~InProcessNetwork() = default;
 

@@ -8,6 +8,9 @@ quorate_room(base
 
 # system: the real clock, entropy, files and threads (quorate/system.h). What runs in the simulator doesn't link it.
 quorate_room(system
-  SOURCES destroy_elsewhere.cc posix_file_system.cc system_clock.cc system_random.cc thread_executor.cc
+  SOURCES destroy_elsewhere.cc platform.cc posix_file_system.cc system_clock.cc system_random.cc thread_executor.cc
   DEPENDS quorate::base
   PRIVATE_DEPENDS Threads::Threads)
+if(QUORATE_POSIX_FALLBACKS)
+  target_compile_definitions(quorate_system PRIVATE QUORATE_POSIX_FALLBACKS)
+endif()

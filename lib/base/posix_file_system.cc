@@ -2,15 +2,12 @@
 
 #include <dirent.h>
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <pthread.h>
 #include <signal.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
-#include <sys/utsname.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -24,6 +21,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
+#include "base/platform.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 
@@ -142,9 +140,7 @@ class PosixFile final : public File {
   }
 
   absl::Status StartWriteOut(uint64_t offset, uint64_t length) override {
-    constexpr unsigned kFlags = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE;
-    const int result = RetryOnEintr(
-        [&] { return ::sync_file_range(descriptor_, static_cast<off_t>(offset), static_cast<off_t>(length), kFlags); });
+    const int result = RetryOnEintr([&] { return platform::StartWriteOut(descriptor_, offset, length); });
     // Without the call, the next sync has more to do.
     return result == 0 || IsUnsupportedCall(errno) ? absl::OkStatus() : ErrnoError("sync_file_range", path_, errno);
   }
@@ -182,23 +178,6 @@ absl::StatusOr<bool> StatIsDirectory(const std::string& path, bool* exists) {
   if (*exists) return S_ISDIR(info.st_mode);
   if (errno == ENOENT || errno == ENOTDIR) return false;
   return ErrnoError("stat", path, errno);
-}
-
-// Without sync_file_range, a failed write-out of a single file shows only in that file's own sync.
-bool HasSyncFileRange(int descriptor) {
-  return ::sync_file_range(descriptor, 0, 0, 0) == 0 || !IsUnsupportedCall(errno);
-}
-
-// syncfs flushes the device's cache on these two, and tells of write errors from Linux 5.8 on.
-bool SyncsAllReliably(int descriptor) {
-  struct statfs info;
-  if (::fstatfs(descriptor, &info) != 0) return false;
-  if (info.f_type != EXT4_SUPER_MAGIC && info.f_type != XFS_SUPER_MAGIC) return false;
-  struct utsname system;
-  int major = 0;
-  int minor = 0;
-  if (::uname(&system) != 0 || std::sscanf(system.release, "%d.%d", &major, &minor) != 2) return false;
-  return major > 5 || (major == 5 && minor >= 8);
 }
 
 // What of `path` exists, without symbolic links; nullopt: nothing does, or `path` is no way to it.
@@ -349,12 +328,11 @@ absl::Status PosixFileSystemAdapter::SyncAll(const std::string& directory) {
     RestoreReserve(std::move(lock));
     return ErrnoError("open", directory, open_error);
   }
-  const bool reliable = SyncsAllReliably(descriptor) && HasSyncFileRange(descriptor);
-  const int result = reliable ? RetryOnEintr([&] { return ::syncfs(descriptor); }) : 0;
+  const int result = RetryOnEintr([&] { return platform::SyncFileSystem(descriptor); });
   const int error = errno;
   ::close(descriptor);
   RestoreReserve(std::move(lock));
-  if (!reliable || (result != 0 && IsUnsupportedCall(error)))
+  if (result != 0 && IsUnsupportedCall(error))
     return absl::UnimplementedError(absl::StrCat("no syncfs for ", directory));
   return result == 0 ? absl::OkStatus() : ErrnoError("syncfs", directory, error);
 }

@@ -31,6 +31,7 @@ class ThreadExecutor final : public Executor {
   }
 
   void Post(Task task) override {
+    if (!task) return;
     bool was_idle;
     {
       std::lock_guard<std::mutex> lock(mutex_);
@@ -42,6 +43,7 @@ class ThreadExecutor final : public Executor {
   }
 
   TimerId PostAt(Instant when, Task task) override {
+    if (!task) task = [] {};
     TimerId id;
     bool earliest;
     {

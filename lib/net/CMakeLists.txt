@@ -1,15 +1,19 @@
 # net: one listening port for several protocols, told apart by their first bytes; connection limits.
 quorate_room(net
   SOURCES accept_loop.cc connection_registry.cc descriptor_budget.cc names.cc sniffer.cc sockets.cc
-  DEPENDS quorate::base
+  DEPENDS quorate::base quorate::system
   PRIVATE_DEPENDS Threads::Threads)
 
 # io: the threads that read and write connections, over Asio. Of its own, so that programs without Kafka's protocol need
 # no Asio.
+if(NOT QUORATE_NODE)
+  return()
+endif()
 quorate_room(io
   SOURCES byte_budget.cc dial.cc frame_reader.cc frame_stream.cc io_threads.cc output_queue.cc
   DEPENDS quorate::net
   PRIVATE_DEPENDS Threads::Threads)
+target_include_directories(quorate_io SYSTEM PRIVATE ${QUORATE_ASIO_HEADERS})
 target_compile_definitions(quorate_io PRIVATE ASIO_STANDALONE ASIO_NO_DEPRECATED)
 if(QUORATE_SANITIZE MATCHES "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # gcc warns that the sanitizer doesn't see Asio's fences. Nothing of ours is ordered by them.

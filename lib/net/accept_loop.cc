@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <poll.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -52,21 +51,22 @@ absl::StatusOr<std::unique_ptr<AcceptLoop>> AcceptLoop::Create(AcceptLoopOptions
   absl::StatusOr<int> listen_fd = Bind(options.bind);
   if (!listen_fd.ok()) return listen_fd.status();
   absl::StatusOr<uint16_t> port = LocalPort(*listen_fd);
-  const int wake_fd = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (!port.ok() || wake_fd < 0) {
+  const std::optional<platform::Wakeup> wakeup = platform::OpenWakeup();
+  if (!port.ok() || !wakeup.has_value()) {
     const absl::Status status =
-        port.ok() ? absl::ResourceExhaustedError(absl::StrCat("eventfd: ", std::strerror(errno))) : port.status();
-    if (wake_fd >= 0) ::close(wake_fd);
+        port.ok() ? absl::ResourceExhaustedError(absl::StrCat("no descriptor for wake-ups: ", std::strerror(errno)))
+                  : port.status();
+    if (wakeup.has_value()) platform::CloseWakeup(*wakeup);
     ::close(*listen_fd);
     return status;
   }
-  return std::unique_ptr<AcceptLoop>(new AcceptLoop(std::move(options), *listen_fd, wake_fd, *port));
+  return std::unique_ptr<AcceptLoop>(new AcceptLoop(std::move(options), *listen_fd, *wakeup, *port));
 }
 
-AcceptLoop::AcceptLoop(AcceptLoopOptions options, int listen_fd, int wake_fd, uint16_t port)
+AcceptLoop::AcceptLoop(AcceptLoopOptions options, int listen_fd, platform::Wakeup wakeup, uint16_t port)
     : options_(std::move(options)),
       listen_fd_(listen_fd),
-      wake_fd_(wake_fd),
+      wakeup_(wakeup),
       port_(port),
       accept_backoff_(kAcceptBackoffMin),
       registry_(options_.connections_max, options_.connections_per_address_max),
@@ -83,7 +83,7 @@ AcceptLoop::AcceptLoop(AcceptLoopOptions options, int listen_fd, int wake_fd, ui
 
 AcceptLoop::~AcceptLoop() {
   Stop();
-  ::close(wake_fd_);
+  platform::CloseWakeup(wakeup_);
   if (reserve_fd_ >= 0) ::close(reserve_fd_);
 }
 
@@ -107,7 +107,7 @@ absl::Status AcceptLoop::BeginListening() {
 
 void AcceptLoop::Wake() {
   // Can only fail when the counter is full, and then the loop is awake anyway.
-  ::eventfd_write(wake_fd_, 1);
+  platform::Wake(wakeup_);
 }
 
 void AcceptLoop::Stop() {
@@ -138,7 +138,7 @@ void AcceptLoop::PollOnce() {
   Instant now = MonotonicNow();
   std::vector<pollfd> set;
   set.reserve(pending_.size() + 2);
-  set.push_back({wake_fd_, POLLIN, 0});
+  set.push_back({wakeup_.read, POLLIN, 0});
   // While descriptors are scarce the listening socket is left alone, or poll would return at once for ever.
   set.push_back({listening_ && now >= accept_again_ ? listen_fd_ : -1, POLLIN, 0});
   for (const Pending& pending : pending_) set.push_back({pending.fd, POLLIN, 0});
@@ -150,8 +150,7 @@ void AcceptLoop::PollOnce() {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
     return;
   }
-  eventfd_t wakes = 0;
-  if (set[0].revents != 0) ::eventfd_read(wake_fd_, &wakes);
+  if (set[0].revents != 0) platform::ClearWakeup(wakeup_);
   if (stopping_.load()) return;
 
   now = MonotonicNow();

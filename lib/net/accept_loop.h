@@ -36,6 +36,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "base/platform.h"
 #include "net/connection_registry.h"
 #include "net/log_throttle.h"
 #include "net/sniffer.h"
@@ -132,7 +133,7 @@ class AcceptLoop {
   };
   using PendingList = std::list<Pending>;
 
-  AcceptLoop(AcceptLoopOptions options, int listen_fd, int wake_fd, uint16_t port);
+  AcceptLoop(AcceptLoopOptions options, int listen_fd, platform::Wakeup wakeup, uint16_t port);
 
   absl::Status BeginListening();
   void Wake();
@@ -161,7 +162,7 @@ class AcceptLoop {
 
   AcceptLoopOptions options_;
   const int listen_fd_;
-  const int wake_fd_;
+  const platform::Wakeup wakeup_;
   const uint16_t port_;
   int reserve_fd_ = -1;
   Instant accept_again_;

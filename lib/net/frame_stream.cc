@@ -1,7 +1,5 @@
 #include "net/frame_stream.h"
 
-#include <linux/sockios.h>
-#include <sys/ioctl.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -15,6 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
+#include "base/platform.h"
 #include "net/io_thread_impl.h"
 #include "net/monotonic.h"
 #include "net/output_queue.h"
@@ -257,9 +256,8 @@ void StreamImpl::HangUp(const absl::Status& why, Instant latest) {
   for (int i = 0; i < kReadsPerTurn && n > 0; ++i)
     n = ::read(socket, io_->scratch.get(), IoThread::Impl::kScratchBytes);
   const bool gone = n == 0 || (n < 0 && errno != EAGAIN && errno != EWOULDBLOCK && errno != EINTR);
-  int in_flight = 0;
   const Instant now = MonotonicNow();
-  if (gone || now >= latest || ::ioctl(socket, SIOCOUTQ, &in_flight) != 0 || in_flight == 0) return Finish(why);
+  if (gone || now >= latest || platform::HasSentAll(socket)) return Finish(why);
   thread_->PostAt(now + kHangUpPoll, [weak = weak_from_this(), why, latest] {
     if (const auto self = weak.lock()) static_cast<StreamImpl*>(self.get())->HangUp(why, latest);
   });

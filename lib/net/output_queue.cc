@@ -1,14 +1,11 @@
 #include "net/output_queue.h"
 
-#include <pthread.h>
-#include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <csignal>
 #include <cstring>
 #include <memory>
 #include <new>
@@ -17,6 +14,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
+#include "base/platform.h"
 
 namespace quorate::net {
 namespace {
@@ -28,31 +26,6 @@ constexpr uint64_t kReadBytes = 256u << 10;
 bool WouldBlock(int error) { return error == EAGAIN || error == EWOULDBLOCK; }
 
 absl::Status Broken(int error) { return absl::UnavailableError(absl::StrCat("write: ", std::strerror(error))); }
-
-// sendfile has no MSG_NOSIGNAL, and the calling thread may be the application's. SIGPIPE is blocked for the call, and
-// the signal that the call raised is consumed. A signal that was pending before belongs to the application and stays.
-ssize_t SendFileWithoutSignal(int socket, int file, off_t position, size_t length) {
-  sigset_t pipe;
-  sigset_t before;
-  sigset_t pending;
-  sigemptyset(&pipe);
-  sigaddset(&pipe, SIGPIPE);
-  ::pthread_sigmask(SIG_BLOCK, &pipe, &before);
-  const bool was_blocked = sigismember(&before, SIGPIPE) == 1;
-  const bool was_pending = was_blocked && ::sigpending(&pending) == 0 && sigismember(&pending, SIGPIPE) == 1;
-  const ssize_t sent = ::sendfile(socket, file, &position, length);
-  const int error = errno;
-  // A call that sent a part before the connection broke raises the signal and reports no error.
-  const bool may_have_raised = sent < 0 ? error == EPIPE : static_cast<size_t>(sent) < length;
-  if (may_have_raised && !was_pending) {
-    const timespec no_wait{};
-    while (::sigtimedwait(&pipe, nullptr, &no_wait) < 0 && errno == EINTR) {
-    }
-  }
-  if (!was_blocked) ::pthread_sigmask(SIG_UNBLOCK, &pipe, nullptr);
-  errno = error;
-  return sent;
-}
 
 }  // namespace
 
@@ -107,7 +80,7 @@ absl::StatusOr<uint64_t> OutputQueue::WriteMemory(int socket) {
   message.msg_iov = parts.data();
   message.msg_iovlen = count;
   // With MSG_MORE the kernel holds back the last packet until it is full.
-  const int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (count < slices_.size() ? MSG_MORE : 0);
+  const int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (count < slices_.size() ? platform::MoreToSendFlag() : 0);
   while (true) {
     const ssize_t n = ::sendmsg(socket, &message, flags);
     if (n >= 0) return static_cast<uint64_t>(n);
@@ -119,7 +92,7 @@ absl::StatusOr<uint64_t> OutputQueue::WriteMemory(int socket) {
 absl::StatusOr<uint64_t> OutputQueue::SendFile(int socket) {
   BufferSlice& slice = slices_.front();
   const int file = slice.file->descriptor();
-  if (file < 0) {
+  if (file < 0 || !platform::HasSendFile()) {
     // An application's own File has no descriptor, so its next part is read into memory.
     const auto bytes = std::make_shared<std::string>();
     const absl::Status read = slice.file->ReadAt(slice.position, std::min(slice.length, kReadBytes), bytes.get());
@@ -136,7 +109,7 @@ absl::StatusOr<uint64_t> OutputQueue::SendFile(int socket) {
     return WriteMemory(socket);
   }
   while (true) {
-    const ssize_t n = SendFileWithoutSignal(socket, file, static_cast<off_t>(slice.position), slice.length);
+    const ssize_t n = platform::SendFile(socket, file, static_cast<off_t>(slice.position), slice.length);
     if (n > 0) return static_cast<uint64_t>(n);
     if (n == 0) return absl::DataLossError("a file ended before what was to be sent of it");
     if (WouldBlock(errno)) return 0;

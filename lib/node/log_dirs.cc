@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/null_argument.h"
 #include "journal/names.h"
 #include "quorate/cluster_name.h"
 #include "quorate/metadata_directory.h"
@@ -143,6 +144,7 @@ absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluste
 }  // namespace node
 
 absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, FileSystem* files) {
+  if (files == nullptr) return NullArgument("the file system");
   const std::string& named = options.metadata_dir();
   if (absl::Status status = node::CheckNotKafkas(files, named); !status.ok()) return status;
   absl::StatusOr<std::vector<std::string>> used = node::WithMetadataLog(files, {named});

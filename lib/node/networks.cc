@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/null_argument.h"
 #include "net/descriptor_budget.h"
 #include "quorate/node.h"
 #include "quorate/status.h"
@@ -91,6 +92,7 @@ class InProcessNodeNetwork final : public NodeNetwork {
   explicit InProcessNodeNetwork(InProcessNetwork* network) : network_(network) {}
 
   absl::StatusOr<std::unique_ptr<NodeListener>> Listen(const Endpoint& bind, const NodeOptions&) override {
+    if (network_ == nullptr) return NullArgument("the in-process network");
     if (bind.host.empty() || bind.port == 0) {
       return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                        "a listener of an in-process network needs a host and a port, not '" + bind.Address() + "'");

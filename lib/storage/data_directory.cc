@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "base/null_argument.h"
 #include "quorate/cluster_name.h"
 #include "quorate/status.h"
 #include "quorate/storage_adapters.h"
@@ -188,6 +189,7 @@ absl::Status FormatDirectory(FileSystem* files, const std::string& path, const D
 
 absl::Status FormatDirectory(FileSystem* files, const std::string& named, const DirectoryIdentity& identity,
                              const std::string& cluster_name) {
+  if (files == nullptr) return NullArgument("the file system");
   if (named.empty()) return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "the directory has no name");
   if (absl::Status status = storage::CheckIdentity(identity); !status.ok()) return status;
   const absl::StatusOr<ClusterId> cluster = ParseClusterId(cluster_name);
@@ -218,6 +220,7 @@ absl::Status FormatDirectory(FileSystem* files, const std::string& named, const 
 }
 
 absl::StatusOr<std::string> ReadClusterName(FileSystem* files, const std::string& path) {
+  if (files == nullptr) return NullArgument("the file system");
   const std::string meta_path = storage::JoinPath(path, storage::kMetaPropertiesName);
   absl::StatusOr<std::string> text = storage::ReadFile(files, meta_path, storage::kSmallFileBytesMax);
   if (absl::IsNotFound(text.status())) {
@@ -231,6 +234,7 @@ absl::StatusOr<std::string> ReadClusterName(FileSystem* files, const std::string
 }
 
 absl::StatusOr<std::optional<DirectoryIdentity>> ReadDirectoryIdentity(FileSystem* files, const std::string& path) {
+  if (files == nullptr) return NullArgument("the file system");
   const std::string meta_path = storage::JoinPath(path, storage::kMetaPropertiesName);
   absl::StatusOr<bool> exists = files->Exists(meta_path);
   if (!exists.ok()) return exists.status();
@@ -257,6 +261,9 @@ absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(FileStorageOp
   if (options.executors == nullptr) options.executors = ThreadExecutorFactory();
   if (options.clock == nullptr) options.clock = SystemClock();
   if (options.log_sink == nullptr) options.log_sink = NullLogSink();
+  if (options.path.empty()) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "the directory has no name");
+  }
   if (options.segment_bytes < storage::kSegmentBytesMin || options.segment_bytes > storage::kSegmentBytesMax) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      absl::StrCat("segment_bytes is ", options.segment_bytes, ", it must be from ",

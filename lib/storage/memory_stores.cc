@@ -170,10 +170,12 @@ class MemoryElectionStateStore final : public ElectionStateStore {
 }  // namespace storage
 
 std::unique_ptr<LogStore> NewMemoryLogStore(Executor* executor) {
+  if (executor == nullptr) return nullptr;
   return std::make_unique<storage::MemoryLogStore>(executor);
 }
 
 std::unique_ptr<ElectionStateStore> NewMemoryElectionStateStore(Executor* executor) {
+  if (executor == nullptr) return nullptr;
   return std::make_unique<storage::MemoryElectionStateStore>(executor);
 }
 

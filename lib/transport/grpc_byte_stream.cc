@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/threads.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "transport/grpc_bytes.h"
@@ -104,6 +105,7 @@ class OpenedByteStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, 
         NewChannel(WhereReachedLast(to_), {limits::kRpcMessageBytesMax, limits::kRpcMessageBytesMax, connect_timeout});
     // A refused connection must fail the stream now, not leave it waiting for a better day.
     context_.set_wait_for_ready(false);
+    const SignalsBlocked blocked;  // the first call starts the threads for callbacks
     grpc::GenericStub stub(channel_);
     stub.PrepareBidiStreamingCall(&context_, method_, {}, this);
     AddHold();

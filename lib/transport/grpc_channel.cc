@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "base/threads.h"
 #include "net/names.h"
 #include "quorate/limits.h"
 #include "transport/grpc_settings.h"
@@ -31,6 +32,7 @@ std::string TargetOf(const Endpoint& endpoint) {
 }  // namespace
 
 std::shared_ptr<grpc::Channel> NewChannel(const Endpoint& endpoint, const ChannelLimits& limits) {
+  const SignalsBlocked blocked;  // gRPC starts its threads with its first channel
   grpc::ChannelArguments args;
   args.SetMaxSendMessageSize(static_cast<int>(limits.send_bytes_max));
   args.SetMaxReceiveMessageSize(static_cast<int>(limits.receive_bytes_max));

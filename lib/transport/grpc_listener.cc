@@ -10,6 +10,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/threads.h"
 #include "net/monotonic.h"
 #include "net/sockets.h"
 #include "quorate/limits.h"
@@ -81,6 +82,7 @@ absl::Status GrpcListenerImpl::Bind() {
 }
 
 void GrpcListenerImpl::Handle(std::string method, RpcHandler handler) {
+  if (!handler) return;  // the method stays unimplemented
   handlers_[std::move(method)] = std::make_unique<RpcHandler>(std::move(handler));
 }
 
@@ -126,6 +128,7 @@ absl::Status GrpcListenerImpl::Start() {
   if (started_ || stopping_) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "the listener was started or stopped before");
   }
+  const SignalsBlocked blocked;  // gRPC starts threads here
   grpc::ServerBuilder builder;
   Configure(&builder);
   methods_ = std::make_unique<UnaryMethods>(this);
@@ -157,6 +160,7 @@ void GrpcListenerImpl::Stop(absl::Duration grace) {
   refusing_.store(true);
   if (running) {
     // Peer streams never end by themselves; waiting for them would only use up the grace.
+    const SignalsBlocked blocked;
     door_->Close();
     server_->Shutdown(std::chrono::system_clock::now() +
                       absl::ToChronoNanoseconds(std::clamp(grace, absl::ZeroDuration(), absl::Hours(1))));

@@ -19,6 +19,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
+#include "base/threads.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/transport_adapters.h"
@@ -78,6 +79,7 @@ class GrpcRpcClient final : public RpcClient {
       calls_.emplace(raw, std::move(call));
       leftovers = TakeLeftovers();
     }
+    const SignalsBlocked blocked;  // the first call starts the threads for callbacks
     grpc::GenericStub stub(std::move(channel));
     stub.UnaryCall(&raw->context, raw->method, {}, &raw->request, &raw->response,
                    [this, raw](const grpc::Status& status) { Finish(raw, status); });
@@ -139,7 +141,7 @@ class GrpcRpcClient final : public RpcClient {
         Forget(*call);
       }
     }
-    std::move(call->done)(std::move(result));
+    if (call->done) std::move(call->done)(std::move(result));
     call->done = nullptr;
     call->request.Clear();
     const std::lock_guard<std::mutex> lock(mutex_);

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/null_argument.h"
 #include "base/same_address.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -288,6 +289,7 @@ class InProcessTransport final : public Transport {
   ~InProcessTransport() override { net_->Stop(member_); }
 
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
+    if (handler == nullptr) return NullArgument("the transport's handler");
     return net_->Start(member_, identity, handler);
   }
   void SetPeer(NodeId peer, const Endpoint& endpoint) override { net_->SetPeer(member_, peer, endpoint); }
@@ -328,6 +330,7 @@ class InProcessNetworkImpl final : public InProcessNetwork {
 }  // namespace
 
 std::unique_ptr<InProcessNetwork> InProcessNetwork::Create(Executor* executor, Clock* clock) {
+  if (executor == nullptr || clock == nullptr) return nullptr;
   return std::make_unique<InProcessNetworkImpl>(executor, clock);
 }
 

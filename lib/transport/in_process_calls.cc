@@ -92,6 +92,7 @@ void InProcessCalls::RemoveServer(const std::string& address, const std::shared_
 
 void InProcessCalls::AddHandler(const std::shared_ptr<Handlers>& handlers, std::string method, RpcHandler handler) {
   const std::lock_guard<std::mutex> lock(mutex_);
+  if (!handler) return;  // the method stays unimplemented
   handlers->methods[std::move(method)] = std::make_shared<RpcHandler>(std::move(handler));
 }
 
@@ -150,7 +151,7 @@ void InProcessCalls::Complete(uint64_t id, absl::StatusOr<std::string> result) {
     calls_.erase(it);
   }
   if (call.timer != Executor::kNoTimer) executor_->Cancel(call.timer);
-  std::move(call.done)(std::move(result));
+  if (call.done) std::move(call.done)(std::move(result));
 }
 
 void InProcessCalls::FailCallsOf(const void* client) {

@@ -7,6 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/same_address.h"
+#include "base/threads.h"
 #include "net/monotonic.h"
 #include "quorate/status.h"
 #include "transport/peer_stream.h"
@@ -43,10 +44,7 @@ void PeerDialer::Start() {
   const std::lock_guard<std::mutex> lock(mutex_);
   const Instant now = net::MonotonicNow();
   for (auto& [id, link] : links_) link.next_attempt = now;
-  thread_ = std::thread([this] {
-    ::pthread_setname_np(::pthread_self(), "quorate-dial");
-    DialLoop();
-  });
+  thread_ = StartThread("quorate-dial", [this] { DialLoop(); });
 }
 
 void PeerDialer::SetPeer(NodeId peer, const Endpoint& endpoint) {

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/null_argument.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "transport/admission.h"
@@ -25,6 +26,7 @@ PeerHub::PeerHub(GrpcTransportOptions options, net::Names* names)
 PeerHub::~PeerHub() { Stop(); }
 
 absl::Status PeerHub::Start(const TransportIdentity& identity, PeerHandler* handler) {
+  if (handler == nullptr) return NullArgument("the transport's handler");
   const std::lock_guard<std::mutex> lock(mutex_);
   if (started_) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "the transport was started before");

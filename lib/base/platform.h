@@ -1,0 +1,48 @@
+// File: base/platform.h
+//
+// The system calls that only Linux has, each with a POSIX fallback. The fallbacks are compiled on other systems, and on
+// Linux with -DQUORATE_POSIX_FALLBACKS=ON, so that they can be tested. They are slower, and equally durable.
+//
+// Functions that return -1 set errno. Thread-safe.
+#ifndef QUORATE_BASE_PLATFORM_H_
+#define QUORATE_BASE_PLATFORM_H_
+
+#include <sys/types.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+namespace quorate::platform {
+
+// sync_file_range. Fallback: ENOSYS, and the next sync has more to do.
+int StartWriteOut(int file, uint64_t offset, uint64_t length);
+// syncfs, on file systems and kernels where it flushes the device and reports write errors. Otherwise ENOSYS, and the
+// caller syncs each file.
+int SyncFileSystem(int directory);
+
+// getrandom. Fallback: getentropy.
+uint64_t Entropy();
+
+// Wakes a thread that polls `read`. An eventfd; fallback: a pipe.
+struct Wakeup {
+  int read = -1;
+  int write = -1;
+};
+std::optional<Wakeup> OpenWakeup();  // nullopt: see errno
+void Wake(const Wakeup& wakeup);
+void ClearWakeup(const Wakeup& wakeup);
+void CloseWakeup(const Wakeup& wakeup);
+
+// Without sendfile, the caller reads the file and sends it from memory.
+bool HasSendFile();
+// Raises no SIGPIPE.
+ssize_t SendFile(int socket, int file, off_t position, size_t length);
+// MSG_MORE. Fallback: 0.
+int MoreToSendFlag();
+// Whether the peer has acknowledged everything that was written. Fallback: false, so the caller waits for its deadline.
+bool HasSentAll(int socket);
+
+}  // namespace quorate::platform
+
+#endif  // QUORATE_BASE_PLATFORM_H_
