@@ -1,20 +1,38 @@
 cmake_minimum_required(VERSION 3.25)
+set(application_version "${CMAKE_PROJECT_VERSION}")
 project(quorate VERSION 0.3.0 DESCRIPTION "Embedded consensus in the style of Kafka's KRaft" LANGUAGES CXX)
 
+if(NOT PROJECT_IS_TOP_LEVEL AND application_version STREQUAL "")
+  # CMake gives an application without a version that of the first project that has one.
+  foreach(part "" _MAJOR _MINOR _PATCH _TWEAK)
+    unset(CMAKE_PROJECT_VERSION${part} CACHE)
+  endforeach()
+endif()
+
+include(CMakeDependentOption)
 option(QUORATE_GRPC "Build the gRPC transport and everything that needs it (node, program)" ON)
-option(QUORATE_BUILD_PROGRAM "Build the quorate program" ${QUORATE_GRPC})
-option(QUORATE_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
+cmake_dependent_option(QUORATE_BUILD_PROGRAM "Build the quorate program" ${PROJECT_IS_TOP_LEVEL} QUORATE_GRPC OFF)
+# Tests and benchmarks link second copies of some modules, which needs static libraries.
+cmake_dependent_option(QUORATE_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL} "NOT BUILD_SHARED_LIBS" OFF)
 option(QUORATE_BUILD_EXAMPLES "Build the examples" ${PROJECT_IS_TOP_LEVEL})
-option(QUORATE_BUILD_BENCH "Build the benchmarks" ${PROJECT_IS_TOP_LEVEL})
+cmake_dependent_option(QUORATE_BUILD_BENCH "Build the benchmarks" ${PROJECT_IS_TOP_LEVEL} "NOT BUILD_SHARED_LIBS" OFF)
 option(QUORATE_INSTALL "Make install rules" ${PROJECT_IS_TOP_LEVEL})
 option(QUORATE_WERROR "Treat warnings as errors" ${PROJECT_IS_TOP_LEVEL})
+option(QUORATE_POSIX_FALLBACKS "Use POSIX calls in place of those that only Linux has" OFF)
 option(QUORATE_FUZZ "Build the fuzz targets with libFuzzer (clang)" OFF)
 option(QUORATE_SHORT_SUITE "Add the tests that CI runs under the sanitizers (tests/sanitizers)" OFF)
 set(QUORATE_SANITIZE "" CACHE STRING "Sanitizers to build with: address,undefined or thread")
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
-include(GNUInstallDirs)
+if(QUORATE_INSTALL)
+  include(GNUInstallDirs)
+endif()
 include(QuorateRoom)
+# An application builds only the libraries that it links.
+if(NOT (PROJECT_IS_TOP_LEVEL OR QUORATE_INSTALL OR QUORATE_BUILD_PROGRAM OR QUORATE_BUILD_TESTS OR QUORATE_BUILD_EXAMPLES
+        OR QUORATE_BUILD_BENCH))
+  set_property(DIRECTORY PROPERTY EXCLUDE_FROM_ALL ON)
+endif()
 
 add_subdirectory(lib)
 if(QUORATE_BUILD_TESTS OR QUORATE_BUILD_BENCH)

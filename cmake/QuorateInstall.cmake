@@ -11,7 +11,7 @@
 # There are three components: `program`, `development` and `documentation`. A build of the program alone can be installed,
 # too; its package then says that the libraries are missing.
 #
-# Libraries are static: their dependencies are linked by whoever links them, so both kinds of package file carry the
+# Libraries are static by default: their dependencies are linked by whoever links them, so both kinds of package file carry the
 # full closure. The one of pkg-config is computed from the targets, so that it can't differ from CMake's.
 include(CMakePackageConfigHelpers)
 
@@ -24,11 +24,14 @@ foreach(room IN LISTS rooms)
   get_target_property(type ${room} TYPE)
   if(type STREQUAL "STATIC_LIBRARY")
     list(APPEND QUORATE_ARCHIVES ${CMAKE_STATIC_LIBRARY_PREFIX}${room}${CMAKE_STATIC_LIBRARY_SUFFIX})
+  elseif(type STREQUAL "SHARED_LIBRARY")
+    list(APPEND QUORATE_ARCHIVES ${CMAKE_SHARED_LIBRARY_PREFIX}${room}${CMAKE_SHARED_LIBRARY_SUFFIX})
   endif()
 endforeach()
 
 install(TARGETS ${rooms} EXPORT quorateTargets
-  ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT development OPTIONAL)
+  ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT development OPTIONAL
+  LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT program NAMELINK_COMPONENT development OPTIONAL)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/quorate DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/quorate)
 install(EXPORT quorateTargets NAMESPACE quorate:: DESTINATION ${package_dir} COMPONENT development)
@@ -37,7 +40,7 @@ configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/quorateConfig.cmake.in
 # Before 1.0 a minor version may change the API.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/quorateConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${PROJECT_BINARY_DIR}/quorateConfig.cmake ${PROJECT_BINARY_DIR}/quorateConfigVersion.cmake
-  DESTINATION ${package_dir} COMPONENT development)
+  ${PROJECT_SOURCE_DIR}/cmake/QuorateDependencies.cmake DESTINATION ${package_dir} COMPONENT development)
 install(FILES ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/CHANGELOG.md ${PROJECT_SOURCE_DIR}/LICENSE
   DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT documentation)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT documentation)
@@ -80,7 +83,12 @@ function(quorate_pc_closure target)
     elseif(link MATCHES "^absl::(.*)$")
       set_property(GLOBAL APPEND PROPERTY QUORATE_PC_REQUIRES absl_${CMAKE_MATCH_1})
     elseif(link MATCHES "^PkgConfig::(.*)$")
-      set_property(GLOBAL APPEND PROPERTY QUORATE_PC_REQUIRES ${QUORATE_PC_NAME_${CMAKE_MATCH_1}})
+      get_target_property(package ${link} QUORATE_PACKAGE)
+      if(package)
+        set_property(GLOBAL APPEND PROPERTY QUORATE_PC_REQUIRES ${package})
+      else()
+        set_property(GLOBAL APPEND PROPERTY QUORATE_PC_FLAGS ${QUORATE_${CMAKE_MATCH_1}_FILE})
+      endif()
     elseif(link MATCHES "^gRPC::(.*)$")
       set_property(GLOBAL APPEND PROPERTY QUORATE_PC_REQUIRES ${CMAKE_MATCH_1})
     elseif(link MATCHES "^protobuf::libprotobuf$")
@@ -147,6 +155,8 @@ quorate_pc(quorum "A Raft quorum for your own state machine, with file and memor
 quorate_pc(testing "Virtual time and conformance suites for state machines and adapters of quorate")
 quorate_pc(grpc "The gRPC transport of quorate")
 quorate_pc(service "Proposals and reads from outside of a quorum of quorate: the service and its client")
+quorate_pc(requests "The admin service of a quorum, and the admin requests of a cluster")
+quorate_pc(client "The clients of a cluster in Kafka's protocol")
 quorate_pc(controller "The controller: topics, brokers, partition leaders, on a quorum of quorate")
 quorate_pc(broker "The broker's side of the cluster: registration, heartbeats, partition leaders")
 quorate_pc(node "A whole node: controller, broker or both")

@@ -1,0 +1,64 @@
+"""A Conan 2 recipe for quorate's libraries: conan create cmake/packaging -s compiler.cppstd=20
+
+It links the system's Abseil, gRPC and other libraries (docs/manual/install.md). An application finds it with
+find_package(quorate), through CMakeToolchain.
+"""
+
+import re
+from pathlib import Path
+from typing import Any, ClassVar
+
+from conan import ConanFile  # type: ignore[import]
+from conan.tools.build import check_min_cppstd  # type: ignore[import]
+from conan.tools.cmake import CMake, CMakeToolchain, cmake_layout  # type: ignore[import]
+from conan.tools.files import copy  # type: ignore[import]
+
+
+class Quorate(ConanFile):  # type: ignore[misc]
+    name = "quorate"
+    description = "Embedded consensus in the style of Kafka's KRaft"
+    license = "Apache-2.0"
+    package_type = "library"
+    settings = ("os", "arch", "compiler", "build_type")
+    # Conan replaces this table with the chosen values.
+    options: ClassVar[Any] = {"shared": [True, False], "grpc": [True, False]}
+    default_options: ClassVar[dict[str, bool]] = {"shared": False, "grpc": True}
+
+    def checkout(self) -> Path:
+        return Path(self.recipe_folder).resolve().parents[1]
+
+    def set_version(self) -> None:
+        self.version = re.findall(r"project\(quorate VERSION (\S+)", (self.checkout() / "CMakeLists.txt").read_text())[0]
+
+    def export_sources(self) -> None:
+        for name in ("CMakeLists.txt", "README.md", "CHANGELOG.md", "LICENSE"):
+            copy(self, name, self.checkout(), self.export_sources_folder)
+        for folder in ("cmake", "docs", "include", "lib", "proto"):
+            copy(self, "*", self.checkout() / folder, Path(self.export_sources_folder) / folder)
+
+    def validate(self) -> None:
+        check_min_cppstd(self, 20)
+
+    def layout(self) -> None:
+        cmake_layout(self)
+
+    def generate(self) -> None:
+        toolchain = CMakeToolchain(self)
+        for part in ("BUILD_PROGRAM", "BUILD_TESTS", "BUILD_EXAMPLES", "BUILD_BENCH", "WERROR"):
+            toolchain.cache_variables[f"QUORATE_{part}"] = False
+        toolchain.cache_variables["QUORATE_GRPC"] = bool(self.options.grpc)
+        toolchain.generate()
+
+    def build(self) -> None:
+        cmake = CMake(self)
+        cmake.configure()
+        cmake.build()
+
+    def package(self) -> None:
+        CMake(self).install()
+        copy(self, "LICENSE", self.source_folder, Path(self.package_folder) / "licenses")
+
+    def package_info(self) -> None:
+        # The installed package knows its targets and their dependencies, so Conan generates no other.
+        self.cpp_info.set_property("cmake_find_mode", "none")
+        self.cpp_info.builddirs = ["lib/cmake/quorate"]
