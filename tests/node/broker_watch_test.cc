@@ -25,6 +25,14 @@ class WatchingClient : public kafka::ReplicaClient {
   void ListOffsets(NodeId, std::shared_ptr<const wire::ListOffsetsRequest>, absl::Duration,
                    Done<wire::ListOffsetsResponse>) override {}
   void Read(NodeId, std::shared_ptr<const wire::FetchRequest>, absl::Duration, Done<wire::FetchResponse>) override {}
+  void JoinGroup(NodeId, std::shared_ptr<const wire::JoinGroupRequest>, absl::Duration,
+                 Done<wire::JoinGroupResponse>) override {}
+  void SyncGroup(NodeId, std::shared_ptr<const wire::SyncGroupRequest>, absl::Duration,
+                 Done<wire::SyncGroupResponse>) override {}
+  void Heartbeat(NodeId, std::shared_ptr<const wire::HeartbeatRequest>, absl::Duration,
+                 Done<wire::HeartbeatResponse>) override {}
+  void LeaveGroup(NodeId, std::shared_ptr<const wire::LeaveGroupRequest>, absl::Duration,
+                  Done<wire::LeaveGroupResponse>) override {}
   void Commit(NodeId, std::shared_ptr<const wire::OffsetCommitRequest>, absl::Duration,
               Done<wire::OffsetCommitResponse>) override {}
   void Committed(NodeId, std::shared_ptr<const wire::OffsetFetchRequest>, absl::Duration,
