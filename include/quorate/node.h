@@ -52,8 +52,9 @@
 
 namespace quorate {
 namespace node {
+class ClusterFaults;
 class RecordAccess;
-}
+}  // namespace node
 
 // One port of a node. Calls to Handle come before Start.
 class NodeListener {
@@ -100,6 +101,7 @@ struct NodeDependencies {
   absl::AnyInvocable<void(absl::Status)&&> on_fault = {};
   // Sees every step of the core (quorate/raft/observer.h). For the simulator; null otherwise.
   raft::Observer* observer = nullptr;
+  node::ClusterFaults* faults = nullptr;  // for TestCluster; null otherwise
 };
 
 struct NodeStatus {

@@ -10,12 +10,14 @@
 //   service.TakeOrder(…);
 //   (*cluster)->Kill(2);            // does it get over that?
 //   service.TakeOrder(…);
+//   (*cluster)->FailRequests({.api = quorate::KafkaApi::kProduce, .error = quorate::kafka_errors::kNotEnoughReplicas});
+//   service.TakeOrder(…);
 //
 // Its files are in a temporary directory, aren't synced, and are deleted with the object, so data survives a node's
 // crash but not the machine's. Nothing else differs from a production node, except the settings listed at
 // TestClusterOptions::configure.
 //
-// All methods are thread-safe. Kill, Start and the destructor invalidate the pointer that node() returned.
+// All methods are thread-safe. Kill, Stop, WipeDisk and the destructor invalidate the pointer that node() returned.
 #ifndef QUORATE_TEST_CLUSTER_H_
 #define QUORATE_TEST_CLUSTER_H_
 
@@ -27,9 +29,11 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "quorate/admin_client.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/log_sink.h"
 #include "quorate/node.h"
 #include "quorate/node_options.h"
+#include "quorate/record.h"
 
 namespace quorate {
 
@@ -39,7 +43,40 @@ struct TestClusterOptions {
   // partition, and three replicas if there are that many nodes; consumer groups have no initial rebalance delay.
   std::function<void(NodeOptions&)> configure = {};
   std::shared_ptr<LogSink> log_sink = {};            // of all nodes; null: none
-  absl::Duration start_timeout = absl::Seconds(30);  // for Create and Start
+  absl::Duration start_timeout = absl::Seconds(30);  // for each call that waits
+};
+
+// The APIs whose requests can be made to fail. The numbers are Kafka's.
+enum class KafkaApi : int16_t {
+  kProduce = 0,
+  kFetch = 1,
+  kListOffsets = 2,
+  kMetadata = 3,
+  kOffsetCommit = 8,
+  kOffsetFetch = 9,
+  kFindCoordinator = 10,
+  kJoinGroup = 11,
+  kHeartbeat = 12,
+  kLeaveGroup = 13,
+  kSyncGroup = 14,
+  kCreateTopics = 19,
+  kDeleteTopics = 20,
+  kInitProducerId = 22,
+  kOffsetForLeaderEpoch = 23,
+  kAddPartitionsToTxn = 24,
+  kAddOffsetsToTxn = 25,
+  kEndTxn = 26,
+  kTxnOffsetCommit = 28,
+  kConsumerGroupHeartbeat = 68,
+};
+
+// Set either `error` or `lose_response`.
+struct RequestFailure {
+  KafkaApi api = KafkaApi::kProduce;
+  int16_t error = 0;           // of quorate/kafka_errors.h. The request has no effect, and all its partitions fail
+  bool lose_response = false;  // the request takes effect, and then its connection breaks
+  int count = 1;               // of requests
+  int node = 0;                // that receives them; 0: any
 };
 
 class TestCluster {
@@ -57,10 +94,49 @@ class TestCluster {
   virtual absl::Status CreateTopic(NewTopic topic) = 0;
 
   // Simulates a crash of the node's process: connections break and no leadership is handed over. Written data stays.
-  // No-op while the node is down.
+  // Its ports close first, so the other nodes notice at once. No-op while the node is down.
   virtual void Kill(int id) = 0;
-  // Restarts the node with its old ports and data. Returns when it is unfenced.
+  // Restarts the node with its old ports and data. Returns when the running nodes are unfenced, or at once while
+  // they are no majority. So after all nodes were killed, start them one after the other.
   virtual absl::Status Start(int id) = 0;
+
+  // The methods below have defaults only so that older subclasses compile. Those that wait do so for start_timeout.
+
+  // Shuts the node down gracefully: it hands its leaderships over first. No-op while the node is down.
+  virtual absl::Status Stop(int /*id*/) { return Unimplemented(); }
+  // Kills the node and deletes its data. After Start it copies its replicas and becomes a voter again. Refused if the
+  // other nodes' disks are no majority, except in a cluster of one node, which starts empty.
+  virtual absl::Status WipeDisk(int /*id*/) { return Unimplemented(); }
+  // Cuts a running node off from the other nodes and from clients, until Reconnect or its end. Its ports stay open, but
+  // connections break at their next request, so the other nodes notice only after their failure-detection timeout.
+  virtual absl::Status Isolate(int /*id*/) { return Unimplemented(); }
+  virtual absl::Status Reconnect(int /*id*/) { return Unimplemented(); }
+
+  // Fails the next requests of an API, after those of earlier calls. This and DelayResponses affect only Kafka clients,
+  // not replication or the in-process Producer and Consumer.
+  virtual absl::Status FailRequests(const RequestFailure& /*failure*/) { return Unimplemented(); }
+  // The number of requests that are still to fail.
+  [[nodiscard]] virtual int PendingFailures() { return 0; }
+  virtual void ClearFailures() {}
+  // Holds back each of a running node's responses, except to ApiVersions, until the next call or the node's end.
+  virtual absl::Status DelayResponses(int /*id*/, absl::Duration /*delay*/) { return Unimplemented(); }
+
+  // Returns when the node leads the partition. If it has no replica, it takes over that of the preferred leader.
+  virtual absl::Status MoveLeader(const TopicPartition& /*partition*/, int /*id*/) { return Unimplemented(); }
+  // The same for a coordinator. Other ids in the same partition of the internal topic move, too.
+  virtual absl::Status MoveGroupCoordinator(const std::string& /*group_id*/, int /*id*/) { return Unimplemented(); }
+  virtual absl::Status MoveTransactionCoordinator(const std::string& /*transactional_id*/, int /*id*/) {
+    return Unimplemented();
+  }
+
+  // Returns when the nodes that run and aren't isolated are unfenced, have the same metadata, and form the whole ISR of
+  // each partition that they hold. The error names what is still missing.
+  virtual absl::Status WaitUntilInSync() { return Unimplemented(); }
+
+ private:
+  static absl::Status Unimplemented() {
+    return absl::UnimplementedError("this subclass of TestCluster lacks the method");
+  }
 };
 
 }  // namespace quorate

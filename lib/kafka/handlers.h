@@ -139,6 +139,8 @@ class ApiTable {
   }
   // By ascending key.
   [[nodiscard]] const std::map<wire::ApiKey, Row>& rows() const { return rows_; }
+  // For a caller that wraps the handlers.
+  std::map<wire::ApiKey, Row>& mutable_rows() { return rows_; }
 
  private:
   std::map<wire::ApiKey, Row> rows_;

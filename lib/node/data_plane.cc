@@ -15,6 +15,7 @@
 #include "kafka/handlers/backend.h"
 #include "net/descriptor_budget.h"
 #include "node/broker_probes.h"
+#include "node/cluster_faults.h"
 #include "node/group_options.h"
 #include "node/records_directory.h"
 #include "node/rpc_kafka.h"
@@ -229,6 +230,7 @@ kafka::ApiTable DataPlane::MakeTable() const {
   }
   kafka::ApiTable table;
   kafka::ServeBrokerApis(backend, &table);
+  if (given_.faults != nullptr) given_.faults->Install(options.id, &table);
   return table;
 }
 

@@ -53,6 +53,7 @@ struct DataPlaneDependencies {
   bool has_sockets = false;     // there is a port that can speak Kafka's protocol
   RpcClient* client = nullptr;  // how followers reach their leaders otherwise
   std::vector<FeatureRange> features;
+  ClusterFaults* faults = nullptr;  // null outside a TestCluster
   // The disk failed, or an invariant broke, and no record will be accepted until the next start. Called once, on any
   // thread; must not block.
   std::function<void(absl::Status)> on_disk_failed;

@@ -184,6 +184,7 @@ absl::Status NodeImpl::OpenDataPlane() {
   parts.requests = requests_.get();
   parts.controller = channel_.get();
   parts.client = rpc_client_.get();
+  parts.faults = dependencies_.faults;
   parts.features = SupportedFeatures();
   parts.on_disk_failed = [this](const absl::Status& why) { OnDiskFailed(why); };
   for (const BoundListener& bound : ports_.listeners) parts.has_sockets |= bound.listener->SupportsKafka();

@@ -11,6 +11,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/coordinator/group_coordinators.h"
+#include "kafka/handlers/coordinator_key.h"
+#include "node/cluster_faults.h"
+#include "node/leader_mover.h"
 #include "node/unsynced_files.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
@@ -21,6 +25,8 @@ namespace {
 constexpr char kHost[] = "127.0.0.1";
 constexpr char kClients[] = "PLAINTEXT";
 constexpr char kControllers[] = "CONTROLLER";
+constexpr char kTransactionStateTopic[] = "__transaction_state";
+constexpr absl::Duration kConditionCheckInterval = absl::Milliseconds(5);
 
 Uuid DrawUuid() {
   const uint64_t high = SystemRandom()->Next();
@@ -114,10 +120,49 @@ absl::Status TookTooLong(absl::string_view what, absl::Duration limit) {
                    absl::StrCat(what, " after ", absl::FormatDuration(limit)));
 }
 
+// The metadata of the nodes that run and aren't isolated.
+using ReachableImages = std::map<NodeId, MetadataImagePtr>;
+
+// Empty if the reachable nodes are in sync.
+std::string WhatIsOutOfSync(const ReachableImages& images) {
+  if (images.empty()) return "all nodes are down or isolated";
+  const MetadataImage& image = *images.begin()->second;
+  const auto is_reachable = [&](NodeId id) { return images.contains(id); };
+  std::string problem;
+  for (const auto& [id, own] : images) {
+    const BrokerInfo* const broker = image.FindBroker(id);
+    if (broker == nullptr || !broker->active()) return absl::StrCat("node ", id.value(), " is fenced");
+    if (own->digest() != image.digest()) return absl::StrCat("node ", id.value(), " has other metadata");
+    image.ForEachReplicaOf(id, [&](const PartitionId& partition, const PartitionInfo& info) {
+      const auto count = static_cast<size_t>(std::count_if(info.replicas.begin(), info.replicas.end(), is_reachable));
+      if (is_reachable(info.leader) && info.isr.size() == count && info.removing_replicas.empty() &&
+          std::all_of(info.isr.begin(), info.isr.end(), is_reachable)) {
+        return true;
+      }
+      problem = absl::StrCat(image.FindTopic(partition.topic)->name, "-", partition.partition, " has leader ",
+                             info.leader.value(), " and ", info.isr.size(), " in-sync replicas, with ", count,
+                             " replicas reachable");
+      return false;
+    });
+    if (!problem.empty()) break;
+  }
+  return problem;
+}
+
+std::optional<PartitionInfo> FindByName(const MetadataImage& image, const TopicPartition& partition) {
+  const std::optional<TopicInfo> topic = image.FindTopic(partition.topic);
+  return topic.has_value() ? image.FindPartition(topic->id, partition.partition) : std::nullopt;
+}
+
+absl::Status BadNode(int id, absl::string_view why) {
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("node ", id, " ", why));
+}
+
 class Cluster final : public TestCluster {
  public:
   explicit Cluster(TestClusterOptions options) : given_(std::move(options)), files_(PosixFileSystem()) {}
   ~Cluster() override {
+    for (int id = 1; id <= given_.nodes; ++id) faults_.SetDelay(NodeId(id), absl::ZeroDuration());
     // Stop all at once, so that none of them reacts to the others leaving.
     for (Member& member : members_) member.node.reset();
     if (!directory_.empty()) RemoveAll(&files_, directory_);
@@ -134,23 +179,53 @@ class Cluster final : public TestCluster {
   absl::Status CreateTopic(NewTopic topic) override;
   void Kill(int id) override;
   absl::Status Start(int id) override;
+  absl::Status Stop(int id) override;
+  absl::Status WipeDisk(int id) override;
+  absl::Status Isolate(int id) override { return SetIsolated(id, true); }
+  absl::Status Reconnect(int id) override { return SetIsolated(id, false); }
+  absl::Status FailRequests(const RequestFailure& failure) override;
+  [[nodiscard]] int PendingFailures() override { return faults_.PendingFailures(); }
+  void ClearFailures() override { faults_.ClearFailures(); }
+  absl::Status DelayResponses(int id, absl::Duration delay) override;
+  absl::Status MoveLeader(const TopicPartition& partition, int id) override;
+  absl::Status MoveGroupCoordinator(const std::string& group_id, int id) override {
+    return MoveCoordinator(node::LeaderMover::KeyType::kGroup, std::string(broker::kGroupsTopic), group_id, id);
+  }
+  absl::Status MoveTransactionCoordinator(const std::string& transactional_id, int id) override {
+    return MoveCoordinator(node::LeaderMover::KeyType::kTransaction, kTransactionStateTopic, transactional_id, id);
+  }
+  absl::Status WaitUntilInSync() override;
 
  private:
   struct Member {
     NodeOptions options;
     std::shared_ptr<HeldPorts> network;
     std::unique_ptr<Node> node;  // guarded by mutex_
+    ClusterId cluster;           // likewise; known from its first start
+    bool is_wiped = false;       // likewise; until it is a voter again
   };
 
   [[nodiscard]] bool IsMember(int id) const { return id >= 1 && id <= given_.nodes; }
   Member& MemberOf(int id) { return members_[static_cast<size_t>(id) - 1]; }
   absl::Status Launch(int id);
   absl::Status AwaitService(int id);
+  std::unique_ptr<Node> TakeNode(int id);
+  absl::Status CheckRunning(int id);
+  absl::Status SetIsolated(int id, bool isolated);
+  ReachableImages Reachable();
+  // The number of nodes that have their votes, besides `except`.
+  int CountVoters(bool reachable_only, int except);
+  // Calls `problem` until it returns an empty text.
+  absl::Status Await(absl::FunctionRef<std::string()> problem) const;
+  absl::StatusOr<std::unique_ptr<node::LeaderMover>> MakeMover(int id);
+  absl::Status MoveCoordinator(node::LeaderMover::KeyType type, const std::string& topic, const std::string& key,
+                               int id);
 
   const TestClusterOptions given_;
   node::UnsyncedFiles files_;
   std::string directory_;
   std::string bootstrap_servers_;
+  node::ClusterFaults faults_;
   std::vector<Member> members_;
   std::mutex mutex_;
 };
@@ -202,26 +277,44 @@ absl::Status Cluster::Prepare() {
 absl::Status Cluster::Launch(int id) {
   Member& member = MemberOf(id);
   NodeOptions options = member.options;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    // A static quorum takes the empty disk as it is.
+    if (member.is_wiped && options.static_voters.empty()) {
+      options.format_if_empty = NodeFormat{member.cluster.ToString(), given_.nodes == 1};
+      options.auto_join = given_.nodes > 1;
+    }
+  }
   if (given_.configure) given_.configure(options);
   NodeDependencies dependencies;
   dependencies.files = &files_;
   dependencies.log_sink = given_.log_sink;
-  dependencies.network = member.network;
+  dependencies.network = faults_.Wrap(NodeId(id), member.network);
+  dependencies.faults = &faults_;
   absl::StatusOr<std::unique_ptr<Node>> node = Node::Create(std::move(options), std::move(dependencies));
   if (!node.ok()) return node.status();
   if (absl::Status started = (*node)->Start(); !started.ok()) return started;
   const std::lock_guard<std::mutex> lock(mutex_);
   member.node = *std::move(node);
+  member.cluster = member.node->status().cluster_id;
   return absl::OkStatus();
 }
 
 absl::Status Cluster::AwaitService(int id) {
   Node* started = node(id);
+  if (started == nullptr) return BadNode(id, "was stopped meanwhile");
   if (absl::Status running = started->WaitUntilBrokerRunning(given_.start_timeout); !running.ok()) return running;
   // Records are accepted once all nodes are known to store them.
   const auto takes_records = [](const MetadataImage& image) { return image.quorate_version() >= 1; };
-  if (Watcher::Wait(started, takes_records, given_.start_timeout)) return absl::OkStatus();
-  return TookTooLong("the cluster doesn't take records", given_.start_timeout);
+  if (!Watcher::Wait(started, takes_records, given_.start_timeout)) {
+    return TookTooLong("the cluster doesn't take records", given_.start_timeout);
+  }
+  return Await([&] {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    Member& member = MemberOf(id);
+    if (member.is_wiped && member.node != nullptr) member.is_wiped = !member.node->DescribeQuorum().is_voter;
+    return member.is_wiped ? absl::StrCat("node ", id, " is no voter") : std::string();
+  });
 }
 
 absl::Status Cluster::StartAll() {
@@ -240,21 +333,173 @@ absl::Status Cluster::Start(int id) {
                      absl::StrCat("node ", id, IsMember(id) ? " is up" : " doesn't exist"));
   }
   if (absl::Status launched = Launch(id); !launched.ok()) return launched;
-  return AwaitService(id);
+  if (given_.nodes > 1 && 2 * CountVoters(true, 0) <= given_.nodes) return absl::OkStatus();
+  for (const auto& [running, image] : Reachable()) {
+    if (absl::Status served = AwaitService(running.value()); !served.ok()) return served;
+  }
+  return absl::OkStatus();
+}
+
+std::unique_ptr<Node> Cluster::TakeNode(int id) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return IsMember(id) ? std::move(MemberOf(id).node) : nullptr;
 }
 
 void Cluster::Kill(int id) {
-  std::unique_ptr<Node> killed;
+  std::unique_ptr<Node> killed = TakeNode(id);
+  if (killed == nullptr) return;
+  // Destroying a node takes a while. The others must find its ports closed when their connections break.
+  faults_.ClosePorts(NodeId(id));
+  faults_.SetIsolated(NodeId(id), true);
+  faults_.SetDelay(NodeId(id), absl::ZeroDuration());
+  killed.reset();
+  faults_.SetIsolated(NodeId(id), false);
+}
+
+absl::Status Cluster::Stop(int id) {
+  if (!IsMember(id)) return BadNode(id, "doesn't exist");
+  const std::unique_ptr<Node> stopped = TakeNode(id);
+  if (stopped == nullptr) return absl::OkStatus();
+  faults_.SetDelay(NodeId(id), absl::ZeroDuration());
+  absl::Status status = stopped->Shutdown(given_.start_timeout);
+  faults_.SetIsolated(NodeId(id), false);
+  return status;
+}
+
+absl::Status Cluster::WipeDisk(int id) {
+  if (!IsMember(id)) return BadNode(id, "doesn't exist");
+  if (given_.nodes > 1 && 2 * CountVoters(false, id) <= given_.nodes) {
+    return MakeError(Reason::kRefused, Outcome::kNotApplied,
+                     absl::StrCat("without node ", id, "'s disk the quorum would never have a majority again"));
+  }
+  NodeOptions options = MemberOf(id).options;
+  if (given_.configure) given_.configure(options);
+  // `configure` may have named directories that aren't the cluster's own.
+  if (options.log_dirs != MemberOf(id).options.log_dirs || options.metadata_dir() != options.log_dirs[0]) {
+    return BadNode(id, "has directories of the test's choice, which are never deleted");
+  }
+  Kill(id);
+  RemoveAll(&files_, options.log_dirs[0]);
   const std::lock_guard<std::mutex> lock(mutex_);
-  if (IsMember(id)) killed = std::move(MemberOf(id).node);
+  MemberOf(id).is_wiped = true;
+  return absl::OkStatus();
+}
+
+absl::Status Cluster::CheckRunning(int id) {
+  return node(id) != nullptr ? absl::OkStatus() : BadNode(id, IsMember(id) ? "is down" : "doesn't exist");
+}
+
+absl::Status Cluster::SetIsolated(int id, bool isolated) {
+  if (absl::Status running = CheckRunning(id); !running.ok()) return running;
+  faults_.SetIsolated(NodeId(id), isolated);
+  return absl::OkStatus();
+}
+
+absl::Status Cluster::FailRequests(const RequestFailure& failure) {
+  if (failure.node != 0 && !IsMember(failure.node)) return BadNode(failure.node, "doesn't exist");
+  if (failure.count < 1 || (failure.error != 0) == failure.lose_response || failure.error < -1) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "a failure has a count of at least 1, and either one of Kafka's error codes or lose_response");
+  }
+  faults_.AddFailure(failure);
+  return absl::OkStatus();
+}
+
+absl::Status Cluster::DelayResponses(int id, absl::Duration delay) {
+  if (absl::Status running = CheckRunning(id); !running.ok()) return running;
+  faults_.SetDelay(NodeId(id), delay);
+  return absl::OkStatus();
+}
+
+ReachableImages Cluster::Reachable() {
+  ReachableImages images;
+  const std::lock_guard<std::mutex> lock(mutex_);
+  for (const Member& member : members_) {
+    const NodeId id = member.options.id;
+    if (member.node != nullptr && !faults_.IsIsolated(id)) images.emplace(id, member.node->image());
+  }
+  return images;
+}
+
+int Cluster::CountVoters(bool reachable_only, int except) {
+  const ReachableImages reachable = Reachable();
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return static_cast<int>(std::count_if(members_.begin(), members_.end(), [&](const Member& member) {
+    const NodeId id = member.options.id;
+    return !member.is_wiped && id != NodeId(except) && (!reachable_only || reachable.contains(id));
+  }));
+}
+
+absl::Status Cluster::Await(absl::FunctionRef<std::string()> problem) const {
+  const Instant deadline = SystemClock()->Now() + std::min(given_.start_timeout, absl::Hours(24));
+  Mutex mutex;
+  CondVar never;
+  const MutexLock lock(mutex);
+  for (std::string text = problem(); !text.empty(); text = problem()) {
+    if (SystemClock()->Now() >= deadline) return TookTooLong(text, given_.start_timeout);
+    never.WaitFor(mutex, kConditionCheckInterval);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Cluster::WaitUntilInSync() {
+  return Await([this] { return WhatIsOutOfSync(Reachable()); });
+}
+
+absl::StatusOr<std::unique_ptr<node::LeaderMover>> Cluster::MakeMover(int id) {
+  if (absl::Status running = CheckRunning(id); !running.ok()) return running;
+  if (faults_.IsIsolated(NodeId(id))) return BadNode(id, "is isolated");
+  absl::StatusOr<std::unique_ptr<net::IoThread>> thread = net::IoThread::Start();
+  if (!thread.ok()) return thread.status();
+  return std::make_unique<node::LeaderMover>(*std::move(thread), MemberOf(id).options.listeners[0]);
+}
+
+absl::Status Cluster::MoveLeader(const TopicPartition& partition, int id) {
+  const absl::StatusOr<std::unique_ptr<node::LeaderMover>> mover = MakeMover(id);
+  if (!mover.ok()) return mover.status();
+  const std::string name = absl::StrCat(partition.topic, "-", partition.partition);
+  const ReachableImages at_first = Reachable();
+  if (std::none_of(at_first.begin(), at_first.end(),
+                   [&](const auto& each) { return FindByName(*each.second, partition).has_value(); })) {
+    return MakeKafkaError(kafka_errors::kUnknownTopicOrPartition, absl::StrCat("there is no ", name));
+  }
+  return Await([&]() -> std::string {
+    const ReachableImages images = Reachable();
+    const auto has_moved = [&](const ReachableImages::value_type& each) {
+      const std::optional<PartitionInfo> info = FindByName(*each.second, partition);
+      return info.has_value() && info->leader == NodeId(id) && info->removing_replicas.empty();
+    };
+    const auto own = images.find(NodeId(id));
+    if (own == images.end()) return absl::StrCat("node ", id, " is down or isolated");
+    if (std::all_of(images.begin(), images.end(), has_moved)) return "";
+    const std::optional<PartitionInfo> info = FindByName(*own->second, partition);
+    const absl::Status step = info.has_value() ? (*mover)->Advance(partition, *info, NodeId(id)) : absl::OkStatus();
+    return absl::StrCat("node ", id, " doesn't lead ", name, step.ok() ? "" : absl::StrCat(" (", step.message(), ")"));
+  });
+}
+
+absl::Status Cluster::MoveCoordinator(node::LeaderMover::KeyType type, const std::string& topic, const std::string& key,
+                                      int id) {
+  const absl::StatusOr<std::unique_ptr<node::LeaderMover>> mover = MakeMover(id);
+  if (!mover.ok()) return mover.status();
+  int32_t partitions = 0;
+  absl::Status created = Await([&]() -> std::string {
+    for (const auto& [running, image] : Reachable()) {
+      if (const std::optional<TopicInfo> info = image->FindTopic(topic)) partitions = info->partition_count;
+    }
+    if (partitions > 0) return "";
+    return absl::StrCat("there is no ", topic, " (", (*mover)->FindCoordinator(type, key).message(), ")");
+  });
+  if (!created.ok()) return created;
+  return MoveLeader({topic, kafka::CoordinatorPartition(key, partitions)}, id);
 }
 
 absl::Status Cluster::CreateTopic(NewTopic topic) {
   std::vector<Node*> up;
   for (int id = 1; id <= given_.nodes; ++id) {
-    if (Node* each = node(id)) up.push_back(each);
+    if (Node* each = node(id); each != nullptr && !faults_.IsIsolated(NodeId(id))) up.push_back(each);
   }
-  if (up.empty()) return MakeError(Reason::kNoLeader, Outcome::kNotApplied, "all nodes are down");
+  if (up.empty()) return MakeError(Reason::kNoLeader, Outcome::kNotApplied, "all nodes are down or isolated");
   struct Answer {
     std::mutex mutex;
     std::condition_variable came;

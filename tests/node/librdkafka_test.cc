@@ -168,5 +168,137 @@ TEST_CASE("An in-process consumer shares a group with librdkafka, whichever of t
   }
 }
 
+// ---- Injected faults ----
+
+#define REQUIRE_DONE(call)               \
+  do {                                   \
+    const absl::Status outcome = (call); \
+    INFO(outcome);                       \
+    REQUIRE(outcome.ok());               \
+  } while (false)
+
+PartitionInfo FirstPartition(TestCluster& cluster, int at, const std::string& topic = "orders") {
+  const MetadataImagePtr image = cluster.node(at)->image();
+  return *image->FindPartition(image->FindTopic(topic)->id, 0);
+}
+
+TEST_CASE("librdkafka retries injected errors, and reports those that are final") {
+  const std::unique_ptr<TestCluster> cluster = ClusterWithOrders(1, 1);
+  const auto fail = [&](KafkaApi api, int16_t error, int count = 1) {
+    REQUIRE_DONE(cluster->FailRequests({.api = api, .error = error, .count = count}));
+  };
+  fail(KafkaApi::kProduce, kafka_errors::kNotEnoughReplicas, 3);
+  fail(KafkaApi::kInitProducerId, kafka_errors::kCoordinatorLoadInProgress);
+  CHECK(cluster->PendingFailures() == 4);
+  OrderWriter writer(*cluster);
+  CHECK(writer.Write("retried") == 0);
+  CHECK(cluster->PendingFailures() == 0);
+  REQUIRE_DONE(cluster->FailRequests({.api = KafkaApi::kProduce, .lose_response = true}));
+  CHECK(writer.Write("stored once") == 0);
+  fail(KafkaApi::kProduce, kafka_errors::kMessageTooLarge);
+  CHECK(writer.Write("refused") == kafka_errors::kMessageTooLarge);
+  // Without idempotence a lost response stores the record twice.
+  REQUIRE_DONE(cluster->FailRequests({.api = KafkaApi::kProduce, .lose_response = true}));
+  CHECK(OrderWriter(*cluster, {}).Write("stored twice") == 0);
+
+  fail(KafkaApi::kFindCoordinator, kafka_errors::kCoordinatorNotAvailable);
+  fail(KafkaApi::kJoinGroup, kafka_errors::kUnknownMemberId);
+  fail(KafkaApi::kOffsetFetch, kafka_errors::kCoordinatorLoadInProgress);
+  fail(KafkaApi::kListOffsets, kafka_errors::kNotLeaderOrFollower);
+  fail(KafkaApi::kFetch, kafka_errors::kNotLeaderOrFollower, 2);
+  OrderReader reader(*cluster);
+  REQUIRE(reader.Receives("stored twice", 2));
+  CHECK(reader.values == std::multiset<std::string>{"retried", "stored once", "stored twice", "stored twice"});
+  CHECK(cluster->PendingFailures() == 0);
+  fail(KafkaApi::kOffsetCommit, kafka_errors::kOffsetMetadataTooLarge);
+  CHECK(reader.Commit() == kafka_errors::kOffsetMetadataTooLarge);
+  fail(KafkaApi::kMetadata, kafka_errors::kTopicAuthorizationFailed, 1000);
+  CHECK(OrderWriter(*cluster, {}).Write("unauthorized") == kafka_errors::kTopicAuthorizationFailed);
+  cluster->ClearFailures();
+  CHECK(OrderWriter(*cluster, {}).Write("authorized") == 0);
+}
+
+TEST_CASE("A delayed response makes librdkafka time out on a record that was stored") {
+  const std::unique_ptr<TestCluster> cluster = ClusterWithOrders(1, 1);
+  OrderWriter writer(*cluster, {{"retries", "0"}, {"socket.timeout.ms", "1000"}});
+  REQUIRE(writer.Write("prompt") == 0);
+  REQUIRE_DONE(cluster->DelayResponses(1, absl::Milliseconds(100)));
+  const auto before = std::chrono::steady_clock::now();
+  CHECK(writer.Write("slow") == 0);
+  CHECK(std::chrono::steady_clock::now() - before >= std::chrono::milliseconds(100));
+  REQUIRE_DONE(cluster->DelayResponses(1, absl::InfiniteDuration()));
+  CHECK(writer.Write("late") != 0);
+  REQUIRE_DONE(cluster->DelayResponses(1, absl::ZeroDuration()));
+  CHECK(OrderReader(*cluster).Receives("late"));
+}
+
+TEST_CASE("librdkafka follows leaders and coordinators that are moved") {
+  const std::unique_ptr<TestCluster> cluster = ClusterWithOrders(3, 1);
+  REQUIRE_DONE(cluster->CreateTopic({.name = "single", .assignments = {{NodeId(1)}}}));
+  REQUIRE_DONE(cluster->MoveLeader({"single", 0}, 2));
+  CHECK(FirstPartition(*cluster, 3, "single").replicas == ReplicaList{NodeId(2)});
+  REQUIRE_DONE(cluster->MoveGroupCoordinator("billing", 3));
+  OrderWriter writer(*cluster);
+  OrderReader reader(*cluster, {{"enable.auto.commit", "false"}});
+  for (const int id : {1, 2}) {
+    INFO(id);
+    REQUIRE_DONE(cluster->MoveLeader({"orders", 0}, id));
+    CHECK(FirstPartition(*cluster, 3).leader == NodeId(id));
+    REQUIRE_DONE(cluster->MoveGroupCoordinator("billing", id));
+    REQUIRE(writer.Write(std::to_string(id)) == 0);
+    REQUIRE(reader.Receives(std::to_string(id)));
+    // Only the coordinator gets the commit that meets this failure.
+    REQUIRE_DONE(cluster->FailRequests(
+        {.api = KafkaApi::kOffsetCommit, .error = kafka_errors::kOffsetMetadataTooLarge, .node = id}));
+    CHECK(RepeatUntil([&] {
+      reader.Poll();
+      return reader.Commit() == kafka_errors::kOffsetMetadataTooLarge;
+    }));
+  }
+  CHECK(reader.values.size() == 2);
+}
+
+TEST_CASE("librdkafka loses no record when the leader is isolated, stopped, killed or wiped") {
+  const std::unique_ptr<TestCluster> cluster = ClusterWithOrders(3, 1);
+  OrderWriter writer(*cluster);
+  std::multiset<std::string> written = {"first"};
+  REQUIRE(writer.Write("first") == 0);
+  for (const std::string fault : {"isolate", "stop", "kill", "wipe"}) {
+    INFO(fault);
+    const int leader = FirstPartition(*cluster, 1).leader.value();
+    if (fault == "isolate") REQUIRE_DONE(cluster->Isolate(leader));
+    if (fault == "stop") REQUIRE_DONE(cluster->Stop(leader));
+    if (fault == "kill") cluster->Kill(leader);
+    if (fault == "wipe") REQUIRE_DONE(cluster->WipeDisk(leader));
+    REQUIRE_DONE(cluster->WaitUntilInSync());
+    CHECK_FALSE(FirstPartition(*cluster, leader % 3 + 1).InIsr(NodeId(leader)));
+    REQUIRE(writer.Write(*written.insert(fault)) == 0);
+    if (fault == "wipe") CHECK(ReasonOf(cluster->WipeDisk(leader % 3 + 1)) == Reason::kRefused);
+    REQUIRE_DONE(fault == "isolate" ? cluster->Reconnect(leader) : cluster->Start(leader));
+    REQUIRE_DONE(cluster->WaitUntilInSync());
+    CHECK(FirstPartition(*cluster, leader).isr.size() == 3);
+    // The records are read from the copy on the new disk.
+    if (fault == "wipe") REQUIRE_DONE(cluster->MoveLeader({"orders", 0}, leader));
+  }
+  OrderReader reader(*cluster);
+  REQUIRE(reader.Receives("wipe"));
+  CHECK(reader.values == written);
+}
+
+TEST_CASE("librdkafka goes on after all nodes were killed and started again") {
+  const std::unique_ptr<TestCluster> cluster = ClusterWithOrders(3, 1);
+  OrderWriter writer(*cluster);
+  REQUIRE(writer.Write("before") == 0);
+  for (const int id : {1, 2, 3}) cluster->Kill(id);
+  for (const int id : {1, 2, 3}) REQUIRE_DONE(cluster->Start(id));
+  REQUIRE_DONE(cluster->WaitUntilInSync());
+  REQUIRE(writer.Write("after") == 0);
+  OrderReader reader(*cluster);
+  REQUIRE(reader.Receives("after"));
+  CHECK(reader.values == std::multiset<std::string>{"before", "after"});
+}
+
+#undef REQUIRE_DONE
+
 }  // namespace
 }  // namespace quorate::with_librdkafka

@@ -202,6 +202,24 @@ TEST_CASE("F-H05: a node goes while other threads produce and consume: each call
   }
 }
 
+TEST_CASE("Faults that can't be injected are refused, and a sole node starts empty after a wipe") {
+  const std::unique_ptr<TestCluster> cluster = Make();
+  REQUIRE(cluster->CreateTopic({.name = "orders"}).ok());
+  for (const absl::Status& status :
+       {cluster->FailRequests({}), cluster->FailRequests({.error = 1, .lose_response = true}),
+        cluster->FailRequests({.error = 1, .count = 0}), cluster->FailRequests({.error = 1, .node = 2}),
+        cluster->Isolate(0), cluster->Stop(2), cluster->WipeDisk(-1), cluster->MoveLeader({"orders", 0}, 2)}) {
+    CHECK(ReasonOf(status) == Reason::kInvalidArgument);
+  }
+  CHECK(KafkaErrorOf(cluster->MoveLeader({"orders", 1}, 1)) == kafka_errors::kUnknownTopicOrPartition);
+  REQUIRE(cluster->WipeDisk(1).ok());
+  CHECK(ReasonOf(cluster->DelayResponses(1, absl::Seconds(1))) == Reason::kInvalidArgument);
+  const absl::Status started = cluster->Start(1);
+  INFO(started);
+  REQUIRE(started.ok());
+  CHECK(cluster->node(1)->image()->topic_count() == 0);
+}
+
 TEST_CASE("Of three nodes one may go, and come back") {
   const std::unique_ptr<TestCluster> cluster = Make({.nodes = 3});
   REQUIRE(cluster->CreateTopic({.name = "orders", .partitions = 3}).ok());

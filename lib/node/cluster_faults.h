@@ -1,0 +1,75 @@
+// File: node/cluster_faults.h
+//
+// The faults that a TestCluster injects, and the wrappers that apply them: around each node's Kafka handlers, and
+// around its network. Other nodes have no such object, and so no wrappers.
+//
+// A node that is isolated keeps its ports open, so that the others don't take it for dead. Its quorum messages are
+// dropped, its RPCs fail, and its Kafka connections break at their next request or response, in both directions.
+//
+// Thread-safe. It outlives the nodes.
+#ifndef QUORATE_NODE_CLUSTER_FAULTS_H_
+#define QUORATE_NODE_CLUSTER_FAULTS_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "base/mutex.h"
+#include "kafka/handlers.h"
+#include "quorate/node.h"
+#include "quorate/test_cluster.h"
+
+namespace quorate::node {
+
+// The client id of the cluster's own requests, which meet no injected errors or delays.
+inline constexpr char kTestClusterClientId[] = "quorate-test-cluster";
+
+class ClusterFaults {
+ public:
+  void Install(NodeId node, kafka::ApiTable* table);
+  std::shared_ptr<NodeNetwork> Wrap(NodeId node, std::shared_ptr<NodeNetwork> network);
+
+  void AddFailure(const RequestFailure& failure);
+  int PendingFailures();
+  void ClearFailures();
+  // Also sends the responses that wait.
+  void SetDelay(NodeId node, absl::Duration delay);
+  void SetIsolated(NodeId node, bool isolated);
+  bool IsIsolated(NodeId node);
+  // The node's ports refuse connections from here on.
+  void ClosePorts(NodeId node);
+
+ private:
+  class FaultyExchange;
+  class FaultyListener;
+  class FaultyNetwork;
+
+  struct DelayedResponse {
+    std::shared_ptr<kafka::Exchange> exchange;
+    std::vector<BufferSlice> frame;
+  };
+  struct NodeFaults {
+    bool isolated = false;
+    absl::Duration delay;
+    std::map<uint64_t, DelayedResponse> delayed;
+  };
+
+  std::optional<RequestFailure> TakeFailure(NodeId node, wire::ApiKey api);
+  void Respond(NodeId node, DelayedResponse response);
+  void SendDelayed(NodeId node, uint64_t id);
+
+  Mutex mutex_;
+  std::vector<RequestFailure> failures_ QUORATE_GUARDED_BY(mutex_);  // oldest first
+  std::map<NodeId, NodeFaults> nodes_ QUORATE_GUARDED_BY(mutex_);
+  uint64_t last_delayed_ QUORATE_GUARDED_BY(mutex_) = 0;
+  Mutex listeners_mutex_;  // separate, because a listener that stops waits for its handlers
+  std::multimap<NodeId, NodeListener*> listeners_ QUORATE_GUARDED_BY(listeners_mutex_);
+  std::unique_ptr<Executor> timers_ QUORATE_GUARDED_BY(mutex_);  // null until the first delay; it ends first
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_NODE_CLUSTER_FAULTS_H_

@@ -1,0 +1,44 @@
+// File: node/leader_mover.h
+//
+// The admin requests with which a TestCluster moves leaders. It sends them to one broker, as Kafka's tools would.
+//
+// One thread at a time. Each call blocks until its response.
+#ifndef QUORATE_NODE_LEADER_MOVER_H_
+#define QUORATE_NODE_LEADER_MOVER_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "client/client_connection.h"
+#include "net/io_threads.h"
+#include "quorate/metadata.h"
+#include "quorate/record.h"
+
+namespace quorate::node {
+
+class LeaderMover {
+ public:
+  // The numbers are FindCoordinator's.
+  enum class KeyType : int8_t { kGroup = 0, kTransaction = 1 };
+
+  LeaderMover(std::unique_ptr<net::IoThread> thread, const Endpoint& broker);
+  ~LeaderMover() { connection_->Stop(); }
+
+  // Takes the next step towards `leader` leading the partition, whose present state is `info`.
+  absl::Status Advance(const TopicPartition& partition, const PartitionInfo& info, NodeId leader);
+  // Has the coordinators' topic created if it is missing.
+  absl::Status FindCoordinator(KeyType type, const std::string& key);
+
+ private:
+  template <typename Response, typename Request>
+  absl::StatusOr<Response> Call(const Request& request);
+
+  const std::unique_ptr<net::IoThread> thread_;
+  std::shared_ptr<client::ClientConnection> connection_;
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_NODE_LEADER_MOVER_H_
