@@ -1,0 +1,194 @@
+// in_process: Producer and Consumer beside librdkafka, on a node in this process.
+//
+// CPU time is the whole process's, so it includes the broker's share. The node doesn't sync its files. Memory is the
+// growth of the resident set while a producer's buffer fills, for a partition that has no leader, or while a
+// consumer prefetches without being polled.
+#include <librdkafka/rdkafkacpp.h>
+#include <malloc.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <ctime>
+#include <fstream>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/time/clock.h"
+#include "quorate/consumer.h"
+#include "quorate/producer.h"
+#include "quorate/test_cluster.h"
+#include "support/flags.h"
+
+namespace quorate::bench {
+namespace {
+
+constexpr int kBufferMib = 32;
+constexpr int kPatienceMs = 60'000;
+
+struct Load {
+  TestCluster* cluster = nullptr;
+  std::string topic;
+  std::string value;
+  int records = 0;
+};
+
+// Each client function returns the records that it handled. With `fills` it only fills its buffer, and returns the
+// growth of the resident set.
+using ClientRun = int64_t (*)(const Load& load, bool fills);
+
+int64_t ResidentBytes() {
+  malloc_trim(0);
+  int64_t pages = 0;
+  std::ifstream("/proc/self/statm") >> pages >> pages;
+  return pages * sysconf(_SC_PAGESIZE);
+}
+
+int64_t GrowthSince(int64_t resident) {
+  absl::SleepFor(absl::Milliseconds(500));
+  return ResidentBytes() - resident;
+}
+
+int64_t ProduceInProcess(const Load& load, bool fills) {
+  std::atomic<int64_t> stored = 0;
+  const int64_t resident = ResidentBytes();
+  const auto producer = Producer::Create(load.cluster->node(1), {.buffer_bytes = size_t{kBufferMib} << 20});
+  if (!producer.ok()) return 0;
+  const ProducerRecord record{.topic = load.topic, .partition = 0, .value = load.value};
+  const auto count = [&stored](const absl::StatusOr<RecordPosition>& result) { stored += result.ok() ? 1 : 0; };
+  const absl::Duration wait = absl::Milliseconds(fills ? 0 : kPatienceMs);
+  for (int i = 0; (fills || i < load.records) && (*producer)->SendOrWait(record, count, wait).ok();) ++i;
+  if (fills) return GrowthSince(resident);
+  (*producer)->Flush(wait).IgnoreError();
+  return stored;
+}
+
+int64_t ConsumeInProcess(const Load& load, bool fills) {
+  const int64_t resident = ResidentBytes();
+  const auto consumer = Consumer::Create(load.cluster->node(1), {.buffer_bytes = size_t{kBufferMib} << 20});
+  if (!consumer.ok() || !(*consumer)->Assign({{load.topic, 0}}, ReadFrom::Beginning()).ok()) return 0;
+  int64_t read = 0;
+  while (read < (fills ? 1 : load.records)) {
+    const absl::StatusOr<Consumer::Polled> polled = (*consumer)->Poll(absl::Milliseconds(kPatienceMs));
+    if (!polled.ok() || polled->empty()) break;
+    read += static_cast<int64_t>(polled->front().second.records.size());
+  }
+  return fills ? GrowthSince(resident) : read;
+}
+
+std::unique_ptr<RdKafka::Conf> Configure(const Load& load, std::map<std::string, std::string> values) {
+  values.insert({{"bootstrap.servers", load.cluster->bootstrap_servers()}, {"log_level", "0"}});
+  std::unique_ptr<RdKafka::Conf> conf(RdKafka::Conf::create(RdKafka::Conf::CONF_GLOBAL));
+  std::string error;
+  for (const auto& [key, value] : values) {
+    if (conf->set(key, value, error) != RdKafka::Conf::CONF_OK) absl::FPrintF(stderr, "in_process: %s\n", error);
+  }
+  return conf;
+}
+
+int64_t ProduceWithLibrdkafka(const Load& load, bool fills) {
+  struct Counter : RdKafka::DeliveryReportCb {
+    void dr_cb(RdKafka::Message& message) override { stored += message.err() == RdKafka::ERR_NO_ERROR ? 1 : 0; }
+    int64_t stored = 0;
+  } counter;
+  const int64_t resident = ResidentBytes();
+  std::string error;
+  const auto conf =
+      Configure(load, {{"enable.idempotence", "true"}, {"queue.buffering.max.kbytes", absl::StrCat(kBufferMib << 10)}});
+  conf->set("dr_cb", &counter, error);
+  const std::unique_ptr<RdKafka::Producer> producer(RdKafka::Producer::create(conf.get(), error));
+  if (producer == nullptr) return 0;
+  const std::unique_ptr<RdKafka::Topic> topic(RdKafka::Topic::create(producer.get(), load.topic, nullptr, error));
+  std::string value = load.value;
+  for (int sent = 0; fills || sent < load.records;) {
+    const RdKafka::ErrorCode result =
+        producer->produce(topic.get(), 0, RdKafka::Producer::RK_MSG_COPY, value.data(), value.size(), nullptr, nullptr);
+    if (result == RdKafka::ERR_NO_ERROR) {
+      if (++sent % 1000 == 0) producer->poll(0);
+    } else if (result == RdKafka::ERR__QUEUE_FULL && !fills) {
+      producer->poll(kPatienceMs);
+    } else {
+      break;
+    }
+  }
+  if (fills) return GrowthSince(resident);
+  producer->flush(kPatienceMs);
+  return counter.stored;
+}
+
+int64_t ConsumeWithLibrdkafka(const Load& load, bool fills) {
+  const int64_t resident = ResidentBytes();
+  std::string error;
+  // Producer and Consumer always verify checksums.
+  const auto conf = Configure(load, {{"group.id", "bench"},
+                                     {"enable.auto.commit", "false"},
+                                     {"check.crcs", "true"},
+                                     {"queued.max.messages.kbytes", absl::StrCat(kBufferMib << 10)}});
+  const std::unique_ptr<RdKafka::KafkaConsumer> consumer(RdKafka::KafkaConsumer::create(conf.get(), error));
+  if (consumer == nullptr) return 0;
+  const std::unique_ptr<RdKafka::TopicPartition> partition(RdKafka::TopicPartition::create(load.topic, 0, 0));
+  consumer->assign({partition.get()});
+  int64_t read = 0;
+  for (; read < (fills ? 1 : load.records); ++read) {
+    const std::unique_ptr<RdKafka::Message> message(consumer->consume(kPatienceMs));
+    if (message->err() != RdKafka::ERR_NO_ERROR) break;
+  }
+  const int64_t result = fills ? GrowthSince(resident) : read;
+  consumer->close();
+  return result;
+}
+
+// Prints one row. False: records are missing, or a cluster didn't start.
+bool Measure(const char* name, ClientRun run, Load load, bool produces) {
+  const std::clock_t before = std::clock();
+  const int64_t handled = run(load, false);
+  const double seconds = static_cast<double>(std::clock() - before) / CLOCKS_PER_SEC;
+  std::unique_ptr<TestCluster> leaderless;
+  if (produces) {
+    leaderless = TestCluster::Create({.nodes = 3}).value_or(nullptr);
+    if (leaderless == nullptr || !leaderless->CreateTopic({.name = load.topic, .assignments = {{NodeId(3)}}}).ok()) {
+      return false;
+    }
+    leaderless->Kill(3);
+    load.cluster = leaderless.get();
+  }
+  const double mib = static_cast<double>(run(load, true)) / (1 << 20);
+  absl::PrintF("| %s | %d | %.0f | %.1f |\n", name, handled, static_cast<double>(handled) / seconds, mib);
+  return handled == load.records;
+}
+
+int Main(int argc, char** argv) {
+  int records = 2'000'000;
+  int bytes = 100;
+  testing::FlagParser parser("Compares the in-process Producer and Consumer with librdkafka, on the same node");
+  parser.Add("--records", &records, "for each client").Range(1, 100'000'000);
+  parser.Add("--bytes", &bytes, "of a value").Range(1, 900'000);
+  if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
+  const absl::StatusOr<std::unique_ptr<TestCluster>> cluster = TestCluster::Create({});
+  absl::Status status = cluster.status();
+  for (const char* topic : {"ours", "theirs"}) {
+    if (status.ok()) status = (*cluster)->CreateTopic({.name = topic});
+  }
+  if (!status.ok()) {
+    absl::FPrintF(stderr, "in_process: %s\n", status.ToString());
+    return 1;
+  }
+  const Load ours{cluster->get(), "ours", std::string(static_cast<size_t>(bytes), 'x'), records};
+  Load theirs = ours;
+  theirs.topic = "theirs";
+  absl::PrintF("| client | records | per CPU second | MiB with a buffer of %d |\n|---|---|---|---|\n", kBufferMib);
+  bool complete = Measure("Producer", ProduceInProcess, ours, /*produces=*/true);
+  complete &= Measure("librdkafka producer", ProduceWithLibrdkafka, theirs, /*produces=*/true);
+  complete &= Measure("Consumer", ConsumeInProcess, ours, /*produces=*/false);
+  complete &= Measure("librdkafka consumer", ConsumeWithLibrdkafka, ours, /*produces=*/false);
+  return complete ? 0 : 1;
+}
+
+}  // namespace
+}  // namespace quorate::bench
+
+int main(int argc, char** argv) { return quorate::bench::Main(argc, argv); }
