@@ -33,10 +33,13 @@ absl::Status StalledError(const std::string& path) {
                    absl::StrCat("the journal of ", path, " is full, and its records can't be written to segments"));
 }
 
-// nullopt: the broker can't vouch for this directory's data, because some of it is lost or may be.
+// nullopt: the broker can't vouch for this directory's data, because some of it may be lost unnoticed. A damaged range
+// doesn't count: its replica knows the missing offsets, and gives up its own claim, as when it finds damage later.
 std::optional<int64_t> ProvenEpoch(const Catalog& catalog) {
-  const bool damaged = std::any_of(catalog.partitions.begin(), catalog.partitions.end(),
-                                   [](const auto& entry) { return !entry.second.damage.empty(); });
+  // Release 0.2.0 describes damage without naming offsets.
+  const bool damaged = std::any_of(catalog.partitions.begin(), catalog.partitions.end(), [](const auto& entry) {
+    return !entry.second.damage.empty() && entry.second.damaged.empty();
+  });
   return damaged || catalog.broker_epoch.value_or(-1) < 0 ? std::nullopt : catalog.broker_epoch;
 }
 
@@ -71,6 +74,7 @@ absl::StatusOr<std::unique_ptr<Journal>> DiskJournal::Open(JournalOptions option
 DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments> segments, RecoveredJournal state)
     : options_(std::move(options)),
       last_broker_epoch_(ProvenEpoch(state.catalog)),
+      quorate_version_(options_.quorate_version),
       segments_(std::move(segments)),
       queue_(options_, &catalog_),
       space_(std::make_unique<FreeSpace>(options_, &catalog_)),
@@ -97,7 +101,7 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
   scrubber_->Start();
   settler_->Wake();
   // Without flushes, this incarnation's acknowledged writes may not survive it. The disk must record that first.
-  if (options_.flush == FlushMode::kNone && last_broker_epoch_.has_value()) {
+  if (state.must_revoke_epoch || (options_.flush == FlushMode::kNone && last_broker_epoch_.has_value())) {
     DiskJournal::SetBrokerEpoch(kNoEpoch, [](const absl::Status&) {});
   }
 }
@@ -320,6 +324,7 @@ std::vector<OffsetRange> DiskJournal::DamagedRanges(PartitionKey key) const {
 // A catalog may be long in coming, or impossible without an inode. A frame is durable with the next group.
 void DiskJournal::SaveDamage(const PartitionKey& key) {
   settler_->SaveCatalogs();
+  if (quorate_version_ < kQuorateVersionJournal) return;
   Change change;
   change.type = Change::Type::kDamage;
   queue_.PushChange(key, std::move(change), [](const absl::Status& /*status*/) {});
@@ -371,6 +376,10 @@ Compactor::Hooks DiskJournal::CompactorHooks() {
   hooks.want_catalogs = [this] { settler_->WantCatalogs(); };
   hooks.segment_limits = [this](const PartitionKey& key) { return settler_->LimitsOf(key); };
   hooks.has_free_space = [this](uint64_t bytes) { return space_->HasFreeSpaceFor(bytes); };
+  hooks.borrow_space = [this](uint64_t bytes) { return space_->Borrow(bytes); };
+  hooks.give_space_back = [this](uint64_t bytes) { space_->GiveBack(bytes); };
+  hooks.is_disk_full = [this] { return space_->Check() != FreeSpace::State::kEnough; };
+  hooks.is_settling = [this](const PartitionKey& key) { return settler_->IsSettling(key); };
   hooks.write = [this](const PartitionKey& key, Change change, Done done) {
     queue_.PushChange(key, std::move(change), std::move(done));
   };

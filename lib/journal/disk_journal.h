@@ -50,6 +50,7 @@ class DiskJournal final : public Journal {
   void Reset(PartitionKey key, Offset offset, Done done) override;
   void SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) override;
   void SetBrokerEpoch(int64_t broker_epoch, Done done) override;
+  void SetQuorateVersion(int16_t level) override { quorate_version_ = level; }
   void Flush(Done done) override;
   void RaiseWatermark(PartitionKey key, Offset high_watermark) override;
   void Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) override;
@@ -97,6 +98,7 @@ class DiskJournal final : public Journal {
 
   const JournalOptions options_;
   const std::optional<int64_t> last_broker_epoch_;
+  std::atomic<int16_t> quorate_version_;
   std::unique_ptr<JournalSegments> segments_;
   SharedCatalog catalog_;
 

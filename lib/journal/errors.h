@@ -25,6 +25,12 @@ inline absl::Status CorruptionError(absl::string_view path, uint64_t offset, abs
                    absl::StrCat(path, " is damaged at byte ", offset, ": ", problem));
 }
 
+inline absl::Status UnknownFrameError(absl::string_view path, uint64_t offset) {
+  return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
+                   absl::StrCat(path, " has a frame at byte ", offset,
+                                " that this release can't read: start the release that wrote it, or a later one"));
+}
+
 inline constexpr char kDamagedOffsetUrl[] = "quorate/damaged-offset";
 
 inline void SetDamagedOffset(Offset offset, absl::Status* error) {

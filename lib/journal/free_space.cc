@@ -69,6 +69,22 @@ bool FreeSpace::HasFreeSpaceFor(uint64_t bytes) {
   return free_ >= Expected() + options_.reserve_bytes + bytes;
 }
 
+bool FreeSpace::Borrow(uint64_t bytes) {
+  Refresh();
+  const MutexLock lock(mutex_);
+  if (free_ < Expected() + options_.reserve_bytes / 2 + bytes) return false;
+  taken_ += bytes / kCopies;  // they are written once
+  return true;
+}
+
+void FreeSpace::GiveBack(uint64_t bytes) {
+  const MutexLock lock(mutex_);
+  const uint64_t recent = std::min(taken_, bytes / kCopies);
+  taken_ -= recent;
+  taken_before_ -= std::min(taken_before_, bytes / kCopies - recent);
+  next_check_ = Instant();
+}
+
 void FreeSpace::AllowReserve(const PartitionKey& key) {
   const MutexLock lock(mutex_);
   may_use_reserve_.insert(key);

@@ -36,6 +36,11 @@ class FreeSpace {
   void Take(uint64_t bytes);
   // Whether this many bytes can be written in addition to the records, with the reserve staying free.
   bool HasFreeSpaceFor(uint64_t bytes);
+  // Counts bytes that a compaction is about to write, unless they would take more than half of the reserve. Compaction
+  // returns more than it borrows, and may be the only way out of a full disk.
+  bool Borrow(uint64_t bytes);
+  void GiveBack(uint64_t bytes);  // the files with these borrowed bytes are deleted
+
   void AllowReserve(const PartitionKey& key);
   // Whether the partition may use the reserve, and enough of it is left. New batches need more than those that have
   // their offsets already, so that an admitted batch is also written.

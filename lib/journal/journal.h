@@ -146,6 +146,10 @@ enum class FlushMode {
   kNone,     // a change completes when it is written; on disk within a second (Kafka's way)
 };
 
+// From this level of quorate.version on, no node returns to release 0.2, which reads no damage frames and uses only
+// one directory.
+inline constexpr int16_t kQuorateVersionJournal = 3;
+
 struct JournalOptions {
   std::string path;          // the data directory; must exist
   DirectoryId directory_id;  // from its meta.properties
@@ -154,6 +158,7 @@ struct JournalOptions {
   // release without partitions. False: a missing journal is an error, since it may have held acknowledged records
   // (F-D15).
   bool create = false;
+  int16_t quorate_version = kQuorateVersionJournal;  // until SetQuorateVersion
 
   uint64_t journal_bytes = 1u << 30;   // quorate.data.journal.bytes
   uint64_t segment_bytes = 64u << 20;  // of the journal's segments, not of a partition's
@@ -199,8 +204,8 @@ class Journal {
   [[nodiscard]] virtual bool Has(PartitionKey key) = 0;
   // As PartitionState::damaged. A range is listed before a Read reports it. Empty for unknown partitions.
   [[nodiscard]] virtual std::vector<OffsetRange> DamagedRanges(PartitionKey key) const = 0;
-  // The last epoch that SetBrokerEpoch stored, if this directory has everything that it ever acknowledged; else
-  // nullopt.
+  // The last epoch that SetBrokerEpoch stored, if this directory has everything that it ever acknowledged, apart from
+  // the damaged ranges; else nullopt.
   [[nodiscard]] virtual std::optional<int64_t> LastBrokerEpoch() const = 0;
 
   // ---- Changes. Each is on disk once it completes with OK. ----
@@ -224,6 +229,8 @@ class Journal {
   // Stores a producer snapshot of the log up to `offset`, at most 1 MiB. Open returns it with the log.
   virtual void SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) = 0;
   virtual void SetBrokerEpoch(int64_t broker_epoch, Done done) = 0;
+  // The cluster's level of quorate.version, which decides the formats that may be written. Not stored.
+  virtual void SetQuorateVersion(int16_t level) = 0;
   // Completes when all earlier changes are on disk, also with FlushMode::kNone.
   virtual void Flush(Done done) = 0;
   // Cheap, to be called at each rise. On disk within a second or so, and with the next append anyway.

@@ -287,6 +287,7 @@ broker::ConsumerChannel* DataPlane::consumers() {
 
 void DataPlane::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) {
   if (replicas_ == nullptr) return;
+  journal_->SetQuorateVersion(image->quorate_version());
   replicas_->OnMetadata(image, delta);
   ListenIfCaughtUp(*image);
   if (watch_ != nullptr) watch_->OnMetadata(image, delta);

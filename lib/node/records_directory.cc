@@ -25,6 +25,7 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
   journal::JournalOptions journal;
   journal.path = records.path;
   journal.directory_id = records.id;
+  journal.quorate_version = 0;
   journal.create = !records.had_journal;
   const bool durable = options.broker.flush == DataFlush::kJournal;
   journal.flush = durable ? journal::FlushMode::kJournal : journal::FlushMode::kNone;

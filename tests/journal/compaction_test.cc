@@ -328,5 +328,38 @@ TEST_CASE("Without room for the new files beside the old ones nothing is compact
   CHECK(log.Bytes().size() < before.size());
 }
 
+TEST_CASE("On a full disk compaction takes the newest segment too, and records are accepted again", "[journal]") {
+  constexpr uint64_t kReserve = 1u << 20;
+  Compacted log;
+  log.machine.Stop();
+  log.machine.options.reserve_bytes = kReserve;
+  REQUIRE(log.machine.Start() == absl::OkStatus());
+  // In the second case the first segment has no garbage, and a copy of it doesn't fit.
+  const int unique = GENERATE(0, 40);
+  log.machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 810'000});
+  for (int i = 0; i < unique; ++i) log.Append({}, {{kNow, absl::StrCat("unique ", i), std::string(20'000, 'u')}});
+  for (int i = 0; i < 39; ++i) log.Append({}, {{kNow, absl::StrCat("key ", i % 2), std::string(20'000 + i, 'v')}});
+  log.Append({}, {{kNow, "key 0", std::nullopt}});
+  log.machine.Settle();
+  const auto table = TableOf(log.Records());
+  log.machine.files.SetQuotaBytes(log.machine.files.TotalBytes() + kReserve * 9 / 10);
+  log.machine.RunFor(absl::Seconds(1));
+  REQUIRE(ReasonOf(log.machine.journal->CheckAppend()) == Reason::kDiskFull);
+
+  log.limits.min_dirty_ratio = 0.5;
+  log.Compact();
+  CHECK(log.machine.journal->CheckAppend() == absl::OkStatus());
+  CHECK(std::ssize(log.Records()) == unique + 2);
+  CHECK(TableOf(log.Records()) == table);
+  if (GENERATE(false, true)) {
+    log.machine.Stop();
+    REQUIRE(log.machine.Start() == absl::OkStatus());
+  }
+  log.Append({}, {{kNow, "key 1", "new"}});
+  log.machine.Settle();
+  CHECK(TableOf(log.Records()).at("key 1") == "new");
+  CHECK(std::ssize(log.Records()) == unique + 3);
+}
+
 }  // namespace
 }  // namespace quorate::journal

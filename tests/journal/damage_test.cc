@@ -67,7 +67,7 @@ TEST_CASE("A batch that rotted in the journal is found by the start", "[journal]
   REQUIRE(machine.Start() == absl::OkStatus());
   CheckOnlyThird(&machine, log, place);
   CHECK(machine.Open(Key(1)).value().damage.empty());
-  CHECK_FALSE(machine.journal->LastBrokerEpoch().has_value());
+  CHECK(machine.journal->LastBrokerEpoch() == 7);  // the other partition keeps its claim
   // It settles as it is, and whoever reads it is still told.
   machine.Settle();
   CHECK(ReasonOf(machine.Read(Key(0), 2, 1 << 20).status()) == Reason::kCorruption);

@@ -188,7 +188,7 @@ TEST_CASE("A start finds a removed directory, and opening a partition a removed 
   log.RemoveFolder();
   log.Restart();
   CHECK(log.Damaged() == OneRange(0, 30));
-  CHECK_FALSE(log.machine.journal->LastBrokerEpoch().has_value());
+  CHECK(log.machine.journal->LastBrokerEpoch() == 7);
 }
 
 TEST_CASE("Known damage outlives a crash, and goes with its offsets", "[journal]") {
@@ -245,6 +245,24 @@ TEST_CASE("Damage outlives a crash that comes before the next catalog", "[journa
   log.machine.files.Restart(testing::Survival::kNone);
   log.Restart();
   CHECK(log.Damaged() == (is_replaced ? Ranges() : OneRange(14, 15)));
+}
+
+TEST_CASE("While release 0.2 may read the directory, only catalogs record damage", "[journal]") {
+  SettledLog log;
+  const int16_t level = GENERATE(as<int16_t>(), 2, 3);
+  log.machine.journal->SetQuorateVersion(level);
+  log.Flip(14, 100);
+  CHECK(log.Refused() == OneRange(14, 15));
+  log.machine.RunFor(absl::Seconds(1));
+  bool has_frame = false;
+  const std::vector<std::string> names = log.machine.files.List(kPath).value();
+  for (const std::string& name : names) {
+    if (!ParseSegmentName(name).has_value()) continue;
+    has_frame = has_frame || absl::StrContains(log.machine.files.Contents(JoinPath(kPath, name)), "[14-15] ");
+  }
+  CHECK(has_frame == (level == 3));
+  log.Restart();
+  CHECK(log.Damaged() == OneRange(14, 15));
 }
 
 TEST_CASE("Compaction finds a moved offset, and then cleans the segments behind it", "[journal]") {
@@ -329,6 +347,31 @@ TEST_CASE("The scrubber rebuilds an index that is damaged or gone", "[journal]")
   log.machine.RunFor(absl::Minutes(1));
   CHECK(log.machine.files.Contents(path) == intact);
   CHECK(log.reports == 0);
+}
+
+TEST_CASE("A segment keeps its indexes when retention or a crash cancels its settling", "[journal]") {
+  SettledLog log(1u << 20);
+  const bool crashes = GENERATE(false, true);
+  log.machine.journal->SetSegmentLimits(Key(0), {});
+  bool has_advanced = crashes;
+  int rebuilt = 0;
+  log.machine.files.SetHook([&](const testing::FileCallInfo& call) {
+    if (call.call == testing::FileCall::kOpen && call.path.ends_with("index.tmp")) ++rebuilt;
+    const bool writes_index = call.call == testing::FileCall::kWrite && call.path.ends_with(".timeindex");
+    if (writes_index && !std::exchange(has_advanced, true)) {
+      log.machine.journal->AdvanceLogStart(Key(0), Offset(10), [](const absl::Status& /*status*/) {});
+      log.machine.Run();  // the writer's thread, while the settler's is busy
+    }
+    return absl::OkStatus();
+  });
+  REQUIRE(log.machine.Append(Key(0), SettledLog::Batches(30, 33), 33) == absl::OkStatus());
+  log.machine.RunFor(absl::Seconds(15));
+  if (crashes) log.Restart();
+  log.machine.RunFor(absl::Minutes(3));
+  CHECK(has_advanced);
+  CHECK(rebuilt == 0);
+  CHECK(log.machine.ReadAll(Key(0), 10).value() == SettledLog::Batches(10, 33));
+  log.machine.files.SetHook(nullptr);
 }
 
 // ---- Stale copies ----

@@ -86,6 +86,7 @@ bool KeyMap::IsNewest(absl::string_view key, int64_t offset) const {
 namespace {
 
 constexpr uint64_t kCompactionStepBytes = 1u << 20;
+constexpr uint64_t kGroupSpaceMin = 64u << 10;  // the size of the output is known only at its end
 
 }  // namespace
 
@@ -193,9 +194,14 @@ size_t CompactionPass::GroupEnd(size_t begin) const {
   for (uint64_t bytes = 0; end < job_.log.size() && job_.log[end].base < keys_end_; ++end) {
     bytes += job_.log[end].bytes;
     const int64_t offsets = EndOf(end) - job_.log[begin].base;
-    if (end > begin && (bytes > bytes_max || offsets > INT32_MAX)) break;
+    if (end > begin && (!job_.merges || bytes > bytes_max || offsets > INT32_MAX)) break;
   }
   return end;
+}
+
+absl::Status CompactionPass::NoSpaceError() const {
+  return MakeError(Reason::kDiskFull, Outcome::kNotApplied,
+                   absl::StrCat("the disk has too little free space to compact ", job_.directory));
 }
 
 absl::Status CompactionPass::BeginGroup() {
@@ -204,10 +210,8 @@ absl::Status CompactionPass::BeginGroup() {
   differs_ = segments_end_ - group_begin_ > 1;
   uint64_t bytes = 0;
   for (size_t i = group_begin_; i < segments_end_; ++i) bytes += job_.log[i].bytes;
-  if (!job_.has_free_space(bytes)) {
-    return MakeError(Reason::kDiskFull, Outcome::kNotApplied,
-                     absl::StrCat("compacting ", job_.directory, " needs ", bytes, " bytes of free space"));
-  }
+  if (!job_.borrow_space(std::min(bytes, kGroupSpaceMin))) return NoSpaceError();
+  is_out_of_space_ = false;
   LogWriter::Options options;
   options.files = job_.files;
   options.directory = job_.directory;
@@ -230,7 +234,8 @@ BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed)
   const int64_t since_ms = job_.now_ms - absl::ToInt64Milliseconds(job_.limits.producer_expiration);
   // The first segment after damage mustn't vanish: its base offset marks where the damage ends.
   const bool holds_border = job_.is_partial && group_begin_ == 0 && writer_->segments().front().bytes == 0;
-  const bool keep = holds_border || survey_.IsLastOfProducer(header, since_ms);
+  const bool holds_end = job_.has_last_segment && Offset(header.next_offset()) == job_.end;
+  const bool keep = holds_border || holds_end || survey_.IsLastOfProducer(header, since_ms);
   if (header.is_control()) {
     if (open_data_.erase(header.producer_id) > 0) return BatchFate::kAsItIs;
     return CleanMarker(batch, keep, times, changed);
@@ -246,7 +251,9 @@ absl::Status CompactionPass::Copy(const wire::Batch& batch) {
   std::string changed;
   const BatchFate fate = FateOf(batch, &changed);
   if (fate != BatchFate::kAsItIs) differs_ = true;
-  if (fate == BatchFate::kGone) return absl::OkStatus();
+  if (fate != BatchFate::kGone && !is_out_of_space_) is_out_of_space_ = !job_.borrow_space(batch.bytes.size());
+  if (is_out_of_space_ && differs_) return NoSpaceError();
+  if (is_out_of_space_ || fate == BatchFate::kGone) return absl::OkStatus();
   return writer_->Append(fate == BatchFate::kChanged ? std::move(changed) : std::string(batch.bytes));
 }
 
@@ -280,7 +287,10 @@ absl::StatusOr<CompactionPass::Progress> CompactionPass::EndGroup() {
 }
 
 void CompactionPass::Discard() {
-  if (writer_ != nullptr) writer_->RemoveAll();
+  if (writer_ == nullptr) return;
+  const uint64_t bytes = writer_->segments().empty() ? 0 : writer_->segments().front().bytes;
+  writer_->RemoveAll();
+  job_.give_space_back(bytes);
   writer_ = nullptr;
 }
 

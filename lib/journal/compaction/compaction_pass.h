@@ -103,7 +103,10 @@ class CompactionPass {
     CompactionLimits limits;
     int64_t now_ms = 0;
     size_t keys_bytes_max = 0;
-    std::function<bool(uint64_t bytes)> has_free_space;  // on the disk, for the new segments beside the old ones
+    bool has_last_segment = false;  // then the last batch stays, so that readers reach the log's end
+    bool merges = true;             // false: each segment is replaced by itself, which needs the least space
+    std::function<bool(uint64_t bytes)> borrow_space;  // on the disk, for the new segments beside the old ones
+    std::function<void(uint64_t bytes)> give_space_back;
   };
   explicit CompactionPass(Job job);
 
@@ -133,6 +136,7 @@ class CompactionPass {
   [[nodiscard]] Offset EndOf(size_t index) const;
   [[nodiscard]] size_t GroupEnd(size_t begin) const;  // segments that fit into one
   absl::Status BeginGroup();
+  [[nodiscard]] absl::Status NoSpaceError() const;
   absl::StatusOr<Progress> EndGroup();
 
   const Job job_;
@@ -151,6 +155,7 @@ class CompactionPass {
 
   size_t group_begin_ = 0;
   std::unique_ptr<LogWriter> writer_;
+  bool is_out_of_space_ = false;            // the rest of the group is only read, in case nothing differs
   bool differs_ = false;                    // something in the group was changed or dropped
   absl::flat_hash_set<int64_t> open_data_;  // producers whose current transaction has retained records
   Change change_;

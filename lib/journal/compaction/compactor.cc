@@ -12,6 +12,10 @@ namespace {
 
 constexpr absl::Duration kRetry = absl::Seconds(1);
 
+bool IsLastSegmentClosed(const PartitionLog& log) {
+  return log.roll && !log.segments.empty() && log.segments.back().complete_at != UINT64_MAX;
+}
+
 }  // namespace
 
 Compactor::Compactor(const JournalOptions& options, SharedCatalog* catalog, Executor* executor, Hooks hooks)
@@ -62,7 +66,8 @@ void Compactor::Step() {
 }
 
 // The partition's range that can be compacted, if compacting it is worthwhile.
-std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, const CompactionLimits& limits) const {
+std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, const CompactionLimits& limits,
+                                                       bool is_disk_full) const {
   const int64_t now_ms = absl::ToUnixMillis(options_.clock->WallNow());
   const uint64_t catalogs = hooks_.catalogs_written();
   return catalog_->With([&](const Catalog& catalog) -> std::optional<Candidate> {
@@ -74,8 +79,8 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
     uint64_t bytes = 0;
     uint64_t dirty_bytes = 0;
     bool too_old = false;
-    // The last segment is still active.
-    for (size_t i = 0; i + 1 < log->segments.size() && log->SegmentEnd(i) <= end; ++i) {
+    const size_t active = is_disk_full && IsLastSegmentClosed(*log) ? 0 : 1;
+    for (size_t i = 0; i + active < log->segments.size() && log->SegmentEnd(i) <= end; ++i) {
       const LogSegment& segment = log->segments[i];
       // The segments up to the last damage stay as they are: they may be the only copy.
       if (!log->damaged.empty() && segment.base < log->damaged.back().end) {
@@ -87,6 +92,7 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
       if (too_young) break;
       found.job.log.push_back(segment);
       found.job.end = log->SegmentEnd(i);
+      found.job.has_last_segment = i + 1 == log->segments.size();
       bytes += segment.bytes;
       if (log->SegmentEnd(i) <= log->cleaned_to) continue;
       dirty_bytes += segment.bytes;
@@ -96,23 +102,38 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
     }
     if (dirty_bytes == 0) return std::nullopt;
     found.dirty = static_cast<double>(dirty_bytes) / static_cast<double>(bytes);
-    if (found.dirty < limits.min_dirty_ratio && !too_old) return std::nullopt;
+    if (found.dirty < limits.min_dirty_ratio && !too_old && !is_disk_full) return std::nullopt;
     found.job.directory = JoinPath(options_.path, PartitionDirectoryName(log->topic, key.partition));
     found.job.cleaned_to = log->cleaned_to;
     found.job.log_start = log->start;
     if (!log->epochs_fell) found.job.epochs = log->epochs;
     found.job.limits = limits;
+    found.job.merges = !is_disk_full;
     found.job.now_ms = now_ms;
     return found;
   });
 }
 
+void Compactor::CloseLastSegment(const PartitionKey& key) {
+  if (hooks_.is_settling(key)) return;  // the round would open it again
+  const uint64_t catalogs = hooks_.catalogs_written();
+  catalog_->With([&](Catalog& catalog) {
+    PartitionLog* log = catalog.Find(key);
+    if (log == nullptr || log->segments.empty() || IsLastSegmentClosed(*log)) return;
+    if (log->SegmentEnd(log->segments.size() - 1) <= log->cleaned_to) return;
+    log->roll = true;
+    log->segments.back().complete_at = catalogs;
+  });
+}
+
 void Compactor::Begin() {
+  const bool is_disk_full = hooks_.is_disk_full();
   std::optional<Candidate> best;
   bool waits = false;
   std::vector<PartitionKey> clean;
   for (const auto& [key, request] : requests_) {
-    std::optional<Candidate> candidate = Examine(key, request.limits);
+    if (is_disk_full) CloseLastSegment(key);
+    std::optional<Candidate> candidate = Examine(key, request.limits, is_disk_full);
     if (!candidate.has_value()) {
       clean.push_back(key);
     } else if (!candidate->known) {
@@ -138,7 +159,8 @@ void Compactor::Begin() {
   best->job.number = number_;
   best->job.segment_limits = hooks_.segment_limits(key_);
   best->job.keys_bytes_max = options_.compaction_bytes;
-  best->job.has_free_space = hooks_.has_free_space;
+  best->job.borrow_space = hooks_.borrow_space;
+  best->job.give_space_back = hooks_.give_space_back;
   pass_ = std::make_unique<CompactionPass>(std::move(best->job));
 }
 

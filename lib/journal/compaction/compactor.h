@@ -4,6 +4,9 @@
 // at a time, the dirtiest log first, in small steps between the settler's. A pass touches only segments that both
 // catalogs on disk know, so that recovery never finds replaced batches as runs in the journal.
 //
+// A segment rolls only with an append, and a full disk refuses those. So a pass then takes the newest segment too, and
+// any share of dirty bytes is enough.
+//
 // A pass that fails leaves everything as it was. So does one whose partition is truncated meanwhile.
 //
 // Compact may be called from any thread; the work is done on `executor`, which it shares with the settler.
@@ -28,10 +31,14 @@ namespace quorate::journal {
 class Compactor {
  public:
   struct Hooks {
-    std::function<uint64_t()> catalogs_written;                             // by this incarnation
-    std::function<void()> want_catalogs;                                    // requests two new ones, soon
-    std::function<SegmentLimits(const PartitionKey&)> segment_limits;       // as set by SetSegmentLimits
-    std::function<bool(uint64_t bytes)> has_free_space;                     // on the disk
+    std::function<uint64_t()> catalogs_written;                        // by this incarnation
+    std::function<void()> want_catalogs;                               // requests two new ones, soon
+    std::function<SegmentLimits(const PartitionKey&)> segment_limits;  // as set by SetSegmentLimits
+    std::function<bool(uint64_t bytes)> has_free_space;                // on the disk
+    std::function<bool(uint64_t bytes)> borrow_space;                  // as FreeSpace::Borrow
+    std::function<void(uint64_t bytes)> give_space_back;
+    std::function<bool()> is_disk_full;  // records are refused
+    std::function<bool(const PartitionKey&)> is_settling;
     std::function<void(const PartitionKey&, Change, Journal::Done)> write;  // into the journal
     std::function<void(const PartitionKey&, uint64_t generation, OffsetRange, const absl::Status&)> damaged;
   };
@@ -59,7 +66,9 @@ class Compactor {
   void Schedule(absl::Duration delay);
   void Step();
   void Begin();
-  [[nodiscard]] std::optional<Candidate> Examine(const PartitionKey& key, const CompactionLimits& limits) const;
+  void CloseLastSegment(const PartitionKey& key);
+  [[nodiscard]] std::optional<Candidate> Examine(const PartitionKey& key, const CompactionLimits& limits,
+                                                 bool is_disk_full) const;
   void WriteChange();
   void OnWritten(const absl::Status& status);
   [[nodiscard]] bool IsCurrent() const;

@@ -83,6 +83,17 @@ void AppendTimeIndexEntry(int64_t timestamp, int32_t relative_offset, std::strin
   AppendBigEndian(relative_offset, out);
 }
 
+size_t IndexBytesWithin(absl::string_view index, absl::string_view suffix, const LogSegment& segment, Offset end) {
+  // An entry's last field is a position in the offset index, and a relative offset in the time index.
+  const size_t entry_bytes = suffix == kIndexSuffix ? kIndexEntryBytes : kTimeIndexEntryBytes;
+  const int64_t limit = suffix == kIndexSuffix ? static_cast<int64_t>(segment.bytes) : end - segment.base;
+  size_t bytes = index.size() / entry_bytes * entry_bytes;
+  while (bytes > 0 && wire::ReadBigEndian<int32_t>(index.data() + bytes - sizeof(int32_t)) >= limit) {
+    bytes -= entry_bytes;
+  }
+  return bytes;
+}
+
 std::optional<IndexEntry> LookUp(File* index, Offset base, Offset offset) {
   const std::optional<std::string> bytes = FindLast(
       index, kIndexEntryBytes, [&](const char* entry) { return base + wire::ReadBigEndian<int32_t>(entry) <= offset; });

@@ -58,6 +58,10 @@ struct IndexEntry {
 void AppendIndexEntry(IndexEntry entry, std::string* out);
 void AppendTimeIndexEntry(int64_t timestamp, int32_t relative_offset, std::string* out);
 
+// The length of an index without its last entries that lie beyond the segment, which ends at offset `end`. A round of
+// the settler that was cancelled leaves such entries, and so does a truncation.
+size_t IndexBytesWithin(absl::string_view index, absl::string_view suffix, const LogSegment& segment, Offset end);
+
 // The last entry at or below `offset`; nullopt if there is none.
 std::optional<IndexEntry> LookUp(File* index, Offset base, Offset offset);
 

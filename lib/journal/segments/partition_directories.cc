@@ -140,28 +140,36 @@ absl::Status PartitionDirectories::Sweep(const PartitionKey& key, const Partitio
     if (IsNamed(log, name)) continue;
     if (absl::Status status = UnlessMissing(files_->Remove(JoinPath(directory, name))); !status.ok()) return status;
   }
-  for (const LogSegment& segment : log.segments) {
-    if (!truncate) break;
-    if (absl::Status status = TruncateSegment(directory, segment); !status.ok()) return status;
+  for (size_t i = 0; truncate && i < log.segments.size(); ++i) {
+    if (absl::Status status = TruncateSegment(directory, log.segments[i], log.SegmentEnd(i)); !status.ok())
+      return status;
   }
   return absl::OkStatus();
 }
 
-absl::Status PartitionDirectories::TruncateSegment(const std::string& directory, const LogSegment& segment) const {
+absl::Status PartitionDirectories::TruncateSegment(const std::string& directory, const LogSegment& segment,
+                                                   Offset end) const {
   const absl::StatusOr<std::unique_ptr<File>> log =
       files_->Open(JoinPath(directory, OffsetFileName(segment.base, kLogSuffix)), OpenMode::kReadWrite);
   if (!log.ok()) return UnlessMissing(log.status());
   const absl::StatusOr<uint64_t> size = (*log)->Size();
   if (!size.ok()) return size.status();
   if (*size <= segment.bytes) return absl::OkStatus();
-  if (absl::Status status = (*log)->Truncate(segment.bytes); !status.ok()) return status;
-  if (absl::Status status = (*log)->Sync(); !status.ok()) return status;
-  // The indexes may have entries beyond the end now. The scrubber rebuilds them, and so does Kafka.
+  // The indexes come first, so that a crash leaves the excess bytes that bring the sweep here again.
   for (absl::string_view suffix : {kIndexSuffix, kTimeIndexSuffix}) {
-    const std::string index = JoinPath(directory, OffsetFileName(segment.base, suffix));
-    if (absl::Status status = UnlessMissing(files_->Remove(index)); !status.ok()) return status;
+    const absl::StatusOr<std::unique_ptr<File>> index =
+        files_->Open(JoinPath(directory, OffsetFileName(segment.base, suffix)), OpenMode::kReadWrite);
+    if (absl::IsNotFound(index.status())) continue;
+    if (!index.ok()) return index.status();
+    const absl::StatusOr<uint64_t> index_size = (*index)->Size();
+    if (!index_size.ok()) return index_size.status();
+    std::string entries;
+    absl::Status status = (*index)->ReadAt(0, std::min(*index_size, 2 * kIndexBytesMax), &entries);
+    if (status.ok()) status = (*index)->Truncate(IndexBytesWithin(entries, suffix, segment, end));
+    if (!status.ok()) return status;
   }
-  return absl::OkStatus();
+  if (absl::Status status = (*log)->Truncate(segment.bytes); !status.ok()) return status;
+  return (*log)->Sync();
 }
 
 absl::Status PartitionDirectories::RemoveWhole(const std::string& directory) const {

@@ -51,7 +51,7 @@ class PartitionDirectories {
   [[nodiscard]] absl::StatusOr<std::unique_ptr<File>> WriteMetadata(const std::string& directory,
                                                                     const Uuid& topic) const;
   absl::Status RemoveWhole(const std::string& directory) const;
-  absl::Status TruncateSegment(const std::string& directory, const LogSegment& segment) const;
+  absl::Status TruncateSegment(const std::string& directory, const LogSegment& segment, Offset end) const;
 
   FileSystem* const files_;
   const std::string path_;

@@ -189,6 +189,8 @@ absl::Status Scrubber::OpenSegment(Segment* segment, SegmentBounds bounds) {
         ReadIndexFile(OpenSegmentFile(options_.files, segment->directory, log_segment, kTimeIndexSuffix, &path));
     if (offsets.ok() && times.ok()) {
       cost_ += offsets->size() + times->size();
+      offsets->resize(IndexBytesWithin(*offsets, kIndexSuffix, bounds.segment, bounds.end));
+      times->resize(IndexBytesWithin(*times, kTimeIndexSuffix, bounds.segment, bounds.end));
       segment->audit =
           std::make_unique<IndexAudit>(log_segment.base, parts_.settler->LimitsOf(*key_).index_interval_bytes,
                                        *std::move(offsets), *std::move(times));

@@ -23,17 +23,12 @@
 
 namespace quorate::journal {
 
-namespace {
-
-constexpr absl::Duration kDirectoryBackoffMin = absl::Seconds(1);
-constexpr int kDirectoryDoublingsMax = 3;
-
-}  // namespace
+namespace {}  // namespace
 
 void UnusableDirectories::OnFailure(const PartitionKey& key, const absl::Status& cause) {
+  const bool leaves_queue = failures_.contains(key);
   Failure& failure = failures_[key];
   any_ = true;
-  const bool leaves_queue = failure.count > 0;
   const std::optional<std::string> name = catalog_->With([&](Catalog& catalog) -> std::optional<std::string> {
     PartitionLog* log = catalog.Find(key);
     if (log == nullptr) return std::nullopt;
@@ -42,8 +37,7 @@ void UnusableDirectories::OnFailure(const PartitionKey& key, const absl::Status&
     if (leaves_queue) std::erase_if(catalog.unsettled, [&](const Catalog::Unsettled& one) { return one.key == key; });
     return PartitionDirectoryName(log->topic, key.partition);
   });
-  if (leaves_queue) failure.retry_at = options_.clock->Now() + kDirectoryBackoffMin * (1 << (failure.count - 1));
-  failure.count = std::min(failure.count, kDirectoryDoublingsMax) + 1;
+  if (leaves_queue) failure.retry_at = options_.clock->Now() + failure.backoff.Next();
   if (!leaves_queue || !name.has_value()) return;
   const absl::Status refusal = MakeError(Reason::kStorage, Outcome::kNotApplied,
                                          absl::StrCat("the directory of ", *name, " can't be used: ", cause.message()));

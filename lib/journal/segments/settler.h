@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "base/backoff.h"
 #include "base/mutex.h"
 #include "journal/catalog/catalog.h"
 #include "journal/catalog/catalog_file.h"
@@ -56,7 +57,7 @@ class UnusableDirectories {
 
  private:
   struct Failure {
-    int count = 0;
+    Backoff backoff{absl::Seconds(1), absl::Seconds(8)};
     Instant retry_at = Instant::Infinite();  // infinite: it is in the queue
   };
 

@@ -14,7 +14,8 @@
 namespace quorate::journal {
 namespace {
 
-constexpr uint32_t kSegmentMagic = 0x314a5251;  // "QRJ1"
+constexpr uint32_t kSegmentMagic = 0x314a5251;     // "QRJ1"
+constexpr uint32_t kSyncMarkerMagic = 0x434e5953;  // "SYNC"
 constexpr uint32_t kSegmentVersion = 1;
 constexpr size_t kSegmentSumAt = kBlockBytes - sizeof(uint32_t);
 constexpr size_t kFrameSumAt = FrameHeader::kBytes - sizeof(uint32_t);
@@ -111,6 +112,24 @@ uint32_t FrameCodec::Syndrome(const FrameHeader& header, absl::string_view frame
   return sum ^ ReadLittleEndian<uint32_t>(frame.data() + kFrameSumAt);
 }
 
+void FrameCodec::EncodeSyncMarker(uint64_t position, uint64_t durable_end, char* out) const {
+  WriteLittleEndian(kSyncMarkerMagic, out);
+  WriteLittleEndian(position, out + 8);
+  WriteLittleEndian(durable_end, out + 16);
+  WriteLittleEndian(ExtendCrc32c(seed_, absl::string_view(out + 8, 16)), out + 4);
+}
+
+std::optional<uint64_t> FrameCodec::ParseSyncMarker(absl::string_view bytes, uint64_t position) const {
+  if (bytes.size() < kSyncMarkerBytes || ReadLittleEndian<uint32_t>(bytes.data()) != kSyncMarkerMagic) {
+    return std::nullopt;
+  }
+  const auto durable_end = ReadLittleEndian<uint64_t>(bytes.data() + 16);
+  char expected[kSyncMarkerBytes];
+  EncodeSyncMarker(position, durable_end, expected);
+  if (bytes.substr(0, kSyncMarkerBytes) != absl::string_view(expected, kSyncMarkerBytes)) return std::nullopt;
+  return durable_end;
+}
+
 void AddBatchHeads(absl::string_view batches, std::vector<absl::string_view>* heads) {
   while (std::optional<wire::Batch> batch = wire::TakeBatch(&batches)) {
     heads->push_back(batch->bytes.substr(0, wire::kBatchCrcStart));
@@ -203,6 +222,13 @@ bool CorrectBySyndrome(const FrameCodec& codec, const FrameHeader& header, std::
 }
 
 }  // namespace
+
+std::optional<FrameHeader> FrameCodec::PeekAnyKind(absl::string_view bytes, uint64_t position) {
+  if (bytes.size() < FrameHeader::kBytes) return std::nullopt;
+  std::string header(bytes.substr(0, FrameHeader::kBytes));
+  WriteLittleEndian(static_cast<uint32_t>(FrameKind::kChange), header.data() + kFrameKindAt);
+  return Peek(header, position);
+}
 
 std::optional<std::string> CorrectMagicAndPosition(absl::string_view bytes, uint64_t position) {
   if (bytes.size() < FrameHeader::kBytes) return std::nullopt;

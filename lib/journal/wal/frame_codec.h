@@ -26,6 +26,7 @@ namespace quorate::journal {
 inline constexpr uint64_t kBlockBytes = 4096;
 inline constexpr uint64_t kFrameAlignment = 8;
 inline constexpr uint32_t kFrameMagic = 0x32465251;  // "QRF2"
+inline constexpr size_t kSyncMarkerBytes = 24;
 inline constexpr uint64_t kFrameBodyBytesMax = 1u << 30;
 
 constexpr uint64_t RoundUp(uint64_t value, uint64_t to) { return (value + to - 1) / to * to; }
@@ -67,12 +68,20 @@ class FrameCodec {
   // The header at the start of `bytes`, if there is one that was written for `position`. Its checksum isn't verified,
   // because that needs the body.
   [[nodiscard]] static std::optional<FrameHeader> Peek(absl::string_view bytes, uint64_t position);
+  // As Peek, of a frame whose kind may be unknown. It counts as a change, whose checksum covers the whole body.
+  [[nodiscard]] static std::optional<FrameHeader> PeekAnyKind(absl::string_view bytes, uint64_t position);
   // Whether the checksum is right. `frame` has header and body.
   [[nodiscard]] bool IsValid(const FrameHeader& header, absl::string_view frame) const {
     return Syndrome(header, frame) == 0;
   }
   // The stored checksum XOR the computed one.
   [[nodiscard]] uint32_t Syndrome(const FrameHeader& header, absl::string_view frame) const;
+
+  // A sync marker follows a group once its sync has returned, until the next group overwrites it. It is never synced
+  // itself: it survives a kill, and usually no power loss. Writes kSyncMarkerBytes bytes.
+  void EncodeSyncMarker(uint64_t position, uint64_t durable_end, char* out) const;
+  // The `durable_end` of the marker at the start of `bytes`, if there is one that was written for `position`.
+  [[nodiscard]] std::optional<uint64_t> ParseSyncMarker(absl::string_view bytes, uint64_t position) const;
 
  private:
   uint32_t seed_;  // CRC of the directory id

@@ -4,13 +4,18 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/little_endian.h"
+#include "journal/errors.h"
 #include "journal/wal/frame_codec.h"
 
 namespace quorate::journal {
 namespace {
 
 constexpr uint64_t kFrameWindowBytes = 1u << 20;
+constexpr size_t kOwnPositionAt = 8;
 constexpr size_t kFrameMarkAt = 16;
+// A group is noticed even if so much of its beginning is zeroed.
+constexpr uint64_t kZeroedBytesMax = 64u << 10;
 
 std::optional<FrameScanner::Frame> ToFrame(absl::string_view bytes, uint64_t position) {
   const std::optional<FrameHeader> header = FrameCodec::Peek(bytes, position);
@@ -20,6 +25,17 @@ std::optional<FrameScanner::Frame> ToFrame(absl::string_view bytes, uint64_t pos
 
 bool IsZero(absl::string_view bytes) {
   return std::all_of(bytes.begin(), bytes.end(), [](char byte) { return byte == '\0'; });
+}
+
+// Whether a frame's header begins anywhere in the block at `position`.
+bool HasFrameHeader(absl::string_view block, uint64_t position) {
+  char magic[sizeof(kFrameMagic)];
+  WriteLittleEndian(kFrameMagic, magic);
+  for (size_t at = 0; (at = block.find(magic, at, sizeof(magic))) != absl::string_view::npos; ++at) {
+    if (at + kFrameMarkAt > block.size()) break;
+    if (ReadLittleEndian<uint64_t>(block.data() + at + kOwnPositionAt) == position + at) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -63,6 +79,9 @@ absl::StatusOr<std::optional<FrameScanner::Frame>> FrameScanner::FrameAt(uint64_
       if (!codec_->IsValid(*header, *corrected)) return std::nullopt;
     }
   }
+  if (!header.has_value() && is_in_place) {
+    if (absl::Status status = CheckKind(*head, position); !status.ok()) return status;
+  }
   if (!corrected.has_value() && is_in_place) {
     bytes = Window(position, segment_->end() - position);
     if (!bytes.ok()) return bytes.status();
@@ -103,16 +122,53 @@ absl::StatusOr<std::optional<FrameScanner::Frame>> FrameScanner::Next(uint64_t l
   return frame;
 }
 
-absl::StatusOr<uint64_t> FrameScanner::LargestMarkBehind() {
-  uint64_t mark = 0;
+absl::Status FrameScanner::CheckKind(absl::string_view head, uint64_t position) {
+  const std::optional<FrameHeader> header = FrameCodec::PeekAnyKind(head, position);
+  if (!header.has_value() || header->end() > segment_->end()) return absl::OkStatus();
+  const uint64_t length = FrameHeader::kBytes + header->body_bytes;
+  const absl::StatusOr<absl::string_view> bytes = Window(position, length);
+  if (!bytes.ok() || bytes->size() != length || !codec_->IsValid(*header, *bytes)) return bytes.status();
+  return UnknownFrameError(segment_->path, position - segment_->position);
+}
+
+absl::StatusOr<bool> FrameScanner::HasBrokenSuccessor() {
+  if (end_ >= segment_->end()) return false;
+  const uint64_t next_group = RoundUp(end_, kBlockBytes);
+  const absl::StatusOr<absl::string_view> bytes = Window(end_, next_group - end_ + kZeroedBytesMax);
+  if (!bytes.ok()) return bytes.status();
+  const absl::string_view padding = bytes->substr(0, next_group - end_);
+  if (!IsZero(padding)) return true;
+  const absl::string_view group = bytes->substr(padding.size());
+  if (group.size() < FrameHeader::kBytes) return false;
+  // A new segment has only zeros here, and a recycled one has frames of other positions.
+  if (IsZero(group.substr(0, FrameHeader::kBytes))) return !IsZero(group);
+  return ReadLittleEndian<uint64_t>(group.data() + kOwnPositionAt) == next_group ||
+         ReadLittleEndian<uint64_t>(group.data() + kFrameMarkAt) == end_;
+}
+
+absl::StatusOr<FrameScanner::Rest> FrameScanner::ScanRest() {
+  Rest rest;
+  const absl::StatusOr<bool> is_broken = HasBrokenSuccessor();
+  if (!is_broken.ok()) return is_broken.status();
+  rest.has_remains = *is_broken;
+  // The next group overwrites the marker after the last one. While that is there, no later group was synced.
+  bool is_last_group = false;
   const uint64_t first = RoundUp(end_, kBlockBytes);
   for (uint64_t position = first; position + FrameHeader::kBytes <= segment_->end(); position += kBlockBytes) {
     const absl::StatusOr<std::optional<Frame>> frame = FrameAt(position);
     if (!frame.ok()) return frame.status();
-    if (frame->has_value()) mark = std::max(mark, (*frame)->header.synced_through);
-    if (window_position_ + window_.size() <= position) break;  // the end of the file
+    if (frame->has_value()) rest.mark = std::max(rest.mark, (*frame)->header.synced_through);
+    const absl::StatusOr<absl::string_view> block = Window(position, kBlockBytes);
+    if (!block.ok()) return block.status();
+    if (block->empty()) break;  // the end of the file
+    if (const std::optional<uint64_t> synced_end = codec_->ParseSyncMarker(*block, position)) {
+      rest.synced_end = std::max(rest.synced_end, *synced_end);
+      if (position == first) is_last_group = true;
+    }
+    if (!is_last_group && !rest.has_remains) rest.has_remains = HasFrameHeader(*block, position);
   }
-  return mark;
+  if (is_last_group) rest.has_remains = false;
+  return rest;
 }
 
 }  // namespace quorate::journal

@@ -36,14 +36,24 @@ class FrameScanner {
   // The end of the last frame, without the zeros that follow it.
   [[nodiscard]] uint64_t end() const { return end_; }
 
-  // The largest `synced_through` of any frame that begins a block, from end() on. It shows how far the journal was once
-  // durable, even though the walk doesn't get there.
-  absl::StatusOr<uint64_t> LargestMarkBehind();
+  // The evidence that the rest of the segment has, from end() on.
+  struct Rest {
+    // The largest `synced_through` of any frame that begins a block. It shows how far the journal was once durable,
+    // even though the walk doesn't get there.
+    uint64_t mark = 0;
+    uint64_t synced_end = 0;   // the same, according to sync markers
+    bool has_remains = false;  // of frames that the walk didn't reach, and that may have been synced
+  };
+  absl::StatusOr<Rest> ScanRest();
 
  private:
   // Up to `bytes` bytes at `position`; fewer at the end of the file. Valid until the next call.
   absl::StatusOr<absl::string_view> Window(uint64_t position, uint64_t bytes);
   absl::StatusOr<std::optional<Frame>> FrameAt(uint64_t position);
+  // Not OK if the frame is intact, though its kind is unknown.
+  absl::Status CheckKind(absl::string_view head, uint64_t position);
+  // Whether a frame that can't be read seems to follow end(), or to begin the next group.
+  absl::StatusOr<bool> HasBrokenSuccessor();
 
   const JournalSegment* const segment_;
   const FrameCodec* const codec_;

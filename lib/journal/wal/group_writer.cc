@@ -228,7 +228,18 @@ absl::Status GroupWriter::Flush() {
     catalog.applied = written_end_;
   });
   written_.clear();
+  WriteSyncMarker();
   return absl::OkStatus();
+}
+
+// The marker fills its block, so that the kernel needn't read the block first. The next group has the same block, so
+// the disk gets no further write. Recovery works without a marker, so an error doesn't matter.
+void GroupWriter::WriteSyncMarker() {
+  if (position_ >= active_->end()) return;
+  char marker[kSyncMarkerBytes];
+  codec_.EncodeSyncMarker(position_, written_end_, marker);
+  const absl::string_view block[] = {{marker, kSyncMarkerBytes}, {kZeros.data(), kBlockBytes - kSyncMarkerBytes}};
+  active_->file->WriteAt(position_ - active_->position, block).IgnoreError();
 }
 
 absl::Status GroupWriter::CheckSegmentExists() const {

@@ -75,6 +75,7 @@ class GroupWriter {
   absl::Status ResumeLastSegment(absl::Status full);  // `full` if it can't
   uint64_t Encode(uint64_t position);                 // returns where the last frame ends
   absl::Status WritePieces(uint64_t from);
+  void WriteSyncMarker();
   static void Apply(Catalog* catalog, const Frame& frame);
 
   const DirectoryId directory_;

@@ -4,6 +4,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -37,7 +38,8 @@ struct PendingFrame {
   std::string body;    // of other kinds
   std::string damage;  // a batch in it has the wrong checksum
   std::vector<OffsetRange> damaged;
-  std::string corrected;  // the frame as it was written, if one byte was corrected and all else is intact
+  std::string corrected;         // the frame as it was written, if one byte was corrected and all else is intact
+  bool has_wrong_heads = false;  // the disk has a wrong byte in front of a batch's own checksum
 };
 
 // The last offset of a batch whose CRC is wrong, and whose header may be wrong, too. `rest` follows it in the frame.
@@ -77,10 +79,13 @@ class Recovery {
   absl::Status OpenSegments();
   absl::Status ReplayAll();
   absl::Status ReplaySegment(const OldSegment& segment, uint64_t limit);
-  void Take(const FrameScanner::Frame& frame, const OldSegment& segment);
+  absl::Status Take(const FrameScanner::Frame& frame, const OldSegment& segment);
   void LogCorrection(const OldSegment& segment, uint64_t position) const;
   void RaiseMark(uint64_t mark);
   void Apply(const PendingFrame& pending);
+  bool DropTorn();
+  [[nodiscard]] bool HasBrokerEpoch() const;
+  void RevokeBrokerEpoch();
   absl::Status CopyUncertain();
   absl::Status WriteCopies(JournalSegment* target);
   absl::Status RewriteUncertain();
@@ -96,8 +101,11 @@ class Recovery {
   std::vector<OldSegment> old_;              // by position
   RecoveredJournal out_;
   uint64_t replay_from_ = 0;
-  uint64_t mark_ = 0;         // everything below was durable once
-  uint64_t mark_behind_ = 0;  // the same, according to frames beyond the end
+  uint64_t mark_ = 0;                    // everything below was durable once
+  uint64_t mark_behind_ = 0;             // the same, according to frames beyond the end
+  uint64_t synced_end_ = 0;              // the same, according to sync markers
+  bool has_remains_ = false;             // of frames beyond the end that may have been acknowledged
+  std::set<PartitionKey> unknown_ends_;  // their last batch is damaged, and may have more offsets than it says
   std::deque<PendingFrame> pending_;
   const OldSegment* last_ = nullptr;  // where the journal ends
 };
@@ -247,14 +255,16 @@ absl::Status Recovery::ReplaySegment(const OldSegment& segment, uint64_t limit) 
     const absl::StatusOr<std::optional<FrameScanner::Frame>> frame = scanner.Next(limit);
     if (!frame.ok()) return frame.status();
     if (!frame->has_value()) break;
-    Take(**frame, segment);
+    if (absl::Status status = Take(**frame, segment); !status.ok()) return status;
   }
   if (is_last) {
     // A segment without a header was never begun, unless its frames show otherwise.
     if (segment.header.has_value()) last_ = &segment;
-    const absl::StatusOr<uint64_t> behind = scanner.LargestMarkBehind();
-    if (!behind.ok()) return behind.status();
-    mark_behind_ = std::max(mark_behind_, *behind);
+    const absl::StatusOr<FrameScanner::Rest> rest = scanner.ScanRest();
+    if (!rest.ok()) return rest.status();
+    mark_behind_ = std::max(mark_behind_, rest->mark);
+    synced_end_ = std::max(synced_end_, rest->synced_end);
+    has_remains_ = has_remains_ || rest->has_remains;
     return absl::OkStatus();
   }
   if (scanner.end() < limit) {
@@ -265,11 +275,12 @@ absl::Status Recovery::ReplaySegment(const OldSegment& segment, uint64_t limit) 
   return absl::OkStatus();
 }
 
-void Recovery::Take(const FrameScanner::Frame& frame, const OldSegment& segment) {
+absl::Status Recovery::Take(const FrameScanner::Frame& frame, const OldSegment& segment) {
   PendingFrame pending;
   pending.header = frame.header;
   if (frame.header.kind == FrameKind::kBatches) {
     absl::string_view rest = frame.body();
+    bool is_end_known = true;
     std::string repaired;  // the body, with its damaged batches' offset counts corrected
     while (std::optional<wire::Batch> batch = wire::TakeBatch(&rest)) {
       if (wire::HasRightCrc(batch->bytes)) continue;
@@ -278,11 +289,18 @@ void Recovery::Take(const FrameScanner::Frame& frame, const OldSegment& segment)
       pending.damage = std::string(CorruptionError(segment.file.path, offset, "a batch's checksum is wrong").message());
       wire::BatchHeader header = batch->header;
       header.last_offset_delta = static_cast<int32_t>(LastOffsetOfDamaged(*batch, rest) - header.base_offset);
+      is_end_known = !rest.empty() || header.records_count == int64_t{header.last_offset_delta} + 1;
       pending.damaged.push_back({Offset(header.base_offset), Offset(header.next_offset())});
       if (repaired.empty()) repaired = std::string(frame.body());
       wire::WriteBatchHeader(header, repaired.data() + (batch->bytes.data() - frame.body().data()));
     }
     pending.batches = Summarize({repaired.empty() ? frame.body() : absl::string_view(repaired)});
+    if (is_end_known && pending.batches.has_value()) {
+      unknown_ends_.erase(frame.header.key);
+    } else {
+      unknown_ends_.insert(frame.header.key);
+    }
+    pending.has_wrong_heads = frame.is_body_corrected;
     if (frame.is_body_corrected && pending.batches.has_value()) {
       // Every later read of the frame fails on its checksum.
       if (pending.damage.empty()) pending.corrected = std::string(frame.bytes);
@@ -292,12 +310,16 @@ void Recovery::Take(const FrameScanner::Frame& frame, const OldSegment& segment)
                                        .message());
     }
   } else {
+    if (!Catalog().Replay(frame.header, frame.body())) {
+      return UnknownFrameError(segment.file.path, frame.header.position - segment.file.position);
+    }
     pending.body = std::string(frame.body());
     if (frame.is_corrected) pending.corrected = std::string(frame.bytes);
   }
   if (frame.is_corrected) LogCorrection(segment, frame.header.position);
   pending_.push_back(std::move(pending));
   RaiseMark(frame.header.synced_through);
+  return absl::OkStatus();
 }
 
 void Recovery::LogCorrection(const OldSegment& segment, uint64_t position) const {
@@ -343,30 +365,70 @@ void Recovery::MarkMissingDirectories() {
   }
 }
 
-absl::Status Recovery::CopyUncertain() {
-  // A torn group may have valid frames before and after a damaged body.
-  const auto torn = std::find_if(pending_.begin(), pending_.end(), [](const PendingFrame& frame) {
+// A torn group may have valid frames before and after a damaged body. Without a sync marker, a group that was
+// acknowledged and then damaged looks the same. Returns whether acknowledged records may be lost.
+bool Recovery::DropTorn() {
+  const auto torn = std::find_if(pending_.begin(), pending_.end(), [&](const PendingFrame& frame) {
     const bool is_whole = frame.damage.empty() || !frame.corrected.empty();
-    return !is_whole || (frame.header.kind == FrameKind::kBatches && !frame.batches.has_value());
+    const bool is_damaged = frame.header.end() <= synced_end_ && !frame.has_wrong_heads;
+    return (!is_whole && !is_damaged) || (frame.header.kind == FrameKind::kBatches && !frame.batches.has_value());
   });
+  const bool drops = torn != pending_.end();
   pending_.erase(torn, pending_.end());
+  const uint64_t end = pending_.empty() ? out_.durable_end : pending_.back().header.end();
+  return drops || has_remains_ || synced_end_ > end || !unknown_ends_.empty();
+}
+
+bool Recovery::HasBrokerEpoch() const {
+  int64_t epoch = out_.catalog.broker_epoch.value_or(-1);
+  for (const PendingFrame& frame : pending_) {
+    const std::optional<Change> change =
+        frame.header.kind == FrameKind::kChange ? DecodeChange(frame.body) : std::nullopt;
+    if (change.has_value() && change->type == Change::Type::kBrokerEpoch) epoch = change->offset.value();
+  }
+  return epoch >= 0;
+}
+
+// The copy cancels the evidence of the loss. So the copy itself must record that the directory proves nothing.
+void Recovery::RevokeBrokerEpoch() {
+  options_.log_sink->Write(LogLevel::kWarning, "journal",
+                           absl::StrCat("event=last_write_dropped path=", options_.path,
+                                        " effect=\"the broker can't prove that its logs are complete\""));
+  Change change;
+  change.type = Change::Type::kBrokerEpoch;
+  change.offset = kNoOffset;
+  PendingFrame frame;
+  frame.body = EncodeChange(change);
+  frame.header.kind = FrameKind::kChange;
+  frame.header.body_bytes = static_cast<uint32_t>(frame.body.size());
+  frame.corrected = std::string(FrameHeader::kBytes, '\0') + frame.body;
+  pending_.push_back(std::move(frame));
+}
+
+absl::Status Recovery::CopyUncertain() {
+  const bool may_have_lost = DropTorn();
+  const bool revokes = may_have_lost && HasBrokerEpoch();
   // No position is used twice, not even one that a crash left half written.
   uint64_t next = RoundUp(std::max(out_.durable_end, mark_), kBlockBytes);
   for (const OldSegment& segment : old_) next = std::max(next, segment.file.end());
   out_.write_position = next;
-  if (pending_.empty()) return absl::OkStatus();
+  if (pending_.empty() && !revokes) return absl::OkStatus();
+  std::deque<PendingFrame> originals = pending_;
+  if (revokes) RevokeBrokerEpoch();
   uint64_t bytes = kBlockBytes;
   for (const PendingFrame& frame : pending_) bytes += frame.header.end() - frame.header.position;
   JournalSegment target;
   target.position = next;
   target.capacity = std::max(options_.segment_bytes, RoundUp(bytes, kBlockBytes));
   target.path = JoinPath(options_.path, SegmentName(next));
-  std::deque<PendingFrame> originals = pending_;
   if (absl::Status status = ExplainFull(files_, options_.path, bytes, WriteCopies(&target)); !status.ok()) {
     if (ReasonOf(status) != Reason::kDiskFull || files_->Exists(target.path).value_or(true)) return status;
     files_->Remove(JoinPath(options_.path, kTemporarySegmentName)).IgnoreError();  // or the next start does
     pending_ = std::move(originals);
-    return RewriteUncertain();
+    status = pending_.empty() ? absl::OkStatus() : RewriteUncertain();
+    if (revokes) out_.catalog.broker_epoch = -1;
+    out_.must_revoke_epoch = revokes;
+    return status;
   }
   RaiseMark(pending_.back().header.end());
   out_.write_position = RoundUp(out_.durable_end, kBlockBytes);
@@ -386,12 +448,13 @@ absl::Status Recovery::WriteCopies(JournalSegment* target) {
   for (PendingFrame& pending : pending_) {
     FrameHeader& copy = pending.header;
     const uint64_t length = FrameHeader::kBytes + copy.body_bytes;
-    if (absl::Status status = last_->file.file->ReadAt(copy.position - last_->file.position, length, &frame);
-        !status.ok()) {
-      return status;
-    }
-    if (frame.size() != length) return CorruptionError(last_->file.path, copy.position, "it became shorter");
-    if (!pending.corrected.empty()) {
+    if (pending.corrected.empty()) {
+      const JournalSegment& source = last_->file;
+      if (absl::Status status = source.file->ReadAt(copy.position - source.position, length, &frame); !status.ok()) {
+        return status;
+      }
+      if (frame.size() != length) return CorruptionError(source.path, copy.position, "it became shorter");
+    } else {
       frame = std::exchange(pending.corrected, {});
       pending.damage.clear();
     }
@@ -411,7 +474,11 @@ absl::Status Recovery::WriteCopies(JournalSegment* target) {
     at += frame.size();
   }
   target->filled = RoundUp(at, kBlockBytes);
-  const std::string padding(target->filled - at, '\0');
+  std::string padding(target->filled - at, '\0');
+  if (target->filled < target->capacity) {  // the file gets its name only after the sync
+    padding.resize(padding.size() + kBlockBytes);
+    codec_.EncodeSyncMarker(target->position + target->filled, target->position + at, &padding[target->filled - at]);
+  }
   if (absl::Status status = target->file->WriteAt(at, {padding}); !status.ok()) return status;
   if (absl::Status status = target->file->Sync(); !status.ok()) return status;
   if (absl::Status status = files_->Rename(temporary, target->path); !status.ok()) return status;
