@@ -17,8 +17,6 @@
 namespace quorate::journal {
 namespace {
 
-constexpr uint64_t kJournalSegmentsMin = 8;
-
 absl::Status ClosingError() {
   return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the journal is being closed");
 }
@@ -61,12 +59,8 @@ absl::StatusOr<std::unique_ptr<Journal>> DiskJournal::Open(JournalOptions option
   if (options.executors == nullptr) options.executors = ThreadExecutorFactory();
   if (options.clock == nullptr) options.clock = SystemClock();
   if (options.log_sink == nullptr) options.log_sink = NullLogSink();
-  // Space is freed segment by segment, and never the active one's.
-  options.segment_bytes = std::min(options.segment_bytes, options.journal_bytes / kJournalSegmentsMin);
-  options.segment_bytes = RoundUp(std::max(options.segment_bytes, 2 * kBlockBytes), kBlockBytes);
-  auto segments =
-      std::make_unique<JournalSegments>(options.files, options.path, options.segment_bytes, options.journal_bytes);
-  absl::StatusOr<RecoveredJournal> state = RecoverJournal(options, segments.get());
+  auto segments = std::make_unique<JournalSegments>(options.files, options.path);
+  absl::StatusOr<RecoveredJournal> state = RecoverJournal(&options, segments.get());
   if (!state.ok()) return state.status();
   return std::unique_ptr<Journal>(new DiskJournal(std::move(options), std::move(segments), *std::move(state)));
 }
@@ -99,6 +93,9 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
   scrubber_ = std::make_unique<Scrubber>(
       options_, Scrubber::Parts{&catalog_, &damage_, &reader_, settler_.get(), settle_executor_.get()});
   scrubber_->Start();
+  const JournalPurger::Parts purger{segments_.get(), &catalog_, space_.get(), &queue_, settle_executor_.get()};
+  purger_ = std::make_unique<JournalPurger>(options_, purger);
+  purger_->Start();
   settler_->Wake();
   // Without flushes, this incarnation's acknowledged writes may not survive it. The disk must record that first.
   if (state.must_revoke_epoch || (options_.flush == FlushMode::kNone && last_broker_epoch_.has_value())) {
@@ -112,6 +109,7 @@ DiskJournal::~DiskJournal() {
   compactor_->Stop();
   repairer_->Stop();
   scrubber_->Stop();
+  purger_->Stop();
   settle_executor_.reset();
   executor_.reset();  // drains the queue
   read_executor_.reset();
@@ -143,7 +141,9 @@ void DiskJournal::Append(std::vector<PartitionAppend> appends, Done done) {
     bytes += summary->bytes;
     call.summaries.push_back(*std::move(summary));
   }
-  if (queue_.Append(std::move(call), bytes, obstacle)) space_->Take(bytes);
+  if (!queue_.Append(std::move(call), bytes, obstacle)) return;
+  space_->Take(bytes);
+  loop_.OnAppended(bytes);
 }
 
 absl::Status DiskJournal::FindObstacle(const std::vector<PartitionAppend>& appends) const {

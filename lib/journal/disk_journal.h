@@ -22,6 +22,7 @@
 #include "journal/segments/repairer.h"
 #include "journal/segments/scrubber.h"
 #include "journal/segments/settler.h"
+#include "journal/wal/journal_purger.h"
 #include "journal/wal/journal_segments.h"
 #include "journal/wal/recovery.h"
 #include "journal/wal/write_loop.h"
@@ -116,6 +117,7 @@ class DiskJournal final : public Journal {
   std::unique_ptr<Compactor> compactor_;
   std::unique_ptr<Repairer> repairer_;
   std::unique_ptr<Scrubber> scrubber_;
+  std::unique_ptr<JournalPurger> purger_;
 };
 
 }  // namespace quorate::journal

@@ -160,10 +160,12 @@ struct JournalOptions {
   bool create = false;
   int16_t quorate_version = kQuorateVersionJournal;  // until SetQuorateVersion
 
-  uint64_t journal_bytes = 1u << 30;   // quorate.data.journal.bytes
-  uint64_t segment_bytes = 64u << 20;  // of the journal's segments, not of a partition's
-  uint64_t tail_bytes = 64u << 20;     // quorate.data.tail.bytes: the newest batches, kept in memory
-  uint64_t queue_bytes = 32u << 20;    // queued bytes at which HasQueueSpace returns false
+  // quorate.data.journal.bytes. The journal takes less if that is more than an eighth of its volume.
+  uint64_t journal_bytes = 1u << 30;
+  uint64_t journal_bytes_min = 64u << 20;  // however small the volume is
+  uint64_t segment_bytes = 64u << 20;      // of the journal's segments, not of a partition's
+  uint64_t tail_bytes = 64u << 20;         // quorate.data.tail.bytes: the newest batches, kept in memory
+  uint64_t queue_bytes = 32u << 20;        // queued bytes at which HasQueueSpace returns false
   // quorate.data.reserve.bytes: records are refused when only this much is free on the file system; 0: never.
   uint64_t reserve_bytes = 256u << 20;
   uint64_t compaction_bytes = 64u << 20;  // memory for the keys of one compaction pass
@@ -171,6 +173,9 @@ struct JournalOptions {
   // quorate.data.scrub.bytes.per.second: how fast the scrubber verifies segments; 0: it doesn't run.
   uint64_t scrub_bytes_per_second = 8u << 20;
   absl::Duration settle_age = absl::Seconds(10);
+  // quorate.data.journal.retention.ms: the journal's files are replaced when they have held a batch for so long.
+  absl::Duration journal_retention = absl::InfiniteDuration();
+  absl::Duration shrink_after = absl::InfiniteDuration();  // without an append
 
   FileSystem* files = nullptr;           // null: PosixFileSystem()
   ExecutorFactory* executors = nullptr;  // null: ThreadExecutorFactory()
@@ -271,7 +276,8 @@ class Journal {
   virtual void SeekTime(PartitionKey key, Offset from, int64_t timestamp, OffsetDone done) = 0;
 
   // ---- Back pressure ----
-  // False: stop reading from producers and leaders; nothing fails meanwhile.
+  // False: stop reading from producers and leaders; nothing fails meanwhile. The fuller the journal, the longer
+  // this is false after an append.
   [[nodiscard]] virtual bool HasQueueSpace() const = 0;
   // Runs `ready` once there is space again (soon, if there is some now).
   virtual void WhenQueueSpace(Task ready) = 0;

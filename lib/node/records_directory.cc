@@ -30,6 +30,9 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
   const bool durable = options.broker.flush == DataFlush::kJournal;
   journal.flush = durable ? journal::FlushMode::kJournal : journal::FlushMode::kNone;
   journal.journal_bytes = options.broker.journal_bytes;
+  journal.journal_retention =
+      absl::Milliseconds(config::BrokerNumber(config::FileValues(options), "quorate.data.journal.retention.ms"));
+  journal.shrink_after = absl::Minutes(1);
   journal.scrub_bytes_per_second = options.broker.scrub_bytes_per_second;
   journal.tail_bytes = options.broker.tail_bytes;
   journal.reserve_bytes = std::max(options.broker.reserve_bytes, config::kReserveBytesMin);

@@ -42,6 +42,7 @@ constexpr LiveRange kBrokerRanges[] = {
     {"quorate.broker.silence.max.ms", 2000, 5000},
     {"quorate.broker.silence.min.ms", 400, 1500},
     {"quorate.data.journal.bytes"},
+    {"quorate.data.journal.retention.ms"},
     {"quorate.data.reserve.bytes", 0, int64_t{1} << 36},
     {"quorate.data.scrub.bytes.per.second"},
     {"quorate.data.tail.bytes"},

@@ -162,6 +162,7 @@ absl::Status CrashRun::Start() {
   options.reserve_bytes = 0;
   options.open_files = 12;
   options.settle_age = absl::Seconds(2);
+  options.journal_retention = absl::Seconds(10);
   options.files = &files_;
   options.executors = &executors_;
   options.clock = &clock_;

@@ -65,24 +65,5 @@ TEST_CASE("Batches settle into Kafka's files, and the journal's room is used aga
   for (int p = 0; p < 3; ++p) CHECK(machine.ReadAll(Key(p), 0).value() == logs[p]);
 }
 
-TEST_CASE("A full journal has room again though nobody appends until then", "[journal]") {
-  Machine machine;
-  REQUIRE(machine.Start() == absl::OkStatus());
-  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
-  for (int round = 0; round < 3; ++round) {
-    int64_t end = machine.Open(Key(0)).value().end.value();
-    while (machine.journal->HasQueueSpace()) {
-      // Each is a group of its own, which fills a block.
-      REQUIRE(machine.Append(Key(0), MakeBatch(end, 1, 1, 10), end) == absl::OkStatus());
-      ++end;
-    }
-    bool has_free_space = false;
-    machine.journal->WhenQueueSpace([&] { has_free_space = true; });
-    machine.RunFor(absl::Seconds(5));
-    CHECK(has_free_space);
-    CHECK(machine.journal->HasQueueSpace());
-  }
-}
-
 }  // namespace
 }  // namespace quorate::journal

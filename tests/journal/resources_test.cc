@@ -217,5 +217,76 @@ TEST_CASE("Without an inode for the next segment records are refused, and a remo
   machine.Stop();
 }
 
+uint64_t JournalFileBytes(Machine* machine, absl::string_view containing = "") {
+  uint64_t bytes = 0;
+  const std::vector<std::string> names = machine->files.List(kPath).value();
+  for (const std::string& name : names) {
+    if (!ParseSegmentName(name).has_value()) continue;
+    const std::string contents = machine->files.Contents(JoinPath(kPath, name));
+    if (absl::StrContains(contents, containing)) bytes += contents.size();
+  }
+  return bytes;
+}
+
+TEST_CASE("The journal takes an eighth of a small volume, and shrinks when it is idle", "[journal]") {
+  constexpr uint64_t kVolume = 8u << 20;
+  Machine machine;
+  machine.options.journal_bytes = machine.options.segment_bytes = 1u << 30;
+  machine.options.journal_bytes_min = 256u << 10;
+  machine.options.shrink_after = absl::Minutes(1);
+  machine.files.SetQuotaBytes(kVolume);
+  int end = 0;
+  for (int start = 0; start < 2; ++start) {
+    machine.Stop();
+    REQUIRE(machine.Start() == absl::OkStatus());
+    REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+    for (int i = 0; i < 130; ++i) {
+      AppendWhenRoom(&machine, MakeBatch(end++, 1, 1, 20'000));
+      REQUIRE(JournalFileBytes(&machine) <= kVolume / 8);
+    }
+    CHECK(JournalFileBytes(&machine) >= kVolume / 32);
+  }
+  machine.RunFor(absl::Seconds(80));
+  CHECK(JournalFileBytes(&machine) <= kVolume / 128);
+  const uint64_t writes = machine.files.CountOf(testing::FileCall::kWrite);
+  machine.RunFor(absl::Minutes(10));
+  CHECK(machine.files.CountOf(testing::FileCall::kWrite) == writes);
+  machine.Stop();
+  REQUIRE(machine.Start() == absl::OkStatus());
+  CHECK(machine.ReadAll(Key(0), end - 1).value() == MakeBatch(end - 1, 1, 1, 20'000));
+}
+
+TEST_CASE("A record leaves the journal's files within their retention", "[journal]") {
+  const bool is_busy = GENERATE(false, true);
+  const bool restarts = GENERATE(false, true);
+  const std::string secret(100, 'a');  // the value of offset 0
+  Machine machine;
+  machine.options.journal_retention = absl::Minutes(1);
+  REQUIRE(machine.Start() == absl::OkStatus());
+  for (int p = 0; p < 2; ++p) REQUIRE(machine.Create(Key(p)) == absl::OkStatus());
+  REQUIRE(machine.Append(Key(1), MakeBatch(0, 1, 1, secret.size())) == absl::OkStatus());
+  REQUIRE(machine.Call([&](auto done) { machine.journal->Remove(Key(1), std::move(done)); }).ok());
+  if (restarts) {
+    machine.Stop();
+    REQUIRE(machine.Start() == absl::OkStatus());
+  }
+  REQUIRE(JournalFileBytes(&machine, secret) > 0);
+  std::string all;
+  for (int second = 0; second < 80; ++second) {
+    if (is_busy && second % 10 == 0) {
+      const std::string batch = MakeBatch(second / 10, 1, 1, 10);
+      all += batch;
+      REQUIRE(machine.Append(Key(0), batch) == absl::OkStatus());
+    }
+    machine.RunFor(absl::Seconds(1));
+  }
+  CHECK(JournalFileBytes(&machine, secret) == 0);
+  machine.files.Crash();
+  machine.Stop();
+  machine.files.Restart(testing::Survival::kNone);
+  REQUIRE(machine.Start() == absl::OkStatus());
+  CHECK(machine.ReadAll(Key(0), 0).value() == all);
+}
+
 }  // namespace
 }  // namespace quorate::journal

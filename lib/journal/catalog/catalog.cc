@@ -28,6 +28,7 @@ PartitionLog* Catalog::FindFor(const FrameHeader& frame) {
 }
 
 void Catalog::ApplyBatches(const FrameHeader& frame, const BatchesSummary& batches) {
+  ++appends;
   PartitionLog* log = FindFor(frame);
   if (log == nullptr) return;
   log->Append(batches, frame.position + FrameHeader::kBytes, frame.high_watermark);
@@ -169,6 +170,11 @@ void Catalog::Queue(const PartitionKey& key, PartitionLog* log, uint64_t positio
   const auto next = std::upper_bound(unsettled.begin(), unsettled.end(), position,
                                      [](uint64_t value, const Unsettled& other) { return value < other.position; });
   unsettled.insert(next, Unsettled{key, position});  // nearly always the last
+}
+
+void Catalog::Requeue(const PartitionKey& key, PartitionLog* log) {
+  if (std::exchange(log->queued, false)) std::erase_if(unsettled, [&](const Unsettled& one) { return one.key == key; });
+  Queue(key, log, log->OldestPosition());
 }
 
 std::string EncodeWatermarks(const std::vector<Watermark>& watermarks) {

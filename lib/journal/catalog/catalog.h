@@ -58,6 +58,8 @@ class Catalog {
   // Call after a replay: queues all partitions that have data in the journal for the settler.
   void QueueAll();
   void Queue(const PartitionKey& key, PartitionLog* log, uint64_t position);
+  // Queues it at its oldest position, also if it waits at a later one.
+  void Requeue(const PartitionKey& key, PartitionLog* log);
   // No queued partition needs the journal below this position.
   [[nodiscard]] uint64_t OldestNeeded() const;
 
@@ -66,6 +68,7 @@ class Catalog {
   std::deque<Unsettled> unsettled;  // oldest first
   std::optional<int64_t> broker_epoch;
   uint64_t applied = 0;          // frames below this position have had their effect
+  uint64_t appends = 0;          // frames with batches, since the start
   uint64_t unsettled_bytes = 0;  // of batches in the journal that no segment has yet
 
  private:

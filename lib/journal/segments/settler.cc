@@ -158,6 +158,7 @@ constexpr absl::Duration kShortTick = absl::Milliseconds(1);
 constexpr uint64_t kSpaceToWork = 8u << 20;  // a failure with more free space than this has another cause
 constexpr double kBytesPerSecondMin = 32e6;
 constexpr double kFasterThanInput = 1.5;
+constexpr double kRateMemory = 0.95;  // the weight that earlier steps keep, at each step
 // A new catalog is due when the journal has grown by this multiple of its size.
 constexpr uint64_t kCatalogsPerGrowth = 8;
 constexpr int kCatalogsKept = 2;
@@ -185,7 +186,9 @@ Settler::Settler(const JournalOptions& options, JournalSegments* segments, Share
       round_(options, catalog, reader, damage, &limits_) {}
 
 void Settler::Wake() {
-  if (awake_.exchange(true) || stopping_) return;
+  if (stopping_) return;
+  // A busy journal fills within one tick.
+  if (awake_.exchange(true) && !(waits_for_tick_ && IsFilling() && waits_for_tick_.exchange(false))) return;
   executor_->Post([this] { Step(); });
 }
 
@@ -241,6 +244,8 @@ void Settler::Step() {
   if (stopping_ || offline_) return FinishAll(absl::OkStatus());
   const InvariantScope invariants;
   const Instant begun = options_.clock->Now();
+  waits_for_tick_ = false;
+  MeasureRate(begun);
   step_bytes_ = 0;
   if (save_catalogs_.exchange(false)) catalogs_wanted_ = kCatalogsKept;
   TakeTick();
@@ -249,13 +254,20 @@ void Settler::Step() {
   absl::Status status = Work();
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) status = std::move(broken);
   if (!status.ok()) return OnError(std::move(status));
-  if (!round_.empty()) return Schedule(PacingDelay(begun));
+  if (!round_.empty()) {
+    const absl::Duration delay = PacingDelay(begun);
+    busy_since_ = begun + delay;
+    return Schedule(delay);
+  }
   SetStalled(CheckPinned());
   // Poll until the journal has moved on: callers that wait for space append nothing that would wake the settler.
   if (hurry_until_.has_value() || catalogs_wanted_ > 0 || MustFree()) return Schedule(kShortTick);
   const bool idle =
       catalog_->With([](const Catalog& catalog) { return catalog.unsettled.empty() && catalog.removals.empty(); });
-  if (!idle || !unusable_.empty()) return Schedule(kTick);
+  if (!idle || !unusable_.empty()) {
+    waits_for_tick_ = true;
+    return Schedule(kTick);
+  }
   awake_ = false;
   // Data that arrived between the check above and clearing the flag didn't wake the settler.
   const bool missed = catalog_->With([](const Catalog& catalog) { return !catalog.unsettled.empty(); });
@@ -299,13 +311,19 @@ absl::Status Settler::Work() {
   while (step_bytes_ < SettlerRound::kStepBytes) {
     if (!round_.visiting()) {
       const std::optional<PartitionKey> next = NextPartition();
+      const bool leaves_runs = !next.has_value() && round_.HasPartialVisit();
       // A partition has one visit per round, because the first one must take effect before the next.
       if (!next.has_value() || round_.Has(*next) || round_.IsFull()) {
-        if (absl::Status status = FinishRound(); !status.ok()) {
+        absl::Status status = FinishRound();
+        // Under load the settler never runs out of work, so the journal's space comes back between rounds.
+        const bool goes_on = next.has_value() || leaves_runs;
+        if (status.ok() && goes_on && CatalogIsDue(/*is_wanted=*/false)) status = WriteNewCatalog();
+        if (!status.ok()) {
           if (next.has_value()) round_.Requeue(*next);
           return status;
         }
       }
+      if (leaves_runs) continue;  // the round has queued them
       if (!next.has_value()) break;
       if (absl::Status status = round_.BeginVisit(*next); !status.ok()) {
         round_.Requeue(*next);
@@ -317,8 +335,9 @@ absl::Status Settler::Work() {
     }
   }
   round_.LeavePartition();
-  if (CatalogIsDue()) {
+  if (CatalogIsDue(catalogs_wanted_ > 0)) {
     if (absl::Status status = WriteNewCatalog(); !status.ok()) return status;
+    catalogs_wanted_ = std::max(0, catalogs_wanted_ - 1);
   }
   if (!hurry_until_.has_value() || !round_.empty()) return absl::OkStatus();
   const bool finished = catalogs_wanted_ == 0 || options_.clock->Now() >= *hurry_until_;
@@ -363,11 +382,28 @@ void Settler::TakeTick() {
 bool Settler::IsDue(const Catalog& catalog, uint64_t position) const {
   const bool old =
       ticks_.front().when + options_.settle_age <= options_.clock->Now() && position < ticks_.front().position;
-  return old || position < due_below_ || hurry_until_.has_value() ||
-         catalog.unsettled_bytes > options_.journal_bytes / 4 || segments_->used_bytes() > options_.journal_bytes / 2;
+  return old || position < due_below_ || hurry_until_.has_value() || IsFilling(catalog);
 }
 
-// The delay that keeps the settler just a little faster than the incoming data.
+bool Settler::IsFilling(const Catalog& catalog) const {
+  return catalog.unsettled_bytes > options_.journal_bytes / 4 || segments_->used_bytes() > options_.journal_bytes / 2;
+}
+
+bool Settler::IsFilling() const {
+  return catalog_->With([this](const Catalog& catalog) { return IsFilling(catalog); });
+}
+
+// Counts the previous step if this one continues its round. Its pacing delay isn't part of the time.
+void Settler::MeasureRate(Instant now) {
+  const std::optional<Instant> since = std::exchange(busy_since_, std::nullopt);
+  if (!since.has_value() || now <= *since) return;
+  measured_bytes_ = kRateMemory * measured_bytes_ + static_cast<double>(step_bytes_);
+  measured_seconds_ = kRateMemory * measured_seconds_ + absl::ToDoubleSeconds(now - *since);
+  bytes_per_second_ = measured_bytes_ / measured_seconds_;
+}
+
+// The delay that keeps the settler just a little faster than the incoming data. A filling journal holds the input
+// back, so the delay shrinks with the fill level, and is gone before back pressure begins.
 absl::Duration Settler::PacingDelay(Instant begun) const {
   if (hurry_until_.has_value()) return absl::ZeroDuration();
   double input = 0;
@@ -378,22 +414,24 @@ absl::Duration Settler::PacingDelay(Instant begun) const {
   }
   const double rate = std::max(kBytesPerSecondMin, input * kFasterThanInput);
   const absl::Duration taken = options_.clock->Now() - begun;
-  return std::max(absl::ZeroDuration(), absl::Seconds(static_cast<double>(step_bytes_) / rate) - taken);
+  const double fill = static_cast<double>(segments_->used_bytes()) / static_cast<double>(options_.journal_bytes);
+  const double share = std::clamp(2 - 4 * fill, 0.0, 1.0);  // 1 up to a quarter, 0 from half on
+  return std::max(absl::ZeroDuration(), absl::Seconds(share * static_cast<double>(step_bytes_) / rate) - taken);
 }
 
 bool Settler::MustFree() const {
-  return segments_->used_bytes() > options_.journal_bytes / 2 &&
+  return (segments_->used_bytes() > options_.journal_bytes / 2 || segments_->UsesRetired()) &&
          segments_->CanRelease(catalog_->With([](const Catalog& catalog) { return catalog.OldestNeeded(); }),
                                catalogs_.back().pinned);
 }
 
-bool Settler::CatalogIsDue() {
+bool Settler::CatalogIsDue(bool is_wanted) {
   if (!round_.empty()) return false;
   const uint64_t applied = catalog_->With([](const Catalog& catalog) { return catalog.applied; });
   const WrittenCatalog& last = catalogs_.back();
   const uint64_t grown = applied - last.replay_from;
   const bool many = grown >= std::max(options_.segment_bytes, kCatalogsPerGrowth * last.bytes);
-  if (!many && !MustFree() && catalogs_wanted_ == 0) return false;
+  if (!many && !MustFree() && !is_wanted) return false;
   // A catalog is named after the position from which the journal is replayed, so the journal must have grown.
   if (grown == 0 && std::exchange(touched_at_, applied) != applied) hooks_.touch();
   return grown > 0;
@@ -409,7 +447,6 @@ absl::Status Settler::WriteNewCatalog() {
                     " replay_from=", written->replay_from);
   catalogs_.push_back(*written);
   ++catalogs_written_;
-  catalogs_wanted_ = std::max(0, catalogs_wanted_ - 1);
   const bool removes = std::ssize(catalogs_) > kCatalogsKept;
   while (std::ssize(catalogs_) > kCatalogsKept) {
     const std::string path = JoinPath(options_.path, CatalogName(catalogs_.front().replay_from));

@@ -3,8 +3,9 @@
 // Moves batches from the journal into the partitions' segments, so that the journal's own segments can be recycled. It
 // also keeps the catalog on disk recent, so that a start has little to replay.
 //
-// It takes the partition whose oldest batch has waited longest, and settles all of its batches, so that a segment is
-// visited once per round of the journal. This class decides when; settler_round.h does the writing.
+// It takes the partition whose oldest batch has waited longest. A quiet partition settles all of its batches, so that
+// its segment is visited once per round of the journal. A busy one settles those of one journal segment, so that space
+// comes back in small steps. This class decides when; settler_round.h does the writing.
 //
 // It works in steps of a few MiB, no faster than it must: a disk that is busy with this makes every flush of the
 // journal slow. All methods may be called from any thread; the work is done on `executor`.
@@ -98,6 +99,8 @@ class Settler {
   void RemoveEarly(const PartitionKey& key);
   // Its last step has failed for a reason that may pass, such as a full disk. It tries again by itself.
   [[nodiscard]] bool stalled() const { return stalled_; }
+  // The rate that it has reached lately, without its pacing delays; 0: unknown.
+  [[nodiscard]] double bytes_per_second() const { return bytes_per_second_; }
   // OK unless the partition's own directory keeps it from settling.
   [[nodiscard]] absl::Status CheckDirectory(const PartitionKey& key) const { return unusable_.Check(key); }
   // As Journal::Settle.
@@ -118,15 +121,19 @@ class Settler {
   [[nodiscard]] absl::Status CheckPinned() const;
   void SetStalled(const absl::Status& cause);  // OK: it goes on
   void TakeTick();
+  void MeasureRate(Instant now);
+  // Whether the journal is so full that batches settle whatever their age.
+  [[nodiscard]] bool IsFilling(const Catalog& catalog) const;
+  [[nodiscard]] bool IsFilling() const;
   [[nodiscard]] bool IsDue(const Catalog& catalog, uint64_t position) const;
   [[nodiscard]] absl::Duration PacingDelay(Instant begun) const;
   // The partition that comes next, if it is time.
   std::optional<PartitionKey> NextPartition();
   absl::Status FinishRound();
 
-  // Whether the journal is filling with settled data, which is freed only after two more catalogs.
+  // Whether the journal has settled data that should go now. It is freed only after two more catalogs.
   [[nodiscard]] bool MustFree() const;
-  [[nodiscard]] bool CatalogIsDue();
+  [[nodiscard]] bool CatalogIsDue(bool is_wanted);
   absl::Status WriteNewCatalog();
   void FinishAll(absl::Status status);
 
@@ -139,7 +146,9 @@ class Settler {
 
   SegmentLimitsTable limits_;
   UnusableDirectories unusable_;
-  std::atomic<bool> awake_{false};  // a step is to come
+  std::atomic<bool> awake_{false};           // a step is to come
+  std::atomic<bool> waits_for_tick_{false};  // no batch was due at the last step
+  std::atomic<double> bytes_per_second_{0};
   std::atomic<bool> stopping_{false};
   std::atomic<bool> save_catalogs_{false};
   std::atomic<bool> stalled_{false};
@@ -150,6 +159,9 @@ class Settler {
   std::deque<Tick> ticks_;
   SettlerRound round_;
   uint64_t step_bytes_ = 0;
+  std::optional<Instant> busy_since_;  // for MeasureRate
+  double measured_bytes_ = 0;
+  double measured_seconds_ = 0;
   bool offline_ = false;
   std::optional<Instant> hurry_until_;  // SettleAll: everything is due
   uint64_t due_below_ = 0;              // a position, by SettleSoon

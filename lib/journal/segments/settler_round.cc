@@ -15,7 +15,8 @@
 namespace quorate::journal {
 namespace {
 
-constexpr uint64_t kRoundBytes = 64u << 20;
+// A visit takes at least this part of a journal segment, if it has so much.
+constexpr uint64_t kVisitsPerSegmentMax = 16;
 
 // The error is about a name, and may spare all other names.
 bool IsAboutOnePath(const absl::Status& error) {
@@ -44,6 +45,10 @@ void SegmentLimitsTable::Forget(const PartitionKey& key) {
 
 bool SettlerRound::Has(const PartitionKey& key) const {
   return std::any_of(visits_.begin(), visits_.end(), [&](const Visit& visit) { return visit.key == key; });
+}
+
+bool SettlerRound::HasPartialVisit() const {
+  return std::any_of(visits_.begin(), visits_.end(), [](const Visit& visit) { return visit.is_partial; });
 }
 
 absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
@@ -107,7 +112,7 @@ bool SettlerRound::IsCurrent(const Visit& visit) const {
 
 bool SettlerRound::IsFull() const {
   const size_t open = round_files_ + (visiting_ ? visits_.back().writer->files_written() : 0);
-  return round_bytes_ >= kRoundBytes || open >= files_max_;
+  return round_bytes_ >= options_.segment_bytes || open >= files_max_;
 }
 
 absl::Status SettlerRound::ContinueVisit(uint64_t* step_bytes) {
@@ -116,10 +121,14 @@ absl::Status SettlerRound::ContinueVisit(uint64_t* step_bytes) {
   while (*step_bytes < kStepBytes) {
     const bool enough = visit.runs > 0 && IsFull();
     const std::optional<Run> run = catalog_->With([&](const Catalog& catalog) -> std::optional<Run> {
-      if (enough) return std::nullopt;  // the rest has its turn in the next round
       const PartitionLog* log = catalog.Find(visit.key);
       const bool current = log != nullptr && log->generation == visit.generation;
       if (!current || visit.runs >= log->runs.size()) return std::nullopt;
+      // A journal segment is freed only when all partitions have left it, so no partition runs far ahead.
+      const bool is_ahead = log->runs[visit.runs].position >= log->runs.front().position + options_.segment_bytes &&
+                            visit.run_bytes >= options_.segment_bytes / kVisitsPerSegmentMax;
+      visit.is_partial = enough || is_ahead;  // the rest has its turn in the next round
+      if (visit.is_partial) return std::nullopt;
       return log->runs[visit.runs];
     });
     if (!run.has_value()) {
@@ -209,11 +218,7 @@ void SettlerRound::Requeue(const PartitionKey& key) {
     PartitionLog* log = catalog.Find(key);
     if (log == nullptr) return;
     log->settled_before = false;
-    // It may have been queued again meanwhile, at a position after its oldest batch.
-    if (std::exchange(log->queued, false)) {
-      std::erase_if(catalog.unsettled, [&](const Catalog::Unsettled& one) { return one.key == key; });
-    }
-    catalog.Queue(key, log, log->OldestPosition());
+    catalog.Requeue(key, log);
   });
 }
 
@@ -249,7 +254,7 @@ void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_writt
     // The log was truncated, or its start advanced, meanwhile. The written bytes lie beyond the segment's end, and are
     // truncated before the next write.
     log->settled_before = false;
-    catalog->Queue(visit->key, log, log->OldestPosition());
+    catalog->Requeue(visit->key, log);
     return;
   }
   // Only settled runs leave the journal: one run too many would be lost.
@@ -272,7 +277,11 @@ void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_writt
   log->unusable = false;
   catalog->unsettled_bytes -= visit->run_bytes;
   const uint64_t oldest = log->OldestPosition();
-  if (oldest != UINT64_MAX) catalog->Queue(visit->key, log, oldest);
+  if (visit->is_partial) {
+    catalog->Requeue(visit->key, log);
+  } else if (oldest != UINT64_MAX) {
+    catalog->Queue(visit->key, log, oldest);
+  }
 }
 
 absl::Status SettlerRound::RemoveDirectories() {

@@ -81,6 +81,7 @@ class SettlerRound {
   [[nodiscard]] bool visiting() const { return visiting_; }
   [[nodiscard]] bool Has(const PartitionKey& key) const;
   [[nodiscard]] bool IsFull() const;
+  [[nodiscard]] bool HasPartialVisit() const;
 
  private:
   // A partition that is being settled in this round.
@@ -88,7 +89,8 @@ class SettlerRound {
     PartitionKey key;
     std::string topic;
     uint64_t generation = 0;
-    bool renamed = false;  // a sweep or the renaming of a compaction's output changed the directory
+    bool renamed = false;     // a sweep or the renaming of a compaction's output changed the directory
+    bool is_partial = false;  // it has left runs for the next round
     std::unique_ptr<LogWriter> writer;
     size_t runs = 0;         // settled so far
     uint64_t run_bytes = 0;  // in them

@@ -97,9 +97,9 @@ bool GroupWriter::IsRemoving(const PartitionKey& key) const {
 absl::Status GroupWriter::BeginSegment() {
   // Flush the old segment before the new one exists, so that only the last segment can be torn.
   if (absl::Status status = Flush(); !status.ok()) return status;
-  if (active_.has_value()) position_ = active_->end();
-  QUORATE_INVARIANT(position_ >= written_end_, "position=", position_, " written=", written_end_);
-  absl::StatusOr<JournalSegment> next = segments_->Begin(position_, RoundUp(kBlockBytes + bytes_, kBlockBytes));
+  const uint64_t position = active_.has_value() ? active_->end() : position_;
+  QUORATE_INVARIANT(position >= written_end_, "position=", position, " written=", written_end_);
+  absl::StatusOr<JournalSegment> next = segments_->Begin(position, RoundUp(kBlockBytes + bytes_, kBlockBytes));
   if (ReasonOf(next.status()) == Reason::kDiskFull && may_resume_ && !active_.has_value()) {
     return ResumeLastSegment(next.status());
   }
@@ -186,8 +186,11 @@ absl::Status GroupWriter::WritePieces(uint64_t from) {
 
 absl::Status GroupWriter::Write() {
   if (frames_.empty()) return absl::OkStatus();
-  if (!active_.has_value() || position_ + RoundUp(bytes_, kBlockBytes) > active_->end()) {
-    if (absl::Status status = BeginSegment(); !status.ok()) return status;
+  const bool fits = active_.has_value() && position_ + RoundUp(bytes_, kBlockBytes) <= active_->end();
+  if (!fits || segments_->IsRetired(*active_)) {
+    absl::Status status = BeginSegment();
+    // Without space for a new segment, a retired one serves on.
+    if (!status.ok() && !(fits && ReasonOf(status) == Reason::kDiskFull)) return status;
   }
   slices_.clear();
   if (!segment_header_.empty()) slices_.emplace_back(segment_header_);

@@ -18,9 +18,10 @@ bool HoldsAny(const JournalSegment& segment, const std::vector<uint64_t>& positi
 
 }  // namespace
 
-JournalSegments::JournalSegments(FileSystem* files, std::string directory, uint64_t segment_bytes,
-                                 uint64_t journal_bytes)
-    : files_(files), directory_(std::move(directory)), segment_bytes_(segment_bytes), journal_bytes_(journal_bytes) {}
+void JournalSegments::SetLimits(uint64_t segment_bytes, uint64_t journal_bytes) {
+  segment_bytes_ = segment_bytes;
+  journal_bytes_ = journal_bytes;
+}
 
 void JournalSegments::AddUsed(JournalSegment segment) {
   const MutexLock lock(mutex_);
@@ -45,13 +46,14 @@ std::optional<JournalSegment> JournalSegments::TakeFree() {
 absl::StatusOr<JournalSegment> JournalSegments::Begin(uint64_t position, uint64_t bytes) {
   JournalSegment next;
   next.position = position;
+  next.generation = generation_;
   next.capacity = std::max(segment_bytes_, bytes);
   next.path = JoinPath(directory_, SegmentName(position));
   while (next.file == nullptr) {
     std::optional<JournalSegment> old = TakeFree();
     if (!old.has_value()) break;
-    // A file that a reader still holds is unlinked instead of reused. So is a file of another size.
-    const bool useless = old->file.use_count() > 1 || old->capacity != next.capacity;
+    // A file that a reader still holds is unlinked instead of reused. So is a retired one, or one of another size.
+    const bool useless = old->file.use_count() > 1 || old->capacity != next.capacity || IsRetired(*old);
     absl::Status status = absl::OkStatus();
     if (useless) {
       status = files_->Remove(old->path);
@@ -67,6 +69,7 @@ absl::StatusOr<JournalSegment> JournalSegments::Begin(uint64_t position, uint64_
     const absl::StatusOr<uint64_t> size = old->file->Size();
     if (!size.ok()) return size.status();
     next.filled = *size;
+    next.generation = old->generation;
     next.file = std::move(old->file);
   }
   if (next.file == nullptr) {
@@ -120,7 +123,8 @@ void JournalSegments::RemoveSurplus() {
     for (JournalSegment& segment : std::exchange(free_, {})) {
       // A file beyond the used ones has a name that Begin may want. It stays, so that only Begin touches it.
       const bool is_ahead = used_.empty() || segment.position >= used_.back().end();
-      const bool stays = is_ahead || (segment.capacity == segment_bytes_ && bytes + segment.capacity <= journal_bytes_);
+      const bool fits = segment.capacity == segment_bytes_ && bytes + segment.capacity <= journal_bytes_;
+      const bool stays = is_ahead || (fits && !IsRetired(segment));
       if (stays) bytes += segment.capacity;
       (stays ? free_ : surplus).push_back(std::move(segment));
     }
@@ -138,11 +142,28 @@ std::optional<JournalSegment> JournalSegments::Find(uint64_t position) const {
   return *std::prev(next);
 }
 
-uint64_t JournalSegments::used_bytes() const {
+uint64_t JournalSegments::BytesBelow(uint64_t position) const {
   const MutexLock lock(mutex_);
   uint64_t bytes = 0;
-  for (const JournalSegment& segment : used_) bytes += segment.capacity;
+  for (const JournalSegment& segment : used_) {
+    bytes += std::clamp(position, segment.position, segment.end()) - segment.position;
+  }
   return bytes;
+}
+
+size_t JournalSegments::file_count() const {
+  const MutexLock lock(mutex_);
+  return used_.size() + free_.size();
+}
+
+bool JournalSegments::UsesRetired() const {
+  const MutexLock lock(mutex_);
+  return std::any_of(used_.begin(), used_.end(), [this](const JournalSegment& segment) { return IsRetired(segment); });
+}
+
+bool JournalSegments::IsLastRetired() const {
+  const MutexLock lock(mutex_);
+  return !used_.empty() && IsRetired(used_.back());
 }
 
 }  // namespace quorate::journal

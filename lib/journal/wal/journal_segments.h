@@ -7,6 +7,7 @@
 #ifndef QUORATE_JOURNAL_WAL_JOURNAL_SEGMENTS_H_
 #define QUORATE_JOURNAL_WAL_JOURNAL_SEGMENTS_H_
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -24,7 +25,8 @@ namespace quorate::journal {
 struct JournalSegment {
   uint64_t position = 0;  // of its first byte
   uint64_t capacity = 0;
-  uint64_t filled = 0;  // bytes of the file whose blocks are allocated
+  uint64_t filled = 0;      // bytes of the file whose blocks are allocated
+  uint64_t generation = 0;  // of the JournalSegments when the file was created; recycling keeps it
   std::string path;
   std::shared_ptr<File> file;
   [[nodiscard]] uint64_t end() const { return position + capacity; }
@@ -33,7 +35,9 @@ struct JournalSegment {
 class JournalSegments {
  public:
   // `files` outlives it.
-  JournalSegments(FileSystem* files, std::string directory, uint64_t segment_bytes, uint64_t journal_bytes);
+  JournalSegments(FileSystem* files, std::string directory) : files_(files), directory_(std::move(directory)) {}
+  // Recovery calls it before anything else.
+  void SetLimits(uint64_t segment_bytes, uint64_t journal_bytes);
 
   // Add the segments that recovery finds, in the order of their positions.
   void AddUsed(JournalSegment segment);
@@ -50,17 +54,26 @@ class JournalSegments {
   // Removes the free files that can't be used again, or that exceed the journal's limit.
   void RemoveSurplus();
 
+  // Retires all present files: the writer leaves the active one, and each is deleted instead of recycled.
+  void Retire() { ++generation_; }
+  [[nodiscard]] bool IsRetired(const JournalSegment& segment) const { return segment.generation < generation_; }
+  [[nodiscard]] bool UsesRetired() const;
+  [[nodiscard]] bool IsLastRetired() const;
+
   // The segment that holds `position`.
   [[nodiscard]] std::optional<JournalSegment> Find(uint64_t position) const;
-  [[nodiscard]] uint64_t used_bytes() const;
+  [[nodiscard]] uint64_t used_bytes() const { return BytesBelow(UINT64_MAX); }
+  [[nodiscard]] uint64_t BytesBelow(uint64_t position) const;  // of the used segments
+  [[nodiscard]] size_t file_count() const;
 
  private:
   std::optional<JournalSegment> TakeFree();
 
   FileSystem* const files_;
   const std::string directory_;
-  const uint64_t segment_bytes_;
-  const uint64_t journal_bytes_;
+  uint64_t segment_bytes_ = 0;
+  uint64_t journal_bytes_ = 0;
+  std::atomic<uint64_t> generation_{0};
 
   mutable Mutex mutex_;
   std::deque<JournalSegment> used_ QUORATE_GUARDED_BY(mutex_);  // by position

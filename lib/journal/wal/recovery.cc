@@ -25,6 +25,10 @@ namespace {
 constexpr absl::string_view kRemedy =
     "; keep the directory for inspection, format a new one, and let the node join as a new replica";
 
+constexpr uint64_t kJournalSegmentsMin = 8;
+constexpr uint64_t kVolumePerJournal = 8;
+constexpr uint64_t kFittedSegments = 16;
+
 // A journal segment of the previous incarnation, with its header if it was ever begun.
 struct OldSegment {
   JournalSegment file;
@@ -53,8 +57,8 @@ int64_t LastOffsetOfDamaged(const wire::Batch& batch, absl::string_view rest) {
 
 class Recovery {
  public:
-  Recovery(const JournalOptions& options, JournalSegments* segments)
-      : options_(options), files_(options.files), segments_(segments), codec_(options.directory_id) {}
+  Recovery(JournalOptions* options, JournalSegments* segments)
+      : options_(*options), files_(options->files), segments_(segments), codec_(options->directory_id) {}
 
   absl::StatusOr<RecoveredJournal> Run() {
     absl::Status status = FindFiles();
@@ -76,6 +80,7 @@ class Recovery {
   absl::StatusOr<RecoveredJournal> BeginAnew();
   absl::Status LoadCatalog();
   absl::Status SetAside(const std::string& path);
+  void FitToVolume(uint64_t file_bytes);
   absl::Status OpenSegments();
   absl::Status ReplayAll();
   absl::Status ReplaySegment(const OldSegment& segment, uint64_t limit);
@@ -92,7 +97,7 @@ class Recovery {
   void SortSegments();
   void MarkMissingDirectories();
 
-  const JournalOptions& options_;
+  JournalOptions& options_;
   FileSystem* const files_;
   JournalSegments* const segments_;
   const FrameCodec codec_;
@@ -134,6 +139,7 @@ absl::StatusOr<RecoveredJournal> Recovery::BeginAnew() {
     return MakeError(Reason::kCorruption, Outcome::kNotApplied,
                      absl::StrCat(options_.path, " has lost its journal and its catalogs", kRemedy));
   }
+  FitToVolume(0);
   // An empty catalog records that there is a journal, even if nothing is ever written to it. Position 0 stays unused:
   // it means "nowhere".
   SharedCatalog empty;
@@ -190,20 +196,47 @@ absl::Status Recovery::LoadCatalog() {
   return absl::OkStatus();
 }
 
+// The volume is the space that this directory could fill: the free bytes, its partitions, and the journal's own files.
+void Recovery::FitToVolume(uint64_t file_bytes) {
+  const absl::StatusOr<uint64_t> free =
+      options_.journal_bytes > options_.journal_bytes_min ? files_->FreeBytes(options_.path) : UINT64_MAX;
+  if (free.ok() && *free / kVolumePerJournal < options_.journal_bytes) {
+    uint64_t volume = *free + file_bytes;
+    for (const auto& [key, log] : out_.catalog.partitions) volume += log.TotalBytes() - log.RunBytes();
+    // Coarse steps keep the segments' size the same from start to start, so that their files can be recycled.
+    const uint64_t step = std::max<uint64_t>(options_.journal_bytes_min / 4, 1);
+    const uint64_t fitted = std::max(volume / kVolumePerJournal / step * step, options_.journal_bytes_min);
+    if (fitted < options_.journal_bytes) {
+      options_.journal_bytes = fitted;
+      options_.segment_bytes = std::min(options_.segment_bytes, fitted / kFittedSegments);
+    }
+  }
+  // Space is freed segment by segment, and never the active one's.
+  options_.segment_bytes = std::min(options_.segment_bytes, options_.journal_bytes / kJournalSegmentsMin);
+  options_.segment_bytes = RoundUp(std::max(options_.segment_bytes, 2 * kBlockBytes), kBlockBytes);
+  segments_->SetLimits(options_.segment_bytes, options_.journal_bytes);
+}
+
 absl::Status Recovery::OpenSegments() {
-  for (size_t i = 0; i < old_.size(); ++i) {
-    OldSegment& segment = old_[i];
+  uint64_t file_bytes = 0;
+  for (OldSegment& segment : old_) {
     absl::StatusOr<std::unique_ptr<File>> file = files_->Open(segment.file.path, OpenMode::kReadWrite);
     if (!file.ok()) return file.status();
-    const absl::StatusOr<uint64_t> size = (*file)->Size();
+    segment.file.file = *std::move(file);
+    const absl::StatusOr<uint64_t> size = segment.file.file->Size();
     if (!size.ok()) return size.status();
+    segment.file.filled = *size;
+    file_bytes += *size;
+  }
+  FitToVolume(file_bytes);
+  for (size_t i = 0; i < old_.size(); ++i) {
+    OldSegment& segment = old_[i];
     // A segment's capacity isn't stored: the next segment begins after it, and a file is never longer than that.
-    segment.file.capacity = RoundUp(std::max(*size, options_.segment_bytes), kBlockBytes);
+    segment.file.capacity = RoundUp(std::max(segment.file.filled, options_.segment_bytes), kBlockBytes);
     if (i + 1 < old_.size()) {
       const uint64_t space = old_[i + 1].file.position - segment.file.position;
       segment.file.capacity = std::min(segment.file.capacity, space);
     }
-    segment.file.file = *std::move(file);
     std::string block;
     if (absl::Status status = segment.file.file->ReadAt(0, kBlockBytes, &block); !status.ok()) return status;
     segment.header = ParseSegmentHeader(block, options_.directory_id, segment.file.position);
@@ -525,14 +558,14 @@ void Recovery::SortSegments() {
 
 }  // namespace
 
-absl::StatusOr<RecoveredJournal> RecoverJournal(const JournalOptions& options, JournalSegments* segments) {
+absl::StatusOr<RecoveredJournal> RecoverJournal(JournalOptions* options, JournalSegments* segments) {
   // Data on disk is input, not an invariant, and an inconsistent log is still worth reading. So it is only logged.
   const InvariantScope invariants;
   absl::StatusOr<RecoveredJournal> recovered = Recovery(options, segments).Run();
   if (const absl::Status broken = InvariantScope::Take(); !broken.ok()) {
-    options.log_sink->Write(
+    options->log_sink->Write(
         LogLevel::kError, "journal",
-        absl::StrCat("event=journal_in_disorder path=", options.path, " cause=\"", broken.message(), "\""));
+        absl::StrCat("event=journal_in_disorder path=", options->path, " cause=\"", broken.message(), "\""));
   }
   return recovered;
 }

@@ -32,7 +32,8 @@ struct RecoveredJournal {
   uint64_t write_position = 0;        // of the next group, or of the next segment if there is no active one
 };
 
-absl::StatusOr<RecoveredJournal> RecoverJournal(const JournalOptions& options, JournalSegments* segments);
+// Lowers `journal_bytes` and `segment_bytes` of `options` to fit the volume.
+absl::StatusOr<RecoveredJournal> RecoverJournal(JournalOptions* options, JournalSegments* segments);
 
 }  // namespace quorate::journal
 

@@ -25,7 +25,33 @@ constexpr uint64_t kUnflushedBytesMax = 32u << 20;  // with FlushMode::kNone
 constexpr absl::Duration kTimerInterval = absl::Seconds(1);
 constexpr absl::Duration kFullDiskInterval = absl::Milliseconds(200);
 
+constexpr double kPacedRateMax = 2;  // times the settler's
+constexpr double kPacedRateMin = 0.125;
+constexpr absl::Duration kPacerBurst = absl::Milliseconds(2);  // appends may be so far ahead; timers are no finer
+constexpr absl::Duration kPacerDebtMax = absl::Seconds(1);
+
 }  // namespace
+
+void AppendPacer::Charge(uint64_t bytes, uint64_t used_bytes, double settler_rate) {
+  if (used_bytes <= journal_bytes_ / 2 || settler_rate <= 0) return;
+  const double slack = 3 - 4 * static_cast<double>(used_bytes) / static_cast<double>(journal_bytes_);  // from 1 to 0
+  const double rate = settler_rate * std::max(kPacedRateMax * slack, kPacedRateMin);
+  const absl::Duration cost = absl::Seconds(static_cast<double>(bytes) / rate);
+  const Instant now = clock_->Now();
+  for (int64_t before = paid_until_;;) {
+    const Instant until = std::min(std::max(Instant::FromNanos(before), now) + cost, now + kPacerDebtMax);
+    if (paid_until_.compare_exchange_weak(before, until.nanos())) return;
+  }
+}
+
+std::optional<Instant> AppendPacer::ResumeAt() const {
+  int64_t paid_until = paid_until_;
+  if (paid_until == 0) return std::nullopt;
+  const absl::Duration debt = Instant::FromNanos(paid_until) - clock_->Now();
+  if (debt > kPacerBurst) return Instant::FromNanos(paid_until - absl::ToInt64Nanoseconds(kPacerBurst));
+  if (debt < absl::ZeroDuration()) paid_until_.compare_exchange_strong(paid_until, 0);
+  return std::nullopt;
+}
 
 WriteLoop::WriteLoop(const JournalOptions& options, const Parts& parts, const RecoveredJournal& state)
     : options_(options),
@@ -35,6 +61,7 @@ WriteLoop::WriteLoop(const JournalOptions& options, const Parts& parts, const Re
       reader_(*parts.reader),
       runner_(parts.runner),
       read_executor_(parts.read_executor),
+      pacer_(options.clock, options.journal_bytes),
       writer_(options, parts.segments, parts.catalog, state) {
   WriteQueue::Hooks hooks;
   hooks.drain = [this] { runner_->Post([this] { Drain(); }); };
@@ -52,14 +79,26 @@ Settler::Hooks WriteLoop::SettlerHooks() {
   Settler::Hooks hooks;
   hooks.durable_end = [this] { return writer_.durable_end(); };
   hooks.freed = [this] { runner_->Post([this] { WakeWaiters(); }); };
-  hooks.failed = [this](const absl::Status& status) { runner_->Post([this, status] { GoOffline(status); }); };
+  hooks.failed = [this](const absl::Status& status) {
+    runner_->Post([this, status] {
+      GoOffline(status);
+      WakeWaiters();
+    });
+  };
   hooks.touch = [this] { queue_.Push(WatermarksCall{}); };
   return hooks;
 }
 
-bool WriteLoop::HasQueueSpace() const {
-  // Waiting for a stalled settler might never end, so callers go on and are refused.
-  return queue_.bytes() < options_.queue_bytes && (!IsJournalFull() || settler_->stalled());
+void WriteLoop::OnAppended(uint64_t bytes) {
+  if (settler_->stalled()) return;
+  pacer_.Charge(bytes, segments_->BytesBelow(writer_.durable_end()), settler_->bytes_per_second());
+}
+
+bool WriteLoop::HasQueueSpace() const { return CanTakeCalls() && !pacer_.ResumeAt().has_value(); }
+
+bool WriteLoop::CanTakeCalls() const {
+  // Waiting for a settler that has stalled or stopped might never end, so callers go on and are refused.
+  return queue_.bytes() < options_.queue_bytes && (!IsJournalFull() || settler_->stalled() || is_offline_);
 }
 
 bool WriteLoop::IsJournalFull() const { return segments_->used_bytes() > options_.journal_bytes / 4 * 3; }
@@ -314,6 +353,7 @@ void WriteLoop::CompleteOpen(OpenCall* open) {
 void WriteLoop::GoOffline(absl::Status status) {
   if (!failure_.ok()) return;
   failure_ = status;
+  is_offline_ = true;
   settler_->Stop();  // the next start may read a failed frame, so nothing may move after it
   queue_.Fail(status);
   if (ReasonOf(status) == Reason::kShuttingDown) return;
@@ -339,7 +379,15 @@ void WriteLoop::OnTimer() {
 }
 
 void WriteLoop::WakeWaiters() {
-  if (!HasQueueSpace()) return;
+  if (!CanTakeCalls()) return;
+  if (const std::optional<Instant> resume_at = pacer_.ResumeAt()) {
+    if (std::exchange(waits_for_pacer_, true)) return;
+    runner_->PostAt(*resume_at, [this] {
+      waits_for_pacer_ = false;
+      WakeWaiters();
+    });
+    return;
+  }
   for (Task& task : queue_.TakeWaiters()) std::move(task)();
 }
 

@@ -5,7 +5,9 @@
 #ifndef QUORATE_JOURNAL_WAL_WRITE_LOOP_H_
 #define QUORATE_JOURNAL_WAL_WRITE_LOOP_H_
 
+#include <atomic>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -17,6 +19,23 @@
 #include "journal/wal/write_queue.h"
 
 namespace quorate::journal {
+
+// Slows appends down as the journal fills from a half to three quarters: from twice the settler's rate to an eighth of
+// it. The input so meets the settler's rate in between, and needn't stop. Thread-safe.
+class AppendPacer {
+ public:
+  AppendPacer(Clock* clock, uint64_t journal_bytes) : clock_(clock), journal_bytes_(journal_bytes) {}
+
+  // Counts appended bytes. `settler_rate` is in bytes per second; 0 if unknown.
+  void Charge(uint64_t bytes, uint64_t used_bytes, double settler_rate);
+  // The time from which appends may go on, if they must wait.
+  [[nodiscard]] std::optional<Instant> ResumeAt() const;
+
+ private:
+  Clock* const clock_;
+  const uint64_t journal_bytes_;
+  mutable std::atomic<int64_t> paid_until_{0};  // an Instant's nanoseconds; 0 spares the callers the clock
+};
 
 class WriteLoop {
  public:
@@ -35,7 +54,8 @@ class WriteLoop {
   Settler::Hooks SettlerHooks();
   void Attach(Settler* settler) { settler_ = settler; }
 
-  // Both from any thread.
+  // From any thread.
+  void OnAppended(uint64_t bytes);
   [[nodiscard]] bool HasQueueSpace() const;
   [[nodiscard]] bool IsJournalFull() const;
 
@@ -43,6 +63,7 @@ class WriteLoop {
   void Close(const absl::Status& closing);
 
  private:
+  [[nodiscard]] bool CanTakeCalls() const;
   void Drain();
   absl::Status StageAll();
   void WaitForDisk(const absl::Status& full, bool again);
@@ -70,6 +91,8 @@ class WriteLoop {
   Executor* const runner_;
   Executor* const read_executor_;
   Settler* settler_ = nullptr;
+  AppendPacer pacer_;
+  std::atomic<bool> is_offline_{false};
 
   // The writer's thread only.
   GroupWriter writer_;
@@ -79,7 +102,8 @@ class WriteLoop {
   bool must_flush_ = false;
   absl::Status failure_;  // the disk's first error
   bool timer_armed_ = false;
-  bool mark_is_old_ = false;  // no later frame records yet that the last data frame is durable
+  bool waits_for_pacer_ = false;  // a timer will wake the waiters
+  bool mark_is_old_ = false;      // no later frame records yet that the last data frame is durable
 };
 
 }  // namespace quorate::journal

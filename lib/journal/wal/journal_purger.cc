@@ -1,0 +1,50 @@
+#include "journal/wal/journal_purger.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/time/time.h"
+
+namespace quorate::journal {
+namespace {
+
+constexpr absl::Duration kPurgeCheckInterval = absl::Seconds(5);
+constexpr size_t kIdleFilesMax = 2;  // fewer aren't worth two catalogs
+
+}  // namespace
+
+void JournalPurger::Start() {
+  const absl::Duration first = std::min(options_.journal_retention, options_.shrink_after);
+  if (first == absl::InfiniteDuration()) return;
+  const Instant now = options_.clock->Now();
+  // The age of the files that a start finds is unknown, and frequent restarts must not keep them for ever.
+  if (parts_.segments->file_count() > 0) purge_at_ = now + first;
+  appends_ = parts_.catalog->With([](const Catalog& catalog) { return catalog.appends; });
+  Schedule(now);
+}
+
+void JournalPurger::Schedule(Instant now) {
+  parts_.executor->PostAt(now + kPurgeCheckInterval, [this, now] { Check(now); });
+}
+
+void JournalPurger::Check(Instant previous) {
+  if (stopping_ || !parts_.queue->health().failure.ok()) return;
+  const Instant now = options_.clock->Now();
+  const uint64_t appends = parts_.catalog->With([](const Catalog& catalog) { return catalog.appends; });
+  if (std::exchange(appends_, appends) != appends) {
+    purge_at_ = std::min(purge_at_, previous + options_.journal_retention);
+    idle_at_ = now + options_.shrink_after;
+  }
+  const bool is_due = now >= purge_at_ || (now >= idle_at_ && parts_.segments->file_count() > kIdleFilesMax);
+  // A new file needs new blocks, and the writer must not wait for those.
+  if (is_due && parts_.space->Check() != FreeSpace::State::kNone) {
+    purge_at_ = idle_at_ = Instant::Infinite();
+    parts_.segments->Retire();
+    parts_.segments->RemoveSurplus();
+  }
+  // An empty frame moves an idle writer on.
+  if (parts_.segments->IsLastRetired() && parts_.queue->bytes() == 0) parts_.queue->Push(WatermarksCall{});
+  Schedule(now);
+}
+
+}  // namespace quorate::journal

@@ -1,0 +1,54 @@
+// File: journal/wal/journal_purger.h
+//
+// Has the journal's files deleted, instead of recycled. Settled batches stay readable in those files until they are
+// overwritten, which may be never, even if their records were deleted long ago. A purge also returns the space of an
+// idle journal.
+//
+// A purge retires the present files. The writer then begins a new one, and the settler deletes the others once their
+// batches have settled. The purger works on `executor`, which it shares with the settler.
+#ifndef QUORATE_JOURNAL_WAL_JOURNAL_PURGER_H_
+#define QUORATE_JOURNAL_WAL_JOURNAL_PURGER_H_
+
+#include <atomic>
+#include <cstdint>
+
+#include "journal/catalog/catalog.h"
+#include "journal/free_space.h"
+#include "journal/journal.h"
+#include "journal/wal/journal_segments.h"
+#include "journal/wal/write_queue.h"
+
+namespace quorate::journal {
+
+class JournalPurger {
+ public:
+  // The journal's own; they outlive the purger's last task.
+  struct Parts {
+    JournalSegments* segments;
+    const SharedCatalog* catalog;
+    FreeSpace* space;
+    WriteQueue* queue;
+    Executor* executor;
+  };
+  JournalPurger(const JournalOptions& options, const Parts& parts) : options_(options), parts_(parts) {}
+
+  void Start();
+  void Stop() { stopping_ = true; }  // from any thread
+
+ private:
+  void Schedule(Instant now);
+  void Check(Instant previous);
+
+  const JournalOptions& options_;
+  const Parts parts_;
+  std::atomic<bool> stopping_{false};
+
+  // The executor's thread only.
+  uint64_t appends_ = 0;  // as the catalog counted them at the last check
+  Instant purge_at_ = Instant::Infinite();
+  Instant idle_at_ = Instant::Infinite();
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_WAL_JOURNAL_PURGER_H_

@@ -1,0 +1,108 @@
+// Producers that are faster than the settler are slowed down evenly. All times are virtual.
+#include <algorithm>
+#include <memory>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "journal/fixtures.h"
+
+namespace quorate::journal {
+namespace {
+
+// The settler gets an executor of its own, which is busy for as long as its disk takes.
+class SlowSettler final : public ExecutorFactory {
+ public:
+  SlowSettler(Machine* machine, double bytes_per_second)
+      : machine_(machine), executor_(&machine->clock), executors_(&executor_) {
+    machine->options.executors = this;
+    machine->files.SetHook([this, bytes_per_second](const testing::FileCallInfo& call) {
+      if (call.call == testing::FileCall::kWrite && absl::EndsWith(call.path, ".log")) {
+        busy_until_ = busy_until_ + absl::Seconds(static_cast<double>(call.length) / bytes_per_second);
+      }
+      return absl::OkStatus();
+    });
+  }
+  ~SlowSettler() override { machine_->Stop(); }
+
+  std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {
+    return (name == "quorate-settle" ? executors_ : machine_->executors).MakeSerial(name);
+  }
+  void Run() {
+    while (busy_until_ <= machine_->clock.Now()) {
+      busy_until_ = machine_->clock.Now();
+      if (!executor_.RunOne()) break;
+    }
+  }
+
+ private:
+  Machine* const machine_;
+  testing::ManualExecutor executor_;
+  testing::ManualExecutorFactory executors_;
+  Instant busy_until_;
+};
+
+TEST_CASE("Producers that outrun the settler get its rate, without a stall", "[journal]") {
+  constexpr int kBusyPartitions = 8;
+  constexpr size_t kValueBytes = 64u << 10;
+  constexpr double kSettlerRate = 64e6;
+  constexpr int kMilliseconds = 1500;
+  Machine machine;
+  machine.options.journal_bytes = 32u << 20;
+  machine.options.segment_bytes = 2u << 20;
+  machine.options.scrub_bytes_per_second = 0;
+  SlowSettler settler(&machine, kSettlerRate);
+  REQUIRE(machine.Start() == absl::OkStatus());
+  for (int p = 0; p < kBusyPartitions; ++p) REQUIRE(machine.Create(Key(p)) == absl::OkStatus());
+
+  int batches = 0;
+  int last_append = 0;
+  int longest_wait = 0;
+  bool is_waiting = false;
+  std::string batch = MakeBatch(0, 1, 1, kValueBytes);
+  for (int now = 0; now < kMilliseconds; ++now) {
+    // The producers offer twice the settler's rate.
+    for (int i = 0; i < 2 && !is_waiting; ++i) {
+      if (!machine.journal->HasQueueSpace()) {
+        is_waiting = true;
+        machine.journal->WhenQueueSpace([&] { is_waiting = false; });
+        break;
+      }
+      wire::SetBaseOffset(batches / kBusyPartitions, batch.data());
+      REQUIRE(machine.Append(Key(batches++ % kBusyPartitions), batch) == absl::OkStatus());
+      last_append = now;
+    }
+    longest_wait = std::max(longest_wait, now - last_append);
+    settler.Run();
+    machine.RunFor(absl::Milliseconds(1));
+  }
+  CHECK(longest_wait <= 20);
+  CHECK(static_cast<double>(batches * kValueBytes) >= kSettlerRate * kMilliseconds / 1000);
+  machine.Stop();
+}
+
+TEST_CASE("A full journal has room again though nobody appends until then", "[journal]") {
+  Machine machine;
+  SlowSettler settler(&machine, 1e9);
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  for (int round = 0; round < 3; ++round) {
+    int64_t end = machine.Open(Key(0)).value().end.value();
+    while (machine.journal->HasQueueSpace()) {
+      REQUIRE(end < 1000);
+      // Each is a group of its own, which fills a block.
+      REQUIRE(machine.Append(Key(0), MakeBatch(end, 1, 1, 10), end) == absl::OkStatus());
+      ++end;
+    }
+    bool has_free_space = false;
+    machine.journal->WhenQueueSpace([&] { has_free_space = true; });
+    for (int i = 0; i < 500; ++i) {
+      settler.Run();
+      machine.RunFor(absl::Milliseconds(10));
+    }
+    CHECK(has_free_space);
+    CHECK(machine.journal->HasQueueSpace());
+  }
+}
+
+}  // namespace
+}  // namespace quorate::journal
