@@ -54,7 +54,7 @@ absl::StatusOr<std::unique_ptr<Journal>> Journal::Open(JournalOptions options) {
   return DiskJournal::Open(std::move(options));
 }
 
-absl::StatusOr<std::unique_ptr<Journal>> DiskJournal::Open(JournalOptions options) {
+absl::StatusOr<std::unique_ptr<DiskJournal>> DiskJournal::Open(JournalOptions options) {
   if (options.files == nullptr) options.files = PosixFileSystem();
   if (options.executors == nullptr) options.executors = ThreadExecutorFactory();
   if (options.clock == nullptr) options.clock = SystemClock();
@@ -62,7 +62,7 @@ absl::StatusOr<std::unique_ptr<Journal>> DiskJournal::Open(JournalOptions option
   auto segments = std::make_unique<JournalSegments>(options.files, options.path);
   absl::StatusOr<RecoveredJournal> state = RecoverJournal(&options, segments.get());
   if (!state.ok()) return state.status();
-  return std::unique_ptr<Journal>(new DiskJournal(std::move(options), std::move(segments), *std::move(state)));
+  return std::unique_ptr<DiskJournal>(new DiskJournal(std::move(options), std::move(segments), *std::move(state)));
 }
 
 DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments> segments, RecoveredJournal state)
@@ -104,6 +104,11 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
 }
 
 DiskJournal::~DiskJournal() {
+  if (!is_closed_) Close();
+}
+
+bool DiskJournal::Close() {
+  is_closed_ = true;
   queue_.Stop();
   settler_->Stop();
   compactor_->Stop();
@@ -115,7 +120,7 @@ DiskJournal::~DiskJournal() {
   read_executor_.reset();
   compactor_->CompleteAll(ClosingError());
   repairer_->CompleteAll(ClosingError());
-  loop_.Close(ClosingError());
+  return loop_.Close(ClosingError());
 }
 
 // ---- Calls ----
@@ -295,9 +300,13 @@ absl::Status DiskJournal::MoveAside(const PartitionKey& key) {
 }
 
 void DiskJournal::SweepStrays(StrayVisitor is_due, Done done) {
-  settle_executor_->Post([this, is_due = std::move(is_due), done = std::move(done)]() mutable {
-    std::move(done)(PartitionDirectories(options_.files, options_.path).SweepStrays(is_due));
+  const bool is_posted = queue_.RunUnlessStopping([&] {
+    settle_executor_->Post([this, is_due = std::move(is_due), done = std::move(done)]() mutable {
+      std::move(done)(PartitionDirectories(options_.files, options_.path).SweepStrays(is_due));
+    });
   });
+  // NOLINTNEXTLINE(bugprone-use-after-move): it wasn't posted
+  if (!is_posted) queue_.Push(ChangeCall{PartitionKey(), std::nullopt, std::move(done), ClosingError()});
 }
 
 // ---- A partition's segments ----
@@ -312,6 +321,12 @@ std::vector<KnownPartition> DiskJournal::Partitions() const {
     }
     return out;
   });
+}
+
+std::vector<DirectoryState> DiskJournal::Directories() const {
+  std::vector<DirectoryState> one(1);
+  one.front() = {options_.path, queue_.health().failure, Partitions()};
+  return one;
 }
 
 std::vector<OffsetRange> DiskJournal::DamagedRanges(PartitionKey key) const {

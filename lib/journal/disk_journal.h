@@ -32,12 +32,13 @@ namespace quorate::journal {
 
 class DiskJournal final : public Journal {
  public:
-  static absl::StatusOr<std::unique_ptr<Journal>> Open(JournalOptions options);
+  static absl::StatusOr<std::unique_ptr<DiskJournal>> Open(JournalOptions options);
   ~DiskJournal() override;
   DiskJournal(const DiskJournal&) = delete;
   DiskJournal& operator=(const DiskJournal&) = delete;
 
   [[nodiscard]] std::vector<KnownPartition> Partitions() const override;
+  [[nodiscard]] std::vector<DirectoryState> Directories() const override;
   [[nodiscard]] bool Has(PartitionKey key) override;
   [[nodiscard]] std::vector<OffsetRange> DamagedRanges(PartitionKey key) const override;
   [[nodiscard]] std::optional<int64_t> LastBrokerEpoch() const override { return last_broker_epoch_; }
@@ -74,6 +75,14 @@ class DiskJournal final : public Journal {
   void SetAside(std::vector<PartitionKey> keys, Done done) override;
   void SweepStrays(StrayVisitor is_due, Done done) override;
   void Settle(absl::Duration limit, Done done) override;
+
+  [[nodiscard]] const std::string& path() const { return options_.path; }
+  [[nodiscard]] bool is_offline() const { return loop_.is_offline(); }
+  // As Has, but also true until a removal is on disk.
+  [[nodiscard]] bool Knows(const PartitionKey& key) const { return queue_.Knows(key); }
+  // Stops the threads and completes all calls, as the destructor would. Later calls are completed by another Close, and
+  // never by the destructor. Returns whether there were calls left.
+  bool Close();
 
  private:
   static constexpr int64_t kNoEpoch = -1;
@@ -118,6 +127,7 @@ class DiskJournal final : public Journal {
   std::unique_ptr<Repairer> repairer_;
   std::unique_ptr<Scrubber> scrubber_;
   std::unique_ptr<JournalPurger> purger_;
+  bool is_closed_ = false;
 };
 
 }  // namespace quorate::journal

@@ -104,6 +104,12 @@ struct KnownPartition {
   Epoch last_epoch = Epoch(-1);  // the leader epoch of the last batch, damaged or not; -1: there is none
 };
 
+struct DirectoryState {
+  std::string path;
+  absl::Status status = absl::OkStatus();  // why it is offline
+  std::vector<KnownPartition> partitions = {};
+};
+
 // When a partition's segment is rolled, according to Kafka's topic configuration.
 struct SegmentLimits {
   uint64_t segment_bytes = 1u << 30;                 // segment.bytes
@@ -199,12 +205,16 @@ class Journal {
   // Blocks while it reads the newest catalog and replays the journal after it. kCorruption names file and offset: such
   // a directory must come back as a new replica.
   static absl::StatusOr<std::unique_ptr<Journal>> Open(JournalOptions options);
+  // One journal over several directories (routing_journal.h). The order of callbacks holds within a directory.
+  static absl::StatusOr<std::unique_ptr<Journal>> OpenAll(std::vector<JournalOptions> directories);
   // Completes all calls, then stops. Slices that were handed out stay readable.
   virtual ~Journal() = default;
 
   // ---- Queries ----
   // All partitions, by key, as they are on disk at the time of the call.
   [[nodiscard]] virtual std::vector<KnownPartition> Partitions() const = 0;
+  // The same for each directory. Below kQuorateVersionJournal, new partitions go to the first.
+  [[nodiscard]] virtual std::vector<DirectoryState> Directories() const = 0;
   // Whether the partition was created and not removed since, even if that isn't on disk yet.
   [[nodiscard]] virtual bool Has(PartitionKey key) = 0;
   // As PartitionState::damaged. A range is listed before a Read reports it. Empty for unknown partitions.
@@ -218,8 +228,9 @@ class Journal {
   virtual void Create(PartitionKey key, std::string topic, Done done) = 0;
   // Removes the partition and its segments for good. OK if there is none.
   virtual void Remove(PartitionKey key, Done done) = 0;
-  // For any number of partitions, each at most once: all or nothing. The batches are readable from the call on, so
-  // followers may have records that aren't durable here yet. Don't call it while a Truncate of the same partition runs.
+  // For any number of partitions of one directory, each at most once: all or nothing. The batches are readable from the
+  // call on, so followers may have records that aren't durable here yet. Don't call it while a Truncate of the same
+  // partition runs.
   virtual void Append(std::vector<PartitionAppend> appends, Done done) = 0;
   // A new leader's epoch begins at the end, before its first batch (K-L27).
   virtual void StartEpoch(PartitionKey key, Epoch epoch, Done done) = 0;

@@ -15,7 +15,7 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
   broker.cluster_id = parts_.cluster_id;
   broker.endpoints = parts_.endpoints;
   broker.features = parts_.features;
-  broker.log_dirs = {parts_.data->directory()};
+  broker.log_dirs = parts_.data->directory_ids();
   broker.previous_epoch = parts_.data->proven_epoch();
   if (!options_.rack.empty()) broker.rack = options_.rack;
   broker.heartbeat_interval = options_.broker_heartbeat_interval;

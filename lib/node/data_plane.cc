@@ -21,6 +21,7 @@
 #include "node/rpc_kafka.h"
 #include "node/topic_settings.h"
 #include "quorate/cluster_name.h"
+#include "quorate/kafka_errors.h"
 
 namespace quorate::node {
 namespace {
@@ -85,7 +86,6 @@ DataPlane::~DataPlane() { Stop(absl::ZeroDuration()); }
 
 absl::StatusOr<std::unique_ptr<DataPlane>> DataPlane::Open(DataPlaneDependencies dependencies) {
   std::unique_ptr<DataPlane> plane(new DataPlane(std::move(dependencies)));
-  plane->directory_ = plane->given_.metadata_directory;
   if (!plane->given_.options->is_broker) return plane;
   if (absl::Status opened = plane->OpenJournal(); !opened.ok()) return opened;
   if (plane->given_.has_sockets) {
@@ -107,8 +107,7 @@ absl::Status DataPlane::OpenJournal() {
       OpenRecords(*given_.options, given_.cluster_id, given_.metadata_directory,
                   {given_.files, given_.executors, given_.clock, given_.log_sink, fail, on_damage});
   if (!records.ok()) return records.status();
-  path_ = std::move(records->path);
-  directory_ = records->id;
+  directories_ = std::move(records->directories);
   locks_ = std::move(records->locks);
   journal_ = std::move(records->journal);
   // A new journal proves nothing: its disk may have been formatted with the id of one that held records.
@@ -226,7 +225,7 @@ kafka::ApiTable DataPlane::MakeTable() const {
       static_cast<size_t>(config::BrokerNumber(properties_, "quorate.auto.create.topics.max"));
   backend.properties = &properties_;
   if (journal_ != nullptr) {
-    backend.log_dirs = [this] { return std::vector<kafka::LogDir>{DescribeDirectory()}; };
+    backend.log_dirs = [this] { return DescribeDirectories(); };
   }
   kafka::ApiTable table;
   kafka::ServeBrokerApis(backend, &table);
@@ -253,27 +252,42 @@ void DataPlane::MakeServer() {
   server_ = kafka::Server::Make(threads_.get(), MakeTable(), std::move(server));
 }
 
-kafka::LogDir DataPlane::DescribeDirectory() const {
-  kafka::LogDir directory;
-  directory.path = path_;
-  if (const absl::StatusOr<uint64_t> free = given_.files->FreeBytes(path_); free.ok()) {
-    directory.usable_bytes = static_cast<int64_t>(*free);
-  }
+std::vector<DirectoryId> DataPlane::directory_ids() const {
+  std::vector<DirectoryId> ids;
+  ids.reserve(directories_.size());
+  for (const LogDirs::Directory& directory : directories_) ids.push_back(directory.id);
+  return ids;
+}
+
+std::vector<kafka::LogDir> DataPlane::DescribeDirectories() const {
+  std::vector<kafka::LogDir> all;
   std::set<PartitionId> listed;
-  for (const journal::KnownPartition& known : journal_->Partitions()) {
-    directory.partitions.push_back({known.topic, known.key.partition, static_cast<int64_t>(known.bytes), 0});
-    listed.insert({TopicId(known.key.topic), known.key.partition});
+  for (const journal::DirectoryState& state : journal_->Directories()) {
+    kafka::LogDir& directory = all.emplace_back();
+    directory.path = state.path;
+    for (const journal::KnownPartition& known : state.partitions) {
+      listed.insert({TopicId(known.key.topic), known.key.partition});
+      if (!state.status.ok()) continue;  // as in Kafka, a directory that is offline lists nothing
+      directory.partitions.push_back({known.topic, known.key.partition, static_cast<int64_t>(known.bytes), 0});
+    }
+    if (!state.status.ok()) {
+      directory.status = MakeKafkaError(kafka_errors::kKafkaStorageError, state.status.message());
+    } else if (const absl::StatusOr<uint64_t> free = given_.files->FreeBytes(state.path); free.ok()) {
+      directory.usable_bytes = static_cast<int64_t>(*free);
+    }
   }
+  const auto online = std::find_if(all.begin(), all.end(), [](const kafka::LogDir& one) { return one.status.ok(); });
+  if (online == all.end()) return all;
   // The journal learns of a partition only with its first record.
   const MetadataImagePtr image = given_.requests->Image();
   image->ForEachReplicaOf(given_.options->id, [&](const PartitionId& id, const PartitionInfo&) {
     const std::optional<TopicInfo> topic = image->FindTopic(id.topic);
     if (topic.has_value() && !listed.contains(id)) {
-      directory.partitions.push_back({std::string(topic->name), id.partition, 0, 0});
+      online->partitions.push_back({std::string(topic->name), id.partition, 0, 0});
     }
     return true;
   });
-  return directory;
+  return all;
 }
 
 std::shared_ptr<LogReporter> DataPlane::MakeLogReporter(Executor* executor) {

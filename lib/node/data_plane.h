@@ -31,6 +31,7 @@
 #include "kafka/server.h"
 #include "net/io_threads.h"
 #include "node/broker_watch.h"
+#include "node/log_dirs.h"
 #include "node/log_reporter.h"
 #include "node/rpc_replicas.h"
 #include "quorate/node.h"
@@ -68,8 +69,8 @@ class DataPlane {
   // Kafka's protocol on this port, if its network can carry it.
   absl::Status Serve(NodeListener* listener, const std::string& name, bool is_controller);
 
-  // The directory that holds the records: one of log.dirs.
-  [[nodiscard]] DirectoryId directory() const { return directory_; }
+  // The directories that hold the records: log.dirs.
+  [[nodiscard]] std::vector<DirectoryId> directory_ids() const;
   // The last registration of this broker, if its directory has everything that it acknowledged since (K-R6).
   [[nodiscard]] BrokerEpoch proven_epoch() const { return proven_epoch_; }
   // For a broker only. The caller stops it before this object is destroyed.
@@ -115,13 +116,12 @@ class DataPlane {
   void MakeServer();
   void ListenIfCaughtUp(const MetadataImage& image);
   void Listen();
-  [[nodiscard]] kafka::LogDir DescribeDirectory() const;
+  [[nodiscard]] std::vector<kafka::LogDir> DescribeDirectories() const;
 
   const DataPlaneDependencies given_;
   const config::Values properties_;
   const std::shared_ptr<ResponseBudget> response_budget_;  // bounds the memory and files of unsent responses
-  std::string path_;                                       // of the directory for records
-  DirectoryId directory_;
+  std::vector<LogDirs::Directory> directories_;            // of the records
   BrokerEpoch proven_epoch_ = kNoBrokerEpoch;
   std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};  // of our registration
   std::vector<std::unique_ptr<File>> locks_;            // of log.dirs

@@ -100,11 +100,11 @@ absl::StatusOr<std::vector<std::string>> WithMetadataLog(FileSystem* files, cons
 
 absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluster, DirectoryId metadata_directory,
                                     FileSystem* files, Clock* clock) {
-  LogDirs result{options.metadata_dir(), metadata_directory, {}};
+  LogDirs result;
   const absl::StatusOr<std::string> metadata_place = files->AbsolutePath(options.metadata_dir());
   if (!metadata_place.ok()) return metadata_place.status();
   std::set<std::string> places;
-  std::vector<std::string> with_records;
+  bool any_has_records = false;
   for (const std::string& path : options.log_dirs) {
     const absl::StatusOr<std::string> place = files->AbsolutePath(path);
     if (!place.ok()) return place.status();
@@ -122,18 +122,16 @@ absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluste
     }
     const absl::StatusOr<bool> has_records = HasRecords(files, path);
     if (!has_records.ok()) return has_records.status();
-    if (*has_records) with_records.push_back(path);
-    if (*has_records || places.size() == 1) {
-      result.records_path = path;
-      result.records_id = *id;
+    any_has_records = any_has_records || *has_records;
+    for (const LogDirs::Directory& other : result.directories) {
+      if (other.id != *id) continue;
+      return RefuseDirectory(Reason::kInvalidArgument, other.path, " and ", path,
+                             " have the same directory.id, so one is a copy: take it out of log.dirs");
     }
+    result.directories.push_back({path, *id});
   }
-  if (with_records.size() > 1) {
-    return RefuseDirectory(Reason::kInvalidArgument, "several of log.dirs have records (",
-                           absl::StrJoin(with_records, ", "),
-                           "), and a node keeps them in one: leave only that one in log.dirs");
-  }
-  if (!with_records.empty() || places.empty() || places.contains(*metadata_place)) return result;
+  if (places.empty()) result.directories.push_back({options.metadata_dir(), metadata_directory});
+  if (any_has_records || places.empty() || places.contains(*metadata_place)) return result;
   const absl::StatusOr<bool> left_behind = HasRecords(files, options.metadata_dir());
   if (!left_behind.ok()) return left_behind.status();
   if (!*left_behind) return result;

@@ -1,6 +1,6 @@
 // File: node/log_dirs.h
 //
-// Checks and locks a broker's log.dirs, and finds the one that has its records.
+// Checks and locks a broker's log.dirs.
 //
 // Blocking; once per incarnation, with the metadata directory's lock held.
 #ifndef QUORATE_NODE_LOG_DIRS_H_
@@ -19,8 +19,11 @@
 namespace quorate::node {
 
 struct LogDirs {
-  std::string records_path;  // the directory that has records; the first if none has
-  DirectoryId records_id;
+  struct Directory {
+    std::string path;
+    DirectoryId id;
+  };
+  std::vector<Directory> directories;        // never empty
   std::vector<std::unique_ptr<File>> locks;  // of all but the metadata directory
 };
 

@@ -67,6 +67,7 @@ class Import {
   std::unique_ptr<DataDirectory> directory_;
   journal::PartitionKey key_;
   node::RecordsDirectory records_;
+  std::string target_;  // the one of log.dirs that gets the partition
   ImportedPartition result_;
 };
 
@@ -125,13 +126,19 @@ absl::Status Import::OpenRecords() {
 }
 
 absl::Status Import::CheckPlaces() {
-  const absl::StatusOr<std::string> ours = import_.files->AbsolutePath(records_.path);
   const absl::StatusOr<std::string> theirs = import_.files->AbsolutePath(import_.directory);
-  if (!ours.ok()) return ours.status();
   if (!theirs.ok()) return theirs.status();
-  if (absl::StartsWith(absl::StrCat(*theirs, "/"), absl::StrCat(*ours, "/"))) {
-    return Bad(absl::StrCat(import_.directory,
-                            " lies in this node's own data directory, where it is in the way: move it elsewhere"));
+  for (const journal::DirectoryState& directory : records_.journal->Directories()) {
+    const absl::StatusOr<std::string> ours = import_.files->AbsolutePath(directory.path);
+    if (!ours.ok()) return ours.status();
+    if (absl::StartsWith(absl::StrCat(*theirs, "/"), absl::StrCat(*ours, "/"))) {
+      return Bad(absl::StrCat(import_.directory,
+                              " lies in this node's own data directory, where it is in the way: move it elsewhere"));
+    }
+    // The journal knows no level of quorate.version here, so it creates a partition in its first directory.
+    const bool has_it = std::any_of(directory.partitions.begin(), directory.partitions.end(),
+                                    [&](const journal::KnownPartition& known) { return known.key == key_; });
+    if (target_.empty() || has_it) target_ = directory.path;
   }
   for (const journal::KnownPartition& known : records_.journal->Partitions()) {
     if (known.key != key_ || known.end == Offset(0)) continue;
@@ -151,11 +158,11 @@ absl::Status Import::CheckRoom() const {
     const absl::StatusOr<uint64_t> size = file.ok() ? (*file)->Size() : file.status();
     if (absl::EndsWith(name, ".log") && size.ok()) bytes += *size;
   }
-  const absl::StatusOr<uint64_t> free = import_.files->FreeBytes(records_.path);
+  const absl::StatusOr<uint64_t> free = import_.files->FreeBytes(target_);
   if (!free.ok() || *free >= bytes) return absl::OkStatus();
   return MakeError(Reason::kDiskFull, Outcome::kNotApplied,
-                   absl::StrCat("the records are copied, which takes ", bytes, " bytes with the reserve, and ",
-                                records_.path, " has ", *free, " free"));
+                   absl::StrCat("the records are copied, which takes ", bytes, " bytes with the reserve, and ", target_,
+                                " has ", *free, " free"));
 }
 
 absl::Status Import::CopyAndImport() {
@@ -164,7 +171,7 @@ absl::Status Import::CopyAndImport() {
   journal::LogCopy job;
   job.files = import_.files;
   job.from = import_.directory;
-  job.data_directory = records_.path;
+  job.data_directory = target_;
   job.on_progress = import_.on_progress;
   job.on_batch = [&producers](const wire::Batch& batch) {
     if (batch.header.producer_id < 0) return;
@@ -179,7 +186,7 @@ absl::Status Import::CopyAndImport() {
   if (status.ok()) status = Wait([&](auto done) { journal->Create(key_, import_.topic, std::move(done)); });
   if (status.ok()) status = Wait([&](auto done) { journal->Import(key_, *copy, std::move(done)); });
   if (!status.ok()) {
-    journal::RemoveCopy(import_.files, records_.path).IgnoreError();
+    journal::RemoveCopy(import_.files, target_).IgnoreError();
     return status;
   }
   // Idempotent producers that were active a moment ago may continue here.

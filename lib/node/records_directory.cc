@@ -1,11 +1,11 @@
 #include "node/records_directory.h"
 
 #include <algorithm>
+#include <atomic>
 #include <utility>
 
 #include "config/options_check.h"
 #include "net/descriptor_budget.h"
-#include "node/log_dirs.h"
 #include "storage/journal_mark.h"
 
 namespace quorate::node {
@@ -16,17 +16,12 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
       LockLogDirs(options, cluster, metadata_directory, environment.files, environment.clock);
   if (!dirs.ok()) return dirs.status();
   RecordsDirectory records;
-  records.path = std::move(dirs->records_path);
-  records.id = dirs->records_id;
+  records.directories = std::move(dirs->directories);
   records.locks = std::move(dirs->locks);
-  const absl::StatusOr<bool> had_journal = storage::HadJournal(environment.files, records.path);
-  if (!had_journal.ok()) return had_journal.status();
-  records.had_journal = *had_journal;
+  const size_t count = records.directories.size();  // they share the memory and the descriptors
+
   journal::JournalOptions journal;
-  journal.path = records.path;
-  journal.directory_id = records.id;
   journal.quorate_version = 0;
-  journal.create = !records.had_journal;
   const bool durable = options.broker.flush == DataFlush::kJournal;
   journal.flush = durable ? journal::FlushMode::kJournal : journal::FlushMode::kNone;
   journal.journal_bytes = options.broker.journal_bytes;
@@ -34,21 +29,36 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
       absl::Milliseconds(config::BrokerNumber(config::FileValues(options), "quorate.data.journal.retention.ms"));
   journal.shrink_after = absl::Minutes(1);
   journal.scrub_bytes_per_second = options.broker.scrub_bytes_per_second;
-  journal.tail_bytes = options.broker.tail_bytes;
+  journal.tail_bytes = options.broker.tail_bytes / count;
+  journal.compaction_bytes /= count;
   journal.reserve_bytes = std::max(options.broker.reserve_bytes, config::kReserveBytesMin);
   journal.open_files =
-      std::min(journal.open_files, static_cast<size_t>(net::DescriptorBudget::OfProcess().journal_files()));
+      std::min(journal.open_files, static_cast<size_t>(net::DescriptorBudget::OfProcess().journal_files())) / count;
   journal.files = environment.files;
   journal.executors = environment.executors;
   journal.clock = environment.clock;
   journal.log_sink = environment.log_sink;
-  journal.on_offline = environment.on_offline;
+  journal.on_offline = [online = std::make_shared<std::atomic<size_t>>(count),
+                        on_offline = environment.on_offline](absl::Status cause) {
+    if (--*online == 0 && on_offline != nullptr) on_offline(std::move(cause));
+  };
   journal.on_damage = environment.on_damage;
-  absl::StatusOr<std::unique_ptr<journal::Journal>> opened = journal::Journal::Open(std::move(journal));
+
+  std::vector<journal::JournalOptions> journals;
+  for (const LogDirs::Directory& directory : records.directories) {
+    const absl::StatusOr<bool> had_journal = storage::HadJournal(environment.files, directory.path);
+    if (!had_journal.ok()) return had_journal.status();
+    journal.path = directory.path;
+    journal.directory_id = directory.id;
+    journal.create = !*had_journal;
+    journals.push_back(journal);
+  }
+  absl::StatusOr<std::unique_ptr<journal::Journal>> opened = journal::Journal::OpenAll(journals);
   if (!opened.ok()) return opened.status();
   records.journal = *std::move(opened);
-  if (!records.had_journal) {
-    if (absl::Status marked = storage::MarkJournal(environment.files, records.path); !marked.ok()) return marked;
+  for (const journal::JournalOptions& one : journals) {
+    if (!one.create) continue;
+    if (absl::Status marked = storage::MarkJournal(environment.files, one.path); !marked.ok()) return marked;
   }
   return records;
 }

@@ -1,7 +1,6 @@
 // File: node/records_directory.h
 //
-// Opens the directory in which a broker keeps records, and the journal in it. It is one of log.dirs, and may also hold
-// the metadata.
+// Opens a broker's log.dirs, and the journal over them. One of them may also hold the metadata.
 //
 // Blocking; once per incarnation, with the metadata directory's lock held.
 #ifndef QUORATE_NODE_RECORDS_DIRECTORY_H_
@@ -14,6 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "journal/journal.h"
+#include "node/log_dirs.h"
 #include "quorate/environment.h"
 #include "quorate/file_system.h"
 #include "quorate/log_sink.h"
@@ -22,9 +22,7 @@
 namespace quorate::node {
 
 struct RecordsDirectory {
-  std::string path;
-  DirectoryId id;
-  bool had_journal = false;                  // before this call
+  std::vector<LogDirs::Directory> directories;
   std::vector<std::unique_ptr<File>> locks;  // of log.dirs; they must outlive the journal
   std::unique_ptr<journal::Journal> journal;
 };
@@ -35,8 +33,8 @@ struct RecordsEnvironment {
   ExecutorFactory* executors = nullptr;
   Clock* clock = nullptr;
   std::shared_ptr<LogSink> log_sink;
-  std::function<void(absl::Status)> on_offline = {};          // as the journal's
-  std::function<void(journal::PartitionKey)> on_damage = {};  // likewise
+  std::function<void(absl::Status)> on_offline = {};          // the last directory has gone offline
+  std::function<void(journal::PartitionKey)> on_damage = {};  // as the journal's
 };
 
 // `metadata_directory`: the id of options.metadata_dir().

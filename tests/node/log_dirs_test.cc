@@ -1,11 +1,13 @@
 // A node finds its records and its metadata log among its directories, and refuses directories that aren't its own.
 #include "node/log_dirs.h"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "node/records_fixture.h"
 #include "quorate/metadata_directory.h"
 #include "quorate/status.h"
@@ -87,10 +89,15 @@ TEST_CASE("a broker doesn't start on log.dirs that may hide or mix records") {
     node.options().log_dirs = {"/data", "/data"};
     expected = "twice";
   }
-  SECTION("two with records") {
+  SECTION("one that has lost its journal") {
     node.Add("/other", identity);
     REQUIRE(storage::MarkJournal(node.files(), "/other").ok());
-    expected = "several of log.dirs have records";
+    expected = "has lost its journal";
+  }
+  SECTION("a copy of another") {
+    identity.directory_id = node.At(1).identity.directory_id;
+    node.Add("/other", identity);
+    expected = "the same directory.id";
   }
   SECTION("the records are left in the metadata directory") {
     node.Add("/other", identity);
@@ -100,6 +107,49 @@ TEST_CASE("a broker doesn't start on log.dirs that may hide or mix records") {
   const absl::Status started = node.Start(1);
   INFO(started);
   CHECK(absl::StrContains(started.message(), expected));
+}
+
+TEST_CASE("partitions spread over log.dirs, and a failed directory costs its broker only those replicas") {
+  constexpr int kSpread = 6;
+  RecordsCluster cluster(3);
+  NodeCluster::Member& victim = cluster.At(3);
+  DirectoryIdentity identity = victim.identity;
+  identity.directory_id = DirectoryId(Uuid(9, 901));
+  identity.initial_voters.reset();
+  REQUIRE(FormatDirectory(&victim.files, "/more", identity).ok());
+  victim.options.log_dirs = {"/data", "/more"};
+  cluster.StartAll();
+  REQUIRE(cluster.Await([&] { return cluster.Image(3)->quorate_version() == kQuorateVersionMax; }));
+  REQUIRE(cluster.Create(1, "orders", kSpread, 3).ok());
+  std::unique_ptr<Producer> producer = cluster.MakeProducer(1);
+  const auto send_all = [&](const std::string& value) {
+    for (int32_t p = 0; p < kSpread; ++p) {
+      REQUIRE(cluster.Send(*producer, {.topic = "orders", .partition = p, .value = value}).status() ==
+              absl::OkStatus());
+    }
+  };
+  const auto in_sync = [&](int32_t p) { return cluster.Partition(1, "orders", p)->InIsr(NodeId(3)); };
+  send_all("before");
+  cluster.executor().RunFor(absl::Seconds(12));
+  std::vector<bool> is_hit;
+  for (int p = 0; p < kSpread; ++p) is_hit.push_back(victim.files.Exists(absl::StrCat("/more/orders-", p)).value());
+  CHECK(std::count(is_hit.begin(), is_hit.end(), true) == kSpread / 2);
+
+  victim.files.SetHook([](const testing::FileCallInfo& call) {
+    return absl::StartsWith(call.path, "/more") ? MakeError(Reason::kStorage, Outcome::kUnknown, "Input/output error")
+                                                : absl::OkStatus();
+  });
+  send_all("during");
+  for (int32_t p = 0; p < kSpread; ++p) CHECK(in_sync(p) == !is_hit[p]);
+  CHECK(victim.fault == absl::OkStatus());
+
+  cluster.Crash(3);
+  victim.files.SetHook(nullptr);
+  REQUIRE(cluster.Start(3) == absl::OkStatus());
+  for (int32_t p = 0; p < kSpread; ++p) {
+    CHECK(cluster.Await([&] { return in_sync(p); }));
+    CHECK(cluster.ReadAll(*cluster.MakeConsumer(1), {"orders", p}) == std::vector<std::string>{"before", "during"});
+  }
 }
 
 }  // namespace

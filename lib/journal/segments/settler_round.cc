@@ -29,7 +29,11 @@ bool IsAboutOnePath(const absl::Status& error) {
 
 void SegmentLimitsTable::Set(const PartitionKey& key, const SegmentLimits& limits) {
   const MutexLock lock(mutex_);
-  limits_[key] = limits;
+  if (limits == SegmentLimits()) {
+    limits_.erase(key);
+  } else {
+    limits_[key] = limits;
+  }
 }
 
 SegmentLimits SegmentLimitsTable::Of(const PartitionKey& key) const {

@@ -45,6 +45,7 @@ class Tail {
   explicit Tail(uint64_t bytes_max) : bytes_max_(bytes_max) {}
 
   [[nodiscard]] Partition* Find(const PartitionKey& key);
+  [[nodiscard]] bool Has(const PartitionKey& key) const { return partitions_.contains(key); }
   Partition* Add(const PartitionKey& key, Offset end, Offset high_watermark);
   void Erase(const PartitionKey& key) { partitions_.erase(key); }
 

@@ -103,8 +103,9 @@ bool WriteLoop::CanTakeCalls() const {
 
 bool WriteLoop::IsJournalFull() const { return segments_->used_bytes() > options_.journal_bytes / 4 * 3; }
 
-void WriteLoop::Close(const absl::Status& closing) {
-  if (waits_for_disk_) {
+bool WriteLoop::Close(const absl::Status& closing) {
+  bool has_completed = std::exchange(waits_for_disk_, false);
+  if (has_completed) {
     GoOffline(
         MakeError(Reason::kShuttingDown, Outcome::kUnknown, "the journal is being closed while its disk is full"));
     for (Call& call : calls_) Complete(&call);
@@ -114,9 +115,11 @@ void WriteLoop::Close(const absl::Status& closing) {
   while (true) {
     queue_.TakeGroup(kGroupBytes, &calls_);
     if (calls_.empty()) break;
+    has_completed = true;
     for (Call& call : calls_) Complete(&call);
   }
   for (Task& ready : queue_.TakeWaiters()) std::move(ready)();
+  return has_completed;
 }
 
 // ---- On the thread ----

@@ -58,9 +58,10 @@ class WriteLoop {
   void OnAppended(uint64_t bytes);
   [[nodiscard]] bool HasQueueSpace() const;
   [[nodiscard]] bool IsJournalFull() const;
+  [[nodiscard]] bool is_offline() const { return is_offline_; }
 
-  // Completes the remaining calls, after the threads have ended.
-  void Close(const absl::Status& closing);
+  // Completes the remaining calls, after the threads have ended. Returns whether there were any.
+  bool Close(const absl::Status& closing);
 
  private:
   [[nodiscard]] bool CanTakeCalls() const;

@@ -243,6 +243,11 @@ std::optional<std::vector<BufferSlice>> WriteQueue::ReadAfterGap(const Partition
   return tail_.Read(*partition, std::max(from, partition->known_from), max_bytes).value_or(std::vector<BufferSlice>());
 }
 
+bool WriteQueue::Knows(const PartitionKey& key) const {
+  const MutexLock lock(mutex_);
+  return tail_.Has(key) || catalog_->With([&](const Catalog& catalog) { return catalog.Find(key) != nullptr; });
+}
+
 absl::Status WriteQueue::BeginImport(const PartitionKey& key) {
   const MutexLock lock(mutex_);
   if (!failure_.ok()) return failure_;

@@ -104,6 +104,8 @@ class WriteQueue {
   void RaiseWatermark(PartitionKey key, Offset high_watermark);
   std::optional<std::vector<BufferSlice>> ReadTail(PartitionKey key, Offset from, size_t max_bytes);
 
+  // As DiskJournal::Knows.
+  [[nodiscard]] bool Knows(const PartitionKey& key) const;
   // Reads the first batches in memory, after the disk had none from `from` on. nullopt: the tail's beginning isn't
   // `*tail_from`, so batches may have been evicted since. The caller reads the disk again, and passes the updated
   // value.

@@ -1,0 +1,121 @@
+// File: journal/routing_journal.h
+//
+// A broker's journal over several data directories. Each directory has a DiskJournal of its own, and each partition
+// lives in one of them. A directory that goes offline fails only the calls of its partitions.
+//
+// Nothing is stored about the routes: a start finds each partition where it is. A new partition goes to the directory
+// that has the fewest, among those that accept records.
+#ifndef QUORATE_JOURNAL_ROUTING_JOURNAL_H_
+#define QUORATE_JOURNAL_ROUTING_JOURNAL_H_
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "base/mutex.h"
+#include "journal/disk_journal.h"
+#include "journal/journal.h"
+
+namespace quorate::journal {
+
+class RoutingJournal final : public Journal {
+ public:
+  static absl::StatusOr<std::unique_ptr<Journal>> Open(std::vector<JournalOptions> directories);
+  ~RoutingJournal() override;
+
+  // ---- Calls that go to the partition's directory ----
+  void StartEpoch(PartitionKey key, Epoch epoch, Done done) override {
+    Of(key)->StartEpoch(key, epoch, std::move(done));
+  }
+  void AdvanceLogStart(PartitionKey key, Offset start, Done done) override {
+    Of(key)->AdvanceLogStart(key, start, std::move(done));
+  }
+  void Truncate(PartitionKey key, Offset offset, OffsetDone done) override {
+    Of(key)->Truncate(key, offset, std::move(done));
+  }
+  void Reset(PartitionKey key, Offset offset, Done done) override { Of(key)->Reset(key, offset, std::move(done)); }
+  void SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) override {
+    Of(key)->SaveProducerSnapshot(key, offset, std::move(snapshot), std::move(done));
+  }
+  void RaiseWatermark(PartitionKey key, Offset high_watermark) override {
+    Of(key)->RaiseWatermark(key, high_watermark);
+  }
+  void Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) override {
+    Of(key)->Retain(key, limits, std::move(done));
+  }
+  void Compact(PartitionKey key, CompactionLimits limits, Done done) override {
+    Of(key)->Compact(key, std::move(limits), std::move(done));
+  }
+  void Import(PartitionKey key, const CopiedLog& log, Done done) override {
+    Of(key)->Import(key, log, std::move(done));
+  }
+  void Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) override {
+    Of(key)->Repair(key, range, std::move(batches), std::move(done));
+  }
+  std::optional<std::vector<BufferSlice>> ReadTail(PartitionKey key, Offset from, size_t max_bytes) override {
+    return Of(key)->ReadTail(key, from, max_bytes);
+  }
+  void Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone done) override {
+    Of(key)->Read(key, from, max_bytes, std::move(done));
+  }
+  void Open(PartitionKey key, StateDone done) override { Of(key)->Open(key, std::move(done)); }
+  void SeekTime(PartitionKey key, Offset from, int64_t timestamp, OffsetDone done) override {
+    Of(key)->SeekTime(key, from, timestamp, std::move(done));
+  }
+  [[nodiscard]] bool Has(PartitionKey key) override { return Of(key)->Has(key); }
+  [[nodiscard]] std::vector<OffsetRange> DamagedRanges(PartitionKey key) const override {
+    return Of(key)->DamagedRanges(key);
+  }
+  [[nodiscard]] std::vector<LogPart> Parts(PartitionKey key) const override { return Of(key)->Parts(key); }
+  void Append(std::vector<PartitionAppend> appends, Done done) override;
+  [[nodiscard]] absl::Status CheckAppendTo(PartitionKey key) const override;
+
+  // ---- Calls that change the routes ----
+  void Create(PartitionKey key, std::string topic, Done done) override;
+  void Remove(PartitionKey key, Done done) override;
+  void SetAside(std::vector<PartitionKey> keys, Done done) override;
+
+  // ---- Calls that go to all directories ----
+  [[nodiscard]] std::vector<KnownPartition> Partitions() const override;
+  [[nodiscard]] std::vector<DirectoryState> Directories() const override;
+  [[nodiscard]] std::optional<int64_t> LastBrokerEpoch() const override;
+  void SetBrokerEpoch(int64_t broker_epoch, Done done) override;
+  void SetQuorateVersion(int16_t level) override;
+  void Flush(Done done) override;
+  void SetSegmentLimits(PartitionKey key, SegmentLimits limits) override;
+  void AllowReserve(PartitionKey key) override;
+  [[nodiscard]] bool HasQueueSpace() const override;
+  void WhenQueueSpace(Task ready) override;
+  [[nodiscard]] absl::Status CheckAppend() const override;
+  void SweepStrays(StrayVisitor is_due, Done done) override { SweepFrom(0, is_due, absl::OkStatus(), std::move(done)); }
+  void Settle(absl::Duration limit, Done done) override;
+
+ private:
+  explicit RoutingJournal(int16_t quorate_version) : quorate_version_(quorate_version) {}
+
+  absl::Status FindRoutes();
+  [[nodiscard]] std::optional<size_t> RouteOf(const PartitionKey& key) const;
+  // The partition's journal. An unknown partition gets one that is online, which refuses the call as it should.
+  [[nodiscard]] DiskJournal* Of(const PartitionKey& key) const;
+  [[nodiscard]] size_t CountPlaces() const;  // the first so many directories take new partitions
+  void ForgetIfRemoved(const PartitionKey& key);
+  // One directory after the other, so that `is_due` never runs twice at a time.
+  void SweepFrom(size_t index, const StrayVisitor& is_due, absl::Status status, Done done);
+
+  std::vector<std::unique_ptr<DiskJournal>> journals_;  // constant after Open
+  std::atomic<int16_t> quorate_version_;
+
+  // This lock comes before the journals' own.
+  mutable Mutex mutex_;
+  absl::flat_hash_map<PartitionKey, size_t> routes_ QUORATE_GUARDED_BY(mutex_);
+  std::vector<size_t> counts_ QUORATE_GUARDED_BY(mutex_);  // of the routes to each journal
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_ROUTING_JOURNAL_H_

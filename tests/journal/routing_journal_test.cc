@@ -1,0 +1,151 @@
+// Several directories hold partitions, and each fails by itself.
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "journal/fixtures.h"
+
+namespace quorate::journal {
+namespace {
+
+struct TwoDirectories {
+  TwoDirectories() {
+    REQUIRE(machine.files.CreateDirectories("/more").ok());
+    REQUIRE(machine.files.SyncDirectory("/").ok());
+  }
+  absl::Status Start(const std::vector<std::string>& paths = {kPath, "/more"}) {
+    machine.Stop();
+    std::vector<JournalOptions> all(paths.size(), machine.options);
+    for (size_t i = 0; i < paths.size(); ++i) {
+      all[i].path = paths[i];
+      if (paths[i] != kPath) all[i].directory_id = DirectoryId(Uuid(5, 6));
+    }
+    absl::StatusOr<std::unique_ptr<Journal>> opened = Journal::OpenAll(all);
+    if (opened.ok()) machine.journal = *std::move(opened);
+    return opened.status();
+  }
+  void Fill(int from, int to) {
+    for (int p = from; p < to; ++p) {
+      REQUIRE(machine.Create(Key(p)) == absl::OkStatus());
+      REQUIRE(machine.Append(Key(p), MakeBatch(0, 1, 1, 100 + p)) == absl::OkStatus());
+    }
+  }
+  std::vector<int> In(absl::string_view path) const {
+    std::vector<int> partitions;
+    for (const DirectoryState& directory : machine.journal->Directories()) {
+      if (directory.path != path) continue;
+      for (const KnownPartition& known : directory.partitions) partitions.push_back(known.key.partition);
+    }
+    return partitions;
+  }
+  void Register(int64_t epoch) {
+    REQUIRE(machine.Call([&](auto done) { machine.journal->SetBrokerEpoch(epoch, std::move(done)); }).ok());
+  }
+
+  Machine machine;
+};
+
+TEST_CASE("New partitions go to the emptiest directory, and a start finds them in any order", "[journal]") {
+  TwoDirectories two;
+  Machine& machine = two.machine;
+  REQUIRE(two.Start() == absl::OkStatus());
+  two.Fill(0, 4);
+  CHECK(two.In("/more") == std::vector<int>{1, 3});
+  for (const int p : {1, 3}) {
+    REQUIRE(machine.Call([&](auto done) { machine.journal->Remove(Key(p), std::move(done)); }).ok());
+  }
+  two.Fill(4, 6);
+  CHECK(two.In("/more") == std::vector<int>{4, 5});
+  REQUIRE(two.Start({"/more", kPath}) == absl::OkStatus());
+  std::vector<int> found;
+  for (const KnownPartition& known : machine.journal->Partitions()) {
+    found.push_back(known.key.partition);
+    CHECK(machine.ReadAll(known.key, 0).value() == MakeBatch(0, 1, 1, 100 + known.key.partition));
+  }
+  CHECK(found == std::vector<int>{0, 2, 4, 5});
+}
+
+TEST_CASE("While release 0.2 may return, partitions stay in the directory that has the others", "[journal]") {
+  TwoDirectories two;
+  two.machine.options.quorate_version = 2;
+  REQUIRE(two.Start({kPath}) == absl::OkStatus());
+  two.Fill(0, 1);
+  REQUIRE(two.Start({"/more", kPath}) == absl::OkStatus());
+  two.Fill(1, 3);
+  two.machine.journal->SetQuorateVersion(kQuorateVersionJournal);
+  two.Fill(3, 5);
+  CHECK(two.In("/more") == std::vector<int>{3, 4});
+}
+
+TEST_CASE("A directory that fails takes only its own partitions offline", "[journal]") {
+  TwoDirectories two;
+  Machine& machine = two.machine;
+  REQUIRE(two.Start() == absl::OkStatus());
+  two.Fill(0, 2);
+  machine.files.SetHook([](const testing::FileCallInfo& call) {
+    return absl::StartsWith(call.path, kPath) ? MakeError(Reason::kStorage, Outcome::kUnknown, "EIO")
+                                              : absl::OkStatus();
+  });
+  CHECK(ReasonOf(machine.Append(Key(0), MakeBatch(1, 1, 1, 10))) == Reason::kStorage);
+  CHECK(ReasonOf(machine.journal->CheckAppendTo(Key(0))) == Reason::kStorage);
+  CHECK(machine.journal->HasQueueSpace());
+  CHECK(machine.Append(Key(1), MakeBatch(1, 1, 1, 10)) == absl::OkStatus());
+  CHECK(machine.journal->CheckAppendTo(Key(2)) == absl::OkStatus());
+  two.Fill(2, 4);
+  CHECK(two.In("/more") == std::vector<int>{1, 2, 3});
+  // Its partition doesn't begin anew in the other directory.
+  CHECK_FALSE(machine.Create(Key(0)).ok());
+  CHECK_FALSE(machine.journal->Directories().front().status.ok());
+}
+
+TEST_CASE("Every directory must have the broker's last epoch, and no partition is in two", "[journal]") {
+  TwoDirectories two;
+  REQUIRE(two.Start({kPath}) == absl::OkStatus());
+  two.Register(7);
+  REQUIRE(two.Start() == absl::OkStatus());
+  CHECK(two.machine.journal->LastBrokerEpoch() == std::nullopt);
+  two.Register(8);
+  two.Fill(0, 2);
+  REQUIRE(two.Start({kPath}) == absl::OkStatus());
+  two.Register(9);
+  REQUIRE(two.Start() == absl::OkStatus());
+  CHECK(two.machine.journal->LastBrokerEpoch() == 8);
+  REQUIRE(two.Start({kPath}) == absl::OkStatus());
+  two.Fill(1, 2);
+  CHECK(absl::StrContains(two.Start().message(), "orders-1 is both in /data and in /more"));
+}
+
+TEST_CASE("Strays are set aside and swept in each directory", "[journal]") {
+  TwoDirectories two;
+  Machine& machine = two.machine;
+  REQUIRE(two.Start() == absl::OkStatus());
+  two.Fill(0, 3);
+  std::optional<absl::Status> set_aside;
+  machine.journal->SetAside({Key(0), Key(1)}, [&](absl::Status status) { set_aside = std::move(status); });
+  machine.RunFor(absl::Seconds(5));
+  REQUIRE(set_aside == absl::OkStatus());
+  CHECK(machine.journal->Partitions().size() == 1);
+  std::vector<std::string> paths;
+  const auto is_due = [&](const PartitionKey& /*key*/, const std::string& path) {
+    paths.push_back(path.substr(0, path.find('.')));
+    return true;
+  };
+  REQUIRE(machine.Call([&](auto done) { machine.journal->SweepStrays(is_due, std::move(done)); }).ok());
+  CHECK(paths == std::vector<std::string>{"/data/orders-0", "/more/orders-1"});
+}
+
+TEST_CASE("While several directories close, a callback of one may call another", "[journal]") {
+  TwoDirectories two;
+  REQUIRE(two.Start() == absl::OkStatus());
+  two.Fill(0, 2);
+  Journal* journal = two.machine.journal.get();
+  std::optional<absl::Status> last;
+  journal->StartEpoch(Key(1), Epoch(2), [&](const absl::Status& /*status*/) {
+    journal->StartEpoch(Key(0), Epoch(2), [&](absl::Status status) { last = std::move(status); });
+  });
+  two.machine.Stop();
+  CHECK(ReasonOf(last.value()) == Reason::kShuttingDown);
+}
+
+}  // namespace
+}  // namespace quorate::journal
