@@ -9,6 +9,9 @@
 //   NewTopic topic{.name = "email.send", .partitions = 1, .replication_factor = 3};
 //   auto results = (*admin)->CreateTopics({topic}, false);
 //
+// It speaks Kafka's protocol, so it works with Apache Kafka, too. There, fields that Kafka doesn't report keep their
+// defaults, and dry runs of voter changes and TransferLeadership fail with kUnsupportedVersion.
+//
 // Calls block, at most for `timeout`; they try the next server when one can't be reached, and again
 // while there is no leader. All are thread-safe. A call's error is about the whole call; what
 // happened to each topic is in its result.
@@ -27,6 +30,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "quorate/quorum_node.h"
+#include "quorate/record.h"
+#include "quorate/status.h"
 #include "quorate/transport.h"
 #include "quorate/types.h"
 #include "quorate/voter_change.h"
@@ -164,10 +169,127 @@ struct QuorumChangeOptions {
   std::function<void(const PendingVoterChange&)> on_progress = nullptr;
 };
 
+enum class Election : uint8_t {
+  kPreferred,  // the first replica becomes the leader, if it is in sync
+  kUnclean,    // a partition without a leader gets one, even if records are lost
+};
+
+struct PartitionName {
+  std::string topic = {};
+  int32_t partition = 0;
+  friend auto operator<=>(const PartitionName&, const PartitionName&) = default;
+};
+
+struct ElectionResult {
+  PartitionName partition;
+  absl::Status status;  // ELECTION_NOT_NEEDED: there was nothing to do
+};
+
+struct ReplicaOnDisk {
+  std::string topic;
+  int32_t partition = 0;
+  int64_t bytes = 0;
+  int64_t offset_lag = 0;  // how far it is behind its leader
+  bool is_future = false;  // it is being moved here from another directory
+};
+
+struct LogDirDescription {
+  std::string path;
+  absl::Status status;       // why it is offline
+  int64_t total_bytes = -1;  // of the disk; -1: unknown
+  int64_t usable_bytes = -1;
+  std::vector<ReplicaOnDisk> replicas;  // by topic and partition
+};
+
+struct BrokerLogDirs {
+  NodeId broker = kNoNode;
+  absl::Status status;
+  std::vector<LogDirDescription> directories;
+};
+
+struct ApiVersionRange {
+  int16_t key = 0;
+  std::string name = {};  // empty: quorate doesn't know this API
+  // The broker's range of versions. newest < oldest: the broker doesn't support this API.
+  int16_t oldest = 0;
+  int16_t newest = -1;
+  int16_t usable = -1;  // the newest version that both the broker and quorate support; -1: none
+};
+
+struct BrokerVersions {
+  NodeId id = kNoNode;
+  Endpoint endpoint = {};
+  std::string rack = {};
+  absl::StatusOr<std::vector<ApiVersionRange>> apis = std::vector<ApiVersionRange>();  // by key
+};
+
+struct FeatureDescription {
+  std::string name = {};
+  int16_t supported_min = 0;  // the levels that the responding node supports
+  int16_t supported_max = 0;
+  int16_t level = 0;  // the cluster's level; 0: disabled
+};
+
+struct FeatureChange {
+  std::string name = {};
+  int16_t level = 0;
+  bool allow_downgrade = false;
+};
+
+// An offset of a partition, as an argument or as a result.
+struct PartitionOffset {
+  // Timestamps for ListOffsets that name positions: the log end, the log start, the record with the newest timestamp.
+  static constexpr int64_t kLatest = -1;
+  static constexpr int64_t kEarliest = -2;
+  static constexpr int64_t kMaxTimestamp = -3;
+
+  TopicPartition partition = {};
+  int64_t offset = -1;        // -1: none
+  int32_t leader_epoch = -1;  // -1: unknown
+  absl::Status status = {};   // of a result
+};
+
+struct GroupListing {
+  std::string group = {};
+  std::string state = {};          // "Stable"
+  std::string type = {};           // "classic", "consumer" (KIP-848); empty from Kafka before 3.8
+  std::string protocol_type = {};  // "consumer", "connect"; empty for a group that only stores offsets
+};
+
+struct GroupMemberDescription {
+  std::string member_id = {};
+  std::string instance_id = {};  // of a static member
+  std::string client_id = {};
+  std::string host = {};
+  std::vector<TopicPartition> assignment = {};  // sorted
+  // On the consumer protocol only.
+  std::optional<int32_t> epoch = {};
+  std::vector<TopicPartition> target_assignment = {};
+};
+
+struct GroupDescription {
+  std::string group = {};
+  absl::Status status = {};  // GROUP_ID_NOT_FOUND for a group that doesn't exist, whose state is "Dead"
+  std::string state = {};
+  std::string assignor = {};
+  NodeId coordinator = kNoNode;
+  Endpoint coordinator_endpoint = {};
+  std::vector<GroupMemberDescription> members = {};
+  // On the consumer protocol only.
+  std::optional<int32_t> epoch = {};
+  std::optional<int32_t> assignment_epoch = {};
+};
+
+struct GroupResult {
+  std::string group = {};
+  absl::Status status = {};
+};
+
 struct AdminClientOptions {
   std::vector<Endpoint> servers = {};  // tried in turn
   absl::Duration timeout = absl::Seconds(30);
-  // null: NewGrpcRpcClient()
+  // If set, the calls from CreateTopics to UnregisterBroker go through it; the later ones need Kafka's protocol. If
+  // null, those calls use gRPC only for a server that lacks their API: a QuorumAdmin, or a node of an earlier release.
   std::unique_ptr<RpcClient> rpc = {};
 };
 
@@ -206,6 +328,71 @@ class AdminClient {
   virtual absl::StatusOr<std::vector<ResourceDescription>> DescribeConfigs(std::vector<ConfigResource> resources);
   virtual absl::StatusOr<std::vector<ResourceResult>> AlterConfigs(std::vector<ResourceChange> changes,
                                                                    bool validate_only);
+  // With `partitions` nullopt, holds an election for every partition that could have another leader.
+  virtual absl::StatusOr<std::vector<ElectionResult>> ElectLeaders(
+      Election /*election*/, std::optional<std::vector<PartitionName>> /*partitions*/) {
+    return Unsupported();
+  }
+  // Unregisters a broker that won't come back, so that the cluster stops waiting for its replicas. A running broker
+  // registers again. An unknown id fails with BROKER_ID_NOT_REGISTERED.
+  virtual absl::Status UnregisterBroker(NodeId /*broker*/) { return Unsupported(); }
+
+  // ---- The cluster and its brokers. The first three try each server once, so that a health check ends promptly.
+  // The cluster id as the operator typed it (quorate/cluster_name.h).
+  virtual absl::StatusOr<std::string> ClusterName() { return Unsupported(); }
+  // The APIs of all unfenced brokers, by id. An unreachable broker has the error in its own result.
+  virtual absl::StatusOr<std::vector<BrokerVersions>> DescribeBrokerVersions() { return Unsupported(); }
+  // Describes these brokers, or all unfenced ones, likewise. INVALID_REQUEST: there is no such broker.
+  virtual absl::StatusOr<std::vector<BrokerLogDirs>> DescribeLogDirs(std::optional<std::vector<NodeId>> /*brokers*/) {
+    return Unsupported();
+  }
+  virtual absl::StatusOr<std::vector<FeatureDescription>> DescribeFeatures() { return Unsupported(); }  // by name
+  // Makes all changes or none.
+  virtual absl::Status UpdateFeatures(const std::vector<FeatureChange>& /*changes*/, bool /*validate_only*/) {
+    return Unsupported();
+  }
+
+  // ---- Records. From here on the servers must be brokers, and results are in the order of the arguments.
+  // The first offset whose record has `timestamp` (milliseconds since 1970) or a later one; -1 if no record is that
+  // new. PartitionOffset has the special timestamps. Records of open transactions count.
+  virtual absl::StatusOr<std::vector<PartitionOffset>> ListOffsets(const std::vector<TopicPartition>& /*partitions*/,
+                                                                   int64_t /*timestamp*/) {
+    return Unsupported();
+  }
+  // Deletes the records before each offset, or all for -1. Returns the new log start offsets.
+  virtual absl::StatusOr<std::vector<PartitionOffset>> DeleteRecords(const std::vector<PartitionOffset>& /*before*/) {
+    return Unsupported();
+  }
+
+  // ---- Groups. These calls wait for a coordinator that is loading.
+  virtual absl::StatusOr<std::vector<GroupListing>> ListGroups() { return Unsupported(); }  // by name
+  virtual absl::StatusOr<std::vector<GroupDescription>> DescribeGroups(const std::vector<std::string>& /*groups*/) {
+    return Unsupported();
+  }
+  // NON_EMPTY_GROUP for a group that has members.
+  virtual absl::StatusOr<std::vector<GroupResult>> DeleteGroups(const std::vector<std::string>& /*groups*/) {
+    return Unsupported();
+  }
+  // All offsets that the group has committed, by partition.
+  virtual absl::StatusOr<std::vector<PartitionOffset>> ListGroupOffsets(const std::string& /*group*/) {
+    return Unsupported();
+  }
+  // Commits offsets for a group without members. Each result is its argument, with a status.
+  virtual absl::StatusOr<std::vector<PartitionOffset>> AlterGroupOffsets(
+      const std::string& /*group*/, const std::vector<PartitionOffset>& /*offsets*/) {
+    return Unsupported();
+  }
+  // GROUP_SUBSCRIBED_TO_TOPIC for a partition whose topic a member subscribes to.
+  virtual absl::StatusOr<std::vector<PartitionOffset>> DeleteGroupOffsets(
+      const std::string& /*group*/, const std::vector<TopicPartition>& /*partitions*/) {
+    return Unsupported();
+  }
+
+ private:
+  // The result of a call that an application's own implementation doesn't override.
+  static absl::Status Unsupported() {
+    return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "this admin client doesn't have this call");
+  }
 };
 
 }  // namespace quorate

@@ -1,7 +1,7 @@
 // File: quorate/inspection_client.h
 //
-// Queries state that only the brokers have: their log directories, and groups on the consumer protocol (KIP-848). It
-// uses Kafka's protocol, so it works with every cluster that speaks it.
+// A subset of AdminClient (admin_client.h), to which it forwards: log directories, and groups on the consumer protocol
+// (KIP-848).
 //
 //   auto client = quorate::InspectionClient::Create({.servers = {{"", "localhost", 9092}}});
 //   auto disks = (*client)->DescribeLogDirs(std::nullopt);
@@ -19,31 +19,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "quorate/admin_client.h"
 #include "quorate/types.h"
 
 namespace quorate {
-
-struct ReplicaOnDisk {
-  std::string topic;
-  int32_t partition = 0;
-  int64_t bytes = 0;
-  int64_t offset_lag = 0;  // how far it is behind its leader
-  bool is_future = false;  // it is being moved here from another directory
-};
-
-struct LogDirDescription {
-  std::string path;
-  absl::Status status;       // why it is offline
-  int64_t total_bytes = -1;  // of the disk; -1: unknown
-  int64_t usable_bytes = -1;
-  std::vector<ReplicaOnDisk> replicas;  // by topic and partition
-};
-
-struct BrokerLogDirs {
-  NodeId broker = kNoNode;
-  absl::Status status;
-  std::vector<LogDirDescription> directories;
-};
 
 struct AssignedMember {
   struct Partition {

@@ -1,6 +1,6 @@
 // File: quorate/maintenance_client.h
 //
-// Occasional maintenance of a running cluster. Topics, settings and the quorum are in admin_client.h.
+// A subset of AdminClient (admin_client.h), to which it forwards: leader elections, and unregistering brokers.
 //
 //   auto client = quorate::MaintenanceClient::Create(options);  // AdminClientOptions
 //   auto elected = (*client)->ElectLeaders(Election::kPreferred, std::nullopt);
@@ -23,22 +23,6 @@
 #include "quorate/types.h"
 
 namespace quorate {
-
-enum class Election : uint8_t {
-  kPreferred,  // the first replica becomes the leader, if it is in sync
-  kUnclean,    // a partition without a leader gets one, even if records are lost
-};
-
-struct PartitionName {
-  std::string topic = {};
-  int32_t partition = 0;
-  friend auto operator<=>(const PartitionName&, const PartitionName&) = default;
-};
-
-struct ElectionResult {
-  PartitionName partition;
-  absl::Status status;  // ELECTION_NOT_NEEDED: there was nothing to do
-};
 
 class MaintenanceClient {
  public:

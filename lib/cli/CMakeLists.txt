@@ -7,7 +7,7 @@ find_package(CLI11 REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(nlohmann_json REQUIRED)
 
-# The commands about records and groups are ordinary Kafka clients.
+# The two console tools are built on librdkafka.
 find_package(PkgConfig)
 if(PkgConfig_FOUND)
   pkg_check_modules(RDKAFKA QUIET IMPORTED_TARGET GLOBAL rdkafka>=2.0)
@@ -16,32 +16,29 @@ set(kafka_client_sources "")
 set(kafka_client_tools "")
 if(RDKAFKA_FOUND)
   set(kafka_client_sources
-    groups/assigned_groups.cc groups/consumer_groups_command.cc groups/group_client.cc groups/group_reset.cc
-    groups/groups_text.cc groups/offset_reset.cc
-    records/console_consumer_command.cc records/console_producer_command.cc records/delete_records_command.cc
-    records/get_offsets_command.cc records/kafka_admin.cc records/kafka_client.cc records/kafka_settings.cc
-    records/record_reader.cc records/record_source.cc records/record_text.cc)
-  set(kafka_client_tools
-    kafka-console-consumer kafka-console-producer kafka-consumer-groups kafka-delete-records kafka-get-offsets)
+    records/console_consumer_command.cc records/console_producer_command.cc records/kafka_client.cc
+    records/kafka_settings.cc records/record_reader.cc records/record_text.cc)
+  set(kafka_client_tools kafka-console-consumer kafka-console-producer)
 else()
-  message(STATUS "quorate has no console-producer, console-consumer and the like: librdkafka-dev 2.0 isn't installed")
+  message(STATUS "quorate has no console-producer and console-consumer: librdkafka-dev 2.0 isn't installed")
 endif()
 # Kafka's names under which the program is installed, too.
 set_property(GLOBAL PROPERTY QUORATE_KAFKA_TOOLS
   kafka-broker-api-versions kafka-cluster kafka-configs kafka-leader-election kafka-log-dirs kafka-metadata-quorum
-  kafka-server-start kafka-storage kafka-topics ${kafka_client_tools})
+  kafka-consumer-groups kafka-delete-records kafka-get-offsets kafka-server-start kafka-storage kafka-topics ${kafka_client_tools})
 
 add_library(quorate_cli STATIC
   program.cc program_name.cc
   admin/broker_api_versions_command.cc admin/brokers_command.cc admin/cluster_command.cc admin/configs_command.cc
   admin/configs_text.cc admin/leader_election_command.cc admin/log_dirs_command.cc admin/metadata_quorum_command.cc
   admin/quorum_change.cc admin/quorum_text.cc admin/topics_command.cc admin/topics_text.cc
-  common/client_properties.cc common/cluster_text.cc common/connection.cc common/context.cc common/output.cc
-  common/partition_file.cc common/signals.cc common/text_input.cc
-  records/partition_list.cc
+  common/client_properties.cc common/connection.cc common/context.cc common/output.cc
+  common/partitions.cc common/signals.cc common/text_input.cc
+  groups/consumer_groups_command.cc groups/group_reset.cc groups/groups_text.cc groups/offset_reset.cc
+  records/delete_records_command.cc records/get_offsets_command.cc
   server/server_command.cc server/spdlog_sink.cc
   storage/controller_endpoints.cc storage/initial_controllers.cc storage/release_versions.cc
-  storage/storage_command.cc storage/storage_format.cc storage/storage_import.cc storage/storage_info.cc
+  storage/storage_command.cc storage/storage_format.cc storage/storage_info.cc
   storage/storage_recovery.cc
   ${kafka_client_sources})
 target_include_directories(quorate_cli PUBLIC ${PROJECT_SOURCE_DIR}/lib)

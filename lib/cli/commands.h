@@ -24,13 +24,13 @@ void AddBrokersCommand(CLI::App* app, Context* context);            // brokers_c
 void AddClusterCommand(CLI::App* app, Context* context);            // cluster_command.cc
 void AddLeaderElectionCommand(CLI::App* app, Context* context);     // leader_election_command.cc
 void AddLogDirsCommand(CLI::App* app, Context* context);            // log_dirs_command.cc
+void AddGetOffsetsCommand(CLI::App* app, Context* context);         // get_offsets_command.cc
+void AddDeleteRecordsCommand(CLI::App* app, Context* context);      // delete_records_command.cc
+void AddConsumerGroupsCommand(CLI::App* app, Context* context);     // consumer_groups_command.cc
 
 // With librdkafka only.
 void AddConsoleProducerCommand(CLI::App* app, Context* context);  // console_producer_command.cc
 void AddConsoleConsumerCommand(CLI::App* app, Context* context);  // console_consumer_command.cc
-void AddGetOffsetsCommand(CLI::App* app, Context* context);       // get_offsets_command.cc
-void AddDeleteRecordsCommand(CLI::App* app, Context* context);    // delete_records_command.cc
-void AddConsumerGroupsCommand(CLI::App* app, Context* context);   // consumer_groups_command.cc
 
 }  // namespace quorate::cli
 

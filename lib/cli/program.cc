@@ -139,10 +139,10 @@ int RunProgram(const std::vector<std::string>& args, Context* context) {
 #ifdef QUORATE_CLI_HAS_KAFKA_CLIENT
   AddConsoleProducerCommand(&app, context);
   AddConsoleConsumerCommand(&app, context);
+#endif
   AddConsumerGroupsCommand(&app, context);
   AddGetOffsetsCommand(&app, context);
   AddDeleteRecordsCommand(&app, context);
-#endif
 
   std::vector<std::string> rest(args.begin() + (args.empty() ? 0 : 1), args.end());
   if (!args.empty()) {

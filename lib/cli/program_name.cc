@@ -15,10 +15,10 @@ constexpr Tool kTools[] = {
 #ifdef QUORATE_CLI_HAS_KAFKA_CLIENT
     {"kafka-console-consumer", "console-consumer"},
     {"kafka-console-producer", "console-producer"},
+#endif
     {"kafka-consumer-groups", "consumer-groups"},
     {"kafka-delete-records", "delete-records"},
     {"kafka-get-offsets", "get-offsets"},
-#endif
     {"kafka-broker-api-versions", "broker-api-versions"},
     {"kafka-cluster", "cluster"},
     {"kafka-configs", "configs"},

@@ -7,6 +7,7 @@
 #include <mutex>
 #include <utility>
 
+#include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "base/backoff.h"
 #include "base/invariant.h"
@@ -15,6 +16,7 @@
 #include "net/monotonic.h"
 #include "quorate/status.h"
 #include "wire/messages/api_versions.h"
+#include "wire/messages/quorate.h"
 
 namespace quorate::client {
 namespace {
@@ -27,6 +29,7 @@ constexpr absl::Duration kAttemptsAfterLoss = absl::Seconds(10);
 constexpr absl::Duration kShortLifetime = absl::Milliseconds(100);
 // Every broker from Kafka 2.4 on knows it.
 constexpr int16_t kApiVersionsVersion = 3;
+constexpr absl::string_view kHandshakeFailureUrl = "quorate.dev/handshake-failure";
 
 absl::Status Unreachable(Outcome outcome, absl::string_view why) {
   return MakeError(Reason::kUnreachable, outcome, why);
@@ -132,11 +135,12 @@ void ConnectionImpl::Call(ClientCall call) {
 absl::Status ConnectionImpl::SendLocked(Pending pending, Pending* back) {
   const wire::Api& api = *pending.call.api;
   const auto range = ranges_.find(static_cast<int16_t>(api.key));
-  const int16_t version = range == ranges_.end() ? int16_t{-1} : std::min(api.max_version, range->second.max);
-  if (version < std::max(pending.call.oldest, range == ranges_.end() ? int16_t{0} : range->second.min)) {
+  const int16_t version =
+      range == ranges_.end() ? int16_t{-1} : std::min({api.max_version, pending.call.newest, range->second.max});
+  if (range == ranges_.end() || version < std::max({pending.call.oldest, api.min_version, range->second.min})) {
     *back = std::move(pending);
     return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
-                     absl::StrCat("the other broker doesn't know ", api.name, " in a version that this one needs"));
+                     absl::StrCat("the server doesn't offer ", api.name, " in a version that this client needs"));
   }
   QUORATE_INVARIANT(stream_ != nullptr && pending.call.done != nullptr, "api=", api.name);
   pending.version = version;
@@ -166,6 +170,13 @@ bool ConnectionImpl::OnFrame(net::Frame frame, net::BudgetShare) {
     }
   }
   if (responded.call.api == nullptr) return OnApiVersions(frame.bytes);
+  if (!response->status.empty()) {
+    absl::Status failed = DecodeStatus(response->status);
+    if (!failed.ok()) {
+      std::move(responded.call.done)(std::move(failed));
+      return true;
+    }
+  }
   std::move(responded.call.done)(ClientCall::Response{responded.version, std::move(frame.owner), response->body});
   return true;
 }
@@ -230,7 +241,7 @@ void ConnectionImpl::OnDialled(net::Dialled dialled) {
   const wire::RequestHeader header{&wire::ApiOf(wire::ApiKey::kApiVersions), kApiVersionsVersion, 0,
                                    options_.client_id};
   wire::ApiVersionsRequest request;
-  request.client_software_name = "quorate";
+  request.client_software_name = std::string(wire::kQuorateSoftwareName);
   request.client_software_version = "1";
   stream->Send(wire::EncodeRequestFrame(header, request));
   response_due_ = net::MonotonicNow() + options_.connect_timeout;
@@ -317,7 +328,11 @@ void ConnectionImpl::OnClosed(absl::Status why) {
   }
   const std::string text =
       absl::StrCat("the connection broke: ", why.ok() ? "the other side closed it" : why.message());
-  if (!stood) return OnAttemptFailed(Unreachable(Outcome::kNotApplied, text), false);
+  if (!stood) {
+    absl::Status failed = Unreachable(Outcome::kNotApplied, text);
+    failed.SetPayload(kHandshakeFailureUrl, absl::Cord());
+    return OnAttemptFailed(failed, false);
+  }
   const Reason reason = absl::IsDeadlineExceeded(why) ? Reason::kDeadlineExceeded
                         : absl::IsCancelled(why)      ? Reason::kShuttingDown
                                                       : Reason::kUnreachable;
@@ -355,7 +370,7 @@ void ConnectionImpl::CheckDeadlines() {
     if (response > now) {
       next = std::min(next, response);
     } else if (stream_ != nullptr) {
-      stream_->Close(absl::DeadlineExceededError("no answer came in time"));
+      stream_->Close(absl::DeadlineExceededError("no response came in time"));
     }
     WatchLocked(next);
   }
@@ -386,6 +401,8 @@ void ConnectionImpl::Stop() {
 }
 
 }  // namespace
+
+bool IsHandshakeFailure(const absl::Status& status) { return status.GetPayload(kHandshakeFailureUrl).has_value(); }
 
 std::shared_ptr<ClientConnection> ClientConnection::Make(net::IoThread* thread, ClientConnectionOptions options) {
   return std::make_shared<ConnectionImpl>(thread, std::move(options));

@@ -44,7 +44,8 @@ struct ClientConnectionOptions {
 
 struct ClientCall {
   const wire::Api* api = nullptr;
-  int16_t oldest = 0;  // the peer must support this version or a newer one
+  int16_t oldest = 0;          // the peer must support this version or a newer one
+  int16_t newest = INT16_MAX;  // a limit for a request that newer versions read differently
   absl::Duration timeout;
   // Encodes the whole frame, in the version that the header names. Runs once, unless the call fails first.
   absl::AnyInvocable<std::vector<BufferSlice>(const wire::RequestHeader&) &&> encode;
@@ -56,6 +57,9 @@ struct ClientCall {
   };
   absl::AnyInvocable<void(absl::StatusOr<Response>) &&> done;
 };
+
+// Whether a call failed because the peer accepted the connection, but didn't respond to ApiVersions as a Kafka server.
+[[nodiscard]] bool IsHandshakeFailure(const absl::Status& status);
 
 class ClientConnection {
  public:

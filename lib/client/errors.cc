@@ -1,5 +1,6 @@
 #include "client/errors.h"
 
+#include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 
 namespace quorate::client {
@@ -28,6 +29,35 @@ Reason ReasonFor(wire::ErrorCode error) {
   }
 }
 
+// For the errors that admin requests get without a message.
+absl::string_view Explanation(wire::ErrorCode error) {
+  switch (error) {
+    case wire::kUnknownTopicOrPartition:
+      return "the topic or partition doesn't exist";
+    case wire::kOffsetOutOfRange:
+      return "the offset is outside the partition's log";
+    case wire::kLeaderNotAvailable:
+      return "the partition has no leader";
+    case wire::kRequestTimedOut:
+      return "the request timed out at the server";
+    case wire::kPolicyViolation:
+      return "the topic's configuration forbids it";
+    case wire::kCoordinatorLoadInProgress:
+      return "the coordinator is still loading";
+    case wire::kCoordinatorNotAvailable:
+      return "there is no coordinator at the moment";
+    case wire::kGroupIdNotFound:
+      return "the group doesn't exist";
+    case wire::kNonEmptyGroup:
+    case wire::kUnknownMemberId:
+      return "the group has members";
+    case wire::kGroupSubscribedToTopic:
+      return "a member of the group subscribes to the topic";
+    default:
+      return "the server refuses";
+  }
+}
+
 }  // namespace
 
 absl::Status RecordError(wire::ErrorCode error, Outcome outcome, absl::string_view text) {
@@ -37,6 +67,35 @@ absl::Status RecordError(wire::ErrorCode error, Outcome outcome, absl::string_vi
   detail.kafka_error = error;
   return MakeError(detail, absl::StrCat(text, " (", KafkaErrorName(error), ")"));
 }
+
+absl::Status KafkaStatus(wire::ErrorCode error, const std::optional<std::string>& message) {
+  if (error == wire::kNone) return absl::OkStatus();
+  const std::string text = message.has_value() && !message->empty()
+                               ? *message
+                               : absl::StrCat(Explanation(error), " (", KafkaErrorName(error), ")");
+  if (error != wire::kRequestTimedOut) return MakeKafkaError(error, text);
+  return MakeError({.reason = Reason::kDeadlineExceeded, .outcome = Outcome::kUnknown, .kafka_error = error}, text);
+}
+
+absl::Status WithContext(absl::string_view context, const absl::Status& status) {
+  absl::Status result(status.code(), absl::StrCat(context, ": ", status.message()));
+  status.ForEachPayload([&](absl::string_view url, const absl::Cord& payload) { result.SetPayload(url, payload); });
+  return result;
+}
+
+absl::Status WithOutcome(const absl::Status& status, Outcome outcome) {
+  std::optional<StatusDetail> detail = DetailOf(status);
+  if (!detail.has_value()) return status;
+  detail->outcome = outcome;
+  return MakeError(*detail, status.message());
+}
+
+absl::Status MalformedResponse(absl::string_view problem) {
+  return MakeError(Reason::kCorruption, Outcome::kUnknown,
+                   absl::StrCat("the server's response is malformed: ", problem));
+}
+
+absl::Status MismatchedResponse() { return MalformedResponse("it doesn't match the request"); }
 
 absl::Status NodeStopped() { return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node was shut down"); }
 

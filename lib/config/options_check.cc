@@ -4,8 +4,10 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/utf8.h"
 #include "base/voter_check.h"
 #include "config/endpoint_text.h"
 #include "config/fields.h"
@@ -35,10 +37,10 @@ NodeOptions SingleNodeOptions(std::string directory, uint16_t port) {
 absl::Status ValidateNodeOptions(const NodeOptions& options) {
   std::vector<config::OptionProblem> problems = config::CheckOptions(options);
   if (problems.empty()) return absl::OkStatus();
-  std::string message =
-      absl::StrCat("the node's options have ", problems.size(), problems.size() == 1 ? " problem:" : " problems:");
+  std::vector<std::string> lines;
   for (const config::OptionProblem& problem : problems)
-    absl::StrAppend(&message, "\n  ", problem.key, ": ", problem.message);
+    lines.push_back(absl::StrCat(problem.key, ": ", problem.message));
+  return config::ProblemList("the node's options have", lines);
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, message);
 }
 
@@ -374,6 +376,15 @@ std::vector<OptionProblem> QuestionableOptions(const NodeOptions& options) {
                      {}});
   }
   return found;
+}
+
+absl::Status ProblemList(absl::string_view subject, const std::vector<std::string>& problems) {
+  std::string message =
+      absl::StrCat(ReadableText(subject), " ", problems.size(), problems.size() == 1 ? " problem:" : " problems:");
+  for (const std::string& problem : problems) absl::StrAppend(&message, "\n  ", ReadableText(problem));
+  absl::Status status = MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, message);
+  status.SetPayload("quorate.dev/problem-list", absl::Cord());
+  return status;
 }
 
 }  // namespace quorate::config

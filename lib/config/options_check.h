@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "quorate/node_options.h"
 
 namespace quorate::config {
@@ -29,6 +30,10 @@ std::vector<OptionProblem> CheckOptions(const NodeOptions& options);
 
 // What is allowed but probably not meant.
 std::vector<OptionProblem> QuestionableOptions(const NodeOptions& options);
+
+// A kInvalidArgument error with a line for each problem. Control characters within the lines are escaped, and a payload
+// tells the program that the message's line breaks aren't a user's.
+absl::Status ProblemList(absl::string_view subject, const std::vector<std::string>& problems);
 
 }  // namespace quorate::config
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "config/kafka_keys.h"
+#include "config/options_check.h"
 #include "quorate/status.h"
 
 namespace quorate::config {
@@ -149,10 +150,9 @@ void PropertiesReader::WarnOfForeign(const std::vector<const Property*>& foreign
 absl::Status PropertiesReader::Verdict() {
   if (problems_.empty()) return absl::OkStatus();
   std::stable_sort(problems_.begin(), problems_.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
-  std::string message =
-      absl::StrCat(file_name_, " has ", problems_.size(), problems_.size() == 1 ? " problem:" : " problems:");
-  for (const auto& [line, text] : problems_) absl::StrAppend(&message, "\n  ", Place(line), text);
-  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, message);
+  std::vector<std::string> lines;
+  for (const auto& [line, text] : problems_) lines.push_back(absl::StrCat(Place(line), text));
+  return ProblemList(absl::StrCat(file_name_, " has"), lines);
 }
 
 std::string PropertiesReader::Place(int line) const {

@@ -7,6 +7,7 @@
 #include "absl/strings/string_view.h"
 #include "quorate/cluster_name.h"
 #include "wire/errors.h"
+#include "wire/messages/quorate.h"
 
 namespace quorate::kafka {
 namespace {
@@ -64,6 +65,10 @@ wire::ApiVersionsResponse DescribeApis(const ApiTable& table, Listeners listener
   const wire::Api& self = wire::ApiOf(wire::ApiKey::kApiVersions);
   response.api_keys.push_back(RangeOf(self, self.max_version));
   for (const auto& [key, row] : table.rows()) {
+    // Other vendors use these keys for APIs of their own.
+    if (wire::IsQuorateApi(static_cast<int16_t>(key)) && request.client_software_name != wire::kQuorateSoftwareName) {
+      continue;
+    }
     if ((row.options.listeners & listener) != 0) response.api_keys.push_back(RangeOf(*row.api, row.newest()));
   }
   std::sort(response.api_keys.begin(), response.api_keys.end(),

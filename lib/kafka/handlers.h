@@ -33,6 +33,7 @@
 #include "absl/strings/string_view.h"
 #include "base/buffer_slice.h"
 #include "base/call_context.h"
+#include "quorate/status.h"
 #include "wire/api.h"
 #include "wire/codec.h"
 #include "wire/frame.h"
@@ -82,6 +83,13 @@ class Reply {
   void operator()(Response response) && {
     const std::shared_ptr<Exchange> exchange = std::move(exchange_);
     exchange->Respond(wire::EncodeResponseFrame(exchange->call.header, response));
+  }
+  // The same for a request that may have failed as a whole. quorate's admin client gets `outcome` itself, too.
+  void operator()(Response response, const absl::Status& outcome) && {
+    const std::shared_ptr<Exchange> exchange = std::move(exchange_);
+    const bool wants_status = !outcome.ok() && exchange->call.context.client_id == wire::kAdminClientId;
+    exchange->Respond(
+        wire::EncodeResponseFrame(exchange->call.header, response, wants_status ? EncodeStatus(outcome) : ""));
   }
   // Completes a request whose client expects no response: Produce with acks=0 (K-P1).
   void Nothing() && { std::exchange(exchange_, nullptr)->RespondWithNothing(); }

@@ -2,10 +2,10 @@
 quorate_proto(admin_proto PROTOS quorate/v1/admin.proto quorate/v1/broker.proto)
 
 quorate_room(requests
-  SOURCES active_controller.cc admin_client.cc admin_codec.cc admin_codec_cluster.cc admin_codec_partitions.cc
-          admin_codec_quorum.cc admin_codec_topics.cc admin_types.cc admin_wire.cc broker_codec.cc config_codec.cc
-          decided_images.cc describe_configs.cc forwarder.cc maintenance_client.cc quorum_admin.cc rows.cc
-          server_calls.cc service.cc strict_parse.cc unregister_broker.cc
+  SOURCES active_controller.cc admin_codec.cc admin_codec_cluster.cc admin_codec_partitions.cc
+          admin_codec_quorum.cc admin_codec_topics.cc admin_types.cc broker_codec.cc admin_codec_configs.cc
+          decided_images.cc describe_configs.cc forwarder.cc quorum_admin.cc rows.cc
+          service.cc strict_parse.cc
   DEPENDS quorate::config quorate::controller quorate::grpc quorate::metadata quorate::quorum
   PRIVATE_DEPENDS quorate::admin_proto)
 quorate_optimize_lightly(quorate_requests)

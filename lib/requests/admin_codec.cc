@@ -199,4 +199,35 @@ absl::StatusOr<controller::DeleteTopicsResponse> DecodeDeleted(absl::string_view
   return response;
 }
 
+// ---- Shared by the codecs (admin_wire.h) ---------------------------------------------------------------
+
+void ToWire(const absl::Status& status, v1::ErrorInfo* out) {
+  const int16_t kafka = KafkaErrorOf(status);
+  out->set_kafka_code(kafka);
+  const absl::string_view name = kafka != 0 ? KafkaErrorName(kafka) : ToString(ReasonOf(status));
+  out->set_name(name.data(), name.size());
+  out->set_message(std::string(status.message()));
+  out->set_status(EncodeStatus(status));
+}
+
+absl::Status FromWire(const v1::ErrorInfo& error) {
+  absl::Status status = DecodeStatus(error.status());
+  // An error must not become a success by being unreadable.
+  return status.ok() ? MakeError(Reason::kCorruption, Outcome::kUnknown, error.message()) : status;
+}
+
+// Lets moderately overlong names pass, so that the response can refuse them individually.
+absl::Status CheckName(const std::string& name, absl::string_view what) {
+  constexpr size_t kMax = limits::kTopicNameBytesMax * 4;
+  if (name.size() <= kMax) return absl::OkStatus();
+  return Invalid(
+      absl::StrCat(what, " has ", name.size(), " bytes: at most ", limits::kTopicNameBytesMax, " are allowed"));
+}
+
+absl::Status CheckTopicCount(int count) {
+  constexpr int kMax = static_cast<int>(limits::kRecordsPerOperationMax);
+  if (count <= kMax) return absl::OkStatus();
+  return Invalid(absl::StrCat("one request names at most ", kMax, " topics, not ", count));
+}
+
 }  // namespace quorate::requests

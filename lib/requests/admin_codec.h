@@ -19,7 +19,8 @@
 #include "quorate/admin_client.h"
 #include "quorate/metadata.h"
 #include "quorate/quorum_node.h"
-#include "requests/quorum_requests.h"
+#include "requests/describe_configs.h"
+#include "requests/requests.h"
 
 namespace quorate::requests {
 
@@ -107,6 +108,27 @@ absl::StatusOr<QuorumDescription> DecodeQuorum(absl::string_view bytes);
 
 // For the three quorum changes, whose response is only a status.
 absl::StatusOr<Nothing> DecodeNothing(absl::string_view bytes);
+
+// ---- UnregisterBroker ------------------------------------------------------------------------------
+
+std::string EncodeUnregisterBroker(const controller::UnregisterBrokerRequest& request);
+absl::StatusOr<controller::UnregisterBrokerRequest> DecodeUnregisterBroker(absl::string_view bytes, bool* forwarded);
+std::string EncodeUnregistered(const controller::UnregisterBrokerResponse& response);
+absl::StatusOr<controller::UnregisterBrokerResponse> DecodeUnregistered(absl::string_view bytes);
+
+// ---- Configuration ---------------------------------------------------------------------------------
+
+std::string EncodeAlterConfigs(const controller::AlterConfigsRequest& request);
+absl::StatusOr<controller::AlterConfigsRequest> DecodeAlterConfigs(absl::string_view bytes, bool* forwarded);
+std::string EncodeConfigOutcomes(const controller::AlterConfigsResponse& response);
+absl::StatusOr<controller::AlterConfigsResponse> DecodeConfigOutcomes(absl::string_view bytes);
+
+// A topic's effective configuration takes about 10 KB, so the response stays far below kRpcMessageBytesMax.
+inline constexpr size_t kResourcesPerDescription = 500;
+std::string EncodeDescribeConfigs(const DescribeConfigsRequest& request);
+absl::StatusOr<DescribeConfigsRequest> DecodeDescribeConfigs(absl::string_view bytes, bool* forwarded);
+std::string EncodeConfigs(const DescribeConfigsResponse& response);
+absl::StatusOr<DescribeConfigsResponse> DecodeConfigs(absl::string_view bytes);
 
 }  // namespace quorate::requests
 

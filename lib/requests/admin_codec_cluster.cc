@@ -98,4 +98,28 @@ absl::StatusOr<controller::UpdateFeaturesResponse> DecodeFeaturesUpdated(absl::s
   return controller::UpdateFeaturesResponse{};
 }
 
+// ---- UnregisterBroker ----------------------------------------------------------------------------------
+
+std::string EncodeUnregisterBroker(const controller::UnregisterBrokerRequest& request) {
+  v1::UnregisterBrokerRequest out;
+  out.set_broker(request.broker.value());
+  return out.SerializeAsString();
+}
+
+absl::StatusOr<controller::UnregisterBrokerRequest> DecodeUnregisterBroker(absl::string_view bytes, bool* forwarded) {
+  v1::UnregisterBrokerRequest in;
+  if (absl::Status parsed = ParseStrictly(bytes, &in); !parsed.ok()) return parsed;
+  *forwarded = in.forwarded();
+  if (in.broker() < 0) return Invalid(absl::StrCat("broker is ", in.broker(), "; ids are 0 or more"));
+  return controller::UnregisterBrokerRequest{NodeId(in.broker())};
+}
+
+std::string EncodeUnregistered(const controller::UnregisterBrokerResponse&) { return std::string(); }
+
+absl::StatusOr<controller::UnregisterBrokerResponse> DecodeUnregistered(absl::string_view bytes) {
+  v1::UnregisterBrokerResponse in;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
+  return controller::UnregisterBrokerResponse{};
+}
+
 }  // namespace quorate::requests

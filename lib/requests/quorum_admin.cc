@@ -1,4 +1,4 @@
-// The quorum's own requests (quorum_requests.h), served for a QuorumNode that isn't part of a Node. They use the same
+// The quorum's own requests (requests.h), served for a QuorumNode that isn't part of a Node. They use the same
 // rows as a Node, so the same clients work with both.
 #include "quorate/quorum_admin.h"
 
@@ -11,7 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/transport_adapters.h"
 #include "requests/methods.h"
-#include "requests/quorum_requests.h"
 #include "requests/requests.h"
 #include "requests/rows.h"
 

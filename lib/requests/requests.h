@@ -12,7 +12,7 @@
 //
 //   requests->FreshImage(context, [](absl::StatusOr<requests::FreshImage> now) { … now->image->FindTopic(name) … });
 //
-// The requests are those of controller/requests.h, and the quorum's own in requests/quorum_requests.h. A call with a
+// The requests are those of controller/requests.h, and the quorum's own below. A call with a
 // request that isn't listed below doesn't compile.
 //
 // Thread-safe. `done` runs exactly once, by the deadline of the context (30 s if that has none), on any thread, perhaps
@@ -21,6 +21,8 @@
 #define QUORATE_REQUESTS_REQUESTS_H_
 
 #include <memory>
+#include <optional>
+#include <string>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
@@ -29,14 +31,35 @@
 #include "controller/admin_requests.h"
 #include "controller/requests.h"
 #include "quorate/metadata.h"
+#include "quorate/quorum_node.h"
 #include "quorate/state_machine.h"
+#include "quorate/voter_change.h"
 #include "requests/describe_configs.h"
-#include "requests/quorum_requests.h"
 
 namespace quorate::requests {
 
 template <typename Response>
 using Done = absl::AnyInvocable<void(absl::StatusOr<Response>) &&>;
+
+// ---- Requests to the quorum's leader (KIP-853) ---------------------------------------------------------------
+
+struct Nothing {};
+
+struct DescribeQuorumRequest {};  // the response is a QuorumDescription
+
+struct AddControllerRequest {
+  Voter voter;           // its key and endpoints
+  bool dry_run = false;  // only say whether it could be done now
+};
+
+struct RemoveControllerRequest {
+  ReplicaKey key;
+  bool dry_run = false;
+};
+
+struct TransferLeadershipRequest {
+  std::optional<NodeId> to;  // nullopt: the voter that is best prepared
+};
 
 // ---- The response type of each request ---------------------------------------------------------------------
 
@@ -59,6 +82,8 @@ template <>
 struct ResponseTypeOf<controller::ElectLeadersRequest> : Is<controller::ElectLeadersResponse> {};
 template <>
 struct ResponseTypeOf<controller::UpdateFeaturesRequest> : Is<controller::UpdateFeaturesResponse> {};
+template <>
+struct ResponseTypeOf<controller::UnregisterBrokerRequest> : Is<controller::UnregisterBrokerResponse> {};
 template <>
 struct ResponseTypeOf<controller::BrokerRegistrationRequest> : Is<controller::BrokerRegistrationResponse> {};
 template <>
@@ -118,6 +143,12 @@ class Requests {
              std::move(done)(response.status());
            }
          });
+  }
+
+  // The same for an admin method whose request and response are encoded as in proto/quorate/v1/admin.proto.
+  virtual void CallEncoded(absl::string_view /*method*/, absl::string_view /*request*/, const CallContext& /*context*/,
+                           Done<std::string> done) {
+    std::move(done)(absl::UnimplementedError("this node serves no encoded requests"));
   }
 
   // This node's current image. It suffices for responses that may lag a little, such as Kafka's Metadata.

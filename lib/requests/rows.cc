@@ -7,9 +7,7 @@
 
 #include "requests/admin_codec.h"
 #include "requests/broker_codec.h"
-#include "requests/config_codec.h"
 #include "requests/methods.h"
-#include "requests/unregister_broker.h"
 
 namespace quorate::requests {
 namespace {

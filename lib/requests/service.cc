@@ -127,19 +127,7 @@ void Service::ServeAdmin(RpcServer* server) {
   }
   for (const ImageRow& row : ImageRows()) {
     server->Handle(std::string(row.method), [this, &row](RpcRequest request, RpcReply reply) {
-      auto write = row.read(request.payload);
-      if (!write.ok()) {
-        std::move(reply)(write.status());
-        return;
-      }
-      ReadFresh(request.timeout, [this, write = *std::move(write),
-                                  reply = std::move(reply)](absl::StatusOr<requests::FreshImage> now) mutable {
-        if (now.ok()) {
-          std::move(reply)(write(View(*now)));
-        } else {
-          std::move(reply)(now.status());
-        }
-      });
+      HandleEncoded(row, request.payload, request.timeout, std::move(reply));
     });
   }
 }
@@ -151,27 +139,58 @@ void Service::ServeBrokers(RpcServer* server) {
 }
 
 void Service::Serve(RpcServer* server, const Row& row) {
-  server->Handle(std::string(row.method), [this, &row](RpcRequest bytes, RpcReply reply) {
-    bool forwarded = false;
-    absl::StatusOr<AnyRequest> request = row.decode(bytes.payload, &forwarded);
-    if (!request.ok()) {
-      std::move(reply)(request.status());
-      return;
-    }
-    auto responded = [&row, request = *request,
-                      reply = std::move(reply)](absl::StatusOr<ControllerResponse> response) mutable {
-      if (!response.ok()) {
-        std::move(reply)(response.status());
-      } else if (response->value != nullptr) {
-        std::move(reply)(row.encode_response(response->value.get(), request.get()));
-      } else {
-        std::move(reply)(std::move(response->bytes));
-      }
-    };
-    // Brokers look for the active controller themselves.
-    Dispatch(row, *std::move(request), WithoutWayBack(bytes.timeout), forwarded || row.of_brokers,
-             std::move(responded));
+  server->Handle(std::string(row.method), [this, &row](RpcRequest request, RpcReply reply) {
+    HandleEncoded(row, request.payload, request.timeout, std::move(reply));
   });
+}
+
+void Service::CallEncoded(absl::string_view method, absl::string_view request, const CallContext& context,
+                          Done<std::string> done) {
+  const absl::Duration timeout =
+      context.deadline == Instant::Infinite() ? kTimeoutDefault : context.deadline - parts_.clock->Now();
+  for (const ImageRow& row : ImageRows()) {
+    if (row.method == method) return HandleEncoded(row, request, timeout, std::move(done));
+  }
+  const Row* const row = FindMethod(method);
+  if (row == nullptr || row->of_brokers) return std::move(done)(absl::UnimplementedError("there is no such method"));
+  HandleEncoded(*row, request, timeout, std::move(done));
+}
+
+void Service::HandleEncoded(const ImageRow& row, absl::string_view bytes, absl::Duration timeout, RpcReply reply) {
+  auto write = row.read(bytes);
+  if (!write.ok()) {
+    std::move(reply)(write.status());
+    return;
+  }
+  ReadFresh(timeout, [this, write = *std::move(write),
+                      reply = std::move(reply)](absl::StatusOr<requests::FreshImage> now) mutable {
+    if (now.ok()) {
+      std::move(reply)(write(View(*now)));
+    } else {
+      std::move(reply)(now.status());
+    }
+  });
+}
+
+void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Duration timeout, RpcReply reply) {
+  bool forwarded = false;
+  absl::StatusOr<AnyRequest> request = row.decode(bytes, &forwarded);
+  if (!request.ok()) {
+    std::move(reply)(request.status());
+    return;
+  }
+  auto responded = [&row, request = *request,
+                    reply = std::move(reply)](absl::StatusOr<ControllerResponse> response) mutable {
+    if (!response.ok()) {
+      std::move(reply)(response.status());
+    } else if (response->value != nullptr) {
+      std::move(reply)(row.encode_response(response->value.get(), request.get()));
+    } else {
+      std::move(reply)(std::move(response->bytes));
+    }
+  };
+  // Brokers look for the active controller themselves.
+  Dispatch(row, *std::move(request), WithoutWayBack(timeout), forwarded || row.of_brokers, std::move(responded));
 }
 
 // ---- Reads from this node's image --------------------------------------------------------------------------

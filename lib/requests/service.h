@@ -62,6 +62,8 @@ class Service final : public Requests {
   [[nodiscard]] MetadataImagePtr Image() const override { return parts_.image(); }
   [[nodiscard]] Leadership leadership() const override { return parts_.leadership(); }
   void FreshImage(const CallContext& context, Done<requests::FreshImage> done) override;
+  void CallEncoded(absl::string_view method, absl::string_view request, const CallContext& context,
+                   Done<std::string> done) override;
 
   // Like Call, with a timeout instead of a context.
   template <typename Request>
@@ -81,6 +83,8 @@ class Service final : public Requests {
  private:
   void Send(const void* tag, AnyRequest request, const CallContext& context, Done<AnyResponse> done) override;
   void Serve(RpcServer* server, const Row& row);
+  void HandleEncoded(const Row& row, absl::string_view bytes, absl::Duration timeout, RpcReply reply);
+  void HandleEncoded(const ImageRow& row, absl::string_view bytes, absl::Duration timeout, RpcReply reply);
   void Dispatch(const Row& row, AnyRequest request, absl::Duration timeout, bool here_or_nowhere,
                 ControllerReply reply);
   // From this node's image.

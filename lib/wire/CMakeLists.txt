@@ -6,7 +6,7 @@ quorate_room(wire
           messages/configs.cc messages/consumer_groups.cc messages/delete_records.cc
           messages/find_coordinator.cc messages/group_offsets.cc messages/groups.cc
           messages/init_producer_id.cc messages/list_offsets.cc messages/metadata.cc messages/offset_for_leader_epoch.cc
-          messages/quorum.cc messages/replicas.cc messages/sasl.cc
+          messages/quorate.cc messages/quorum.cc messages/replicas.cc messages/sasl.cc
           messages/topics.cc messages/transaction_tools.cc messages/transactions.cc
   DEPENDS quorate::base
   PRIVATE_DEPENDS PkgConfig::LIBZ PkgConfig::LIBSNAPPY PkgConfig::LIBLZ4 PkgConfig::LIBZSTD)

@@ -79,6 +79,7 @@ constexpr Api kApis[] = {
     {ApiKey::kAddRaftVoter, "AddRaftVoter", 0, 1, 0},
     {ApiKey::kRemoveRaftVoter, "RemoveRaftVoter", 0, 0, 0},
     {ApiKey::kUpdateRaftVoter, "UpdateRaftVoter", 0, 0, 0},
+    {ApiKey::kQuorateAdmin, "QuorateAdmin", 0, 0, 0},
 };
 
 constexpr size_t kKeys = 1 + static_cast<size_t>(std::end(kApis)[-1].key);

@@ -86,7 +86,11 @@ enum class ApiKey : int16_t {
   kAddRaftVoter = 80,
   kRemoveRaftVoter = 81,
   kUpdateRaftVoter = 82,
+  // quorate's own APIs, for requests that Kafka lacks.
+  kQuorateAdmin = 10000,
 };
+
+[[nodiscard]] constexpr bool IsQuorateApi(int16_t key) { return key >= static_cast<int16_t>(ApiKey::kQuorateAdmin); }
 
 struct Api {
   ApiKey key;

@@ -13,11 +13,17 @@ bool HasTagsInResponseHeader(const Api& api, int16_t version) {
   return api.key != ApiKey::kApiVersions && api.IsFlexible(version);
 }
 
-void SkipTags(Reader* in) {
+constexpr uint32_t kStatusTag = 10000;
+
+// Reads a header's tagged fields, and returns the one with the status.
+absl::string_view ReadTags(Reader* in) {
+  absl::string_view status;
   for (uint32_t left = in->Uvarint(); left > 0 && in->ok(); --left) {
-    in->Uvarint();
-    in->Bytes(in->Uvarint());
+    const uint32_t tag = in->Uvarint();
+    const absl::string_view value = in->Bytes(in->Uvarint());
+    if (tag == kStatusTag) status = value;
   }
+  return status;
 }
 
 }  // namespace
@@ -34,7 +40,7 @@ absl::StatusOr<RequestFrame> DecodeRequestFrame(absl::string_view frame) {
   if (!in.ok()) return absl::InvalidArgumentError("a request's header ends early");
   request.header.api = FindApi(key);
   if (request.header.api == nullptr) return absl::InvalidArgumentError(absl::StrCat("there is no API ", key));
-  if (request.header.api->IsFlexible(request.header.api_version)) SkipTags(&in);
+  if (request.header.api->IsFlexible(request.header.api_version)) ReadTags(&in);
   if (!in.ok()) return absl::InvalidArgumentError("a request's header ends early");
   request.body = in.rest();
   return request;
@@ -44,7 +50,7 @@ absl::StatusOr<ResponseFrame> DecodeResponseFrame(absl::string_view frame, const
   Reader in(frame);
   ResponseFrame response;
   response.correlation_id = in.Int<int32_t>();
-  if (HasTagsInResponseHeader(api, version)) SkipTags(&in);
+  if (HasTagsInResponseHeader(api, version)) response.status = ReadTags(&in);
   if (!in.ok())
     return absl::InvalidArgumentError(absl::StrCat("the header of a response to ", api.name, " ends early"));
   response.body = in.rest();
@@ -66,11 +72,16 @@ void BeginRequestFrame(const RequestHeader& header, Writer* out) {
   if (header.api->IsFlexible(header.api_version)) out->Uvarint(0);
 }
 
-void BeginResponseFrame(const RequestHeader& request, Writer* out) {
+void BeginResponseFrame(const RequestHeader& request, Writer* out, absl::string_view status) {
   QUORATE_INVARIANT(out->size() == 0, "bytes=", out->size());
   out->Int<int32_t>(0);
   out->Int(request.correlation_id);
-  if (HasTagsInResponseHeader(*request.api, request.api_version)) out->Uvarint(0);
+  if (!HasTagsInResponseHeader(*request.api, request.api_version)) return;
+  out->Uvarint(status.empty() ? 0 : 1);
+  if (status.empty()) return;
+  out->Uvarint(kStatusTag);
+  out->Uvarint(static_cast<uint32_t>(status.size()));
+  out->Bytes(status);
 }
 
 std::vector<BufferSlice> FinishFrame(Writer* out) {

@@ -43,15 +43,20 @@ struct RequestFrame {
 // connection has to be closed (K-B1).
 absl::StatusOr<RequestFrame> DecodeRequestFrame(absl::string_view frame);
 
+// Kafka's error codes don't say whether a failed change may still take effect. So when a whole request of a client with
+// this id fails, the response's header has the encoded absl::Status in a tagged field.
+inline constexpr absl::string_view kAdminClientId = "quorate-admin";
+
 struct ResponseFrame {
   int32_t correlation_id = 0;
   absl::string_view body;
+  absl::string_view status = {};  // for DecodeStatus; empty: the header has none
 };
 absl::StatusOr<ResponseFrame> DecodeResponseFrame(absl::string_view frame, const Api& api, int16_t version);
 
 // The length, yet to be patched by FinishFrame, and the header.
 void BeginRequestFrame(const RequestHeader& header, Writer* out);
-void BeginResponseFrame(const RequestHeader& request, Writer* out);
+void BeginResponseFrame(const RequestHeader& request, Writer* out, absl::string_view status = {});
 std::vector<BufferSlice> FinishFrame(Writer* out);
 
 // A whole frame, length included.
@@ -64,9 +69,10 @@ std::vector<BufferSlice> EncodeRequestFrame(const RequestHeader& header, const M
 }
 
 template <typename Message>
-std::vector<BufferSlice> EncodeResponseFrame(const RequestHeader& request, const Message& response) {
+std::vector<BufferSlice> EncodeResponseFrame(const RequestHeader& request, const Message& response,
+                                             absl::string_view status = {}) {
   Writer out;
-  BeginResponseFrame(request, &out);
+  BeginResponseFrame(request, &out, status);
   Encode(response, request.api_version, &out);
   return FinishFrame(&out);
 }

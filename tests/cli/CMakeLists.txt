@@ -4,10 +4,10 @@ endif()
 find_package(nlohmann_json REQUIRED)
 set(kafka_client_tests "")
 if(RDKAFKA_FOUND)
-  set(kafka_client_tests groups_test.cc records_test.cc)
+  set(kafka_client_tests records_test.cc)
 endif()
 quorate_test(cli
-  SOURCES configs_test.cc membership_test.cc program_test.cc quorum_test.cc storage_test.cc text_input_test.cc
+  SOURCES configs_test.cc groups_test.cc membership_test.cc program_test.cc quorum_test.cc storage_test.cc text_input_test.cc
           topics_test.cc ${kafka_client_tests}
   DEPENDS quorate_cli nlohmann_json::nlohmann_json)
 get_property(tools GLOBAL PROPERTY QUORATE_KAFKA_TOOLS)

@@ -123,5 +123,17 @@ TEST_CASE("configs reads settings from a file", "[cli]") {
   CHECK(configs.at("cleanup.policy") == "compact,delete");
 }
 
+TEST_CASE("configs prints users' values as text", "[cli]") {
+  FakeCluster cluster;
+  cluster.topics["t"].name = "t";
+  cluster.topics["t"].configs["k"] = "a\n\x1b[2J\xff";
+  cluster.configs[{ConfigResource::Type::kTopic, "t"}] = cluster.topics["t"].configs;
+  CHECK_THAT(Configs(&cluster, {"--describe", "--topic", "t"}).out, Contains("k=a\\n\\x1b[2J") && !Contains("\x1b"));
+  CHECK_THAT(Run(&cluster, {"quorate", "topics", "--describe", "--bootstrap-server", "h:1"}).out,
+             Contains("k=a\\n\\x1b[2J"));
+  CHECK(Json::accept(Configs(&cluster, {"--describe", "--topic", "t", "--output", "json"}).out));
+  CHECK_THAT(Configs(&cluster, {"--alter", "--topic", "t", "--add-config", "\x1b=burn"}).err, Contains("\\x1b"));
+}
+
 }  // namespace
 }  // namespace quorate::cli

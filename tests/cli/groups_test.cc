@@ -18,7 +18,8 @@ GroupDescription ExampleGroup() {
   group.group = "g2";
   group.state = "Stable";
   group.assignor = "range";
-  group.coordinator = "localhost:19092 (1)";
+  group.coordinator = NodeId(1);
+  group.coordinator_endpoint = {"", "localhost", 19092};
   group.members.push_back(
       {"rdkafka-8ad746f8-4568-4db2-9dfb-abc8ee6c6b99", "", "rdkafka", "/127.0.0.1", {{"a", 0}, {"a", 1}}});
   return group;
@@ -125,6 +126,26 @@ TEST_CASE("consumer-groups refuses what doesn't go together", "[cli]") {
              Contains("in one way"));
   CHECK_THAT(error({"--describe", "--group", "g", "--execute"}), Contains("--reset-offsets only"));
   CHECK_THAT(error({"--delete-offsets", "--group", "g"}), Contains("[topic]"));
+}
+
+TEST_CASE("consumer-groups --list prints names as text, and only those of consumer groups", "[cli]") {
+  FakeCluster cluster;
+  cluster.groups = {{"a\nb\x1b[2J", "Empty", "classic", ""}, {"connect-1", "Stable", "classic", "connect"}};
+  CHECK(Run(&cluster, {"kafka-consumer-groups.sh", "--bootstrap-server", "h:1", "--list"}).out == "a\\nb\\x1b[2J\n");
+}
+
+TEST_CASE("An offsets file may have a header and tabs, but no partition twice", "[cli]") {
+  const GroupOffsets one = {{"g", {{{"a", 0}, 7}}}};
+  const auto error = [](const std::string& text) {
+    return std::string(ParseOffsetFile(text, "f", "g").status().message());
+  };
+  CHECK(ParseOffsetFile("\nTopic,Partition,Offset\r\na,0,7", "f", "g").value_or(GroupOffsets()) == one);
+  CHECK(ParseOffsetFile("GROUP\tTOPIC\tPARTITION\tNEW-OFFSET\ng\ta\t0\t7\n", "f", {}).value_or(GroupOffsets()) == one);
+  CHECK_THAT(error("topic,offset,partition\na,7,0\n"), Contains("line 1"));
+  CHECK_THAT(error("a,0,7\n\na,1,7\ng,a,0,8\n"), Contains("f, line 4: a-0 already has an offset in line 1"));
+  CHECK_THAT(error("a,0,9223372036854775808\n"), Contains("line 1"));
+  const GroupOffsets odd = {{" x\n\"y\"\t", {{{"a", 0}, 7}}}};
+  CHECK(ParseOffsetFile(OffsetsAsCsv(odd, true), "f", {}).value_or(GroupOffsets()) == odd);
 }
 
 }  // namespace

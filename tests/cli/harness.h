@@ -35,6 +35,7 @@ struct FakeCluster {
   // Settings that were made, by resource. For topics `log.retention.hours=1` is in the brokers' file.
   std::map<std::pair<ConfigResource::Type, std::string>, std::map<std::string, std::string>> configs;
   std::string dead_broker;
+  std::vector<GroupListing> groups;
 };
 
 class FakeAdmin final : public AdminClient {
@@ -145,6 +146,8 @@ class FakeAdmin final : public AdminClient {
     }
     return results;
   }
+
+  absl::StatusOr<std::vector<GroupListing>> ListGroups() override { return cluster_->groups; }
 
   absl::StatusOr<QuorumDescription> DescribeQuorum() override {
     if (absl::Status down = Enter(); !down.ok()) return down;

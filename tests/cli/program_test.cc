@@ -4,6 +4,7 @@
 #include "absl/strings/str_split.h"
 #include "cli/harness.h"
 #include "cli/program_name.h"
+#include "cli/temp_dir.h"
 #include "support/catch.h"
 
 namespace quorate::cli {
@@ -193,6 +194,24 @@ TEST_CASE("Output that can't be written is a failure", "[cli]") {
   context.random = SystemRandom();
   CHECK(RunProgram({"quorate", "storage", "random-uuid"}, &context) == 1);
   CHECK_THAT(err.str(), Contains("standard output"));
+}
+
+TEST_CASE("A list of problems has a line for each, and the user's line breaks are escaped", "[cli]") {
+  FakeCluster cluster;
+  const TempDir dir;
+  const std::string file = dir.Write("a\n  b", "node.id=x\\n  forged\nprocess.roles=none\n");
+  const std::string err = Run(&cluster, {"quorate", "storage", "info", "-c", file}).err;
+  CHECK_THAT(err, Contains(" problems:\n  ") && !Contains("\\n") && !Contains("\n  forged") && !Contains("\n  b"));
+}
+
+TEST_CASE("A bootstrap server may begin with a listener's name", "[cli]") {
+  FakeCluster cluster;
+  const auto list = [&](const std::string& servers) {
+    return Run(&cluster, {"quorate", "topics", "--list", "--bootstrap-server", servers});
+  };
+  REQUIRE(list("PLAINTEXT://host:9092, SASL_SSL://[::1]:9093").exit_code == 0);
+  CHECK(cluster.last_options.servers == std::vector<Endpoint>{{"", "host", 9092}, {"", "::1", 9093}});
+  CHECK_THAT(list("PLAINTEXT://:9092").err, Contains("has no host"));
 }
 
 }  // namespace

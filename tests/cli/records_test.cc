@@ -4,10 +4,9 @@
 #include <utility>
 #include <vector>
 
-#include "cli/common/partition_file.h"
+#include "cli/common/partitions.h"
 #include "cli/harness.h"
 #include "cli/records/kafka_settings.h"
-#include "cli/records/partition_list.h"
 #include "cli/records/record_reader.h"
 #include "cli/records/record_text.h"
 #include "support/catch.h"
@@ -195,6 +194,35 @@ TEST_CASE("What the console tools can't do is said before anything is sent", "[c
   CHECK_THAT(error({producer, "--topic", "a", "--compression-codec", "rar"}), Contains("rar"));
   CHECK_THAT(error({producer, "--topic", "a", "--command-property", "acks"}), Contains("'acks' isn't KEY=VALUE"));
   CHECK_THAT(error({producer, "--topic", "a", "--command-config", "/nowhere"}), Contains("/nowhere"));
+}
+
+TEST_CASE("A JSON error has its place, and a number beyond its range is refused", "[cli]") {
+  const auto error = [](const std::string& text) {
+    return std::string(ParsePartitionFile(text, "f.json", true).status().message());
+  };
+  CHECK_THAT(error("{\n  \"partitions\": [,]}"), Contains("f.json isn't JSON: line 2, column 18"));
+  for (const std::string offset : {"18446744073709551615", "9223372036854775808", "1e30", "-2"}) {
+    CHECK_THAT(error(R"({"partitions": [{"topic": "a", "partition": 0, "offset": )" + offset + "}]}"),
+               Contains("an offset from -1 to 9223372036854775807"));
+  }
+  CHECK_THAT(error(R"({"partitions": [{"topic": "a", "partition": 4294967296, "offset": 1}]})"), Contains("entry"));
+  CHECK_THAT(error("{\"partitions\": " + std::string(50'000, '[') + std::string(50'000, ']') + "}"), Contains("entry"));
+}
+
+TEST_CASE("console-consumer refuses the properties that it can't honour", "[cli]") {
+  FakeCluster cluster;
+  const auto error = [&](const std::string& property, std::vector<std::string> args = {}) {
+    args.insert(args.begin(), {"kafka-console-consumer.sh", "--bootstrap-server", "localhost:1", "--topic", "a",
+                               "--command-property", property});
+    return Run(&cluster, std::move(args)).err;
+  };
+  CHECK_THAT(error("group.id=a", {"--group", "b"}), Contains("group.id is 'a', but --group is 'b'"));
+  CHECK_THAT(error("group.id=a", {"--partition", "0"}), Contains("cannot be specified together"));
+  CHECK_THAT(error("auto.offset.reset=latest", {"--from-beginning"}), Contains("contradicts --from-beginning"));
+  CHECK_THAT(error("auto.offset.reset=none"), Contains("needs --group or --offset"));
+  CHECK_THAT(error("auto.offset.reset=by_duration:P1D"), Contains("isn't allowed"));
+  CHECK_THAT(error("interceptor.classes=Mine"), Contains("can't be loaded"));
+  CHECK_THAT(error("groop.id=a"), Contains("error: --command-property: 'groop.id' isn't a property"));
 }
 
 }  // namespace

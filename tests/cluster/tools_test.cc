@@ -1,5 +1,6 @@
 // The commands about records, as a user types them, against a real node: what is written is read, by its key, from its
 // place; and what can't be done is said in a sentence.
+#include <csignal>
 #include <fstream>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -7,6 +8,7 @@
 #include "cluster/cluster.h"
 #include "support/catch.h"
 #include "support/process.h"
+#include "support/wait.h"
 
 namespace quorate::testing {
 namespace {
@@ -35,6 +37,12 @@ class Shell {
     CHECK(output.exit_code == 0);
     return output.text;
   }
+  // The same in the background. The process is the program itself, and `output` gets both outputs.
+  std::unique_ptr<Process> Start(const std::string& command, const std::string& output) {
+    return Process::Start({"/bin/sh", "-c", "exec '" + Program() + "' " + command + " --bootstrap-server " + server_},
+                          output);
+  }
+  [[nodiscard]] std::string path(const std::string& name) const { return cluster_.path(name); }
   std::string WriteFile(const std::string& name, const std::string& text) {
     std::ofstream(cluster_.path(name), std::ios::binary) << text;
     return "'" + cluster_.path(name) + "'";
@@ -140,6 +148,24 @@ TEST_CASE("What can't be written or read is said, and fails", "[cluster]") {
                                            "--bootstrap-server", "localhost:" + std::to_string(port)});
   CHECK(nobody.exit_code == 1);
   CHECK_THAT(nobody.text, Contains("Connection refused"));
+}
+
+TEST_CASE("console-consumer takes its group and its start from properties, and ends on SIGTERM", "[cluster]") {
+  Shell shell;
+  shell.Text("topics --create --topic mail --partitions 1");
+  shell.Text("console-producer --topic mail", "one\ntwo\n");
+  CHECK_THAT(shell.Text("console-consumer --topic mail --max-messages 1 --command-property auto.offset.reset=earliest"),
+             Contains("one\n"));
+  const std::string file = shell.WriteFile("client.properties", "group.id=from-file\nauto.offset.reset=earliest\n");
+  const auto consumer = shell.Start("console-consumer --topic mail --command-config " + file, shell.path("read"));
+  REQUIRE(WaitUntil([&] { return ReadText(shell.path("read")) == "one\ntwo\n"; }, absl::Seconds(60)));
+  const auto describe = [&] {
+    return nlohmann::json::parse(shell.Text("consumer-groups --describe --group from-file --output json"))["groups"][0];
+  };
+  CHECK(describe()["members"][0]["partitions"][0]["topic"] == "mail");
+  consumer->Signal(SIGTERM);
+  CHECK(consumer->WaitForEnd(absl::Seconds(60)).value_or(ProcessEnd()).exit_code == 128 + SIGTERM);
+  CHECK(describe()["offsets"][0]["currentOffset"] == 2);
 }
 
 }  // namespace

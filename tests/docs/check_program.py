@@ -18,7 +18,7 @@ from pages import MANUAL, ROOT, differences, finish, read, rows
 TIMEOUT_S = 60
 API_VERSIONS = 18
 # These commands are left out of a build without librdkafka.
-OPTIONAL_COMMANDS = {"console-producer", "console-consumer", "consumer-groups", "get-offsets", "delete-records"}
+OPTIONAL_COMMANDS = {"console-producer", "console-consumer"}
 
 
 def advertised(port: int) -> dict[int, str]:

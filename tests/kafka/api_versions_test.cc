@@ -8,6 +8,7 @@
 #include "wire/errors.h"
 #include "wire/messages/metadata.h"
 #include "wire/messages/produce.h"
+#include "wire/messages/quorate.h"
 
 namespace quorate::kafka {
 namespace {
@@ -108,6 +109,16 @@ TEST_CASE("K-B2: an unknown version of ApiVersions is answered, and the connecti
     CHECK(client.Read() == std::string("\0\0\0\x01\0\x23\0\0\0\x01\0\x12\0\0\0\x05", 16));
   }
   CHECK(Ranges(client.Ask<ApiVersionsResponse>(Request(), 4)) == "0:0-13 3:0-12 18:0-5 ");
+}
+
+TEST_CASE("quorate's own APIs are advertised only to its own client", "[kafka]") {
+  ApiTable table;
+  table.Serve<wire::QuorateAdminRequest, wire::QuorateAdminResponse>(
+      {}, [](const Call&, const wire::QuorateAdminRequest&, Reply<wire::QuorateAdminResponse>) {});
+  ApiVersionsRequest request = Request();
+  CHECK(Ranges(DescribeApis(table, kBrokerListeners, Facts(), 4, request)) == "18:0-5 ");
+  request.client_software_name = "quorate";
+  CHECK(Ranges(DescribeApis(table, kBrokerListeners, Facts(), 4, request)) == "18:0-5 10000:0-0 ");
 }
 
 }  // namespace

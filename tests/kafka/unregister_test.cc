@@ -1,6 +1,6 @@
 // UnregisterBroker: the broker leaves the cluster's books, and who isn't in them is refused.
 #include "kafka/small_cluster.h"
-#include "requests/unregister_broker.h"
+#include "requests/admin_codec.h"
 #include "support/catch.h"
 #include "wire/errors.h"
 #include "wire/messages/quorum.h"

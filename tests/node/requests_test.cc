@@ -5,7 +5,6 @@
 #include "node/node_cluster.h"
 #include "quorate/status.h"
 #include "requests/admin_codec.h"
-#include "requests/config_codec.h"
 #include "requests/methods.h"
 #include "support/catch.h"
 

@@ -11,7 +11,6 @@
 #include "requests/admin_codec.h"
 #include "requests/admin_types.h"
 #include "requests/broker_codec.h"
-#include "requests/unregister_broker.h"
 #include "support/catch.h"
 
 namespace quorate::requests {

@@ -8,8 +8,8 @@
 #include "metadata/image_builder.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "requests/admin_codec.h"
 #include "requests/admin_types.h"
-#include "requests/config_codec.h"
 #include "requests/describe_configs.h"
 #include "support/catch.h"
 

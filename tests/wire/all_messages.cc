@@ -17,6 +17,7 @@
 #include "wire/messages/metadata.h"
 #include "wire/messages/offset_for_leader_epoch.h"
 #include "wire/messages/produce.h"
+#include "wire/messages/quorate.h"
 #include "wire/messages/quorum.h"
 #include "wire/messages/replicas.h"
 #include "wire/messages/sasl.h"
@@ -98,6 +99,7 @@ const std::map<std::string, Codecs>& AllCodecs() {
       QUORATE_CODECS(OffsetFetch),
       QUORATE_CODECS(OffsetForLeaderEpoch),
       QUORATE_CODECS(Produce),
+      QUORATE_CODECS(QuorateAdmin),
       QUORATE_CODECS(RemoveRaftVoter),
       QUORATE_CODECS(SaslAuthenticate),
       QUORATE_CODECS(SaslHandshake),

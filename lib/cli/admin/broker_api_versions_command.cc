@@ -10,7 +10,6 @@
 #include "cli/commands.h"
 #include "cli/common/connection.h"
 #include "cli/common/output.h"
-#include "quorate/broker_versions.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
@@ -56,9 +55,9 @@ Json ToJson(const BrokerVersions& broker) {
 }
 
 int Run(const VersionsArgs& args, const Context& context) {
-  const absl::StatusOr<AdminClientOptions> options = ResolveConnection(context, args.connection);
-  if (!options.ok()) return Fail(context, options.status());
-  const auto brokers = DescribeBrokerVersions(options->servers, options->timeout);
+  const auto admin = Connect(context, args.connection);
+  if (!admin.ok()) return Fail(context, admin.status());
+  const auto brokers = (*admin)->DescribeBrokerVersions();
   if (!brokers.ok()) return Fail(context, brokers.status());
   Json list = Json::array();
   int exit_code = kExitOk;
@@ -68,17 +67,18 @@ int Run(const VersionsArgs& args, const Context& context) {
       list.push_back(ToJson(broker));
       continue;
     }
-    *context.out << broker.endpoint.Address() << " (id: " << broker.id.value()
-                 << " rack: " << (broker.rack.empty() ? "null" : broker.rack) << " isFenced: false) -> ";
+    *context.out << ShownText(broker.endpoint.Address()) << " (id: " << broker.id.value()
+                 << " rack: " << (broker.rack.empty() ? "null" : ShownText(broker.rack)) << " isFenced: false) -> ";
     if (!broker.apis.ok()) {
-      *context.out << "ERROR: " << broker.apis.status().message() << '\n';
+      *context.out << "ERROR: " << ShownText(broker.apis.status().message()) << '\n';
       continue;
     }
     const char* separator = "(\n\t";
     for (const ApiVersionRange& api : *broker.apis) *context.out << std::exchange(separator, ",\n\t") << RangeText(api);
     *context.out << "\n)\n";
   }
-  if (args.format == OutputFormat::kJson) *context.out << Json{{"brokers", std::move(list)}}.dump(2) << '\n';
+  if (args.format == OutputFormat::kJson)
+    *context.out << Json{{"brokers", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
   return exit_code;
 }
 
@@ -89,9 +89,7 @@ void AddBrokerApiVersionsCommand(CLI::App* app, Context* context) {
       app->add_subcommand("broker-api-versions",
                           "Show which requests each broker knows, and that it serves (kafka-broker-api-versions.sh)");
   auto args = std::make_shared<VersionsArgs>();
-  AddConnectionOptions(command, &args->connection);
-  // A controller's port doesn't list brokers.
-  command->remove_option(command->get_option("--bootstrap-controller"));
+  AddBrokerOptions(command, &args->connection);
   AddOutputOption(command, &args->format);
   command->callback([args, context] { context->exit_code = Run(*args, *context); });
 }

@@ -69,7 +69,7 @@ int RunBrokers(const BrokersArgs& args, const Context& context) {
     const bool active = broker.id == cluster->controller;
     std::vector<std::string> endpoints;
     for (const Endpoint& endpoint : broker.endpoints) {
-      endpoints.push_back(absl::StrCat(endpoint.listener, "://", endpoint.Address()));
+      endpoints.push_back(absl::StrCat(endpoint.listener, endpoint.listener.empty() ? "" : "://", endpoint.Address()));
     }
     rows.push_back({absl::StrCat(broker.id.value()), StateOf(broker), absl::StrCat(does.leads),
                     absl::StrCat(does.follows), absl::StrCat(does.behind), active ? "active" : "-",
@@ -84,7 +84,9 @@ int RunBrokers(const BrokersArgs& args, const Context& context) {
                         {"endpoints", endpoints}});
   }
   if (args.format == OutputFormat::kJson) {
-    *context.out << Json{{"clusterId", cluster->cluster_id.ToString()}, {"brokers", std::move(list)}}.dump(2) << '\n';
+    *context.out << Json{{"clusterId", cluster->cluster_id.ToString()}, {"brokers", std::move(list)}}.dump(
+                        2, ' ', false, Json::error_handler_t::replace)
+                 << '\n';
   } else {
     PrintTable(*context.out, rows);
   }

@@ -11,10 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "cli/commands.h"
 #include "cli/common/checks.h"
-#include "cli/common/cluster_text.h"
 #include "cli/common/connection.h"
 #include "cli/common/output.h"
-#include "quorate/maintenance_client.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
@@ -46,9 +44,9 @@ int PrintId(const ClusterArgs& args, const Context& context) {
   if (!connection.ok()) return Fail(context, connection.status());
   const std::string id = ClusterText(connection->servers, cluster->cluster_id);
   if (args.format == OutputFormat::kJson) {
-    *context.out << Json{{"clusterId", id}}.dump(2) << '\n';
+    *context.out << Json{{"clusterId", id}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
   } else {
-    *context.out << "Cluster ID: " << id << '\n';
+    *context.out << "Cluster ID: " << ShownText(id) << '\n';
   }
   return kExitOk;
 }
@@ -74,7 +72,7 @@ int ListEndpoints(const ClusterArgs& args, const Context& context) {
     }
   }
   if (args.format == OutputFormat::kJson) {
-    *context.out << Json{{"endpoints", std::move(list)}}.dump(2) << '\n';
+    *context.out << Json{{"endpoints", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
   } else {
     PrintTable(*context.out, rows);
   }
@@ -82,13 +80,11 @@ int ListEndpoints(const ClusterArgs& args, const Context& context) {
 }
 
 int Unregister(const ClusterArgs& args, const Context& context) {
-  absl::StatusOr<AdminClientOptions> options = ResolveConnection(context, args.connection);
-  if (!options.ok()) return Fail(context, options.status());
-  const auto client = MaintenanceClient::Create(*std::move(options));
+  const auto client = Connect(context, args.connection);
   if (!client.ok()) return Fail(context, client.status());
   if (absl::Status done = (*client)->UnregisterBroker(NodeId(args.id)); !done.ok()) return Fail(context, done);
   if (args.format == OutputFormat::kJson) {
-    *context.out << Json{{"unregistered", args.id}}.dump(2) << '\n';
+    *context.out << Json{{"unregistered", args.id}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
   } else {
     *context.out << "Broker " << args.id << " is no longer registered.\n";
   }

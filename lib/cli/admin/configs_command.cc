@@ -32,7 +32,7 @@ struct ConfigsArgs {
 
 int FailConfigs(const Context& context, const absl::Status& status) {
   const std::string remedy = RemedyFor(status);
-  *context.err << "Error while executing config command : " << Sentence(status.message());
+  *context.err << "Error while executing config command : " << ShownText(Sentence(status.message()));
   if (!remedy.empty()) *context.err << ' ' << Sentence(remedy);
   *context.err << '\n';
   return kExitFailure;
@@ -111,7 +111,7 @@ int Describe(const ConfigsArgs& args, AdminClient& admin, const Context& context
     } else if (ResourceOf(args).has_value()) {
       // Kafka's tool prints this as a result, not an error. With JSON output it must stay out of stdout.
       (args.format == OutputFormat::kJson ? *context.err : *context.out)
-          << "The topic '" << resource.resource.name << "' doesn't exist and doesn't have dynamic config.\n";
+          << "The topic '" << ShownText(resource.resource.name) << "' doesn't exist and doesn't have dynamic config.\n";
       if (args.format != OutputFormat::kJson) return kExitOk;
     }  // else: deleted between being listed and being described
   }

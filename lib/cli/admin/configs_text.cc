@@ -75,8 +75,8 @@ void PrintConfig(std::ostream& out, const ConfigDescription& config) {
       absl::StrJoin(config.synonyms, ", ", [](std::string* text, const ConfigDescription::Synonym& synonym) {
         absl::StrAppend(text, NameOf(synonym.source), ":", synonym.key, "=", synonym.value.value_or("null"));
       });
-  out << "  " << config.key << '=' << config.value.value_or("null")
-      << " sensitive=" << (config.sensitive ? "true" : "false") << " synonyms={" << synonyms << "}\n";
+  out << "  " << ShownText(config.key) << '=' << ShownText(config.value.value_or("null"))
+      << " sensitive=" << (config.sensitive ? "true" : "false") << " synonyms={" << ShownText(synonyms) << "}\n";
 }
 
 }  // namespace
@@ -131,7 +131,7 @@ std::vector<ConfigChange> ParseDeletedConfigs(absl::string_view text) {
 
 std::string ShownResource(const ConfigResource& resource) {
   if (resource.name.empty()) return "";
-  return absl::StrCat(resource.type == ConfigResource::Type::kTopic ? "topic " : "broker ", resource.name);
+  return absl::StrCat(resource.type == ConfigResource::Type::kTopic ? "topic " : "broker ", ShownText(resource.name));
 }
 
 void PrintConfigs(std::ostream& out, OutputFormat format, const std::vector<ResourceDescription>& resources, bool all) {
@@ -157,7 +157,8 @@ void PrintConfigs(std::ostream& out, OutputFormat format, const std::vector<Reso
                         {"name", resource.resource.name.empty() ? Json(nullptr) : Json(resource.resource.name)},
                         {"configs", std::move(configs)}});
   }
-  if (format == OutputFormat::kJson) out << Json{{"resources", std::move(list)}}.dump(2) << '\n';
+  if (format == OutputFormat::kJson)
+    out << Json{{"resources", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
 }
 
 }  // namespace quorate::cli

@@ -14,9 +14,8 @@
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
 #include "cli/common/output.h"
-#include "cli/common/partition_file.h"
+#include "cli/common/partitions.h"
 #include "quorate/kafka_errors.h"
-#include "quorate/maintenance_client.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
@@ -76,16 +75,16 @@ int Report(const ElectionArgs& args, const Context& context, const std::vector<E
     list.push_back(std::move(entry));
   }
   if (args.format == OutputFormat::kJson) {
-    *context.out << Json{{"partitions", std::move(list)}}.dump(2) << '\n';
+    *context.out << Json{{"partitions", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
     return exit_code;
   }
   const std::string type = args.election == Election::kPreferred ? "PREFERRED" : "UNCLEAN";
   if (!elected.empty()) {
     *context.out << "Successfully completed leader election (" << type << ") for partitions "
-                 << absl::StrJoin(elected, ", ") << '\n';
+                 << ShownText(absl::StrJoin(elected, ", ")) << '\n';
   }
   if (!unneeded.empty()) {
-    *context.out << "Valid replica already elected for partitions " << absl::StrJoin(unneeded, ", ") << '\n';
+    *context.out << "Valid replica already elected for partitions " << ShownText(absl::StrJoin(unneeded, ", ")) << '\n';
   }
   return exit_code;
 }
@@ -93,9 +92,7 @@ int Report(const ElectionArgs& args, const Context& context, const std::vector<E
 int RunElection(const ElectionArgs& args, const Context& context) {
   absl::StatusOr<std::optional<std::vector<PartitionName>>> partitions = Partitions(args, context);
   if (!partitions.ok()) return Fail(context, partitions.status());
-  absl::StatusOr<AdminClientOptions> options = ResolveConnection(context, args.connection);
-  if (!options.ok()) return Fail(context, options.status());
-  const auto client = MaintenanceClient::Create(*std::move(options));
+  const auto client = Connect(context, args.connection);
   if (!client.ok()) return Fail(context, client.status());
   const auto results = (*client)->ElectLeaders(args.election, *std::move(partitions));
   return results.ok() ? Report(args, context, *results) : Fail(context, results.status());

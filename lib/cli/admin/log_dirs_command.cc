@@ -16,7 +16,6 @@
 #include "cli/common/connection.h"
 #include "cli/common/context.h"
 #include "cli/common/output.h"
-#include "quorate/inspection_client.h"
 
 namespace quorate::cli {
 
@@ -70,10 +69,7 @@ int RunLogDirs(const LogDirsArgs& args, const Context& context) {
   }
   const auto brokers = Brokers(args.brokers);
   if (!brokers.ok()) return Fail(context, brokers.status());
-  absl::StatusOr<AdminClientOptions> connection = ResolveConnection(context, args.connection);
-  if (!connection.ok()) return Fail(context, connection.status());
-  const auto client =
-      InspectionClient::Create({.servers = std::move(connection->servers), .timeout = connection->timeout});
+  const auto client = Connect(context, args.connection);
   if (!client.ok()) return Fail(context, client.status());
   const bool human = args.format == OutputFormat::kHuman;
   if (human) *context.out << "Querying brokers for log directories information" << std::endl;
@@ -99,7 +95,9 @@ int RunLogDirs(const LogDirsArgs& args, const Context& context) {
   if (human) {
     *context.out << "Received log directory information from brokers " << absl::StrJoin(responded, ",") << '\n';
   }
-  *context.out << Json{{"version", 1}, {"brokers", std::move(list)}}.dump(human ? -1 : 2) << '\n';
+  *context.out << Json{{"version", 1}, {"brokers", std::move(list)}}.dump(human ? -1 : 2, ' ', false,
+                                                                          Json::error_handler_t::replace)
+               << '\n';
   return exit_code;
 }
 

@@ -10,7 +10,6 @@
 #include "cli/admin/quorum_text.h"
 #include "cli/commands.h"
 #include "cli/common/checks.h"
-#include "cli/common/cluster_text.h"
 #include "cli/common/connection.h"
 #include "cli/common/output.h"
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "cli/common/context.h"
 
 namespace quorate::cli {
 
@@ -184,7 +185,7 @@ void PrintQuorumStatus(std::ostream& out, OutputFormat format, const QuorumDescr
     return;
   }
   const auto line = [&](const char* label, const std::string& value) {
-    out << absl::StrFormat("%-24s%s\n", label, value);
+    out << absl::StrFormat("%-24s%s\n", label, ShownText(value));
   };
   line("ClusterId:", cluster);
   line("LeaderId:", absl::StrCat(quorum.leader.value()));

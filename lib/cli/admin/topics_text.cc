@@ -52,7 +52,7 @@ void PrintTopic(std::ostream& out, const TopicDescription& topic, const Partitio
   if (!filter.partitions()) {
     out << "Topic: " << topic.name << "\tTopicId: " << topic.topic_id.ToString()
         << "\tPartitionCount: " << topic.partitions.size() << "\tReplicationFactor: " << topic.replication_factor
-        << "\tConfigs: " << absl::StrJoin(topic.configs, ",", absl::PairFormatter("=")) << '\n';
+        << "\tConfigs: " << ShownText(absl::StrJoin(topic.configs, ",", absl::PairFormatter("="))) << '\n';
   }
   for (const PartitionDescription& partition : topic.partitions) {
     if (!filter.Shows(topic, partition)) continue;
@@ -89,7 +89,7 @@ void PrintTopics(std::ostream& out, OutputFormat format, const std::vector<Topic
     if (!filter.partitions() || !entry["partitions"].empty()) list.push_back(std::move(entry));
   }
   if (format == OutputFormat::kHuman) return;
-  out << Json{{"topics", std::move(list)}}.dump(2) << '\n';
+  out << Json{{"topics", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
 }
 
 absl::StatusOr<std::vector<std::vector<NodeId>>> ParseReplicaAssignment(const std::string& text) {

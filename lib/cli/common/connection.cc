@@ -1,9 +1,11 @@
 #include "cli/common/connection.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -11,6 +13,7 @@
 #include "cli/common/checks.h"
 #include "cli/common/client_properties.h"
 #include "cli/common/context.h"
+#include "quorate/cluster_name.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 
@@ -21,8 +24,8 @@ namespace {
 constexpr int64_t kTimeoutMsMax = 24 * 3600 * int64_t{1000};
 
 // Of a Kafka client's configuration, what can matter here: the time limit, and a security that we don't have.
-absl::Status ApplyCommandConfig(const Context& context, ConnectionArgs* args) {
-  absl::StatusOr<std::vector<ClientProperty>> properties = ReadClientProperties(context.files, args->command_config);
+absl::Status ApplyCommandConfig(const Context& context, const std::string& path, ConnectionArgs* args) {
+  absl::StatusOr<std::vector<ClientProperty>> properties = ReadClientProperties(context.files, path);
   if (!properties.ok()) return properties.status();
   for (const auto& [key, value, where] : *properties) {
     if (key == "default.api.timeout.ms") {
@@ -32,11 +35,20 @@ absl::Status ApplyCommandConfig(const Context& context, ConnectionArgs* args) {
                                 kTimeoutMsMax, " is allowed"));
       }
       if (!args->timeout_given) args->timeout_ms = millis;
-    } else if (key == "security.protocol" && value != "PLAINTEXT") {
+    } else if (key == "security.protocol" && !absl::EqualsIgnoreCase(value, "PLAINTEXT")) {
       return Bad(absl::StrCat(where, ": ", key, " is '", value, "'; only PLAINTEXT is supported"));
     }
   }
   return absl::OkStatus();
+}
+
+// Kafka's clients ignore a listener's name before an address, which people copy from `listeners`.
+absl::string_view WithoutListenerName(absl::string_view address) {
+  const size_t end = address.find("://");
+  if (end == absl::string_view::npos) return address;
+  const bool is_name = std::all_of(address.begin(), address.begin() + end,
+                                   [](char c) { return absl::ascii_isalnum(c) || c == '_' || c == '-' || c == '.'; });
+  return is_name ? address.substr(end + 3) : address;
 }
 
 }  // namespace
@@ -60,6 +72,15 @@ void AddConnectionOptions(CLI::App* command, ConnectionArgs* args) {
           "How long to try [15000]")
       ->type_name("MS")
       ->check(WholeNumber(1, kTimeoutMsMax));
+}
+
+void AddBrokerOptions(CLI::App* command, ConnectionArgs* args) {
+  AddConnectionOptions(command, args);
+  command->remove_option(command->get_option("--bootstrap-controller"));
+  command->get_option("--bootstrap-server")->required();
+  const std::string description = command->get_option("--command-config")->get_description();
+  command->remove_option(command->get_option("--command-config"));
+  command->add_option("--command-config", args->more_configs, description)->type_name("FILE")->allow_extra_args(false);
 }
 
 absl::StatusOr<Endpoint> ParseEndpoint(absl::string_view text, const std::string& option) {
@@ -88,7 +109,7 @@ absl::StatusOr<std::vector<Endpoint>> ParseEndpointList(const std::string& text,
   for (absl::string_view part : absl::StrSplit(text, ',')) {
     part = absl::StripAsciiWhitespace(part);
     if (part.empty()) continue;
-    absl::StatusOr<Endpoint> endpoint = ParseEndpoint(part, option);
+    absl::StatusOr<Endpoint> endpoint = ParseEndpoint(WithoutListenerName(part), option);
     if (!endpoint.ok()) return endpoint.status();
     endpoints.push_back(*std::move(endpoint));
   }
@@ -104,8 +125,9 @@ absl::StatusOr<AdminClientOptions> ResolveConnection(const Context& context, con
   if (!args.bootstrap_server.empty() && !args.bootstrap_controller.empty()) {
     return Bad("--bootstrap-server and --bootstrap-controller exclude each other; give one of them");
   }
-  if (!args.command_config.empty()) {
-    if (absl::Status applied = ApplyCommandConfig(context, &args); !applied.ok()) return applied;
+  if (!args.command_config.empty()) args.more_configs.push_back(args.command_config);
+  for (const std::string& path : args.more_configs) {
+    if (absl::Status applied = ApplyCommandConfig(context, path, &args); !applied.ok()) return applied;
   }
   const bool broker = !args.bootstrap_server.empty();
   absl::StatusOr<std::vector<Endpoint>> servers =
@@ -122,6 +144,16 @@ absl::StatusOr<std::unique_ptr<AdminClient>> Connect(const Context& context, con
   absl::StatusOr<AdminClientOptions> options = ResolveConnection(context, args);
   if (!options.ok()) return options.status();
   return context.make_admin(*std::move(options));
+}
+
+std::string ClusterText(const std::vector<Endpoint>& servers, const ClusterId& id) {
+  constexpr absl::Duration kTimeout = absl::Seconds(2);  // short, because the name is only for display
+  if (!IsMadeFromText(id)) return id.ToString();
+  const absl::StatusOr<std::unique_ptr<AdminClient>> admin =
+      AdminClient::Create({.servers = servers, .timeout = kTimeout});
+  const absl::StatusOr<std::string> name = admin.ok() ? (*admin)->ClusterName() : admin.status();
+  const absl::StatusOr<ClusterId> named = name.ok() ? ParseClusterId(*name) : name.status();
+  return named.ok() && *named == id ? *name : id.ToString();
 }
 
 void WarnIfStale(const Context& context, bool stale) {

@@ -21,6 +21,7 @@ struct ConnectionArgs {
   std::string bootstrap_server;
   std::string bootstrap_controller;
   std::string command_config;
+  std::vector<std::string> more_configs;  // of commands that take --command-config several times
   int64_t timeout_ms = 15'000;
   bool timeout_given = false;
 };
@@ -28,6 +29,9 @@ struct ConnectionArgs {
 // Controllers answer everything that brokers do, so both options mean "ask this node"; they are kept apart, as
 // Kafka has them, because a Kafka client can't be pointed at a controller's port.
 void AddConnectionOptions(CLI::App* command, ConnectionArgs* args);
+
+// The same for a command that needs brokers. It has no --bootstrap-controller.
+void AddBrokerOptions(CLI::App* command, ConnectionArgs* args);
 
 // Checks the arguments and reads --command-config: whom to ask, and for how long.
 absl::StatusOr<AdminClientOptions> ResolveConnection(const Context& context, const ConnectionArgs& args);
@@ -37,7 +41,11 @@ absl::StatusOr<std::unique_ptr<AdminClient>> Connect(const Context& context, con
 // `stale`, of an answer: says that it may be old.
 void WarnIfStale(const Context& context, bool stale);
 
-// "host:port,[::1]:9092". The error names the entry that is wrong and what is expected.
+// The cluster id as the operator typed it. It queries the servers only for an id that was derived from a text, and
+// returns the id itself if none responds.
+std::string ClusterText(const std::vector<Endpoint>& servers, const ClusterId& id);
+
+// "host:port,PLAINTEXT://[::1]:9092". The error names the entry that is wrong and what is expected.
 absl::StatusOr<std::vector<Endpoint>> ParseEndpointList(const std::string& text, const std::string& option);
 absl::StatusOr<Endpoint> ParseEndpoint(absl::string_view text, const std::string& option);
 

@@ -4,11 +4,33 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "cli/common/shown_text.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_split.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
+
+std::string ShownText(absl::string_view text) {
+  std::string shown;
+  for (size_t i = 0; i < text.size(); ++i) {
+    const auto c = static_cast<unsigned char>(text[i]);
+    // Unicode has 32 more control characters, from U+0080 on.
+    const bool second = c == 0xc2 && i + 1 < text.size() && (static_cast<unsigned char>(text[i + 1]) & 0xe0) == 0x80;
+    if (c == '\n') {
+      shown += "\\n";
+    } else if (c == '\t') {
+      shown += "\\t";
+    } else if (c < 0x20 || c == 0x7f) {
+      absl::StrAppendFormat(&shown, "\\x%02x", c);
+    } else if (second) {
+      absl::StrAppendFormat(&shown, "\\x%02x", static_cast<unsigned char>(text[++i]));
+    } else {
+      shown += text[i];
+    }
+  }
+  return shown;
+}
 
 std::string Sentence(absl::string_view text) {
   absl::string_view trimmed = absl::StripAsciiWhitespace(text);
@@ -25,8 +47,15 @@ int Fail(const Context& context, absl::string_view message, absl::string_view re
   return kExitFailure;
 }
 
-int Fail(const Context& context, const absl::Status& status) {
-  return Fail(context, status.message(), RemedyFor(status));
+int Fail(const Context& context, const absl::Status& status) { return Fail(context, status, RemedyFor(status)); }
+
+int Fail(const Context& context, const absl::Status& status, absl::string_view remedy) {
+  // The library marks a message that has a line for each problem. It has escaped the users' text in those lines.
+  if (!status.GetPayload("quorate.dev/problem-list").has_value()) return Fail(context, status.message(), remedy);
+  *context.err << "error: ";
+  for (const absl::string_view line : absl::StrSplit(status.message(), '\n')) *context.err << ShownText(line) << '\n';
+  if (!remedy.empty()) *context.err << Sentence(remedy) << '\n';
+  return kExitFailure;
 }
 
 void Warn(const Context& context, absl::string_view message) {

@@ -49,6 +49,7 @@ struct Context {
 int Fail(const Context& context, absl::string_view message, absl::string_view remedy = {});
 // The same for a status: its message, and what the user can do about that kind of failure.
 int Fail(const Context& context, const absl::Status& status);
+int Fail(const Context& context, const absl::Status& status, absl::string_view remedy);
 void Warn(const Context& context, absl::string_view message);
 
 // What a user can do about a failure of this kind; empty when there is nothing general to say.
@@ -72,6 +73,10 @@ Uuid NewUuid(Random* random);
 inline absl::Status Bad(absl::string_view message) {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, message);
 }
+
+// Escapes control characters in users' text, such as arguments, group ids and configuration values, so that they
+// neither move a terminal's cursor nor break lines. They are written as in C: "\x1b[31m", "\n".
+std::string ShownText(absl::string_view text);
 
 }  // namespace quorate::cli
 

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/common/checks.h"
+#include "cli/common/context.h"
 
 namespace quorate::cli {
 
@@ -20,16 +21,19 @@ void PrintTable(std::ostream& out, const std::vector<std::vector<std::string>>& 
   std::vector<size_t> widths;
   for (const std::vector<std::string>& row : rows) {
     widths.resize(std::max(widths.size(), row.size()));
-    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
+    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], ShownText(row[i]).size());
   }
   for (const std::vector<std::string>& row : rows) {
     std::string line;
     for (size_t i = 0; i < row.size(); ++i) {
-      absl::StrAppend(&line, row[i], std::string(widths[i] - row[i].size(), ' '), "\t");
+      const std::string cell = ShownText(row[i]);
+      absl::StrAppend(&line, cell, std::string(widths[i] - cell.size(), ' '), "\t");
     }
     out << absl::StripTrailingAsciiWhitespace(line) << '\n';
   }
 }
+
+std::string ToText(const TopicPartition& partition) { return absl::StrCat(partition.topic, "-", partition.partition); }
 
 std::string JoinIds(const std::vector<NodeId>& ids) {
   return absl::StrJoin(ids, ",", [](std::string* out, NodeId id) { absl::StrAppend(out, id.value()); });

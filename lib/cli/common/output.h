@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "quorate/record.h"
 #include "quorate/types.h"
 
 namespace CLI {
@@ -24,6 +25,9 @@ void AddOutputOption(CLI::App* command, OutputFormat* format);
 
 // Kafka's table: columns padded to their widest cell and separated by tabs, trailing blanks cut.
 void PrintTable(std::ostream& out, const std::vector<std::vector<std::string>>& rows);
+
+// "mail-0"
+std::string ToText(const TopicPartition& partition);
 
 // "1,2,3"
 std::string JoinIds(const std::vector<NodeId>& ids);

@@ -11,13 +11,13 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "cli/common/connection.h"
 #include "cli/common/output.h"
-#include "cli/groups/group_client.h"
 
 namespace quorate::cli {
 
 struct GroupsArgs {
-  KafkaArgs kafka;
+  ConnectionArgs connection;
   OutputFormat format = OutputFormat::kHuman;
   bool list = false, describe = false, remove = false, delete_offsets = false, reset_offsets = false;
   std::vector<std::string> groups;
@@ -34,21 +34,20 @@ struct GroupsArgs {
   std::optional<int64_t> to_offset, shift_by;
   std::string to_datetime, by_duration, from_file;
   bool execute = false, dry_run = false, export_csv = false;
-  int64_t timeout_ms = 30'000;
 };
 
 // Describes a conflict between the arguments; empty if there is none.
 std::string GroupsMisuse(const GroupsArgs& args);
 
 // The groups that the arguments select: those named, or all.
-absl::StatusOr<std::vector<std::string>> SelectGroups(const GroupsArgs& args, GroupClient* client);
+absl::StatusOr<std::vector<std::string>> SelectGroups(const GroupsArgs& args, AdminClient& admin);
 
 // Resolves "mail" to all its partitions, and "mail:0,2" to these. The error names a missing topic or partition.
 absl::StatusOr<std::vector<TopicPartition>> SelectPartitions(const std::vector<std::string>& topics,
-                                                             GroupClient* client);
+                                                             AdminClient& admin);
 
-int ResetOffsets(const GroupsArgs& args, const Context& context, GroupClient* client);   // group_reset.cc
-int DeleteOffsets(const GroupsArgs& args, const Context& context, GroupClient* client);  // group_reset.cc
+int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin);   // group_reset.cc
+int DeleteOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin);  // group_reset.cc
 
 }  // namespace quorate::cli
 

@@ -18,9 +18,9 @@
 #include "absl/strings/str_split.h"
 #include "cli/commands.h"
 #include "cli/common/checks.h"
-#include "cli/groups/assigned_groups.h"
 #include "cli/groups/consumer_groups.h"
 #include "cli/groups/groups_text.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
@@ -29,7 +29,8 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr absl::string_view kStates[] = {"PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty"};
+constexpr absl::string_view kStates[] = {"PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty",
+                                         "Assigning",          "Reconciling"};
 
 int Count(std::initializer_list<bool> flags) { return static_cast<int>(std::count(flags.begin(), flags.end(), true)); }
 
@@ -50,68 +51,85 @@ absl::StatusOr<std::set<std::string>> ParseStates(const std::string& text) {
   return states;
 }
 
-int List(const GroupsArgs& args, const Context& context, GroupClient* client) {
+// Leaves out the groups of other programs, such as Kafka Connect.
+absl::StatusOr<std::vector<GroupListing>> ListConsumerGroups(AdminClient& admin) {
+  absl::StatusOr<std::vector<GroupListing>> groups = admin.ListGroups();
+  if (!groups.ok()) return OfRead(groups.status());
+  std::erase_if(*groups, [](const GroupListing& group) {
+    return !group.protocol_type.empty() && group.protocol_type != "consumer";
+  });
+  return groups;
+}
+
+int List(const GroupsArgs& args, const Context& context, AdminClient& admin) {
   const absl::StatusOr<std::set<std::string>> states = ParseStates(args.states);
   if (!states.ok()) return Fail(context, states.status());
-  absl::StatusOr<std::vector<GroupListing>> groups = client->List();
+  absl::StatusOr<std::vector<GroupListing>> groups = ListConsumerGroups(admin);
   if (!groups.ok()) return Fail(context, groups.status());
   Json list = Json::array();
   std::vector<std::vector<std::string>> rows = {{"GROUP", "STATE"}};
   for (const GroupListing& group : *groups) {
     if (!states->empty() && !states->contains(group.state)) continue;
-    list.push_back(Json{{"group", group.group}, {"state", group.state}});
-    rows.push_back({group.group, group.state});
+    if (args.format == OutputFormat::kJson) {
+      list.push_back(Json{{"group", group.group}, {"state", group.state}});
+    } else if (args.state) {
+      rows.push_back({group.group, group.state});
+    } else {
+      *context.out << ShownText(group.group) << '\n';
+    }
   }
   if (args.format == OutputFormat::kJson) {
     *context.out << Json{{"groups", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
   } else if (args.state) {
-    PrintColumns(*context.out, rows);
-  } else {
-    for (size_t i = 1; i < rows.size(); ++i) *context.out << rows[i].front() << '\n';
+    PrintColumns(*context.out, std::move(rows));
   }
   return kExitOk;
 }
 
 // The partitions that a group has committed offsets for or is assigned, with their log end offsets.
-absl::StatusOr<std::vector<GroupPosition>> PositionsOf(const GroupDescription& group, GroupClient* client) {
-  absl::StatusOr<Offsets> committed = client->Committed(group.group);
-  if (!committed.ok()) return committed.status();
+absl::StatusOr<std::vector<GroupPosition>> PositionsOf(const GroupDescription& group, AdminClient& admin) {
+  const absl::StatusOr<std::vector<PartitionOffset>> committed = admin.ListGroupOffsets(group.group);
+  if (!committed.ok()) return OfRead(committed.status());
   std::map<TopicPartition, GroupPosition> positions;
-  for (const auto& [partition, offset] : *committed) positions[partition].committed = offset;
-  for (const GroupMember& member : group.members) {
-    for (const TopicPartition& partition : member.partitions) positions[partition].member = &member;
+  for (const auto& [partition, offset, epoch, status] : *committed) {
+    GroupPosition& position = positions[partition];
+    if (offset >= 0) position.committed = offset;
+    if (epoch >= 0) position.leader_epoch = epoch;
+  }
+  for (const GroupMemberDescription& member : group.members) {
+    for (const TopicPartition& partition : member.assignment) positions[partition].member = &member;
   }
   std::vector<TopicPartition> partitions;
   for (auto& [partition, position] : positions) {
     position.partition = partition;
     partitions.push_back(partition);
   }
-  const auto ends = FindOffsets(client->client(), partitions, kLatest, client->timeout());
-  if (!ends.ok()) return ends.status();
-  for (const auto& [partition, end] : *ends) {
-    if (end.ok()) positions[partition].end = *end;  // else its topic was deleted, or has no leader: unknown
+  const auto ends = admin.ListOffsets(partitions, PartitionOffset::kLatest);
+  if (!ends.ok()) return OfRead(ends.status());
+  for (const PartitionOffset& end : *ends) {
+    if (end.status.ok()) positions[end.partition].end = end.offset;  // else its topic was deleted, or has no leader
   }
   std::vector<GroupPosition> list;
   for (auto& [partition, position] : positions) list.push_back(std::move(position));
   return list;
 }
 
-int DescribeOne(const GroupsArgs& args, const Context& context, GroupClient* client, const GroupDescription& group,
+int DescribeOne(const GroupsArgs& args, const Context& context, AdminClient& admin, const GroupDescription& group,
                 Json* list) {
-  const bool offsets = !args.members && !args.state;
-  absl::StatusOr<std::vector<GroupPosition>> positions{std::vector<GroupPosition>()};
-  if (offsets) positions = PositionsOf(group, client);
-  if (!positions.ok()) return Fail(context, positions.status());
-  // A group that only stores offsets exists, even though it never had a member.
-  if (!group.status.ok() || (group.state == "Dead" && positions->empty())) {
+  if (KafkaErrorOf(group.status) == kafka_errors::kGroupIdNotFound) {
     return Fail(context, absl::StrCat("Consumer group '", group.group, "' does not exist."));
   }
+  if (!group.status.ok()) return Fail(context, absl::StrCat("group '", group.group, "': ", group.status.message()));
+  const bool offsets = !args.members && !args.state;
+  absl::StatusOr<std::vector<GroupPosition>> positions{std::vector<GroupPosition>()};
+  if (offsets) positions = PositionsOf(group, admin);
+  if (!positions.ok()) return Fail(context, positions.status());
   if (args.format == OutputFormat::kJson) {
     list->push_back(Json::parse(GroupAsJson(group, offsets ? &*positions : nullptr)));
     return kExitOk;
   }
   context.out->flush();
-  if (const std::string remark = StateRemark(group); !remark.empty()) *context.err << '\n' << remark << '\n';
+  if (const std::string remark = StateRemark(group); !remark.empty()) *context.err << '\n' << ShownText(remark) << '\n';
   if (args.members) {
     PrintMembers(*context.out, group, args.verbose);
   } else if (args.state) {
@@ -123,33 +141,33 @@ int DescribeOne(const GroupsArgs& args, const Context& context, GroupClient* cli
   return kExitOk;
 }
 
-int Describe(const GroupsArgs& args, const Context& context, GroupClient* client) {
-  const absl::StatusOr<std::vector<std::string>> groups = SelectGroups(args, client);
+int Describe(const GroupsArgs& args, const Context& context, AdminClient& admin) {
+  const absl::StatusOr<std::vector<std::string>> groups = SelectGroups(args, admin);
   if (!groups.ok()) return Fail(context, groups.status());
-  absl::StatusOr<std::vector<GroupDescription>> descriptions = client->Describe(*groups);
+  absl::StatusOr<std::vector<GroupDescription>> descriptions = admin.DescribeGroups(*groups);
   if (!descriptions.ok()) return Fail(context, descriptions.status());
-  FillInAssignedGroups(args.kafka.bootstrap_server, client->timeout(), &*descriptions);
   Json list = Json::array();
   int exit_code = kExitOk;
   for (const GroupDescription& group : *descriptions) {
-    if (DescribeOne(args, context, client, group, &list) != kExitOk) exit_code = kExitFailure;
+    if (DescribeOne(args, context, admin, group, &list) != kExitOk) exit_code = kExitFailure;
   }
   if (args.format == OutputFormat::kJson) *context.out << Json{{"groups", std::move(list)}}.dump(2) << '\n';
   return exit_code;
 }
 
-int Delete(const GroupsArgs& args, const Context& context, GroupClient* client) {
-  const absl::StatusOr<std::vector<std::string>> groups = SelectGroups(args, client);
+int Delete(const GroupsArgs& args, const Context& context, AdminClient& admin) {
+  const absl::StatusOr<std::vector<std::string>> groups = SelectGroups(args, admin);
   if (!groups.ok()) return Fail(context, groups.status());
   if (groups->empty()) return kExitOk;
-  const absl::StatusOr<std::map<std::string, absl::Status>> results = client->Delete(*groups);
+  const absl::StatusOr<std::vector<GroupResult>> results = admin.DeleteGroups(*groups);
   if (!results.ok()) return Fail(context, results.status());
   std::vector<std::string> deleted, failed;
   for (const auto& [group, status] : *results) {
     if (status.ok()) {
       deleted.push_back(group);
     } else {
-      failed.push_back(absl::StrCat("* Group '", group, "' could not be deleted due to: ", status.message()));
+      failed.push_back(
+          ShownText(absl::StrCat("* Group '", group, "' could not be deleted due to: ", status.message())));
     }
   }
   if (!failed.empty()) {
@@ -160,9 +178,10 @@ int Delete(const GroupsArgs& args, const Context& context, GroupClient* client) 
   } else if (!deleted.empty()) {
     *context.out << (failed.empty() ? "Deletion of requested consumer groups ("
                                     : "\nThese consumer groups were deleted successfully: ")
-                 << absl::StrJoin(
-                        deleted, ", ",
-                        [](std::string* out, const std::string& name) { absl::StrAppend(out, "'", name, "'"); })
+                 << absl::StrJoin(deleted, ", ",
+                                  [](std::string* out, const std::string& name) {
+                                    absl::StrAppend(out, "'", ShownText(name), "'");
+                                  })
                  << (failed.empty() ? ") was successful.\n" : "\n");
   }
   return failed.empty() ? kExitOk : kExitFailure;
@@ -172,14 +191,14 @@ int RunGroups(const GroupsArgs& args, const Context& context) {
   if (std::string misuse = GroupsMisuse(args); !misuse.empty()) {
     return Fail(context, misuse, "See quorate consumer-groups --help");
   }
-  auto kafka = KafkaClient::Create(context, args.kafka, RD_KAFKA_CONSUMER, {{"isolation.level", "read_uncommitted"}});
-  if (!kafka.ok()) return Fail(context, kafka.status());
-  GroupClient client(kafka->get(), absl::Milliseconds(args.timeout_ms));
-  if (args.list) return List(args, context, &client);
-  if (args.describe) return Describe(args, context, &client);
-  if (args.remove) return Delete(args, context, &client);
-  if (args.delete_offsets) return DeleteOffsets(args, context, &client);
-  return ResetOffsets(args, context, &client);
+  const auto client = Connect(context, args.connection);
+  if (!client.ok()) return Fail(context, client.status());
+  AdminClient& admin = **client;
+  if (args.list) return List(args, context, admin);
+  if (args.describe) return Describe(args, context, admin);
+  if (args.remove) return Delete(args, context, admin);
+  if (args.delete_offsets) return DeleteOffsets(args, context, admin);
+  return ResetOffsets(args, context, admin);
 }
 
 }  // namespace
@@ -224,12 +243,12 @@ std::string GroupsMisuse(const GroupsArgs& args) {
   return "";
 }
 
-absl::StatusOr<std::vector<std::string>> SelectGroups(const GroupsArgs& args, GroupClient* client) {
+absl::StatusOr<std::vector<std::string>> SelectGroups(const GroupsArgs& args, AdminClient& admin) {
   if (!args.all_groups) {
     const std::set<std::string> once(args.groups.begin(), args.groups.end());
     return std::vector<std::string>(once.begin(), once.end());
   }
-  absl::StatusOr<std::vector<GroupListing>> listed = client->List();
+  absl::StatusOr<std::vector<GroupListing>> listed = ListConsumerGroups(admin);
   if (!listed.ok()) return listed.status();
   std::vector<std::string> groups;
   for (GroupListing& group : *listed) groups.push_back(std::move(group.group));
@@ -237,18 +256,18 @@ absl::StatusOr<std::vector<std::string>> SelectGroups(const GroupsArgs& args, Gr
 }
 
 absl::StatusOr<std::vector<TopicPartition>> SelectPartitions(const std::vector<std::string>& topics,
-                                                             GroupClient* client) {
+                                                             AdminClient& admin) {
   const auto bad = [](absl::string_view why) { return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, why); };
   std::set<TopicPartition> selected;
   for (const std::string& text : topics) {
     const size_t colon = text.find(':');
     const std::string name = text.substr(0, colon);
-    const absl::StatusOr<KafkaTopics> found = client->client()->Topics({{name}}, client->timeout());
-    if (!found.ok()) return found.status();
-    const int32_t count = found->at(name).partitions;
+    const absl::StatusOr<std::vector<TopicDescription>> found = admin.DescribeTopics({{name}});
+    if (!found.ok()) return OfRead(found.status());
+    const auto count = static_cast<int32_t>(found->empty() ? 0 : found->front().partitions.size());
     if (count == 0) return bad(absl::StrCat("Topic '", name, "' does not exist"));
     if (colon == std::string::npos) {
-      for (int32_t partition = 0; partition < count; ++partition) selected.emplace(name, partition);
+      for (int32_t partition = 0; partition < count; ++partition) selected.insert({name, partition});
       continue;
     }
     for (const absl::string_view part : absl::StrSplit(text.substr(colon + 1), ',')) {
@@ -257,7 +276,7 @@ absl::StatusOr<std::vector<TopicPartition>> SelectPartitions(const std::vector<s
         return bad(
             absl::StrCat("--topic: '", part, "' is no partition of '", name, "', which has ", count, ", from 0 on"));
       }
-      selected.emplace(name, partition);
+      selected.insert({name, partition});
     }
   }
   return std::vector<TopicPartition>(selected.begin(), selected.end());
@@ -294,7 +313,9 @@ void AddConsumerGroupsCommand(CLI::App* app, Context* context) {
   CLI::App* command = app->add_subcommand(
       "consumer-groups", "Show consumer groups and their lag, delete them, reset offsets (kafka-consumer-groups.sh)");
   auto args = std::make_shared<GroupsArgs>();
-  AddKafkaOptions(command, &args->kafka);
+  args->connection.timeout_ms = 30'000;
+  AddBrokerOptions(command, &args->connection);
+  command->get_option("--timeout-ms")->description("The same as --timeout");
   AddOutputOption(command, &args->format);
   command->add_flag("--list", args->list, "List the groups");
   command->add_flag("--describe", args->describe, "Show how far groups are, and who reads");
@@ -315,7 +336,14 @@ void AddConsumerGroupsCommand(CLI::App* app, Context* context) {
           "With --describe: the state; with --list: also of groups in these states only")
       ->type_name("STATE,...")
       ->expected(0, 1);
-  command->add_option("--timeout", args->timeout_ms, "How long to try [30000]")
+  command
+      ->add_option_function<int64_t>(
+          "--timeout",
+          [connection = &args->connection](const int64_t& millis) {
+            connection->timeout_ms = millis;
+            connection->timeout_given = true;
+          },
+          "How long to try [30000]")
       ->type_name("MS")
       ->check(WholeNumber(1, INT32_MAX));
   AddResetFlags(command, args.get());

@@ -8,6 +8,7 @@
 #include "cli/groups/consumer_groups.h"
 #include "cli/groups/groups_text.h"
 #include "cli/groups/offset_reset.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
@@ -15,25 +16,20 @@ namespace quorate::cli {
 namespace {
 
 using Json = nlohmann::ordered_json;
-using Found = std::map<TopicPartition, FoundOffset>;
 
-// The offsets of all partitions, or the first error.
-absl::StatusOr<Offsets> Known(const absl::StatusOr<Found>& found, const Offsets* otherwise) {
-  if (!found.ok()) return found.status();
+// The offsets of all partitions, or the first error. A partition without an offset gets the one in `otherwise`.
+absl::StatusOr<Offsets> Known(const absl::StatusOr<std::vector<PartitionOffset>>& found, const Offsets* otherwise) {
+  if (!found.ok()) return OfRead(found.status());
   Offsets offsets;
-  for (const auto& [partition, offset] : *found) {
-    if (!offset.ok()) return offset.status();
-    if (offset->has_value()) {
-      offsets[partition] = **offset;
-    } else if (otherwise != nullptr) {
-      offsets[partition] = otherwise->at(partition);
-    }
+  for (const auto& [partition, offset, epoch, status] : *found) {
+    if (!status.ok()) return Bad(absl::StrCat(ToText(partition), ": ", status.message()));
+    offsets[partition] = offset < 0 && otherwise != nullptr ? otherwise->at(partition) : offset;
   }
   return offsets;
 }
 
 // The requested offsets of one group's `partitions`, before they are clamped to the logs' ranges.
-absl::StatusOr<Offsets> Wanted(const GroupsArgs& args, const Context& context, GroupClient* client,
+absl::StatusOr<Offsets> Wanted(const GroupsArgs& args, const Context& context, AdminClient& admin,
                                const std::vector<TopicPartition>& partitions, const Offsets& committed,
                                const Offsets& earliest, const Offsets& latest) {
   if (args.to_earliest) return earliest;
@@ -68,13 +64,13 @@ absl::StatusOr<Offsets> Wanted(const GroupsArgs& args, const Context& context, G
   if (!time.ok()) return time.status();
   const int64_t millis = std::max<int64_t>(0, absl::ToUnixMillis(*time));
   // A time after the newest record has no offset, and maps to the log end offset.
-  return Known(FindOffsets(client->client(), partitions, millis, client->timeout()), &latest);
+  return Known(admin.ListOffsets(partitions, millis), &latest);
 }
 
 // The offsets to commit for the group, clamped to the logs' ranges as Kafka's tool does.
-absl::StatusOr<Offsets> Plan(const GroupsArgs& args, const Context& context, GroupClient* client,
+absl::StatusOr<Offsets> Plan(const GroupsArgs& args, const Context& context, AdminClient& admin,
                              const std::string& group, const GroupOffsets& file) {
-  const absl::StatusOr<Offsets> committed = client->Committed(group);
+  const absl::StatusOr<Offsets> committed = Known(admin.ListGroupOffsets(group), nullptr);
   if (!committed.ok()) return committed.status();
   std::vector<TopicPartition> partitions;
   if (!args.from_file.empty()) {
@@ -82,17 +78,17 @@ absl::StatusOr<Offsets> Plan(const GroupsArgs& args, const Context& context, Gro
   } else if (args.all_topics) {
     for (const auto& [partition, offset] : *committed) partitions.push_back(partition);
   } else {
-    absl::StatusOr<std::vector<TopicPartition>> selected = SelectPartitions(args.topics, client);
+    absl::StatusOr<std::vector<TopicPartition>> selected = SelectPartitions(args.topics, admin);
     if (!selected.ok()) return selected.status();
     partitions = *std::move(selected);
   }
   if (partitions.empty()) return Offsets();
-  const auto earliest = Known(FindOffsets(client->client(), partitions, kEarliest, client->timeout()), nullptr);
+  const auto earliest = Known(admin.ListOffsets(partitions, PartitionOffset::kEarliest), nullptr);
   if (!earliest.ok()) return earliest.status();
-  const auto latest = Known(FindOffsets(client->client(), partitions, kLatest, client->timeout()), nullptr);
+  const auto latest = Known(admin.ListOffsets(partitions, PartitionOffset::kLatest), nullptr);
   if (!latest.ok()) return latest.status();
   absl::StatusOr<Offsets> wanted = args.from_file.empty()
-                                       ? Wanted(args, context, client, partitions, *committed, *earliest, *latest)
+                                       ? Wanted(args, context, admin, partitions, *committed, *earliest, *latest)
                                        : absl::StatusOr<Offsets>(file.at(group));
   if (!wanted.ok()) return wanted.status();
   for (auto& [partition, offset] : *wanted) {
@@ -109,16 +105,19 @@ absl::StatusOr<Offsets> Plan(const GroupsArgs& args, const Context& context, Gro
 
 void Print(const GroupsArgs& args, const Context& context, const GroupOffsets& plans) {
   if (args.export_csv) {
-    *context.out << OffsetsAsCsv(plans, plans.size() > 1 || args.all_groups);
+    // A file gets the groups' names as they are, so that --from-file finds the groups.
+    GroupOffsets shown;
+    for (const auto& [group, offsets] : plans) shown[context.terminal ? ShownText(group) : group] = offsets;
+    *context.out << OffsetsAsCsv(shown, plans.size() > 1 || args.all_groups);
     return;
   }
   Json groups = Json::array();
   std::vector<std::vector<std::string>> rows = {{"GROUP", "TOPIC", "PARTITION", "NEW-OFFSET"}};
   for (const auto& [group, offsets] : plans) {
     for (const auto& [partition, offset] : offsets) {
-      rows.push_back({group, partition.first, absl::StrCat(partition.second), absl::StrCat(offset)});
-      groups.push_back(
-          Json{{"group", group}, {"topic", partition.first}, {"partition", partition.second}, {"newOffset", offset}});
+      rows.push_back({group, partition.topic, absl::StrCat(partition.partition), absl::StrCat(offset)});
+      groups.push_back(Json{
+          {"group", group}, {"topic", partition.topic}, {"partition", partition.partition}, {"newOffset", offset}});
     }
   }
   if (args.format == OutputFormat::kJson) {
@@ -133,7 +132,7 @@ void Print(const GroupsArgs& args, const Context& context, const GroupOffsets& p
 
 }  // namespace
 
-int ResetOffsets(const GroupsArgs& args, const Context& context, GroupClient* client) {
+int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin) {
   GroupOffsets file;
   if (!args.from_file.empty()) {
     const absl::StatusOr<std::string> text = ReadFile(context.files, args.from_file);
@@ -144,14 +143,14 @@ int ResetOffsets(const GroupsArgs& args, const Context& context, GroupClient* cl
     if (!parsed.ok()) return Fail(context, parsed.status());
     file = *std::move(parsed);
   }
-  absl::StatusOr<std::vector<std::string>> groups = SelectGroups(args, client);
+  absl::StatusOr<std::vector<std::string>> groups = SelectGroups(args, admin);
   if (!groups.ok()) return Fail(context, groups.status());
   if (!args.from_file.empty()) {
     groups->erase(
         std::remove_if(groups->begin(), groups->end(), [&](const auto& group) { return !file.contains(group); }),
         groups->end());
   }
-  const absl::StatusOr<std::vector<GroupDescription>> descriptions = client->Describe(*groups);
+  const absl::StatusOr<std::vector<GroupDescription>> descriptions = admin.DescribeGroups(*groups);
   if (!descriptions.ok()) return Fail(context, descriptions.status());
   if (!args.execute && !args.dry_run && !args.export_csv) {
     Warn(context, "nothing is changed without --execute; say --dry-run if that is what you want");
@@ -159,26 +158,32 @@ int ResetOffsets(const GroupsArgs& args, const Context& context, GroupClient* cl
   GroupOffsets plans;
   int exit_code = kExitOk;
   for (const GroupDescription& group : *descriptions) {
+    if (!group.status.ok() && KafkaErrorOf(group.status) != kafka_errors::kGroupIdNotFound) {
+      exit_code = Fail(context, absl::StrCat("group '", group.group, "': ", group.status.message()));
+      continue;
+    }
     // Members would commit their own offsets over the new ones.
     if (group.state != "Empty" && group.state != "Dead") {
       exit_code = Fail(context, absl::StrCat("Assignments can only be reset if the group '", group.group,
                                              "' is inactive, but the current state is ", group.state, "."));
       continue;
     }
-    absl::StatusOr<Offsets> plan = Plan(args, context, client, group.group, file);
+    absl::StatusOr<Offsets> plan = Plan(args, context, admin, group.group, file);
     if (!plan.ok()) {
       exit_code = Fail(context, plan.status());
       continue;
     }
     if (args.execute && !plan->empty()) {
-      const absl::StatusOr<PartitionResults> results = client->Commit(group.group, *plan);
+      std::vector<PartitionOffset> offsets;
+      for (const auto& [partition, offset] : *plan) offsets.push_back({partition, offset});
+      const absl::StatusOr<std::vector<PartitionOffset>> results = admin.AlterGroupOffsets(group.group, offsets);
       if (!results.ok()) {
         exit_code = Fail(context, results.status());
         continue;
       }
-      for (const auto& [partition, status] : *results) {
+      for (const auto& [partition, offset, epoch, status] : *results) {
         if (status.ok()) continue;
-        exit_code = Fail(context, status);
+        exit_code = Fail(context, absl::StrCat(ToText(partition), ": ", status.message()));
         plan->erase(partition);
       }
     }
@@ -188,29 +193,29 @@ int ResetOffsets(const GroupsArgs& args, const Context& context, GroupClient* cl
   return exit_code;
 }
 
-int DeleteOffsets(const GroupsArgs& args, const Context& context, GroupClient* client) {
+int DeleteOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin) {
   const std::string& group = args.groups.front();
-  const absl::StatusOr<std::vector<TopicPartition>> partitions = SelectPartitions(args.topics, client);
+  const absl::StatusOr<std::vector<TopicPartition>> partitions = SelectPartitions(args.topics, admin);
   if (!partitions.ok()) return Fail(context, partitions.status());
-  const absl::StatusOr<PartitionResults> results = client->DeleteOffsets(group, *partitions);
+  const absl::StatusOr<std::vector<PartitionOffset>> results = admin.DeleteGroupOffsets(group, *partitions);
   if (!results.ok()) return Fail(context, results.status());
   const bool good =
-      std::all_of(results->begin(), results->end(), [](const auto& result) { return result.second.ok(); });
+      std::all_of(results->begin(), results->end(), [](const auto& result) { return result.status.ok(); });
   Json list = Json::array();
   std::vector<std::vector<std::string>> rows = {{"TOPIC", "PARTITION", "STATUS"}};
-  for (const auto& [partition, status] : *results) {
-    rows.push_back({partition.first, absl::StrCat(partition.second),
+  for (const auto& [partition, offset, epoch, status] : *results) {
+    rows.push_back({partition.topic, absl::StrCat(partition.partition),
                     status.ok() ? "Successful" : absl::StrCat("Error: ", status.message())});
-    Json entry{{"topic", partition.first}, {"partition", partition.second}, {"deleted", status.ok()}};
+    Json entry{{"topic", partition.topic}, {"partition", partition.partition}, {"deleted", status.ok()}};
     if (!status.ok()) entry["error"] = std::string(status.message());
     list.push_back(std::move(entry));
   }
   if (args.format == OutputFormat::kJson) {
-    *context.out << Json{{"partitions", std::move(list)}}.dump(2) << '\n';
+    *context.out << Json{{"partitions", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
   } else {
     *context.out << (good ? "Request succeeded for deleting offsets from group "
                           : "Encountered some partition level error, see the follow-up details: ")
-                 << group << ".\n\n";
+                 << ShownText(group) << ".\n\n";
     PrintColumns(*context.out, rows);
   }
   return good ? kExitOk : kExitFailure;

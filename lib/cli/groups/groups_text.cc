@@ -9,7 +9,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/common/shown_text.h"
+#include "cli/common/context.h"
 
 namespace quorate::cli {
 
@@ -36,6 +36,11 @@ std::string AssignmentText(const std::vector<TopicPartition>& partitions) {
   return OrDash(absl::StrJoin(topics, " ", [](std::string* out, const auto& topic) {
     absl::StrAppend(out, topic.first, ":", absl::StrJoin(topic.second, ","));
   }));
+}
+
+// "localhost:9092 (1)"
+std::string CoordinatorText(const GroupDescription& group) {
+  return absl::StrCat(group.coordinator_endpoint.Address(), " (", group.coordinator.value(), ")");
 }
 
 Json OrNull(const std::optional<int64_t>& number) { return number ? Json(*number) : Json(nullptr); }
@@ -97,15 +102,15 @@ void PrintPositions(std::ostream& out, const std::string& group, const std::vect
   }
   for (const GroupPosition& position : positions) {
     std::vector<std::string>& row = rows.emplace_back();
-    row = {group, position.partition.first, absl::StrCat(position.partition.second)};
-    if (verbose) row.emplace_back("-");  // librdkafka 2.0 doesn't report it
+    row = {group, position.partition.topic, absl::StrCat(position.partition.partition)};
+    if (verbose) row.push_back(OrDash(position.leader_epoch));
     row.push_back(OrDash(position.committed));
     row.push_back(OrDash(position.end));
     std::string lag = OrDash(position.lag());
     const std::string bar = Bar(position.lag().value_or(0), most, kBarWidth, bars);
     if (!bar.empty()) absl::StrAppend(&lag, std::string(digits - lag.size() + 1, ' '), bar);
     row.push_back(std::move(lag));
-    row.push_back(position.member == nullptr ? "-" : OrDash(position.member->consumer_id));
+    row.push_back(position.member == nullptr ? "-" : OrDash(position.member->member_id));
     row.push_back(position.member == nullptr ? "-" : OrDash(position.member->host));
     row.push_back(position.member == nullptr ? "-" : OrDash(position.member->client_id));
   }
@@ -115,7 +120,7 @@ void PrintPositions(std::ostream& out, const std::string& group, const std::vect
 
 void PrintMembers(std::ostream& out, const GroupDescription& group, bool verbose) {
   const bool fixed = std::any_of(group.members.begin(), group.members.end(),
-                                 [](const GroupMember& member) { return !member.instance_id.empty(); });
+                                 [](const GroupMemberDescription& member) { return !member.instance_id.empty(); });
   std::vector<std::vector<std::string>> rows = {{"GROUP", "CONSUMER-ID"}};
   if (fixed) rows.front().emplace_back("GROUP-INSTANCE-ID");
   for (const char* title : {"HOST", "CLIENT-ID", "#PARTITIONS"}) rows.front().emplace_back(title);
@@ -124,16 +129,16 @@ void PrintMembers(std::ostream& out, const GroupDescription& group, bool verbose
       rows.front().emplace_back(title);
     }
   }
-  for (const GroupMember& member : group.members) {
+  for (const GroupMemberDescription& member : group.members) {
     std::vector<std::string>& row = rows.emplace_back();
-    row = {group.group, member.consumer_id};
+    row = {group.group, member.member_id};
     if (fixed) row.push_back(OrDash(member.instance_id));
     row.push_back(OrDash(member.host));
     row.push_back(OrDash(member.client_id));
-    row.push_back(absl::StrCat(member.partitions.size()));
+    row.push_back(absl::StrCat(member.assignment.size()));
     if (verbose) {
-      row.insert(row.end(), {OrDash(member.epoch), AssignmentText(member.partitions), OrDash(group.assignment_epoch),
-                             AssignmentText(member.target)});
+      row.insert(row.end(), {OrDash(member.epoch), AssignmentText(member.assignment), OrDash(group.assignment_epoch),
+                             AssignmentText(member.target_assignment)});
     }
   }
   out << '\n';
@@ -141,8 +146,9 @@ void PrintMembers(std::ostream& out, const GroupDescription& group, bool verbose
 }
 
 void PrintState(std::ostream& out, const GroupDescription& group, bool verbose) {
-  std::vector<std::vector<std::string>> rows = {{"GROUP", "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY", "STATE"},
-                                                {group.group, group.coordinator, OrDash(group.assignor), group.state}};
+  std::vector<std::vector<std::string>> rows = {
+      {"GROUP", "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY", "STATE"},
+      {group.group, CoordinatorText(group), OrDash(group.assignor), group.state}};
   if (verbose) {
     rows[0].insert(rows[0].end(), {"GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH"});
     rows[1].insert(rows[1].end(), {OrDash(group.epoch), OrDash(group.assignment_epoch)});
@@ -155,29 +161,29 @@ void PrintState(std::ostream& out, const GroupDescription& group, bool verbose) 
 
 std::string GroupAsJson(const GroupDescription& group, const std::vector<GroupPosition>* positions) {
   Json members = Json::array();
-  for (const GroupMember& member : group.members) {
+  for (const GroupMemberDescription& member : group.members) {
     Json partitions = Json::array();
-    for (const auto& [topic, partition] : member.partitions) {
+    for (const auto& [topic, partition] : member.assignment) {
       partitions.push_back(Json{{"topic", topic}, {"partition", partition}});
     }
-    Json entry{{"consumerId", member.consumer_id}, {"clientId", member.client_id}, {"host", member.host}};
+    Json entry{{"consumerId", member.member_id}, {"clientId", member.client_id}, {"host", member.host}};
     if (!member.instance_id.empty()) entry["groupInstanceId"] = member.instance_id;
     entry["partitions"] = std::move(partitions);
     members.push_back(std::move(entry));
   }
-  Json json{{"group", group.group}, {"state", group.state}, {"coordinator", group.coordinator}};
+  Json json{{"group", group.group}, {"state", group.state}, {"coordinator", CoordinatorText(group)}};
   if (!group.assignor.empty()) json["assignmentStrategy"] = group.assignor;
   json["members"] = std::move(members);
   if (positions != nullptr) {
     Json offsets = Json::array();
     for (const GroupPosition& position : *positions) {
       offsets.push_back(
-          Json{{"topic", position.partition.first},
-               {"partition", position.partition.second},
+          Json{{"topic", position.partition.topic},
+               {"partition", position.partition.partition},
                {"currentOffset", OrNull(position.committed)},
                {"logEndOffset", OrNull(position.end)},
                {"lag", OrNull(position.lag())},
-               {"consumerId", position.member == nullptr ? Json(nullptr) : Json(position.member->consumer_id)}});
+               {"consumerId", position.member == nullptr ? Json(nullptr) : Json(position.member->member_id)}});
     }
     json["offsets"] = std::move(offsets);
   }
@@ -186,7 +192,8 @@ std::string GroupAsJson(const GroupDescription& group, const std::vector<GroupPo
 
 std::string StateRemark(const GroupDescription& group) {
   if (group.state == "Empty") return absl::StrCat("Consumer group '", group.group, "' has no active members.");
-  if (group.state == "PreparingRebalance" || group.state == "CompletingRebalance") {
+  if (group.state == "PreparingRebalance" || group.state == "CompletingRebalance" || group.state == "Assigning" ||
+      group.state == "Reconciling") {
     return absl::StrCat("Warning: Consumer group '", group.group, "' is rebalancing.");
   }
   return "";

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
-#include "cli/groups/group_client.h"
+#include "quorate/admin_client.h"
 
 namespace quorate::cli {
 
@@ -26,7 +26,8 @@ struct GroupPosition {
   TopicPartition partition;
   std::optional<int64_t> committed = {};
   std::optional<int64_t> end = {};
-  const GroupMember* member = nullptr;  // null: unassigned
+  const GroupMemberDescription* member = nullptr;  // null: unassigned
+  std::optional<int64_t> leader_epoch = {};        // of the committed offset
 
   // The number of unread records; nullopt if either offset is unknown.
   [[nodiscard]] std::optional<int64_t> lag() const;

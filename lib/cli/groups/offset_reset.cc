@@ -13,6 +13,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "cli/common/context.h"
+#include "cli/common/output.h"
 #include "cli/common/text_input.h"
 #include "quorate/status.h"
 
@@ -20,29 +21,51 @@ namespace quorate::cli {
 
 namespace {
 
-// The cells of a line, of which any may be in quotes. Spreadsheets of some countries put semicolons between them.
-std::vector<std::string> Cells(absl::string_view line) {
-  const char separator = line.find(',') == absl::string_view::npos ? ';' : ',';
-  std::vector<std::string> cells(1);
-  bool quoted = false;
-  for (size_t i = 0; i < line.size(); ++i) {
-    if (line[i] == '"') {
-      if (quoted && i + 1 < line.size() && line[i + 1] == '"')
-        cells.back() += line[++i];
-      else
-        quoted = !quoted;
-    } else if (line[i] == separator && !quoted) {
-      cells.emplace_back();
-    } else {
-      cells.back() += line[i];
-    }
+// One record of a CSV file.
+struct CsvRow {
+  absl::string_view text = {};
+  std::vector<std::string> cells = {};
+};
+
+// Takes the first record from `rest`. A cell in quotes keeps its blanks, and may have separators and line breaks.
+// Spreadsheets separate cells with commas, tabs or, in some countries, semicolons.
+CsvRow TakeRow(absl::string_view* rest) {
+  size_t end = 0;
+  std::string outside;  // the characters that aren't in quotes
+  for (bool quoted = false; end < rest->size() && (quoted || (*rest)[end] != '\n'); ++end) {
+    quoted ^= (*rest)[end] == '"';
+    if (!quoted) outside += (*rest)[end];
   }
-  for (std::string& cell : cells) cell = std::string(absl::StripAsciiWhitespace(cell));
-  return cells;
+  CsvRow row{absl::StripAsciiWhitespace(rest->substr(0, end))};
+  rest->remove_prefix(std::min(end + 1, rest->size()));
+  const char separator = absl::StrContains(outside, ',') ? ',' : absl::StrContains(outside, ';') ? ';' : '\t';
+  size_t begin = 0;
+  bool quoted = false;
+  for (size_t i = 0; i <= row.text.size(); ++i) {
+    if (i < row.text.size()) quoted ^= row.text[i] == '"';
+    if (i < row.text.size() && (quoted || row.text[i] != separator)) continue;
+    absl::string_view cell = absl::StripAsciiWhitespace(row.text.substr(begin, i - begin));
+    const bool in_quotes = cell.size() >= 2 && cell.front() == '"' && cell.back() == '"';
+    row.cells.push_back(in_quotes ? absl::StrReplaceAll(cell.substr(1, cell.size() - 2), {{"\"\"", "\""}})
+                                  : std::string(cell));
+    begin = i + 1;
+  }
+  return row;
+}
+
+// Whether the cells name the columns, in the order in which they are read.
+bool IsHeader(const std::vector<std::string>& cells) {
+  const auto names = [&](size_t from_end, absl::string_view word) {
+    return absl::StrContains(absl::AsciiStrToLower(cells[cells.size() - from_end]), word);
+  };
+  return (cells.size() == 3 || (cells.size() == 4 && names(4, "group"))) && names(3, "topic") &&
+         names(2, "partition") && names(1, "offset");
 }
 
 std::string Cell(const std::string& text) {
-  if (text.find_first_of(",;\"\n") == std::string::npos) return text;
+  const bool is_plain =
+      text.find_first_of(",;\t\"\r\n") == std::string::npos && absl::StripAsciiWhitespace(text) == text;
+  if (is_plain) return text;
   return absl::StrCat("\"", absl::StrReplaceAll(text, {{"\"", "\"\""}}), "\"");
 }
 
@@ -93,12 +116,16 @@ absl::StatusOr<absl::Duration> ParseIsoDuration(const std::string& text, const s
 absl::StatusOr<GroupOffsets> ParseOffsetFile(const std::string& text, const std::string& path,
                                              const std::optional<std::string>& group) {
   GroupOffsets groups;
-  int number = 0;
-  for (absl::string_view line : absl::StrSplit(DecodeText(text), '\n')) {
-    ++number;
-    line = absl::StripAsciiWhitespace(line);
-    if (line.empty()) continue;
-    std::vector<std::string> cells = Cells(line);
+  std::map<std::pair<std::string, TopicPartition>, int64_t> lines;  // where each partition was named
+  const std::string decoded = DecodeText(text);
+  bool is_first = true;
+  int64_t next_number = 1;
+  for (absl::string_view rest = decoded; !rest.empty();) {
+    const absl::string_view before = rest;
+    auto [line, cells] = TakeRow(&rest);
+    const int64_t number = next_number;
+    next_number += std::count(before.begin(), before.end() - rest.size(), '\n');
+    if (line.empty() || (std::exchange(is_first, false) && IsHeader(cells))) continue;
     if (cells.size() == 3 && group) cells.insert(cells.begin(), *group);
     int32_t partition = 0;
     int64_t offset = 0;
@@ -109,8 +136,13 @@ absl::StatusOr<GroupOffsets> ParseOffsetFile(const std::string& text, const std:
       return Bad(absl::StrCat(path, ", line ", number, ": '", line, "' isn't ",
                               group ? "TOPIC,PARTITION,OFFSET" : "GROUP,TOPIC,PARTITION,OFFSET"));
     }
+    const TopicPartition named{cells[1], partition};
+    if (const auto [first, is_new] = lines.try_emplace({cells[0], named}, number); !is_new) {
+      return Bad(
+          absl::StrCat(path, ", line ", number, ": ", ToText(named), " already has an offset in line ", first->second));
+    }
     if (group && cells[0] != *group) continue;  // of another group, in a file about several
-    groups[cells[0]][{cells[1], partition}] = offset;
+    groups[cells[0]][named] = offset;
   }
   if (groups.empty())
     return Bad(absl::StrCat(path, " names no offset", group ? absl::StrCat(" for group '", *group, "'") : ""));
@@ -121,7 +153,8 @@ std::string OffsetsAsCsv(const GroupOffsets& groups, bool named) {
   std::string csv;
   for (const auto& [group, offsets] : groups) {
     for (const auto& [partition, offset] : offsets) {
-      absl::StrAppend(&csv, named ? Cell(group) + "," : "", partition.first, ",", partition.second, ",", offset, "\n");
+      absl::StrAppend(&csv, named ? Cell(group) + "," : "", partition.topic, ",", partition.partition, ",", offset,
+                      "\n");
     }
   }
   return csv;

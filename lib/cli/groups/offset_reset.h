@@ -6,13 +6,14 @@
 #ifndef QUORATE_CLI_GROUPS_OFFSET_RESET_H_
 #define QUORATE_CLI_GROUPS_OFFSET_RESET_H_
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "cli/groups/group_client.h"
+#include "quorate/record.h"
 
 namespace quorate::cli {
 
@@ -22,9 +23,11 @@ absl::StatusOr<absl::Time> ParseDateTime(const std::string& text, const std::str
 // ISO 8601, as Kafka takes it: "P7D", "PT1H30M", "P1DT0.5S".
 absl::StatusOr<absl::Duration> ParseIsoDuration(const std::string& text, const std::string& option);
 
+using Offsets = std::map<TopicPartition, int64_t>;
 using GroupOffsets = std::map<std::string, Offsets>;
 
-// Lines "topic,partition,offset" for `group`, or "group,topic,partition,offset".
+// Lines "topic,partition,offset" for `group`, or "group,topic,partition,offset". The first line may be a header, and
+// semicolons or tabs may stand for the commas. A partition must not be named twice.
 absl::StatusOr<GroupOffsets> ParseOffsetFile(const std::string& text, const std::string& path,
                                              const std::optional<std::string>& group);
 // The same, for --export; with `named` the groups' names are written.

@@ -1,27 +1,178 @@
 // quorate console-consumer: kafka-console-consumer.sh. Prints the records of a topic as they come.
 #include <CLI/CLI.hpp>
+#include <atomic>
+#include <cstdint>
+#include <cstdlib>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/time.h"
+#include "cli/admin/topics_text.h"
 #include "cli/commands.h"
 #include "cli/common/checks.h"
 #include "cli/common/output.h"
 #include "cli/common/signals.h"
 #include "cli/records/kafka_client.h"
-#include "cli/records/record_source.h"
 #include "cli/records/record_text.h"
+#include "quorate/environment.h"
 #include "quorate/status.h"
+#include "quorate/system.h"
 
 namespace quorate::cli {
 
 namespace {
+
+// The source of the records. Without a group it reads all requested partitions from the requested offset, and
+// partitions that appear later from their beginning; it commits nothing and contacts no coordinator. With a group it
+// reads the assigned partitions and commits its offsets.
+struct RecordSelection {
+  std::string topic = {};
+  std::string include = {};  // instead of `topic`: comma-separated names and regular expressions
+  std::optional<int32_t> partition = {};
+  int64_t offset = RD_KAFKA_OFFSET_END;  // the first offset, or one of librdkafka's logical offsets
+  std::string group = {};
+  bool includes_internal = false;           // `include` also matches internal topics
+  absl::Duration timeout = kKafkaPatience;  // to reach the cluster
+};
+
+class RecordSource {
+ public:
+  // Connects to the cluster and starts reading. Waits for a topic that doesn't exist yet.
+  static absl::StatusOr<std::unique_ptr<RecordSource>> Open(const Context& context, KafkaClient* client,
+                                                            RecordSelection selection);
+  ~RecordSource();
+  RecordSource(const RecordSource&) = delete;
+  RecordSource& operator=(const RecordSource&) = delete;
+
+  // The next record, or an error in its place; null when there is none within `timeout`.
+  RdOwned<rd_kafka_message_t> Next(absl::Duration timeout);
+
+ private:
+  RecordSource(const Context& context, KafkaClient* client, RecordSelection selection)
+      : context_(context), client_(client), selection_(std::move(selection)) {}
+  absl::Status Subscribe();
+  absl::Status StartNewPartitions(bool first);
+  absl::Status Start(const std::string& topic, int32_t partitions, bool first);
+
+  struct Topic {
+    RdOwned<rd_kafka_topic_t> handle;
+    int32_t started = 0;  // the partitions below this index are being read
+  };
+
+  const Context& context_;
+  KafkaClient* const client_;
+  const RecordSelection selection_;
+  RdOwned<rd_kafka_queue_t> queue_;  // of all partitions; null with a group
+  std::map<std::string, Topic> topics_;
+  Instant next_check_;
+};
+
+constexpr absl::Duration kRefreshTimeout = absl::Seconds(1);               // records and signals wait meanwhile
+constexpr absl::Duration kMissingTopicInterval = absl::Milliseconds(200);  // while waiting for a topic
+constexpr absl::Duration kNewPartitionsInterval = absl::Seconds(30);       // for new partitions
+
+absl::StatusOr<std::unique_ptr<RecordSource>> RecordSource::Open(const Context& context, KafkaClient* client,
+                                                                 RecordSelection selection) {
+  std::unique_ptr<RecordSource> source(new RecordSource(context, client, std::move(selection)));
+  if (!source->selection_.group.empty()) {
+    if (absl::Status subscribed = source->Subscribe(); !subscribed.ok()) return subscribed;
+    return source;
+  }
+  source->queue_.reset(rd_kafka_queue_new(client->handle()));
+  if (absl::Status started = source->StartNewPartitions(true); !started.ok()) return started;
+  return source;
+}
+
+RecordSource::~RecordSource() {
+  // Commits what was read, and lets the other members have the partitions at once.
+  if (!selection_.group.empty()) rd_kafka_consumer_close(client_->handle());
+}
+
+absl::Status RecordSource::Subscribe() {
+  // This only reports an unreachable cluster early; group members wait for topics by themselves.
+  const auto topics = client_->Topics({{selection_.topic}}, selection_.timeout);
+  if (!topics.ok()) return topics.status();
+  const RdOwned<rd_kafka_topic_partition_list_t> wanted(rd_kafka_topic_partition_list_new(1));
+  const std::string expression = absl::StrCat("^(", absl::StrJoin(SplitTopicList(selection_.include), "|"), ")$");
+  rd_kafka_topic_partition_list_add(
+      wanted.get(), selection_.include.empty() ? selection_.topic.c_str() : expression.c_str(), RD_KAFKA_PARTITION_UA);
+  const rd_kafka_resp_err_t error = rd_kafka_subscribe(client_->handle(), wanted.get());
+  return error == RD_KAFKA_RESP_ERR_NO_ERROR
+             ? absl::OkStatus()
+             : RdError(error, absl::StrCat("can't join group '", selection_.group, "'"));
+}
+
+// Starts reading the existing partitions that aren't being read yet.
+absl::Status RecordSource::StartNewPartitions(bool first) {
+  const bool named = selection_.include.empty();
+  auto topics = client_->Topics(named ? std::optional<std::vector<std::string>>({selection_.topic}) : std::nullopt,
+                                first ? selection_.timeout : kRefreshTimeout);
+  if (!topics.ok()) return first ? topics.status() : absl::OkStatus();
+  std::vector<std::string> names;
+  for (const auto& [name, topic] : *topics) {
+    if (named || selection_.includes_internal || !IsInternalTopic(name)) names.push_back(name);
+  }
+  if (!named) {
+    absl::StatusOr<TopicSelection> selection = MatchTopics(SplitTopicList(selection_.include), names);
+    if (!selection.ok()) return selection.status();
+    names = std::move(selection->names);
+  }
+  for (const std::string& name : names) {
+    const KafkaTopic& topic = topics->at(name);
+    const bool missing = topic.error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
+    if (topic.error != RD_KAFKA_RESP_ERR_NO_ERROR && !missing && topic.partitions == 0) {
+      return RdError(topic.error, absl::StrCat("can't read topic '", name, "'"));
+    }
+    if (absl::Status started = Start(name, topic.partitions, first); !started.ok()) return started;
+  }
+  if (first && topics_.empty()) {
+    Warn(context_,
+         absl::StrCat("there is no topic '", named ? selection_.topic : selection_.include, "' yet; waiting for it"));
+  }
+  next_check_ = context_.clock->Now() + (topics_.empty() ? kMissingTopicInterval : kNewPartitionsInterval);
+  return absl::OkStatus();
+}
+
+absl::Status RecordSource::Start(const std::string& name, int32_t partitions, bool first) {
+  if (partitions == 0) return absl::OkStatus();
+  Topic& topic = topics_[name];
+  if (selection_.partition && *selection_.partition >= partitions) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     absl::StrCat("topic '", name, "' has no partition ", *selection_.partition, "; it has ",
+                                  partitions, ", from 0 on"));
+  }
+  if (topic.handle == nullptr) topic.handle.reset(rd_kafka_topic_new(client_->handle(), name.c_str(), nullptr));
+  for (; topic.started < partitions; ++topic.started) {
+    if (selection_.partition && *selection_.partition != topic.started) continue;
+    // A partition that is created while the consumer runs is read from its first record.
+    const int64_t offset = first || selection_.partition ? selection_.offset : int64_t{RD_KAFKA_OFFSET_BEGINNING};
+    if (rd_kafka_consume_start_queue(topic.handle.get(), topic.started, offset, queue_.get()) != 0) {
+      return RdError(rd_kafka_last_error(), absl::StrCat("can't read ", name, "-", topic.started));
+    }
+  }
+  return absl::OkStatus();
+}
+
+RdOwned<rd_kafka_message_t> RecordSource::Next(absl::Duration timeout) {
+  if (queue_ == nullptr) return RdOwned<rd_kafka_message_t>(rd_kafka_consumer_poll(client_->handle(), Millis(timeout)));
+  RdOwned<rd_kafka_message_t> message(rd_kafka_consume_queue(queue_.get(), Millis(timeout)));
+  if (message == nullptr && timeout > absl::ZeroDuration() && context_.clock->Now() >= next_check_) {
+    if (absl::Status started = StartNewPartitions(false); !started.ok()) Warn(context_, started.message());
+  }
+  return message;
+}
 
 constexpr size_t kOutputBytes = 64 << 10;  // written in one call
 
@@ -121,16 +272,81 @@ OutputRecord RecordOf(const rd_kafka_message_t& message) {
   return record;
 }
 
+// Applies the properties that decide what is read. librdkafka alone can't: a group changes how records are requested.
+absl::Status ApplyProperties(const ConsumerArgs& args, const std::vector<ClientProperty>& properties,
+                             RecordSelection* selection) {
+  if (const ClientProperty* group = FindProperty(properties, "group.id")) {
+    if (!args.group.empty() && args.group != group->value) {
+      return Bad(absl::StrCat(group->where, ": group.id is '", group->value, "', but --group is '", args.group, "'"));
+    }
+    if (group->value.empty()) return Bad(absl::StrCat(group->where, ": group.id is empty"));
+    if (args.partition) {
+      return Bad(absl::StrCat(group->where, ": Options group and partition cannot be specified together"));
+    }
+    selection->group = group->value;
+  }
+  if (const ClientProperty* reset = FindProperty(properties, "auto.offset.reset")) {
+    const std::string value = absl::AsciiStrToLower(reset->value);
+    const bool earliest = value == "earliest" || value == "smallest" || value == "beginning";
+    if (args.from_beginning && !earliest) {
+      return Bad(absl::StrCat(reset->where, ": auto.offset.reset=", reset->value, " contradicts --from-beginning"));
+    }
+    if ((value == "none" || value == "error") && selection->group.empty() && args.offset.empty()) {
+      return Bad(absl::StrCat(reset->where, ": auto.offset.reset=", reset->value, " needs --group or --offset"));
+    }
+    if (earliest && args.offset.empty()) selection->offset = RD_KAFKA_OFFSET_BEGINNING;
+  }
+  if (const ClientProperty* exclude = FindProperty(properties, "exclude.internal.topics")) {
+    bool excludes = true;
+    if (!absl::SimpleAtob(exclude->value, &excludes)) {
+      return Bad(
+          absl::StrCat(exclude->where, ": exclude.internal.topics is true or false, not '", exclude->value, "'"));
+    }
+    selection->includes_internal = !excludes;
+  }
+  return ApplyTimeout(properties, "default.api.timeout.ms", &selection->timeout);
+}
+
+// Waits for a signal on a thread of its own. It ends the process if the command doesn't end soon afterwards: the
+// command may be blocked on a full pipe, or on a coordinator that doesn't respond.
+class StopWatcher {
+ public:
+  explicit StopWatcher(std::unique_ptr<Signals> signals) : signals_(std::move(signals)) {
+    thread_->Post([this] {
+      constexpr absl::Duration kGrace = absl::Seconds(5);
+      Signals::Event event = Signals::Event::kTimeout;
+      while (event == Signals::Event::kTimeout) event = signals_->Wait(absl::InfiniteDuration());
+      if (event == Signals::Event::kWoken) return;
+      exit_code_ = 128 + signals_->last_signal();
+      if (signals_->Wait(kGrace) != Signals::Event::kWoken) std::_Exit(exit_code_);
+    });
+  }
+  ~StopWatcher() {
+    signals_->Wake();
+    thread_.reset();
+    signals_->LetTheNextOneKill();
+  }
+  StopWatcher(const StopWatcher&) = delete;
+  StopWatcher& operator=(const StopWatcher&) = delete;
+
+  // 128 plus the signal's number; 0 until a signal comes.
+  [[nodiscard]] int exit_code() const { return exit_code_; }
+
+ private:
+  const std::unique_ptr<Signals> signals_;
+  std::atomic<int> exit_code_ = 0;
+  std::unique_ptr<Executor> thread_ = ThreadExecutorFactory()->MakeSerial("quorate-signals");
+};
+
 // Prints records until the message limit, the timeout, a closed output or a signal. Run returns the exit code.
 class Printer {
  public:
   Printer(const ConsumerArgs& args, const Context& context, const RecordFormat& format)
       : args_(args), context_(context), format_(format) {}
 
-  int Run(RecordSource* source, Signals* signals) {
+  int Run(RecordSource* source, const StopWatcher& stop) {
     Instant last = context_.clock->Now();
-    Instant glance = last + kGlance;
-    while (!args_.max_messages || count_ < *args_.max_messages) {
+    while (stop.exit_code() == 0 && (!args_.max_messages || count_ < *args_.max_messages)) {
       // Output is buffered while records are available, and flushed as soon as there are none.
       RdOwned<rd_kafka_message_t> message = source->Next(absl::ZeroDuration());
       if (message == nullptr) {
@@ -142,15 +358,16 @@ class Printer {
         Write();
         return kExitFailure;
       }
+      if (message != nullptr && message->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET) {
+        Write();
+        return Fail(context_, rd_kafka_message_errstr(message.get()), "auto.offset.reset allows no reset");
+      }
       if (message != nullptr && !record) Complain(*message);
       if (record && output_.size() < kOutputBytes && count_ % kRecordsPerGlance != 0) continue;
       if (!Write()) return kExitFailure;
       const Instant now = context_.clock->Now();
       if (record) last = now;
       if (args_.timeout_ms && now - last >= absl::Milliseconds(*args_.timeout_ms)) break;
-      if (now < glance) continue;
-      glance = now + kGlance;
-      if (signals->Wait(absl::ZeroDuration()) == Signals::Event::kStop) break;
     }
     return Write() ? kExitOk : kExitFailure;
   }
@@ -200,24 +417,32 @@ int RunConsumer(const ConsumerArgs& args, const Context& context) {
   if (!offset.ok()) return Fail(context, offset.status());
   const absl::StatusOr<RecordFormat> format = MakeFormat(args, context);
   if (!format.ok()) return Fail(context, format.status());
+  const absl::StatusOr<std::vector<ClientProperty>> properties = PropertiesOf(context, args.kafka);
+  if (!properties.ok()) return Fail(context, properties.status());
+  RecordSelection selection{args.topic, args.include, args.partition, *offset, args.group};
+  if (args.timeout_ms) selection.timeout = std::max(kKafkaPatience, absl::Milliseconds(*args.timeout_ms));
+  if (absl::Status applied = ApplyProperties(args, *properties, &selection); !applied.ok())
+    return Fail(context, applied);
   // Kafka's defaults for this tool, which aren't librdkafka's.
   KafkaDefaults defaults = {{"client.id", "console-consumer"},
                             {"isolation.level", "read_uncommitted"},
                             {"auto.offset.reset", args.from_beginning ? "earliest" : "latest"}};
-  if (!args.group.empty()) defaults.emplace_back("group.id", args.group);
+  if (!selection.group.empty()) defaults.emplace_back("group.id", selection.group);
+  if (!selection.includes_internal && !args.include.empty()) {
+    defaults.emplace_back("topic.blacklist", "^__consumer_offsets$,^__transaction_state$,^__share_group_state$");
+  }
+  std::optional<StopWatcher> stop;  // outlives the client, whose destruction may block
   auto client = KafkaClient::Create(context, args.kafka, RD_KAFKA_CONSUMER, defaults);
   if (!client.ok()) return Fail(context, client.status());
-  RecordQuestion request{args.topic, args.include, args.partition, *offset, args.group};
-  if (args.timeout_ms) request.timeout = std::max(kKafkaPatience, absl::Milliseconds(*args.timeout_ms));
-  auto source = RecordSource::Open(context, client->get(), std::move(request));
+  auto source = RecordSource::Open(context, client->get(), std::move(selection));
   if (!source.ok()) return Fail(context, source.status());
   auto signals = Signals::Create();
   if (!signals.ok()) return Fail(context, signals.status());
+  stop.emplace(*std::move(signals));
   Printer printer(args, context, *format);
-  const int exit_code = printer.Run(source->get(), signals->get());
-  (*signals)->LetTheNextOneKill();
+  const int exit_code = printer.Run(source->get(), *stop);
   *context.err << "Processed a total of " << printer.count() << " messages\n";
-  return (*signals)->last_signal() != 0 ? 128 + (*signals)->last_signal() : exit_code;
+  return stop->exit_code() != 0 ? stop->exit_code() : exit_code;
 }
 
 }  // namespace

@@ -35,7 +35,6 @@ struct ProducerArgs {
   std::string topic;
   std::vector<std::string> reader_files, reader_properties;
   std::string line_reader;
-  int64_t max_block_ms = absl::ToInt64Milliseconds(kKafkaPatience);
   bool sync = false;
 };
 
@@ -89,9 +88,13 @@ absl::StatusOr<RecordReader> MakeReader(const ProducerArgs& args, const Context&
 
 // Waits until the topic exists and has partitions, since the metadata request may auto-create it.
 absl::Status AwaitTopic(const ProducerArgs& args, const Context& context, KafkaClient* client) {
+  const absl::StatusOr<std::vector<ClientProperty>> properties = PropertiesOf(context, args.kafka);
+  if (!properties.ok()) return properties.status();
+  absl::Duration timeout = kKafkaPatience;
+  if (absl::Status applied = ApplyTimeout(*properties, "max.block.ms", &timeout); !applied.ok()) return applied;
   const Instant limit = context.clock->Now() + kCreation;
   while (true) {
-    auto topics = client->Topics({{args.topic}}, absl::Milliseconds(args.max_block_ms));
+    auto topics = client->Topics({{args.topic}}, timeout);
     if (!topics.ok()) return topics.status();
     const KafkaTopic& topic = topics->at(args.topic);
     if (topic.partitions > 0) return absl::OkStatus();
@@ -235,8 +238,8 @@ void AddFlagsOfKafka(CLI::App* command, ProducerArgs* args) {
   AddPropertyFlag(command, kafka, "--request-timeout-ms", "request.timeout.ms", "MS", "How long the brokers may take");
   AddPropertyFlag(command, kafka, "--metadata-expiry-ms", "metadata.max.age.ms", "MS", "How old metadata may become");
   AddPropertyFlag(command, kafka, "--socket-buffer-size", "send.buffer.bytes", "BYTES", "Of the connections");
-  command->add_option("--max-block-ms", args->max_block_ms, "How long to try to reach the cluster [15000]")
-      ->type_name("MS")
+  AddPropertyFlag(command, kafka, "--max-block-ms", "max.block.ms", "MS",
+                  "How long to try to reach the cluster [15000]")
       ->check(WholeNumber(1, INT32_MAX));
 }
 

@@ -10,9 +10,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/commands.h"
+#include "cli/common/connection.h"
 #include "cli/common/output.h"
-#include "cli/common/partition_file.h"
-#include "cli/records/kafka_admin.h"
+#include "cli/common/partitions.h"
+#include "quorate/kafka_errors.h"
 
 namespace quorate::cli {
 
@@ -21,56 +22,15 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 struct DeleteArgs {
-  KafkaArgs kafka;
+  ConnectionArgs connection;
   OutputFormat format = OutputFormat::kHuman;
   std::string file;
 };
 
-struct RequestDeleter {
-  void operator()(rd_kafka_DeleteRecords_t* request) const { rd_kafka_DeleteRecords_destroy(request); }
-};
-
-// The outcome for one partition: its new log start offset, or the error.
-struct Deletion {
-  TopicPartition partition;
-  int64_t low_watermark = -1;
-  std::string error = {};
-};
-
-// Sends only the partitions that exist, because librdkafka refuses all of them if one is missing.
-absl::StatusOr<std::vector<Deletion>> Delete(KafkaClient* client, const std::vector<PartitionEntry>& entries) {
-  std::set<std::string> names;
-  for (const PartitionEntry& entry : entries) names.insert(entry.topic);
-  const auto topics = client->Topics(std::vector<std::string>(names.begin(), names.end()), kKafkaPatience);
-  if (!topics.ok()) return topics.status();
-  std::vector<Deletion> results;
-  const RdOwned<rd_kafka_topic_partition_list_t> list(
-      rd_kafka_topic_partition_list_new(static_cast<int>(entries.size())));
-  for (const PartitionEntry& entry : entries) {
-    if (entry.partition < topics->at(entry.topic).partitions) {
-      rd_kafka_topic_partition_list_add(list.get(), entry.topic.c_str(), entry.partition)->offset = entry.offset;
-    } else {
-      results.push_back({{entry.topic, entry.partition}, -1, "This server does not host this topic-partition."});
-    }
-  }
-  if (list->cnt == 0) return results;
-  const std::unique_ptr<rd_kafka_DeleteRecords_t, RequestDeleter> request(rd_kafka_DeleteRecords_new(list.get()));
-  const auto event = AskAdmin(client, RD_KAFKA_ADMIN_OP_DELETERECORDS, kKafkaPatience,
-                              [&](const rd_kafka_AdminOptions_t* options, rd_kafka_queue_t* queue) {
-                                rd_kafka_DeleteRecords_t* one = request.get();
-                                rd_kafka_DeleteRecords(client->handle(), &one, 1, options, queue);
-                              });
-  if (!event.ok()) return event.status();
-  const rd_kafka_topic_partition_list_t* responses =
-      rd_kafka_DeleteRecords_result_offsets(rd_kafka_event_DeleteRecords_result(event->get()));
-  for (int i = 0; i < responses->cnt; ++i) {
-    const rd_kafka_topic_partition_t& response = responses->elems[i];
-    const bool good = response.err == RD_KAFKA_RESP_ERR_NO_ERROR;
-    results.push_back(
-        {{response.topic, response.partition}, response.offset, good ? "" : rd_kafka_err2str(response.err)});
-  }
-  std::sort(results.begin(), results.end(), [](const auto& a, const auto& b) { return a.partition < b.partition; });
-  return results;
+std::string ErrorText(const absl::Status& status) {
+  // Scripts look for the words of Kafka's tool.
+  const bool is_unknown = KafkaErrorOf(status) == kafka_errors::kUnknownTopicOrPartition;
+  return is_unknown ? "This server does not host this topic-partition." : std::string(status.message());
 }
 
 int RunDeleteRecords(const DeleteArgs& args, const Context& context) {
@@ -78,34 +38,38 @@ int RunDeleteRecords(const DeleteArgs& args, const Context& context) {
   if (!text.ok()) return Fail(context, text.status());
   const auto entries = ParsePartitionFile(*text, args.file, true);
   if (!entries.ok()) return Fail(context, entries.status());
-  auto client = KafkaClient::Create(context, args.kafka, RD_KAFKA_CONSUMER, {});
-  if (!client.ok()) return Fail(context, client.status());
+  std::vector<PartitionOffset> before;
+  for (const PartitionEntry& entry : *entries) before.push_back({{entry.topic, entry.partition}, entry.offset});
+  std::sort(before.begin(), before.end(), [](const auto& a, const auto& b) { return a.partition < b.partition; });
+  const auto admin = Connect(context, args.connection);
+  if (!admin.ok()) return Fail(context, admin.status());
   const bool human = args.format == OutputFormat::kHuman;
   if (human) *context.out << "Executing records delete operation\n" << std::flush;
-  const absl::StatusOr<std::vector<Deletion>> results = Delete(client->get(), *entries);
+  const absl::StatusOr<std::vector<PartitionOffset>> results = (*admin)->DeleteRecords(before);
   if (!results.ok()) return Fail(context, results.status());
   if (human) *context.out << "Records delete operation completed:\n";
   Json list = Json::array();
   int exit_code = kExitOk;
-  for (const Deletion& result : *results) {
-    const bool good = result.error.empty();
+  for (const PartitionOffset& result : *results) {
+    const bool good = result.status.ok();
     if (!good) exit_code = kExitFailure;
     if (human) {
-      *context.out << "partition: " << ToText(result.partition) << '\t'
-                   << (good ? absl::StrCat("low_watermark: ", result.low_watermark)
-                            : absl::StrCat("error: ", result.error))
+      *context.out << "partition: " << ShownText(ToText(result.partition)) << '\t'
+                   << (good ? absl::StrCat("low_watermark: ", result.offset)
+                            : absl::StrCat("error: ", ShownText(ErrorText(result.status))))
                    << '\n';
       continue;
     }
-    Json entry{{"topic", result.partition.first}, {"partition", result.partition.second}};
+    Json entry{{"topic", result.partition.topic}, {"partition", result.partition.partition}};
     if (good) {
-      entry["lowWatermark"] = result.low_watermark;
+      entry["lowWatermark"] = result.offset;
     } else {
-      entry["error"] = result.error;
+      entry["error"] = ErrorText(result.status);
     }
     list.push_back(std::move(entry));
   }
-  if (!human) *context.out << Json{{"partitions", std::move(list)}}.dump(2) << '\n';
+  if (!human)
+    *context.out << Json{{"partitions", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
   return exit_code;
 }
 
@@ -115,7 +79,7 @@ void AddDeleteRecordsCommand(CLI::App* app, Context* context) {
   CLI::App* command =
       app->add_subcommand("delete-records", "Delete the oldest records of partitions (kafka-delete-records.sh)");
   auto args = std::make_shared<DeleteArgs>();
-  AddKafkaOptions(command, &args->kafka);
+  AddBrokerOptions(command, &args->connection);
   AddOutputOption(command, &args->format);
   command
       ->add_option(

@@ -15,10 +15,10 @@
 #include "absl/strings/str_cat.h"
 #include "cli/admin/topics_text.h"
 #include "cli/commands.h"
+#include "cli/common/connection.h"
 #include "cli/common/context.h"
 #include "cli/common/output.h"
-#include "cli/records/kafka_admin.h"
-#include "cli/records/partition_list.h"
+#include "cli/common/partitions.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
@@ -28,7 +28,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 struct OffsetsArgs {
-  KafkaArgs kafka;
+  ConnectionArgs connection;
   OutputFormat format = OutputFormat::kHuman;
   std::string topic, partitions, topic_partitions;
   std::string time = "latest";
@@ -37,13 +37,15 @@ struct OffsetsArgs {
 
 absl::StatusOr<int64_t> ParseTime(const std::string& text) {
   constexpr std::array<std::pair<absl::string_view, int64_t>, 3> kNames = {
-      {{"latest", kLatest}, {"earliest", kEarliest}, {"max-timestamp", kMaxTimestamp}}};
+      {{"latest", PartitionOffset::kLatest},
+       {"earliest", PartitionOffset::kEarliest},
+       {"max-timestamp", PartitionOffset::kMaxTimestamp}}};
   const std::string lower = absl::AsciiStrToLower(text);
   for (const auto& [name, time] : kNames) {
     if (lower == name) return time;
   }
   int64_t time = 0;
-  if (absl::SimpleAtoi(text, &time) && time >= kMaxTimestamp) return time;
+  if (absl::SimpleAtoi(text, &time) && time >= PartitionOffset::kMaxTimestamp) return time;
   return Bad(absl::StrCat("Malformed time argument ", text,
                           ". Use milliseconds since 1970, -1 or latest, -2 or earliest, -3 or max-timestamp"));
 }
@@ -57,23 +59,24 @@ absl::StatusOr<std::vector<PartitionRange>> RangesOf(const OffsetsArgs& args) {
 }
 
 // The existing partitions that the ranges select.
-absl::StatusOr<std::vector<TopicPartition>> Select(const std::vector<PartitionRange>& ranges, const KafkaTopics& topics,
+absl::StatusOr<std::vector<TopicPartition>> Select(const std::vector<PartitionRange>& ranges, AdminClient& admin,
                                                    bool exclude_internal) {
-  std::vector<std::string> names;
-  for (const auto& [name, topic] : topics) {
-    if (!exclude_internal || !IsInternalTopic(name)) names.push_back(name);
-  }
+  absl::StatusOr<TopicList> existing = admin.ListTopics();
+  if (!existing.ok()) return OfRead(existing.status());
+  std::vector<std::string>& names = existing->names;
+  if (exclude_internal) std::erase_if(names, [](const std::string& name) { return IsInternalTopic(name); });
   std::set<TopicPartition> selected;
   for (const PartitionRange& range : ranges) {
-    TopicSelection matched{names, {}};
-    if (!range.topics.empty()) {
-      absl::StatusOr<TopicSelection> found = MatchTopics(SplitTopicList(range.topics), names);
-      if (!found.ok()) return found.status();
-      matched = *std::move(found);
-    }
-    for (const std::string& name : matched.names) {
-      const int32_t end = std::min(range.end, topics.at(name).partitions);
-      for (int32_t partition = range.first; partition < end; ++partition) selected.emplace(name, partition);
+    absl::StatusOr<TopicSelection> matched = TopicSelection{names, {}};
+    if (!range.topics.empty()) matched = MatchTopics(SplitTopicList(range.topics), names);
+    if (!matched.ok()) return matched.status();
+    if (matched->names.empty()) continue;
+    const auto topics = admin.DescribeTopics(range.topics.empty() ? std::nullopt : std::optional(matched->names));
+    if (!topics.ok()) return OfRead(topics.status());
+    for (const TopicDescription& topic : *topics) {
+      if (exclude_internal && IsInternalTopic(topic.name)) continue;
+      const int32_t end = std::min(range.end, static_cast<int32_t>(topic.partitions.size()));
+      for (int32_t partition = range.first; partition < end; ++partition) selected.insert({topic.name, partition});
     }
   }
   if (selected.empty()) return Bad("Could not match any topic-partitions with the specified filters");
@@ -85,29 +88,24 @@ int RunGetOffsets(const OffsetsArgs& args, const Context& context) {
   if (!time.ok()) return Fail(context, time.status());
   const absl::StatusOr<std::vector<PartitionRange>> ranges = RangesOf(args);
   if (!ranges.ok()) return Fail(context, ranges.status());
-  // The log end offset includes the records of open transactions.
-  auto client = KafkaClient::Create(context, args.kafka, RD_KAFKA_CONSUMER, {{"isolation.level", "read_uncommitted"}});
-  if (!client.ok()) return Fail(context, client.status());
-  const auto topics = (*client)->Topics(std::nullopt, kKafkaPatience);
-  if (!topics.ok()) return Fail(context, topics.status());
-  const auto partitions = Select(*ranges, *topics, args.exclude_internal);
+  const auto admin = Connect(context, args.connection);
+  if (!admin.ok()) return Fail(context, admin.status());
+  const auto partitions = Select(*ranges, **admin, args.exclude_internal);
   if (!partitions.ok()) return Fail(context, partitions.status());
-  const auto found = FindOffsets(client->get(), *partitions, *time, kKafkaPatience);
-  if (!found.ok()) return Fail(context, found.status());
+  const auto found = (*admin)->ListOffsets(*partitions, *time);
+  if (!found.ok()) return Fail(context, OfRead(found.status()));
   Json list = Json::array();
   int exit_code = kExitOk;
-  for (const auto& [partition, offset] : *found) {
-    if (!offset.ok()) {
-      exit_code = Fail(context, offset.status());
-      continue;
-    }
-    if (args.format == OutputFormat::kJson) {
-      list.push_back(Json{{"topic", partition.first},
-                          {"partition", partition.second},
-                          {"offset", offset->has_value() ? Json(**offset) : Json(nullptr)}});
+  for (const auto& [partition, offset, epoch, status] : *found) {
+    if (!status.ok()) {
+      exit_code = Fail(context, absl::StrCat(ToText(partition), ": ", status.message()));
+    } else if (args.format == OutputFormat::kJson) {
+      list.push_back(Json{{"topic", partition.topic},
+                          {"partition", partition.partition},
+                          {"offset", offset >= 0 ? Json(offset) : Json(nullptr)}});
     } else {
-      *context.out << partition.first << ':' << partition.second << ':'
-                   << (offset->has_value() ? absl::StrCat(**offset) : "") << '\n';
+      *context.out << partition.topic << ':' << partition.partition << ':' << (offset >= 0 ? absl::StrCat(offset) : "")
+                   << '\n';
     }
   }
   if (args.format == OutputFormat::kJson) *context.out << Json{{"offsets", std::move(list)}}.dump(2) << '\n';
@@ -119,7 +117,7 @@ int RunGetOffsets(const OffsetsArgs& args, const Context& context) {
 void AddGetOffsetsCommand(CLI::App* app, Context* context) {
   CLI::App* command = app->add_subcommand("get-offsets", "Show the offsets of partitions (kafka-get-offsets.sh)");
   auto args = std::make_shared<OffsetsArgs>();
-  AddKafkaOptions(command, &args->kafka);
+  AddBrokerOptions(command, &args->connection);
   AddOutputOption(command, &args->format);
   command->add_option("--topic", args->topic, "Names and regular expressions, by commas; without it all topics")
       ->type_name("NAME");

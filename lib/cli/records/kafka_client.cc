@@ -6,6 +6,7 @@
 #include <atomic>
 
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/string_view.h"
@@ -41,6 +42,9 @@ absl::Status Set(rd_kafka_conf_t* conf, const KafkaSetting& setting, const Conte
     case RD_KAFKA_CONF_OK:
       return absl::OkStatus();
     case RD_KAFKA_CONF_UNKNOWN:
+      if (absl::StartsWith(setting.where, "--")) {
+        return Bad(absl::StrCat(setting.where, ": '", setting.key, "' isn't a property that this client knows"));
+      }
       // Programs that know different properties share these files; Kafka's tools only warn, too.
       Warn(context, absl::StrCat(setting.where, ": '", setting.key, "' isn't known, and has no effect"));
       return absl::OkStatus();
@@ -54,20 +58,10 @@ absl::Status Set(rd_kafka_conf_t* conf, const KafkaSetting& setting, const Conte
 
 // All of the user's settings, lowest precedence first.
 absl::StatusOr<std::vector<KafkaSetting>> SettingsOf(const Context& context, const KafkaArgs& args) {
-  std::vector<ClientProperty> properties;
-  for (const std::string& path : args.config_files) {
-    absl::StatusOr<std::vector<ClientProperty>> read = ReadClientProperties(context.files, path);
-    if (!read.ok()) return read.status();
-    properties.insert(properties.end(), read->begin(), read->end());
-  }
-  for (const std::string& pair : args.properties) {
-    absl::StatusOr<ClientProperty> property = ParseClientProperty(pair, "--command-property");
-    if (!property.ok()) return property.status();
-    properties.push_back(*std::move(property));
-  }
-  properties.insert(properties.end(), args.flags.begin(), args.flags.end());
+  const absl::StatusOr<std::vector<ClientProperty>> properties = PropertiesOf(context, args);
+  if (!properties.ok()) return properties.status();
   std::vector<KafkaSetting> settings;
-  for (const ClientProperty& property : properties) {
+  for (const ClientProperty& property : *properties) {
     if (property.key == "bootstrap.servers") continue;  // --bootstrap-server takes precedence
     absl::StatusOr<std::vector<KafkaSetting>> known = ToLibrdkafka(property);
     if (!known.ok()) return known.status();
@@ -82,17 +76,47 @@ struct ConfDeleter {
 
 }  // namespace
 
-void AddKafkaOptions(CLI::App* command, KafkaArgs* args) {
+absl::StatusOr<std::vector<ClientProperty>> PropertiesOf(const Context& context, const KafkaArgs& args) {
+  std::vector<ClientProperty> properties;
+  for (const std::string& path : args.config_files) {
+    absl::StatusOr<std::vector<ClientProperty>> read = ReadClientProperties(context.files, path);
+    if (!read.ok()) return read.status();
+    properties.insert(properties.end(), read->begin(), read->end());
+  }
+  for (const std::string& pair : args.properties) {
+    absl::StatusOr<ClientProperty> property = ParseClientProperty(pair, "--command-property");
+    if (!property.ok()) return property.status();
+    properties.push_back(*std::move(property));
+  }
+  properties.insert(properties.end(), args.flags.begin(), args.flags.end());
+  return properties;
+}
+
+const ClientProperty* FindProperty(const std::vector<ClientProperty>& properties, absl::string_view key) {
+  const auto found = std::find_if(properties.rbegin(), properties.rend(),
+                                  [key](const ClientProperty& property) { return property.key == key; });
+  return found == properties.rend() ? nullptr : &*found;
+}
+
+absl::Status ApplyTimeout(const std::vector<ClientProperty>& properties, absl::string_view key,
+                          absl::Duration* timeout) {
+  const ClientProperty* const property = FindProperty(properties, key);
+  if (property == nullptr) return absl::OkStatus();
+  int64_t millis = 0;
+  if (!absl::SimpleAtoi(property->value, &millis) || millis < 0) {
+    return Bad(absl::StrCat(property->where, ": ", key, " is '", property->value, "'; write a number of milliseconds"));
+  }
+  *timeout = absl::Milliseconds(std::max<int64_t>(millis, 1));
+  return absl::OkStatus();
+}
+
+void AddKafkaOptions(CLI::App* command, KafkaArgs* args, const std::string& role) {
   command->add_option("--bootstrap-server", args->bootstrap_server, "Brokers to begin with, by commas")
       ->type_name("HOST:PORT")
       ->required();
   command->add_option("--command-config", args->config_files, "Properties of a Kafka client")
       ->type_name("FILE")
       ->allow_extra_args(false);
-}
-
-void AddKafkaOptions(CLI::App* command, KafkaArgs* args, const std::string& role) {
-  AddKafkaOptions(command, args);
   command
       ->add_option("--command-property", args->properties,
                    absl::StrCat("A property of the ", role, ", over those of --command-config; once for each"))

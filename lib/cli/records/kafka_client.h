@@ -1,8 +1,7 @@
 // File: cli/records/kafka_client.h
 //
-// The commands for records and groups are ordinary Kafka clients (librdkafka), so they work with any broker that speaks
-// Kafka's protocol. This file has their shared parts: the connection flags, a client tuned for short runs, and readable
-// error messages.
+// The console producer and consumer are built on librdkafka. This file has their shared parts: the connection flags, a
+// client tuned for short runs, and readable error messages.
 //
 //   KafkaArgs args;                                       // filled by AddKafkaOptions
 //   auto client = KafkaClient::Create(context, args, RD_KAFKA_PRODUCER, {{"linger.ms", "0"}});
@@ -50,10 +49,17 @@ struct KafkaArgs {
   std::vector<ClientProperty> flags;  // properties that have their own flag; highest precedence
 };
 
-// --bootstrap-server and --command-config.
-void AddKafkaOptions(CLI::App* command, KafkaArgs* args);
-// Also --command-property. `role`: "producer" or "consumer", for the names that these flags had before.
+// --bootstrap-server, --command-config and --command-property. `role`: "producer" or "consumer", for the names that
+// these flags had before.
 void AddKafkaOptions(CLI::App* command, KafkaArgs* args, const std::string& role);
+
+// The user's properties from files and flags, lowest precedence first.
+absl::StatusOr<std::vector<ClientProperty>> PropertiesOf(const Context& context, const KafkaArgs& args);
+// The effective property with this key, or null.
+const ClientProperty* FindProperty(const std::vector<ClientProperty>& properties, absl::string_view key);
+// Applies a timeout that only the Java client has, such as max.block.ms, if the user set it.
+absl::Status ApplyTimeout(const std::vector<ClientProperty>& properties, absl::string_view key,
+                          absl::Duration* timeout);
 
 // A flag that stands for a property of Kafka's clients: --batch-size for batch.size.
 CLI::Option* AddPropertyFlag(CLI::App* command, KafkaArgs* args, const std::string& flag, const std::string& property,
@@ -63,11 +69,8 @@ struct RdDeleter {
   void operator()(rd_kafka_t* client) const { rd_kafka_destroy(client); }
   void operator()(rd_kafka_topic_t* topic) const { rd_kafka_topic_destroy(topic); }
   void operator()(rd_kafka_queue_t* queue) const { rd_kafka_queue_destroy(queue); }
-  void operator()(rd_kafka_event_t* event) const { rd_kafka_event_destroy(event); }
   void operator()(rd_kafka_message_t* message) const { rd_kafka_message_destroy(message); }
-  void operator()(rd_kafka_error_t* error) const { rd_kafka_error_destroy(error); }
   void operator()(rd_kafka_topic_partition_list_t* list) const { rd_kafka_topic_partition_list_destroy(list); }
-  void operator()(rd_kafka_AdminOptions_t* options) const { rd_kafka_AdminOptions_destroy(options); }
   void operator()(const rd_kafka_metadata_t* metadata) const { rd_kafka_metadata_destroy(metadata); }
 };
 template <typename T>

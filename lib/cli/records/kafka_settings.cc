@@ -31,7 +31,7 @@ const std::map<std::string, std::string>& Renamed() {
   return *renamed;
 }
 
-// Properties that only concern the Java client.
+// Properties that only tune the Java client, that its console tools override, or that the commands apply themselves.
 constexpr std::array<absl::string_view, 26> kOfJava = {
     "key.serializer",
     "value.serializer",
@@ -118,6 +118,14 @@ absl::StatusOr<std::vector<KafkaSetting>> FromStore(const ClientProperty& proper
 
 absl::StatusOr<std::vector<KafkaSetting>> ToLibrdkafka(const ClientProperty& property) {
   const std::string& key = property.key;
+  if ((key == "partitioner.class" || key == "interceptor.classes") && !property.value.empty()) {
+    return BadProperty(property, "names a Java class, which can't be loaded");
+  }
+  if (key == "partitioner.ignore.keys" && absl::EqualsIgnoreCase(property.value, "true")) {
+    return std::vector<KafkaSetting>{{"partitioner", "random", property.where}};
+  }
+  // librdkafka 2.0 has only the classic protocol, and doesn't know the key.
+  if (key == "group.protocol" && absl::EqualsIgnoreCase(property.value, "classic")) return std::vector<KafkaSetting>{};
   if (std::find(kOfJava.begin(), kOfJava.end(), key) != kOfJava.end()) return std::vector<KafkaSetting>{};
   // The file itself shows whether it is PEM.
   if (key == "ssl.truststore.type" || key == "ssl.keystore.type") return std::vector<KafkaSetting>{};
@@ -139,6 +147,8 @@ absl::StatusOr<std::vector<KafkaSetting>> ToLibrdkafka(const ClientProperty& pro
     } else {
       setting.value = "range";
     }
+  } else if (key == "auto.offset.reset" && absl::EqualsIgnoreCase(property.value, "none")) {
+    setting.value = "error";
   } else if (key == "ssl.endpoint.identification.algorithm" && property.value.empty()) {
     setting.value = "none";
   } else if (const auto renamed = Renamed().find(key); renamed != Renamed().end()) {

@@ -17,7 +17,7 @@
 #include "cli/admin/quorum_text.h"
 #include "cli/commands.h"
 #include "cli/common/checks.h"
-#include "cli/common/cluster_text.h"
+#include "cli/common/connection.h"
 #include "cli/common/signals.h"
 #include "cli/server/spdlog_sink.h"
 #include "cli/storage/storage_format.h"
@@ -153,7 +153,7 @@ class Server {
                      ": the log counts; correct the line, or put controller.quorum.bootstrap.servers in its place"));
   }
 
-  int Refuse(const absl::Status& status) { return Fail(context_, status.message(), RemedyForStart(status, args_)); }
+  int Refuse(const absl::Status& status) { return Fail(context_, status, RemedyForStart(status, args_)); }
 
   // F-P05: who dies again and again is started again ever later. False when told to stop meanwhile.
   bool WaitOutBackoff() {

@@ -77,6 +77,7 @@ void ServeBrokerApis(const Backend& backend, ApiTable* table) {
   ServeListReassignments(backend, table);
   ServeDescribeQuorum(backend, table);
   ServeRaftVoters(backend, table);
+  ServeQuorateAdmin(backend, table);
   if (backend.log_dirs != nullptr) ServeDescribeLogDirs(backend, table);
   if (backend.replicas != nullptr) ServeRecords(backend, table);
   if (backend.groups != nullptr) ServeGroups(backend, table);

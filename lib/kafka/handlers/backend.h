@@ -85,6 +85,7 @@ void ServeUnregisterBroker(const Backend& backend, ApiTable* table);
 void ServeFindCoordinator(const Backend& backend, ApiTable* table);
 void ServeDescribeLogDirs(const Backend& backend, ApiTable* table);
 void ServeListReassignments(const Backend& backend, ApiTable* table);
+void ServeQuorateAdmin(const Backend& backend, ApiTable* table);
 void ServeDescribeQuorum(const Backend& backend, ApiTable* table);
 void ServeRaftVoters(const Backend& backend, ApiTable* table);  // AddRaftVoter and RemoveRaftVoter
 

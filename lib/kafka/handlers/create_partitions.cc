@@ -64,7 +64,7 @@ void ServeCreatePartitions(const Backend& backend, ApiTable* table) {
                                      response.results.push_back(Show(name, result.status()));
                                    }
                                  }
-                                 std::move(reply)(std::move(response));
+                                 std::move(reply)(std::move(response), result.status());
                                });
       });
 }

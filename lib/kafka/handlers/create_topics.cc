@@ -109,7 +109,7 @@ void ServeCreateTopics(const Backend& backend, ApiTable* table) {
               for (const std::string& name : names) {
                 response.topics.push_back(Refused(name, result.status()));
               }
-              std::move(reply)(std::move(response));
+              std::move(reply)(std::move(response), result.status());
             });
       });
 }

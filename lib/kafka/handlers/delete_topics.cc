@@ -73,7 +73,8 @@ void ServeDeleteTopics(const Backend& backend, ApiTable* table) {
                                [requested, reply = std::move(reply)](
                                    const absl::StatusOr<controller::DeleteTopicsResponse>& response) mutable {
                                  std::move(reply)(response.ok() ? FromController(requested, *response)
-                                                                : Refuse(requested, response.status()));
+                                                                : Refuse(requested, response.status()),
+                                                  response.status());
                                });
       });
 }

@@ -62,7 +62,8 @@ void ServeElectLeaders(const Backend& backend, ApiTable* table) {
         backend.requests->Call(std::move(to), WithTimeout(backend, call, request.timeout_ms),
                                [requested = std::move(requested), reply = std::move(reply)](
                                    const absl::StatusOr<controller::ElectLeadersResponse>& result) mutable {
-                                 if (!result.ok()) return std::move(reply)(Refuse(requested, result.status()));
+                                 if (!result.ok())
+                                   return std::move(reply)(Refuse(requested, result.status()), result.status());
                                  ElectLeadersResponse response;
                                  for (const auto& partition : result->partitions) {
                                    Add(partition.topic, partition.partition, partition.status, &response);

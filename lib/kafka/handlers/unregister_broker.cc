@@ -1,10 +1,9 @@
 // UnregisterBroker (KIP-631): the active controller removes a broker's registration.
-#include "requests/unregister_broker.h"
-
 #include <utility>
 
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/errors.h"
+#include "requests/admin_codec.h"
 #include "wire/messages/quorum.h"
 
 namespace quorate::kafka {
@@ -21,7 +20,7 @@ void ServeUnregisterBroker(const Backend& backend, ApiTable* table) {
               UnregisterBrokerResponse response;
               response.error_code = ErrorCodeOf(result.status());
               response.error_message = ErrorMessageOf(result.status());
-              std::move(reply)(std::move(response));
+              std::move(reply)(std::move(response), result.status());
             });
       });
 }

@@ -43,7 +43,7 @@ void ServeUpdateFeatures(const Backend& backend, ApiTable* table) {
                                      response.results.push_back({name, wire::kNone, "NONE"});  // as in Kafka
                                    }
                                  }
-                                 std::move(reply)(std::move(response));
+                                 std::move(reply)(std::move(response), result.status());
                                });
       });
 }

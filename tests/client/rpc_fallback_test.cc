@@ -1,6 +1,4 @@
 // The admin client over an RPC client of the test: what it repeats, for how long, and what it tells meanwhile.
-#include "quorate/admin_client.h"
-
 #include <algorithm>
 #include <functional>
 #include <memory>
@@ -12,14 +10,14 @@
 
 #include "absl/strings/match.h"
 #include "metadata/image_builder.h"
+#include "quorate/admin_client.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "requests/admin_codec.h"
-#include "requests/config_codec.h"
 #include "requests/methods.h"
 #include "support/catch.h"
 
-namespace quorate {
+namespace quorate::client::rpc_fallback {
 namespace {
 
 using Answer = absl::StatusOr<std::string>;
@@ -235,4 +233,4 @@ TEST_CASE("While an addition lasts, the caller is told what the leader works on"
 }
 
 }  // namespace
-}  // namespace quorate
+}  // namespace quorate::client::rpc_fallback

@@ -1,11 +1,13 @@
-// File: cli/records/partition_list.h
+// File: cli/common/partitions.h
 //
-// Parses the partitions that a command selects: `--topic-partitions mail:0,log.*:2-5,other`, or `--topic` and
-// `--partitions 0,3`.
+// Parses the partitions that a command selects: `--topic-partitions mail:0,log.*:2-5,other`, `--partitions 0,3`, or the
+// JSON files of Kafka's tools, with an offset for each partition where one is needed:
+//
+//   {"partitions": [{"topic": "mail", "partition": 0, "offset": 7}], "version": 1}
 //
 // Pure functions.
-#ifndef QUORATE_CLI_RECORDS_PARTITION_LIST_H_
-#define QUORATE_CLI_RECORDS_PARTITION_LIST_H_
+#ifndef QUORATE_CLI_COMMON_PARTITIONS_H_
+#define QUORATE_CLI_COMMON_PARTITIONS_H_
 
 #include <cstdint>
 #include <string>
@@ -14,6 +16,16 @@
 #include "absl/status/statusor.h"
 
 namespace quorate::cli {
+
+struct PartitionEntry {
+  std::string topic = {};
+  int32_t partition = 0;
+  int64_t offset = -1;
+};
+
+// `text` is the file's content. With `offsets` each entry must have one. The error names the file and the problem.
+absl::StatusOr<std::vector<PartitionEntry>> ParsePartitionFile(const std::string& text, const std::string& path,
+                                                               bool offsets);
 
 // The partitions from `first` up to, but excluding, `end` of the topics that match a regular expression.
 struct PartitionRange {
@@ -31,4 +43,4 @@ absl::StatusOr<std::vector<PartitionRange>> ParsePartitions(const std::string& t
 
 }  // namespace quorate::cli
 
-#endif  // QUORATE_CLI_RECORDS_PARTITION_LIST_H_
+#endif  // QUORATE_CLI_COMMON_PARTITIONS_H_

@@ -1,5 +1,3 @@
-#include "requests/config_codec.h"
-
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -8,6 +6,7 @@
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/v1/admin.pb.h"
+#include "requests/admin_codec.h"
 #include "requests/admin_wire.h"
 #include "requests/strict_parse.h"
 

@@ -1,0 +1,154 @@
+// The implementation of AdminClient. A call of one request is written here; the larger ones are in calls.h.
+#include "quorate/admin_client.h"
+
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "client/admin/calls.h"
+#include "client/cluster_client.h"
+#include "requests/admin_codec.h"
+#include "requests/methods.h"
+#include "wire/messages/quorum.h"
+
+namespace quorate::client {
+namespace {
+
+class KafkaAdminClient final : public AdminClient {
+ public:
+  explicit KafkaAdminClient(AdminClientOptions options) : cluster_(std::move(options)) {}
+
+  // ---- Topics and configuration ----
+  Results<TopicResult> CreateTopics(std::vector<NewTopic> topics, bool validate_only) override {
+    return client::CreateTopics(cluster_, topics, validate_only);
+  }
+  Results<TopicResult> DeleteTopics(std::vector<std::string> names) override {
+    return client::DeleteTopics(cluster_, names);
+  }
+  Results<TopicDescription> DescribeTopics(std::optional<std::vector<std::string>> names) override {
+    return client::DescribeTopics(cluster_, names);
+  }
+  absl::StatusOr<TopicList> ListTopics() override { return client::ListTopics(cluster_); }
+  Results<TopicResult> CreatePartitions(std::vector<NewPartitions> topics, bool validate_only) override {
+    return client::CreatePartitions(cluster_, topics, validate_only);
+  }
+  Results<ElectionResult> ElectLeaders(Election election,
+                                       std::optional<std::vector<PartitionName>> partitions) override {
+    return client::ElectLeaders(cluster_, election, partitions);
+  }
+  Results<ResourceDescription> DescribeConfigs(std::vector<ConfigResource> resources) override {
+    return client::DescribeConfigs(cluster_, resources);
+  }
+  Results<ResourceResult> AlterConfigs(std::vector<ResourceChange> changes, bool validate_only) override {
+    return client::AlterConfigs(cluster_, changes, validate_only);
+  }
+
+  // ---- The quorum ----
+  absl::StatusOr<QuorumDescription> DescribeQuorum() override { return client::DescribeQuorum(cluster_); }
+  absl::Status AddController(const Voter& voter, const QuorumChangeOptions& options) override {
+    return client::AddController(cluster_, voter, options);
+  }
+  absl::Status RemoveController(const ReplicaKey& key, const QuorumChangeOptions& options) override {
+    return client::RemoveController(cluster_, key, options);
+  }
+  absl::Status TransferLeadership(std::optional<NodeId> to, const QuorumChangeOptions& options) override {
+    return client::TransferLeadership(cluster_, to, options);
+  }
+
+  // ---- The cluster and its brokers ----
+  absl::StatusOr<ClusterDescription> DescribeCluster() override { return client::DescribeCluster(cluster_); }
+  absl::StatusOr<std::string> ClusterName() override {
+    const auto response = cluster_.Run<wire::DescribeClusterResponse>(
+        Route::AnyNode().Once(), Effect::kNone, cluster_.NewDeadline(),
+        [this](const Server& server) { return DescribeEndpoints(cluster_, server); });
+    if (!response.ok()) return response.status();
+    return response->cluster_id;
+  }
+  Results<BrokerVersions> DescribeBrokerVersions() override { return client::DescribeBrokerVersions(cluster_); }
+  Results<BrokerLogDirs> DescribeLogDirs(std::optional<std::vector<NodeId>> brokers) override {
+    return client::DescribeLogDirs(cluster_, brokers);
+  }
+  absl::Status UnregisterBroker(NodeId broker) override {
+    ServerConnections& connections = cluster_.connections();
+    return cluster_.Retry(
+        Route::Controller().OrRpc(), Effect::kOnce, cluster_.NewDeadline(), [&](const Server& server) {
+          if (server.needs_rpc()) {
+            const std::string request = requests::EncodeUnregisterBroker({broker});
+            return Decoded(connections.CallMethod(server, requests::kUnregisterBroker, request),
+                           &requests::DecodeUnregistered)
+                .status();
+          }
+          return connections
+              .Exchange<wire::UnregisterBrokerResponse>(server, wire::UnregisterBrokerRequest{broker.value()})
+              .status();
+        });
+  }
+  Results<FeatureDescription> DescribeFeatures() override { return client::DescribeFeatures(cluster_); }
+  absl::Status UpdateFeatures(const std::vector<FeatureChange>& changes, bool validate_only) override {
+    constexpr int8_t kUpgrade = 1, kSafeDowngrade = 2;
+    wire::UpdateFeaturesRequest request;
+    request.validate_only = validate_only;
+    for (const FeatureChange& change : changes) {
+      request.feature_updates.push_back(
+          {change.name, change.level, change.allow_downgrade, change.allow_downgrade ? kSafeDowngrade : kUpgrade});
+    }
+    // Version 0 has no validate_only.
+    const auto response =
+        cluster_.Send<wire::UpdateFeaturesResponse>(request, Route::Controller(), Effect::kIdempotent, {.oldest = 1});
+    if (!response.ok()) return response.status();
+    absl::Status status;
+    for (const auto& result : response->results) status.Update(StatusOf(result));
+    return status;
+  }
+
+  // ---- Records and groups ----
+  Results<PartitionOffset> ListOffsets(const std::vector<TopicPartition>& partitions, int64_t timestamp) override {
+    return client::ListOffsets(cluster_, partitions, timestamp);
+  }
+  Results<PartitionOffset> DeleteRecords(const std::vector<PartitionOffset>& before) override {
+    return client::DeleteRecords(cluster_, before);
+  }
+  Results<GroupListing> ListGroups() override { return client::ListGroups(cluster_); }
+  Results<GroupDescription> DescribeGroups(const std::vector<std::string>& groups) override {
+    return client::DescribeGroups(cluster_, groups);
+  }
+  Results<GroupResult> DeleteGroups(const std::vector<std::string>& groups) override {
+    return client::DeleteGroups(cluster_, groups);
+  }
+  Results<PartitionOffset> ListGroupOffsets(const std::string& group) override {
+    return client::ListGroupOffsets(cluster_, group);
+  }
+  Results<PartitionOffset> AlterGroupOffsets(const std::string& group,
+                                             const std::vector<PartitionOffset>& offsets) override {
+    return client::AlterGroupOffsets(cluster_, group, offsets);
+  }
+  Results<PartitionOffset> DeleteGroupOffsets(const std::string& group,
+                                              const std::vector<TopicPartition>& partitions) override {
+    return client::DeleteGroupOffsets(cluster_, group, partitions);
+  }
+
+ private:
+  ClusterClient cluster_;
+};
+
+}  // namespace
+}  // namespace quorate::client
+
+namespace quorate {
+
+absl::StatusOr<std::vector<TopicResult>> AdminClient::CreatePartitions(std::vector<NewPartitions>, bool) {
+  return Unsupported();
+}
+absl::StatusOr<std::vector<ResourceDescription>> AdminClient::DescribeConfigs(std::vector<ConfigResource>) {
+  return Unsupported();
+}
+absl::StatusOr<std::vector<ResourceResult>> AdminClient::AlterConfigs(std::vector<ResourceChange>, bool) {
+  return Unsupported();
+}
+
+absl::StatusOr<std::unique_ptr<AdminClient>> AdminClient::Create(AdminClientOptions options) {
+  if (absl::Status checked = client::ClusterClient::Check(options); !checked.ok()) return checked;
+  return std::make_unique<client::KafkaAdminClient>(std::move(options));
+}
+
+}  // namespace quorate

@@ -1,0 +1,91 @@
+// File: client/admin/calls.h
+//
+// AdminClient's larger calls, by subject. quorate/admin_client.h documents them.
+//
+// A change goes through Kafka's API, or through gRPC for a server that needs_rpc. A read of quorate's metadata or
+// quorum goes through a method of admin.proto, because Kafka's responses lack read barriers and several fields; Apache
+// Kafka gets its own APIs.
+//
+// Any thread. The functions block.
+#ifndef QUORATE_CLIENT_ADMIN_CALLS_H_
+#define QUORATE_CLIENT_ADMIN_CALLS_H_
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/cluster_client.h"
+#include "quorate/admin_client.h"
+#include "wire/messages/cluster.h"
+
+namespace quorate::client {
+
+template <typename T>
+using Results = absl::StatusOr<std::vector<T>>;
+
+inline Effect EffectOfChange(bool validate_only) { return validate_only ? Effect::kNone : Effect::kOnce; }
+
+inline std::vector<NodeId> ToNodeIds(const std::vector<int32_t>& numbers) {
+  std::vector<NodeId> ids;
+  for (const int32_t number : numbers) ids.emplace_back(number);
+  return ids;
+}
+
+// The partitions' indexes by topic, as Kafka's requests nest them.
+inline std::map<std::string, std::vector<int32_t>> ByTopic(const std::vector<TopicPartition>& partitions) {
+  std::map<std::string, std::vector<int32_t>> topics;
+  for (const TopicPartition& partition : partitions) topics[partition.topic].push_back(partition.partition);
+  return topics;
+}
+
+// topics.cc
+Results<TopicResult> CreateTopics(ClusterClient& cluster, const std::vector<NewTopic>& topics, bool validate_only);
+Results<TopicResult> DeleteTopics(ClusterClient& cluster, const std::vector<std::string>& names);
+Results<TopicResult> CreatePartitions(ClusterClient& cluster, const std::vector<NewPartitions>& topics,
+                                      bool validate_only);
+absl::StatusOr<TopicList> ListTopics(ClusterClient& cluster);
+Results<TopicDescription> DescribeTopics(ClusterClient& cluster, const std::optional<std::vector<std::string>>& names);
+Results<ElectionResult> ElectLeaders(ClusterClient& cluster, Election election,
+                                     const std::optional<std::vector<PartitionName>>& partitions);
+
+// configs.cc
+Results<ResourceDescription> DescribeConfigs(ClusterClient& cluster, const std::vector<ConfigResource>& resources);
+Results<ResourceResult> AlterConfigs(ClusterClient& cluster, const std::vector<ResourceChange>& changes,
+                                     bool validate_only);
+
+// cluster.cc
+absl::StatusOr<ClusterDescription> DescribeCluster(ClusterClient& cluster);
+// One attempt with Kafka's DescribeCluster. A controller's port lists the controllers.
+absl::StatusOr<wire::DescribeClusterResponse> DescribeEndpoints(ClusterClient& cluster, const Server& server);
+Results<BrokerVersions> DescribeBrokerVersions(ClusterClient& cluster);
+Results<BrokerLogDirs> DescribeLogDirs(ClusterClient& cluster, const std::optional<std::vector<NodeId>>& ids);
+Results<FeatureDescription> DescribeFeatures(ClusterClient& cluster);
+
+// quorum.cc
+absl::StatusOr<QuorumDescription> DescribeQuorum(ClusterClient& cluster);
+// One attempt with Kafka's DescribeQuorum, whose response lacks the cluster id.
+absl::StatusOr<QuorumDescription> DescribeKafkaQuorum(ClusterClient& cluster, const Server& server);
+absl::Status AddController(ClusterClient& cluster, const Voter& voter, const QuorumChangeOptions& options);
+absl::Status RemoveController(ClusterClient& cluster, const ReplicaKey& key, const QuorumChangeOptions& options);
+absl::Status TransferLeadership(ClusterClient& cluster, std::optional<NodeId> to, const QuorumChangeOptions& options);
+
+// records.cc
+Results<PartitionOffset> ListOffsets(ClusterClient& cluster, const std::vector<TopicPartition>& partitions,
+                                     int64_t timestamp);
+Results<PartitionOffset> DeleteRecords(ClusterClient& cluster, const std::vector<PartitionOffset>& before);
+
+// groups.cc
+Results<GroupListing> ListGroups(ClusterClient& cluster);
+Results<GroupDescription> DescribeGroups(ClusterClient& cluster, const std::vector<std::string>& groups);
+Results<GroupResult> DeleteGroups(ClusterClient& cluster, const std::vector<std::string>& groups);
+Results<PartitionOffset> ListGroupOffsets(ClusterClient& cluster, const std::string& group);
+Results<PartitionOffset> AlterGroupOffsets(ClusterClient& cluster, const std::string& group,
+                                           const std::vector<PartitionOffset>& offsets);
+Results<PartitionOffset> DeleteGroupOffsets(ClusterClient& cluster, const std::string& group,
+                                            const std::vector<TopicPartition>& partitions);
+
+}  // namespace quorate::client
+
+#endif  // QUORATE_CLIENT_ADMIN_CALLS_H_

@@ -1,0 +1,197 @@
+// The admin calls about the cluster and its brokers.
+#include <algorithm>
+#include <map>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/admin/calls.h"
+#include "client/errors.h"
+#include "quorate/cluster_name.h"
+#include "requests/admin_codec.h"
+#include "requests/methods.h"
+#include "wire/api.h"
+#include "wire/messages/replicas.h"
+
+namespace quorate::client {
+namespace {
+
+using wire::ApiKey;
+
+// Only brokers and controllers use these APIs, so a broker that doesn't offer them to clients lacks nothing.
+constexpr ApiKey kBetweenNodes[] = {ApiKey::kVote,
+                                    ApiKey::kBeginQuorumEpoch,
+                                    ApiKey::kEndQuorumEpoch,
+                                    ApiKey::kAlterPartition,
+                                    ApiKey::kEnvelope,
+                                    ApiKey::kFetchSnapshot,
+                                    ApiKey::kBrokerRegistration,
+                                    ApiKey::kBrokerHeartbeat,
+                                    ApiKey::kAllocateProducerIds,
+                                    ApiKey::kControllerRegistration,
+                                    ApiKey::kAssignReplicasToDirs,
+                                    ApiKey::kUpdateRaftVoter};
+
+// Lists Kafka's APIs as a Kafka client sees them, so it leaves out quorate's own.
+std::vector<ApiVersionRange> CompareVersions(const std::vector<wire::ApiVersionsResponse::ApiVersion>& offered) {
+  std::map<int16_t, ApiVersionRange> ranges;
+  for (const wire::Api& api : wire::Apis()) {
+    if (std::count(std::begin(kBetweenNodes), std::end(kBetweenNodes), api.key) > 0) continue;
+    const auto key = static_cast<int16_t>(api.key);
+    ranges[key] = {.key = key, .name = std::string(api.name)};
+  }
+  for (const auto& api : offered) {
+    ApiVersionRange& range = ranges[api.api_key];
+    range.key = api.api_key;
+    range.oldest = api.min_version;
+    range.newest = api.max_version;
+    const wire::Api* const known = wire::FindApi(api.api_key);
+    if (known == nullptr) continue;
+    range.name = std::string(known->name);
+    const int16_t newest = std::min(api.max_version, known->max_version);
+    if (newest >= std::max(api.min_version, known->min_version)) range.usable = newest;
+  }
+  std::vector<ApiVersionRange> sorted;
+  for (auto& [key, range] : ranges) {
+    if (!wire::IsQuorateApi(key)) sorted.push_back(std::move(range));
+  }
+  return sorted;
+}
+
+LogDirDescription DirectoryOf(const wire::DescribeLogDirsResponse::DescribeLogDirsResult& result) {
+  LogDirDescription directory;
+  directory.path = result.log_dir;
+  directory.status = StatusOf(result);
+  directory.total_bytes = result.total_bytes;
+  directory.usable_bytes = result.usable_bytes;
+  for (const auto& topic : result.topics) {
+    for (const auto& partition : topic.partitions) {
+      directory.replicas.push_back({topic.name, partition.partition_index, partition.partition_size,
+                                    partition.offset_lag, partition.is_future_key});
+    }
+  }
+  std::sort(directory.replicas.begin(), directory.replicas.end(), [](const ReplicaOnDisk& a, const ReplicaOnDisk& b) {
+    return std::tie(a.topic, a.partition) < std::tie(b.topic, b.partition);
+  });
+  return directory;
+}
+
+// The unfenced brokers, by id.
+Results<wire::MetadataResponse::Broker> ListBrokersOnce(ClusterClient& cluster) {
+  absl::StatusOr<wire::MetadataResponse> metadata = cluster.Run<wire::MetadataResponse>(
+      Route::AnyBroker().Once(), Effect::kNone, cluster.NewDeadline(),
+      [&](const Server& server) { return cluster.FetchMetadata(server, std::vector<std::string>()); });
+  if (!metadata.ok()) return metadata.status();
+  std::sort(metadata->brokers.begin(), metadata->brokers.end(),
+            [](const auto& a, const auto& b) { return a.node_id < b.node_id; });
+  return std::move(metadata->brokers);
+}
+
+// Each broker gets the whole timeout, so that one that hangs doesn't hide the others.
+Server ServerOf(const wire::MetadataResponse::Broker& broker, const ClusterClient& cluster) {
+  return {.endpoint = {"", broker.host, static_cast<uint16_t>(broker.port)},
+          .id = NodeId(broker.node_id),
+          .deadline = cluster.NewDeadline().at};
+}
+
+absl::StatusOr<ClusterDescription> DescribeKafkaCluster(ClusterClient& cluster, const Server& server) {
+  const absl::StatusOr<wire::DescribeClusterResponse> response = DescribeEndpoints(cluster, server);
+  if (!response.ok()) return response.status();
+  const absl::StatusOr<ClusterId> id = ParseClusterId(response->cluster_id);
+  if (!id.ok()) return id.status();
+  ClusterDescription description;
+  description.cluster_id = *id;
+  // A controller's port lists no brokers, and a broker names a random broker as the controller.
+  if (!server.is_broker) {
+    description.controller = NodeId(response->controller_id);
+    return description;
+  }
+  for (const wire::DescribeClusterResponse::DescribeClusterBroker& broker : response->brokers) {
+    BrokerDescription& to = description.brokers.emplace_back();
+    to.id = NodeId(broker.broker_id);
+    to.fenced = broker.is_fenced;
+    to.rack = broker.rack.value_or("");
+    to.endpoints.push_back({"", broker.host, static_cast<uint16_t>(broker.port)});
+  }
+  const absl::StatusOr<QuorumDescription> quorum = DescribeKafkaQuorum(cluster, server);
+  if (quorum.ok()) description.controller = quorum->leader;
+  return description;
+}
+
+}  // namespace
+
+absl::StatusOr<wire::DescribeClusterResponse> DescribeEndpoints(ClusterClient& cluster, const Server& server) {
+  constexpr int8_t kBrokers = 1, kControllers = 2;
+  wire::DescribeClusterRequest request;
+  request.endpoint_type = server.is_broker ? kBrokers : kControllers;
+  request.include_fenced_brokers = server.is_broker;
+  return cluster.connections().Exchange<wire::DescribeClusterResponse>(server, request);
+}
+
+absl::StatusOr<ClusterDescription> DescribeCluster(ClusterClient& cluster) {
+  return cluster.Run<ClusterDescription>(
+      Route::AnyNode().OrRpc(), Effect::kNone, cluster.NewDeadline(), [&](const Server& server) {
+        if (!server.is_quorate) return DescribeKafkaCluster(cluster, server);
+        return Decoded(cluster.connections().CallMethod(server, requests::kDescribeCluster, ""),
+                       &requests::DecodeCluster);
+      });
+}
+
+Results<BrokerVersions> DescribeBrokerVersions(ClusterClient& cluster) {
+  const Results<wire::MetadataResponse::Broker> brokers = ListBrokersOnce(cluster);
+  if (!brokers.ok()) return brokers.status();
+  std::vector<BrokerVersions> all;
+  for (const wire::MetadataResponse::Broker& broker : *brokers) {
+    const Server server = ServerOf(broker, cluster);
+    const absl::StatusOr<wire::ApiVersionsResponse> response = cluster.connections().ApiVersions(server);
+    all.push_back({server.id, server.endpoint, broker.rack.value_or(""),
+                   response.ok() ? Results<ApiVersionRange>(CompareVersions(response->api_keys)) : response.status()});
+  }
+  return all;
+}
+
+Results<BrokerLogDirs> DescribeLogDirs(ClusterClient& cluster, const std::optional<std::vector<NodeId>>& ids) {
+  const Results<wire::MetadataResponse::Broker> brokers = ListBrokersOnce(cluster);
+  if (!brokers.ok()) return brokers.status();
+  std::set<int32_t> wanted, present;
+  for (const wire::MetadataResponse::Broker& broker : *brokers) present.insert(broker.node_id);
+  std::set<int32_t> unknown;
+  for (const NodeId id : ids.value_or(std::vector<NodeId>())) {
+    (present.contains(id.value()) ? wanted : unknown).insert(id.value());
+  }
+  if (!unknown.empty()) {
+    return MakeKafkaError(wire::kInvalidRequest,
+                          absl::StrCat("The given brokers do not exist: ", absl::StrJoin(unknown, ","),
+                                       ". Current existent brokers: ", absl::StrJoin(present, ",")));
+  }
+  std::vector<BrokerLogDirs> all;
+  for (const wire::MetadataResponse::Broker& broker : *brokers) {
+    if (ids.has_value() && !wanted.contains(broker.node_id)) continue;
+    const auto response = cluster.connections().Exchange<wire::DescribeLogDirsResponse>(ServerOf(broker, cluster),
+                                                                                        wire::DescribeLogDirsRequest());
+    all.push_back({NodeId(broker.node_id), response.status(), {}});
+    if (!response.ok()) continue;
+    for (const auto& result : response->results) all.back().directories.push_back(DirectoryOf(result));
+  }
+  return all;
+}
+
+Results<FeatureDescription> DescribeFeatures(ClusterClient& cluster) {
+  const auto response = cluster.Run<wire::ApiVersionsResponse>(
+      Route::AnyNode(), Effect::kNone, cluster.NewDeadline(),
+      [&](const Server& server) { return cluster.connections().ApiVersions(server); });
+  if (!response.ok()) return response.status();
+  std::vector<FeatureDescription> features;
+  for (const wire::ApiVersionsResponse::SupportedFeatureKey& supported : response->supported_features) {
+    features.push_back({supported.name, supported.min_version, supported.max_version, 0});
+    for (const wire::ApiVersionsResponse::FinalizedFeatureKey& finalized : response->finalized_features) {
+      if (finalized.name == supported.name) features.back().level = finalized.max_version_level;
+    }
+  }
+  std::sort(features.begin(), features.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
+  return features;
+}
+
+}  // namespace quorate::client

@@ -1,0 +1,187 @@
+// The admin calls about the configuration of topics and brokers.
+#include "wire/messages/configs.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "client/admin/calls.h"
+#include "client/errors.h"
+#include "requests/admin_codec.h"
+#include "requests/admin_types.h"
+#include "requests/methods.h"
+
+namespace quorate::client {
+namespace {
+
+// The broker that the resource describes; empty for a resource that any node can describe.
+std::string BrokerOf(const ConfigResource& resource) {
+  return resource.type == ConfigResource::Type::kBroker ? resource.name : "";
+}
+
+// Finds a resource's part of a response. Apache Kafka returns them in any order.
+template <typename Part>
+const Part* FindPart(const std::vector<Part>& parts, const ConfigResource& resource, size_t likely) {
+  const auto matches = [&](const Part& part) {
+    return part.resource_type == static_cast<int8_t>(resource.type) && part.resource_name == resource.name;
+  };
+  if (likely < parts.size() && matches(parts[likely])) return &parts[likely];
+  const auto found = std::find_if(parts.begin(), parts.end(), matches);
+  return found == parts.end() ? nullptr : &*found;
+}
+
+Results<ResourceDescription> DescribeAtKafka(ClusterClient& cluster, const Server& server,
+                                             const std::vector<ConfigResource>& resources) {
+  wire::DescribeConfigsRequest request{.resources = {}, .include_synonyms = true, .include_documentation = true};
+  for (const ConfigResource& resource : resources) {
+    request.resources.push_back({static_cast<int8_t>(resource.type), resource.name, std::nullopt});
+  }
+  const auto response = cluster.connections().Exchange<wire::DescribeConfigsResponse>(server, request, {.oldest = 4});
+  if (!response.ok()) return response.status();
+  std::vector<ResourceDescription> descriptions;
+  for (const ConfigResource& resource : resources) {
+    const auto* part = FindPart(response->results, resource, descriptions.size());
+    if (part == nullptr) return MismatchedResponse();
+    std::vector<ConfigDescription> configs;
+    for (const auto& config : part->configs) {
+      configs.push_back({config.name,
+                         config.value,
+                         static_cast<ConfigSource>(config.config_source),
+                         config.is_sensitive,
+                         config.read_only,
+                         config.documentation.value_or(""),
+                         {}});
+      for (const auto& synonym : config.synonyms) {
+        configs.back().synonyms.push_back({synonym.name, synonym.value, static_cast<ConfigSource>(synonym.source)});
+      }
+    }
+    std::sort(configs.begin(), configs.end(), [](const auto& a, const auto& b) { return a.key < b.key; });
+    descriptions.push_back({resource, StatusOf(*part), std::move(configs), false});
+  }
+  return descriptions;
+}
+
+// Fills these elements of `all`, in as many requests as the size of the responses requires.
+absl::Status DescribeSome(ClusterClient& cluster, const Route& route, const std::vector<size_t>& indexes,
+                          std::vector<ResourceDescription>* all) {
+  for (size_t begin = 0; begin < indexes.size(); begin += requests::kResourcesPerDescription) {
+    const size_t end = std::min(begin + requests::kResourcesPerDescription, indexes.size());
+    std::vector<ConfigResource> resources;
+    for (size_t i = begin; i < end; ++i) resources.push_back((*all)[indexes[i]].resource);
+    const auto attempt = [&](const Server& server) -> Results<ResourceDescription> {
+      if (!server.is_quorate) return DescribeAtKafka(cluster, server, resources);
+      const std::string request = requests::EncodeDescribeConfigs(requests::ToRequest(resources));
+      const auto response = Decoded(cluster.connections().CallMethod(server, requests::kDescribeConfigs, request),
+                                    &requests::DecodeConfigs);
+      if (!response.ok()) return response.status();
+      return requests::ToResults(*response);
+    };
+    auto described =
+        cluster.Run<std::vector<ResourceDescription>>(route, Effect::kNone, cluster.NewDeadline(), attempt);
+    if (!described.ok()) return described.status();
+    if (described->size() != resources.size()) return MismatchedResponse();
+    for (size_t i = begin; i < end; ++i) (*all)[indexes[i]] = std::move((*described)[i - begin]);
+  }
+  return absl::OkStatus();
+}
+
+// The route to a broker's own endpoints. It works from a controller's port, too, which has no Metadata.
+absl::StatusOr<Route> RouteToBroker(const std::string& broker, const ClusterDescription& cluster) {
+  for (const BrokerDescription& known : cluster.brokers) {
+    if (absl::StrCat(known.id.value()) != broker) continue;
+    if (!known.fenced) return Route{.servers = known.endpoints, .accepts_rpc = true};
+    return MakeError(Reason::kUnreachable, Outcome::kNotApplied,
+                     absl::StrCat("broker ", broker, " is out of service, and only it knows its configuration"));
+  }
+  return MakeKafkaError(wire::kInvalidRequest, absl::StrCat("there is no broker '", broker, "'"));
+}
+
+Results<ResourceResult> AlterAt(ClusterClient& cluster, const Server& server,
+                                const std::vector<ResourceChange>& changes, bool validate_only) {
+  wire::IncrementalAlterConfigsRequest request;
+  request.validate_only = validate_only;
+  for (const auto& [resource, list] : changes) {
+    request.resources.push_back({static_cast<int8_t>(resource.type), resource.name, {}});
+    for (const ConfigChange& change : list) {
+      const bool deletes = change.operation == ConfigChange::Operation::kDelete;
+      request.resources.back().configs.push_back(
+          {change.key, static_cast<int8_t>(change.operation), deletes ? std::nullopt : std::optional(change.value)});
+    }
+  }
+  const auto response =
+      cluster.connections().Exchange<wire::IncrementalAlterConfigsResponse>(server, request, {.oldest = 1});
+  if (!response.ok()) return response.status();
+  std::vector<ResourceResult> results;
+  for (const ResourceChange& change : changes) {
+    const auto* part = FindPart(response->responses, change.resource, results.size());
+    if (part == nullptr) return MismatchedResponse();
+    results.push_back({change.resource, StatusOf(*part)});
+  }
+  return results;
+}
+
+// In Apache Kafka only a broker itself accepts a change of its configuration.
+Results<ResourceResult> AlterEachAtKafka(ClusterClient& cluster, const Server& bootstrap,
+                                         const std::vector<ResourceChange>& changes, bool validate_only) {
+  const absl::StatusOr<std::map<NodeId, Server>> brokers = cluster.FetchBrokers(bootstrap);
+  if (!brokers.ok()) return WithOutcome(brokers.status(), Outcome::kNotApplied);
+  std::vector<ResourceResult> results;
+  for (const ResourceChange& change : changes) {
+    int32_t id = -1;
+    const bool is_known = absl::SimpleAtoi(BrokerOf(change.resource), &id) && brokers->contains(NodeId(id));
+    const Results<ResourceResult> one =
+        AlterAt(cluster, is_known ? brokers->at(NodeId(id)) : bootstrap, {change}, validate_only);
+    results.push_back({change.resource, one.ok() ? one->front().status : one.status()});
+  }
+  return results;
+}
+
+}  // namespace
+
+Results<ResourceDescription> DescribeConfigs(ClusterClient& cluster, const std::vector<ConfigResource>& resources) {
+  std::vector<ResourceDescription> all(resources.size());
+  std::map<std::string, std::vector<size_t>> by_broker;
+  for (size_t i = 0; i < resources.size(); ++i) {
+    all[i].resource = resources[i];
+    by_broker[BrokerOf(resources[i])].push_back(i);
+  }
+  if (const auto anywhere = by_broker.extract("")) {
+    const absl::Status described = DescribeSome(cluster, Route::AnyNode().OrRpc(), anywhere.mapped(), &all);
+    if (!described.ok()) return described;
+  }
+  if (by_broker.empty()) return all;
+  const absl::StatusOr<ClusterDescription> description = DescribeCluster(cluster);
+  if (!description.ok()) return description.status();
+  for (const auto& [broker, indexes] : by_broker) {
+    const absl::StatusOr<Route> route = RouteToBroker(broker, *description);
+    const absl::Status described = route.ok() ? DescribeSome(cluster, *route, indexes, &all) : route.status();
+    if (described.ok()) continue;
+    for (const size_t index : indexes) all[index].status = described;  // the other brokers' results are still returned
+  }
+  return all;
+}
+
+Results<ResourceResult> AlterConfigs(ClusterClient& cluster, const std::vector<ResourceChange>& changes,
+                                     bool validate_only) {
+  const bool names_broker = std::any_of(
+      changes.begin(), changes.end(), [](const ResourceChange& change) { return !BrokerOf(change.resource).empty(); });
+  const auto attempt = [&](const Server& server) -> Results<ResourceResult> {
+    if (server.needs_rpc()) {
+      const std::string request = requests::EncodeAlterConfigs(requests::ToRequest(changes, validate_only));
+      const auto response = Decoded(cluster.connections().CallMethod(server, requests::kAlterConfigs, request),
+                                    &requests::DecodeConfigOutcomes);
+      if (!response.ok()) return response.status();
+      return requests::ToResults(*response);
+    }
+    if (names_broker && server.is_broker && !server.is_quorate) {
+      return AlterEachAtKafka(cluster, server, changes, validate_only);
+    }
+    return AlterAt(cluster, server, changes, validate_only);
+  };
+  return cluster.Run<std::vector<ResourceResult>>(Route::Controller().OrRpc(), EffectOfChange(validate_only),
+                                                  cluster.NewDeadline(), attempt);
+}
+
+}  // namespace quorate::client

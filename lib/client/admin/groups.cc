@@ -1,0 +1,266 @@
+// The admin calls about groups and their offsets.
+#include "wire/messages/groups.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/retry.h"
+#include "client/admin/calls.h"
+#include "client/errors.h"
+#include "quorate/limits.h"
+#include "wire/messages/consumer_groups.h"
+#include "wire/messages/group_offsets.h"
+#include "wire/reader.h"
+
+namespace quorate::client {
+namespace {
+
+using GroupStatuses = ClusterClient::Statuses<std::string>;
+using GroupsByName = std::map<std::string, GroupDescription>;
+
+// OffsetCommit and OffsetFetch name topics by id from version 10 on. OffsetFetch has `groups` from version 8 on.
+constexpr Versions kOffsetVersions{.oldest = 8, .newest = 9};
+
+Route CoordinatorOf(const std::string& group) { return Route::Coordinator(CoordinatorType::kGroup, group); }
+
+// Decodes a classic member's ConsumerProtocolAssignment. Every version begins with the same fields. A member that has
+// no assignment yet has no bytes.
+std::vector<TopicPartition> DecodeAssignment(absl::string_view bytes) {
+  wire::Reader in(bytes);
+  in.Int<int16_t>();
+  std::vector<TopicPartition> partitions;
+  for (int32_t topics = in.Int<int32_t>(); topics > 0 && in.ok(); --topics) {
+    const absl::string_view topic = in.Bytes(in.Int<uint16_t>());
+    if (topic.size() > limits::kTopicNameBytesMax) return {};
+    for (int32_t count = in.Int<int32_t>(); count > 0 && in.ok(); --count) {
+      partitions.push_back({std::string(topic), in.Int<int32_t>()});
+    }
+  }
+  if (!in.ok()) return {};
+  std::sort(partitions.begin(), partitions.end());
+  return partitions;
+}
+
+std::vector<TopicPartition> PartitionsOf(const wire::ConsumerGroupDescribeResponse::Assignment& assignment) {
+  std::vector<TopicPartition> partitions;
+  for (const auto& topic : assignment.topic_partitions) {
+    for (const int32_t partition : topic.partitions) partitions.push_back({topic.topic_name, partition});
+  }
+  std::sort(partitions.begin(), partitions.end());
+  return partitions;
+}
+
+GroupDescription DescriptionOf(const wire::ConsumerGroupDescribeResponse::DescribedGroup& from) {
+  GroupDescription group{.group = from.group_id,
+                         .status = StatusOf(from),
+                         .state = from.group_state,
+                         .assignor = from.assignor_name,
+                         .epoch = from.group_epoch,
+                         .assignment_epoch = from.assignment_epoch};
+  for (const wire::ConsumerGroupDescribeResponse::Member& member : from.members) {
+    group.members.push_back({member.member_id, member.instance_id.value_or(""), member.client_id, member.client_host,
+                             PartitionsOf(member.assignment), member.member_epoch,
+                             PartitionsOf(member.target_assignment)});
+  }
+  return group;
+}
+
+GroupDescription DescriptionOf(const wire::DescribeGroupsResponse::DescribedGroup& from) {
+  GroupDescription group{
+      .group = from.group_id, .status = StatusOf(from), .state = from.group_state, .assignor = from.protocol_data};
+  // Versions before 6 report a missing group only by its state.
+  if (from.error_code == wire::kGroupIdNotFound || (from.error_code == wire::kNone && from.group_state == "Dead")) {
+    group.status = KafkaStatus(wire::kGroupIdNotFound);
+    group.state = "Dead";
+  }
+  for (const wire::DescribeGroupsResponse::DescribedGroupMember& member : from.members) {
+    group.members.push_back(
+        {member.member_id, member.group_instance_id.value_or(""), member.client_id, member.client_host});
+    if (from.protocol_type == "consumer") group.members.back().assignment = DecodeAssignment(member.member_assignment);
+  }
+  return group;
+}
+
+// Each group protocol has its own request, which doesn't find the groups of the other.
+absl::StatusOr<GroupStatuses> DescribeAtCoordinator(ClusterClient& cluster, const Server& coordinator,
+                                                    const std::vector<std::string>& names, GroupsByName* found) {
+  GroupStatuses statuses;
+  const auto add = [&](GroupDescription group) {
+    group.coordinator = coordinator.id;
+    group.coordinator_endpoint = coordinator.endpoint;
+    std::sort(group.members.begin(), group.members.end(),
+              [](const auto& a, const auto& b) { return a.member_id < b.member_id; });
+    const std::string name = group.group;
+    statuses[name] = group.status;
+    (*found)[name] = std::move(group);
+  };
+  wire::DescribeGroupsRequest classic;
+  const auto consumers = cluster.connections().Exchange<wire::ConsumerGroupDescribeResponse>(
+      coordinator, wire::ConsumerGroupDescribeRequest{names});
+  if (consumers.ok()) {
+    for (const auto& group : consumers->groups) {
+      if (group.error_code == wire::kGroupIdNotFound || group.error_code == wire::kUnsupportedVersion) {
+        classic.groups.push_back(group.group_id);
+      } else {
+        add(DescriptionOf(group));
+      }
+    }
+  } else if (ReasonOf(consumers.status()) == Reason::kUnsupportedVersion) {
+    classic.groups = names;
+  } else {
+    return consumers.status();
+  }
+  if (classic.groups.empty()) return statuses;
+  const auto response = cluster.connections().Exchange<wire::DescribeGroupsResponse>(coordinator, std::move(classic));
+  if (!response.ok()) return response.status();
+  for (const auto& group : response->groups) add(DescriptionOf(group));
+  return statuses;
+}
+
+// Gives each offset its partition's status. An error of the coordinator, which all partitions have, fails the attempt.
+template <typename Topics>
+Results<PartitionOffset> WithStatuses(std::vector<PartitionOffset> offsets, const Topics& topics) {
+  std::map<TopicPartition, absl::Status> statuses;
+  for (const auto& topic : topics) {
+    for (const auto& partition : topic.partitions) {
+      const RetryCondition condition = RetryConditionOfKafkaError(partition.error_code);
+      if (condition != RetryCondition::kNone && condition != RetryCondition::kFreshMetadata) return StatusOf(partition);
+      statuses[{topic.name, partition.partition_index}] = StatusOf(partition);
+    }
+  }
+  for (PartitionOffset& offset : offsets) {
+    const auto status = statuses.find(offset.partition);
+    offset.status = status == statuses.end() ? MismatchedResponse() : status->second;
+  }
+  return offsets;
+}
+
+}  // namespace
+
+Results<GroupListing> ListGroups(ClusterClient& cluster) {
+  // Each broker lists its own groups. If one fails, its groups may move, so the next attempt asks all brokers again.
+  const auto attempt = [&](const Server& bootstrap) -> Results<GroupListing> {
+    const absl::StatusOr<std::map<NodeId, Server>> brokers = cluster.FetchBrokers(bootstrap);
+    if (!brokers.ok()) return brokers.status();
+    std::vector<GroupListing> groups;
+    for (const auto& [id, broker] : *brokers) {
+      auto response = cluster.connections().Exchange<wire::ListGroupsResponse>(broker, wire::ListGroupsRequest());
+      if (!response.ok()) {
+        return WithContext(absl::StrCat("broker ", id.value(), " doesn't list its groups"), response.status());
+      }
+      for (wire::ListGroupsResponse::ListedGroup& group : response->groups) {
+        groups.push_back({std::move(group.group_id), std::move(group.group_state), std::move(group.group_type),
+                          std::move(group.protocol_type)});
+      }
+    }
+    // Two brokers list a group whose coordinator is just moving.
+    std::sort(groups.begin(), groups.end(), [](const auto& a, const auto& b) { return a.group < b.group; });
+    groups.erase(
+        std::unique(groups.begin(), groups.end(), [](const auto& a, const auto& b) { return a.group == b.group; }),
+        groups.end());
+    return groups;
+  };
+  return cluster.Run<std::vector<GroupListing>>(Route::AnyBroker(), Effect::kNone, cluster.NewDeadline(), attempt);
+}
+
+Results<GroupDescription> DescribeGroups(ClusterClient& cluster, const std::vector<std::string>& groups) {
+  GroupsByName found;
+  const auto statuses = cluster.SendToCoordinators(CoordinatorType::kGroup, groups, Effect::kNone,
+                                                   [&](const Server& server, const std::vector<std::string>& batch) {
+                                                     return DescribeAtCoordinator(cluster, server, batch, &found);
+                                                   });
+  if (!statuses.ok()) return statuses.status();
+  std::vector<GroupDescription> descriptions;
+  for (const std::string& name : groups) {
+    GroupDescription& group = descriptions.emplace_back(found[name]);
+    group.group = name;
+    group.status = statuses->at(name);
+  }
+  return descriptions;
+}
+
+Results<GroupResult> DeleteGroups(ClusterClient& cluster, const std::vector<std::string>& groups) {
+  const auto send = [&](const Server& server, const std::vector<std::string>& batch) -> absl::StatusOr<GroupStatuses> {
+    const auto response =
+        cluster.connections().Exchange<wire::DeleteGroupsResponse>(server, wire::DeleteGroupsRequest{batch});
+    if (!response.ok()) return response.status();
+    GroupStatuses statuses;
+    for (const auto& result : response->results) statuses[result.group_id] = StatusOf(result);
+    return statuses;
+  };
+  const auto statuses = cluster.SendToCoordinators(CoordinatorType::kGroup, groups, Effect::kOnce, send);
+  if (!statuses.ok()) return statuses.status();
+  std::vector<GroupResult> results;
+  for (const std::string& name : groups) results.push_back({name, statuses->at(name)});
+  return results;
+}
+
+Results<PartitionOffset> ListGroupOffsets(ClusterClient& cluster, const std::string& group) {
+  wire::OffsetFetchRequest request;
+  request.groups.push_back({group, std::nullopt, -1, std::nullopt});
+  const auto attempt = [&](const Server& server) -> Results<PartitionOffset> {
+    const auto response = cluster.connections().Exchange<wire::OffsetFetchResponse>(server, request, kOffsetVersions);
+    if (!response.ok()) return response.status();
+    if (response->groups.size() != 1) return MismatchedResponse();
+    if (response->groups[0].error_code != wire::kNone) return StatusOf(response->groups[0]);
+    std::vector<PartitionOffset> offsets;
+    for (const auto& topic : response->groups[0].topics) {
+      for (const auto& partition : topic.partitions) {
+        if (partition.error_code == wire::kNone && partition.committed_offset < 0) continue;
+        offsets.push_back({{topic.name, partition.partition_index},
+                           partition.committed_offset,
+                           partition.committed_leader_epoch,
+                           StatusOf(partition)});
+      }
+    }
+    std::sort(offsets.begin(), offsets.end(), [](const auto& a, const auto& b) { return a.partition < b.partition; });
+    return offsets;
+  };
+  return cluster.Run<std::vector<PartitionOffset>>(CoordinatorOf(group), Effect::kNone, cluster.NewDeadline(), attempt);
+}
+
+Results<PartitionOffset> AlterGroupOffsets(ClusterClient& cluster, const std::string& group,
+                                           const std::vector<PartitionOffset>& offsets) {
+  std::map<std::string, std::vector<wire::OffsetCommitRequest::Partition>> topics;
+  for (const PartitionOffset& offset : offsets) {
+    topics[offset.partition.topic].push_back({offset.partition.partition, offset.offset, offset.leader_epoch, ""});
+  }
+  wire::OffsetCommitRequest request;
+  request.group_id = group;
+  for (auto& [name, partitions] : topics) request.topics.push_back({name, Uuid(), std::move(partitions)});
+  const auto attempt = [&](const Server& server) -> Results<PartitionOffset> {
+    const auto response = cluster.connections().Exchange<wire::OffsetCommitResponse>(server, request, kOffsetVersions);
+    if (!response.ok()) return response.status();
+    return WithStatuses(offsets, response->topics);
+  };
+  return cluster.Run<std::vector<PartitionOffset>>(CoordinatorOf(group), Effect::kIdempotent, cluster.NewDeadline(),
+                                                   attempt);
+}
+
+Results<PartitionOffset> DeleteGroupOffsets(ClusterClient& cluster, const std::string& group,
+                                            const std::vector<TopicPartition>& partitions) {
+  wire::OffsetDeleteRequest request;
+  request.group_id = group;
+  for (const auto& [topic, indexes] : ByTopic(partitions)) {
+    // OffsetDelete has no version with long strings.
+    if (topic.size() > limits::kTopicNameBytesMax) {
+      return MakeKafkaError(wire::kInvalidTopicException,
+                            absl::StrCat("a topic name has at most ", limits::kTopicNameBytesMax, " bytes"));
+    }
+    request.topics.push_back({topic, {}});
+    for (const int32_t index : indexes) request.topics.back().partitions.push_back({index});
+  }
+  std::vector<PartitionOffset> offsets;
+  for (const TopicPartition& partition : partitions) offsets.push_back({partition});
+  const auto attempt = [&](const Server& server) -> Results<PartitionOffset> {
+    const auto response = cluster.connections().Exchange<wire::OffsetDeleteResponse>(server, request);
+    if (!response.ok()) return response.status();
+    return WithStatuses(offsets, response->topics);
+  };
+  return cluster.Run<std::vector<PartitionOffset>>(CoordinatorOf(group), Effect::kIdempotent, cluster.NewDeadline(),
+                                                   attempt);
+}
+
+}  // namespace quorate::client

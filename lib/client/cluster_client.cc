@@ -1,0 +1,366 @@
+#include "client/cluster_client.h"
+
+#include <algorithm>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "base/backoff.h"
+#include "base/mutex.h"
+#include "base/retry.h"
+#include "base/text.h"
+#include "base/voter_check.h"
+#include "client/errors.h"
+#include "quorate/status.h"
+#include "quorate/system.h"
+#include "wire/messages/cluster.h"
+#include "wire/messages/find_coordinator.h"
+
+namespace quorate::client {
+namespace {
+
+constexpr absl::Duration kConnectTimeoutMax = absl::Seconds(4);
+constexpr absl::Duration kRetryBackoffMin = absl::Milliseconds(20);
+constexpr absl::Duration kRetryBackoffMax = absl::Milliseconds(100);  // retry.backoff.ms
+constexpr absl::Duration kSuggestedBackoffMax = absl::Seconds(2);     // even if a server suggests a longer one
+// With less than this left (or a quarter of the timeout), a caller that already has an error doesn't retry, because the
+// retry would only time out.
+constexpr absl::Duration kLastAttemptMin = absl::Seconds(1);
+// An election takes less. A partition that has no leader for longer is offline, and mustn't hold up the others.
+constexpr absl::Duration kLeaderWaitMax = absl::Seconds(5);
+constexpr size_t kKeysPerBatchMax = 5000;
+constexpr int8_t kControllerEndpoints = 2;  // EndpointType of DescribeCluster
+
+bool MayRepeat(const absl::Status& error, Effect effect) {
+  using enum RetryCondition;
+  if (ReasonOf(error) == Reason::kRefused) {
+    // Brokers and coordinators return these codes before they act.
+    const int16_t code = KafkaErrorOf(error);
+    const RetryCondition condition = RetryConditionOfKafkaError(code);
+    return condition == kOtherNode || condition == kPendingOperation || code == wire::kNotController;
+  }
+  if (MayTryAgain(error, effect != Effect::kOnce, {kOtherNode, kNeverThisNode, kQueueSpace})) return true;
+  // A dry run reports the obstacle instead of waiting for it to clear.
+  if (effect == Effect::kNone) return false;
+  if (MayTryAgain(error, effect == Effect::kIdempotent, {kPendingOperation})) return true;
+  // Only one attempt timed out; a change may take longer than the longest attempt.
+  return effect == Effect::kIdempotent && RetryConditionOf(error) == kLongerTimeout;
+}
+
+absl::Status Explain(const Endpoint& server, const absl::Status& error) {
+  if (!WasNotReached(error)) return WithContext(server.Address(), error);
+  return MakeError(DetailOf(error).value_or(StatusDetail()), absl::StrCat(error.message(), " (is the node running?)"));
+}
+
+// Combines the servers' errors, the most informative first: a node's own refusal ranks above a node that is down.
+absl::Status GiveUp(const std::vector<absl::Status>& errors, const Deadline& deadline, bool retried) {
+  std::vector<absl::Status> heard;
+  for (const absl::Status& error : errors) {
+    if (!error.ok()) heard.push_back(error);
+  }
+  const std::string timeout = ShownDuration(deadline.timeout);
+  if (heard.empty()) {
+    return MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
+                     absl::StrCat("the timeout of ", timeout, " left no time to ask a server"));
+  }
+  std::stable_partition(heard.begin(), heard.end(),
+                        [](const absl::Status& error) { return ReasonOf(error) != Reason::kUnreachable; });
+  std::string message(heard.front().message());
+  for (size_t i = 1; i < heard.size(); ++i) absl::StrAppend(&message, "; ", heard[i].message());
+  if (retried) absl::StrAppend(&message, " (gave up after ", timeout, ")");
+  return MakeError(DetailOf(heard.front()).value_or(StatusDetail()), message);
+}
+
+// An error if no request of this route can start at the server.
+absl::Status CheckSuitable(const Route& route, const Server& server) {
+  const bool needs_broker = route.kind != Route::Kind::kAnyNode && route.kind != Route::Kind::kController;
+  absl::string_view problem;
+  if (!server.speaks_kafka && !route.accepts_rpc) {
+    problem = "this port doesn't speak Kafka's protocol";
+  } else if (needs_broker && !server.is_broker) {
+    problem = "this is a controller's port, and the request needs a broker";
+  }
+  return problem.empty() ? absl::OkStatus() : MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, problem);
+}
+
+void WaitUntil(Instant until) {
+  Mutex mutex;
+  CondVar never;
+  const MutexLock lock(mutex);
+  while (never.WaitFor(mutex, until - SystemClock()->Now())) {
+  }
+}
+
+Server ServerAt(int32_t id, const std::string& host, int32_t port, Instant deadline) {
+  return {.endpoint = {"", host, static_cast<uint16_t>(port)}, .id = NodeId(id), .deadline = deadline};
+}
+
+std::map<NodeId, Server> BrokersOf(const wire::MetadataResponse& metadata, Instant deadline) {
+  std::map<NodeId, Server> brokers;
+  for (const wire::MetadataResponse::Broker& broker : metadata.brokers) {
+    brokers.emplace(NodeId(broker.node_id), ServerAt(broker.node_id, broker.host, broker.port, deadline));
+  }
+  return brokers;
+}
+
+template <typename Key>
+absl::StatusOr<Server> OnlyLocation(const absl::StatusOr<std::map<Key, absl::StatusOr<Server>>>& locations) {
+  if (!locations.ok()) return locations.status();
+  return locations->begin()->second;
+}
+
+}  // namespace
+
+Deadline Deadline::After(absl::Duration timeout) { return {SystemClock()->Now() + timeout, timeout}; }
+
+absl::Status ClusterClient::Check(const AdminClientOptions& options) {
+  if (options.servers.empty()) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "an admin client needs at least one server (host:port)");
+  }
+  for (const Endpoint& server : options.servers) {
+    if (const std::string fault = FindAddressFault(server); !fault.empty()) {
+      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("the list of servers ", fault));
+    }
+  }
+  if (options.timeout <= absl::ZeroDuration() || options.timeout == absl::InfiniteDuration()) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "an admin client's timeout must be positive and finite");
+  }
+  return absl::OkStatus();
+}
+
+ClusterClient::ClusterClient(AdminClientOptions options)
+    : servers_(std::move(options.servers)),
+      timeout_(options.timeout),
+      connections_(std::move(options.rpc), std::min(kConnectTimeoutMax, timeout_ / 2)) {}
+
+// ---- Retries -------------------------------------------------------------------------------------------
+
+absl::Status ClusterClient::Retry(const Route& route, Effect effect, const Deadline& deadline,
+                                  absl::FunctionRef<absl::Status(const Server&)> attempt) {
+  const std::vector<Endpoint>& endpoints = route.servers.empty() ? servers_ : route.servers;
+  std::vector<absl::Status> errors(endpoints.size());  // each server's last error
+  Backoff backoff(kRetryBackoffMin, kRetryBackoffMax);
+  for (bool failed_before = false;;) {
+    absl::Duration delay = backoff.Next();
+    size_t unsuitable = 0;
+    for (size_t i = 0; i < endpoints.size(); ++i) {
+      const absl::Duration left = deadline.at - SystemClock()->Now();
+      if (left <= absl::ZeroDuration() || (failed_before && left < std::min(deadline.timeout / 4, kLastAttemptMin))) {
+        return GiveUp(errors, deadline, true);
+      }
+      absl::StatusOr<Server> server = Server{.endpoint = endpoints[i], .deadline = deadline.at, .is_quorate = true};
+      if (!route.accepts_rpc || !connections_.has_application_rpc()) {
+        server = connections_.Probe(endpoints[i], deadline.at);
+      }
+      if (const absl::Status wrong = server.ok() ? CheckSuitable(route, *server) : absl::OkStatus(); !wrong.ok()) {
+        errors[i] = Explain(endpoints[i], wrong);
+        ++unsuitable;
+        continue;
+      }
+      if (server.ok()) server = Resolve(route, *server);
+      const absl::Status status = server.ok() ? attempt(*server) : WithOutcome(server.status(), Outcome::kNotApplied);
+      if (status.ok()) return status;
+      const bool timed_out = ReasonOf(status) == Reason::kDeadlineExceeded;
+      if (!MayRepeat(status, effect) || (timed_out && SystemClock()->Now() >= deadline.at)) {
+        return timed_out ? Explain(endpoints[i], status) : status;
+      }
+      if (const std::optional<StatusDetail> detail = DetailOf(status); detail.has_value()) {
+        delay = std::clamp(detail->retry_after, delay, kSuggestedBackoffMax);
+      }
+      errors[i] = Explain(endpoints[i], status);
+      failed_before = true;
+    }
+    if (!route.retries || unsuitable == endpoints.size()) return GiveUp(errors, deadline, false);
+    // All servers were tried, so something has to change first.
+    WaitUntil(std::min(SystemClock()->Now() + delay, deadline.at));
+  }
+}
+
+template <typename Key, typename Locate>
+absl::StatusOr<ClusterClient::Statuses<Key>> ClusterClient::Scatter(const std::vector<Key>& keys, Effect effect,
+                                                                    Locate locate, SendBatch<Key> send) {
+  const Deadline deadline = NewDeadline();
+  const Instant leader_deadline = SystemClock()->Now() + kLeaderWaitMax;
+  // A read is repeated after an attempt that timed out, as an idempotent change is.
+  if (effect == Effect::kNone) effect = Effect::kIdempotent;
+  Statuses<Key> statuses;
+  std::set<Key> pending(keys.begin(), keys.end());
+  const auto send_batch = [&](Server server, const std::vector<Key>& batch) {
+    // A broker that hangs mustn't use up the time of the others.
+    if (effect != Effect::kOnce) server.deadline = std::min(deadline.at, SystemClock()->Now() + deadline.timeout / 3);
+    absl::StatusOr<Statuses<Key>> outcomes = send(server, batch);
+    for (const Key& key : batch) {
+      const absl::Status status = !outcomes.ok()            ? outcomes.status()
+                                  : outcomes->contains(key) ? outcomes->at(key)
+                                                            : MismatchedResponse();
+      // The metadata has the partition, so its leader will soon know it.
+      const bool is_new = KafkaErrorOf(status) == wire::kUnknownTopicOrPartition;
+      if (status.ok() || !(is_new || MayRepeat(status, effect))) pending.erase(key);
+      statuses[key] = status;
+    }
+  };
+  const auto attempt = [&](const Server& bootstrap) -> absl::Status {
+    const absl::StatusOr<Locations<Key>> locations =
+        locate(bootstrap, std::vector<Key>(pending.begin(), pending.end()));
+    if (!locations.ok()) return locations.status();
+    std::map<NodeId, std::pair<Server, std::vector<Key>>> batches;
+    for (const auto& [key, server] : *locations) {
+      if (!server.ok()) {
+        const bool is_offline =
+            KafkaErrorOf(server.status()) == wire::kLeaderNotAvailable && SystemClock()->Now() >= leader_deadline;
+        if (is_offline || !MayRepeat(server.status(), effect)) pending.erase(key);
+        statuses[key] = server.status();
+        continue;
+      }
+      auto& [target, batch] = batches.try_emplace(server->id, *server, std::vector<Key>()).first->second;
+      batch.push_back(key);
+      if (batch.size() == kKeysPerBatchMax) send_batch(target, std::exchange(batch, {}));
+    }
+    for (const auto& [id, batch] : batches) {
+      if (!batch.second.empty()) send_batch(batch.first, batch.second);
+    }
+    // Any transient error will do to get another attempt: the keys keep their own.
+    return pending.empty() ? absl::OkStatus() : KafkaStatus(wire::kLeaderNotAvailable);
+  };
+  if (pending.empty()) return statuses;
+  const absl::Status status = Retry(Route::AnyBroker(), Effect::kNone, deadline, attempt);
+  if (!status.ok() && statuses.empty()) return status;
+  return statuses;
+}
+
+absl::StatusOr<ClusterClient::Statuses<TopicPartition>> ClusterClient::SendToLeaders(
+    const std::vector<TopicPartition>& partitions, Effect effect, SendBatch<TopicPartition> send) {
+  return Scatter(
+      partitions, effect, [this](const Server& server, const auto& pending) { return FindLeaders(server, pending); },
+      send);
+}
+
+absl::StatusOr<ClusterClient::Statuses<std::string>> ClusterClient::SendToCoordinators(
+    CoordinatorType type, const std::vector<std::string>& keys, Effect effect, SendBatch<std::string> send) {
+  return Scatter(
+      keys, effect, [&](const Server& server, const auto& pending) { return FindCoordinators(server, type, pending); },
+      send);
+}
+
+// ---- Routes --------------------------------------------------------------------------------------------
+
+absl::StatusOr<Server> ClusterClient::Resolve(const Route& route, const Server& bootstrap) {
+  switch (route.kind) {
+    case Route::Kind::kAnyNode:
+    case Route::Kind::kAnyBroker:
+      break;
+    case Route::Kind::kController:
+      // Every node of quorate forwards requests, and so does every broker of Kafka.
+      if (bootstrap.is_quorate || bootstrap.is_broker) break;
+      return FindActiveController(bootstrap);
+    case Route::Kind::kBroker: {
+      const absl::StatusOr<std::map<NodeId, Server>> brokers = FetchBrokers(bootstrap);
+      if (!brokers.ok()) return brokers.status();
+      if (brokers->contains(route.broker)) return brokers->at(route.broker);
+      return MakeKafkaError(wire::kInvalidRequest, absl::StrCat("there is no unfenced broker ", route.broker.value()));
+    }
+    case Route::Kind::kLeader:
+      return OnlyLocation(FindLeaders(bootstrap, {route.partition}));
+    case Route::Kind::kCoordinator:
+      return OnlyLocation(FindCoordinators(bootstrap, route.key_type, {route.key}));
+  }
+  return bootstrap;
+}
+
+absl::StatusOr<Server> ClusterClient::FindActiveController(const Server& controller) {
+  const auto cluster = connections_.Exchange<wire::DescribeClusterResponse>(
+      controller, wire::DescribeClusterRequest{.endpoint_type = kControllerEndpoints}, {.oldest = 1});
+  if (!cluster.ok()) return cluster.status();
+  for (const auto& node : cluster->brokers) {
+    if (node.broker_id != cluster->controller_id) continue;
+    return ServerAt(node.broker_id, node.host, node.port, controller.deadline);
+  }
+  return MakeError(Reason::kNoLeader, Outcome::kNotApplied, "no active controller is known");
+}
+
+absl::StatusOr<wire::MetadataResponse> ClusterClient::FetchMetadata(
+    const Server& server, const std::optional<std::vector<std::string>>& topics) {
+  constexpr int16_t kVersionWithoutAutoCreation = 4;
+  wire::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  if (topics.has_value()) {
+    request.topics.emplace();
+    for (const std::string& name : *topics) request.topics->push_back({Uuid(), name});
+  }
+  return connections_.Exchange<wire::MetadataResponse>(server, std::move(request),
+                                                       {.oldest = kVersionWithoutAutoCreation});
+}
+
+absl::StatusOr<std::map<NodeId, Server>> ClusterClient::FetchBrokers(const Server& server) {
+  const absl::StatusOr<wire::MetadataResponse> metadata = FetchMetadata(server, std::vector<std::string>());
+  if (!metadata.ok()) return metadata.status();
+  return BrokersOf(*metadata, server.deadline);
+}
+
+absl::StatusOr<ClusterClient::Locations<TopicPartition>> ClusterClient::FindLeaders(
+    const Server& server, const std::vector<TopicPartition>& partitions) {
+  Locations<TopicPartition> leaders;
+  std::set<std::string> names;
+  const absl::Status unknown = KafkaStatus(wire::kUnknownTopicOrPartition);
+  for (const TopicPartition& partition : partitions) {
+    leaders.emplace(partition, unknown);
+    names.insert(partition.topic);
+  }
+  const auto metadata = FetchMetadata(server, std::vector<std::string>(names.begin(), names.end()));
+  if (!metadata.ok()) return metadata.status();
+  const std::map<NodeId, Server> brokers = BrokersOf(*metadata, server.deadline);
+  for (const wire::MetadataResponse::Topic& topic : metadata->topics) {
+    const std::string name = topic.name.value_or("");
+    if (topic.error_code != wire::kNone) {
+      for (auto it = leaders.lower_bound({name, INT32_MIN}); it != leaders.end() && it->first.topic == name; ++it) {
+        it->second = StatusOf(topic);
+      }
+    }
+    for (const wire::MetadataResponse::Partition& partition : topic.partitions) {
+      const auto wanted = leaders.find({name, partition.partition_index});
+      if (wanted == leaders.end()) continue;
+      const auto leader = brokers.find(NodeId(partition.leader_id));
+      if (leader == brokers.end()) {
+        wanted->second = KafkaStatus(wire::kLeaderNotAvailable);
+      } else {
+        wanted->second = leader->second;
+      }
+    }
+  }
+  return leaders;
+}
+
+absl::StatusOr<ClusterClient::Locations<std::string>> ClusterClient::FindCoordinators(
+    const Server& server, CoordinatorType type, const std::vector<std::string>& keys) {
+  constexpr int16_t kVersionWithBatches = 4;
+  Locations<std::string> coordinators;
+  const absl::Status missing = MismatchedResponse();
+  for (size_t begin = 0; begin < keys.size(); begin += kKeysPerBatchMax) {
+    wire::FindCoordinatorRequest request;
+    request.key_type = static_cast<int8_t>(type);
+    for (size_t i = begin; i < std::min(keys.size(), begin + kKeysPerBatchMax); ++i) {
+      if (keys[i].size() > INT16_MAX) {
+        coordinators.emplace(keys[i], MakeKafkaError(wire::kInvalidRequest, "an id has at most 32767 bytes"));
+        continue;
+      }
+      coordinators.emplace(keys[i], missing);
+      request.coordinator_keys.push_back(keys[i]);
+    }
+    const auto response = connections_.Exchange<wire::FindCoordinatorResponse>(server, std::move(request),
+                                                                               {.oldest = kVersionWithBatches});
+    if (!response.ok()) return response.status();
+    for (const wire::FindCoordinatorResponse::Coordinator& found : response->coordinators) {
+      const auto wanted = coordinators.find(found.key);
+      if (wanted == coordinators.end()) continue;
+      if (found.error_code != wire::kNone) {
+        wanted->second = StatusOf(found);
+      } else {
+        wanted->second = ServerAt(found.node_id, found.host, found.port, server.deadline);
+      }
+    }
+  }
+  return coordinators;
+}
+
+}  // namespace quorate::client

@@ -1,0 +1,155 @@
+// File: client/cluster_client.h
+//
+// Sends admin requests to a cluster: finds the server that a route names, and retries with backoff until a deadline.
+// It decides which failures are safe to retry.
+//
+//   auto response = cluster->Send<wire::UpdateFeaturesResponse>(request, Route::Controller(), Effect::kIdempotent);
+//
+// Each attempt starts at one of the bootstrap servers, in turn, and looks its route up there. So no metadata is cached,
+// and a retry always follows a leader that has moved.
+//
+// Thread-safe. Calls block.
+#ifndef QUORATE_CLIENT_CLUSTER_CLIENT_H_
+#define QUORATE_CLIENT_CLUSTER_CLIENT_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "client/server_connections.h"
+#include "quorate/admin_client.h"
+#include "wire/messages/metadata.h"
+
+namespace quorate::client {
+
+// The effect of a request, which determines when it can be retried safely.
+enum class Effect : uint8_t {
+  kNone,        // read-only
+  kOnce,        // a change; retried only if it was certainly not applied
+  kIdempotent,  // a change that succeeds if it is already in effect
+};
+
+// The key types of FindCoordinator.
+enum class CoordinatorType : int8_t { kGroup = 0, kTransaction = 1 };
+
+struct Route {
+  enum class Kind : uint8_t { kAnyNode, kAnyBroker, kController, kBroker, kLeader, kCoordinator };
+
+  static Route AnyNode() { return {}; }
+  static Route AnyBroker() { return {.kind = Kind::kAnyBroker}; }
+  // The active controller, or a node that forwards to it.
+  static Route Controller() { return {.kind = Kind::kController}; }
+  static Route Broker(NodeId id) { return {.kind = Kind::kBroker, .broker = id}; }
+  static Route Leader(TopicPartition partition) { return {.kind = Kind::kLeader, .partition = std::move(partition)}; }
+  static Route Coordinator(CoordinatorType type, std::string key) {
+    return {.kind = Kind::kCoordinator, .key_type = type, .key = std::move(key)};
+  }
+
+  // For a call that was released on gRPC, whose attempts also handle a server that needs_rpc.
+  [[nodiscard]] Route OrRpc() && {
+    accepts_rpc = true;
+    return std::move(*this);
+  }
+  // Tries each server once.
+  [[nodiscard]] Route Once() && {
+    retries = false;
+    return std::move(*this);
+  }
+
+  Kind kind = Kind::kAnyNode;
+  NodeId broker = kNoNode;
+  TopicPartition partition = {};
+  CoordinatorType key_type = CoordinatorType::kGroup;
+  std::string key = {};
+  std::vector<Endpoint> servers = {};  // instead of the bootstrap servers
+  bool accepts_rpc = false;
+  bool retries = true;
+};
+
+// The time limit of one call, which all its requests share.
+struct Deadline {
+  static Deadline After(absl::Duration timeout);
+
+  Instant at;
+  absl::Duration timeout;
+};
+
+class ClusterClient {
+ public:
+  template <typename Key>
+  using Statuses = std::map<Key, absl::Status>;
+  // Sends one request about these keys, and returns the outcome for each.
+  template <typename Key>
+  using SendBatch = absl::FunctionRef<absl::StatusOr<Statuses<Key>>(const Server&, const std::vector<Key>&)>;
+
+  static absl::Status Check(const AdminClientOptions& options);
+  explicit ClusterClient(AdminClientOptions options);  // `options` must have passed Check
+
+  [[nodiscard]] Deadline NewDeadline() const { return Deadline::After(timeout_); }
+  ServerConnections& connections() { return connections_; }
+
+  // Returns the response, or the error of the connection or of the response's top-level error_code.
+  template <typename Response, typename Request>
+  absl::StatusOr<Response> Send(const Request& request, const Route& route, Effect effect, Versions versions = {},
+                                std::optional<Deadline> deadline = std::nullopt) {
+    return Run<Response>(route, effect, deadline.value_or(NewDeadline()), [&](const Server& server) {
+      return connections_.Exchange<Response>(server, request, versions);
+    });
+  }
+
+  // The same for an attempt that sends several requests, or that finds errors deeper in a response.
+  absl::Status Retry(const Route& route, Effect effect, const Deadline& deadline,
+                     absl::FunctionRef<absl::Status(const Server&)> attempt);
+  template <typename Result>
+  absl::StatusOr<Result> Run(const Route& route, Effect effect, const Deadline& deadline,
+                             absl::FunctionRef<absl::StatusOr<Result>(const Server&)> attempt) {
+    absl::StatusOr<Result> result;
+    const absl::Status status = Retry(route, effect, deadline, [&](const Server& server) {
+      result = attempt(server);
+      return result.status();
+    });
+    if (!status.ok()) return status;
+    return result;
+  }
+
+  // These send one batch to each leader or coordinator, and retry the keys that had a transient error. The result has
+  // every key. They fail as a whole only if no bootstrap server responds.
+  absl::StatusOr<Statuses<TopicPartition>> SendToLeaders(const std::vector<TopicPartition>& partitions, Effect effect,
+                                                         SendBatch<TopicPartition> send);
+  absl::StatusOr<Statuses<std::string>> SendToCoordinators(CoordinatorType type, const std::vector<std::string>& keys,
+                                                           Effect effect, SendBatch<std::string> send);
+
+  // One Metadata request, for these topics or all. It creates none.
+  absl::StatusOr<wire::MetadataResponse> FetchMetadata(const Server& server,
+                                                       const std::optional<std::vector<std::string>>& topics);
+  // The unfenced brokers that `server` knows, by id. They aren't probed.
+  absl::StatusOr<std::map<NodeId, Server>> FetchBrokers(const Server& server);
+
+ private:
+  template <typename Key>
+  using Locations = std::map<Key, absl::StatusOr<Server>>;
+
+  absl::StatusOr<Server> Resolve(const Route& route, const Server& bootstrap);
+  absl::StatusOr<Server> FindActiveController(const Server& controller);
+  absl::StatusOr<Locations<TopicPartition>> FindLeaders(const Server& server,
+                                                        const std::vector<TopicPartition>& partitions);
+  absl::StatusOr<Locations<std::string>> FindCoordinators(const Server& server, CoordinatorType type,
+                                                          const std::vector<std::string>& keys);
+  template <typename Key, typename Locate>
+  absl::StatusOr<Statuses<Key>> Scatter(const std::vector<Key>& keys, Effect effect, Locate locate,
+                                        SendBatch<Key> send);
+
+  const std::vector<Endpoint> servers_;
+  const absl::Duration timeout_;
+  ServerConnections connections_;
+};
+
+}  // namespace quorate::client
+
+#endif  // QUORATE_CLIENT_CLUSTER_CLIENT_H_

@@ -1,0 +1,231 @@
+#include "client/server_connections.h"
+
+#include <optional>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "base/retry.h"
+#include "quorate/blocking.h"
+#include "quorate/metadata.h"
+#include "quorate/status.h"
+#include "quorate/system.h"
+#include "quorate/transport_adapters.h"
+#include "requests/admin_codec.h"
+#include "requests/methods.h"
+#include "wire/messages/quorate.h"
+
+namespace quorate::client {
+namespace {
+
+constexpr absl::Duration kProgressInterval = absl::Milliseconds(500);
+// A call waits for the connection's next attempt, and ClusterClient has its own backoff.
+constexpr absl::Duration kReconnectBackoffMax = absl::Milliseconds(40);
+// No server has this method. Its refusal proves that the server speaks gRPC, and needs no quorum.
+constexpr char kProbeMethod[] = "/quorate.v1.Admin/Probe";
+
+absl::Duration TimeLeft(const Server& server) {
+  return std::max(server.deadline - SystemClock()->Now(), absl::Milliseconds(1));
+}
+
+// A method call in flight. Its callbacks may run after the caller has returned.
+struct MethodCall {
+  Mutex mutex;
+  CondVar responded;
+  std::optional<absl::StatusOr<std::string>> response QUORATE_GUARDED_BY(mutex);
+  bool progress_in_flight QUORATE_GUARDED_BY(mutex) = false;
+  std::optional<PendingVoterChange> progress QUORATE_GUARDED_BY(mutex);
+};
+
+}  // namespace
+
+ServerConnections::ServerConnections(std::unique_ptr<RpcClient> rpc, absl::Duration connect_timeout)
+    : has_application_rpc_(rpc != nullptr), connect_timeout_(connect_timeout), rpc_(std::move(rpc)) {}
+
+ServerConnections::~ServerConnections() {
+  std::vector<std::shared_ptr<ClientConnection>> connections;
+  {
+    const MutexLock lock(mutex_);
+    connections.swap(all_);
+  }
+  for (const std::shared_ptr<ClientConnection>& connection : connections) connection->Stop();
+}
+
+// ---- Probing -------------------------------------------------------------------------------------------
+
+absl::StatusOr<wire::ApiVersionsResponse> ServerConnections::ApiVersions(const Server& server) {
+  wire::ApiVersionsRequest request;
+  request.client_software_name = std::string(wire::kQuorateSoftwareName);
+  request.client_software_version = "1";
+  return Exchange<wire::ApiVersionsResponse>(server, std::move(request));
+}
+
+absl::StatusOr<Server> ServerConnections::Probe(const Endpoint& endpoint, Instant deadline) {
+  {
+    const MutexLock lock(mutex_);
+    if (const auto known = probed_.find(endpoint.Address()); known != probed_.end()) {
+      Server server = known->second;
+      server.deadline = deadline;
+      return server;
+    }
+  }
+  absl::StatusOr<Server> server = Server{.endpoint = endpoint, .deadline = deadline, .speaks_kafka = true};
+  // The handshake's version of ApiVersions leaves out quorate.version, whose levels begin at 0.
+  const absl::StatusOr<wire::ApiVersionsResponse> apis = ApiVersions(*server);
+  if (apis.ok()) {
+    const auto offers = [&](wire::ApiKey key) {
+      return std::any_of(apis->api_keys.begin(), apis->api_keys.end(),
+                         [key](const auto& api) { return api.api_key == static_cast<int16_t>(key); });
+    };
+    server->is_broker = offers(wire::ApiKey::kMetadata);
+    server->is_quorate = std::any_of(apis->supported_features.begin(), apis->supported_features.end(),
+                                     [](const auto& feature) { return feature.name == kQuorateVersionFeature; });
+    server->has_quorate_admin = server->is_quorate && offers(wire::ApiKey::kQuorateAdmin);
+  } else if (IsHandshakeFailure(apis.status()) && !has_application_rpc_) {
+    server = ProbeRpc(*server, apis.status());
+  } else {
+    server = apis.status();
+  }
+  if (!server.ok()) return WithOutcome(server.status(), Outcome::kNotApplied);
+  const MutexLock lock(mutex_);
+  probed_.insert_or_assign(endpoint.Address(), *server);
+  return server;
+}
+
+absl::StatusOr<Server> ServerConnections::ProbeRpc(Server server, const absl::Status& handshake) {
+  Server probe = server;
+  probe.deadline = std::min(server.deadline, SystemClock()->Now() + connect_timeout_);
+  if (!absl::IsUnimplemented(CallMethod(probe, kProbeMethod, "").status())) return handshake;
+  server.speaks_kafka = false;
+  server.is_quorate = true;
+  return server;
+}
+
+// The server may come back as another release.
+void ServerConnections::ForgetIfGone(const Endpoint& endpoint, const absl::Status& status) {
+  if (!WasNotReached(status) && ReasonOf(status) != Reason::kUnsupportedVersion) return;
+  const MutexLock lock(mutex_);
+  probed_.erase(endpoint.Address());
+}
+
+// ---- Kafka's protocol ----------------------------------------------------------------------------------
+
+int32_t ServerConnections::ServerTimeoutMs(const Server& server) {
+  const absl::Duration left = TimeLeft(server);
+  const int64_t millis = absl::ToInt64Milliseconds(left - std::min(left / 10, absl::Milliseconds(200)));
+  return static_cast<int32_t>(std::clamp<int64_t>(millis, 1, INT32_MAX));
+}
+
+absl::StatusOr<std::shared_ptr<ClientConnection>> ServerConnections::TakeConnection(const Endpoint& endpoint) {
+  const MutexLock lock(mutex_);
+  if (const auto idle = idle_.find(endpoint.Address()); idle != idle_.end()) {
+    return std::move(idle_.extract(idle).mapped());
+  }
+  if (thread_ == nullptr) {
+    absl::StatusOr<std::unique_ptr<net::IoThread>> thread = net::IoThread::Start();
+    if (!thread.ok()) return thread.status();
+    thread_ = *std::move(thread);
+  }
+  ClientConnectionOptions options;
+  options.locate = [endpoint] { return endpoint; };
+  options.client_id = std::string(wire::kAdminClientId);
+  options.connect_timeout = connect_timeout_;
+  options.backoff_max = kReconnectBackoffMax;
+  return all_.emplace_back(ClientConnection::Make(thread_.get(), std::move(options)));
+}
+
+void ServerConnections::Start(const Server& server, ClientCall call) {
+  const absl::StatusOr<std::shared_ptr<ClientConnection>> connection = TakeConnection(server.endpoint);
+  if (!connection.ok()) return std::move(call.done)(connection.status());
+  call.timeout = TimeLeft(server);
+  call.done = [this, endpoint = server.endpoint, connection = *connection,
+               done = std::move(call.done)](absl::StatusOr<ClientCall::Response> response) mutable {
+    {
+      const MutexLock lock(mutex_);
+      idle_.emplace(endpoint.Address(), std::move(connection));
+    }
+    ForgetIfGone(endpoint, response.status());
+    if (WasNotReached(response.status()) && !absl::StrContains(response.status().message(), endpoint.Address())) {
+      response = WithContext(endpoint.Address(), response.status());
+    }
+    std::move(done)(std::move(response));
+  };
+  (*connection)->Call(std::move(call));
+}
+
+absl::StatusOr<ClientCall::Response> ServerConnections::ExchangeBytes(const Server& server, wire::ApiKey key,
+                                                                      Versions versions, Encode encode) {
+  return Await<absl::StatusOr<ClientCall::Response>>([&](auto done) {
+    ClientCall call;
+    call.api = &wire::ApiOf(key);
+    call.oldest = versions.oldest;
+    call.newest = versions.newest;
+    call.encode = encode;  // the connection encodes before it completes the call, so the caller's request is alive
+    call.done = std::move(done);
+    Start(server, std::move(call));
+  });
+}
+
+// ---- Methods of admin.proto ----------------------------------------------------------------------------
+
+RpcClient* ServerConnections::Rpc() {
+  const MutexLock lock(mutex_);
+  if (rpc_ == nullptr) rpc_ = NewGrpcRpcClient();
+  return rpc_.get();
+}
+
+void ServerConnections::StartMethod(const Server& server, const char* method, const std::string& payload,
+                                    MethodDone done) {
+  if (!server.has_quorate_admin)
+    return Rpc()->Call(server.endpoint, method, payload, TimeLeft(server), std::move(done));
+  // The server itself leaves time for the way back.
+  const int64_t timeout_ms = std::min<int64_t>(absl::ToInt64Milliseconds(TimeLeft(server)), INT32_MAX);
+  ClientCall call;
+  call.api = &wire::ApiOf(wire::ApiKey::kQuorateAdmin);
+  call.encode = [request = wire::QuorateAdminRequest{method, payload, static_cast<int32_t>(timeout_ms)}](
+                    const wire::RequestHeader& header) { return wire::EncodeRequestFrame(header, request); };
+  call.done = [done = std::move(done)](const absl::StatusOr<ClientCall::Response>& bytes) mutable {
+    if (!bytes.ok()) return std::move(done)(bytes.status());
+    absl::StatusOr<wire::QuorateAdminResponse> response =
+        wire::Decode<wire::QuorateAdminResponse>(bytes->body, bytes->version);
+    if (!response.ok()) return std::move(done)(MalformedResponse(response.status().message()));
+    if (response->error_code != wire::kNone) return std::move(done)(StatusOf(*response));
+    std::move(done)(std::move(response->payload));
+  };
+  Start(server, std::move(call));
+}
+
+absl::StatusOr<std::string> ServerConnections::CallMethod(const Server& server, const char* method,
+                                                          const std::string& payload, const OnProgress& on_progress) {
+  const auto call = std::make_shared<MethodCall>();
+  StartMethod(server, method, payload, [call](absl::StatusOr<std::string> response) {
+    const MutexLock lock(call->mutex);
+    call->response = std::move(response);
+    call->responded.NotifyOne();
+  });
+  RelockableLock lock(call->mutex);
+  while (!call->response.has_value()) {
+    if (call->responded.WaitFor(call->mutex, kProgressInterval) || !on_progress) continue;
+    const std::optional<PendingVoterChange> progress = std::exchange(call->progress, std::nullopt);
+    const bool request_progress = !std::exchange(call->progress_in_flight, true);
+    lock.Unlock();  // the callbacks below may run in place
+    if (progress.has_value()) on_progress(*progress);
+    if (request_progress) {
+      Server same = server;
+      same.deadline = SystemClock()->Now() + 4 * kProgressInterval;
+      StartMethod(same, requests::kDescribeQuorum, "", [call](const absl::StatusOr<std::string>& bytes) {
+        absl::StatusOr<QuorumDescription> quorum = Decoded(bytes, &requests::DecodeQuorum);
+        const MutexLock inner(call->mutex);
+        call->progress_in_flight = false;
+        if (quorum.ok()) call->progress = std::move(quorum->voter_change);
+      });
+    }
+    lock.Lock();
+  }
+  absl::StatusOr<std::string> response = *std::move(call->response);
+  lock.Unlock();
+  ForgetIfGone(server.endpoint, response.status());
+  return response;
+}
+
+}  // namespace quorate::client

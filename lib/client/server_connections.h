@@ -1,0 +1,116 @@
+// File: client/server_connections.h
+//
+// The admin client's connections, and single attempts on them. Probe finds out what a server speaks: Kafka's protocol,
+// with or without quorate's own API, or only gRPC. Only a server that lacks the API is ever called over gRPC.
+//
+// A server handles one request of a connection at a time, so each concurrent call takes a connection of its own.
+//
+// Thread-safe. Calls block, at most until the server's deadline.
+#ifndef QUORATE_CLIENT_SERVER_CONNECTIONS_H_
+#define QUORATE_CLIENT_SERVER_CONNECTIONS_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "base/mutex.h"
+#include "client/client_connection.h"
+#include "client/errors.h"
+#include "net/io_threads.h"
+#include "quorate/transport.h"
+#include "quorate/voter_change.h"
+#include "wire/frame.h"
+#include "wire/messages/api_versions.h"
+
+namespace quorate::client {
+
+// The target of one attempt.
+struct Server {
+  Endpoint endpoint = {};
+  NodeId id = kNoNode;  // known if the metadata named the server
+  Instant deadline = {};
+  bool speaks_kafka = false;
+  bool is_broker = false;  // the port serves clients
+  bool is_quorate = false;
+  bool has_quorate_admin = false;  // it offers QuorateAdmin, and the exact status of failed requests
+
+  // Whether calls that were released on gRPC must go that way.
+  [[nodiscard]] bool needs_rpc() const { return is_quorate && !has_quorate_admin; }
+};
+
+// The versions in which a request means what its sender intends.
+struct Versions {
+  int16_t oldest = 0;
+  int16_t newest = INT16_MAX;
+};
+
+class ServerConnections {
+ public:
+  using OnProgress = std::function<void(const PendingVoterChange&)>;
+
+  // `rpc` is the application's, or null.
+  ServerConnections(std::unique_ptr<RpcClient> rpc, absl::Duration connect_timeout);
+  ~ServerConnections();
+
+  [[nodiscard]] bool has_application_rpc() const { return has_application_rpc_; }
+  // Connects if necessary. The result is cached until a call to the server fails.
+  absl::StatusOr<Server> Probe(const Endpoint& endpoint, Instant deadline);
+
+  // Sends a request once. It fills in the request's timeout_ms, and returns a top-level error_code as a status.
+  template <typename Response, typename Request>
+  absl::StatusOr<Response> Exchange(const Server& server, Request request, Versions versions = {}) {
+    if constexpr (requires { request.timeout_ms; }) request.timeout_ms = ServerTimeoutMs(server);
+    const absl::StatusOr<ClientCall::Response> bytes =
+        ExchangeBytes(server, Request::kKey, versions,
+                      [&](const wire::RequestHeader& header) { return wire::EncodeRequestFrame(header, request); });
+    if (!bytes.ok()) return bytes.status();
+    absl::StatusOr<Response> response = wire::Decode<Response>(bytes->body, bytes->version, bytes->frame);
+    if (!response.ok()) return MalformedResponse(response.status().message());
+    if constexpr (requires { response->error_code; }) {
+      if (absl::Status failed = StatusOf(*response); !failed.ok()) return failed;
+    }
+    return response;
+  }
+  absl::StatusOr<wire::ApiVersionsResponse> ApiVersions(const Server& server);
+
+  // Calls a method of proto/quorate/v1/admin.proto once, through QuorateAdmin or gRPC. `on_progress`, if set, reports
+  // the leader's pending voter change while the call lasts.
+  absl::StatusOr<std::string> CallMethod(const Server& server, const char* method, const std::string& payload,
+                                         const OnProgress& on_progress = nullptr);
+
+ private:
+  using MethodDone = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
+  using Encode = absl::FunctionRef<std::vector<BufferSlice>(const wire::RequestHeader&)>;
+
+  // Leaves time for the way back, so that the server's own error arrives before the client's timeout.
+  static int32_t ServerTimeoutMs(const Server& server);
+  absl::StatusOr<ClientCall::Response> ExchangeBytes(const Server& server, wire::ApiKey key, Versions versions,
+                                                     Encode encode);
+  absl::StatusOr<Server> ProbeRpc(Server server, const absl::Status& handshake);
+  void Start(const Server& server, ClientCall call);
+  void StartMethod(const Server& server, const char* method, const std::string& payload, MethodDone done);
+  absl::StatusOr<std::shared_ptr<ClientConnection>> TakeConnection(const Endpoint& endpoint);
+  RpcClient* Rpc();
+  void ForgetIfGone(const Endpoint& endpoint, const absl::Status& status);
+
+  const bool has_application_rpc_;
+  const absl::Duration connect_timeout_;
+
+  Mutex mutex_;
+  std::map<std::string, Server> probed_ QUORATE_GUARDED_BY(mutex_);  // by address
+  // The thread and the gRPC client are made at their first use.
+  std::unique_ptr<net::IoThread> thread_ QUORATE_GUARDED_BY(mutex_);
+  std::vector<std::shared_ptr<ClientConnection>> all_ QUORATE_GUARDED_BY(mutex_);
+  std::multimap<std::string, std::shared_ptr<ClientConnection>> idle_ QUORATE_GUARDED_BY(mutex_);  // by address
+  std::unique_ptr<RpcClient> rpc_ QUORATE_GUARDED_BY(mutex_);
+};
+
+}  // namespace quorate::client
+
+#endif  // QUORATE_CLIENT_SERVER_CONNECTIONS_H_

@@ -1,0 +1,39 @@
+// QuorateAdmin: the admin methods for which Kafka's protocol has no full counterpart.
+#include <algorithm>
+#include <utility>
+
+#include "kafka/handlers/backend.h"
+#include "kafka/handlers/errors.h"
+#include "quorate/status.h"
+#include "requests/methods.h"
+#include "wire/messages/quorate.h"
+
+namespace quorate::kafka {
+namespace {
+
+// All other admin methods are served by the handlers of Kafka's own APIs.
+constexpr absl::string_view kCarriedMethods[] = {
+    requests::kListTopics,     requests::kDescribeTopics, requests::kDescribeCluster,  requests::kDescribeConfigs,
+    requests::kDescribeQuorum, requests::kAddController,  requests::kRemoveController, requests::kTransferLeadership};
+
+}  // namespace
+
+void ServeQuorateAdmin(const Backend& backend, ApiTable* table) {
+  using wire::QuorateAdminRequest;
+  using wire::QuorateAdminResponse;
+  table->Serve<QuorateAdminRequest, QuorateAdminResponse>(
+      {.listeners = kAllListeners},
+      [backend](const Call& call, const QuorateAdminRequest& request, Reply<QuorateAdminResponse> reply) {
+        auto respond = [reply = std::move(reply)](absl::StatusOr<std::string> payload) mutable {
+          const absl::Status status = payload.status();
+          std::move(reply)({ErrorCodeOf(status), std::move(payload).value_or("")}, status);
+        };
+        if (std::count(std::begin(kCarriedMethods), std::end(kCarriedMethods), request.method) == 0) {
+          return respond(MakeKafkaError(wire::kInvalidRequest, "QuorateAdmin doesn't carry this method"));
+        }
+        backend.requests->CallEncoded(request.method, request.payload, WithTimeout(backend, call, request.timeout_ms),
+                                      std::move(respond));
+      });
+}
+
+}  // namespace quorate::kafka

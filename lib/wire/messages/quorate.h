@@ -1,0 +1,38 @@
+// File: wire/messages/quorate.h
+//
+// quorate's own APIs. A node advertises them only to quorate's own client.
+//
+// Plain values; thread-safe as their owner is.
+#ifndef QUORATE_WIRE_MESSAGES_QUORATE_H_
+#define QUORATE_WIRE_MESSAGES_QUORATE_H_
+
+#include <cstdint>
+#include <string>
+
+#include "absl/strings/string_view.h"
+#include "wire/api.h"
+#include "wire/errors.h"
+
+namespace quorate::wire {
+
+// The ClientSoftwareName with which a client's ApiVersions request asks for quorate's own APIs.
+inline constexpr absl::string_view kQuorateSoftwareName = "quorate";
+
+// Carries an admin method whose request or response has more than Kafka's counterpart: a read barrier, partition
+// epochs, dry runs of voter changes. An error is in the response's header (wire/frame.h).
+struct QuorateAdminRequest {
+  static constexpr ApiKey kKey = ApiKey::kQuorateAdmin;
+  std::string method;   // "/quorate.v1.Admin/DescribeTopics"
+  std::string payload;  // the method's message of proto/quorate/v1/admin.proto
+  int32_t timeout_ms = 0;
+};
+
+struct QuorateAdminResponse {
+  static constexpr ApiKey kKey = ApiKey::kQuorateAdmin;
+  ErrorCode error_code = kNone;
+  std::string payload;
+};
+
+}  // namespace quorate::wire
+
+#endif  // QUORATE_WIRE_MESSAGES_QUORATE_H_

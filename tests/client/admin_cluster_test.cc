@@ -1,0 +1,118 @@
+// AdminClient against real nodes: each request finds its leader or coordinator, also after that broker has died.
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "quorate/admin_client.h"
+#include "quorate/broker_versions.h"
+#include "quorate/inspection_client.h"
+#include "quorate/kafka_errors.h"
+#include "quorate/maintenance_client.h"
+#include "quorate/producer.h"
+#include "quorate/test_cluster.h"
+#include "support/catch.h"
+
+namespace quorate::client::admin_cluster {
+namespace {
+
+template <typename T>
+T Must(absl::StatusOr<T> result) {
+  INFO(result.status());
+  REQUIRE(result.ok());
+  return *std::move(result);
+}
+
+// "mail-0:3 mail-1:UNKNOWN_TOPIC_OR_PARTITION "
+std::string Shown(const absl::StatusOr<std::vector<PartitionOffset>>& results) {
+  std::string text;
+  for (const auto& [partition, offset, epoch, status] : Must(results)) {
+    absl::StrAppend(&text, partition.topic, "-", partition.partition, ":",
+                    status.ok() ? absl::StrCat(offset) : std::string(KafkaErrorName(KafkaErrorOf(status))), " ");
+  }
+  return text;
+}
+
+std::vector<Endpoint> BrokerPort(TestCluster& cluster, int id) {
+  for (const Endpoint& endpoint : cluster.node(id)->advertised_endpoints()) {
+    if (endpoint.listener != "CONTROLLER") return {endpoint};
+  }
+  return {};
+}
+
+TEST_CASE("Requests find leaders and coordinators from one bootstrap server", "[client]") {
+  const auto cluster = Must(TestCluster::Create({.nodes = 3, .start_timeout = absl::Seconds(120)}));
+  const auto admin = Must(AdminClient::Create({.servers = BrokerPort(*cluster, 1), .timeout = absl::Seconds(120)}));
+  const NodeId one(1), two(2), three(3);
+  REQUIRE(cluster->CreateTopic({.name = "mail", .assignments = {{one, two}, {two, three}, {three, one}}}).ok());
+  const std::vector<TopicPartition> mail = {{"mail", 2}, {"mail", 0}, {"mail", 1}};
+  const auto producer = Must(Producer::Create(cluster->node(1), {}));
+  for (const int32_t partition : {0, 1, 1, 2, 2, 2}) {
+    ProducerRecord record;
+    record.topic = "mail";
+    record.partition = partition;
+    producer->Send(record, nullptr);
+  }
+  REQUIRE(producer->Flush(absl::Seconds(120)).ok());
+
+  CHECK(Shown(admin->ListOffsets(mail, PartitionOffset::kLatest)) == "mail-2:3 mail-0:1 mail-1:2 ");
+  CHECK(Shown(admin->ListOffsets({{"mail", 3}, {"other", 0}, {"mail", 0}}, INT64_MAX)) ==
+        "mail-3:UNKNOWN_TOPIC_OR_PARTITION other-0:UNKNOWN_TOPIC_OR_PARTITION mail-0:-1 ");
+  CHECK(Shown(admin->DeleteRecords({{{"mail", 2}, 2}, {{"mail", 1}, -1}, {{"mail", 0}, 9}})) ==
+        "mail-2:2 mail-1:2 mail-0:OFFSET_OUT_OF_RANGE ");
+
+  const std::vector<std::string> groups = {"a", "b", "c", "d"};
+  for (const std::string& group : groups) {
+    CHECK(Shown(admin->AlterGroupOffsets(group, {{{"mail", 1}, 2}, {{"mail", 0}, 1}})) == "mail-1:2 mail-0:1 ");
+  }
+  CHECK(Shown(admin->DeleteGroupOffsets("a", {{"mail", 0}})) == "mail-0:-1 ");
+  CHECK(Shown(admin->ListGroupOffsets("a")) == "mail-1:2 ");
+  CHECK(Must(admin->ListGroups()).size() == 4);
+  const std::vector<GroupDescription> described = Must(admin->DescribeGroups({"missing", "d"}));
+  CHECK(KafkaErrorOf(described[0].status) == kafka_errors::kGroupIdNotFound);
+  CHECK(described[1].state == "Empty");
+  CHECK(described[1].coordinator != kNoNode);
+  CHECK(Must(admin->DescribeLogDirs(std::nullopt)).size() == 3);
+
+  cluster->Kill(3);
+  CHECK(Shown(admin->ListOffsets(mail, PartitionOffset::kLatest)) == "mail-2:3 mail-0:1 mail-1:2 ");
+  CHECK(Shown(admin->ListGroupOffsets("b")) == "mail-0:1 mail-1:2 ");
+  for (const GroupResult& result : Must(admin->DeleteGroups(groups))) CHECK(result.status.ok());
+  CHECK(Must(admin->ListGroups()).empty());
+}
+
+TEST_CASE("Changes, features and the released subsets work through Kafka's protocol", "[client]") {
+  const auto cluster = Must(TestCluster::Create({.start_timeout = absl::Seconds(120)}));
+  const std::vector<Endpoint> servers = BrokerPort(*cluster, 1);
+  const auto admin = Must(AdminClient::Create({.servers = servers}));
+  const auto created = Must(admin->CreateTopics({{.name = "x"}, {.name = "b", .partitions = 2}, {.name = "x"}}, false));
+  REQUIRE(created.size() == 3);
+  CHECK(created[1].partitions == 2);
+  CHECK(KafkaErrorOf(created[2].status) == kafka_errors::kInvalidRequest);
+  CHECK(Must(admin->CreatePartitions({{"b", 3}}, false)).front().status.ok());
+  CHECK(
+      Must(admin->AlterConfigs({{{.name = "b"}, {{.key = "retention.ms", .value = "5"}}}}, false)).front().status.ok());
+  const TopicDescription topic = Must(admin->DescribeTopics({{"b"}})).front();
+  CHECK(topic.topic_id == created[1].topic_id);
+  CHECK(topic.partitions.size() == 3);
+  CHECK(topic.configs.at("retention.ms") == "5");
+
+  const std::vector<FeatureDescription> features = Must(admin->DescribeFeatures());
+  REQUIRE(features.back().name == "quorate.version");
+  const auto beyond = static_cast<int16_t>(features.back().supported_max + 1);
+  CHECK(KafkaErrorOf(admin->UpdateFeatures({{"quorate.version", beyond}}, true)) ==
+        kafka_errors::kInvalidUpdateVersion);
+
+  const auto maintenance = Must(MaintenanceClient::Create({.servers = servers}));
+  const auto elected = Must(maintenance->ElectLeaders(Election::kPreferred, {{{"b", 1}}}));
+  CHECK(KafkaErrorOf(elected.at(0).status) == kafka_errors::kElectionNotNeeded);
+  CHECK(KafkaErrorOf(maintenance->UnregisterBroker(NodeId(9))) == kafka_errors::kBrokerIdNotRegistered);
+  const auto inspection = Must(InspectionClient::Create({.servers = servers}));
+  CHECK_FALSE(Must(inspection->ClusterName()).empty());
+  CHECK(KafkaErrorOf(inspection->DescribeGroup("none").status()) == kafka_errors::kGroupIdNotFound);
+  CHECK(Must(Must(DescribeBrokerVersions(servers, absl::Seconds(30))).at(0).apis).back().key < 10000);
+  CHECK(Must(admin->DeleteTopics({"b"})).front().topic_id == topic.topic_id);
+}
+
+}  // namespace
+}  // namespace quorate::client::admin_cluster

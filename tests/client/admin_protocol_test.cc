@@ -1,0 +1,145 @@
+// AdminClient against a scripted server that isn't quorate: Kafka's own APIs, their pages, and their transient errors.
+#include <atomic>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "kafka/test_port.h"
+#include "quorate/admin_client.h"
+#include "quorate/status.h"
+#include "support/catch.h"
+#include "wire/messages/cluster.h"
+#include "wire/messages/configs.h"
+#include "wire/messages/groups.h"
+#include "wire/messages/metadata.h"
+#include "wire/messages/topics.h"
+
+namespace quorate::client::admin_protocol {
+namespace {
+
+class ScriptedBroker {
+ public:
+  // `respond` returns the response to a request.
+  template <typename Request, typename Response, typename Respond>
+  void Serve(Respond respond) {
+    table_.Serve<Request, Response>({.listeners = kafka::kAllListeners},
+                                    [respond](const kafka::Call&, const Request& request,
+                                              kafka::Reply<Response> reply) { std::move(reply)(respond(request)); });
+  }
+  kafka::ApiTable& table() { return table_; }
+
+  std::unique_ptr<AdminClient> Start(absl::Duration timeout = absl::Seconds(60),
+                                     kafka::Listeners kind = kafka::kBrokerListeners) {
+    table_.Serve<wire::MetadataRequest, wire::MetadataResponse>(
+        {}, [this](const kafka::Call&, const wire::MetadataRequest&, kafka::Reply<wire::MetadataResponse> reply) {
+          wire::MetadataResponse response;
+          response.brokers.push_back({1, "127.0.0.1", port_number_, std::nullopt});
+          std::move(reply)(std::move(response));
+        });
+    port_ = std::make_unique<kafka::testing::TestPort>(std::move(table_), kafka::ServerOptions(), kind);
+    port_number_ = port_->port();
+    return *AdminClient::Create({.servers = {{"", "127.0.0.1", port_->port()}}, .timeout = timeout});
+  }
+
+ private:
+  kafka::ApiTable table_;
+  std::atomic<int32_t> port_number_ = 0;
+  std::unique_ptr<kafka::testing::TestPort> port_;
+};
+
+TEST_CASE("ListGroups waits for a loading coordinator, and returns 110,000 groups", "[client]") {
+  std::atomic<int> requests = 0;
+  ScriptedBroker broker;
+  broker.Serve<wire::ListGroupsRequest, wire::ListGroupsResponse>([&](const wire::ListGroupsRequest&) {
+    wire::ListGroupsResponse response;
+    if (++requests <= 2) {
+      response.error_code = wire::kCoordinatorLoadInProgress;
+      return response;
+    }
+    for (int i = 0; i < 110'000; ++i) response.groups.push_back({absl::StrCat("g", i), "", "Empty", "classic"});
+    return response;
+  });
+  const auto groups = broker.Start()->ListGroups();
+  INFO(groups.status());
+  REQUIRE(groups.ok());
+  CHECK(groups->size() == 110'000);
+  CHECK(groups->back().group == "g99999");
+  CHECK(requests == 3);
+}
+
+TEST_CASE("A coordinator that keeps loading is named at the timeout", "[client]") {
+  ScriptedBroker broker;
+  broker.Serve<wire::ListGroupsRequest, wire::ListGroupsResponse>([](const wire::ListGroupsRequest&) {
+    wire::ListGroupsResponse response;
+    response.error_code = wire::kCoordinatorLoadInProgress;
+    return response;
+  });
+  const absl::Status status = broker.Start(absl::Seconds(2))->ListGroups().status();
+  INFO(status);
+  CHECK(KafkaErrorOf(status) == wire::kCoordinatorLoadInProgress);
+  CHECK(absl::StrContains(status.message(), "broker 1 doesn't list its groups"));
+}
+
+TEST_CASE("A topic of Apache Kafka is put together from its pages and its configuration", "[client]") {
+  using Page = wire::DescribeTopicPartitionsResponse;
+  ScriptedBroker broker;
+  broker.Serve<wire::DescribeTopicPartitionsRequest, Page>([](const wire::DescribeTopicPartitionsRequest& request) {
+    Page page;
+    if (!request.cursor.has_value()) {
+      page.topics.push_back({wire::kUnknownTopicOrPartition, "gone", Uuid(), false, {}});
+      page.next_cursor = Page::Cursor{"mail", 1};
+    }
+    const int32_t index = request.cursor.has_value() ? request.cursor->partition_index : 0;
+    const Page::Partition partition{wire::kNone, index, index == 0 ? 1 : -1, 4, {1, 2}, {1}, {{2}}, {}, {}};
+    page.topics.push_back({wire::kNone, "mail", Uuid(3, 4), false, {partition}});
+    return page;
+  });
+  broker.Serve<wire::DescribeConfigsRequest, wire::DescribeConfigsResponse>([](const wire::DescribeConfigsRequest&) {
+    wire::DescribeConfigsResponse response;
+    response.results.push_back({wire::kNone, std::nullopt, 2, "mail", {}});
+    response.results[0].configs = {{"retention.ms", "5", false, 1, false, {}, 0, {}},
+                                   {"segment.ms", "7", false, 5, false, {}, 0, {}}};
+    return response;
+  });
+  const auto topics = broker.Start()->DescribeTopics({{"mail", "gone"}});
+  INFO(topics.status());
+  REQUIRE(topics.ok());
+  REQUIRE(topics->size() == 2);
+  const TopicDescription& mail = topics->front();
+  CHECK(mail.topic_id == Uuid(3, 4));
+  CHECK(mail.replication_factor == 2);
+  REQUIRE(mail.partitions.size() == 2);
+  CHECK(mail.partitions[0].leader == NodeId(1));
+  CHECK(mail.partitions[1].leader == kNoNode);
+  CHECK(mail.partitions[1].elr == std::vector<NodeId>{NodeId(2)});
+  CHECK(mail.configs == std::map<std::string, std::string>{{"retention.ms", "5"}});
+  CHECK(KafkaErrorOf(topics->back().status) == wire::kUnknownTopicOrPartition);
+}
+
+TEST_CASE("A change is repeated only if the status in the response's header says that it had no effect", "[client]") {
+  const Outcome outcome = GENERATE(Outcome::kNotApplied, Outcome::kUnknown);
+  std::atomic<int> requests = 0;
+  ScriptedBroker broker;
+  broker.table().Serve<wire::DeleteTopicsRequest, wire::DeleteTopicsResponse>(
+      {}, [&](const kafka::Call&, const wire::DeleteTopicsRequest&, kafka::Reply<wire::DeleteTopicsResponse> reply) {
+        wire::DeleteTopicsResponse response;
+        response.responses.push_back({"mail", Uuid(), wire::kNone, std::nullopt});
+        std::move(reply)(response,
+                         ++requests == 1 ? MakeError(Reason::kLeadershipLost, outcome, "deposed") : absl::OkStatus());
+      });
+  const auto deleted = broker.Start()->DeleteTopics({"mail"});
+  CHECK(deleted.ok() == (outcome == Outcome::kNotApplied));
+  CHECK(requests == (deleted.ok() ? 2 : 1));
+  if (!deleted.ok()) CHECK(ReasonOf(deleted.status()) == Reason::kLeadershipLost);
+}
+
+TEST_CASE("A call that needs a broker fails at once at a controller's port", "[client]") {
+  ScriptedBroker broker;
+  const absl::Status status = broker.Start(absl::Hours(1), kafka::kControllerListeners)->ListGroups().status();
+  CHECK(absl::StrContains(status.message(), "this is a controller's port"));
+}
+
+}  // namespace
+}  // namespace quorate::client::admin_protocol

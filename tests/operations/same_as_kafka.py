@@ -1,0 +1,160 @@
+"""Runs the same admin commands of quorate against a quorate cluster and an Apache Kafka cluster, and compares the output.
+
+    same_as_kafka.py PROGRAM QUORATE_HOST:PORT KAFKA_HOST:PORT
+
+Each cluster must be new, and have one node with id 1. The script creates and deletes topics and groups. It prints each
+difference, and exits with 1 if there is one that DEPARTURES doesn't explain.
+"""
+
+import difflib
+import json
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+# Run in order. Commands after "wait" are repeated for a while until their outputs agree, because Kafka's brokers learn
+# of a change a moment after the controller.
+COMMANDS = """
+cluster cluster-id
+cluster list-endpoints
+cluster unregister --id 7
+brokers
+metadata-quorum describe --status
+metadata-quorum describe --replication
+topics --create --topic mail --partitions 2 --config retention.ms=3600000
+topics --create --topic log --replica-assignment 1
+topics --create --topic mail
+topics --create --topic mail --if-not-exists
+topics --create --topic wide --replication-factor 3
+topics --create --topic 'a b'
+topics --create --topic odd --config retention.ms=x
+wait topics --list
+wait topics --describe --topic mail
+topics --describe --topic nosuch
+topics --alter --topic log --partitions 2
+topics --alter --topic mail --partitions 1
+topics --alter --topic nosuch --partitions 3
+wait topics --describe
+topics --describe --under-replicated-partitions
+configs --alter --topic mail --add-config max.message.bytes=123456,cleanup.policy=[compact,delete]
+configs --alter --topic mail --delete-config cleanup.policy
+wait configs --describe --topic mail
+configs --describe --topic nosuch
+configs --alter --topic mail --add-config no.such.key=1
+configs --alter --broker 1 --add-config log.retention.ms=86400000
+wait configs --describe --broker 1
+configs --alter --broker 1 --delete-config log.retention.ms
+configs --alter --broker-defaults --add-config message.max.bytes=2000000
+wait configs --describe --broker-defaults
+leader-election --election-type preferred --topic mail --partition 0
+leader-election --election-type unclean --all-topic-partitions
+leader-election --election-type preferred --topic nosuch --partition 0
+console-producer --topic log --property parse.key=true --sync
+get-offsets --topic log
+get-offsets --topic-partitions log:0,mail --time earliest
+get-offsets --topic log --time 1
+get-offsets --topic log --time 99999999999999
+get-offsets --topic nosuch
+log-dirs --describe --topic-list mail
+log-dirs --describe --broker-list 7
+console-consumer --topic log --group readers --from-beginning --max-messages 3
+wait consumer-groups --list --state
+consumer-groups --describe --group readers
+consumer-groups --describe --group readers --state --verbose
+consumer-groups --describe --group readers --members
+consumer-groups --describe --group nosuch
+consumer-groups --reset-offsets --group readers --topic log --to-earliest --execute
+consumer-groups --reset-offsets --group fresh --topic log:0 --to-offset 99 --execute
+consumer-groups --reset-offsets --all-groups --all-topics --to-latest --export
+consumer-groups --describe --all-groups --output json
+consumer-groups --delete-offsets --group readers --topic log:1
+consumer-groups --delete-offsets --group nosuch --topic log
+consumer-groups --delete --group readers --group nosuch
+delete-records --offset-json-file {offsets}
+get-offsets --topic log --time earliest
+topics --delete --topic mail,log
+topics --delete --topic nosuch
+wait topics --list --exclude-internal
+""".strip().splitlines()
+
+OFFSETS = {"version": 1, "partitions": [{"topic": "log", "partition": 0, "offset": -1},
+                                        {"topic": "log", "partition": 1, "offset": 99},
+                                        {"topic": "nosuch", "partition": 0, "offset": 1}]}
+RECORDS = "key\tone\nkey\ttwo\nkey\tthree\n"
+
+# Values that differ between any two clusters: ids, addresses, times, positions in the metadata log, and disks.
+MASKS = [
+    (r"(?<![\w-])[\w-]{22}(?![\w-])", "ID"),
+    (r"(ClusterId:|Cluster ID:) +\S+", r"\1 ID"),
+    (r"(localhost|127\.0\.0\.1)(:|\s+)\d+", "ADDRESS"),
+    (r"\b\d{13}\b", "TIME"),
+    (r"(LeaderEpoch|HighWatermark):\s+\d+", r"\1: N"),
+    (r"(?m)^(1\s+ID\s+)\d+", r"\1N"),
+    (r'"logDir":"[^"]*"', '"logDir":DIRECTORY'),
+    (r'"(totalBytes|usableBytes)":\d+', r'"\1":N'),
+    (r"[ \t]+", " "),
+]
+
+# The differences that docs/manual/kafka-compatibility.md lists: a command's start, a pattern, and its replacement.
+DEPARTURES = [
+]
+
+
+def run(program, server, command):
+    name, *args = shlex.split(command)
+    done = subprocess.run([program, name, *args, "--bootstrap-server", server], input=RECORDS, capture_output=True,
+                          encoding="utf-8", timeout=120, check=False)
+    text = f"{done.stdout}{done.stderr}exit code {done.returncode}\n"
+    for pattern, replacement in MASKS:
+        text = re.sub(pattern, replacement, text)
+    return text
+
+
+def without_departures(command, text):
+    for start, pattern, replacement in DEPARTURES:
+        if command.startswith(start):
+            text = re.sub(pattern, replacement, text)
+    return text
+
+
+def compare(program, servers, line):
+    """Returns "same", "departure" or "DIFFERENT", and both outputs."""
+    command = line.removeprefix("wait ")
+    deadline = time.monotonic() + (5 if command != line else 0)
+    while True:
+        ours, theirs = (run(program, server, command) for server in servers)
+        if ours == theirs:
+            return "same", ours, theirs
+        if without_departures(command, ours) == without_departures(command, theirs):
+            return "departure", ours, theirs
+        if time.monotonic() >= deadline:
+            return "DIFFERENT", ours, theirs
+        time.sleep(0.5)
+
+
+def main():
+    if len(sys.argv) != 4:
+        sys.exit(__doc__)
+    program, *servers = sys.argv[1:]
+    verdicts = []
+    with tempfile.TemporaryDirectory(prefix="quorate-same-") as directory:
+        offsets = Path(directory) / "offsets.json"
+        offsets.write_text(json.dumps(OFFSETS))
+        for line in COMMANDS:
+            verdict, ours, theirs = compare(program, servers, line.replace("{offsets}", shlex.quote(str(offsets))))
+            verdicts.append(verdict)
+            print(f"{verdict:10}{line.removeprefix('wait ')}")
+            difference = difflib.unified_diff(ours.splitlines(), theirs.splitlines(), n=0, lineterm="")
+            for changed in list(difference)[2:]:
+                if not changed.startswith("@@"):
+                    print(f"    {'quorate' if changed[0] == '-' else 'Kafka  '} {changed[1:]}")
+    print(", ".join(f"{verdicts.count(verdict)} {verdict}" for verdict in ("same", "departure", "DIFFERENT")))
+    sys.exit("DIFFERENT" in verdicts)
+
+
+if __name__ == "__main__":
+    main()
