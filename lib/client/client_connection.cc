@@ -329,7 +329,7 @@ void ConnectionImpl::OnClosed(absl::Status why) {
   const std::string text =
       absl::StrCat("the connection broke: ", why.ok() ? "the other side closed it" : why.message());
   if (!stood) {
-    absl::Status failed = Unreachable(Outcome::kNotApplied, text);
+    absl::Status failed = Unreachable(Outcome::kNotApplied, absl::StrCat("during Kafka's handshake ", text));
     failed.SetPayload(kHandshakeFailureUrl, absl::Cord());
     return OnAttemptFailed(failed, false);
   }

@@ -70,16 +70,8 @@ absl::Status GiveUp(const std::vector<absl::Status>& errors, const Deadline& dea
   return MakeError(DetailOf(heard.front()).value_or(StatusDetail()), message);
 }
 
-// An error if no request of this route can start at the server.
-absl::Status CheckSuitable(const Route& route, const Server& server) {
-  const bool needs_broker = route.kind != Route::Kind::kAnyNode && route.kind != Route::Kind::kController;
-  absl::string_view problem;
-  if (!server.speaks_kafka && !route.accepts_rpc) {
-    problem = "this port doesn't speak Kafka's protocol";
-  } else if (needs_broker && !server.is_broker) {
-    problem = "this is a controller's port, and the request needs a broker";
-  }
-  return problem.empty() ? absl::OkStatus() : MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, problem);
+bool NeedsBroker(const Route& route) {
+  return route.kind != Route::Kind::kAnyNode && route.kind != Route::Kind::kController;
 }
 
 void WaitUntil(Instant until) {
@@ -149,12 +141,10 @@ absl::Status ClusterClient::Retry(const Route& route, Effect effect, const Deadl
       if (left <= absl::ZeroDuration() || (failed_before && left < std::min(deadline.timeout / 4, kLastAttemptMin))) {
         return GiveUp(errors, deadline, true);
       }
-      absl::StatusOr<Server> server = Server{.endpoint = endpoints[i], .deadline = deadline.at, .is_quorate = true};
-      if (!route.accepts_rpc || !connections_.has_application_rpc()) {
-        server = connections_.Probe(endpoints[i], deadline.at);
-      }
-      if (const absl::Status wrong = server.ok() ? CheckSuitable(route, *server) : absl::OkStatus(); !wrong.ok()) {
-        errors[i] = Explain(endpoints[i], wrong);
+      absl::StatusOr<Server> server = connections_.Probe(endpoints[i], deadline.at, route.accepts_rpc);
+      if (server.ok() && NeedsBroker(route) && !server->is_broker) {
+        errors[i] = Explain(endpoints[i], MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                                                    "this is a controller's port, and the request needs a broker"));
         ++unsuitable;
         continue;
       }

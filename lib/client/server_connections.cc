@@ -60,10 +60,13 @@ absl::StatusOr<wire::ApiVersionsResponse> ServerConnections::ApiVersions(const S
   return Exchange<wire::ApiVersionsResponse>(server, std::move(request));
 }
 
-absl::StatusOr<Server> ServerConnections::Probe(const Endpoint& endpoint, Instant deadline) {
+absl::StatusOr<Server> ServerConnections::Probe(const Endpoint& endpoint, Instant deadline, bool accepts_rpc) {
+  if (accepts_rpc && has_application_rpc_)
+    return Server{.endpoint = endpoint, .deadline = deadline, .is_quorate = true};
   {
     const MutexLock lock(mutex_);
-    if (const auto known = probed_.find(endpoint.Address()); known != probed_.end()) {
+    const auto known = probed_.find(endpoint.Address());
+    if (known != probed_.end() && (accepts_rpc || known->second.speaks_kafka)) {
       Server server = known->second;
       server.deadline = deadline;
       return server;
@@ -81,7 +84,7 @@ absl::StatusOr<Server> ServerConnections::Probe(const Endpoint& endpoint, Instan
     server->is_quorate = std::any_of(apis->supported_features.begin(), apis->supported_features.end(),
                                      [](const auto& feature) { return feature.name == kQuorateVersionFeature; });
     server->has_quorate_admin = server->is_quorate && offers(wire::ApiKey::kQuorateAdmin);
-  } else if (IsHandshakeFailure(apis.status()) && !has_application_rpc_) {
+  } else if (IsHandshakeFailure(apis.status()) && accepts_rpc) {
     server = ProbeRpc(*server, apis.status());
   } else {
     server = apis.status();

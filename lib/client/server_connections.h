@@ -58,9 +58,9 @@ class ServerConnections {
   ServerConnections(std::unique_ptr<RpcClient> rpc, absl::Duration connect_timeout);
   ~ServerConnections();
 
-  [[nodiscard]] bool has_application_rpc() const { return has_application_rpc_; }
-  // Connects if necessary. The result is cached until a call to the server fails.
-  absl::StatusOr<Server> Probe(const Endpoint& endpoint, Instant deadline);
+  // Connects if necessary. The result is cached until the server can't be reached. Without `accepts_rpc` it insists on
+  // Kafka's protocol, which a broker that is starting or at its connection limit doesn't serve for a while.
+  absl::StatusOr<Server> Probe(const Endpoint& endpoint, Instant deadline, bool accepts_rpc);
 
   // Sends a request once. It fills in the request's timeout_ms, and returns a top-level error_code as a status.
   template <typename Response, typename Request>

@@ -41,7 +41,6 @@ absl::Status ValidateNodeOptions(const NodeOptions& options) {
   for (const config::OptionProblem& problem : problems)
     lines.push_back(absl::StrCat(problem.key, ": ", problem.message));
   return config::ProblemList("the node's options have", lines);
-  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, message);
 }
 
 }  // namespace quorate

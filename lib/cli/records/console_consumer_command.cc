@@ -1,6 +1,7 @@
 // quorate console-consumer: kafka-console-consumer.sh. Prints the records of a topic as they come.
 #include <CLI/CLI.hpp>
 #include <atomic>
+#include <csignal>
 #include <cstdint>
 #include <cstdlib>
 #include <map>
@@ -318,7 +319,11 @@ class StopWatcher {
       while (event == Signals::Event::kTimeout) event = signals_->Wait(absl::InfiniteDuration());
       if (event == Signals::Event::kWoken) return;
       exit_code_ = 128 + signals_->last_signal();
-      if (signals_->Wait(kGrace) != Signals::Event::kWoken) std::_Exit(exit_code_);
+      // A terminal that closes sends SIGHUP several times.
+      do {
+        event = signals_->Wait(kGrace);
+      } while (event == Signals::Event::kStop && signals_->last_signal() == SIGHUP);
+      if (event != Signals::Event::kWoken) std::_Exit(exit_code_);
     });
   }
   ~StopWatcher() {
