@@ -10,7 +10,7 @@
 //   auto results = (*admin)->CreateTopics({topic}, false);
 //
 // It speaks Kafka's protocol, so it works with Apache Kafka, too. There, fields that Kafka doesn't report keep their
-// defaults, and dry runs of voter changes and TransferLeadership fail with kUnsupportedVersion.
+// defaults, and dry runs of voter changes and TransferLeadership fail with UNSUPPORTED_VERSION.
 //
 // Calls block, at most for `timeout`; they try the next server when one can't be reached, and again
 // while there is no leader. All are thread-safe. A call's error is about the whole call; what

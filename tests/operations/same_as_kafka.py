@@ -101,6 +101,13 @@ MASKS = [
 
 # The differences that docs/manual/kafka-compatibility.md lists: a command's start, a pattern, and its replacement.
 DEPARTURES = [
+    ("cluster unregister", r"Broker (ID )?7 (isn't|is not currently) registered", ""),
+    ("topics --create --topic wide", r"Unable to replicate .*?: | or some brokers have .* cordoned", ""),
+    ("topics --create --topic 'a b'", r"(The topic name|Topic name is invalid:) 'a b' .*", ""),
+    ("topics --describe", r"min\.insync\.replicas=1,?", ""),
+    ("configs --describe --broker-defaults", r" min\.insync\.replicas=1 .*\n", ""),
+    ("brokers", r"PLAINTEXT://", ""),
+    ("log-dirs", r'"totalBytes":N,', ""),
 ]
 
 

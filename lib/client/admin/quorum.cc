@@ -35,7 +35,7 @@ std::vector<ReplicaStatus> ReplicasOf(const std::vector<wire::DescribeQuorumResp
 }
 
 absl::Status NotInKafka(absl::string_view feature) {
-  return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, absl::StrCat("Apache Kafka has no ", feature));
+  return MakeKafkaError(wire::kUnsupportedVersion, absl::StrCat("Apache Kafka has no ", feature));
 }
 
 // `at_kafka` makes the same change in Apache Kafka.
