@@ -63,6 +63,8 @@ struct NodeOptions {
   // listener.security.protocol.map; empty: each name that is a protocol's name is that protocol, and
   // controller listeners are PLAINTEXT. Only PLAINTEXT is supported so far.
   std::vector<std::pair<std::string, SecurityProtocol>> security_protocols = {};
+  // quorate.http.listener: "host:port" for /metrics, /health/live, /health/ready and the status page; empty: none.
+  std::string http_listener = {};
 
   // ---- The quorum -------------------------------------------------------------------------------
   // controller.quorum.voters: a static quorum, by id. Used as long as neither the log nor the data directory
@@ -133,8 +135,8 @@ absl::Status ValidateNodeOptions(const NodeOptions& options);
 
 // Reads Kafka's properties format (Java's: comments, continued lines, escapes). `overrides` are key-value pairs
 // that win over the text, as with `--override k=v`. An error lists every problem at once: line, key,
-// value, and what is allowed. A key that nobody knows is one, with the key that was probably meant; keys that Kafka
-// knows and quorate does without are none: `warnings` gets a sentence for each. `file_name` is only for messages.
+// value, and what is allowed. So is a key that restricts access and wouldn't work. Other keys that are unknown or have
+// no effect are none: `warnings` gets a sentence for each. `file_name` is only for messages.
 absl::StatusOr<NodeOptions> ParseServerProperties(absl::string_view text, const std::string& file_name,
                                                   const std::vector<std::pair<std::string, std::string>>& overrides,
                                                   std::vector<std::string>* warnings);

@@ -28,6 +28,7 @@ constexpr Key kBrokerRows[] = {
          "Selects the inter-broker listener by its security protocol."),
     Int("max.connections", "2147483647", AtLeast(0), "Kafka clients in all; at most half of the descriptor limit."),
     Int("max.connections.per.ip", kNone, AtLeast(0), "Kafka clients from one address; if unset, half of all."),
+    Text("quorate.http.listener", kNone, kAnything, "Serves metrics, health and the status page on host:port."),
 
     // ---- The quorum ----
     List("controller.quorum.voters", kNone, kAnything, "A static quorum: id@host:port for each controller."),

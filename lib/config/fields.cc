@@ -69,6 +69,7 @@ int64_t NumberOf(const Field& field) {
 std::vector<Field> FieldsOf(NodeOptions& options) {
   std::vector<Field> fields = {
       {"broker.rack", &options.rack},
+      {"quorate.http.listener", &options.http_listener},
       {"controller.quorum.election.timeout.ms", &options.timeouts.election},
       {"controller.quorum.fetch.timeout.ms", &options.timeouts.fetch},
       {"controller.quorum.election.backoff.max.ms", &options.timeouts.election_backoff_max},

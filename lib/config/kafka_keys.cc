@@ -1,8 +1,11 @@
 #include "config/kafka_keys.h"
 
+#include <utility>
+
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "config/keys.h"
+#include "config/security_keys.h"
 
 namespace quorate::config {
 namespace {
@@ -14,8 +17,6 @@ struct Remark {
 
 // The first match counts.
 constexpr Remark kRemarks[] = {
-    {"authorizer.class.name",
-     "has no effect: quorate has no authorizer, so everybody who can connect may do everything"},
     {"controller.quorum.append.linger.ms", "has no effect: quorate doesn't wait to fill a batch"},
     {"early.start.listeners", "has no effect: controller listeners accept at once, the others when the broker serves"},
     {"metadata.max.retention.",
@@ -31,14 +32,16 @@ constexpr absl::string_view kOwnKeys = "quorate.";
 
 }  // namespace
 
-KeyVerdict Judge(absl::string_view key) {
+KeyVerdict Judge(absl::string_view key, absl::string_view value) {
+  if (std::string objection = SecurityObjection(key, value); !objection.empty()) return {false, std::move(objection)};
   if (const Key* known = FindKey(Resource::kBroker, key)) {
     return {true, known->idle.empty() ? "" : absl::StrCat("has no effect: ", known->idle)};
   }
+  const bool is_own = absl::StartsWith(key, kOwnKeys);
   if (const absl::string_view nearest = NearestKey(Resource::kBroker, key); !nearest.empty()) {
-    return {false, absl::StrCat("is not known; did you mean '", nearest, "'?")};
+    return {!is_own, absl::StrCat("is not known", is_own ? "" : ", and is ignored", "; did you mean '", nearest, "'?")};
   }
-  if (absl::StartsWith(key, kOwnKeys)) return {false, "is not known to this version: correct it, or take the line out"};
+  if (is_own) return {false, "is not known to this version: correct it, or take the line out"};
   for (const Remark& remark : kRemarks) {
     const bool is_group = absl::EndsWith(remark.pattern, ".");
     if (is_group ? absl::StartsWith(key, remark.pattern) : key == remark.pattern)

@@ -78,13 +78,19 @@ absl::Span<const Key> Keys(Resource resource) {
 const Key* FindKey(Resource resource, absl::string_view name) { return Find(Keys(resource), name); }
 
 absl::string_view NearestKey(Resource resource, absl::string_view name) {
+  std::vector<absl::string_view> names;
+  for (const Key& key : Keys(resource)) names.push_back(key.name);
+  return NearestName(names, name);
+}
+
+absl::string_view NearestName(absl::Span<const absl::string_view> names, absl::string_view name) {
   constexpr size_t kNameBytesMax = 128;
   if (name.size() > kNameBytesMax) return {};
   absl::string_view nearest;
   size_t nearest_distance = 3;  // a larger distance is another word, not a typo
-  for (const Key& key : Keys(resource)) {
-    if (const size_t distance = EditDistance(name, key.name); distance < nearest_distance) {
-      nearest = key.name;
+  for (const absl::string_view known : names) {
+    if (const size_t distance = EditDistance(name, known); distance < nearest_distance) {
+      nearest = known;
       nearest_distance = distance;
     }
   }

@@ -72,6 +72,7 @@ absl::Span<const Key> Keys(Resource resource);
 const Key* FindKey(Resource resource, absl::string_view name);  // null: there is none
 // The key that was probably meant; empty when none is near enough to be a typo.
 absl::string_view NearestKey(Resource resource, absl::string_view name);
+absl::string_view NearestName(absl::Span<const absl::string_view> names, absl::string_view name);
 
 // The broker keys that apply to a topic without its own value. The first one that is set wins: log.retention.ms,
 // log.retention.minutes, log.retention.hours. Empty: the default applies.

@@ -69,6 +69,7 @@ class Checker {
     CheckIdentity();
     CheckListenerNames();
     CheckPorts();
+    CheckHttpListener();
     CheckControllerListeners();
     CheckAdvertised();
     CheckSecurity();
@@ -131,6 +132,12 @@ class Checker {
         }
       }
     }
+  }
+
+  void CheckHttpListener() {
+    if (options_.http_listener.empty()) return;
+    const absl::StatusOr<Endpoint> address = ParseAddress(options_.http_listener, true);
+    if (!address.ok()) Problem("quorate.http.listener", {}, ReadableText(address.status().message()));
   }
 
   void CheckControllerListeners() {

@@ -119,7 +119,7 @@ void PropertiesReader::JudgeTheRest() {
       Refuse(*property, absl::StrCat("must be ", RightValues(*idle)));
       continue;
     }
-    const KeyVerdict verdict = Judge(property->key);
+    const KeyVerdict verdict = Judge(property->key, property->value);
     if (verdict.foreign) foreign.push_back(property);
     if (verdict.remark.empty()) continue;
     const std::string text = absl::StrCat("the key '", Shown(property->key), "' ", verdict.remark);

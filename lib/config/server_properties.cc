@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/voter_check.h"
@@ -14,6 +15,7 @@
 #include "config/options_check.h"
 #include "config/properties_reader.h"
 #include "quorate/node_options.h"
+#include "quorate/status.h"
 
 namespace quorate {
 namespace config {
@@ -124,6 +126,52 @@ void ReadData(PropertiesReader& reader, NodeOptions& options) {
                  [&](int64_t value) { options.snapshots.log_bytes = static_cast<uint64_t>(value); });
 }
 
+// Describes the shell syntax that a path seems to use; empty: none. The properties format takes all of it literally.
+absl::string_view ShellSyntaxIn(absl::string_view path) {
+  if (absl::StartsWith(path, "~")) return "'~' isn't expanded";
+  if (absl::StrContains(path, '$')) return "variables aren't expanded";
+  if (absl::StrContains(path, " #") || absl::StrContains(path, "\t#")) return "a comment needs a line of its own";
+  const auto is_quote = [](char c) { return c == '"' || c == '\''; };
+  if (!path.empty() && (is_quote(path.front()) || is_quote(path.back()))) return "quotes aren't removed";
+  return "";
+}
+
+// These are warnings, because a directory with such a name may hold records already.
+void WarnOfShellSyntax(PropertiesReader& reader, const NodeOptions& options) {
+  const auto check = [&](const char* key, const std::string& path) {
+    const absl::string_view syntax = ShellSyntaxIn(path);
+    if (syntax.empty()) return;
+    reader.Warn(OptionProblem{
+        key, absl::StrCat("names a directory that is literally called <", Shown(path), ">: ", syntax), {}});
+  };
+  for (const std::string& path : options.log_dirs) check(reader.Has("log.dirs") ? "log.dirs" : "log.dir", path);
+  check("metadata.log.dir", options.metadata_log_dir);
+}
+
+// A file from the time of ZooKeeper lacks several keys at once. One message with the lines to write replaces their
+// errors.
+absl::Status RefuseZooKeeperFile(PropertiesReader& reader, const std::string& file_name) {
+  const auto value_of = [&](const char* key, absl::string_view fallback) {
+    std::string value;
+    reader.Text(key, &value);
+    return value.empty() || value == "-1" ? std::string(fallback) : Shown(value);
+  };
+  const std::string id = value_of("node.id", value_of("broker.id", "1"));
+  const std::string listeners = value_of("listeners", "PLAINTEXT://:9092");
+  const char* const port = absl::StrContains(listeners, ":9093") ? "19093" : "9093";
+  const std::string protocols = value_of("listener.security.protocol.map", "");
+  return MakeError(
+      Reason::kInvalidArgument, Outcome::kNotApplied,
+      absl::StrCat(
+          file_name, " has zookeeper.connect, and quorate needs no ZooKeeper. Write these lines instead:",
+          "\n  process.roles=broker,controller\n  node.id=", id, "\n  listeners=", listeners, ",CONTROLLER://:", port,
+          "\n  controller.listener.names=CONTROLLER",
+          protocols.empty() ? ""
+                            : absl::StrCat("\n  listener.security.protocol.map=", protocols, ",CONTROLLER:PLAINTEXT"),
+          "\n  controller.quorum.voters=", id, "@localhost:", port, "\nFor several nodes, list each as ID@HOST:", port,
+          " in the last line. Then format an empty log.dirs with quorate storage format"));
+}
+
 // All keys that are one plain value each.
 void ReadFields(PropertiesReader& reader, NodeOptions& options) {
   for (const Field& field : FieldsOf(options)) reader.Into(field);
@@ -145,12 +193,16 @@ absl::StatusOr<NodeOptions> ParseServerProperties(absl::string_view text, const 
                                                   std::vector<std::string>* warnings) {
   config::PropertiesReader reader(file_name, warnings);
   reader.Load(text, overrides);
+  if (reader.Has("zookeeper.connect") && !reader.Has("process.roles")) {
+    return config::RefuseZooKeeperFile(reader, file_name);
+  }
   NodeOptions options;
   config::ReadIdentity(reader, options);
   config::ReadListeners(reader, options);
   config::ReadQuorum(reader, options);
   config::ReadData(reader, options);
   config::ReadFields(reader, options);
+  config::WarnOfShellSyntax(reader, options);
   options.properties = reader.Known();
   for (const config::OptionProblem& problem : config::CheckOptions(options)) reader.Refuse(problem);
   for (const config::OptionProblem& remark : config::QuestionableOptions(options)) reader.Warn(remark);

@@ -58,12 +58,12 @@ TEST_CASE("A server says what is wrong with its configuration or directory", "[c
   }
 }
 
-TEST_CASE("A key that nobody knows is refused with its line; one of Kafka's without effect is only named",
-          "[cluster]") {
+TEST_CASE("A misspelt restriction is refused with its line; one of Kafka's without effect is only named", "[cluster]") {
   Cluster cluster;
-  cluster.WriteConfig("slip.properties", 1, cluster.data(1), "num.partitons=3\n");
-  CHECK_THAT(Refused(cluster.path("slip.properties")).text,
-             Contains("slip.properties:9") && Contains("num.partitons") && Contains("did you mean 'num.partitions'?"));
+  cluster.WriteConfig("slip.properties", 1, cluster.data(1), "ssl.client.aut=required\n");
+  CHECK_THAT(Refused(cluster.path("slip.properties")).text, Contains("slip.properties:9") &&
+                                                                Contains("ssl.client.aut") &&
+                                                                Contains("did you mean 'ssl.client.auth'?"));
   cluster.WriteConfig("node-1.properties", 1, cluster.data(1), "log.flush.scheduler.interval.ms=1000\n");
   for (int id = 1; id <= 2; ++id) cluster.Start(id);
   REQUIRE(cluster.WaitUntilInService({1, 2}));

@@ -77,7 +77,7 @@ TEST_CASE("A file of Kafka's doesn't hide a slip of the pen") {
     REQUIRE_FALSE(options.ok());
     return std::string(options.status().message());
   };
-  CHECK(absl::StrContains(problem("num.partitons=3\n"), "did you mean 'num.partitions'?"));
+  CHECK(ParseKafkaFile("vendor.properties", "num.partitons=3\n").Lines("did you mean 'num.partitions'?") == 1);
   CHECK(absl::StrContains(problem("quorate.no.such.key=3\n"), "is not known to this version"));
   // Kafka's numbers and switches are these, whether they have an effect here or not.
   CHECK(absl::StrContains(problem("num.io.threads=eight\n"),

@@ -323,7 +323,7 @@ TEST_CASE("F-X08: a value can't forge lines in a message") {
 TEST_CASE("Kafka's keys that have no effect here are remarked on") {
   const Result result = Parse(absl::StrCat(kCombined,
                                            "zookeeper.connect=z:2181\nlog.flush.interval.ms=1\n"
-                                           "authorizer.class.name=A\nnum.partitions=2\nbroker.session.timeout.ms=100\n"
+                                           "ssl.client.auth=none\nnum.partitions=2\nbroker.session.timeout.ms=100\n"
                                            "transaction.state.log.min.isr=1\n"));
   INFO(result.options.status());
   REQUIRE(result.options.ok());
@@ -331,7 +331,7 @@ TEST_CASE("Kafka's keys that have no effect here are remarked on") {
   INFO(result.warnings);
   CHECK(absl::StrContains(result.warnings, ":18: the key 'zookeeper.connect' belongs to ZooKeeper"));
   CHECK(absl::StrContains(result.warnings, ":19: the key 'log.flush.interval.ms' has no effect: records are on disk"));
-  CHECK(absl::StrContains(result.warnings, ":20: the key 'authorizer.class.name' has no effect"));
+  CHECK(absl::StrContains(result.warnings, ":20: the key 'ssl.client.auth' has no effect"));
   CHECK(
       absl::StrContains(result.warnings, ":23: the key 'transaction.state.log.min.isr' has no effect: there are no "));
   CHECK(absl::StrContains(result.warnings, ":21: num.partitions is set a second time (first in line 13)"));
@@ -461,14 +461,90 @@ TEST_CASE("No key of Kafka's is taken for a slip of the pen") {
   CHECK(count == 353);
 }
 
-TEST_CASE("A key that is nearly a known one is an error, with its line and what was probably meant") {
+TEST_CASE("A key that is nearly a known one causes a warning, with its line and what was probably meant") {
   const Result result = Parse(absl::StrCat(kCombined, "controller.quorum.voter=1\nmy.own.key=1\n"));
-  REQUIRE_FALSE(result.options.ok());
-  const std::string message(result.options.status().message());
-  INFO(message);
-  CHECK(absl::StrContains(message, "server.properties has 1 problem:\n"));
-  CHECK(absl::StrContains(
-      message, ":18: the key 'controller.quorum.voter' is not known; did you mean 'controller.quorum.voters'?"));
+  REQUIRE(result.options.ok());
+  INFO(result.warnings);
+  CHECK(absl::StrContains(result.warnings,
+                          ":18: the key 'controller.quorum.voter' is not known, and is ignored; did you mean "
+                          "'controller.quorum.voters'?"));
+}
+
+TEST_CASE("A key that restricts access and wouldn't work stops the start") {
+  const std::pair<const char*, const char*> refused[] = {
+      {"authorizer.class.name", "can't enforce it: there is no authorizer"},
+      {"create.topic.policy.class.name", "can't enforce it"},
+      {"alter.config.policy.class.name", "can't enforce it"},
+      {"principal.builder.class", "can't enforce it"},
+      {"listener.name.plaintext.principal.builder.class", "can't enforce it"},
+      {"client.quota.callback.class", "can't enforce it"},
+      {"max.connections.per.ip.overrides", "can't enforce it"},
+      {"max.connection.creation.rate", "can't enforce it"},
+      {"listener.name.plaintext.max.connections", "can't enforce it"},
+      {"authoriser.class.name", "did you mean 'authorizer.class.name'?"},
+      {"Authorizer.Class.Name", "did you mean 'authorizer.class.name'?"},
+      {"max.connection.per.ip", "did you mean 'max.connections.per.ip'?"},
+      {"sll.client.auth", "did you mean 'ssl.client.auth'?"},
+      {"listener.name.inner.ssl.client.aut", "did you mean 'ssl.client.auth'?"},
+      {"listener.name.inner.plain.sasl.jass.config", "did you mean 'sasl.jaas.config'?"},
+      {"ssl.require.certificates", "may be meant to restrict access"},
+  };
+  for (const auto& [key, cause] : refused) {
+    const Result result = Parse(absl::StrCat(kCombined, key, "=4711\n"));
+    const std::string message(result.options.status().message());
+    INFO(key << ": " << message);
+    CHECK(absl::StrContains(message, absl::StrCat(":18: the key '", key, "' ")));
+    CHECK(absl::StrContains(message, cause));
+    CHECK_FALSE(absl::StrContains(message, "4711"));  // it may be a secret
+  }
+  CHECK_FALSE(ParseServerProperties(kCombined, "f", {{"authorizer.class.name", "A"}}, nullptr).ok());
+  for (const char* harmless : {"authorizer.class.name= ", "max.connection.creation.rate=2147483647",
+                               "listener.name.inner.scram-sha-512.sasl.jaas.config=x", "super.users=User:a"}) {
+    INFO(harmless);
+    CHECK(Parse(absl::StrCat(kCombined, harmless, "\n")).options.ok());
+  }
+}
+
+TEST_CASE("Shell syntax in a directory's name is kept, with a warning") {
+  const std::pair<const char*, const char*> paths[] = {{"~/data", "'~' isn't expanded"},
+                                                       {"${HOME}/data", "variables aren't expanded"},
+                                                       {"\"/data\"", "quotes aren't removed"},
+                                                       {"/data # the big disk", "a comment needs a line of its own"}};
+  for (const auto& [path, cause] : paths) {
+    for (const char* key : {"log.dirs", "log.dir", "metadata.log.dir"}) {
+      const Result result = Parse(With("log.dirs=/tmp/kraft-combined-logs", absl::StrCat(key, "=", path)));
+      INFO(result.warnings);
+      REQUIRE(result.options.ok());
+      CHECK(result.options->metadata_dir() == path);
+      CHECK(absl::StrContains(
+          result.warnings,
+          absl::StrCat(":12: ", key, " names a directory that is literally called <", path, ">: ", cause)));
+    }
+  }
+  CHECK_FALSE(absl::StrContains(Parse(With("/tmp/kraft-combined-logs", "/disk#1/a~b")).warnings, "literally"));
+}
+
+TEST_CASE("A file for ZooKeeper gets the lines that make it work") {
+  const std::string old_file =
+      "broker.id=7\nzookeeper.connect=z:2181\nlog.dirs=/data\nlisteners=OUTER://:9093\n"
+      "listener.security.protocol.map=OUTER:PLAINTEXT\n";
+  std::string new_file = old_file;
+  const Result refused = Parse(old_file);
+  for (absl::string_view line : absl::StrSplit(refused.options.status().message(), '\n')) {
+    if (absl::StartsWith(line, "  ")) absl::StrAppend(&new_file, line, "\n");
+  }
+  const Result result = Parse(new_file);
+  INFO(new_file << result.options.status());
+  REQUIRE(result.options.ok());
+  CHECK(result.options->id == NodeId(7));
+  CHECK(result.options->listeners.size() == 2);
+}
+
+TEST_CASE("The HTTP listener is off by default, and is an address") {
+  CHECK(Parse(kCombined).options->http_listener.empty());
+  CHECK(Parse(absl::StrCat(kCombined, "quorate.http.listener=:9404\n")).options->http_listener == ":9404");
+  CHECK(absl::StrContains(Parse(absl::StrCat(kCombined, "quorate.http.listener=9404\n")).options.status().message(),
+                          "quorate.http.listener=9404: '9404' has no port"));
 }
 
 TEST_CASE("Options that a host filled in go through the same rules") {

@@ -1,0 +1,102 @@
+#include "config/security_keys.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "config/kafka_keys.h"
+#include "config/keys.h"
+
+namespace quorate::config {
+namespace {
+
+struct Restriction {
+  absl::string_view key;
+  absl::string_view harmless;  // Kafka's default, which restricts nothing; an empty value doesn't either
+  absl::string_view effect;
+};
+
+constexpr Restriction kUnenforced[] = {
+    {"authorizer.class.name", "", "there is no authorizer, so every client could do everything"},
+    {"create.topic.policy.class.name", "", "Java classes can't be loaded, so every topic could be created"},
+    {"alter.config.policy.class.name", "", "Java classes can't be loaded, so every change would be allowed"},
+    {"principal.builder.class", "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
+     "Java classes can't be loaded, so every client would be anonymous"},
+    {"client.quota.callback.class", "", "there are no quotas, so no client would be throttled"},
+    {"max.connections.per.ip.overrides", "", "max.connections.per.ip would apply to every address"},
+    {"max.connection.creation.rate", "2147483647", "the rate of new connections would be unlimited"},
+};
+
+constexpr Restriction kListenerConnections = {"max.connections", "2147483647",
+                                              "only max.connections, for all listeners together, would apply"};
+
+// Restrictions that work. A misspelt one leaves its default in effect.
+constexpr absl::string_view kEnforced =
+    "listeners listener.security.protocol.map security.inter.broker.protocol max.connections max.connections.per.ip "
+    "delete.topic.enable";
+
+// Kafka's keys for TLS and SASL whose values are texts; idle_keys.cc has the others. The clients' keys are included,
+// because tools read a node's file too.
+constexpr absl::string_view kTlsAndSaslKeys =
+    "sasl.client.callback.handler.class sasl.enabled.mechanisms sasl.jaas.config sasl.kerberos.kinit.cmd "
+    "sasl.kerberos.principal.to.local.rules sasl.kerberos.service.name sasl.login.callback.handler.class "
+    "sasl.login.class sasl.mechanism sasl.mechanism.controller.protocol sasl.mechanism.inter.broker.protocol "
+    "sasl.oauthbearer.assertion.algorithm sasl.oauthbearer.assertion.claim.aud sasl.oauthbearer.assertion.claim.iss "
+    "sasl.oauthbearer.assertion.claim.sub sasl.oauthbearer.assertion.file sasl.oauthbearer.assertion.private.key.file "
+    "sasl.oauthbearer.assertion.private.key.passphrase sasl.oauthbearer.assertion.template.file "
+    "sasl.oauthbearer.client.credentials.client.id sasl.oauthbearer.client.credentials.client.secret "
+    "sasl.oauthbearer.expected.audience sasl.oauthbearer.expected.issuer sasl.oauthbearer.header.urlencode "
+    "sasl.oauthbearer.jwks.endpoint.url sasl.oauthbearer.jwt.retriever.class sasl.oauthbearer.jwt.validator.class "
+    "sasl.oauthbearer.scope sasl.oauthbearer.scope.claim.name sasl.oauthbearer.sub.claim.name "
+    "sasl.oauthbearer.token.endpoint.url sasl.server.callback.handler.class ssl.cipher.suites ssl.client.auth "
+    "ssl.enabled.protocols ssl.endpoint.identification.algorithm ssl.engine.factory.class ssl.key.password "
+    "ssl.keymanager.algorithm ssl.keystore.certificate.chain ssl.keystore.key ssl.keystore.location "
+    "ssl.keystore.password ssl.keystore.type ssl.principal.mapping.rules ssl.protocol ssl.provider "
+    "ssl.secure.random.implementation ssl.trustmanager.algorithm ssl.truststore.certificates ssl.truststore.location "
+    "ssl.truststore.password ssl.truststore.type";
+
+// Removes "listener.name.NAME." and, before a SASL key, the mechanism.
+absl::string_view WithoutListener(absl::string_view key) {
+  absl::string_view rest = key;
+  if (!absl::ConsumePrefix(&rest, "listener.name.") || !absl::StrContains(rest, '.')) return key;
+  rest.remove_prefix(rest.find('.') + 1);
+  const size_t dot = rest.find('.');
+  if (dot != absl::string_view::npos && absl::StartsWith(rest.substr(dot), ".sasl.")) rest.remove_prefix(dot + 1);
+  return rest;
+}
+
+std::string ObjectionTo(const Restriction& restriction, absl::string_view value) {
+  if (value.empty() || value == restriction.harmless) return "";
+  return absl::StrCat("restricts access, and this version of quorate can't enforce it: ", restriction.effect,
+                      ". To run without the restriction, take the key out");
+}
+
+}  // namespace
+
+std::string SecurityObjection(absl::string_view key, absl::string_view value) {
+  value = absl::StripAsciiWhitespace(value);
+  const absl::string_view name = WithoutListener(key);
+  if (name != key && name == kListenerConnections.key) return ObjectionTo(kListenerConnections, value);
+  std::vector<absl::string_view> guarded = absl::StrSplit(kTlsAndSaslKeys, ' ');
+  for (const absl::string_view enforced : absl::StrSplit(kEnforced, ' ')) guarded.push_back(enforced);
+  for (const Restriction& restriction : kUnenforced) {
+    if (name == restriction.key) return ObjectionTo(restriction, value);
+    guarded.push_back(restriction.key);
+  }
+  const bool is_known = FindKey(Resource::kBroker, name) != nullptr || FindIdleKey(name) != nullptr;
+  if (is_known || std::find(guarded.begin(), guarded.end(), name) != guarded.end()) return "";
+
+  const std::string lower = absl::AsciiStrToLower(name);
+  if (const absl::string_view nearest = NearestName(guarded, lower); !nearest.empty()) {
+    return absl::StrCat("is not known; did you mean '", nearest,
+                        "'? That key restricts access, so correct this one or take it out");
+  }
+  if (!absl::StartsWith(lower, "ssl.") && !absl::StartsWith(lower, "sasl.")) return "";
+  return "is not known, and may be meant to restrict access: correct it or take it out";
+}
+
+}  // namespace quorate::config
