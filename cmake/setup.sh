@@ -20,9 +20,11 @@ SETUP_INSTALLED='' # not empty: setup_packages installed something
 # docs/manual/install.md says what each is for.
 SETUP_PACKAGES_build=(build-essential cmake ninja-build ccache pkg-config python3 libabsl-dev libgrpc++-dev libprotobuf-dev
   protobuf-compiler protobuf-compiler-grpc libisal-dev libcli11-dev libspdlog-dev nlohmann-json3-dev catch2 libbenchmark-dev
-  libasio-dev zlib1g-dev libsnappy-dev liblz4-dev libzstd-dev libre2-dev librdkafka-dev)
+  libasio-dev zlib1g-dev libsnappy-dev liblz4-dev libzstd-dev libre2-dev librdkafka-dev libcpp-httplib-dev
+  prometheus-cpp-dev)
+SETUP_PACKAGES_packaging=(dpkg-dev file)
 SETUP_PACKAGES_checks=(clang-format clang-tidy strace valgrind)
-SETUP_PACKAGES_clients=(kcat python3-confluent-kafka openjdk-17-jdk-headless maven)
+SETUP_PACKAGES_clients=(kcat python3-confluent-kafka python3-yaml openjdk-17-jdk-headless maven)
 SETUP_PACKAGES_sanitizers=(clang libclang-rt-14-dev llvm)
 SETUP_PACKAGES_linters=(git shellcheck mypy python3-pip)
 

@@ -76,6 +76,10 @@ class FileSystem {
   virtual absl::Status SyncDirectory(const std::string& path) = 0;
   // Bytes free for us on the file system of `path`.
   virtual absl::StatusOr<uint64_t> FreeBytes(const std::string& path) = 0;
+  // The size of that file system.
+  virtual absl::StatusOr<uint64_t> TotalBytes(const std::string& path) {
+    return absl::UnimplementedError("no size for the file system of " + path);
+  }
   // All files and names on the file system of `directory` become durable, with one call. Unimplemented where
   // that can't be relied upon: sync each file then. A failure to write a file out earlier shows in StartWriteOut.
   virtual absl::Status SyncAll(const std::string& directory) {

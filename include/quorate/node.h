@@ -42,6 +42,7 @@
 #include "quorate/file_system.h"
 #include "quorate/log_sink.h"
 #include "quorate/metadata.h"
+#include "quorate/metrics.h"
 #include "quorate/node_options.h"
 #include "quorate/quorum_node.h"
 #include "quorate/state_machine.h"
@@ -186,6 +187,11 @@ class Node {
   virtual absl::Status WaitUntilBrokerRunning(absl::Duration timeout) = 0;
   // Blocks until a leader is known whose first record is committed and applied here, at most for `timeout`.
   virtual absl::Status WaitUntilQuorumUsable(absl::Duration timeout) = 0;
+
+  // The numbers of /metrics (docs/manual/monitoring.md). Waits up to a second for the groups' lag.
+  [[nodiscard]] virtual Metrics CollectMetrics() { return {}; }
+  // The address of quorate.http.listener, with its real port, while the node runs.
+  [[nodiscard]] virtual std::optional<Endpoint> http_endpoint() const { return std::nullopt; }
 
   // For Producer::Create and Consumer::Create (producer.h, consumer.h). Null: there are no records here.
   [[nodiscard]] virtual std::shared_ptr<node::RecordAccess> record_access() { return nullptr; }

@@ -35,6 +35,7 @@
 #include "quorate/environment.h"
 #include "quorate/host_version.h"
 #include "quorate/log_sink.h"
+#include "quorate/metrics.h"
 #include "quorate/quorum_types.h"
 #include "quorate/state_machine.h"
 #include "quorate/storage.h"
@@ -197,6 +198,8 @@ class QuorumNode {
   virtual void Unwatch(uint64_t id) = 0;
 
   [[nodiscard]] virtual QuorumDescription Describe() const = 0;
+  // The metrics quorate_quorum_* (docs/manual/monitoring.md).
+  [[nodiscard]] virtual Metrics CollectMetrics() const { return {}; }
   // The least that the program of any voter, or of this node, can read. Any node; also from Apply and CaptureSnapshot.
   [[nodiscard]] virtual HostVersion LowestHostVersion() const { return {}; }
 

@@ -13,14 +13,15 @@
 //   (*cluster)->FailRequests({.api = quorate::KafkaApi::kProduce, .error = quorate::kafka_errors::kNotEnoughReplicas});
 //   service.TakeOrder(…);
 //
-// Its files are in a temporary directory, aren't synced, and are deleted with the object, so data survives a node's
-// crash but not the machine's. Nothing else differs from a production node, except the settings listed at
+// By default its files are in a temporary directory, aren't synced, and are deleted with the object, so data survives a
+// node's crash but not the machine's. Nothing else differs from a production node, except the settings listed at
 // TestClusterOptions::configure.
 //
 // All methods are thread-safe. Kill, Stop, WipeDisk and the destructor invalidate the pointer that node() returned.
 #ifndef QUORATE_TEST_CLUSTER_H_
 #define QUORATE_TEST_CLUSTER_H_
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -44,6 +45,9 @@ struct TestClusterOptions {
   std::function<void(NodeOptions&)> configure = {};
   std::shared_ptr<LogSink> log_sink = {};            // of all nodes; null: none
   absl::Duration start_timeout = absl::Seconds(30);  // for each call that waits
+  uint16_t first_port = 0;  // node 1's port for clients; the others take the next ones. 0: free ports
+  // Keeps the nodes' data here, synced, for a later cluster with as many nodes. Empty: a temporary directory.
+  std::string directory = {};
 };
 
 // The APIs whose requests can be made to fail. The numbers are Kafka's.

@@ -320,6 +320,12 @@ absl::StatusOr<uint64_t> PosixFileSystemAdapter::FreeBytes(const std::string& pa
   return static_cast<uint64_t>(info.f_bavail) * info.f_frsize;
 }
 
+absl::StatusOr<uint64_t> PosixFileSystemAdapter::TotalBytes(const std::string& path) {
+  struct statvfs info;
+  if (RetryOnEintr([&] { return ::statvfs(path.c_str(), &info); }) != 0) return ErrnoError("statvfs", path, errno);
+  return static_cast<uint64_t>(info.f_blocks) * info.f_frsize;
+}
+
 absl::Status PosixFileSystemAdapter::SyncAll(const std::string& directory) {
   std::unique_lock<std::mutex> lock;
   const int descriptor = OpenDirectory(directory, &lock);

@@ -42,6 +42,7 @@ class PosixFileSystemAdapter final : public FileSystem {
   absl::Status Remove(const std::string& path) override;
   absl::Status SyncDirectory(const std::string& path) override;
   absl::StatusOr<uint64_t> FreeBytes(const std::string& path) override;
+  absl::StatusOr<uint64_t> TotalBytes(const std::string& path) override;
   absl::Status SyncAll(const std::string& directory) override;
 
  private:

@@ -1,7 +1,7 @@
 # broker: a broker's life in the cluster, its replicas, and the ISRs of what it leads.
 quorate_room(broker
   SOURCES affected_partitions.cc batch_walk.cc broker_context.cc node_replicas.cc partition_table.cc
-          producer_snapshots.cc coordinator/coordinator_shard.cc coordinator/coordinator_shards.cc
+          broker_metrics.cc producer_snapshots.cc coordinator/coordinator_shard.cc coordinator/coordinator_shards.cc
           coordinator/group_loader.cc lifecycle/lifecycle.cc lifecycle/metadata_lease.cc lifecycle/strays.cc
           replication/fetch_session_client.cc replication/fetchers.cc replication/isr_keeper.cc
           replication/isr_proposals.cc replication/wakeups.cc serve/fetch_partition.cc serve/fetch_session.cc

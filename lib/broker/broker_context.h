@@ -13,6 +13,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "base/invariant.h"
+#include "broker/broker_metrics.h"
 #include "broker/peer_contact.h"
 #include "broker/replicas.h"
 #include "journal/journal.h"
@@ -47,6 +48,7 @@ struct BrokerContext {
   // An invariant of the data path broke: the node has to stop. From any thread, perhaps more than once.
   std::function<void(absl::Status)> on_broken;
   std::shared_ptr<PeerContact> contact = std::make_shared<PeerContact>();
+  std::shared_ptr<BrokerMetrics> metrics = std::make_shared<BrokerMetrics>();
   std::atomic<bool> knows_lossy_elections{false};  // by the level of quorate.version
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }

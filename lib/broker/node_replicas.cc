@@ -191,6 +191,7 @@ std::shared_ptr<NodeReplicas::Context> NodeReplicas::MakeContext(const ReplicasO
   context->log_sink = SinkOrNone(dependencies.log_sink);
   context->on_broken = dependencies.on_broken;
   if (dependencies.contact != nullptr) context->contact = dependencies.contact;
+  if (dependencies.metrics != nullptr) context->metrics = dependencies.metrics;
   return context;
 }
 

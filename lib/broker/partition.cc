@@ -213,11 +213,13 @@ void Partition::CarryOutChange(const partition::LogChange& change) {
                                }));
       return;
     case Kind::kReset:
+      LogTruncation("its log begins anew at this offset", offset);
       stored_end_ = last_sent_watermark_ = offset;
       journal->Reset(key(), offset,
                      written([clock, offset](Replica& r, Effects* out) { r.OnDurable(clock->Now(), offset, out); }));
       return;
     case Kind::kTruncate:
+      LogTruncation("it drops the records from this offset on", offset);
       state_ = State::kOpening;
       journal->Truncate(key(), offset,
                         [self = shared_from_this(), generation = generation_](const absl::StatusOr<Offset>& end) {
@@ -229,6 +231,13 @@ void Partition::CarryOutChange(const partition::LogChange& change) {
                         });
       return;
   }
+}
+
+void Partition::LogTruncation(absl::string_view effect, Offset offset) {
+  context_->metrics->truncations.Add();
+  context_->log_sink->Write(LogLevel::kInfo, "broker",
+                            absl::StrCat("event=log_truncated topic=", topic_, " partition=", id_.partition, " offset=",
+                                         offset.value(), " old_end=", stored_end_.value(), " effect=\"", effect, "\""));
 }
 
 void Partition::OnWritten(absl::Status status, uint64_t generation, Action then) {

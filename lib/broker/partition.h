@@ -140,6 +140,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void OpenLog();
   void ReadLog();
   void OnLogRead(absl::StatusOr<partition::StoredLog> log);
+  void LogTruncation(absl::string_view effect, Offset offset);
   void OnWritten(absl::Status status, uint64_t generation, Action then);
   void Fail(const absl::Status& why);
   void ReportFailure(const absl::Status& why);

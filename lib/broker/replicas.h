@@ -68,6 +68,7 @@ struct InitProducerIdResponse;
 
 namespace quorate::broker {
 
+class BrokerMetrics;
 class DamageRelay;
 class GroupCoordinators;
 class PeerContact;
@@ -117,8 +118,9 @@ struct ReplicasDependencies {
   ProducerIdSource* producer_ids = nullptr;
   ReplicaChannel* channel = nullptr;  // null: partitions with several replicas take no records
   std::shared_ptr<LogSink> log_sink;
-  std::shared_ptr<DamageRelay> damage;   // null: replicas learn of damage only when they are opened or read
-  std::shared_ptr<PeerContact> contact;  // null: there is no failure detector
+  std::shared_ptr<DamageRelay> damage;     // null: replicas learn of damage only when they are opened or read
+  std::shared_ptr<PeerContact> contact;    // null: there is no failure detector
+  std::shared_ptr<BrokerMetrics> metrics;  // null: they aren't read
   // The effective settings of a topic. Thread-safe; called when a topic is first used, and after OnSettingsChanged.
   std::function<partition::Settings(const MetadataImage& image, const TopicInfo& topic)> settings;
   // Creates an empty coordinator for the groups of one partition. Thread-safe; null: this node coordinates no groups.

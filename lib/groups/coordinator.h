@@ -51,10 +51,16 @@ struct Reply {
   bool after_log = false;
 };
 
+struct RebalanceStart {
+  std::string group;
+  const char* reason = "";
+};
+
 struct Effects {
   std::vector<Record> append;  // as one batch: all or nothing
   std::vector<Reply> responses;
-  const char* limit_reached = nullptr;  // the key of a limit for which a request was refused
+  const char* limit_reached = nullptr;          // the key of a limit for which a request was refused
+  std::vector<RebalanceStart> rebalances = {};  // for the log
 };
 
 struct Options {

@@ -35,6 +35,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "base/buffer_slice.h"
+#include "base/metrics.h"
 #include "quorate/environment.h"
 #include "quorate/file_system.h"
 #include "quorate/log_sink.h"
@@ -193,6 +194,7 @@ struct JournalOptions {
   // A partition's damaged ranges have changed, because damage was found or has turned out to be gone. Called on one of
   // the journal's threads, without a lock held; must not wait for the journal. May be null.
   std::function<void(PartitionKey)> on_damage;
+  LatencyHistogram* flush_duration = nullptr;  // of the journal's syncs; may be null
 };
 
 class Journal {

@@ -31,6 +31,8 @@ class Connection::Request final : public Exchange {
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
   const ApiTable::Row* row = nullptr;  // null: ApiVersions
+  ApiMetrics* metrics = nullptr;       // null: its header is malformed
+  Instant arrived;
 
   // The outcome. Only the connection uses it, under its lock.
   End end = End::kNone;
@@ -39,6 +41,10 @@ class Connection::Request final : public Exchange {
 
  private:
   void Finish(End how, std::vector<BufferSlice> frame, absl::string_view reason) {
+    if (metrics != nullptr) {
+      metrics->duration.Observe(arrived, connection_->state_->options.clock->Now());
+      metrics->response_bytes.Add(SizeOf(frame));
+    }
     if (!connection_->Complete(this, how, std::move(frame), reason)) return;
     share_ = net::BudgetShare();
     connection_->OnEnded();
@@ -110,10 +116,13 @@ bool Connection::OnFrame(net::Frame frame, net::BudgetShare share) {
     call.header = std::move(decoded->header);
     call.body = decoded->body;
     call.frame = std::move(frame.owner);
-    call.context.deadline = state_->options.clock->Now() + state_->options.call_timeout;
+    request->arrived = state_->options.clock->Now();
+    call.context.deadline = request->arrived + state_->options.call_timeout;
     call.context.listener = where_.listener;
     call.context.client_address = where_.peer;
     if (call.header.client_id.has_value()) call.context.client_id = *std::exchange(call.header.client_id, std::nullopt);
+    request->metrics = state_->metrics.Of(*call.header.api, absl::StartsWith(call.context.client_id, kBrokerClientId));
+    request->metrics->request_bytes.Add(frame.bytes.size());
     call.listener = where_.kind;
     request->row = state_->table.Find(call.header.api->key, where_.kind);
   }

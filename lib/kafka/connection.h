@@ -21,6 +21,7 @@
 
 #include "base/mutex.h"
 #include "kafka/handlers.h"
+#include "kafka/request_metrics.h"
 #include "kafka/server.h"
 #include "net/frame_stream.h"
 #include "net/log_throttle.h"
@@ -38,6 +39,7 @@ struct ServerState {
   net::LogThrottle throttle{absl::Seconds(10)};
   std::atomic<uint64_t> requests{0};
   std::atomic<uint64_t> refused_requests{0};
+  RequestMetrics metrics;
 };
 
 class Connection final : public net::FrameReceiver, public std::enable_shared_from_this<Connection> {

@@ -76,6 +76,7 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
   void Open() override;
   void Stop(absl::Duration grace) override;
   Counters counters() const override;
+  void CollectMetrics(MetricsBuilder* out) const override;
 
   void Take(net::AcceptedConnection accepted, const std::string& listener, Listeners kind);
   std::optional<absl::Duration> AdmitSilent(const std::string& address);
@@ -326,6 +327,14 @@ void ServerImpl::Stop(absl::Duration grace) {
   while (!connections_.empty() && net::MonotonicNow() < end) closed_.WaitFor(mutex_, end - net::MonotonicNow());
   for (const auto& [connection, entry] : connections_) connection->CloseNow();
   while (!connections_.empty()) closed_.Wait(mutex_);
+}
+
+void ServerImpl::CollectMetrics(MetricsBuilder* out) const {
+  const Counters now = counters();
+  out->Gauge("quorate_connections", "Open connections of Kafka's protocol.", now.live);
+  out->Counter("quorate_connections_refused_total", "Connections over a limit.", now.refused_connections);
+  out->Counter("quorate_requests_refused_total", "Requests that closed their connection.", now.refused_requests);
+  state_->metrics.Collect(out);
 }
 
 Server::Counters ServerImpl::counters() const {

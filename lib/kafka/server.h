@@ -25,6 +25,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "base/metrics.h"
 #include "base/response_budget.h"
 #include "kafka/api_versions.h"
 #include "kafka/handlers.h"
@@ -83,6 +84,7 @@ class Server {
     int64_t live = 0;               // connections now
   };
   [[nodiscard]] virtual Counters counters() const = 0;
+  virtual void CollectMetrics(MetricsBuilder* out) const = 0;
 };
 
 }  // namespace quorate::kafka

@@ -10,5 +10,6 @@ quorate_room(node
           log_dirs.cc log_reporter.cc
           broker_probes.cc
           first_format.cc
+          cluster_survey.cc monitor.cc
   DEPENDS quorate::broker quorate::client quorate::config quorate::controller quorate::groups quorate::grpc quorate::journal
-          quorate::kafka quorate::metadata quorate::quorum quorate::requests quorate::storage)
+          quorate::http quorate::kafka quorate::metadata quorate::quorum quorate::requests quorate::storage)

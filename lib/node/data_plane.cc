@@ -11,6 +11,7 @@
 #include "broker/damage_relay.h"
 #include "config/fields.h"
 #include "config/listener_security.h"
+#include "config/options_check.h"
 #include "journal/journal.h"
 #include "kafka/handlers/backend.h"
 #include "net/descriptor_budget.h"
@@ -103,9 +104,9 @@ absl::Status DataPlane::OpenJournal() {
   const auto fail = [this](absl::Status why) { Fail(std::move(why)); };
   damage_ = std::make_shared<broker::DamageRelay>();
   const auto on_damage = [damage = damage_](journal::PartitionKey key) { damage->Report(key); };
-  absl::StatusOr<RecordsDirectory> records =
-      OpenRecords(*given_.options, given_.cluster_id, given_.metadata_directory,
-                  {given_.files, given_.executors, given_.clock, given_.log_sink, fail, on_damage});
+  absl::StatusOr<RecordsDirectory> records = OpenRecords(
+      *given_.options, given_.cluster_id, given_.metadata_directory,
+      {given_.files, given_.executors, given_.clock, given_.log_sink, fail, on_damage, &metrics_->journal_flush});
   if (!records.ok()) return records.status();
   directories_ = std::move(records->directories);
   locks_ = std::move(records->locks);
@@ -174,6 +175,7 @@ void DataPlane::MakeReplicas() {
   dependencies.journal = journal_.get();
   dependencies.damage = damage_;
   dependencies.contact = contact_;
+  dependencies.metrics = metrics_;
   dependencies.controller = given_.controller;
   dependencies.producer_ids = producer_ids_.get();
   dependencies.channel = MakeChannel();
@@ -252,6 +254,49 @@ void DataPlane::MakeServer() {
   server_ = kafka::Server::Make(threads_.get(), MakeTable(), std::move(server));
 }
 
+http::DiskFacts DataPlane::DescribeDisk(const std::string& path) const {
+  const auto known = [](const absl::StatusOr<uint64_t>& bytes) {
+    return bytes.ok() ? static_cast<int64_t>(*bytes) : -1;
+  };
+  return {.node = given_.options->id,
+          .path = path,
+          .free_bytes = known(given_.files->FreeBytes(path)),
+          .total_bytes = known(given_.files->TotalBytes(path))};
+}
+
+std::vector<http::DiskFacts> DataPlane::DescribeDisks() const {
+  std::vector<http::DiskFacts> disks;
+  const std::string& metadata = given_.options->metadata_dir();
+  // The journal lists all partitions with its states. A sole directory needs none, since the node halts with it.
+  std::vector<journal::DirectoryState> states;
+  if (directories_.size() > 1) states = journal_->Directories();
+  for (const LogDirs::Directory& directory : directories_) {
+    http::DiskFacts& disk = disks.emplace_back(DescribeDisk(directory.path));
+    disk.reserve_bytes = static_cast<int64_t>(std::max(given_.options->broker.reserve_bytes, config::kReserveBytesMin));
+    for (const journal::DirectoryState& state : states) {
+      if (state.path == directory.path) disk.status = state.status;
+    }
+  }
+  if (std::none_of(disks.begin(), disks.end(), [&](const http::DiskFacts& disk) { return disk.path == metadata; })) {
+    disks.push_back(DescribeDisk(metadata));
+  }
+  return disks;
+}
+
+void DataPlane::CollectMetrics(MetricsBuilder* out) const {
+  if (server_ != nullptr) server_->CollectMetrics(out);
+  if (journal_ == nullptr) return;
+  metrics_->Collect(out);
+  uint64_t bytes = 0;
+  uint64_t damaged = 0;
+  for (const journal::KnownPartition& known : journal_->Partitions()) {
+    bytes += known.bytes;
+    if (known.damaged) ++damaged;
+  }
+  out->Gauge("quorate_log_bytes", "The records of all replicas on this broker.", bytes);
+  out->Gauge("quorate_replicas_damaged", "Replicas on this broker that have corrupt records.", damaged);
+}
+
 std::vector<DirectoryId> DataPlane::directory_ids() const {
   std::vector<DirectoryId> ids;
   ids.reserve(directories_.size());
@@ -272,8 +317,10 @@ std::vector<kafka::LogDir> DataPlane::DescribeDirectories() const {
     }
     if (!state.status.ok()) {
       directory.status = MakeKafkaError(kafka_errors::kKafkaStorageError, state.status.message());
-    } else if (const absl::StatusOr<uint64_t> free = given_.files->FreeBytes(state.path); free.ok()) {
-      directory.usable_bytes = static_cast<int64_t>(*free);
+    } else {
+      const http::DiskFacts disk = DescribeDisk(state.path);
+      directory.usable_bytes = disk.free_bytes;
+      directory.total_bytes = disk.total_bytes;
     }
   }
   const auto online = std::find_if(all.begin(), all.end(), [](const kafka::LogDir& one) { return one.status.ok(); });

@@ -23,9 +23,11 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "broker/broker_metrics.h"
 #include "broker/peer_contact.h"
 #include "broker/replicas.h"
 #include "config/keys.h"
+#include "http/cluster_facts.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/replica_client.h"
 #include "kafka/server.h"
@@ -92,6 +94,10 @@ class DataPlane {
   // for anything. Only the first call acts; others return when it has finished.
   void Stop(absl::Duration limit);
 
+  // The directory of the records, and that of the metadata log if it is another one.
+  [[nodiscard]] std::vector<http::DiskFacts> DescribeDisks() const;
+  void CollectMetrics(MetricsBuilder* out) const;
+
   // Null: this node is no broker.
   [[nodiscard]] broker::Replicas* replicas() { return replicas_.get(); }
   // To other brokers. Null: likewise.
@@ -117,6 +123,7 @@ class DataPlane {
   void ListenIfCaughtUp(const MetadataImage& image);
   void Listen();
   [[nodiscard]] std::vector<kafka::LogDir> DescribeDirectories() const;
+  [[nodiscard]] http::DiskFacts DescribeDisk(const std::string& path) const;
 
   const DataPlaneDependencies given_;
   const config::Values properties_;
@@ -127,6 +134,7 @@ class DataPlane {
   std::vector<std::unique_ptr<File>> locks_;            // of log.dirs
   std::shared_ptr<broker::DamageRelay> damage_;
   const std::shared_ptr<broker::PeerContact> contact_ = std::make_shared<broker::PeerContact>();
+  const std::shared_ptr<broker::BrokerMetrics> metrics_ = std::make_shared<broker::BrokerMetrics>();
   std::unique_ptr<journal::Journal> journal_;
   std::unique_ptr<net::IoThreads> threads_;               // null: no port speaks Kafka's protocol
   std::shared_ptr<BrokerWatch> watch_;                    // null without sockets

@@ -65,6 +65,8 @@ class NodeHandle final : public Node {
   }
   absl::Status WaitUntilQuorumUsable(absl::Duration timeout) override { return node_->WaitUntilQuorumUsable(timeout); }
   [[nodiscard]] std::shared_ptr<RecordAccess> record_access() override { return node_->record_access(); }
+  [[nodiscard]] Metrics CollectMetrics() override { return node_->CollectMetrics(); }
+  [[nodiscard]] std::optional<Endpoint> http_endpoint() const override { return node_->http_endpoint(); }
   [[nodiscard]] std::vector<Endpoint> bound_endpoints() const override { return node_->bound_endpoints(); }
   [[nodiscard]] std::vector<Endpoint> advertised_endpoints() const override { return node_->advertised_endpoints(); }
 

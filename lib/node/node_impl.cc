@@ -106,6 +106,10 @@ absl::Status NodeImpl::Start() {
 absl::Status NodeImpl::StartParts() {
   absl::StatusOr<NodePorts> ports = NodePorts::Bind(options_, dependencies_.network.get());
   if (!ports.ok()) return ports.status();
+  // First, so that /health/live responds during a long recovery.
+  const auto supports_kafka = [](const BoundListener& bound) { return bound.listener->SupportsKafka(); };
+  const bool has_sockets = std::any_of(ports->listeners.begin(), ports->listeners.end(), supports_kafka);
+  if (absl::Status watched = monitor_.Start(has_sockets); !watched.ok()) return watched;
   rpc_client_ = dependencies_.network->MakeRpcClient();
   requests::ServiceParts parts;
   parts.self = options_.id;
@@ -118,6 +122,7 @@ absl::Status NodeImpl::StartParts() {
   parts.image = [this] { return slot_.Load(); };
   parts.leadership = [this] { return hub_.leadership(); };
   parts.file = config::FileValues(options_);
+  parts.log_sink = dependencies_.log_sink;
   auto requests = std::make_shared<requests::Service>(std::move(parts));
   {
     const std::lock_guard<std::mutex> lock(life_);  // calls may come before the node is started
@@ -230,6 +235,23 @@ RecordAccess::Parts NodeImpl::PartsForRecords() {
         });
   };
   return parts;
+}
+
+// The data plane lives as long as the engine may be used.
+Monitor::Sources NodeImpl::SourcesForMonitor() {
+  Monitor::Sources sources{.node = this};
+  sources.disks = [this] {
+    std::vector<http::DiskFacts> disks;
+    UseEngine([&](quorum::Engine& /*engine*/) { disks = data_->DescribeDisks(); });
+    return disks;
+  };
+  sources.collect = [this](MetricsBuilder* out) {
+    UseEngine([&](quorum::Engine& engine) {
+      engine.CollectMetrics(out);
+      data_->CollectMetrics(out);
+    });
+  };
+  return sources;
 }
 
 void NodeImpl::MakeBroker() {
@@ -568,6 +590,7 @@ absl::Status NodeImpl::Shutdown(absl::Duration deadline) {
 
 void NodeImpl::Dismantle(absl::Duration grace) {
   if (executor_ == nullptr) return;  // done before, by Shutdown or by a Start that failed
+  monitor_.Stop();
   status_.EndWaits();
   {
     std::unique_lock<std::mutex> lock(life_);

@@ -23,6 +23,7 @@
 #include "node/forwarding_channel.h"
 #include "node/image_slot.h"
 #include "node/metadata_applier.h"
+#include "node/monitor.h"
 #include "node/node_ports.h"
 #include "node/publisher_hub.h"
 #include "node/record_access.h"
@@ -70,6 +71,8 @@ class NodeImpl final : public Node {
   absl::Status WaitUntilBrokerRunning(absl::Duration timeout) override;
   absl::Status WaitUntilQuorumUsable(absl::Duration timeout) override;
   std::shared_ptr<RecordAccess> record_access() override { return records_; }
+  Metrics CollectMetrics() override { return monitor_.TakeSnapshot().metrics; }
+  std::optional<Endpoint> http_endpoint() const override { return monitor_.http_endpoint(); }
   std::vector<Endpoint> bound_endpoints() const override;
   std::vector<Endpoint> advertised_endpoints() const override;
 
@@ -94,6 +97,7 @@ class NodeImpl final : public Node {
   void CallFor(Request request, absl::Duration timeout, absl::AnyInvocable<void(Answer) &&> done, Translate translate);
   void RunOnApply(Task task);
   RecordAccess::Parts PartsForRecords();
+  Monitor::Sources SourcesForMonitor();
   std::string WhyNoLeader();
   void RunOnEngine(absl::AnyInvocable<void(quorum::Engine*) &&> task);
   // Runs `use`, which may wait for the strand, while the engine is sure to live. False: there is none.
@@ -139,6 +143,8 @@ class NodeImpl final : public Node {
   std::mutex shutdown_;  // one Start or Shutdown at a time; guards the two below
   absl::Status shutdown_result_;
   bool is_shut_down_ = false;
+
+  Monitor monitor_{options_, dependencies_, SourcesForMonitor()};
 };
 
 }  // namespace quorate::node

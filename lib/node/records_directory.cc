@@ -43,6 +43,7 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
     if (--*online == 0 && on_offline != nullptr) on_offline(std::move(cause));
   };
   journal.on_damage = environment.on_damage;
+  journal.flush_duration = environment.flush_duration;
 
   std::vector<journal::JournalOptions> journals;
   for (const LogDirs::Directory& directory : records.directories) {

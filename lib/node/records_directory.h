@@ -35,6 +35,7 @@ struct RecordsEnvironment {
   std::shared_ptr<LogSink> log_sink;
   std::function<void(absl::Status)> on_offline = {};          // the last directory has gone offline
   std::function<void(journal::PartitionKey)> on_damage = {};  // as the journal's
+  LatencyHistogram* flush_duration = nullptr;                 // likewise
 };
 
 // `metadata_directory`: the id of options.metadata_dir().

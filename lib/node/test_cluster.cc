@@ -11,11 +11,13 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/random_uuid.h"
 #include "broker/coordinator/group_coordinators.h"
 #include "kafka/handlers/coordinator_key.h"
 #include "node/cluster_faults.h"
 #include "node/leader_mover.h"
 #include "node/unsynced_files.h"
+#include "quorate/cluster_name.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 
@@ -43,14 +45,26 @@ void RemoveAll(FileSystem* files, const std::string& path) {
   files->Remove(path).IgnoreError();
 }
 
+// Returns the id of the cluster in `directory`, or a new one. The number of voters can't change between two starts.
+absl::StatusOr<std::string> FindKeptCluster(const std::string& directory, int nodes) {
+  const auto cluster_of = [&](int id) { return ReadClusterName(PosixFileSystem(), absl::StrCat(directory, "/", id)); };
+  int kept = 0;
+  while (cluster_of(kept + 1).ok()) ++kept;
+  if (kept == 0) return RandomUuid(SystemRandom()).ToString();
+  if (kept == nodes) return cluster_of(1);
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                   absl::StrCat(directory, " holds a cluster of ", kept, kept == 1 ? " node" : " nodes", ", not of ",
+                                nodes, ": keep that number, or use another directory"));
+}
+
 // A node's ports are bound before it exists, because the other nodes need their numbers. Each is handed out once; after
 // a crash the node binds the same port again.
 class HeldPorts final : public NodeNetwork {
  public:
   explicit HeldPorts(std::shared_ptr<NodeNetwork> network) : network_(std::move(network)) {}
 
-  absl::StatusOr<uint16_t> Hold(const std::string& listener) {
-    absl::StatusOr<std::unique_ptr<NodeListener>> held = network_->Listen({listener, kHost, 0}, NodeOptions());
+  absl::StatusOr<uint16_t> Hold(const std::string& listener, uint16_t wanted) {
+    absl::StatusOr<std::unique_ptr<NodeListener>> held = network_->Listen({listener, kHost, wanted}, NodeOptions());
     if (!held.ok()) return held.status();
     const uint16_t port = (*held)->port();
     held_[listener] = *std::move(held);
@@ -165,7 +179,7 @@ class Cluster final : public TestCluster {
     for (int id = 1; id <= given_.nodes; ++id) faults_.SetDelay(NodeId(id), absl::ZeroDuration());
     // Stop all at once, so that none of them reacts to the others leaving.
     for (Member& member : members_) member.node.reset();
-    if (!directory_.empty()) RemoveAll(&files_, directory_);
+    if (!directory_.empty() && given_.directory.empty()) RemoveAll(&files_, directory_);
   }
 
   absl::Status Prepare();
@@ -234,6 +248,13 @@ absl::Status Cluster::Prepare() {
   const char* parent = std::getenv("TMPDIR");
   directory_ = absl::StrCat(parent == nullptr || *parent == '\0' ? "/tmp" : parent, "/quorate-test-",
                             absl::Hex(SystemRandom()->Next()));
+  std::string kept_cluster;
+  if (!given_.directory.empty()) {
+    directory_ = given_.directory;
+    const absl::StatusOr<std::string> name = FindKeptCluster(directory_, given_.nodes);
+    if (!name.ok()) return name.status();
+    kept_cluster = *name;
+  }
   const ClusterId cluster(DrawUuid());
   std::vector<Voter> voters;
   for (int id = 1; id <= given_.nodes; ++id) {
@@ -245,7 +266,9 @@ absl::Status Cluster::Prepare() {
     options.controller_listener_names = {kControllers};
     options.log_dirs = {absl::StrCat(directory_, "/", id)};
     for (const char* listener : {kClients, kControllers}) {
-      const absl::StatusOr<uint16_t> port = member.network->Hold(listener);
+      const bool is_chosen = given_.first_port != 0 && options.listeners.empty();
+      const absl::StatusOr<uint16_t> port =
+          member.network->Hold(listener, static_cast<uint16_t>(is_chosen ? given_.first_port + id - 1 : 0));
       if (!port.ok()) return port.status();
       options.listeners.push_back({listener, kHost, *port});
     }
@@ -262,6 +285,13 @@ absl::Status Cluster::Prepare() {
     options.metadata_segment_bytes = 8u << 20;
     // A broker that restarts at once is admitted only after the others' next heartbeats.
     options.broker_heartbeat_interval = absl::Milliseconds(100);
+    if (!kept_cluster.empty()) {
+      // A static quorum stores no addresses, so it starts again on any ports.
+      for (const Voter& voter : voters)
+        options.static_voters.push_back({{voter.key.id, DirectoryId()}, voter.endpoints});
+      options.format_if_empty = NodeFormat{.cluster_id = kept_cluster};
+      continue;
+    }
     DirectoryIdentity identity;
     identity.cluster_id = cluster;
     identity.node_id = options.id;
@@ -287,7 +317,7 @@ absl::Status Cluster::Launch(int id) {
   }
   if (given_.configure) given_.configure(options);
   NodeDependencies dependencies;
-  dependencies.files = &files_;
+  if (given_.directory.empty()) dependencies.files = &files_;
   dependencies.log_sink = given_.log_sink;
   dependencies.network = faults_.Wrap(NodeId(id), member.network);
   dependencies.faults = &faults_;

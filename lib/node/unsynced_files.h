@@ -32,6 +32,7 @@ class UnsyncedFiles final : public FileSystem {
   absl::Status Remove(const std::string& path) override { return files_->Remove(path); }
   absl::Status SyncDirectory(const std::string& /*path*/) override { return absl::OkStatus(); }
   absl::StatusOr<uint64_t> FreeBytes(const std::string& path) override { return files_->FreeBytes(path); }
+  absl::StatusOr<uint64_t> TotalBytes(const std::string& path) override { return files_->TotalBytes(path); }
   absl::Status SyncAll(const std::string& /*directory*/) override { return absl::OkStatus(); }
 
  private:

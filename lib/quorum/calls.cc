@@ -143,7 +143,8 @@ void Calls::Propose(Proposal&& proposal, ProposalDone&& done, bool is_active) {
   if (refusal.ok()) {
     waiter->record_count = proposal.records.size();
     waiter->records = std::move(proposal.records);
-    waiter->deadline = context_.Now() + proposal.timeout;
+    waiter->proposed_at = context_.Now();
+    waiter->deadline = waiter->proposed_at + proposal.timeout;
     waiter->epoch = context_.core->epoch();
     refusal = proposals_.Add(waiter, context_.options.pending_bytes_max);
   }
@@ -157,7 +158,8 @@ absl::StatusOr<Offset> Calls::ProposeOnStrand(std::vector<std::string> records, 
   if (absl::Status refusal = Refusal(); !refusal.ok()) return refusal;
   waiter->record_count = records.size();
   waiter->records = std::move(records);
-  waiter->deadline = context_.Now() + timeout;
+  waiter->proposed_at = context_.Now();
+  waiter->deadline = waiter->proposed_at + timeout;
   waiter->epoch = context_.core->epoch();
   waiter->base_offset = NextOffset();
   waiter->offset_promised = true;

@@ -46,6 +46,10 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
   auto batch = chunk.batches.begin();
   std::vector<ProposalWaiterPtr> waiters = calls_.proposals().CommitBelow(chunk.end());
   chunk.proposals.reserve(waiters.size());
+  if (!waiters.empty()) {
+    const Instant now = context_.Now();
+    for (const ProposalWaiterPtr& waiter : waiters) context_.metrics.commit_duration.Observe(waiter->proposed_at, now);
+  }
   for (ProposalWaiterPtr& waiter : waiters) {
     while (batch->end_offset() <= waiter->base_offset) ++batch;
     if (batch->epoch() == waiter->epoch) {

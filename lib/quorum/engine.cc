@@ -264,6 +264,9 @@ void Engine::UpdateLeadership() {
                               " leader=", now.leader.value(), " log_end=", context_.core->log_end().end.value(),
                               " high_watermark=", context_.core->high_watermark().value()));
   }
+  if (now.leader != kNoNode && std::exchange(counted_epoch_, now.epoch) != now.epoch) {
+    context_.metrics.leader_changes.Add();
+  }
   if (now.leader != kNoNode) calls_.reads().RetryNow();
   leadership_ = now;
   context_.sink->LeadershipChanged(leadership_);

@@ -65,6 +65,7 @@ class Engine final {
   void SuspectLeader(NodeId leader);
   void TakeSnapshot(SnapshotDone done);
   QuorumDescription Describe();
+  void CollectMetrics(MetricsBuilder* out) { context_.metrics.Collect(Describe(), out); }
   HostVersion LowestHostVersion();
   PeerVersions& versions() { return peers_.versions(); }
   // Before Start: as SnapshotSchedule::ScaleWithState.
@@ -129,6 +130,7 @@ class Engine final {
   SnapshotDriver snapshot_driver_{context_, snapshot_schedule_, log_, feed_};
 
   Leadership leadership_;  // as last told to the sink
+  Epoch counted_epoch_;    // the last one whose leader the metrics have counted
   Instant timer_armed_for_ = Instant::Infinite();
   Executor::TimerId timer_id_ = Executor::kNoTimer;
 

@@ -16,6 +16,7 @@
 #include "quorate/raft/core.h"
 #include "quorate/status.h"
 #include "quorum/commit_sink.h"
+#include "quorum/quorum_metrics.h"
 #include "quorum/snapshot_worker.h"
 #include "quorum/strand.h"
 
@@ -48,6 +49,7 @@ struct EngineContext {
   std::unique_ptr<raft::Core> core;           // null before Start
   std::unique_ptr<SnapshotWorker> snapshots;  // null: no store for them
 
+  QuorumMetrics metrics;
   absl::Status fault;
   bool stopping = false;  // ShutdownAsync was called: no new calls are accepted
   bool stopped = false;   // every call is completed; late callbacks are ignored

@@ -40,8 +40,9 @@ std::string Health::DiskText() const {
 void Health::WatchLeaderless(const Leadership& before) {
   if (!context_.fault.ok() || context_.stopping) return;
   const bool news = context_.core->epoch() != before.epoch || before.leader != kNoNode;
-  const auto say = [this](absl::string_view lasts) {
-    context_.Log(LogLevel::kWarning, "raft",
+  const auto say = [&](absl::string_view lasts) {
+    const bool has_just_started = before.leader == kNoNode && lasts.empty();
+    context_.Log(has_just_started ? LogLevel::kInfo : LogLevel::kWarning, "raft",
                  absl::StrCat("event=no_leader epoch=", context_.core->epoch().value(), " cause=\"", NoLeaderText(),
                               "\"", lasts));
   };

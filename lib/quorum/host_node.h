@@ -51,6 +51,11 @@ class HostNode final : public QuorumNode, private CommitSink {
   uint64_t WatchLeadership(absl::AnyInvocable<void(const Leadership&)> watcher) override;
   void Unwatch(uint64_t id) override;
   QuorumDescription Describe() const override { return engine_->Describe(); }
+  Metrics CollectMetrics() const override {
+    MetricsBuilder metrics;
+    engine_->CollectMetrics(&metrics);
+    return metrics.Take();
+  }
   HostVersion LowestHostVersion() const override { return engine_->LowestHostVersion(); }
   absl::Status Shutdown(absl::Duration deadline) override;
   void ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl::Status) &&> done) override;

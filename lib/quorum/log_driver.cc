@@ -67,7 +67,9 @@ void LogDriver::ResetLog(LogPosition start, uint64_t generation) {
 void LogDriver::AppendToLog(std::vector<Batch> batches, uint64_t generation) {
   ++appends_in_flight_;
   // M-14: a write in flight doesn't count until it is durable.
-  context_.dependencies.log->Append(std::move(batches), [this, generation](absl::StatusOr<Offset> durable_end) {
+  const Instant began = context_.Now();
+  context_.dependencies.log->Append(std::move(batches), [this, generation, began](absl::StatusOr<Offset> durable_end) {
+    context_.metrics.append_duration.Observe(began, context_.Now());
     context_.RunUnlessStopped([this, generation, durable_end = std::move(durable_end)]() mutable {
       --appends_in_flight_;
       QUORATE_INVARIANT(appends_in_flight_ >= 0, "appends=", appends_in_flight_);

@@ -32,6 +32,7 @@ struct ProposalWaiter {
   std::vector<std::string> records;  // emptied when they were appended
   size_t record_count = 0;
   size_t bytes = 0;  // of the records
+  Instant proposed_at;
   Instant deadline;
   uint64_t sequence = 0;           // tells waiters with the same deadline apart
   Offset base_offset = kNoOffset;  // promised while queued, real once appended

@@ -5,7 +5,7 @@ quorate_room(requests
   SOURCES active_controller.cc admin_codec.cc admin_codec_cluster.cc admin_codec_partitions.cc
           admin_codec_quorum.cc admin_codec_topics.cc admin_types.cc broker_codec.cc admin_codec_configs.cc
           decided_images.cc describe_configs.cc forwarder.cc quorum_admin.cc rows.cc
-          service.cc strict_parse.cc
+          change_log.cc service.cc strict_parse.cc
   DEPENDS quorate::config quorate::controller quorate::grpc quorate::metadata quorate::quorum
   PRIVATE_DEPENDS quorate::admin_proto)
 quorate_optimize_lightly(quorate_requests)

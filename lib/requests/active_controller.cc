@@ -8,6 +8,7 @@
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "requests/change_log.h"
 
 namespace quorate::requests {
 namespace {
@@ -123,12 +124,17 @@ absl::Status ActiveController::Propose(absl::Span<const metadata::Record> record
   encoded.reserve(records.size());
   for (const metadata::Record& record : records) encoded.push_back(metadata::EncodeRecord(record));
   const Epoch epoch = claimed_epoch_;
-  absl::StatusOr<Offset> base =
-      engine_->ProposeOnStrand(std::move(encoded), kProposalTimeout,
-                               [this, epoch, done = std::move(done)](absl::StatusOr<Proposed> proposed) mutable {
-                                 if (!proposed.ok()) OnProposalFailed(epoch, proposed.status());
-                                 std::move(done)(proposed.status());
-                               });
+  std::vector<DecisionLine> lines;
+  if (log_sink_->Enabled(LogLevel::kWarning)) lines = DescribeDecision(*controller_.uncommitted(), records);
+  absl::StatusOr<Offset> base = engine_->ProposeOnStrand(
+      std::move(encoded), kProposalTimeout,
+      [this, epoch, lines = std::move(lines), done = std::move(done)](absl::StatusOr<Proposed> proposed) mutable {
+        if (!proposed.ok()) OnProposalFailed(epoch, proposed.status());
+        for (const DecisionLine& line : lines) {
+          if (proposed.ok()) Log(line.level, line.text);
+        }
+        std::move(done)(proposed.status());
+      });
   if (!base.ok()) return base.status();
   last_write_ = engine_->Now();
   if (absl::Status replayed = controller_.Replay(records, *base, epoch, number); !replayed.ok()) {

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "metadata/version_gate.h"
 #include "quorate/status.h"
+#include "requests/change_log.h"
 
 namespace quorate::requests {
 namespace {
@@ -52,13 +53,32 @@ void Service::Send(const void* tag, AnyRequest request, const CallContext& conte
   const Row& row = *FindRow(tag);
   const absl::Duration timeout =
       context.deadline == Instant::Infinite() ? kTimeoutDefault : context.deadline - parts_.clock->Now();
-  Dispatch(row, std::move(request), timeout, context.forwarded,
+  Dispatch(row, std::move(request), timeout, context,
            [&row, done = std::move(done)](absl::StatusOr<ControllerResponse> response) mutable {
              std::move(done)(Value(row, std::move(response)));
            });
 }
 
-void Service::Dispatch(const Row& row, AnyRequest request, absl::Duration timeout, bool here_or_nowhere,
+CallContext Service::ClientAt(std::string address) {
+  CallContext client;
+  client.client_address = std::move(address);
+  return client;
+}
+
+ControllerReply Service::Logged(const Row& row, AnyRequest request, const CallContext& client, ControllerReply reply) {
+  if (!parts_.log_sink->Enabled(LogLevel::kInfo)) return reply;
+  return [&row, sink = parts_.log_sink, request = std::move(request), client,
+          reply = std::move(reply)](absl::StatusOr<ControllerResponse> response) mutable {
+    if (const absl::StatusOr<AnyResponse> value = Value(row, response); value.ok()) {
+      for (const std::string& line : DescribeAdminChanges(row.tag, request.get(), value->get(), client)) {
+        sink->Write(LogLevel::kInfo, "admin", line);
+      }
+    }
+    std::move(reply)(std::move(response));
+  };
+}
+
+void Service::Dispatch(const Row& row, AnyRequest request, absl::Duration timeout, const CallContext& client,
                        ControllerReply reply) {
   if (absl::Status bad = row.check(request.get()); !bad.ok()) {
     std::move(reply)(std::move(bad));
@@ -75,10 +95,11 @@ void Service::Dispatch(const Row& row, AnyRequest request, absl::Duration timeou
     Answer(row, std::move(request), timeout, std::move(reply));
     return;
   }
+  if (!client.forwarded && IsLoggedChange(row.tag)) reply = Logged(row, request, client, std::move(reply));
   ControllerCall call;
   call.method = std::string(row.method);
   call.timeout = timeout;
-  call.here_or_nowhere = here_or_nowhere;
+  call.here_or_nowhere = client.forwarded;
   call.mark = !row.of_brokers;
   call.idempotent = row.repeatable(request.get());
   call.payload = [&row, request] { return row.encode(request.get()); };
@@ -140,7 +161,7 @@ void Service::ServeBrokers(RpcServer* server) {
 
 void Service::Serve(RpcServer* server, const Row& row) {
   server->Handle(std::string(row.method), [this, &row](RpcRequest request, RpcReply reply) {
-    HandleEncoded(row, request.payload, request.timeout, std::move(reply));
+    HandleEncoded(row, request.payload, request.timeout, ClientAt("grpc"), std::move(reply));
   });
 }
 
@@ -153,7 +174,7 @@ void Service::CallEncoded(absl::string_view method, absl::string_view request, c
   }
   const Row* const row = FindMethod(method);
   if (row == nullptr || row->of_brokers) return std::move(done)(absl::UnimplementedError("there is no such method"));
-  HandleEncoded(*row, request, timeout, std::move(done));
+  HandleEncoded(*row, request, timeout, context, std::move(done));
 }
 
 void Service::HandleEncoded(const ImageRow& row, absl::string_view bytes, absl::Duration timeout, RpcReply reply) {
@@ -172,7 +193,7 @@ void Service::HandleEncoded(const ImageRow& row, absl::string_view bytes, absl::
   });
 }
 
-void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Duration timeout, RpcReply reply) {
+void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Duration timeout, CallContext client, RpcReply reply) {
   bool forwarded = false;
   absl::StatusOr<AnyRequest> request = row.decode(bytes, &forwarded);
   if (!request.ok()) {
@@ -190,7 +211,8 @@ void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Durat
     }
   };
   // Brokers look for the active controller themselves.
-  Dispatch(row, *std::move(request), WithoutWayBack(timeout), forwarded || row.of_brokers, std::move(responded));
+  client.forwarded = forwarded || row.of_brokers;
+  Dispatch(row, *std::move(request), WithoutWayBack(timeout), client, std::move(responded));
 }
 
 // ---- Reads from this node's image --------------------------------------------------------------------------

@@ -41,6 +41,7 @@ struct ServiceParts {
   std::function<MetadataImagePtr()> image;
   std::function<Leadership()> leadership;
   config::Values file;  // this node's static configuration, with broker keys
+  std::shared_ptr<LogSink> log_sink = NullLogSink();
 };
 
 class Service final : public Requests {
@@ -69,7 +70,7 @@ class Service final : public Requests {
   template <typename Request>
   void CallWithin(absl::Duration timeout, Request request, Done<ResponseTo<Request>> done) {
     const Row& row = *FindRow(TagOf<Request>());
-    Dispatch(row, std::make_shared<const Request>(std::move(request)), timeout, false,
+    Dispatch(row, std::make_shared<const Request>(std::move(request)), timeout, ClientAt("in-process"),
              [&row, done = std::move(done)](absl::StatusOr<ControllerResponse> response) mutable {
                absl::StatusOr<AnyResponse> value = Value(row, std::move(response));
                if (value.ok()) {
@@ -83,10 +84,13 @@ class Service final : public Requests {
  private:
   void Send(const void* tag, AnyRequest request, const CallContext& context, Done<AnyResponse> done) override;
   void Serve(RpcServer* server, const Row& row);
-  void HandleEncoded(const Row& row, absl::string_view bytes, absl::Duration timeout, RpcReply reply);
+  void HandleEncoded(const Row& row, absl::string_view bytes, absl::Duration timeout, CallContext client, RpcReply reply);
   void HandleEncoded(const ImageRow& row, absl::string_view bytes, absl::Duration timeout, RpcReply reply);
-  void Dispatch(const Row& row, AnyRequest request, absl::Duration timeout, bool here_or_nowhere,
+  void Dispatch(const Row& row, AnyRequest request, absl::Duration timeout, const CallContext& client,
                 ControllerReply reply);
+  static CallContext ClientAt(std::string address);
+  // Returns a reply that first logs what the request has changed.
+  ControllerReply Logged(const Row& row, AnyRequest request, const CallContext& client, ControllerReply reply);
   // From this node's image.
   void Answer(const Row& row, AnyRequest request, absl::Duration timeout, ControllerReply reply);
   // On the node that leads.

@@ -323,8 +323,10 @@ void PeerDialer::DeliverReports() {
 }
 
 void PeerDialer::LogFailure(NodeId peer, const Endpoint& endpoint, const absl::Status& why, bool was_up) {
+  // A peer that was never up may still be starting.
   context_.LogThrottled(
-      LogLevel::kWarning, absl::StrCat("out ", peer.value(), " ", was_up, IsRefusal(why)),
+      was_up || IsRefusal(why) ? LogLevel::kWarning : LogLevel::kInfo,
+      absl::StrCat("out ", peer.value(), " ", was_up, IsRefusal(why)),
       absl::StrCat("event=", was_up ? "peer_disconnected" : "peer_unreachable", " peer=", peer.value(),
                    " address=", endpoint.Address(), " reason=\"", absl::CHexEscape(why.message()), "\""));
 }

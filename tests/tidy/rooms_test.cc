@@ -16,7 +16,7 @@ namespace {
 const std::vector<std::string> kRooms = {"base",    "wire",      "raft",    "storage", "net",      "transport",
                                          "quorum",  "service",   "testing", "config",  "metadata", "controller",
                                          "journal", "partition", "groups",  "broker",  "requests", "client",
-                                         "kafka",   "node",      "cli"};
+                                         "kafka",   "http",      "node",    "cli"};
 
 // What a room may not know although it lies below it.
 const std::map<std::string, std::set<std::string>> kStrangers = {
@@ -39,10 +39,14 @@ const std::map<std::string, std::set<std::string>> kStrangers = {
     {"requests", {"raft", "storage", "net", "testing", "journal", "partition", "groups", "broker"}},
     {"client", {"raft", "storage", "service", "testing", "journal", "partition", "groups", "broker"}},
     {"kafka", {"raft", "storage", "transport", "quorum", "service", "testing", "journal", "partition"}},
+    // It knows only snapshots of state.
+    {"http",
+     {"wire", "raft", "storage", "transport", "quorum", "service", "testing", "config", "metadata", "controller",
+      "journal", "partition", "groups", "broker", "requests", "client", "kafka"}},
     // The program is built from the public headers alone.
     {"cli", {"base",    "wire",    "raft",     "storage",    "net",     "transport", "quorum",
              "service", "testing", "metadata", "controller", "journal", "partition", "groups",
-             "broker",  "config",  "requests", "client",     "kafka",   "node"}},
+             "broker",  "config",  "requests", "client",     "kafka",   "http",      "node"}},
 };
 
 int Height(const std::string& room) {

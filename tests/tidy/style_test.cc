@@ -47,7 +47,7 @@ std::vector<Ban> Bans() {
        {"std::thread", "std::jthread", "std::async"},
        std::regex(R"(\bstd::(thread(?!::id)|jthread|async)\b)"),
        {"lib"},
-       {"lib/base/", "lib/net/", "lib/transport/",
+       {"lib/base/", "lib/net/", "lib/transport/", "lib/http/listener.",
         "lib/testing/transport_conformance.cc"},  // the suite calls from several at once
        "take an Executor (quorate/environment.h)"},
       {"entropy",
@@ -68,7 +68,7 @@ std::vector<Ban> Bans() {
        {"socket", "bind", "listen", "accept", "connect", "getaddrinfo"},
        std::regex(R"(::(socket|bind|listen|accept4?|connect|getaddrinfo)\s*\()"),
        {"lib"},
-       {"lib/net/", "lib/transport/"},
+       {"lib/net/", "lib/transport/", "lib/http/listener.", "lib/cli/server/systemd."},
        "take a Transport (quorate/transport.h)"},
       {"an end of the process",
        {"abort", "exit", "terminate"},

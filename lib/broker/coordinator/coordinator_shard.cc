@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
 #include "base/overloaded.h"
+#include "base/utf8.h"
 #include "broker/batch_walk.h"
 #include "quorate/status.h"
 #include "wire/batch_builder.h"
@@ -178,6 +179,12 @@ void CoordinatorShard::CarryOut() {
   groups::Effects effects = std::exchange(effects_, {});
   QUORATE_INVARIANT(effects.append.empty() || state_ == State::kActive, "records=", effects.append.size());
   if (effects.limit_reached != nullptr) LogLimit(effects.limit_reached);
+  for (const groups::RebalanceStart& rebalance : effects.rebalances) {
+    context_->broker->metrics->rebalances.Add();
+    context_->broker->log_sink->Write(
+        LogLevel::kInfo, "groups",
+        absl::StrCat("event=rebalance group=", QuotedText(rebalance.group), " reason=\"", rebalance.reason, "\""));
+  }
   if (!effects.append.empty()) Append(effects.append);
   const Instant deadline = context_->broker->clock->Now() + context_->broker->options.groups_commit_timeout;
   for (groups::Reply& response : effects.responses) {

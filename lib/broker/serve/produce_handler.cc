@@ -5,7 +5,9 @@
 
 #include "absl/container/inlined_vector.h"
 #include "absl/hash/hash.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/utf8.h"
 #include "broker/batch_walk.h"
 #include "broker/serve/leader_hints.h"
 #include "metadata/version_gate.h"
@@ -95,6 +97,23 @@ NewBatch ToStore(const wire::Batch& batch, const wire::AcceptedBatch& accepted, 
   return out;
 }
 
+// Counts a refused batch, and logs each error every few seconds at most.
+void ReportRefusal(const BrokerContext& context, const PartitionTable& table,
+                   const ProduceResponse::TopicProduceResponse& topic, const Slot& slot) {
+  const uint64_t batches = context.metrics->CountRefusal(slot.error_code, context.clock->Now());
+  if (batches == 0) return;
+  const MetadataImagePtr image = table.image();
+  const std::optional<TopicInfo> by_id = image->FindTopic(TopicId(topic.topic_id));
+  // These errors are how a client learns of new metadata.
+  const bool is_routine = slot.error_code == wire::kNotLeaderOrFollower || slot.error_code == wire::kUnknownTopicId ||
+                          slot.error_code == wire::kUnknownTopicOrPartition;
+  context.log_sink->Write(
+      is_routine ? LogLevel::kInfo : LogLevel::kWarning, "broker",
+      absl::StrCat("event=produce_refused error=", KafkaErrorName(slot.error_code), " batches=", batches,
+                   " topic=", QuotedText(by_id.has_value() ? by_id->name : absl::string_view(topic.name)),
+                   " partition=", slot.index, " cause=", QuotedText(slot.error_message.value_or(""))));
+}
+
 }  // namespace
 
 void RefusedBatches::Add(Instant now, size_t partition, const wire::BatchHeader& batch) {
@@ -134,6 +153,8 @@ struct ProduceHandler::Part {
   Pending* pending = nullptr;
   Slot* slot = nullptr;
   PartitionTable::LookupResult found;
+  uint64_t records = 0;  // of a valid batch
+  uint64_t bytes = 0;
 
   void Finish(wire::ErrorCode error, Offset base);
 };
@@ -144,14 +165,35 @@ struct ProduceHandler::Pending {
   absl::InlinedVector<Part, 1> parts;
   std::atomic<int> expected{1};
   std::shared_ptr<PartitionTable> table;
+  BrokerContext* context = nullptr;  // the table keeps it alive
   std::string listener;
   ResponseCallback<ProduceResponse> respond;
 
   void Done() {
     const int left = expected.fetch_sub(1, std::memory_order_acq_rel) - 1;
     if (!QUORATE_INVARIANT(left >= 0, "answered too often by=", -left) || left > 0) return;
+    Count();
     AddLeaderHints(*table, listener, &response);
     std::move(respond)(std::move(response));
+  }
+
+  void Count() const {
+    uint64_t records = 0;
+    uint64_t bytes = 0;
+    const Part* part = parts.data();
+    for (const ProduceResponse::TopicProduceResponse& topic : response.responses) {
+      for (const Slot& slot : topic.partition_responses) {
+        if (slot.error_code == wire::kNone) {
+          records += part->records;
+          bytes += part->bytes;
+        } else {
+          ReportRefusal(*context, *table, topic, slot);
+        }
+        ++part;
+      }
+    }
+    context->metrics->produced_records.Add(records);
+    context->metrics->produced_bytes.Add(bytes);
   }
 };
 
@@ -221,6 +263,7 @@ void ProduceHandler::Take(Call call) {
   const InvariantWatch watch(context_.get(), "produce");
   auto pending = std::make_shared<Pending>();
   pending->table = table_;
+  pending->context = context_.get();
   pending->listener = std::move(call.listener);
   pending->respond = std::move(call.respond);
   ProduceResponse& response = pending->response;
@@ -286,6 +329,8 @@ void ProduceHandler::TakeBatch(const Call& call, const std::shared_ptr<Pending>&
   if (error.ok()) {
     if (rules.batch.log_append_time) slot->log_append_time_ms = write.wall_ms;
     to_store = ToStore(sent, accepted, call.frame);
+    part->records = static_cast<uint64_t>(accepted.header.records_count);
+    part->bytes = to_store.size;
   } else {
     // The client sees this error only if this broker leads (K-P8).
     Refuse(std::move(error), slot);

@@ -157,7 +157,7 @@ void ClassicJoin::JoinAgain(Event* event, const Joining& joining, ClassicMember*
   }
   Update(joining, member);
   members_.WaitForJoin(event, joining.token, member);
-  rebalance_.OnChange(event);
+  rebalance_.OnChange(event, same ? "the leader asked for it" : "a member changed its subscription");
 }
 
 // A static member has restarted. It gets a new member id, which fences its previous incarnation. In a stable group it
@@ -183,7 +183,7 @@ void ClassicJoin::ComeBack(Event* event, const Joining& joining, const std::stri
     return event->Respond(joining.token, std::move(response), true);
   }
   members_.WaitForJoin(event, joining.token, member);
-  rebalance_.OnChange(event);
+  rebalance_.OnChange(event, "a static member restarted");
 }
 
 // Sorted, because clients list topics in any order. Empty for other protocol types, whose metadata is opaque.
@@ -318,7 +318,7 @@ wire::LeaveGroupResponse ClassicGroup::Leave(Event* event, const Caller& caller,
     const std::string leaving = members_.instances().Leaving(id, instance_id);
     if (const wire::ErrorCode error = members_.CheckMember(leaving, instance_id); error != wire::kNone) return error;
     members_.Remove(event, leaving);
-    rebalance_.OnChange(event);
+    rebalance_.OnChange(event, "a member left");
     return wire::kNone;
   });
 }

@@ -16,19 +16,19 @@ namespace quorate::groups {
 
 void ClassicRebalance::OnNewcomer(Event* event) {
   member_joined_ = true;
-  OnChange(event);
+  OnChange(event, "a member joined");
 }
 
-void ClassicRebalance::OnChange(Event* event) {
+void ClassicRebalance::OnChange(Event* event, const char* reason) {
   if (state_ == ClassicState::kPreparing) return EndJoinPhase(event);
-  Rebalance(event);
+  Rebalance(event, reason);
 }
 
 void ClassicRebalance::OnTime(Event* event) {
   const bool sync_is_over = sync_ends_ <= event->now.time;
   if (sync_is_over) sync_ends_ = Instant::Infinite();
   if (members_.DropLate(event, sync_is_over)) {
-    OnChange(event);
+    OnChange(event, "a member timed out");
   } else {
     EndJoinPhase(event);
   }
@@ -38,7 +38,8 @@ void ClassicRebalance::OnTime(Event* event) {
 }
 
 // The members learn of the rebalance from their next heartbeat, and rejoin.
-void ClassicRebalance::Rebalance(Event* event) {
+void ClassicRebalance::Rebalance(Event* event, const char* reason) {
+  event->out.rebalances.push_back({group_id_, reason});
   const Instant now = event->now.time;
   const absl::Duration most = members_.RebalanceTimeout();
   for (auto& [id, member] : members_) {
@@ -119,7 +120,7 @@ void ClassicRebalance::TakeAssignment(Event* event, const wire::SyncGroupRequest
   SetState(*event, ClassicState::kStable);
   if (!Log(event)) {
     for (auto& [id, member] : members_) members_.RefuseSync(event, &member, wire::kMessageTooLarge);
-    return Rebalance(event);
+    return Rebalance(event, "the assignment is too large");
   }
   for (auto& [id, member] : members_) members_.CompleteSync(event, &member, Synced(member), true);
 }

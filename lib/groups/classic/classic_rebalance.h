@@ -35,7 +35,7 @@ class ClassicRebalance {
 
   // ---- Generations ----
   void OnNewcomer(Event* event);
-  void OnChange(Event* event);  // a member joined, left, or changed its subscription
+  void OnChange(Event* event, const char* reason);  // a member joined, left, or changed its subscription
   void OnTime(Event* event);
   void EndJoinPhase(Event* event);  // if it is over
   void TakeAssignment(Event* event, const wire::SyncGroupRequest& request);
@@ -63,7 +63,7 @@ class ClassicRebalance {
   }
 
  private:
-  void Rebalance(Event* event);
+  void Rebalance(Event* event, const char* reason);
   void BeginGeneration(Event* event);
   void SetState(const Event& event, ClassicState state);
 

@@ -98,12 +98,13 @@ absl::Status ConsumerEpochs::Replay(RecordType type, std::optional<absl::string_
 
 void ConsumerEpochs::BeginAssigned(Event* event, int32_t epoch) {
   epoch_.epoch = epoch - 1;
-  BeginEpoch(event);
+  BeginEpoch(event, "the group changed to the consumer protocol");
   LogTargetEpoch(event);
 }
 
 // A group without members has nothing to assign. The target's timestamp then starts the retention of its offsets.
-void ConsumerEpochs::BeginEpoch(Event* event) {
+void ConsumerEpochs::BeginEpoch(Event* event, const char* reason) {
+  event->out.rebalances.push_back({members_.group_id(), reason});
   ++epoch_.epoch;
   if (members_.empty()) {
     epoch_.topics_hash = 0;
@@ -124,7 +125,9 @@ void ConsumerEpochs::LogTargetEpoch(Event* event) {
 }
 
 void ConsumerEpochs::Refresh(Event* event, bool members_changed) {
-  if (topics_.TopicsChanged(event, epoch_.topics_hash) || members_changed) BeginEpoch(event);
+  if (topics_.TopicsChanged(event, epoch_.topics_hash) || members_changed) {
+    BeginEpoch(event, members_changed ? "a member joined or changed its subscription" : "the topics changed");
+  }
   AssignIfDue(event);
 }
 
@@ -140,10 +143,12 @@ MemberAssignmentValue ConsumerEpochs::StepOf(const ConsumerMember& member, const
 }
 
 void ConsumerEpochs::OnTime(Event* event) {
-  if (members_.DropLate(event)) BeginEpoch(event);
+  if (members_.DropLate(event)) BeginEpoch(event, "a member timed out");
   if (topics_.IsSearching()) {
     topics_.ContinueSearches(event);
-    if (!topics_.IsSearching() && topics_.HashTopics(*event->image) != epoch_.topics_hash) BeginEpoch(event);
+    if (!topics_.IsSearching() && topics_.HashTopics(*event->image) != epoch_.topics_hash) {
+      BeginEpoch(event, "the topics changed");
+    }
   }
   if (assigns_alone_) AssignIfDue(event);
 }

@@ -60,7 +60,7 @@ class ConsumerEpochs {
   absl::Status Replay(RecordType type, std::optional<absl::string_view> value);
   // The group's first epoch, in which its members have their targets already.
   void BeginAssigned(Event* event, int32_t epoch);
-  void BeginEpoch(Event* event);
+  void BeginEpoch(Event* event, const char* reason);
   // Begins an epoch if `members_changed` or the topics did, and computes the targets when that is due.
   void Refresh(Event* event, bool members_changed);
   // Applies a member's new description, and moves it one step towards its target. `owned` are the partitions that it

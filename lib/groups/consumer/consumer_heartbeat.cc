@@ -123,7 +123,7 @@ ConsumerGroupHeartbeatResponse Leave(ConsumerMembers& members, ConsumerEpochs& e
     return response;
   }
   members.Remove(event, std::string(member->id));
-  epochs.BeginEpoch(event);
+  epochs.BeginEpoch(event, "a member left");
   return response;
 }
 

@@ -165,7 +165,7 @@ wire::LeaveGroupResponse LeaveClassic(ConsumerMembers& members, ConsumerEpochs& 
     return wire::kNone;
   };
   wire::LeaveGroupResponse response = LeaveEach(caller, request, leave);
-  if (left) epochs.BeginEpoch(event);
+  if (left) epochs.BeginEpoch(event, "a member left");
   return response;
 }
 

@@ -24,6 +24,8 @@ GroupWriter::GroupWriter(const JournalOptions& options, JournalSegments* segment
       codec_(options.directory_id),
       files_(options.files),
       path_(options.path),
+      clock_(options.clock),
+      flush_duration_(options.flush_duration),
       segments_(segments),
       catalog_(catalog),
       may_resume_(state.ends_in_last_segment),
@@ -220,7 +222,9 @@ absl::Status GroupWriter::Write() {
 
 absl::Status GroupWriter::Flush() {
   if (written_.empty()) return absl::OkStatus();
+  const Instant began = flush_duration_ == nullptr ? Instant() : clock_->Now();
   if (absl::Status status = active_->file->Sync(); !status.ok()) return status;
+  if (flush_duration_ != nullptr) flush_duration_->Observe(began, clock_->Now());
   QUORATE_INVARIANT(written_end_ > durable_end_, "written=", written_end_, " durable=", durable_end_.load());
   durable_end_ = written_end_;
   unflushed_bytes_ = 0;

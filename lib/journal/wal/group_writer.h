@@ -82,6 +82,8 @@ class GroupWriter {
   const FrameCodec codec_;
   FileSystem* const files_;
   const std::string path_;
+  Clock* const clock_;
+  LatencyHistogram* const flush_duration_;
   JournalSegments* const segments_;
   SharedCatalog* const catalog_;
 

@@ -1,0 +1,31 @@
+// File: quorate/health.h
+//
+// The problems of a cluster that need an operator. `quorate health`, the status page, the metric
+// quorate_health_problems and the log all use the same rules; docs/manual/monitoring.md lists them.
+//
+//   for (const quorate::HealthProblem& problem : quorate::CheckHealth(*admin)) Alert(problem.kind, problem.message);
+//
+// Thread-safe.
+#ifndef QUORATE_HEALTH_H_
+#define QUORATE_HEALTH_H_
+
+#include <string>
+#include <vector>
+
+namespace quorate {
+
+class AdminClient;
+
+struct HealthProblem {
+  std::string kind = {};  // stable, for scripts and alerts: "broker_fenced"
+  std::string message = {};
+  std::string remedy = {};
+};
+
+// Returns the problems, gravest first; none if all is well. A cluster that can't be reached is a problem too. Blocks
+// for a few calls of `admin`.
+std::vector<HealthProblem> CheckHealth(AdminClient& admin);
+
+}  // namespace quorate
+
+#endif  // QUORATE_HEALTH_H_

@@ -1,0 +1,52 @@
+// File: quorate/metrics.h
+//
+// A node's metrics as plain values, for an application that has a monitoring system of its own. They have the names and
+// the data model of Prometheus; docs/manual/monitoring.md lists them.
+//
+//   const quorate::Metrics metrics = node->CollectMetrics();
+//   const quorate::MetricSample* fenced = quorate::FindSample(metrics, "quorate_brokers", {{"state", "fenced"}});
+//
+// Values; any thread.
+#ifndef QUORATE_METRICS_H_
+#define QUORATE_METRICS_H_
+
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+
+namespace quorate {
+
+enum class MetricType : uint8_t { kCounter, kGauge, kHistogram };
+
+// Names and values. The values are printable UTF-8.
+using MetricLabels = std::vector<std::pair<std::string, std::string>>;
+
+struct MetricSample {
+  struct Bucket {
+    double upper_bound = 0;
+    uint64_t count = 0;  // cumulative: all observations up to the bound
+  };
+  MetricLabels labels = {};
+  double value = 0;                  // of a histogram: the sum of its observations
+  uint64_t count = 0;                // of a histogram: its observations, including those above the last bound
+  std::vector<Bucket> buckets = {};  // of a histogram, ascending
+};
+
+struct MetricFamily {
+  std::string name = {};
+  std::string help = {};
+  MetricType type = MetricType::kGauge;
+  std::vector<MetricSample> samples = {};
+};
+
+using Metrics = std::vector<MetricFamily>;
+
+// Returns the first sample of the family that has all of `labels`, or null.
+const MetricSample* FindSample(const Metrics& metrics, absl::string_view name, const MetricLabels& labels = {});
+
+}  // namespace quorate
+
+#endif  // QUORATE_METRICS_H_

@@ -1,0 +1,84 @@
+// File: base/metrics.h
+//
+// Records metrics on hot paths, and collects them into the values of quorate/metrics.h. A module keeps its counters and
+// histograms as members, and names them where it collects:
+//
+//   EventCounter aborts_;
+//   aborts_.Add();
+//   out->Counter("quorate_aborts_total", "Transactions that were aborted.", aborts_);
+//
+// Recording takes relaxed atomic additions and no lock, and is thread-safe. A builder belongs to one thread.
+#ifndef QUORATE_BASE_METRICS_H_
+#define QUORATE_BASE_METRICS_H_
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+
+#include "absl/strings/string_view.h"
+#include "quorate/environment.h"
+#include "quorate/metrics.h"
+
+namespace quorate {
+
+class EventCounter {
+ public:
+  void Add(uint64_t amount = 1) { value_.fetch_add(amount, std::memory_order_relaxed); }
+  [[nodiscard]] uint64_t value() const { return value_.load(std::memory_order_relaxed); }
+
+ private:
+  std::atomic<uint64_t> value_{0};
+};
+
+class LatencyHistogram {
+ public:
+  void Observe(Instant began, Instant ended) {
+    const int64_t nanos = ended > began ? ended.nanos() - began.nanos() : 0;
+    size_t bucket = 0;
+    while (bucket < kBoundsMicros.size() && nanos > kBoundsMicros[bucket] * 1000) ++bucket;
+    buckets_[bucket].Add();
+    sum_nanos_.Add(static_cast<uint64_t>(nanos));
+  }
+  // In seconds. The sum may lack observations that the buckets have already.
+  [[nodiscard]] MetricSample Sample() const;
+
+ private:
+  static constexpr std::array<int64_t, 16> kBoundsMicros = {
+      100,    250,     500,     1'000,   2'500,     5'000,     10'000,    25'000,
+      50'000, 100'000, 250'000, 500'000, 1'000'000, 2'500'000, 5'000'000, 10'000'000};
+
+  std::array<EventCounter, kBoundsMicros.size() + 1> buckets_;
+  EventCounter sum_nanos_;
+};
+
+// Calls with the same name add samples to one family. Label values may be any bytes.
+class MetricsBuilder {
+ public:
+  template <typename Number>
+  void Gauge(absl::string_view name, absl::string_view help, Number value, MetricLabels labels = {}) {
+    Add(name, help, MetricType::kGauge, {.value = static_cast<double>(value)}, std::move(labels));
+  }
+  void Counter(absl::string_view name, absl::string_view help, uint64_t value, MetricLabels labels = {}) {
+    Add(name, help, MetricType::kCounter, {.value = static_cast<double>(value)}, std::move(labels));
+  }
+  void Counter(absl::string_view name, absl::string_view help, const EventCounter& counter, MetricLabels labels = {}) {
+    Counter(name, help, counter.value(), std::move(labels));
+  }
+  void Histogram(absl::string_view name, absl::string_view help, const LatencyHistogram& histogram,
+                 MetricLabels labels = {}) {
+    Add(name, help, MetricType::kHistogram, histogram.Sample(), std::move(labels));
+  }
+
+  Metrics Take() { return std::move(metrics_); }
+
+ private:
+  void Add(absl::string_view name, absl::string_view help, MetricType type, MetricSample sample, MetricLabels labels);
+
+  Metrics metrics_;
+};
+
+}  // namespace quorate
+
+#endif  // QUORATE_BASE_METRICS_H_

@@ -1,0 +1,36 @@
+#include "broker/broker_metrics.h"
+
+#include <string>
+
+#include "quorate/status.h"
+
+namespace quorate::broker {
+
+uint64_t BrokerMetrics::CountRefusal(wire::ErrorCode error, Instant now) {
+  constexpr absl::Duration kRefusalLogInterval = absl::Seconds(10);
+  Refusals& refusals = refusals_[static_cast<uint8_t>(error)];
+  refusals.count.Add();
+  int64_t due = refusals.log_again_at.load(std::memory_order_relaxed);
+  if (now.nanos() < due || !refusals.log_again_at.compare_exchange_strong(due, (now + kRefusalLogInterval).nanos())) {
+    return 0;
+  }
+  const uint64_t count = refusals.count.value();
+  return count - refusals.logged.exchange(count);
+}
+
+void BrokerMetrics::Collect(MetricsBuilder* out) const {
+  out->Counter("quorate_produced_records_total", "Records that this broker accepted as a leader.", produced_records);
+  out->Counter("quorate_produced_bytes_total", "The bytes of their batches.", produced_bytes);
+  for (size_t i = 0; i < refusals_.size(); ++i) {
+    if (refusals_[i].count.value() == 0) continue;
+    const int16_t code = i == UINT8_MAX ? int16_t{-1} : static_cast<int16_t>(i);
+    out->Counter("quorate_produce_errors_total", "Produced batches that got an error.", refusals_[i].count,
+                 {{"error", std::string(KafkaErrorName(code))}});
+  }
+  out->Counter("quorate_log_truncations_total", "Times that a replica dropped records to follow its leader.",
+               truncations);
+  out->Counter("quorate_group_rebalances_total", "Rebalances of the groups that this broker coordinates.", rebalances);
+  out->Histogram("quorate_journal_flush_duration_seconds", "Syncs of the journal.", journal_flush);
+}
+
+}  // namespace quorate::broker

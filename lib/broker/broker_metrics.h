@@ -1,0 +1,44 @@
+// File: broker/broker_metrics.h
+//
+// Counts what happens to a broker's records. A new metric is a field here, and a line in Collect.
+//
+// Thread-safe.
+#ifndef QUORATE_BROKER_BROKER_METRICS_H_
+#define QUORATE_BROKER_BROKER_METRICS_H_
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+
+#include "base/metrics.h"
+#include "quorate/environment.h"
+#include "wire/errors.h"
+
+namespace quorate::broker {
+
+class BrokerMetrics {
+ public:
+  EventCounter produced_records;
+  EventCounter produced_bytes;
+  EventCounter truncations;
+  EventCounter rebalances;
+  LatencyHistogram journal_flush;
+
+  // Counts a refused batch. Returns how many had this error since it was last logged, or 0 if it was logged recently.
+  uint64_t CountRefusal(wire::ErrorCode error, Instant now);
+
+  void Collect(MetricsBuilder* out) const;
+
+ private:
+  struct Refusals {
+    EventCounter count;
+    std::atomic<uint64_t> logged{0};
+    std::atomic<int64_t> log_again_at{INT64_MIN};  // an Instant's nanoseconds
+  };
+
+  std::array<Refusals, 256> refusals_;  // by the low byte of the error code
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_BROKER_METRICS_H_

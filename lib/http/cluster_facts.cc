@@ -1,0 +1,212 @@
+#include "http/cluster_facts.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "base/utf8.h"
+
+namespace quorate::http {
+namespace {
+
+using Problems = std::vector<HealthProblem>;
+
+constexpr absl::Duration kVoterSilence = absl::Seconds(3);
+constexpr absl::Duration kVoterBehind = absl::Seconds(10);
+constexpr size_t kExamplesMax = 3;
+constexpr size_t kInternalReplicas = 3;
+constexpr int64_t kLowDiskPercent = 5;
+
+void Count(absl::string_view topic, int32_t index, const PartitionInfo& partition, PartitionFacts::Tally* tally) {
+  ++tally->count;
+  if (tally->examples.size() < kExamplesMax) tally->examples.push_back(absl::StrCat(topic, "-", index));
+  for (const NodeId replica : partition.replicas) {
+    if (partition.leader == kNoNode || !partition.InIsr(replica)) tally->missing.insert(replica);
+  }
+}
+
+absl::Time LeadersNow(const QuorumDescription& quorum) {
+  absl::Time now = absl::InfinitePast();
+  for (const ReplicaStatus& voter : quorum.voters) now = std::max(now, voter.last_fetch);
+  return now;
+}
+
+std::string Cause(const absl::Status& status) { return ReadableText(status.message()); }
+
+std::string ShownBytes(int64_t bytes) {
+  const double mebibytes = static_cast<double>(bytes) / (1 << 20);
+  return mebibytes < 1024 ? absl::StrFormat("%.0f MiB", mebibytes) : absl::StrFormat("%.1f GiB", mebibytes / 1024);
+}
+
+void CheckVoters(const QuorumDescription& quorum, Problems* problems) {
+  for (const ReplicaStatus& voter : quorum.voters) {
+    const std::string name = absl::StrCat("voter ", voter.key.id.value());
+    const bool is_silent = IsSilent(quorum, voter);
+    const bool has_new_disk = std::any_of(quorum.observers.begin(), quorum.observers.end(), [&](const auto& observer) {
+      return observer.key.id == voter.key.id && !IsSilent(quorum, observer);
+    });
+    if (is_silent && has_new_disk) {
+      problems->push_back(
+          {"voter_lost", name + " runs on a new directory, which doesn't vote",
+           absl::StrCat("If that lasts, remove the voter with the directory id ", voter.key.directory.ToString(),
+                        " and add it again (quorate metadata-quorum)")});
+    } else if (is_silent) {
+      problems->push_back({"voter_lost",
+                           absl::StrCat(name, " doesn't fetch from the leader, node ", quorum.leader.value()),
+                           "Start it, or check that the controllers can reach each other"});
+    } else if (voter.log_end < quorum.high_watermark && LeadersNow(quorum) - voter.last_caught_up > kVoterBehind) {
+      problems->push_back({"voter_lost",
+                           absl::StrCat(name, " is ", quorum.high_watermark - voter.log_end, " records behind"),
+                           "Wait until it has caught up; if it doesn't, check its disk"});
+    }
+  }
+}
+
+void CheckBrokers(const std::vector<BrokerFacts>& brokers, Problems* problems) {
+  for (const BrokerFacts& broker : brokers) {
+    const std::string name = absl::StrCat("broker ", broker.id.value());
+    if (broker.fenced) {
+      problems->push_back({"broker_fenced", name + " is fenced: it is down, cut off, or still starting",
+                           absl::StrCat("Start it and read its log; if it is gone for good, run quorate cluster "
+                                        "unregister --id ",
+                                        broker.id.value())});
+    } else if (broker.shutting_down) {
+      problems->push_back({"broker_fenced", name + " is shutting down", "Start it again"});
+    } else if (!broker.reached.ok()) {
+      problems->push_back({"broker_silent", absl::StrCat(name, " doesn't respond: ", Cause(broker.reached)),
+                           "Check that it runs, and that its advertised.listeners can be reached"});
+    }
+  }
+}
+
+void CheckDisks(const std::vector<DiskFacts>& disks, Problems* problems) {
+  for (const DiskFacts& disk : disks) {
+    const std::string name = absl::StrCat("the directory ", ReadableText(disk.path), " of node ", disk.node.value());
+    const char* const remedy = "Enlarge the disk, delete topics, or lower their retention";
+    if (!disk.status.ok()) {
+      problems->push_back({"disk_offline", absl::StrCat(name, " is offline: ", Cause(disk.status)),
+                           "Repair or replace the disk, and restart the node"});
+    } else if (disk.space() == DiskFacts::Space::kFull) {
+      problems->push_back({"disk_full",
+                           absl::StrCat(name, " takes no records: ", ShownBytes(disk.free_bytes),
+                                        " are free, and its reserve is ", ShownBytes(disk.reserve_bytes)),
+                           remedy});
+    } else if (disk.space() == DiskFacts::Space::kLow) {
+      problems->push_back(
+          {"disk_low",
+           absl::StrCat(name, " has space for only ", ShownBytes(disk.free_bytes - disk.reserve_bytes), " more"),
+           remedy});
+    }
+  }
+}
+
+void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
+  const auto report = [problems](const char* kind, const PartitionFacts::Tally& tally, absl::string_view state,
+                                 absl::string_view remedy) {
+    if (tally.count == 0) return;
+    const std::string brokers =
+        absl::StrJoin(tally.missing, ", ", [](std::string* out, NodeId id) { absl::StrAppend(out, id.value()); });
+    problems->push_back({kind,
+                         absl::StrCat(tally.count, tally.count == 1 ? " partition is " : " partitions are ", state,
+                                      ": ", absl::StrJoin(tally.examples, ", "),
+                                      std::cmp_greater(tally.count, kExamplesMax) ? " and more" : ""),
+                         absl::StrCat("Bring back broker", tally.missing.size() == 1 ? " " : "s ", brokers, remedy)});
+  };
+  const PartitionFacts& partitions = facts.partitions;
+  report("partitions_offline", partitions.offline, "without a leader",
+         "; if no replica returns, quorate leader-election --election-type unclean accepts a loss of records");
+  report("under_min_isr", partitions.under_min_isr, "below min.insync.replicas, so acks=all fails", "");
+  report("under_replicated", partitions.under_replicated, "under-replicated",
+         ", and wait for the replicas to catch up");
+  const size_t wanted = std::min(kInternalReplicas, facts.brokers.size());
+  for (const auto& [topic, replicas] : partitions.internal_replicas) {
+    if (replicas >= wanted) continue;
+    problems->push_back({"internal_topic_replicas",
+                         absl::StrCat(topic, " has a replication factor of ", replicas, " in a cluster of ",
+                                      facts.brokers.size(), " brokers"),
+                         topic == "__consumer_offsets" ? absl::StrCat("Set offsets.topic.replication.factor=", wanted,
+                                                                      " and restart the controllers")
+                                                       : absl::StrCat("Give its partitions ", wanted, " replicas")});
+  }
+}
+
+}  // namespace
+
+PartitionHealth HealthOf(const PartitionInfo& partition, int32_t min_isr) {
+  if (partition.leader == kNoNode) return PartitionHealth::kOffline;
+  // A replica that a reassignment adds isn't missing yet.
+  const size_t replicas = partition.replicas.size() - partition.adding_replicas.size();
+  if (partition.isr.size() >= replicas) return PartitionHealth::kOk;
+  return std::cmp_less(partition.isr.size(), min_isr) ? PartitionHealth::kUnderMinIsr
+                                                      : PartitionHealth::kUnderReplicated;
+}
+
+int32_t MinIsrOf(const MetadataImage& image, const TopicId& topic, int32_t fallback) {
+  for (const ConfigMap* configs : {&image.TopicConfigs(topic), &image.ClusterConfigs()}) {
+    const auto found = configs->find("min.insync.replicas");
+    if (int32_t value = 0; found != configs->end() && absl::SimpleAtoi(found->second, &value)) return value;
+  }
+  return fallback;
+}
+
+PartitionFacts PartitionFacts::Of(const MetadataImage& image, int32_t fallback_min_isr) {
+  PartitionFacts facts;
+  image.ForEachTopic([&](const TopicInfo& topic) {
+    const int32_t min_isr = MinIsrOf(image, topic.id, fallback_min_isr);
+    image.ForEachPartition(topic.id, [&](const PartitionId& id, const PartitionInfo& partition) {
+      facts.Add(topic.name, id.partition, partition, min_isr);
+      return true;
+    });
+    return true;
+  });
+  return facts;
+}
+
+void PartitionFacts::Add(absl::string_view topic, int32_t index, const PartitionInfo& partition, int32_t min_isr) {
+  if (topic == "__consumer_offsets" || topic == "__transaction_state") {
+    size_t& fewest = internal_replicas.try_emplace(std::string(topic), SIZE_MAX).first->second;
+    fewest = std::min(fewest, partition.replicas.size());
+  }
+  const PartitionHealth health = HealthOf(partition, min_isr);
+  if (health == PartitionHealth::kOk) return;
+  if (health == PartitionHealth::kUnderMinIsr) Count(topic, index, partition, &under_min_isr);
+  Count(topic, index, partition, health == PartitionHealth::kOffline ? &offline : &under_replicated);
+}
+
+DiskFacts::Space DiskFacts::space() const {
+  if (free_bytes < 0) return Space::kEnough;
+  if (free_bytes <= reserve_bytes) return Space::kFull;
+  const int64_t margin = total_bytes > 0 ? total_bytes / 100 * kLowDiskPercent : reserve_bytes;
+  return free_bytes - reserve_bytes < margin ? Space::kLow : Space::kEnough;
+}
+
+bool IsSilent(const QuorumDescription& leaders_view, const ReplicaStatus& replica) {
+  return replica.last_fetch == absl::InfinitePast() || LeadersNow(leaders_view) - replica.last_fetch > kVoterSilence;
+}
+
+std::vector<HealthProblem> FindProblems(const ClusterFacts& facts) {
+  Problems problems;
+  if (!facts.reached.ok()) {
+    problems.push_back({"unreachable", absl::StrCat("no node responds: ", Cause(facts.reached)),
+                        "Check the addresses, and that the nodes run; without a quorum, try --bootstrap-controller"});
+  }
+  if (!facts.leader.ok()) {
+    problems.push_back({"no_quorum", absl::StrCat("the quorum has no leader: ", Cause(facts.leader)),
+                        "Start a majority of the controllers, and check that they can reach each other"});
+  }
+  if (facts.quorum.has_value()) CheckVoters(*facts.quorum, &problems);
+  CheckBrokers(facts.brokers, &problems);
+  CheckDisks(facts.disks, &problems);
+  CheckPartitions(facts, &problems);
+  const auto rank = [](const HealthProblem& problem) {
+    return std::find(std::begin(kProblemKinds), std::end(kProblemKinds), problem.kind);
+  };
+  std::stable_sort(problems.begin(), problems.end(), [&](const auto& a, const auto& b) { return rank(a) < rank(b); });
+  return problems;
+}
+
+}  // namespace quorate::http

@@ -1,0 +1,90 @@
+// File: http/cluster_facts.h
+//
+// The facts by which a cluster's health is judged, and the rules. A node gathers the facts from its own state, and
+// CheckHealth through an AdminClient, so both name a fault in the same words.
+//
+// A new kind of problem needs a fact here, a name in kProblemKinds, and a rule in FindProblems.
+//
+// Values and pure functions; any thread.
+#ifndef QUORATE_HTTP_CLUSTER_FACTS_H_
+#define QUORATE_HTTP_CLUSTER_FACTS_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "quorate/health.h"
+#include "quorate/metadata.h"
+#include "quorate/quorum_node.h"
+
+namespace quorate::http {
+
+// Gravest first.
+inline constexpr absl::string_view kProblemKinds[] = {"unreachable",   "no_quorum",        "partitions_offline",
+                                                      "under_min_isr", "disk_offline",     "disk_full",
+                                                      "broker_fenced", "broker_silent",    "voter_lost",
+                                                      "disk_low",      "under_replicated", "internal_topic_replicas"};
+
+enum class PartitionHealth : uint8_t { kOk, kUnderReplicated, kUnderMinIsr, kOffline };
+PartitionHealth HealthOf(const PartitionInfo& partition, int32_t min_isr);
+// A topic's min.insync.replicas; `fallback` is the value in this node's file.
+int32_t MinIsrOf(const MetadataImage& image, const TopicId& topic, int32_t fallback);
+
+struct PartitionFacts {
+  struct Tally {
+    int64_t count = 0;
+    std::vector<std::string> examples = {};  // "orders-3"
+    std::set<NodeId> missing = {};           // the brokers that they wait for
+  };
+
+  static PartitionFacts Of(const MetadataImage& image, int32_t fallback_min_isr);
+  void Add(absl::string_view topic, int32_t index, const PartitionInfo& partition, int32_t min_isr);
+
+  Tally offline = {};
+  Tally under_min_isr = {};
+  Tally under_replicated = {};                           // includes those under min.insync.replicas
+  std::map<std::string, size_t> internal_replicas = {};  // the fewest replicas of a partition, by internal topic
+};
+
+struct BrokerFacts {
+  NodeId id = kNoNode;
+  bool fenced = false;
+  bool shutting_down = false;
+  absl::Status reached = {};  // why it didn't respond; OK if it did, or wasn't asked
+};
+
+struct DiskFacts {
+  enum class Space : uint8_t { kEnough, kLow, kFull };
+  [[nodiscard]] Space space() const;
+
+  NodeId node = kNoNode;
+  std::string path = {};
+  absl::Status status = {};  // why it is offline
+  int64_t free_bytes = -1;   // -1: unknown
+  int64_t total_bytes = -1;
+  int64_t reserve_bytes = 0;  // records are refused when no more than this is free
+};
+
+struct ClusterFacts {
+  absl::Status reached = {};                     // why no node responded
+  absl::Status leader = {};                      // why the quorum has no leader
+  std::optional<QuorumDescription> quorum = {};  // as its leader describes it
+  std::vector<BrokerFacts> brokers = {};
+  std::vector<DiskFacts> disks = {};
+  PartitionFacts partitions = {};
+};
+
+// Whether the leader hasn't heard from this voter for a few seconds. It compares only times of the leader's clock.
+bool IsSilent(const QuorumDescription& leaders_view, const ReplicaStatus& replica);
+
+// In the order of kProblemKinds.
+std::vector<HealthProblem> FindProblems(const ClusterFacts& facts);
+
+}  // namespace quorate::http
+
+#endif  // QUORATE_HTTP_CLUSTER_FACTS_H_

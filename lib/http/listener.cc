@@ -1,0 +1,177 @@
+#include "http/listener.h"
+
+#include <poll.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "base/threads.h"
+#include "net/monotonic.h"
+#include "net/sockets.h"
+#include "quorate/status.h"
+
+namespace quorate::http {
+namespace {
+
+constexpr absl::Duration kAcceptBackoff = absl::Milliseconds(100);
+
+std::string Refusal(absl::string_view status) {
+  return absl::StrCat("HTTP/1.1 ", status, "\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
+}
+
+bool MayRetry() { return errno == EAGAIN || errno == EINTR; }
+
+}  // namespace
+
+struct Listener::Connection {
+  // In kDraining the response is sent, and input is discarded until the client closes. Closing a socket with unread
+  // input would reset the connection, and the client could lose the response.
+  enum class State : uint8_t { kReading, kHandling, kWriting, kDraining };
+
+  void Respond(std::string response) {
+    bytes = std::move(response);
+    state.store(State::kWriting, std::memory_order_release);
+  }
+
+  int fd = -1;
+  Instant deadline;
+  std::atomic<State> state{State::kReading};
+  std::string bytes;  // the request, then the response; the worker owns it in kHandling
+  size_t sent = 0;
+};
+
+Listener::Listener(ListenerOptions options, Handler handler, int socket)
+    : options_(std::move(options)), respond_(MakeResponder(std::move(handler))), socket_(socket) {}
+
+absl::StatusOr<std::unique_ptr<Listener>> Listener::Start(ListenerOptions options, Handler handler,
+                                                          ExecutorFactory* executors) {
+  const absl::StatusOr<int> socket = net::Bind(options.bind);
+  if (!socket.ok()) return socket.status();
+  std::unique_ptr<Listener> listener(new Listener(std::move(options), std::move(handler), *socket));
+  if (absl::Status listening = net::Listen(*socket, listener->options_.bind); !listening.ok()) return listening;
+  const absl::StatusOr<uint16_t> port = net::LocalPort(*socket);
+  if (!port.ok()) return port.status();
+  listener->port_ = *port;
+  listener->wake_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  if (listener->wake_ < 0) {
+    return MakeError(Reason::kOverloaded, Outcome::kNotApplied, absl::StrCat("eventfd: ", std::strerror(errno)));
+  }
+  listener->worker_ = executors->MakeSerial("quorate-scrape");
+  absl::StatusOr<std::thread> thread = TryStartThread("quorate-http", [raw = listener.get()] { raw->Run(); });
+  if (!thread.ok()) return thread.status();
+  listener->thread_ = *std::move(thread);
+  return listener;
+}
+
+Listener::~Listener() {
+  stopping_ = true;
+  if (thread_.joinable()) {
+    Wake();
+    thread_.join();
+  }
+  worker_.reset();
+  for (const std::shared_ptr<Connection>& connection : connections_) ::close(connection->fd);
+  if (wake_ >= 0) ::close(wake_);
+  ::close(socket_);
+}
+
+void Listener::Wake() const { ::eventfd_write(wake_, 1); }
+
+void Listener::Run() {
+  using State = Connection::State;
+  std::vector<pollfd> fds;
+  while (!stopping_) {
+    const Instant now = net::MonotonicNow();
+    const bool accepts = now >= accept_again_;
+    Instant next = accepts ? now + absl::Hours(1) : accept_again_;
+    fds = {{wake_, POLLIN, 0}, {accepts ? socket_ : -1, POLLIN, 0}};
+    for (const std::shared_ptr<Connection>& connection : connections_) {
+      const State state = connection->state.load(std::memory_order_acquire);
+      const int16_t events = state == State::kWriting ? POLLOUT : POLLIN;
+      fds.push_back({state == State::kHandling ? -1 : connection->fd, events, 0});
+      next = std::min(next, connection->deadline);
+    }
+    ::poll(fds.data(), fds.size(), static_cast<int>(std::max<int64_t>(absl::ToInt64Milliseconds(next - now), 0) + 1));
+    if (eventfd_t count = 0; fds[0].revents != 0) ::eventfd_read(wake_, &count);
+    auto polled = fds.begin() + 2;
+    for (auto at = connections_.begin(); at != connections_.end(); ++polled) {
+      bool stays = net::MonotonicNow() < (*at)->deadline;
+      if (stays && polled->revents != 0) stays = polled->events == POLLOUT ? Write(at->get()) : Read(*at);
+      if (!stays) ::close((*at)->fd);
+      at = stays ? std::next(at) : connections_.erase(at);
+    }
+    if (fds[1].revents != 0) Accept();
+  }
+}
+
+void Listener::Accept() {
+  const int fd = ::accept4(socket_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+  if (fd < 0) {
+    // Without descriptors the port stays readable, and the loop would spin.
+    if (!MayRetry()) accept_again_ = net::MonotonicNow() + kAcceptBackoff;
+    return;
+  }
+  if (connections_.size() >= options_.connections_max) {
+    ::close(connections_.front()->fd);
+    connections_.pop_front();
+  }
+  const auto connection = std::make_shared<Connection>();
+  connection->fd = fd;
+  connection->deadline = net::MonotonicNow() + options_.request_timeout;
+  connections_.push_back(connection);
+}
+
+bool Listener::Read(const std::shared_ptr<Connection>& connection) {
+  std::array<char, 4096> buffer;
+  const ssize_t count = ::recv(connection->fd, buffer.data(), buffer.size(), 0);
+  if (count <= 0) return count < 0 && MayRetry();
+  if (connection->state == Connection::State::kDraining) return true;
+  std::string& bytes = connection->bytes;
+  bytes.append(buffer.data(), static_cast<size_t>(count));
+  if (bytes.front() < 'A' || bytes.front() > 'Z') {
+    connection->Respond(Refusal("400 Bad Request"));  // TLS, or Kafka's protocol
+  } else if (absl::StrContains(bytes, "\n\r\n") || absl::StrContains(bytes, "\n\n")) {
+    Dispatch(connection);
+  } else if (bytes.size() > options_.request_bytes_max) {
+    connection->Respond(Refusal("431 Request Header Fields Too Large"));
+  }
+  return true;
+}
+
+void Listener::Dispatch(const std::shared_ptr<Connection>& connection) {
+  connection->deadline = net::MonotonicNow() + options_.response_timeout;
+  if (absl::StartsWith(connection->bytes, "GET /health/")) return connection->Respond(respond_(connection->bytes));
+  if (queued_ >= options_.connections_max) return connection->Respond(Refusal("503 Service Unavailable"));
+  ++queued_;
+  connection->state = Connection::State::kHandling;
+  worker_->Post([this, weak = std::weak_ptr<Connection>(connection)] {
+    if (const std::shared_ptr<Connection> open = weak.lock(); open != nullptr && !stopping_) {
+      open->Respond(respond_(open->bytes));
+    }
+    --queued_;
+    Wake();
+  });
+}
+
+bool Listener::Write(Connection* connection) {
+  const absl::string_view rest = absl::string_view(connection->bytes).substr(connection->sent);
+  const ssize_t count = ::send(connection->fd, rest.data(), rest.size(), MSG_NOSIGNAL);
+  if (count < 0) return MayRetry();
+  connection->sent += static_cast<size_t>(count);
+  if (connection->sent < connection->bytes.size()) return true;
+  connection->bytes = std::string();
+  connection->state = Connection::State::kDraining;
+  ::shutdown(connection->fd, SHUT_WR);
+  return true;
+}
+
+}  // namespace quorate::http

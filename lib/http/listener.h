@@ -1,0 +1,76 @@
+// File: http/listener.h
+//
+// A port that serves one HTTP request per connection. One thread reads and writes all connections, so a slow client
+// holds no thread. It also responds to health checks, which therefore never wait behind a scrape; an executor responds
+// to the rest. Connections, the size of a request and the time for each step are bounded.
+//
+// Both threads block signals. Destroy it on any other thread.
+#ifndef QUORATE_HTTP_LISTENER_H_
+#define QUORATE_HTTP_LISTENER_H_
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <string>
+#include <thread>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "http/protocol.h"
+#include "quorate/environment.h"
+#include "quorate/types.h"
+
+namespace quorate::http {
+
+struct ListenerOptions {
+  Endpoint bind = {};
+  size_t connections_max = 32;  // a further one replaces the oldest
+  size_t request_bytes_max = 16u << 10;
+  absl::Duration request_timeout = absl::Seconds(5);
+  absl::Duration response_timeout = absl::Seconds(15);
+};
+
+class Listener {
+ public:
+  // kInUse if the port is taken. `handler` must not block for paths under /health/.
+  static absl::StatusOr<std::unique_ptr<Listener>> Start(ListenerOptions options, Handler handler,
+                                                         ExecutorFactory* executors);
+  // Waits for a running handler, and closes all connections.
+  ~Listener();
+  Listener(const Listener&) = delete;
+  Listener& operator=(const Listener&) = delete;
+
+  [[nodiscard]] uint16_t port() const { return port_; }
+
+ private:
+  struct Connection;
+
+  Listener(ListenerOptions options, Handler handler, int socket);
+  void Run();
+  void Accept();
+  // Each returns false if the connection is to be closed.
+  bool Read(const std::shared_ptr<Connection>& connection);
+  static bool Write(Connection* connection);
+  void Dispatch(const std::shared_ptr<Connection>& connection);
+  void Wake() const;
+
+  const ListenerOptions options_;
+  const Responder respond_;
+  const int socket_;
+  int wake_ = -1;
+  uint16_t port_ = 0;
+  std::atomic<bool> stopping_{false};
+  std::atomic<size_t> queued_{0};  // requests that the worker has yet to finish
+  std::unique_ptr<Executor> worker_;
+  std::thread thread_;
+
+  // Only on the thread.
+  std::list<std::shared_ptr<Connection>> connections_;  // oldest first
+  Instant accept_again_;
+};
+
+}  // namespace quorate::http
+
+#endif  // QUORATE_HTTP_LISTENER_H_

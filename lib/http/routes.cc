@@ -1,0 +1,45 @@
+#include "http/routes.h"
+
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "base/utf8.h"
+#include "http/prometheus_text.h"
+#include "http/status_json.h"
+
+namespace quorate::http {
+namespace {
+
+// CMake makes a string literal of status_page.html.
+constexpr char kStatusPage[] =
+#include "status_page.inc"
+    ;
+
+Response HealthResponse(const absl::Status& status) {
+  if (status.ok()) return {.body = "ok\n"};
+  return {.status = 503, .body = absl::StrCat(ReadableText(status.message()), "\n")};
+}
+
+std::string Parameter(const Request& request, const std::string& name) {
+  const auto found = request.query.find(name);
+  return found == request.query.end() ? "" : found->second;
+}
+
+}  // namespace
+
+Response Route(const Sources& sources, const Request& request) {
+  if (request.path == "/health/live") return HealthResponse(sources.live());
+  if (request.path == "/health/ready") return HealthResponse(sources.ready());
+  if (request.path == "/") return {.content_type = "text/html; charset=utf-8", .body = kStatusPage};
+  if (request.path == "/metrics") {
+    return {.content_type = "text/plain; version=0.0.4; charset=utf-8",
+            .body = PrometheusText(sources.snapshot().metrics)};
+  }
+  if (request.path == "/status.json") {
+    return {.content_type = "application/json",
+            .body = StatusJson(sources.snapshot(), Parameter(request, "filter"), Parameter(request, "topic"))};
+  }
+  return {.status = 404, .body = "The paths are /, /status.json, /metrics, /health/live and /health/ready.\n"};
+}
+
+}  // namespace quorate::http

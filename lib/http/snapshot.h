@@ -1,0 +1,45 @@
+// File: http/snapshot.h
+//
+// Everything that the HTTP listener shows of a node and its cluster, at one moment.
+//
+// Plain values.
+#ifndef QUORATE_HTTP_SNAPSHOT_H_
+#define QUORATE_HTTP_SNAPSHOT_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "http/cluster_facts.h"
+#include "quorate/metadata.h"
+#include "quorate/metrics.h"
+
+namespace quorate::http {
+
+struct GroupLag {
+  std::string id = {};
+  std::string state = {};
+  NodeId coordinator = kNoNode;
+  std::map<std::string, int64_t> by_topic = {};  // records after the committed offsets
+};
+
+struct Snapshot {
+  NodeId self = kNoNode;
+  std::string cluster = {};  // its id, as users write it
+  absl::Time time = {};
+  absl::Status ready = {};  // why this node isn't
+  MetadataImagePtr image = MetadataImage::Empty();
+  int32_t fallback_min_isr = 1;
+  QuorumDescription own_quorum = {};  // as this node sees it
+  ClusterFacts facts = {};
+  std::vector<HealthProblem> problems = {};
+  std::vector<GroupLag> groups = {};
+  int64_t groups_omitted = 0;
+  Metrics metrics = {};
+};
+
+}  // namespace quorate::http
+
+#endif  // QUORATE_HTTP_SNAPSHOT_H_

@@ -1,0 +1,140 @@
+#include "node/cluster_survey.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "quorate/health.h"
+
+namespace quorate {
+namespace node {
+namespace {
+
+constexpr size_t kSurveyedGroupsMax = 1000;
+
+// Apache Kafka has no reserve.
+int64_t ReserveOf(AdminClient& admin, NodeId broker) {
+  const auto described = admin.DescribeConfigs({{ConfigResource::Type::kBroker, absl::StrCat(broker.value())}});
+  if (!described.ok() || described->empty()) return 0;
+  for (const ConfigDescription& config : described->front().configs) {
+    int64_t bytes = 0;
+    if (config.key == "quorate.data.reserve.bytes" && absl::SimpleAtoi(config.value.value_or(""), &bytes)) return bytes;
+  }
+  return 0;
+}
+
+void AddTopicFacts(const TopicDescription& topic, http::PartitionFacts* facts) {
+  int32_t min_isr = 1;
+  const auto set = topic.configs.find("min.insync.replicas");
+  if (set != topic.configs.end() && !absl::SimpleAtoi(set->second, &min_isr)) min_isr = 1;
+  for (const PartitionDescription& partition : topic.partitions) {
+    facts->Add(topic.name, partition.partition,
+               {.replicas = partition.replicas, .isr = partition.isr, .leader = partition.leader}, min_isr);
+  }
+}
+
+// Groups with members come first, since their lag matters most.
+std::vector<std::string> GroupsToSurvey(std::vector<GroupListing> listed) {
+  std::stable_partition(listed.begin(), listed.end(), [](const GroupListing& each) { return each.state != "Empty"; });
+  listed.resize(std::min(listed.size(), kSurveyedGroupsMax));
+  std::vector<std::string> names;
+  names.reserve(listed.size());
+  for (GroupListing& each : listed) names.push_back(std::move(each.group));
+  return names;
+}
+
+// A partition without a leader is left out.
+std::map<TopicPartition, int64_t> LogEnds(AdminClient& admin, const std::set<TopicPartition>& partitions) {
+  std::map<TopicPartition, int64_t> ends;
+  const auto offsets = admin.ListOffsets({partitions.begin(), partitions.end()}, PartitionOffset::kLatest);
+  if (!offsets.ok()) return ends;
+  for (const PartitionOffset& end : *offsets) {
+    if (end.status.ok()) ends[end.partition] = end.offset;
+  }
+  return ends;
+}
+
+}  // namespace
+
+void SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts) {
+  const absl::StatusOr<std::vector<BrokerLogDirs>> described = admin.DescribeLogDirs(std::nullopt);
+  if (!described.ok()) return;  // a controller's port can't tell
+  for (const BrokerLogDirs& broker : *described) {
+    for (http::BrokerFacts& known : facts->brokers) {
+      if (known.id == broker.broker) known.reached = broker.status;
+    }
+    if (!broker.status.ok()) continue;
+    const int64_t reserve = ReserveOf(admin, broker.broker);
+    for (const LogDirDescription& directory : broker.directories) {
+      facts->disks.push_back(
+          {broker.broker, directory.path, directory.status, directory.usable_bytes, directory.total_bytes, reserve});
+    }
+  }
+}
+
+std::optional<GroupSurvey> SurveyGroups(AdminClient& admin, const std::atomic<bool>& stop) {
+  absl::StatusOr<std::vector<GroupListing>> listed = admin.ListGroups();
+  if (!listed.ok() || stop) return std::nullopt;
+  const size_t total = listed->size();
+  const auto described = admin.DescribeGroups(GroupsToSurvey(*std::move(listed)));
+  if (!described.ok()) return std::nullopt;
+  GroupSurvey survey;
+  std::vector<std::vector<PartitionOffset>> commits;  // of each group in the survey
+  std::set<TopicPartition> partitions;
+  std::set<NodeId> failed;  // each of their groups would take a whole timeout
+  for (const GroupDescription& group : *described) {
+    if (stop) return std::nullopt;
+    if (!group.status.ok() || failed.contains(group.coordinator)) continue;
+    absl::StatusOr<std::vector<PartitionOffset>> offsets = admin.ListGroupOffsets(group.group);
+    if (!offsets.ok()) {
+      failed.insert(group.coordinator);
+      continue;
+    }
+    for (const PartitionOffset& offset : *offsets) partitions.insert(offset.partition);
+    survey.groups.push_back({group.group, group.state, group.coordinator});
+    commits.push_back(*std::move(offsets));
+  }
+  const std::map<TopicPartition, int64_t> ends = LogEnds(admin, partitions);
+  for (size_t i = 0; i < commits.size(); ++i) {
+    for (const PartitionOffset& commit : commits[i]) {
+      const auto end = ends.find(commit.partition);
+      if (end == ends.end() || !commit.status.ok()) continue;
+      survey.groups[i].by_topic[commit.partition.topic] += std::max<int64_t>(end->second - commit.offset, 0);
+    }
+  }
+  survey.omitted = static_cast<int64_t>(total - survey.groups.size());
+  return survey;
+}
+
+}  // namespace node
+
+std::vector<HealthProblem> CheckHealth(AdminClient& admin) {
+  http::ClusterFacts facts;
+  const absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
+  if (!cluster.ok()) {
+    (ReasonOf(cluster.status()) == Reason::kNoLeader ? facts.leader : facts.reached) = cluster.status();
+    return http::FindProblems(facts);
+  }
+  for (const BrokerDescription& broker : cluster->brokers) {
+    facts.brokers.push_back({broker.id, broker.fenced, broker.in_controlled_shutdown});
+  }
+  absl::StatusOr<QuorumDescription> quorum =
+      cluster->stale ? absl::UnavailableError("the node that responded reaches no majority") : admin.DescribeQuorum();
+  facts.leader = quorum.status();
+  if (quorum.ok()) facts.quorum = *std::move(quorum);
+  const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);
+  if (topics.ok()) {
+    for (const TopicDescription& topic : *topics) node::AddTopicFacts(topic, &facts.partitions);
+  } else if (facts.leader.ok()) {
+    facts.reached = topics.status();
+  }
+  node::SurveyBrokers(admin, &facts);
+  return http::FindProblems(facts);
+}
+
+}  // namespace quorate

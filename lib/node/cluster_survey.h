@@ -1,0 +1,32 @@
+// File: node/cluster_survey.h
+//
+// Asks a cluster, through an AdminClient, for what the metadata doesn't hold: the brokers' disks and the groups' lag.
+// The same file implements CheckHealth.
+//
+// Blocking; any thread.
+#ifndef QUORATE_NODE_CLUSTER_SURVEY_H_
+#define QUORATE_NODE_CLUSTER_SURVEY_H_
+
+#include <atomic>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "http/snapshot.h"
+#include "quorate/admin_client.h"
+
+namespace quorate::node {
+
+// Adds the disks of the unfenced brokers in `facts`, and marks those brokers that don't respond.
+void SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts);
+
+struct GroupSurvey {
+  std::vector<http::GroupLag> groups = {};
+  int64_t omitted = 0;  // beyond the limit, or with a coordinator that didn't respond
+};
+// Returns nullopt if the groups can't be listed, or once `stop` is set.
+std::optional<GroupSurvey> SurveyGroups(AdminClient& admin, const std::atomic<bool>& stop);
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_NODE_CLUSTER_SURVEY_H_

@@ -1,0 +1,339 @@
+#include "node/monitor.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "base/utf8.h"
+#include "config/endpoint_text.h"
+#include "config/fields.h"
+#include "config/listener_security.h"
+#include "http/routes.h"
+#include "quorate/cluster_name.h"
+#include "quorate/status.h"
+
+namespace quorate::node {
+namespace {
+
+constexpr absl::Duration kWatchInterval = absl::Seconds(2);
+// A problem is logged once so many checks in a row have found it. A start or a failover passes sooner.
+constexpr int kChecksBeforeLogging = 2;
+constexpr absl::Duration kProblemLogInterval = absl::Minutes(1);
+constexpr absl::Duration kSurveyWait = absl::Seconds(1);     // also the least time between two surveys
+constexpr absl::Duration kSurveyTimeout = absl::Seconds(2);  // of each request
+constexpr absl::Duration kSurveyAgeMax = absl::Seconds(10);
+constexpr size_t kLagSeriesMax = 2000;
+
+std::vector<http::BrokerFacts> BrokersOf(const MetadataImage& image) {
+  std::vector<http::BrokerFacts> brokers;
+  image.ForEachBroker([&](const BrokerInfo& broker) {
+    brokers.push_back({broker.id, broker.fenced, broker.in_controlled_shutdown});
+    return true;
+  });
+  return brokers;
+}
+
+// This node's own broker if it serves, or else all that do.
+std::vector<Endpoint> SurveyServers(const MetadataImage& image, const NodeOptions& options) {
+  const std::string listener = config::InterBrokerListener(options);
+  std::vector<Endpoint> servers;
+  image.ForEachBroker([&](const BrokerInfo& broker) {
+    if (broker.fenced || broker.endpoints.empty()) return true;
+    const auto named = std::find_if(broker.endpoints.begin(), broker.endpoints.end(),
+                                    [&](const BrokerEndpoint& each) { return each.address.listener == listener; });
+    if (broker.id == options.id) servers.clear();
+    servers.push_back((named == broker.endpoints.end() ? broker.endpoints.front() : *named).address);
+    return broker.id != options.id;
+  });
+  return servers;
+}
+
+int32_t FileMinIsr(const NodeOptions& options) {
+  return static_cast<int32_t>(config::BrokerNumber(options.properties, "min.insync.replicas"));
+}
+
+// A group's lag appears only on its coordinator, so that sums over all nodes are right.
+void CollectLag(const http::Snapshot& snapshot, MetricsBuilder* out) {
+  size_t series = 0;
+  int64_t omitted = snapshot.groups_omitted;
+  for (const http::GroupLag& group : snapshot.groups) {
+    if (group.coordinator != snapshot.self) continue;
+    if (series + group.by_topic.size() > kLagSeriesMax) {
+      ++omitted;
+      continue;
+    }
+    series += group.by_topic.size();
+    for (const auto& [topic, lag] : group.by_topic) {
+      out->Gauge("quorate_group_lag_records", "Records after the committed offsets; only on the group's coordinator.",
+                 lag, {{"group", group.id}, {"topic", topic}});
+    }
+  }
+  out->Gauge("quorate_groups_omitted", "Groups whose lag is unknown or beyond the limit on series.", omitted);
+}
+
+}  // namespace
+
+absl::Status Monitor::Start(bool has_sockets) {
+  {
+    const MutexLock lock(mutex_);
+    has_sockets_ = has_sockets;
+    const ClusterId cluster = sources_.node->status().cluster_id;
+    cluster_ = IsMadeFromText(cluster) ? ReadClusterName(dependencies_.files, options_.metadata_dir()).value_or("")
+                                       : cluster.ToString();
+    if (has_sockets && dependencies_.log_sink->Enabled(LogLevel::kWarning)) {
+      watcher_ = dependencies_.executors->MakeSerial("quorate-monitor");
+    }
+  }
+  WatchAfter(kWatchInterval);
+  if (options_.http_listener.empty()) return absl::OkStatus();
+  absl::StatusOr<Endpoint> bind = config::ParseAddress(options_.http_listener, true);
+  if (!bind.ok()) return bind.status();
+  const http::Sources sources{.live = [this] { return sources_.node->status().fault; },
+                              .ready = [this] { return Readiness(sources_.node->status()); },
+                              .snapshot = [this] { return TakeSnapshot(); }};
+  absl::StatusOr<std::unique_ptr<http::Listener>> listener = http::Listener::Start(
+      {.bind = *bind}, [sources](const http::Request& request) { return http::Route(sources, request); },
+      dependencies_.executors);
+  if (!listener.ok()) {
+    return MakeError(ReasonOf(listener.status()), Outcome::kNotApplied,
+                     absl::StrCat("quorate.http.listener: ", listener.status().message()));
+  }
+  const MutexLock lock(mutex_);
+  http_endpoint_ = Endpoint{"HTTP", bind->host, (*listener)->port()};
+  listener_ = *std::move(listener);
+  return absl::OkStatus();
+}
+
+void Monitor::Stop() {
+  // They are destroyed without the lock, which their threads take.
+  std::unique_ptr<Executor> surveyor;
+  std::unique_ptr<Executor> watcher;
+  std::unique_ptr<http::Listener> listener;
+  {
+    const MutexLock lock(mutex_);
+    stopped_ = true;
+    surveyed_.NotifyAll();
+    http_endpoint_.reset();
+    surveyor = std::move(surveyor_);
+    watcher = std::move(watcher_);
+    listener = std::move(listener_);
+  }
+  listener.reset();
+  watcher.reset();
+  surveyor.reset();
+  admin_.reset();
+}
+
+std::optional<Endpoint> Monitor::http_endpoint() const {
+  const MutexLock lock(mutex_);
+  return http_endpoint_;
+}
+
+// ---- Snapshots ----
+
+absl::Status Monitor::Readiness(const NodeStatus& status) const {
+  if (!status.fault.ok()) return status.fault;
+  if (!status.running) return absl::UnavailableError("the node is starting");
+  if (status.leadership.leader == kNoNode) return absl::UnavailableError("the quorum has no leader");
+  if (!options_.is_broker || status.broker == BrokerState::kRunning) return absl::OkStatus();
+  return absl::UnavailableError(absl::StrCat("the broker's state is ", ToString(status.broker)));
+}
+
+http::ClusterFacts Monitor::OwnFacts(const NodeStatus& status, const QuorumDescription& quorum) const {
+  http::ClusterFacts facts;
+  if (status.running && quorum.leader == kNoNode) {
+    facts.leader = absl::UnavailableError(absl::StrCat("node ", options_.id.value(), " knows none"));
+  }
+  if (quorum.role == ReplicaRole::kLeader) facts.quorum = quorum;
+  facts.disks = sources_.disks();
+  return facts;
+}
+
+// The scan covers every partition, so its result is kept until the metadata changes.
+http::PartitionFacts Monitor::PartitionsOf(const MetadataImage& image) {
+  {
+    const MutexLock lock(mutex_);
+    if (partitions_.has_value() && partitions_->first == image.digest()) return partitions_->second;
+  }
+  http::PartitionFacts facts = http::PartitionFacts::Of(image, FileMinIsr(options_));
+  const MutexLock lock(mutex_);
+  partitions_.emplace(image.digest(), facts);
+  return facts;
+}
+
+http::Snapshot Monitor::TakeSnapshot() {
+  const NodeStatus status = sources_.node->status();
+  http::Snapshot snapshot;
+  snapshot.self = options_.id;
+  snapshot.ready = Readiness(status);
+  snapshot.image = sources_.node->image();
+  snapshot.fallback_min_isr = FileMinIsr(options_);
+  snapshot.own_quorum = sources_.node->DescribeQuorum();
+  snapshot.facts = OwnFacts(status, snapshot.own_quorum);
+  snapshot.facts.brokers = BrokersOf(*snapshot.image);
+  snapshot.facts.partitions = PartitionsOf(*snapshot.image);
+  AddSurvey(&snapshot);
+  snapshot.problems = http::FindProblems(snapshot.facts);
+  snapshot.time = dependencies_.clock->WallNow();
+  MetricsBuilder metrics;
+  sources_.collect(&metrics);
+  CollectCluster(snapshot, status, &metrics);
+  CollectLag(snapshot, &metrics);
+  snapshot.metrics = metrics.Take();
+  return snapshot;
+}
+
+void Monitor::AddSurvey(http::Snapshot* snapshot) {
+  const MutexLock lock(mutex_);
+  snapshot->cluster = cluster_;
+  // Without a leader every request would wait for its timeout.
+  if (stopped_ || !has_sockets_ || snapshot->own_quorum.leader == kNoNode) return;
+  Clock& clock = *dependencies_.clock;
+  if (!surveying_ && (!survey_at_.has_value() || clock.Now() - *survey_at_ >= kSurveyWait)) {
+    surveying_ = true;
+    if (surveyor_ == nullptr) surveyor_ = dependencies_.executors->MakeSerial("quorate-survey");
+    surveyor_->Post([this] { Survey(); });
+    while (surveying_ && !stopped_ && surveyed_.WaitFor(mutex_, kSurveyWait)) {
+    }
+  }
+  snapshot->groups = groups_.groups;
+  snapshot->groups_omitted = groups_.omitted;
+  if (!survey_at_.has_value() || clock.Now() - *survey_at_ > kSurveyAgeMax) return;
+  http::ClusterFacts& facts = snapshot->facts;
+  if (!facts.quorum.has_value() && survey_.quorum.has_value() && survey_.quorum->epoch == snapshot->own_quorum.epoch) {
+    facts.quorum = survey_.quorum;
+  }
+  for (http::BrokerFacts& broker : facts.brokers) {
+    if (broker.id == options_.id || broker.fenced) continue;
+    for (const http::BrokerFacts& asked : survey_.brokers) {
+      if (asked.id == broker.id) broker.reached = asked.reached;
+    }
+    for (const http::DiskFacts& disk : survey_.disks) {
+      if (disk.node == broker.id) facts.disks.push_back(disk);
+    }
+  }
+}
+
+// The facts about health are published before the groups, which may take much longer.
+void Monitor::Survey() {
+  const MetadataImagePtr image = sources_.node->image();
+  if (std::vector<Endpoint> servers = SurveyServers(*image, options_); servers != admin_servers_) {
+    admin_servers_ = std::move(servers);
+    AdminClientOptions options;
+    options.servers = admin_servers_;
+    options.timeout = kSurveyTimeout;
+    absl::StatusOr<std::unique_ptr<AdminClient>> admin = AdminClient::Create(std::move(options));
+    admin_ = admin.ok() ? *std::move(admin) : nullptr;
+  }
+  http::ClusterFacts facts;
+  if (admin_ != nullptr && !stopped_) {
+    if (absl::StatusOr<QuorumDescription> quorum = admin_->DescribeQuorum(); quorum.ok())
+      facts.quorum = *std::move(quorum);
+    facts.brokers = BrokersOf(*image);
+    if (!stopped_) SurveyBrokers(*admin_, &facts);
+  }
+  {
+    const MutexLock lock(mutex_);
+    survey_ = std::move(facts);
+    survey_at_ = dependencies_.clock->Now();
+  }
+  const bool has_groups = admin_ != nullptr && !stopped_ && image->FindTopic("__consumer_offsets").has_value();
+  std::optional<GroupSurvey> groups = has_groups ? SurveyGroups(*admin_, stopped_) : GroupSurvey();
+  const MutexLock lock(mutex_);
+  // Old lag would look current, so the groups of a failed survey count as omitted.
+  groups_ =
+      groups.has_value() ? *std::move(groups) : GroupSurvey{.omitted = groups_.omitted + std::ssize(groups_.groups)};
+  surveying_ = false;
+  surveyed_.NotifyAll();
+}
+
+void Monitor::CollectCluster(const http::Snapshot& snapshot, const NodeStatus& status, MetricsBuilder* out) const {
+  const MetadataImage& image = *snapshot.image;
+  const http::ClusterFacts& facts = snapshot.facts;
+  out->Gauge("quorate_node_info", "Always 1; the labels name this node.", 1,
+             {{"cluster_id", snapshot.cluster}, {"node_id", absl::StrCat(options_.id.value())}});
+  out->Gauge("quorate_node_ready", "1 if /health/ready succeeds.", snapshot.ready.ok());
+  for (const absl::string_view kind : http::kProblemKinds) {
+    const auto is_kind = [kind](const HealthProblem& problem) { return problem.kind == kind; };
+    out->Gauge("quorate_health_problems", "The cluster's problems, as this node sees them.",
+               std::count_if(snapshot.problems.begin(), snapshot.problems.end(), is_kind),
+               {{"kind", std::string(kind)}});
+  }
+  out->Gauge("quorate_controller_active", "1 if this node is the active controller.", status.active_controller);
+  for (const bool fenced : {false, true}) {
+    const auto is_so = [fenced](const http::BrokerFacts& broker) { return broker.fenced == fenced; };
+    out->Gauge("quorate_brokers", "Registered brokers.",
+               std::count_if(facts.brokers.begin(), facts.brokers.end(), is_so),
+               {{"state", fenced ? "fenced" : "running"}});
+  }
+  out->Gauge("quorate_topics", "Topics in the cluster.", image.topic_count());
+  out->Gauge("quorate_partitions", "Partitions in the cluster.", image.partition_count());
+  out->Gauge("quorate_partitions_offline", "Partitions without a leader.", facts.partitions.offline.count);
+  out->Gauge("quorate_partitions_under_replicated", "Partitions with a leader and a replica that is out of sync.",
+             facts.partitions.under_replicated.count);
+  out->Gauge("quorate_partitions_under_min_isr", "Those of them that are below min.insync.replicas.",
+             facts.partitions.under_min_isr.count);
+  if (options_.is_broker) {
+    out->Gauge("quorate_broker_replicas", "Replicas on this broker.", image.ReplicaCount(options_.id));
+    out->Gauge("quorate_broker_leaders", "Partitions that this broker leads.", image.LeaderCount(options_.id));
+  }
+  for (const http::DiskFacts& disk : facts.disks) {
+    if (disk.node != options_.id || disk.free_bytes < 0) continue;
+    const MetricLabels labels = {{"path", disk.path}};
+    out->Gauge("quorate_disk_free_bytes", "Free space of a data directory's file system.", disk.free_bytes, labels);
+    out->Gauge("quorate_disk_reserve_bytes", "The free space at which records are refused.", disk.reserve_bytes,
+               labels);
+    if (disk.total_bytes > 0)
+      out->Gauge("quorate_disk_size_bytes", "The file system's size.", disk.total_bytes, labels);
+  }
+}
+
+// ---- The log ----
+
+void Monitor::WatchAfter(absl::Duration delay) {
+  const MutexLock lock(mutex_);
+  if (watcher_ != nullptr) watcher_->PostAt(dependencies_.clock->Now() + delay, [this] { Watch(); });
+}
+
+// Each node reports its own disks. Only the active controller reports brokers and partitions.
+void Monitor::Watch() {
+  constexpr int kIdleFactor = 20;  // a scan of millions of partitions takes only a small share of a core
+  const NodeStatus status = sources_.node->status();
+  http::ClusterFacts facts = OwnFacts(status, sources_.node->DescribeQuorum());
+  const Instant began = dependencies_.clock->Now();
+  if (status.active_controller) {
+    const MetadataImagePtr image = sources_.node->image();
+    facts.brokers = BrokersOf(*image);
+    facts.partitions = PartitionsOf(*image);
+  }
+  const absl::Duration scan = dependencies_.clock->Now() - began;
+  LogProblems(http::FindProblems(facts), status.active_controller);
+  WatchAfter(std::clamp(scan * kIdleFactor, kWatchInterval, kProblemLogInterval));
+}
+
+void Monitor::LogProblems(const std::vector<HealthProblem>& problems, bool is_active) {
+  const Instant now = dependencies_.clock->Now();
+  // A former active controller doesn't know whether the problems have ended.
+  const bool resigned = std::exchange(was_active_, is_active) && !is_active;
+  for (const absl::string_view name : http::kProblemKinds) {
+    const std::string kind(name);
+    LoggedProblem& logged = logged_[kind];
+    const auto is_kind = [&kind](const HealthProblem& problem) { return problem.kind == kind; };
+    if (std::none_of(problems.begin(), problems.end(), is_kind)) {
+      if (std::exchange(logged, {}).checks >= kChecksBeforeLogging && !resigned) {
+        dependencies_.log_sink->Write(LogLevel::kInfo, "health", absl::StrCat("event=problem_ended kind=", kind));
+      }
+      continue;
+    }
+    logged.checks = std::min(logged.checks + 1, kChecksBeforeLogging);
+    if (logged.checks < kChecksBeforeLogging || now < logged.log_again_at) continue;
+    logged.log_again_at = now + kProblemLogInterval;
+    for (const HealthProblem& problem : problems) {
+      if (!is_kind(problem)) continue;
+      dependencies_.log_sink->Write(LogLevel::kWarning, "health",
+                                    absl::StrCat("event=problem kind=", kind, " cause=", QuotedText(problem.message),
+                                                 " remedy=", QuotedText(problem.remedy)));
+    }
+  }
+}
+
+}  // namespace quorate::node

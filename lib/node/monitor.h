@@ -1,0 +1,100 @@
+// File: node/monitor.h
+//
+// Watches a node for its operator. It takes snapshots for the HTTP listener and for Node::CollectMetrics, and logs the
+// problems that last (http/cluster_facts.h).
+//
+// Other brokers' disks, the voters' progress and the groups' lag come from a survey of the cluster. A survey runs only
+// when a snapshot is wanted, on a thread of its own, so a node that isn't watched sends no requests for it.
+//
+// Thread-safe. Start comes first.
+#ifndef QUORATE_NODE_MONITOR_H_
+#define QUORATE_NODE_MONITOR_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/metrics.h"
+#include "base/mutex.h"
+#include "http/listener.h"
+#include "http/snapshot.h"
+#include "node/cluster_survey.h"
+#include "quorate/node.h"
+
+namespace quorate::node {
+
+class Monitor {
+ public:
+  // They may be called from any thread until Stop has returned, also while the node starts.
+  struct Sources {
+    const Node* node = nullptr;
+    std::function<std::vector<http::DiskFacts>()> disks = {};
+    std::function<void(MetricsBuilder*)> collect = {};
+  };
+
+  // The references outlive it.
+  Monitor(const NodeOptions& options, const NodeDependencies& dependencies, Sources sources)
+      : options_(options), dependencies_(dependencies), sources_(std::move(sources)) {}
+  ~Monitor() { Stop(); }
+
+  // Opens the HTTP listener, if the options have one. Without sockets, as in a simulation, it neither surveys nor logs.
+  absl::Status Start(bool has_sockets);
+  // Idempotent.
+  void Stop();
+
+  // Waits up to a second for a survey.
+  http::Snapshot TakeSnapshot();
+  [[nodiscard]] std::optional<Endpoint> http_endpoint() const;
+
+ private:
+  struct LoggedProblem {
+    int checks = 0;  // successive ones that found it
+    Instant log_again_at = {};
+  };
+
+  [[nodiscard]] absl::Status Readiness(const NodeStatus& status) const;
+  [[nodiscard]] http::ClusterFacts OwnFacts(const NodeStatus& status, const QuorumDescription& quorum) const;
+  http::PartitionFacts PartitionsOf(const MetadataImage& image);
+  void AddSurvey(http::Snapshot* snapshot);
+  void Survey();
+  void CollectCluster(const http::Snapshot& snapshot, const NodeStatus& status, MetricsBuilder* out) const;
+  void WatchAfter(absl::Duration delay);
+  void Watch();
+  void LogProblems(const std::vector<HealthProblem>& problems, bool is_active);
+
+  const NodeOptions& options_;
+  const NodeDependencies& dependencies_;
+  const Sources sources_;
+  std::atomic<bool> stopped_{false};  // set with the lock held
+
+  mutable Mutex mutex_;
+  CondVar surveyed_;
+  bool has_sockets_ QUORATE_GUARDED_BY(mutex_) = false;
+  std::string cluster_ QUORATE_GUARDED_BY(mutex_);
+  std::optional<Endpoint> http_endpoint_ QUORATE_GUARDED_BY(mutex_);
+  std::unique_ptr<http::Listener> listener_ QUORATE_GUARDED_BY(mutex_);
+  std::unique_ptr<Executor> watcher_ QUORATE_GUARDED_BY(mutex_);
+  std::unique_ptr<Executor> surveyor_ QUORATE_GUARDED_BY(mutex_);  // made for the first survey
+  bool surveying_ QUORATE_GUARDED_BY(mutex_) = false;
+  std::optional<Instant> survey_at_ QUORATE_GUARDED_BY(mutex_);
+  http::ClusterFacts survey_ QUORATE_GUARDED_BY(mutex_);
+  GroupSurvey groups_ QUORATE_GUARDED_BY(mutex_);
+  std::optional<std::pair<MetadataDigest, http::PartitionFacts>> partitions_ QUORATE_GUARDED_BY(mutex_);
+
+  // Only on the surveyor.
+  std::vector<Endpoint> admin_servers_;
+  std::unique_ptr<AdminClient> admin_;
+  // Only on the watcher.
+  std::map<std::string, LoggedProblem> logged_;  // by kind
+  bool was_active_ = false;
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_NODE_MONITOR_H_

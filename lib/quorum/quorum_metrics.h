@@ -1,0 +1,24 @@
+// File: quorum/quorum_metrics.h
+//
+// The metrics of one quorum member: the engine records a few, and the rest come from its description.
+//
+// Thread-safe.
+#ifndef QUORATE_QUORUM_QUORUM_METRICS_H_
+#define QUORATE_QUORUM_QUORUM_METRICS_H_
+
+#include "base/metrics.h"
+#include "quorate/quorum_node.h"
+
+namespace quorate::quorum {
+
+struct QuorumMetrics {
+  LatencyHistogram commit_duration;
+  LatencyHistogram append_duration;
+  EventCounter leader_changes;
+
+  void Collect(const QuorumDescription& quorum, MetricsBuilder* out) const;
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_QUORUM_METRICS_H_

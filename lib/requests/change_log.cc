@@ -1,0 +1,211 @@
+#include "requests/change_log.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/utf8.h"
+#include "config/keys.h"
+#include "requests/requests.h"
+
+namespace quorate::requests {
+namespace {
+
+using Lines = std::vector<std::string>;
+
+constexpr size_t kChangeLinesMax = 100;
+constexpr size_t kLoggedTextBytesMax = 1000;
+
+std::string LoggedText(absl::string_view text) { return QuotedText(text.substr(0, kLoggedTextBytesMax)); }
+
+std::string LoggedValue(config::Resource resource, const std::string& key, const std::optional<std::string>& value) {
+  return config::IsSensitive(config::FindKey(resource, key)) ? "(hidden)" : value.value_or("");
+}
+
+// ---- Admin requests ----
+
+void ListChanges(const controller::CreateTopicsRequest& request, const controller::CreateTopicsResponse& response,
+                 Lines* lines) {
+  if (request.validate_only) return;
+  for (size_t i = 0; i < std::min(request.topics.size(), response.topics.size()); ++i) {
+    const controller::CreateTopicsResponse::Topic& topic = response.topics[i];
+    if (!topic.status.ok()) continue;
+    const std::string configs = absl::StrJoin(request.topics[i].configs, " ", [](std::string* out, const auto& config) {
+      absl::StrAppend(out, config.key, "=", LoggedValue(config::Resource::kTopic, config.key, config.value));
+    });
+    lines->push_back(absl::StrCat("event=topic_created topic=", topic.name, " partitions=", topic.partitions,
+                                  " replication_factor=", topic.replication_factor, " configs=", LoggedText(configs)));
+  }
+}
+
+void ListChanges(const controller::DeleteTopicsRequest& /*request*/, const controller::DeleteTopicsResponse& response,
+                 Lines* lines) {
+  for (const controller::DeleteTopicsResponse::Topic& topic : response.topics) {
+    if (topic.status.ok()) lines->push_back(absl::StrCat("event=topic_deleted topic=", topic.name));
+  }
+}
+
+void ListChanges(const controller::CreatePartitionsRequest& request,
+                 const controller::CreatePartitionsResponse& response, Lines* lines) {
+  if (request.validate_only) return;
+  for (size_t i = 0; i < std::min(request.topics.size(), response.topics.size()); ++i) {
+    if (!response.topics[i].status.ok()) continue;
+    lines->push_back(
+        absl::StrCat("event=partitions_added topic=", request.topics[i].name, " partitions=", request.topics[i].count));
+  }
+}
+
+void ListChanges(const controller::AlterConfigsRequest& request, const controller::AlterConfigsResponse& response,
+                 Lines* lines) {
+  if (request.validate_only) return;
+  for (size_t i = 0; i < std::min(request.resources.size(), response.resources.size()); ++i) {
+    if (!response.resources[i].status.ok()) continue;
+    const metadata::ConfigResource& resource = request.resources[i].resource;
+    const bool is_topic = resource.type == metadata::ConfigResourceType::kTopic;
+    const std::string changes =
+        absl::StrJoin(request.resources[i].changes, " ", [&](std::string* out, const auto& change) {
+          using Operation = controller::ConfigOperation;
+          if (change.operation == Operation::kDelete) return absl::StrAppend(out, "-", change.key);
+          absl::StrAppend(
+              out, change.key, change.operation == Operation::kAppend ? "+" : "",
+              change.operation == Operation::kSubtract ? "-=" : "=",
+              LoggedValue(is_topic ? config::Resource::kTopic : config::Resource::kBroker, change.key, change.value));
+        });
+    lines->push_back(absl::StrCat("event=config_changed ",
+                                  is_topic ? "topic=" : "broker=", resource.name.empty() ? "all" : resource.name,
+                                  request.replace ? " replaced_by=" : " changes=", LoggedText(changes)));
+  }
+}
+
+void ListChanges(const controller::ElectLeadersRequest& request, const controller::ElectLeadersResponse& response,
+                 Lines* lines) {
+  const auto elected = std::count_if(response.partitions.begin(), response.partitions.end(),
+                                     [](const auto& partition) { return partition.status.ok(); });
+  if (elected == 0) return;
+  lines->push_back(
+      absl::StrCat("event=leaders_elected type=", request.unclean ? "unclean" : "preferred", " partitions=", elected));
+}
+
+void ListChanges(const AddControllerRequest& request, const Nothing& /*response*/, Lines* lines) {
+  if (!request.dry_run) lines->push_back(absl::StrCat("event=controller_added voter=", request.voter.key.ToString()));
+}
+
+void ListChanges(const RemoveControllerRequest& request, const Nothing& /*response*/, Lines* lines) {
+  if (!request.dry_run) lines->push_back(absl::StrCat("event=controller_removed voter=", request.key.ToString()));
+}
+
+using ChangeLister = void (*)(const void* request, const void* response, Lines* lines);
+
+template <typename... Request>
+ChangeLister FindListerAmong(const void* tag) {
+  const std::pair<const void*, ChangeLister> listers[] = {
+      {TagOf<Request>(), [](const void* request, const void* response, Lines* lines) {
+         ListChanges(*static_cast<const Request*>(request), *static_cast<const ResponseTo<Request>*>(response), lines);
+       }}...};
+  for (const auto& [known, lister] : listers) {
+    if (known == tag) return lister;
+  }
+  return nullptr;
+}
+
+ChangeLister FindLister(const void* tag) {
+  return FindListerAmong<controller::CreateTopicsRequest, controller::DeleteTopicsRequest,
+                         controller::CreatePartitionsRequest, controller::AlterConfigsRequest,
+                         controller::ElectLeadersRequest, AddControllerRequest, RemoveControllerRequest>(tag);
+}
+
+// ---- The controller's decisions ----
+
+std::string LoggedIds(const ReplicaList& ids) {
+  return absl::StrJoin(ids, ",", [](std::string* out, NodeId id) { absl::StrAppend(out, id.value()); });
+}
+
+DecisionLine DescribeFencing(const MetadataImage& before, const metadata::BrokerRegistrationChangeRecord& change) {
+  const char* state = "shutting_down";
+  if (change.fenced.has_value()) state = *change.fenced ? "fenced" : "unfenced";
+  const BrokerInfo* broker = before.FindBroker(change.broker);
+  const bool is_sudden = change.fenced == true && broker != nullptr && !broker->in_controlled_shutdown;
+  return {is_sudden ? LogLevel::kWarning : LogLevel::kInfo,
+          absl::StrCat("event=fencing broker=", change.broker.value(), " state=", state)};
+}
+
+class PartitionChanges {
+ public:
+  void Add(const MetadataImage& before, const metadata::PartitionChangeRecord& change) {
+    const std::optional<PartitionInfo> old = before.FindPartition(change.id.topic, change.id.partition);
+    if (!old.has_value()) return;
+    const auto name = [&] {
+      return absl::StrCat(before.FindTopic(change.id.topic).value_or(TopicInfo()).name, "-", change.id.partition);
+    };
+    const NodeId leader = change.leader.value_or(old->leader);
+    const ReplicaList& isr = change.isr.has_value() ? *change.isr : old->isr;
+    if (changed_++ == 0) {
+      first_ = absl::StrCat(name(), " leader=", old->leader.value(), "->", leader.value(), " isr=", LoggedIds(old->isr),
+                            "->", LoggedIds(isr));
+    }
+    if (leader != old->leader && leader == kNoNode && offline_++ == 0) first_offline_ = name();
+    if (leader != old->leader && leader != kNoNode) ++new_leaders_;
+    if (isr.size() < old->isr.size()) ++shrinks_;
+    if (isr.size() > old->isr.size()) ++expansions_;
+  }
+
+  void AppendTo(std::vector<DecisionLine>* lines) const {
+    if (changed_ == 0) return;
+    lines->push_back(
+        {LogLevel::kInfo, absl::StrCat("event=partitions_changed partitions=", changed_, " new_leaders=", new_leaders_,
+                                       " isr_shrinks=", shrinks_, " isr_expansions=", expansions_, " first=", first_)});
+    if (offline_ == 0) return;
+    lines->push_back(
+        {LogLevel::kWarning, absl::StrCat("event=leaders_lost partitions=", offline_, " first=", first_offline_)});
+  }
+
+ private:
+  size_t changed_ = 0;
+  size_t new_leaders_ = 0;
+  size_t shrinks_ = 0;
+  size_t expansions_ = 0;
+  size_t offline_ = 0;
+  std::string first_;
+  std::string first_offline_;
+};
+
+}  // namespace
+
+bool IsLoggedChange(const void* tag) { return FindLister(tag) != nullptr; }
+
+std::vector<std::string> DescribeAdminChanges(const void* tag, const void* request, const void* response,
+                                              const CallContext& client) {
+  Lines lines;
+  FindLister(tag)(request, response, &lines);
+  if (lines.size() > kChangeLinesMax) {
+    absl::StrAppend(&lines[kChangeLinesMax - 1], " more=", lines.size() - kChangeLinesMax);
+    lines.resize(kChangeLinesMax);
+  }
+  const std::string who =
+      absl::StrCat(" principal=", LoggedText(client.principal), " client=", LoggedText(client.client_id),
+                   " address=", client.client_address.empty() ? "unknown" : client.client_address);
+  for (std::string& line : lines) line += who;
+  return lines;
+}
+
+std::vector<DecisionLine> DescribeDecision(const MetadataImage& before, absl::Span<const metadata::Record> records) {
+  std::vector<DecisionLine> lines;
+  PartitionChanges partitions;
+  for (const metadata::Record& record : records) {
+    if (const auto* change = std::get_if<metadata::PartitionChangeRecord>(&record)) {
+      partitions.Add(before, *change);
+    } else if (const auto* fencing = std::get_if<metadata::BrokerRegistrationChangeRecord>(&record)) {
+      lines.push_back(DescribeFencing(before, *fencing));
+    } else if (const auto* gone = std::get_if<metadata::UnregisterBrokerRecord>(&record)) {
+      lines.push_back(
+          {LogLevel::kInfo, absl::StrCat("event=fencing broker=", gone->broker.value(), " state=unregistered")});
+    }
+  }
+  partitions.AppendTo(&lines);
+  return lines;
+}
+
+}  // namespace quorate::requests

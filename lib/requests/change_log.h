@@ -1,0 +1,36 @@
+// File: requests/change_log.h
+//
+// Words the log lines about changes of the cluster. The node that receives an admin request logs it, because only that
+// node knows the client. The active controller logs the consequences for brokers and partitions, summed per decision.
+//
+// Pure functions; any thread.
+#ifndef QUORATE_REQUESTS_CHANGE_LOG_H_
+#define QUORATE_REQUESTS_CHANGE_LOG_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/types/span.h"
+#include "base/call_context.h"
+#include "metadata/records.h"
+#include "quorate/log_sink.h"
+#include "quorate/metadata.h"
+
+namespace quorate::requests {
+
+// Whether requests with this tag (TagOf) change topics, configurations or the quorum.
+bool IsLoggedChange(const void* tag);
+// A line for each thing that such a request has changed, up to a limit. Each ends with the client.
+std::vector<std::string> DescribeAdminChanges(const void* tag, const void* request, const void* response,
+                                              const CallContext& client);
+
+struct DecisionLine {
+  LogLevel level = LogLevel::kInfo;
+  std::string text = {};
+};
+// `before` is the image on which the records were decided.
+std::vector<DecisionLine> DescribeDecision(const MetadataImage& before, absl::Span<const metadata::Record> records);
+
+}  // namespace quorate::requests
+
+#endif  // QUORATE_REQUESTS_CHANGE_LOG_H_

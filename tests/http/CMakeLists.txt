@@ -1,0 +1,1 @@
+quorate_test(http PROGRAM kafka SOURCES cluster_facts_test.cc http_listener_test.cc DEPENDS quorate::http quorate::system)

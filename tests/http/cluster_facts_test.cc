@@ -1,0 +1,126 @@
+// The rules of health, and the forms in which metrics and the status page show users' text.
+#include "http/cluster_facts.h"
+
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "base/metrics.h"
+#include "http/prometheus_text.h"
+#include "http/status_json.h"
+#include "support/catch.h"
+
+namespace quorate::http {
+namespace {
+
+using Kinds = std::vector<std::string>;
+
+Kinds KindsOf(const ClusterFacts& facts) {
+  Kinds kinds;
+  for (const HealthProblem& problem : FindProblems(facts)) {
+    CHECK_FALSE(problem.remedy.empty());
+    kinds.push_back(problem.kind);
+  }
+  return kinds;
+}
+
+PartitionInfo PartitionOn(const std::vector<int>& replicas, const std::vector<int>& isr) {
+  PartitionInfo partition;
+  for (const int id : replicas) partition.replicas.emplace_back(id);
+  for (const int id : isr) partition.isr.emplace_back(id);
+  if (!isr.empty()) partition.leader = NodeId(isr.front());
+  return partition;
+}
+
+TEST_CASE("Partitions are summed by problem, gravest first", "[http]") {
+  ClusterFacts facts;
+  facts.brokers = {{NodeId(1)}, {NodeId(2)}, {NodeId(3)}};
+  facts.partitions.Add("fine", 0, PartitionOn({1}, {1}), 2);  // min.insync.replicas is capped by the replicas
+  PartitionInfo growing = PartitionOn({1, 2}, {1});
+  growing.adding_replicas = {NodeId(2)};
+  facts.partitions.Add("growing", 0, growing, 2);
+  CHECK(KindsOf(facts).empty());
+
+  for (int i = 0; i < 5; ++i) facts.partitions.Add("orders", i, PartitionOn({1, 2, 3}, {1, 2}), 2);
+  facts.partitions.Add("strict", 0, PartitionOn({1, 2, 3}, {1, 2}), 3);
+  facts.partitions.Add("sole", 7, PartitionOn({3}, {}), 1);
+  facts.partitions.Add("__consumer_offsets", 0, PartitionOn({1}, {1}), 1);
+  facts.brokers[2].fenced = true;
+  REQUIRE(KindsOf(facts) ==
+          Kinds{"partitions_offline", "under_min_isr", "broker_fenced", "under_replicated", "internal_topic_replicas"});
+  const std::vector<HealthProblem> problems = FindProblems(facts);
+  CHECK(problems[0].message == "1 partition is without a leader: sole-7");
+  CHECK(problems[3].message == "6 partitions are under-replicated: orders-0, orders-1, orders-2 and more");
+  CHECK(absl::StartsWith(problems[3].remedy, "Bring back broker 3,"));
+}
+
+TEST_CASE("A voter is judged by the leader's clock", "[http]") {
+  const absl::Time now = absl::UnixEpoch();  // far from this machine's time
+  const auto replica = [](int id, uint64_t directory, absl::Time fetched) {
+    return ReplicaStatus{{NodeId(id), DirectoryId(Uuid(directory, 9))}, Offset(100), fetched, fetched, {}};
+  };
+  ClusterFacts facts;
+  QuorumDescription& quorum = facts.quorum.emplace();
+  quorum.leader = NodeId(1);
+  quorum.high_watermark = Offset(100);
+  quorum.voters = {replica(1, 1, now), replica(2, 2, now - absl::Seconds(1))};
+  CHECK(KindsOf(facts).empty());
+
+  quorum.voters[1].log_end = Offset(60);
+  quorum.voters[1].last_caught_up = now - absl::Minutes(1);
+  CHECK(FindProblems(facts).at(0).message == "voter 2 is 40 records behind");
+  quorum.voters[1].last_fetch = absl::InfinitePast();
+  CHECK(absl::StartsWith(FindProblems(facts).at(0).message, "voter 2 doesn't fetch"));
+  quorum.observers = {replica(2, 22, now)};
+  CHECK(absl::StartsWith(FindProblems(facts).at(0).message, "voter 2 runs on a new directory"));
+}
+
+TEST_CASE("A disk is low within 5 % of its reserve, and full at the reserve", "[http]") {
+  const auto kinds = [](int64_t free, int64_t total) {
+    ClusterFacts facts;
+    facts.disks = {{.node = NodeId(1), .path = "/d", .free_bytes = free, .total_bytes = total, .reserve_bytes = 100}};
+    return KindsOf(facts);
+  };
+  CHECK(kinds(600, 10'000).empty());
+  CHECK(kinds(599, 10'000) == Kinds{"disk_low"});
+  CHECK(kinds(100, 10'000) == Kinds{"disk_full"});
+  CHECK(kinds(199, -1) == Kinds{"disk_low"});
+  CHECK(kinds(-1, -1).empty());
+}
+
+TEST_CASE("Histograms are cumulative, and any bytes make a valid and distinct label", "[http]") {
+  LatencyHistogram histogram;
+  for (const int64_t micros : {100, 101, 20'000'000}) histogram.Observe(Instant(), Instant::FromNanos(micros * 1000));
+  MetricsBuilder builder;
+  builder.Histogram("wait_seconds", "Waits.", histogram);
+  const std::string long_name(300, 'g');
+  for (const std::string& name : {std::string("a\"\\"), std::string("\xff\n"), long_name + "1", long_name + "2"}) {
+    builder.Gauge("lag", "Lag.", 1, {{"group", name}});
+  }
+  const Metrics metrics = builder.Take();
+  const MetricSample& waits = *FindSample(metrics, "wait_seconds");
+  CHECK(waits.buckets[0].count == 1);
+  CHECK(waits.buckets.back().count == 2);
+  CHECK(waits.count == 3);
+  CHECK(metrics[1].samples[2].labels != metrics[1].samples[3].labels);
+  const std::string text = PrometheusText(metrics);
+  INFO(text);
+  CHECK(absl::StrContains(text, "wait_seconds_bucket{le=\"+Inf\"} 3\n"));
+  CHECK(absl::StrContains(text, R"(lag{group="a\"\\"} 1)"));
+  CHECK(absl::StrContains(text, R"(lag{group="\\xff\\x0a#)"));
+}
+
+TEST_CASE("The page's data has the groups with the most lag, and the filter finds the others", "[http]") {
+  Snapshot snapshot;
+  for (int i = 0; i < 500; ++i) snapshot.groups.push_back({.id = absl::StrCat("g", i, "."), .by_topic = {{"t", i}}});
+  snapshot.groups.push_back({.id = "\"\\\n\xff", .by_topic = {{"t", 1000}}});
+  const std::string all = StatusJson(snapshot, "", "");
+  CHECK(absl::StrContains(all, R"("rows":[{"id":"\"\\\\x0a\\xff")"));
+  CHECK(absl::StrContains(all, "g499."));
+  CHECK_FALSE(absl::StrContains(all, "g7."));
+  CHECK(absl::StrContains(StatusJson(snapshot, "g7.", ""), "g7."));
+}
+
+}  // namespace
+}  // namespace quorate::http
