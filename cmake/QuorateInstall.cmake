@@ -29,6 +29,7 @@ foreach(room IN LISTS rooms)
   endif()
 endforeach()
 
+add_custom_target(quorate_libraries DEPENDS ${rooms})
 install(TARGETS ${rooms} EXPORT quorateTargets
   ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT development OPTIONAL
   LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT program NAMELINK_COMPONENT development OPTIONAL)
@@ -62,6 +63,7 @@ if(TARGET quorate)
     file(CREATE_LINK ${program_from_tools} ${links}/${tool}.sh SYMBOLIC)
     install(FILES ${links}/${tool}.sh DESTINATION ${tools_dir} COMPONENT program)
   endforeach()
+  include(${PROJECT_SOURCE_DIR}/cmake/packaging/Packaging.cmake)
 endif()
 
 # ---- pkg-config ------------------------------------------------------------------------------------

@@ -15,6 +15,8 @@ class App;
 namespace quorate::cli {
 
 void AddServerCommand(CLI::App* app, Context* context);             // server_command.cc
+void AddDevCommand(CLI::App* app, Context* context);                // dev_command.cc
+void AddHealthCommand(CLI::App* app, Context* context);             // health_command.cc
 void AddStorageCommand(CLI::App* app, Context* context);            // storage_command.cc
 void AddMetadataQuorumCommand(CLI::App* app, Context* context);     // metadata_quorum_command.cc
 void AddConfigsCommand(CLI::App* app, Context* context);            // configs_command.cc

@@ -127,6 +127,8 @@ int RunProgram(const std::vector<std::string>& args, Context* context) {
   app.require_subcommand(1);
   app.footer(kFooter);
   AddServerCommand(&app, context);
+  AddDevCommand(&app, context);
+  AddHealthCommand(&app, context);
   AddStorageCommand(&app, context);
   AddTopicsCommand(&app, context);
   AddConfigsCommand(&app, context);

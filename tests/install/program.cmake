@@ -4,7 +4,7 @@ execute_process(COMMAND ${CMAKE_COMMAND} --install ${BUILD} --prefix ${PREFIX}.p
   ERROR_VARIABLE error RESULT_VARIABLE result)
 file(GLOB there RELATIVE ${PREFIX}.program ${PREFIX}.program/*)
 list(SORT there)
-if(NOT result EQUAL 0 OR NOT there STREQUAL "bin;libexec")
+if(NOT result EQUAL 0 OR NOT there STREQUAL "bin;libexec;share")
   message(FATAL_ERROR "the program alone isn't what was installed (${there}):\n${error}")
 endif()
 

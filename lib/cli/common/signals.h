@@ -38,6 +38,10 @@ class Signals {
   int last_signal_ = 0;
 };
 
+// Connections, segments and the files of partitions take descriptors, and the usual soft limit of 1024 is meant for
+// programs that use select().
+void RaiseFileLimit();
+
 }  // namespace quorate::cli
 
 #endif  // QUORATE_CLI_COMMON_SIGNALS_H_

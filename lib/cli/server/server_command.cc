@@ -1,5 +1,4 @@
 // quorate server: kafka-server-start.sh. Runs one node until it is told to stop, or stops itself.
-#include <sys/resource.h>
 #include <sys/types.h>
 #include <unistd.h>
 
@@ -7,7 +6,9 @@
 #include <algorithm>
 #include <csignal>
 #include <cstring>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,11 +21,15 @@
 #include "cli/common/connection.h"
 #include "cli/common/signals.h"
 #include "cli/server/spdlog_sink.h"
+#include "cli/server/summarizing_log.h"
+#include "cli/server/systemd.h"
+#include "cli/server/variables.h"
 #include "cli/storage/storage_format.h"
 #include "quorate/cluster_name.h"
 #include "quorate/metadata_directory.h"
 #include "quorate/node.h"
 #include "quorate/status.h"
+#include "quorate/storage_adapters.h"
 
 namespace quorate::cli {
 
@@ -35,12 +40,18 @@ constexpr absl::Duration kReadyPoll = absl::Milliseconds(50);
 constexpr absl::Duration kFirstComplaint = absl::Seconds(5);
 constexpr absl::Duration kFirstInquiry = absl::Seconds(2);
 constexpr absl::Duration kInquiryTimeout = absl::Milliseconds(500);
+constexpr absl::Duration kFlushInterval = absl::Seconds(1);
+constexpr absl::Duration kStopMargin = absl::Seconds(10);
 
 struct ServerArgs {
   std::string config;
   std::vector<std::string> overrides;
-  LogLevel log_level = LogLevel::kInfo;
+  std::optional<LogLevel> log_level;
+  bool env = false;
+  bool daemon = false;
   int64_t shutdown_timeout_ms = 30'000;
+
+  [[nodiscard]] std::string source() const { return config.empty() ? "the environment" : config; }
 };
 
 std::string Roles(const NodeOptions& options) {
@@ -66,7 +77,7 @@ std::string RemedyForStart(const absl::Status& status, const ServerArgs& args) {
       return "Every directory of a cluster is formatted with the same --cluster-id; see quorate storage info, and "
              "controller.quorum.bootstrap.servers";
     case Reason::kWrongReplica:
-      return absl::StrCat("Give this node its own directory (log.dirs), or correct node.id in ", args.config);
+      return absl::StrCat("Give this node its own directory (log.dirs), or correct node.id in ", args.source());
     default:
       return "";
   }
@@ -103,33 +114,46 @@ std::vector<Endpoint> OtherControllers(const NodeOptions& options) {
 // One run of a node, from its start to its end.
 class Server {
  public:
-  Server(const ServerArgs& args, const Context& context, Signals* signals, std::shared_ptr<LogSink> log)
-      : args_(args), context_(context), signals_(signals), log_(std::move(log)) {}
+  Server(const ServerArgs& args, const Context& context, Signals* signals, Systemd* systemd,
+         std::shared_ptr<LogSink> log)
+      : args_(args),
+        context_(context),
+        signals_(signals),
+        systemd_(systemd),
+        log_(std::make_shared<SummarizingLog>(std::move(log), context.clock)) {}
 
   int Run(NodeOptions options) {
     const Instant began = context_.clock->Now();
     // Node::Create reports a failure.
     const std::string data = FindMetadataDirectory(options, context_.files).value_or(options.metadata_dir());
     Say(absl::StrCat("quorate ", QUORATE_VERSION, ": starting node ", options.id.value(), " (", Roles(options),
-                     ") from ", args_.config, ", data in ", data));
+                     ") from ", args_.source(), ", data in ", data));
     is_broker_ = options.is_broker;
     others_ = OtherControllers(options);
     for (const Voter& voter : options.static_voters) static_voters_.push_back(ShownVoter(voter.key, voter.endpoints));
     std::sort(static_voters_.begin(), static_voters_.end());
-    cluster_ = ReadClusterName(context_.files, data).value_or("");
     NodeDependencies dependencies;
     dependencies.log_sink = log_;
     dependencies.on_fault = [this](absl::Status) { signals_->Wake(); };
     absl::StatusOr<std::unique_ptr<Node>> node = Node::Create(std::move(options), std::move(dependencies));
     if (!node.ok()) return Refuse(node.status());
     node_ = *std::move(node);
+    cluster_ = ReadClusterName(context_.files, data).value_or("");
     if (!WaitOutBackoff()) return kExitOk;
     if (absl::Status started = node_->Start(); !started.ok()) return Refuse(started);
     Say(absl::StrCat("listening on ", Listed(node_->bound_endpoints()), "; cluster ", cluster_));
+    if (const std::optional<Endpoint> http = node_->http_endpoint()) {
+      Say(absl::StrCat("status page and metrics on ", http->Address()));
+    }
     if (!WaitUntilReady(began)) return kExitFailure;
     CompareVoters();
     while (!stopping_ && node_->status().fault.ok()) {
-      stopping_ = signals_->Wait(absl::InfiniteDuration()) == Signals::Event::kStop;
+      if (systemd_->watchdog_interval() != absl::InfiniteDuration()) {
+        static_cast<void>(node_->DescribeQuorum());  // doesn't return if the node hangs
+        systemd_->PingWatchdog();
+      }
+      log_->Flush();
+      stopping_ = signals_->Wait(std::min(systemd_->watchdog_interval(), kFlushInterval)) == Signals::Event::kStop;
     }
     return stopping_ ? Stop() : Halted();
   }
@@ -218,8 +242,11 @@ class Server {
       if (missing.ok()) {
         Say(absl::StrCat("ready after ", absl::ToInt64Milliseconds(waited), " ms: node ",
                          status.leadership.leader.value(), " leads epoch ", status.leadership.epoch.value()));
+        systemd_->Ready("ready");
         return true;
       }
+      systemd_->Status(missing.message());
+      log_->Flush();
       if (status.leadership.leader == kNoNode && waited >= next_inquiry) {
         if (absl::Status other = CheckOthersCluster(status.cluster_id); !other.ok()) missing = other;
         next_inquiry = waited * 2;
@@ -247,6 +274,7 @@ class Server {
 
   int Stop() {
     Say(absl::StrCat("stopping on ", ::strsignal(signals_->last_signal()), " (a second one ends the process at once)"));
+    systemd_->Stopping(absl::Milliseconds(args_.shutdown_timeout_ms) + kStopMargin);
     signals_->LetTheNextOneKill();
     const Instant began = context_.clock->Now();
     const absl::Status stopped = node_->Shutdown(absl::Milliseconds(args_.shutdown_timeout_ms));
@@ -275,7 +303,8 @@ class Server {
   const ServerArgs& args_;
   const Context& context_;
   Signals* const signals_;
-  const std::shared_ptr<LogSink> log_;
+  Systemd* const systemd_;
+  const std::shared_ptr<SummarizingLog> log_;
   std::unique_ptr<Node> node_;
   bool is_broker_ = false;
   std::vector<Endpoint> others_;
@@ -284,25 +313,91 @@ class Server {
   bool stopping_ = false;
 };
 
-// Connections, segments and the files of partitions take descriptors, and the usual soft limit of 1024 is meant for
-// programs that use select().
-void RaiseFileLimit() {
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-  limit.rlim_cur = limit.rlim_max;
-  static_cast<void>(::setrlimit(RLIMIT_NOFILE, &limit));
+// The order of precedence is --override, the variables, the file.
+absl::StatusOr<NodeOptions> ReadServerOptions(const ServerArgs& args, const KafkaVariables& variables,
+                                              const Context& context) {
+  const auto overrides = ParseOverrides(args.overrides);
+  if (!overrides.ok()) return overrides.status();
+  if (!args.env && !variables.names.empty()) {
+    Warn(context, absl::StrCat("without --env these variables are ignored: ", absl::StrJoin(variables.names, ", ")));
+  }
+  std::map<std::string, std::string> properties;
+  if (args.env) properties = variables.properties;
+  for (const auto& [key, value] : *overrides) properties[key] = value;
+  if (!args.config.empty()) return ReadNodeOptions(context, args.config, {properties.begin(), properties.end()});
+  AddImageDefaults(&properties);
+  std::vector<std::string> warnings;
+  auto options = ParseServerProperties("", args.source(), {properties.begin(), properties.end()}, &warnings);
+  for (const std::string& warning : warnings) Warn(context, warning);
+  return options;
+}
+
+// Whether controller.quorum.bootstrap.servers has only this node's own addresses.
+bool NamesOnlyItself(const NodeOptions& options) {
+  const std::vector<Endpoint> others = OtherControllers(options);
+  return std::all_of(others.begin(), others.end(), [&](const Endpoint& other) {
+    const auto has_port = [&other](const Endpoint& own) {
+      return own.port == other.port && (own.host.empty() || own.host == "0.0.0.0");
+    };
+    return (other.host == "localhost" || other.host == "127.0.0.1") &&
+           std::any_of(options.listeners.begin(), options.listeners.end(), has_port);
+  });
+}
+
+// A container's node formats its own directories, as in the image apache/kafka. A directory that has been used keeps
+// its cluster's id; it is an error only if CLUSTER_ID names another one.
+absl::Status PrepareFormat(const KafkaVariables& variables, const Context& context, NodeOptions* options) {
+  const absl::StatusOr<std::string> existing = ReadClusterName(context.files, options->metadata_dir());
+  const std::string cluster = variables.cluster_id.empty() ? existing.value_or(kImageClusterId) : variables.cluster_id;
+  if (const absl::StatusOr<ClusterId> id = ParseClusterId(cluster); !id.ok()) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     absl::StrCat("CLUSTER_ID: ", id.status().message()));
+  }
+  const bool is_dynamic_controller = options->is_controller && options->static_voters.empty();
+  const bool is_standalone = is_dynamic_controller && NamesOnlyItself(*options);
+  options->format_if_empty = NodeFormat{.cluster_id = cluster, .standalone = is_standalone};
+  if (existing.ok() || !is_dynamic_controller) return absl::OkStatus();
+  if (variables.initial_controllers.empty()) {
+    if (is_standalone || options->auto_join) return absl::OkStatus();
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "a new controller must know the first voters: set KAFKA_CONTROLLER_QUORUM_VOTERS or "
+                     "KAFKA_INITIAL_CONTROLLERS, or join a running quorum with "
+                     "KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE=true");
+  }
+  FormatArgs format;
+  format.config = "the configuration";
+  format.cluster_id = cluster;
+  format.initial_controllers = variables.initial_controllers;
+  const absl::StatusOr<std::vector<DirectoryPlan>> plans = PlanFormat(format, *options, context.random);
+  if (!plans.ok()) return plans.status();
+  // Only the metadata directory holds the voters. The node formats the others.
+  return FormatDirectory(context.files, plans->front().path, plans->front().identity, cluster);
 }
 
 int RunServer(const ServerArgs& args, const Context& context) {
+  if (args.daemon) {
+    return Fail(context, "-daemon isn't supported: a node runs in the foreground",
+                "Use systemd with the unit quorate.service, or: nohup quorate server FILE > quorate.log 2>&1 &");
+  }
+  if (args.config.empty() && !args.env) {
+    return Fail(context, "FILE is required", "Name a properties file, or use --env; quorate dev needs neither");
+  }
   RaiseFileLimit();
   // Before anything that may start a thread: the mask is inherited.
   absl::StatusOr<std::unique_ptr<Signals>> signals = Signals::Create();
   if (!signals.ok()) return Fail(context, signals.status());
-  auto overrides = ParseOverrides(args.overrides);
-  if (!overrides.ok()) return Fail(context, overrides.status());
-  absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args.config, *overrides);
+  const Environment environment = ProcessEnvironment();
+  const KafkaVariables variables = ReadKafkaVariables(environment);
+  absl::StatusOr<NodeOptions> options = ReadServerOptions(args, variables, context);
   if (!options.ok()) return Fail(context, options.status());
-  return Server(args, context, signals->get(), NewStderrLogSink(args.log_level)).Run(*std::move(options));
+  if (args.env) {
+    if (absl::Status bad = PrepareFormat(variables, context, &*options); !bad.ok()) return Fail(context, bad);
+  }
+  const LogLevel level =
+      args.log_level.value_or(args.env ? variables.log_level.value_or(LogLevel::kInfo) : LogLevel::kInfo);
+  Systemd systemd(environment);
+  return Server(args, context, signals->get(), &systemd, NewStderrLogSink(level, systemd.logs_to_journal()))
+      .Run(*std::move(options));
 }
 
 }  // namespace
@@ -311,17 +406,20 @@ void AddServerCommand(CLI::App* app, Context* context) {
   CLI::App* command =
       app->add_subcommand("server", "Run a node: a controller, a broker, or both (kafka-server-start.sh)");
   auto args = std::make_shared<ServerArgs>();
-  command->add_option("FILE", args->config, "The node's properties file, as Kafka's server.properties")->required();
+  command->add_option("FILE", args->config, "The node's properties file, as Kafka's server.properties");
+  command->add_flag("--env", args->env,
+                    "Read KAFKA_* and CLUSTER_ID as Kafka's container images do, and format an empty directory");
+  command->add_flag("--daemon", args->daemon)->group("");
   command->add_option("--override", args->overrides, "Wins over the file; may be repeated")
       ->type_name("KEY=VALUE")
       ->take_all()
       ->expected(1);
-  AddChoice<LogLevel>(command, "--log-level", &args->log_level,
-                      {{"debug", LogLevel::kDebug},
-                       {"info", LogLevel::kInfo},
-                       {"warning", LogLevel::kWarning},
-                       {"error", LogLevel::kError}},
-                      "What to log: debug, info, warning or error [info]")
+  AddChoice<std::optional<LogLevel>>(command, "--log-level", &args->log_level,
+                                     {{"debug", LogLevel::kDebug},
+                                      {"info", LogLevel::kInfo},
+                                      {"warning", LogLevel::kWarning},
+                                      {"error", LogLevel::kError}},
+                                     "What to log: debug, info, warning or error [info]")
       ->type_name("LEVEL");
   command
       ->add_option("--shutdown-timeout-ms", args->shutdown_timeout_ms,

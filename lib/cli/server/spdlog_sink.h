@@ -10,7 +10,8 @@
 namespace quorate::cli {
 
 // Writes lines of `level` and above. Thread-safe; a line is written whole.
-std::shared_ptr<LogSink> NewStderrLogSink(LogLevel level);
+// `for_journal`: a line begins with its syslog priority instead of the time, which journald adds itself.
+std::shared_ptr<LogSink> NewStderrLogSink(LogLevel level, bool for_journal = false);
 
 }  // namespace quorate::cli
 

@@ -1,0 +1,53 @@
+# The files that go with the program, and the Debian packages `quorate` and `libquorate-dev`, which `cpack` builds.
+#
+#   share/quorate/config/, share/quorate/monitoring/    sample configurations, alert rules and a dashboard
+#   share/quorate/quorate.service                       a systemd unit to copy
+#   share/man/man1/, share/bash-completion/             the man page and completion
+#
+# The component `system` has absolute paths, so only the package installs it.
+set(packaging ${CMAKE_CURRENT_LIST_DIR})
+install(DIRECTORY ${packaging}/config ${packaging}/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/quorate COMPONENT program)
+install(FILES ${packaging}/quorate.service DESTINATION ${CMAKE_INSTALL_DATADIR}/quorate COMPONENT program)
+install(FILES ${packaging}/quorate.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME quorate
+  COMPONENT program)
+if(NOT CMAKE_CROSSCOMPILING)
+  set(man_page ${PROJECT_BINARY_DIR}/quorate.1)
+  install(CODE "execute_process(COMMAND \"${CMAKE_COMMAND}\" \"-DPROGRAM=$<TARGET_FILE:quorate>\" \"-DOUTPUT=${man_page}\"
+    -P \"${packaging}/man_page.cmake\" COMMAND_ERROR_IS_FATAL ANY)" COMPONENT program)
+  install(FILES ${man_page} DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT program)
+endif()
+
+if(NOT PROJECT_IS_TOP_LEVEL)
+  return()
+endif()
+install(FILES ${packaging}/quorate.service DESTINATION /lib/systemd/system COMPONENT system EXCLUDE_FROM_ALL)
+install(FILES ${packaging}/config/server.properties DESTINATION /etc/quorate COMPONENT system EXCLUDE_FROM_ALL)
+
+set(CPACK_GENERATOR DEB)
+set(CPACK_PACKAGE_CONTACT "The quorate maintainers")
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "${PROJECT_DESCRIPTION}")
+set(CPACK_STRIP_FILES ON)
+set(CPACK_DEB_COMPONENT_INSTALL ON)
+set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+set(CPACK_COMPONENTS_ALL program documentation system development)
+foreach(component PROGRAM DOCUMENTATION SYSTEM)
+  set(CPACK_COMPONENT_${component}_GROUP server)
+endforeach()
+
+set(CPACK_DEBIAN_SERVER_PACKAGE_NAME quorate)
+set(CPACK_DEBIAN_SERVER_PACKAGE_SECTION net)
+set(CPACK_DEBIAN_SERVER_DESCRIPTION "A Kafka broker and controller without a JVM, and its tools.")
+set(CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS passwd)
+set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA
+  ${packaging}/debian/conffiles ${packaging}/debian/postinst ${packaging}/debian/prerm)
+
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libquorate-dev)
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
+set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "Headers and libraries to embed a Raft quorum or a Kafka broker.")
+# gRPC's CMake package refuses to load without its compiler plugins.
+string(JOIN ", " CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
+  pkg-config libabsl-dev libisal-dev libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc zlib1g-dev libsnappy-dev
+  liblz4-dev libzstd-dev libre2-dev libssl-dev libcpp-httplib-dev prometheus-cpp-dev)
+include(CPack)

@@ -1,0 +1,12 @@
+#!/usr/bin/env bash
+# Builds the Debian packages quorate and libquorate-dev, and installs the tools for that if they are missing.
+#
+#   cmake/packaging/build_packages.sh [DIRECTORY]      # build/packages by default
+set -euo pipefail
+# shellcheck source=/dev/null
+source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
+output=$(realpath -m "${1:-$SETUP_ROOT/build/packages}")
+setup_packages build packaging
+setup_build quorate quorate_libraries
+setup_run "cpack" cpack cpack --config "$SETUP_BUILD/CPackConfig.cmake" -B "$output"
+ls "$output"/*.deb

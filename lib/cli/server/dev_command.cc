@@ -1,0 +1,125 @@
+// quorate dev: a cluster in this process, on loopback, without a file or a formatting step.
+#include <CLI/CLI.hpp>
+#include <atomic>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "cli/commands.h"
+#include "cli/common/checks.h"
+#include "cli/common/shown_text.h"
+#include "cli/common/signals.h"
+#include "cli/server/spdlog_sink.h"
+#include "cli/server/summarizing_log.h"
+#include "quorate/status.h"
+#include "quorate/test_cluster.h"
+
+namespace quorate::cli {
+namespace {
+
+constexpr int kDevNodesMax = 9;
+
+struct DevArgs {
+  int nodes = 1;
+  int port = 9092;
+  int http_port = 0;
+  std::string directory;
+  bool verbose = false;
+};
+
+// The nodes of one process start and stop one after the other, so they miss each other for a moment. Such warnings are
+// of no use here.
+class DevLog final : public LogSink {
+ public:
+  DevLog(std::shared_ptr<LogSink> sink, bool verbose) : sink_(std::move(sink)), verbose_(verbose) {}
+
+  [[nodiscard]] bool Enabled(LogLevel level) const override { return sink_->Enabled(level); }
+  void Write(LogLevel level, absl::string_view component, absl::string_view line) override {
+    if (verbose_ || running_ || level == LogLevel::kError) sink_->Write(level, component, line);
+  }
+  void set_running(bool running) { running_ = running; }
+
+ private:
+  const std::shared_ptr<LogSink> sink_;
+  const bool verbose_;
+  std::atomic<bool> running_{false};
+};
+
+void PrintWelcome(const DevArgs& args, TestCluster& cluster, std::ostream& out) {
+  const std::string& servers = cluster.bootstrap_servers();
+  out << "quorate " << QUORATE_VERSION << " runs " << args.nodes << (args.nodes == 1 ? " node" : " nodes")
+      << ". Ctrl-C stops it.\n\n"
+      << "  bootstrap servers  " << servers << "\n"
+      << "  status page        http://" << cluster.node(1)->http_endpoint().value_or(Endpoint()).Address() << "/\n"
+      << "  data               " << (args.directory.empty() ? "temporary; --dir keeps it" : ShownText(args.directory))
+      << "\n"
+      << std::flush;
+}
+
+absl::Status FirstFault(const DevArgs& args, TestCluster& cluster) {
+  absl::Status fault;
+  for (int id = 1; id <= args.nodes; ++id) fault.Update(cluster.node(id)->status().fault);
+  return fault;
+}
+
+int RunDev(const DevArgs& args, const Context& context) {
+  RaiseFileLimit();
+  absl::StatusOr<std::unique_ptr<Signals>> signals = Signals::Create();
+  if (!signals.ok()) return Fail(context, signals.status());
+  const auto summaries = std::make_shared<SummarizingLog>(
+      NewStderrLogSink(args.verbose ? LogLevel::kInfo : LogLevel::kWarning), context.clock);
+  const auto log = std::make_shared<DevLog>(summaries, args.verbose);
+  TestClusterOptions options;
+  options.nodes = args.nodes;
+  options.first_port = static_cast<uint16_t>(args.port);
+  options.directory = args.directory;
+  options.log_sink = log;
+  options.configure = [&args](NodeOptions& node) {
+    if (node.id == NodeId(1)) node.http_listener = absl::StrCat("127.0.0.1:", args.http_port);
+    node.controlled_shutdown = false;  // no node stays to take over
+  };
+  const absl::StatusOr<std::unique_ptr<TestCluster>> cluster = TestCluster::Create(std::move(options));
+  if (!cluster.ok()) {
+    const bool is_taken = ReasonOf(cluster.status()) == Reason::kInUse;
+    return Fail(context, cluster.status().message(), is_taken ? "See --port, --http-port and --dir" : "");
+  }
+  log->set_running(true);
+  PrintWelcome(args, **cluster, *context.out);
+  absl::Status fault;
+  while (fault.ok() && (*signals)->Wait(absl::Seconds(1)) != Signals::Event::kStop) {
+    summaries->Flush();
+    fault = FirstFault(args, **cluster);
+  }
+  log->set_running(false);
+  (*signals)->LetTheNextOneKill();
+  // Acknowledged records are on disk anyway. A graceful shutdown also leaves them in their segments.
+  for (int id = 1; id <= args.nodes && !args.directory.empty(); ++id) {
+    (*cluster)->node(id)->Shutdown(absl::Seconds(10)).IgnoreError();
+  }
+  return fault.ok() ? kExitOk : Fail(context, absl::StrCat("a node halted itself: ", fault.message()));
+}
+
+}  // namespace
+
+void AddDevCommand(CLI::App* app, Context* context) {
+  CLI::App* command = app->add_subcommand("dev", "Run a cluster on this machine, for development");
+  auto args = std::make_shared<DevArgs>();
+  command->add_option("--nodes", args->nodes, "The number of nodes [1]")
+      ->type_name("N")
+      ->check(WholeNumber(1, kDevNodesMax));
+  command
+      ->add_option("--port", args->port, "The first node's port; the others take the next ones. 0: free ports [9092]")
+      ->type_name("PORT")
+      ->check(WholeNumber(0, UINT16_MAX - kDevNodesMax));
+  command->add_option("--http-port", args->http_port, "The port of the status page and the metrics [a free one]")
+      ->type_name("PORT")
+      ->check(WholeNumber(0, UINT16_MAX));
+  command->add_option("--dir", args->directory, "Keep the data in this directory [temporary]")
+      ->type_name("DIRECTORY")
+      ->check([](const std::string& path) { return path.empty() ? "the path is empty" : ""; });
+  command->add_flag("--verbose", args->verbose, "Log more than warnings");
+  command->callback([args, context] { context->exit_code = RunDev(*args, *context); });
+}
+
+}  // namespace quorate::cli

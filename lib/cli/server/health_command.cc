@@ -1,0 +1,81 @@
+// quorate health: lists a cluster's problems with their remedies, and exits with 0 only if there are none.
+#include <poll.h>
+
+#include <CLI/CLI.hpp>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "cli/commands.h"
+#include "cli/common/checks.h"
+#include "cli/common/connection.h"
+#include "cli/common/output.h"
+#include "quorate/health.h"
+
+namespace quorate::cli {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+// A probe must name a hung broker soon, so it waits less than the other commands do.
+constexpr int64_t kHealthTimeoutMs = 3000;
+constexpr absl::Duration kHealthInterval = absl::Milliseconds(250);
+
+struct HealthArgs {
+  ConnectionArgs connection;
+  OutputFormat format = OutputFormat::kHuman;
+  int64_t wait_seconds = 0;
+};
+
+void PrintHealth(const std::vector<HealthProblem>& problems, OutputFormat format, std::ostream& out) {
+  if (format == OutputFormat::kJson) {
+    Json list = Json::array();
+    for (const HealthProblem& problem : problems) {
+      list.push_back(Json{{"kind", problem.kind}, {"message", problem.message}, {"remedy", problem.remedy}});
+    }
+    out << Json{{"healthy", problems.empty()}, {"problems", list}}.dump(2) << '\n';
+    return;
+  }
+  if (problems.empty()) out << "The cluster is healthy.\n";
+  for (const HealthProblem& problem : problems) {
+    out << problem.kind << ": " << Sentence(problem.message) << ' ' << Sentence(problem.remedy) << '\n';
+  }
+}
+
+int RunHealth(const HealthArgs& args, const Context& context) {
+  const auto admin = Connect(context, args.connection);
+  if (!admin.ok()) return Fail(context, admin.status());
+  const Instant deadline = context.clock->Now() + absl::Seconds(args.wait_seconds);
+  std::vector<HealthProblem> problems = CheckHealth(**admin);
+  std::string awaited;
+  while (!problems.empty() && context.clock->Now() < deadline) {
+    if (std::exchange(awaited, problems.front().kind) != problems.front().kind) {
+      *context.err << "waiting: " << Sentence(problems.front().message) << '\n';
+    }
+    ::poll(nullptr, 0, static_cast<int>(absl::ToInt64Milliseconds(kHealthInterval)));
+    problems = CheckHealth(**admin);
+  }
+  PrintHealth(problems, args.format, *context.out);
+  return problems.empty() ? kExitOk : kExitFailure;
+}
+
+}  // namespace
+
+void AddHealthCommand(CLI::App* app, Context* context) {
+  CLI::App* command = app->add_subcommand("health", "List a cluster's problems, each with its remedy");
+  auto args = std::make_shared<HealthArgs>();
+  AddConnectionOptions(command, &args->connection);
+  args->connection.timeout_ms = kHealthTimeoutMs;
+  command->get_option("--timeout-ms")
+      ->description(absl::StrCat("How long each request may take [", kHealthTimeoutMs, "]"));
+  AddOutputOption(command, &args->format);
+  command->add_option("--wait", args->wait_seconds, "Check again until the cluster is healthy, for at most this long")
+      ->type_name("SECONDS")
+      ->check(WholeNumber(0, 7 * 24 * 3600));
+  command->callback([args, context] { context->exit_code = RunHealth(*args, *context); });
+}
+
+}  // namespace quorate::cli

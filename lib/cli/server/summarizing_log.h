@@ -1,0 +1,53 @@
+// Keeps one event from flooding the log. An event passes kBurst times in each period. Its further lines are counted,
+// and after the period the last of them is written with "repeated=N". Debug lines, and the lines of the component
+// "admin", which say who changed what, always pass.
+//
+// Thread-safe.
+#ifndef QUORATE_CLI_SERVER_SUMMARIZING_LOG_H_
+#define QUORATE_CLI_SERVER_SUMMARIZING_LOG_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+
+#include "absl/time/time.h"
+#include "quorate/environment.h"
+#include "quorate/log_sink.h"
+
+namespace quorate::cli {
+
+class SummarizingLog final : public LogSink {
+ public:
+  static constexpr int64_t kBurst = 20;
+  static constexpr absl::Duration kPeriod = absl::Seconds(10);
+
+  SummarizingLog(std::shared_ptr<LogSink> sink, Clock* clock) : sink_(std::move(sink)), clock_(clock) {}
+  ~SummarizingLog() override { FlushUntil(Instant::Infinite()); }
+
+  [[nodiscard]] bool Enabled(LogLevel level) const override { return sink_->Enabled(level); }
+  void Write(LogLevel level, absl::string_view component, absl::string_view line) override;
+  // Writes the summaries that are due. The owner calls it about once a second.
+  void Flush() { FlushUntil(clock_->Now()); }
+
+ private:
+  struct Event {
+    Instant period_ends = {};
+    int64_t lines = 0;
+    std::string component = {};
+    std::string last_line = {};
+  };
+
+  void FlushUntil(Instant now);
+
+  const std::shared_ptr<LogSink> sink_;
+  Clock* const clock_;
+  std::mutex mutex_;
+  std::map<std::pair<LogLevel, std::string>, Event> events_;  // guarded by mutex_; the code has a fixed set of events
+};
+
+}  // namespace quorate::cli
+
+#endif  // QUORATE_CLI_SERVER_SUMMARIZING_LOG_H_

@@ -1,0 +1,46 @@
+// Talks to systemd, if it started this process: sd_notify's datagrams, and the journal's stream. Without the variables
+// that systemd sets, nothing is sent.
+//
+// One thread at a time.
+#ifndef QUORATE_CLI_SERVER_SYSTEMD_H_
+#define QUORATE_CLI_SERVER_SYSTEMD_H_
+
+#include <string>
+
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "cli/server/variables.h"
+
+namespace quorate::cli {
+
+class Systemd {
+ public:
+  explicit Systemd(const Environment& environment);
+  ~Systemd();
+  Systemd(const Systemd&) = delete;
+  Systemd& operator=(const Systemd&) = delete;
+
+  // The text appears in `systemctl status`.
+  void Status(absl::string_view text);
+  void Ready(absl::string_view text);
+  // Asks for at least `limit` to stop, whatever the unit's own timeout is.
+  void Stopping(absl::Duration limit);
+  void PingWatchdog() { Send("WATCHDOG=1"); }
+
+  // How often to ping; infinite without a watchdog.
+  [[nodiscard]] absl::Duration watchdog_interval() const { return watchdog_interval_; }
+  [[nodiscard]] bool logs_to_journal() const { return logs_to_journal_; }
+
+ private:
+  void Send(absl::string_view message) const;
+
+  std::string address_;
+  int socket_ = -1;
+  absl::Duration watchdog_interval_ = absl::InfiniteDuration();
+  bool logs_to_journal_ = false;
+  std::string status_;
+};
+
+}  // namespace quorate::cli
+
+#endif  // QUORATE_CLI_SERVER_SYSTEMD_H_

@@ -1,0 +1,80 @@
+// The parts of `quorate server` that need no node. tests/operations/start.py runs the command itself.
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "cli/server/summarizing_log.h"
+#include "cli/server/variables.h"
+#include "support/catch.h"
+
+namespace quorate::cli {
+namespace {
+
+using Properties = std::map<std::string, std::string>;
+
+TEST_CASE("Variables become keys, except those of the JVM and of Kubernetes", "[cli]") {
+  const KafkaVariables variables = ReadKafkaVariables({{"KAFKA_BROKER_RACK", "apache"},
+                                                       {"KAFKA_CFG_BROKER_RACK", "bitnami"},
+                                                       {"KAFKA_NODE_ID", "1"},
+                                                       {"KAFKA_CFG_NODE_ID", "2"},
+                                                       {"KAFKA_A_B__C___D", "x"},
+                                                       {"KAFKA_KRAFT_CLUSTER_ID", " abc\n"},
+                                                       {"CLUSTER_ID", ""},
+                                                       {"KAFKA_LOG4J_ROOT_LOGLEVEL", "warn"},
+                                                       {"KAFKA_HEAP_OPTS", "-Xmx1G"},
+                                                       {"KAFKA_JMX_PORT", "9101"},
+                                                       {"KAFKA_PORT", "tcp://10.0.0.1:9092"},
+                                                       {"KAFKA_PORT_9092_TCP_ADDR", "10.0.0.1"},
+                                                       {"KAFKA_UI_PORT_80_TCP_PORT", "80"},
+                                                       {"KAFKA_SERVICE_HOST", "10.0.0.1"},
+                                                       {"KAFKA_UI_SERVICE_PORT_HTTP", "80"},
+                                                       {"PATH", "/bin"}});
+  CHECK(variables.properties == Properties{{"a.b_c-d", "x"}, {"broker.rack", "bitnami"}, {"node.id", "2"}});
+  CHECK(variables.names.size() == 5);
+  CHECK(variables.cluster_id == "abc");
+  CHECK(variables.log_level == LogLevel::kWarning);
+}
+
+TEST_CASE("The image's defaults make one node, and never complete another topology", "[cli]") {
+  Properties alone = {{"node.id", "7"}, {"log.dir", "/d"}};
+  AddImageDefaults(&alone);
+  CHECK(alone["controller.quorum.voters"] == "7@localhost:9093");
+  CHECK_FALSE(alone.contains("log.dirs"));
+
+  Properties broker = {{"process.roles", "broker"}, {"advertised.listeners", "IN://b:1,OUT://[::1]:2"}};
+  AddImageDefaults(&broker);
+  CHECK(broker["listeners"] == "IN://0.0.0.0:1,OUT://0.0.0.0:2");
+  CHECK_FALSE(broker.contains("controller.quorum.voters"));
+}
+
+TEST_CASE("A repeated event is summarised, and hides no other", "[cli]") {
+  struct World final : LogSink, Clock {
+    [[nodiscard]] bool Enabled(LogLevel /*level*/) const override { return true; }
+    void Write(LogLevel /*level*/, absl::string_view /*component*/, absl::string_view line) override {
+      lines.emplace_back(line);
+    }
+    Instant Now() override { return now; }
+    absl::Time WallNow() override { return absl::UnixEpoch(); }
+    std::vector<std::string> lines;
+    Instant now;
+  };
+  const auto world = std::make_shared<World>();
+  SummarizingLog log(world, world.get());
+  for (int i = 1; i <= 100; ++i) log.Write(LogLevel::kWarning, "broker", absl::StrCat("event=noisy n=", i));
+  log.Write(LogLevel::kWarning, "broker", "event=rare");
+  log.Flush();
+  CHECK(world->lines.size() == 21);
+  CHECK(world->lines.back() == "event=rare");
+
+  world->now = world->now + SummarizingLog::kPeriod;
+  log.Flush();
+  CHECK(world->lines.back() == "event=noisy n=100 repeated=80");
+  log.Write(LogLevel::kWarning, "broker", "event=noisy n=101");
+  for (int i = 0; i < 30; ++i) log.Write(LogLevel::kInfo, "admin", "event=topic_deleted");
+  CHECK(world->lines.size() == 53);
+}
+
+}  // namespace
+}  // namespace quorate::cli

@@ -1,0 +1,226 @@
+"""The ways to start a node: quorate dev, the variables of containers, the sample files, and systemd's unit.
+
+    start.py PROGRAM
+"""
+
+import os
+import re
+import shlex
+import socket
+import subprocess
+import sys
+import tempfile
+import urllib.request
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+import yaml
+from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient
+from nodes import TIMEOUT_S, Nodes, free_ports, require, wait_until
+
+PACKAGING = Path(__file__).resolve().parents[2] / "cmake/packaging"
+PROGRAM = sys.argv[1]
+
+
+@contextmanager
+def running(log: Path, *arguments: object, **variables: str) -> Iterator[subprocess.Popen[bytes]]:
+    """Runs the program with no other variables of Kafka's. It must exit with 0 on SIGTERM."""
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("KAFKA_")} | variables
+    with log.open("wb") as output:
+        if "JOURNAL_STREAM" in variables:
+            environment["JOURNAL_STREAM"] = f"{log.stat().st_dev}:{log.stat().st_ino}"
+        process = subprocess.Popen([PROGRAM, *map(str, arguments)], stdout=output, stderr=output, env=environment)
+    try:
+        yield process
+        process.terminate()
+        require(process.wait(TIMEOUT_S) == 0, f"{arguments} exited with {process.returncode}")
+    except BaseException:
+        print(log.read_text(), file=sys.stderr)
+        raise
+    finally:
+        process.kill()
+        process.wait()
+
+
+def await_line(process: subprocess.Popen[bytes], log: Path, pattern: str) -> re.Match[str]:
+    wait_until(f"{log} has '{pattern}'", lambda: bool(re.search(pattern, log.read_text())) or process.poll() is not None)
+    match = re.search(pattern, log.read_text())
+    if match is None:
+        sys.exit(f"FAILED: the program ended before '{pattern}'")
+    return match
+
+
+def refusal(*arguments: object, **variables: str) -> str:
+    result = subprocess.run([PROGRAM, *map(str, arguments)], capture_output=True, text=True, timeout=TIMEOUT_S,
+                            env=os.environ | variables, check=False)
+    require(result.returncode == 1, f"{arguments} exited with {result.returncode}: {result.stderr}")
+    return result.stderr
+
+
+def write(servers: str, value: bytes) -> None:
+    errors = []
+    producer = Producer({"bootstrap.servers": servers, "linger.ms": 0, "topic.metadata.refresh.interval.ms": 100})
+    producer.produce("mail", value, partition=0, on_delivery=lambda error, _: errors.append(error))
+    require(producer.flush(TIMEOUT_S) == 0 and errors == [None], f"no record was written: {errors}")
+
+
+def read_first(servers: str) -> bytes:
+    consumer = Consumer({"bootstrap.servers": servers, "group.id": "reader", "enable.auto.commit": False,
+                         "fetch.wait.max.ms": 10})
+    consumer.assign([TopicPartition("mail", 0, 0)])
+    value = consumer.poll(TIMEOUT_S).value()
+    consumer.close()
+    return value
+
+
+def advertised(server: str) -> set[str]:
+    client = AdminClient({"bootstrap.servers": server})
+    return {f"{broker.host}:{broker.port}" for broker in client.list_topics(timeout=TIMEOUT_S).brokers.values()}
+
+
+def check_dev(folder: Path) -> None:
+    log, temporary = folder / "dev.log", folder / "temporary"
+    temporary.mkdir()
+    [port] = free_ports(1)
+    with running(log, "dev", "--port", port, TMPDIR=str(temporary)) as dev:
+        page = await_line(dev, log, r"status page +(\S+)\n")[1]
+        require(f"127.0.0.1:{port}\n" in log.read_text(), "dev doesn't print its address")
+        write(f"127.0.0.1:{port}", b"hello")
+        with urllib.request.urlopen(page, timeout=TIMEOUT_S) as response:
+            require(b"<title>quorate" in response.read(), "there is no status page")
+        require("--port" in refusal("dev", "--port", port, TMPDIR=str(temporary)), "a port in use has no remedy")
+    require(not list(temporary.iterdir()), "dev leaves its temporary data behind")
+    require("WARN" not in log.read_text(), f"dev warns: {log.read_text()}")
+
+    for value in (b"first", b"second"):
+        with running(log, "dev", "--nodes", 3, "--port", 0, "--dir", folder / "kept") as dev:
+            servers = await_line(dev, log, r"bootstrap servers +(\S+)\n")[1]
+            write(servers, value)
+            require(read_first(servers) == b"first", "--dir loses records")
+    require("a cluster of 3 nodes" in refusal("dev", "--port", 0, "--dir", folder / "kept"), "--nodes may change")
+
+
+def check_compose(folder: Path) -> None:
+    """Each container gets ports of its own on loopback, in the place of its own host name."""
+    dockerfile = (PACKAGING / "Dockerfile").read_text()
+    image = dict(word.split("=") for word in re.findall(r"^ENV (.*)", dockerfile, re.MULTILINE)[0].split())
+    command = yaml.safe_load(re.findall(r"^CMD (.*)", dockerfile, re.MULTILINE)[0])[1:]
+    services = yaml.safe_load((PACKAGING / "compose.yaml").read_text())["services"]
+    free = iter(free_ports(4 * len(services)))
+    ports = {f"{name}:{port}": next(free) for name in services for port in (19092, 9092, 9093, 9404)}
+    for name, service in services.items():
+        for mapping in service["ports"]:
+            _, outside, inside = mapping.split(":")
+            ports[f"localhost:{outside}"] = ports[f"{name}:{inside}"]
+
+    def on_loopback(name: str, value: str) -> str:
+        def replace(address: re.Match[str]) -> str:
+            host = "localhost" if address[1] == "localhost" else "127.0.0.1"
+            return f"{host}:{ports[f'{address[1] or name}:{address[2]}']}"
+
+        return re.sub(r"([a-z0-9-]*):(\d+)", replace, value).replace("/var/lib/quorate", str(folder / name))
+
+    with ExitStack() as stack:
+        processes = {}
+        for name, service in services.items():
+            variables = {key: on_loopback(name, value) for key, value in (image | service["environment"]).items()}
+            processes[name] = stack.enter_context(
+                running(folder / f"{name}.log", *command, "--shutdown-timeout-ms", 0, **variables))
+        for name, process in processes.items():
+            await_line(process, folder / f"{name}.log", "ready after")
+        for host, port in (("127.0.0.1", 19092), ("localhost", 9092)):
+            wanted = {f"{host}:{ports[f'{name}:{port}']}" for name in services}
+            wait_until(f"clients learn of {wanted}", lambda wanted=wanted: advertised(min(wanted)) == wanted)
+        write(f"localhost:{ports['localhost:9092']}", b"hello")
+        for name in services:
+            log = (folder / f"{name}.log").read_text()
+            require("warning" not in log, f"the configuration of {name} causes a warning")
+
+
+def check_containers(folder: Path) -> None:
+    """One node with an inner and an outer listener, as most compose files for Kafka have it."""
+    inner, outer, controller = free_ports(3)
+    log = folder / "container.log"
+    apache = {
+        "KAFKA_NODE_ID": "1",
+        "KAFKA_PROCESS_ROLES": "broker,controller",
+        "KAFKA_LISTENERS": f"PLAINTEXT://127.0.0.1:{inner},CONTROLLER://127.0.0.1:{controller},"
+        f"PLAINTEXT_HOST://127.0.0.1:{outer}",
+        "KAFKA_ADVERTISED_LISTENERS": f"PLAINTEXT://127.0.0.1:{inner},PLAINTEXT_HOST://localhost:{outer}",
+        "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT",
+        "KAFKA_INTER_BROKER_LISTENER_NAME": "PLAINTEXT",
+        "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
+        "KAFKA_CONTROLLER_QUORUM_VOTERS": f"1@127.0.0.1:{controller}",
+        "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR": "1",
+        "KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS": "0",
+        "KAFKA_LOG_DIRS": str(folder / "container"),
+    }
+    noise = {"KAFKA_PORT": "tcp://10.0.0.1:9092", "KAFKA_SERVICE_HOST": "10.0.0.1", "KAFKA_HEAP_OPTS": "-Xmx1G"}
+    with running(log, "server", "--env", CLUSTER_ID="shop", **apache, **noise) as node:
+        await_line(node, log, r"(?s)cluster shop.*ready after")
+        require(advertised(f"127.0.0.1:{inner}") == {f"127.0.0.1:{inner}"}, "the inner listener has a wrong address")
+        require(advertised(f"127.0.0.1:{outer}") == {f"localhost:{outer}"}, "the outer listener has a wrong address")
+        require(not re.search("WARN|warning", log.read_text()), "a healthy start warns")
+        write(f"localhost:{outer}", b"first")
+    bitnami = {name.replace("KAFKA_", "KAFKA_CFG_"): value for name, value in apache.items()}
+    with running(log, "server", "--env", **bitnami) as node:
+        await_line(node, log, r"(?s)cluster shop.*ready after")
+        require(read_first(f"localhost:{outer}") == b"first", "the directory was formatted again")
+    require("belong to cluster shop" in refusal("server", "--env", CLUSTER_ID="other", **apache), "CLUSTER_ID may change")
+    require("can't enforce" in refusal("server", "--env", KAFKA_AUTHORIZER_CLASS_NAME="A", **apache), "it runs open")
+
+    dynamic = apache | {"KAFKA_CONTROLLER_QUORUM_VOTERS": "", "KAFKA_LOG_DIRS": str(folder / "dynamic"),
+                        "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": f"127.0.0.1:{controller},127.0.0.1:{inner}"}
+    require("first voters" in refusal("server", "--env", **dynamic), "a controller founds a second cluster")
+    voter = f"1@127.0.0.1:{controller}:{Nodes.run(PROGRAM, 'storage', 'random-uuid').strip()}"
+    with running(log, "server", "--env", KAFKA_INITIAL_CONTROLLERS=voter, **dynamic) as node:
+        await_line(node, log, "ready after")
+
+
+def check_samples(folder: Path) -> None:
+    for sample in (PACKAGING / "config").iterdir():
+        copy = folder / sample.name
+        copy.write_text(sample.read_text().replace("/var/lib/quorate", str(folder / sample.stem)))
+        flags = ["--standalone"] if "--standalone" in sample.read_text() else []
+        result = subprocess.run([PROGRAM, "storage", "format", "-c", copy, "-t", "sample", *flags], capture_output=True,
+                                text=True, check=False)
+        require(result.returncode == 0 and not result.stderr, f"{sample.name}: {result.stderr}")
+
+
+def check_unit(folder: Path) -> None:
+    """Runs the unit's command line on the sample that check_samples formatted. A socket stands in for systemd."""
+    config, log = folder / "server.properties", folder / "unit.log"
+    broker, controller = free_ports(2)
+    config.write_text(config.read_text().replace(":9092", f":{broker}").replace(":9093", f":{controller}"))
+    line = re.findall(r"^ExecStart=(.*)", (PACKAGING / "quorate.service").read_text(), re.MULTILINE)[0]
+    command = shlex.split(line.replace("/etc/quorate", str(folder)))[1:]
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+        systemd.bind(str(folder / "notify"))
+        systemd.settimeout(TIMEOUT_S)
+
+        def await_message(wanted: bytes) -> None:
+            while wanted not in systemd.recv(4096).split(b"\n"):
+                pass
+
+        with running(log, *command, NOTIFY_SOCKET=str(folder / "notify"), WATCHDOG_USEC="300000", JOURNAL_STREAM="",
+                     KAFKA_NUM_PARTITIONS="5", KAFKA_OPTS="-Dx") as node:
+            await_message(b"READY=1")
+            require("ready after" in log.read_text(), "READY=1 comes before the node is ready")
+            await_message(b"WATCHDOG=1")
+            await_message(b"WATCHDOG=1")
+            node.terminate()
+            await_message(b"STOPPING=1")
+            node.wait(TIMEOUT_S)
+    first, *rest = log.read_text().splitlines()
+    require(first == "warning: without --env these variables are ignored: KAFKA_NUM_PARTITIONS.", first)
+    require(all(each.startswith("<6>INFO [") for each in rest), f"these aren't plain journal lines: {rest}")
+    require("systemd" in refusal("server", "-daemon", config), "-daemon has no remedy")
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory(prefix="quorate-start-") as directory:
+        for check in (check_dev, check_compose, check_containers, check_samples, check_unit):
+            check(Path(directory))
+            print(f"{check.__name__} passed")
