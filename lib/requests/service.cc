@@ -193,7 +193,8 @@ void Service::HandleEncoded(const ImageRow& row, absl::string_view bytes, absl::
   });
 }
 
-void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Duration timeout, CallContext client, RpcReply reply) {
+void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Duration timeout, CallContext client,
+                            RpcReply reply) {
   bool forwarded = false;
   absl::StatusOr<AnyRequest> request = row.decode(bytes, &forwarded);
   if (!request.ok()) {

@@ -84,7 +84,8 @@ class Service final : public Requests {
  private:
   void Send(const void* tag, AnyRequest request, const CallContext& context, Done<AnyResponse> done) override;
   void Serve(RpcServer* server, const Row& row);
-  void HandleEncoded(const Row& row, absl::string_view bytes, absl::Duration timeout, CallContext client, RpcReply reply);
+  void HandleEncoded(const Row& row, absl::string_view bytes, absl::Duration timeout, CallContext client,
+                     RpcReply reply);
   void HandleEncoded(const ImageRow& row, absl::string_view bytes, absl::Duration timeout, RpcReply reply);
   void Dispatch(const Row& row, AnyRequest request, absl::Duration timeout, const CallContext& client,
                 ControllerReply reply);

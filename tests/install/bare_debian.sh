@@ -59,9 +59,9 @@ check_unit() {
 }
 
 check_example() {
-  cmake -S /check/examples/remote_counter -B /tmp/example -G Ninja
+  cmake -S /check/examples/replicated_kv -B /tmp/example -G Ninja
   cmake --build /tmp/example
-  /tmp/example/remote_counter
+  /tmp/example/replicated_kv
   local flags
   read -ra flags < <(pkg-config --cflags --libs quorate-node)
   g++ -std=c++20 /check/examples/embedded_service/embedded_service.cc "${flags[@]}" -o /tmp/example/embedded_service

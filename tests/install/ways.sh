@@ -44,7 +44,7 @@ step() {
 use_conda() {
   local prefix=$top/conda
   [[ -d $prefix ]] || step "creating a conda environment" micromamba create -y -p "$prefix" -c conda-forge \
-    --override-channels gxx_linux-64 pkg-config libabseil libprotobuf libgrpc isa-l zlib snappy lz4-c zstd re2 asio
+    --override-channels gxx_linux-64 pkg-config libabseil libprotobuf libgrpc isa-l zlib snappy lz4-c zstd re2 asio cpp-httplib prometheus-cpp
   common+=("-DCMAKE_CXX_COMPILER=$prefix/bin/x86_64-conda-linux-gnu-g++" "-DCMAKE_PREFIX_PATH=$prefix;$work/prefix"
     "-DPKG_CONFIG_EXECUTABLE=$prefix/bin/pkg-config" -DCMAKE_IGNORE_PREFIX_PATH=/usr -DCMAKE_CXX_SCAN_FOR_MODULES=OFF)
 }

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/commands.h"
 #include "cli/common/checks.h"
-#include "cli/common/shown_text.h"
+#include "cli/common/context.h"
 #include "cli/common/signals.h"
 #include "cli/server/spdlog_sink.h"
 #include "cli/server/summarizing_log.h"

@@ -11,7 +11,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "cli/common/shown_text.h"
+#include "cli/common/context.h"
 
 namespace quorate::cli {
 
