@@ -63,11 +63,13 @@ inline constexpr int16_t kMetadataVersionMax = 25;
 //   1: records beyond those of brokers, topics and features; requests beyond 0.1's
 //   2: leaders wake their followers, so a partition is dormant on all brokers until it is used
 //   3: eligible leader replicas, recovery from the longest log, replicas that are being added
+//   4: transactions
 inline constexpr absl::string_view kQuorateVersionFeature = "quorate.version";
 inline constexpr int16_t kQuorateVersionMin = 0;
-inline constexpr int16_t kQuorateVersionMax = 3;
+inline constexpr int16_t kQuorateVersionMax = 4;
 // The first level whose records, messages and disk formats release 0.2 can't read.
 inline constexpr int16_t kQuorateVersionElr = 3;
+inline constexpr int16_t kQuorateVersionTransactions = 4;
 
 // Kafka's codes for the security of a listener.
 enum class SecurityProtocol : int16_t { kPlaintext = 0, kSsl = 1, kSaslPlaintext = 2, kSaslSsl = 3 };

@@ -16,6 +16,7 @@
 #include "broker/broker_metrics.h"
 #include "broker/peer_contact.h"
 #include "broker/replicas.h"
+#include "broker/replication/throttle.h"
 #include "journal/journal.h"
 #include "partition/replica.h"
 
@@ -33,6 +34,8 @@ struct PartitionHooks {
   std::function<void(const std::shared_ptr<Partition>&, const partition::Replica&)> on_followers;
   // Dormant partitions may have ISRs to propose. On the executor.
   std::function<void()> on_dormant_isrs;
+  // A reassignment has removed this broker's replica. On the executor, with the partition table's lock held.
+  std::function<void(const PartitionId&)> on_removed;
   // As LeaderCheck::Confirm. Null: the metadata are always current.
   std::function<void(const PartitionId&, int32_t leader_epoch, absl::AnyInvocable<void(bool) &&>)> confirm_leader;
 };
@@ -49,7 +52,8 @@ struct BrokerContext {
   std::function<void(absl::Status)> on_broken;
   std::shared_ptr<PeerContact> contact = std::make_shared<PeerContact>();
   std::shared_ptr<BrokerMetrics> metrics = std::make_shared<BrokerMetrics>();
-  std::atomic<bool> knows_lossy_elections{false};  // by the level of quorate.version
+  std::shared_ptr<Throttle> leader_throttle = std::make_shared<Throttle>();  // shared by all followers' sessions
+  std::atomic<bool> knows_lossy_elections{false};                            // by the level of quorate.version
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
   // The backoff before the next request to another broker, after this many failed attempts (K-R36).

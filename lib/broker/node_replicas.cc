@@ -12,6 +12,7 @@
 #include "broker/damage_relay.h"
 #include "broker/housekeeping.h"
 #include "broker/lifecycle/metadata_lease.h"
+#include "broker/lifecycle/removed_replicas.h"
 #include "broker/lifecycle/strays.h"
 #include "broker/partition_table.h"
 #include "broker/peer_contact.h"
@@ -168,6 +169,7 @@ class NodeReplicas final : public Replicas {
   const std::shared_ptr<FetchSessionCache> sessions_;
   const std::shared_ptr<MetadataLease> lease_;
   const std::shared_ptr<Strays> strays_;
+  const std::shared_ptr<RemovedReplicas> removed_;
   const std::shared_ptr<Housekeeping> housekeeping_;
   std::shared_ptr<CoordinatorShards> groups_;    // null: this node coordinates no groups
   std::shared_ptr<Fetchers> fetchers_;           // null without a channel to other brokers
@@ -205,9 +207,11 @@ NodeReplicas::NodeReplicas(ReplicasOptions options, ReplicasDependencies depende
       sessions_(std::make_shared<FetchSessionCache>(context_, table_, dependencies_.random)),
       lease_(std::make_shared<MetadataLease>(context_, table_, dependencies_.metadata_barrier)),
       strays_(std::make_shared<Strays>(context_, table_, lease_)),
+      removed_(std::make_shared<RemovedReplicas>(context_, table_, lease_)),
       housekeeping_(std::make_shared<Housekeeping>(context_, table_, lease_)) {
   context_->hooks.confirm_leader =
       std::bind_front(&LeaderCheck::Confirm, LeaderCheck(table_, dependencies_.metadata_barrier, context_->contact));
+  context_->hooks.on_removed = CallWeakly(removed_, &RemovedReplicas::Add);
   if (dependencies_.channel != nullptr) {
     fetchers_ = Fetchers::Make(context_, dependencies_.channel);
     context_->hooks.on_fetch = CallWeakly(fetchers_, &Fetchers::OnChange);

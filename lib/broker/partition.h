@@ -33,6 +33,7 @@
 #include "broker/replicas.h"
 #include "journal/journal.h"
 #include "partition/replica.h"
+#include "partition/settings.h"
 #include "wire/errors.h"
 
 namespace quorate::broker {
@@ -80,6 +81,14 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void Assign(const PartitionInfo& partition, std::vector<partition::Peer> peers);
   void SetMinInsyncReplicas(int32_t min);
   void SetCompacted(bool compacted);
+  // The replication throttles that apply to this replica, in bytes per second, or partition::kUnthrottled. A follower
+  // notices a change with its next response, or after Throttle::kWaitMax.
+  void SetThrottles(const partition::Settings& settings) {
+    leader_rate_ = settings.leader_throttle.RateOf(id_.partition);
+    follower_rate_ = settings.follower_throttle.RateOf(id_.partition);
+  }
+  [[nodiscard]] int64_t leader_rate() const { return leader_rate_.load(std::memory_order_relaxed); }
+  [[nodiscard]] int64_t follower_rate() const { return follower_rate_.load(std::memory_order_relaxed); }
   // A follower's backoff has ended, so it reports its fetch position again.
   void ResumeFetching();
   // The journal's list of this log's damaged ranges has changed.
@@ -173,6 +182,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   Instant timer_at_ = Instant::Infinite();
   Offset last_sent_watermark_;  // as last reported to the journal
   std::atomic<int64_t> log_start_{0};
+  std::atomic<int64_t> leader_rate_{partition::kUnthrottled};
+  std::atomic<int64_t> follower_rate_{partition::kUnthrottled};
   ProducerSnapshots snapshots_{context_->journal, key()};
 };
 

@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "broker/replication/isr_keeper.h"
+#include "metadata/version_gate.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 
@@ -174,6 +175,8 @@ std::shared_ptr<Partition> PartitionTable::MakePartition(Topic& topic, int32_t i
   auto partition =
       std::make_shared<Partition>(context_, id, topic.name, settings.min_insync_replicas, settings.compact);
   partition->Prepare(info, PeersOf(info), dormant_isrs_.HandOver(id));
+  partition->SetThrottles(settings);
+  removed_.erase(id);
   const auto slot = static_cast<size_t>(index);
   if (topic.partitions.size() <= slot) topic.partitions.resize(slot + 1);
   // Two state machines over one log would give two records the same offset.
@@ -249,7 +252,7 @@ bool PartitionTable::IsUnaccounted(const journal::PartitionKey& key) const {
   const PartitionId id{TopicId(key.topic), key.partition};
   const MutexLock lock(mutex_);
   return stored_topics_.contains(id.topic) && !seen_deleted_.contains(id.topic) && PartitionOf(id) == nullptr &&
-         context_->journal->Has(key);
+         !removed_.contains(id) && context_->journal->Has(key);
 }
 
 // Two topics of one name share their directories' names, so a new one waits until the stored one is set aside.
@@ -268,25 +271,44 @@ void PartitionTable::OnStraysSetAside() {
   Schedule();
 }
 
+// ---- Removed replicas ----
+
+bool PartitionTable::HasRemoved(const PartitionId& id) const {
+  const MutexLock lock(mutex_);
+  return removed_.contains(id);
+}
+
+bool PartitionTable::DeleteRemoved(const PartitionId& id, int32_t partition_epoch) {
+  const MutexLock lock(mutex_);
+  const std::optional<PartitionInfo> info = image_->FindPartition(id.topic, id.partition);
+  if (closed_ || !info.has_value() || info->partition_epoch != partition_epoch || removed_.erase(id) == 0) return false;
+  context_->journal->Remove({id.topic.value(), id.partition}, [](const absl::Status& /*status*/) {});
+  return true;
+}
+
 // ---- Dormant partitions ----
 
 bool PartitionTable::IsUsed(const TopicId& topic) const {
   const MutexLock lock(mutex_);
-  return topics_.contains(topic) || stored_topics_.contains(topic);
+  const auto removed = removed_.lower_bound({topic, 0});
+  return topics_.contains(topic) || stored_topics_.contains(topic) ||
+         (removed != removed_.end() && removed->topic == topic);
 }
 
 // A stored log with other replicas is opened at once: it may lack records, or have some that they lack.
 bool PartitionTable::StaysDormant(const PartitionId& id, const PartitionInfo& info) const {
-  if (!MayBeDormant(level_, info.replicas.size(), info.recovery)) return false;
+  if (!MayBeDormant(level_, info.replicas.size(), info.recovery) || removed_.contains(id)) return false;
   return info.replicas.size() == 1 || !stored_topics_.contains(id.topic) ||
          !context_->journal->Has({id.topic.value(), id.partition});
 }
 
 // A starting broker replays old metadata. A leader epoch through which a partition was dormant left no trace in its
 // log, so the replica would lead that epoch again (K-R6), and acknowledge writes by an ISR that has grown since.
+// A sole replica may have moved to another broker since.
 bool PartitionTable::MustWaitToLead(const PartitionInfo& info) {
-  const bool waits =
-      !registered_ && level_ >= kDormancyLevel && info.leader == context_->options.self && info.replicas.size() > 1;
+  const bool may_have_moved = level_ >= metadata::kQuorateVersionReassignments && image_->broker_count() > 1;
+  const bool waits = !registered_ && level_ >= kDormancyLevel && info.leader == context_->options.self &&
+                     (info.replicas.size() > 1 || may_have_moved);
   waited_to_lead_ = waited_to_lead_ || waits;
   return waits;
 }
@@ -335,10 +357,13 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
     if (delta.everything) {
       names_.swap(former_names);
       check_all_partitions_ = true;
+      to_update_.insert(to_update_.end(), removed_.begin(), removed_.end());
     }
     // Another topic may have the name already, so lookups must not find the old one any more.
     for (const MetadataDelta::Topic& gone : delta.topics_deleted) {
       if (stored_topics_.contains(gone.id)) seen_deleted_.insert(gone.id);
+      to_update_.insert(to_update_.end(), removed_.lower_bound({gone.id, 0}),
+                        removed_.upper_bound({gone.id, INT32_MAX}));
       const auto named = names_.find(gone.name);
       if (named != names_.end() && named->second->id == gone.id) names_.erase(named);
     }
@@ -470,11 +495,16 @@ void PartitionTable::Update(const PartitionId& id) {
   const MutexLock lock(mutex_);
   Forget(id);
   info = image_->FindPartition(id.topic, id.partition);
-  if (info.has_value() && info->HasReplica(context_->options.self)) return;  // assigned again; another update follows
-  // A deletion is final, since ids aren't reused. A move that is replayed at the start may have been undone since.
-  if (info.has_value() && !registered_) return;
   const journal::PartitionKey key{id.topic.value(), id.partition};
-  if (context_->journal->Has(key)) context_->journal->Remove(key, [](const absl::Status& /*status*/) {});
+  if (!context_->journal->Has(key)) return;
+  if (info.has_value()) {  // if the replica is assigned again, another update follows
+    removed_.insert(id);
+    if (context_->hooks.on_removed) context_->hooks.on_removed(id);
+    return;
+  }
+  // A deletion is final, since ids aren't reused.
+  removed_.erase(id);
+  context_->journal->Remove(key, [](const absl::Status& /*status*/) {});
 }
 
 std::shared_ptr<Partition> PartitionTable::PartitionOf(const PartitionId& id) const {
@@ -513,6 +543,7 @@ void PartitionTable::UpdateSettings(const TopicId& id) {
     context_->journal->SetSegmentLimits(partition->key(), LimitsOf(now, partition->id()));
     partition->SetMinInsyncReplicas(now.min_insync_replicas);
     partition->SetCompacted(now.compact);
+    partition->SetThrottles(now);
   }
 }
 

@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/functional/function_ref.h"
@@ -143,6 +144,11 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // Topics that have the name of a stray can be opened from now on.
   void OnStraysSetAside();
 
+  // Whether the journal still has the log of a replica that a reassignment has removed (lifecycle/removed_replicas.h).
+  [[nodiscard]] bool HasRemoved(const PartitionId& id) const;
+  // Deletes that log, unless the partition has changed since `partition_epoch`. Returns whether it did.
+  bool DeleteRemoved(const PartitionId& id, int32_t partition_epoch);
+
   // As DormantIsrs::has_due, Take and Repeat.
   [[nodiscard]] bool HasDormantIsrs() const;
   std::vector<DormantIsrs::Entry> TakeDormantIsrs(size_t checks);
@@ -210,6 +216,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
   bool registered_ QUORATE_GUARDED_BY(mutex_) = false;      // image_ has had a registration of this incarnation
   bool waited_to_lead_ QUORATE_GUARDED_BY(mutex_) = false;  // some partition has waited for that registration
+  absl::btree_set<PartitionId> removed_ QUORATE_GUARDED_BY(mutex_);  // as HasRemoved; none of them has a Partition
   // Until strays are set aside: the names of stored_topics_, and those of them whose deletion was seen.
   absl::flat_hash_map<std::string, absl::flat_hash_set<TopicId>> stored_names_ QUORATE_GUARDED_BY(mutex_);
   absl::flat_hash_set<TopicId> seen_deleted_ QUORATE_GUARDED_BY(mutex_);

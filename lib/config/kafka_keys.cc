@@ -34,6 +34,8 @@ constexpr absl::string_view kOwnKeys = "quorate.";
 
 KeyVerdict Judge(absl::string_view key, absl::string_view value) {
   if (std::string objection = SecurityObjection(key, value); !objection.empty()) return {false, std::move(objection)};
+  if (key == "cordoned.log.dirs" && !value.empty())
+    return {true, "has no effect in a file: set it with quorate configs --alter"};
   if (const Key* known = FindKey(Resource::kBroker, key)) {
     return {true, known->idle.empty() ? "" : absl::StrCat("has no effect: ", known->idle)};
   }

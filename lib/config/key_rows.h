@@ -82,6 +82,10 @@ constexpr Key Idle(Key key, absl::string_view why) {
   key.idle = why;
   return key;
 }
+constexpr Key PerBroker(Key key) {
+  key.update = Update::kPerBroker;
+  return key;
+}
 constexpr Key ClusterWide(Key key) {
   key.update = Update::kClusterWide;
   return key;

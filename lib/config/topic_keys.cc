@@ -9,7 +9,6 @@ namespace {
 constexpr absl::string_view kEndless = "9223372036854775807";
 
 constexpr absl::string_view kNoTiers = "there is no tiered storage";
-constexpr absl::string_view kNoThrottle = "replicas are never slowed down";
 
 constexpr TopicRow kTopicRows[] = {
     {List("cleanup.policy", "delete", "compact, delete",
@@ -40,15 +39,13 @@ constexpr TopicRow kTopicRows[] = {
     {Idle(Long("flush.ms", kEndless, AtLeast(0), "After how long Kafka syncs a partition's file."), kNoFlush),
      "log.flush.interval.ms",
      {{"log.flush.scheduler.interval.ms", 1}}},
-    {Idle(Replicas("follower.replication.throttled.replicas",
-                   "Replicas whose fetching is slowed down: partition:broker,… or *."),
-          kNoThrottle),
+    {Replicas("follower.replication.throttled.replicas",
+              "Replicas whose fetching is throttled while they are out of sync: partition:broker,… or *."),
      ""},
     {Int("index.interval.bytes", "4096", AtLeast(0), "The bytes between two entries of a segment's index."),
      "log.index.interval.bytes"},
-    {Idle(Replicas("leader.replication.throttled.replicas",
-                   "Replicas whose followers are slowed down: partition:broker,… or *."),
-          kNoThrottle),
+    {Replicas("leader.replication.throttled.replicas",
+              "Replicas that throttle their out-of-sync followers: partition:broker,… or *."),
      ""},
     {Idle(Long("local.retention.bytes", "-2", AtLeast(-2),
                "With tiered storage: what stays on the broker; -2: as retention.bytes."),

@@ -86,6 +86,19 @@ struct ElectLeadersResponse {
   std::vector<Partition> partitions;
 };
 
+struct AlterReassignmentsRequest {
+  struct Partition {
+    std::string topic;
+    int32_t partition = -1;
+    std::optional<ReplicaList> replicas = {};  // the target; absent: cancel the reassignment
+  };
+  std::vector<Partition> partitions;
+  bool allow_replication_factor_change = true;
+};
+struct AlterReassignmentsResponse {
+  std::vector<ElectLeadersResponse::Partition> partitions;  // one for each requested partition, in request order
+};
+
 struct UpdateFeaturesRequest {
   struct Feature {
     std::string name;

@@ -9,6 +9,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -129,6 +130,19 @@ absl::Status CheckValues(const ConfigResource& resource, const ConfigMap& values
                                                      : config::CheckBrokerConfigs(values, resource.name.empty());
 }
 
+// Nodes below that level would ignore these keys, and as controllers refuse every further change of the resource.
+absl::Status CheckReassignmentKeys(const ConfigMap& values, const MetadataImage& image) {
+  for (const auto& [key, value] : values) {
+    if (key != kCordonKey && !absl::EndsWith(key, ".replication.throttled.rate")) continue;
+    absl::Status old = metadata::RequireQuorateVersion(image, metadata::kQuorateVersionReassignments, key);
+    if (!old.ok()) return old;
+    const absl::string_view text = absl::StripAsciiWhitespace(value);
+    if (key == kCordonKey && !text.empty() && text != "*")
+      return InvalidConfig("cordoned.log.dirs must be * or empty: only whole brokers can be cordoned.");
+  }
+  return absl::OkStatus();
+}
+
 // Keeps the eligible leader replicas consistent with min.insync.replicas.
 absl::Status PrepareMinIsr(const ConfigResource& resource, const ConfigMap& present, const ConfigMap& values,
                            Draft& draft) {
@@ -157,6 +171,7 @@ absl::Status AlterOne(const AlterConfigsRequest::Resource& requested, bool repla
   ConfigMap values = replace ? ConfigMap() : *present;
   if (absl::Status bad = Apply(requested.changes, kind, values); !bad.ok()) return bad;
   if (absl::Status bad = CheckValues(requested.resource, values); !bad.ok()) return bad;
+  if (absl::Status bad = CheckReassignmentKeys(values, image); !bad.ok()) return bad;
   if (absl::Status unknown = CheckExists(requested.resource, image); !unknown.ok()) return unknown;
   if (absl::Status bad = PrepareMinIsr(requested.resource, *present, values, draft); !bad.ok()) return bad;
 
@@ -202,6 +217,12 @@ absl::StatusOr<AlterConfigsResponse> AlterConfigs(const AlterConfigsRequest& req
     if (draft.size() > limits::kRecordsPerOperationMax) return TooManyRecords();
   }
   return response;
+}
+
+bool IsCordoned(const MetadataImage& image, NodeId broker) {
+  const ConfigMap& values = image.BrokerConfigs(broker);
+  const auto found = values.find(kCordonKey);
+  return found != values.end() && absl::StripAsciiWhitespace(found->second) == "*";
 }
 
 size_t MinIsrOf(const MetadataImage& image, const TopicId& topic) {

@@ -28,6 +28,10 @@ absl::StatusOr<ConfigMap> ConfigsOfNewTopic(const CreateTopicsRequest::Topic& to
 // records to the draft even if the request only validates.
 absl::StatusOr<AlterConfigsResponse> AlterConfigs(const AlterConfigsRequest& request, Draft& draft);
 
+// A cordoned broker keeps its replicas, and gets no new ones (KIP-1066).
+inline constexpr absl::string_view kCordonKey = "cordoned.log.dirs";
+bool IsCordoned(const MetadataImage& image, NodeId broker);
+
 // min.insync.replicas as the controller uses it. A replica is eligible to lead only because the leader's high watermark
 // stands still below this value (KIP-966), so the value comes from the metadata, and a leader never uses a lower one.
 

@@ -16,6 +16,7 @@
 #include "controller/isr.h"
 #include "controller/leader_elections.h"
 #include "controller/new_partitions.h"
+#include "controller/reassignments.h"
 #include "controller/registry.h"
 #include "controller/topics.h"
 #include "metadata/image_builder.h"
@@ -193,6 +194,13 @@ absl::StatusOr<Decision<ElectLeadersResponse>> Controller::ElectLeaders(const El
                                                                         const RequestContext& ctx) {
   return Make<ElectLeadersResponse>(ctx, [&](Draft& draft, Portion& portion) {
     return controller::ElectLeaders(request, config_, reports_, portion, draft);
+  });
+}
+
+absl::StatusOr<Decision<AlterReassignmentsResponse>> Controller::AlterReassignments(
+    const AlterReassignmentsRequest& request, const RequestContext& ctx) {
+  return Make<AlterReassignmentsResponse>(ctx, [&](Draft& draft, Portion& portion) {
+    return controller::AlterReassignments(request, config_, portion, draft);
   });
 }
 

@@ -104,6 +104,8 @@ class Controller {
                                                               const RequestContext& ctx);
   absl::StatusOr<Decision<ElectLeadersResponse>> ElectLeaders(const ElectLeadersRequest& request,
                                                               const RequestContext& ctx);
+  absl::StatusOr<Decision<AlterReassignmentsResponse>> AlterReassignments(const AlterReassignmentsRequest& request,
+                                                                          const RequestContext& ctx);
   absl::StatusOr<Decision<UpdateFeaturesResponse>> UpdateFeatures(const UpdateFeaturesRequest& request,
                                                                   const RequestContext& ctx);
   absl::StatusOr<Decision<BrokerGoneResponse>> BrokerGone(const BrokerGoneRequest& request, const RequestContext& ctx);

@@ -9,6 +9,7 @@
 #include "absl/container/btree_set.h"
 #include "absl/strings/str_cat.h"
 #include "controller/bounds.h"
+#include "controller/configs.h"
 #include "controller/election.h"
 #include "controller/errors.h"
 #include "controller/placement.h"
@@ -39,6 +40,7 @@ absl::Status CheckAssignment(int32_t partition, const ReplicaList& brokers, size
     const BrokerInfo* broker = image.FindBroker(id);
     if (broker == nullptr) return BadAssignment(partition, absl::StrCat("names unknown broker ", id.value()));
     if (broker->fenced) return BadAssignment(partition, absl::StrCat("names fenced broker ", id.value()));
+    if (IsCordoned(image, id)) return BadAssignment(partition, absl::StrCat("names cordoned broker ", id.value()));
     if (!seen.insert(id).second) return BadAssignment(partition, absl::StrCat("names broker ", id.value(), " twice"));
     any_active = any_active || broker->active();
   }
@@ -100,7 +102,7 @@ absl::Status AddPartitions(const RequestedGrowth& requested, Random& random, Dra
   if (draft.size() + static_cast<size_t>(*more) > limits::kRecordsPerOperationMax) return TooManyRecords();
 
   const std::optional<PartitionInfo> first = image.FindPartition(topic->id, 0);
-  const size_t factor = first.has_value() ? first->replicas.size() : 1;
+  const size_t factor = first.has_value() ? first->replicas.size() - first->removing_replicas.size() : 1;
   std::vector<ReplicaList> placed;
   if (requested.assignments.has_value()) {
     placed = *requested.assignments;

@@ -12,17 +12,32 @@ bool IsAmong(const ReplicaList& members, NodeId replica) {
   return std::find(members.begin(), members.end(), replica) != members.end();
 }
 
-// Whether the reassignment can end with this ISR. Dropping replicas must neither take the leader away nor leave fewer
-// in sync than the minimum.
+// Whether the reassignment can end with this ISR. Dropping replicas must leave neither fewer in sync than the minimum,
+// nor fewer than there are among the original replicas, unless the whole target is in sync.
 bool CompletesReassignment(const PartitionInfo& current, const ReplicaList& isr, NodeId leader, size_t min_isr) {
   const ReplicaList& adding = current.adding_replicas;
   const ReplicaList& removing = current.removing_replicas;
   if (leader == kNoNode || (adding.empty() && removing.empty())) return false;
-  if (!std::all_of(adding.begin(), adding.end(), [&](NodeId replica) { return IsAmong(isr, replica); })) return false;
+  const auto is_awaited = [&](NodeId replica) { return !IsAmong(isr, replica) && !IsAmong(removing, replica); };
+  if (std::any_of(adding.begin(), adding.end(), is_awaited)) return false;
   if (removing.empty()) return true;
-  const auto staying = std::count_if(isr.begin(), isr.end(), [&](NodeId member) { return !IsAmong(removing, member); });
-  return !IsAmong(removing, leader) &&
-         static_cast<size_t>(staying) >= std::min(min_isr, current.replicas.size() - removing.size());
+  const auto in_sync_beside = [&](const ReplicaList& others) {
+    return static_cast<size_t>(std::count_if(isr.begin(), isr.end(), [&](NodeId id) { return !IsAmong(others, id); }));
+  };
+  const size_t wanted = std::max(min_isr, in_sync_beside(adding));
+  return in_sync_beside(removing) >= std::min(wanted, current.replicas.size() - removing.size());
+}
+
+// Ends the reassignment in `record`, and takes `dropped` out of the partition and of `isr`.
+void EndReassignment(const PartitionInfo& current, const ReplicaList& dropped, ReplicaList& isr,
+                     metadata::PartitionChangeRecord& record) {
+  if (!current.adding_replicas.empty()) record.adding_replicas.emplace();
+  if (!current.removing_replicas.empty()) record.removing_replicas.emplace();
+  if (dropped.empty()) return;
+  const auto is_dropped = [&](NodeId replica) { return IsAmong(dropped, replica); };
+  record.replicas = current.replicas;
+  std::erase_if(*record.replicas, is_dropped);
+  std::erase_if(isr, is_dropped);
 }
 
 // The replicas outside `isr` that were in the ISR or the ELR.
@@ -72,25 +87,26 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
   // waits with an empty ISR, which release 0.2 understands, too.
   if (isr.empty() && (rules.level == 0 || (!has_elr && current.replicas.size() == 1))) isr = current.isr;
 
-  size_t replica_count = current.replicas.size();
-  if (CompletesReassignment(current, isr, election.leader, rules.min_isr)) {
-    if (!current.adding_replicas.empty()) record.adding_replicas.emplace();
-    if (!current.removing_replicas.empty()) {
-      const auto is_removed = [&](NodeId replica) { return IsAmong(current.removing_replicas, replica); };
-      record.removing_replicas.emplace();
-      record.replicas = current.replicas;
-      replica_count -= std::erase_if(*record.replicas, is_removed);
-      std::erase_if(isr, is_removed);
-    }
+  if (target.cancels_reassignment) {
+    EndReassignment(current, current.adding_replicas, isr, record);
+  } else if (CompletesReassignment(current, isr, election.leader, rules.min_isr)) {
+    EndReassignment(current, current.removing_replicas, isr, record);
   }
+  const ReplicaList& replicas = record.replicas.has_value() ? *record.replicas : current.replicas;
+  // Replicas that are being added don't raise the minimum, or a growing partition would refuse writes.
+  const size_t replica_count = replicas.size() - record.adding_replicas.value_or(current.adding_replicas).size();
   if (has_elr) {
     // After a lossy election the leader's log is the only measure of completeness.
     const bool watermark_stands = !lossy && isr.size() < std::min(rules.min_isr, replica_count);
     elr = watermark_stands ? EligibleBeside(isr, current, target.distrusted) : ReplicaList();
+    std::erase_if(elr, [&](NodeId replica) { return !IsAmong(replicas, replica); });
     if (elr != current.elr) record.elr = std::move(elr);
     if (lossy) record.lossy_leader_epoch = current.leader_epoch + 1;
   }
   if (election.leader != current.leader) record.leader = election.leader;
+  // The leader must forget a removed replica's position, even if it sees the broker's return in the same image.
+  if (record.replicas.has_value())
+    record.leader = IsAmong(replicas, election.leader) || election.leader == kNoNode ? election.leader : isr.front();
   if (isr != current.isr) record.isr = std::move(isr);
   if (recovery != current.recovery) record.recovery = recovery;
   if (record.changes_nothing()) return std::nullopt;
@@ -100,19 +116,24 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
 metadata::PartitionChangeRecord BeginReassignment(const PartitionId& id, const PartitionInfo& current,
                                                   const ReplicaList& target) {
   ReplicaList replicas = target;
-  ReplicaList adding;
   ReplicaList removing;
-  for (const NodeId replica : target) {
-    if (!current.HasReplica(replica) || IsAmong(current.adding_replicas, replica)) adding.push_back(replica);
-  }
   for (const NodeId replica : current.replicas) {
     if (IsAmong(target, replica)) continue;
     replicas.push_back(replica);
     removing.push_back(replica);
   }
-  metadata::PartitionChangeRecord record{id, {}, {}, std::move(replicas), {}};
-  record.adding_replicas = std::move(adding);
-  if (removing != current.removing_replicas) record.removing_replicas = std::move(removing);
+  ReplicaList adding;
+  for (const NodeId replica : replicas) {
+    if (!current.HasReplica(replica) || IsAmong(current.adding_replicas, replica)) adding.push_back(replica);
+  }
+  const auto if_other = [](ReplicaList list, const ReplicaList& present) {
+    return list == present ? std::nullopt : std::optional(std::move(list));
+  };
+  metadata::PartitionChangeRecord record{id, if_other(InReplicaOrder(replicas, current.isr), current.isr), {}, {}, {}};
+  record.elr = if_other(InReplicaOrder(replicas, current.elr), current.elr);
+  record.adding_replicas = if_other(std::move(adding), current.adding_replicas);
+  record.removing_replicas = if_other(std::move(removing), current.removing_replicas);
+  record.replicas = if_other(std::move(replicas), current.replicas);
   return record;
 }
 

@@ -7,13 +7,14 @@
 //   * an ISR with a leader has only members that could lead, because acknowledgements wait for each of them. Once
 //     none is left, the ISR stays as it is and the leader becomes none: each of the members has everything that was
 //     acknowledged, so the first that comes back may lead (fault F-B06);
-//   * a leader is written, and so the leader epoch raised, exactly when the leader changes. Shrinking or
-//     growing the ISR doesn't raise it (Kafka's rule since metadata.version 3.6-IV0);
+//   * a leader is written, and so the leader epoch raised, exactly when the leader changes or a replica is removed.
+//     Shrinking or growing the ISR doesn't raise it (Kafka's rule since metadata.version 3.6-IV0);
 //   * every record raises the partition epoch; a change that changes nothing is no record;
 //   * a replica that leaves an ISR which is then below min.insync.replicas is eligible to lead (KIP-966), until the ISR
 //     has that size again;
 //   * a replica that may have lost records leaves both lists, even as their last member;
-//   * a reassignment completes with the change that brings its last adding replica into the ISR.
+//   * a reassignment completes with the change that brings its last adding replica into the ISR, unless that would
+//     leave fewer replicas in sync than before. A leader that is removed hands over in the same record.
 //
 // Pure functions.
 #ifndef QUORATE_CONTROLLER_PARTITION_CHANGE_H_
@@ -34,7 +35,8 @@ struct PartitionTarget {
   ElectionMode mode = ElectionMode::kOnline;
   std::optional<LeaderRecoveryState> recovery;  // absent: as it is, unless an unclean election says otherwise
   NodeId distrusted = kNoNode;                  // may have lost records, so it leaves the ISR and the ELR
-  NodeId best_log = kNoNode;  // for kUnclean and kRecovery: the replica with the best log, if one is known
+  NodeId best_log = kNoNode;          // for kUnclean and kRecovery: the replica with the best log, if one is known
+  bool cancels_reassignment = false;  // the adding replicas go, and the removing ones stay
 };
 
 // The part of the metadata that the rules depend on.
@@ -50,7 +52,8 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
                                                                     Acceptable acceptable, const PartitionRules& rules);
 
 // The record that begins to move the partition to the replicas `target`. It keeps its present replicas until the new
-// ones are in sync. Needs kQuorateVersionElr, and at least one new replica.
+// ones are in sync. A reassignment in progress is superseded, and its adding replicas stay marked as such, so that a
+// cancellation returns to the original replicas. Needs kQuorateVersionElr.
 metadata::PartitionChangeRecord BeginReassignment(const PartitionId& id, const PartitionInfo& current,
                                                   const ReplicaList& target);
 

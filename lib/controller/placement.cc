@@ -6,6 +6,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/strings/str_cat.h"
 #include "base/xoshiro.h"
+#include "controller/configs.h"
 #include "controller/errors.h"
 #include "quorate/status.h"
 
@@ -126,7 +127,8 @@ class StripedPlacer {
 
 std::vector<PlacementBroker> UsableBrokers(const MetadataImage& image) {
   std::vector<PlacementBroker> usable;
-  image.ForEachBroker([&usable](const BrokerInfo& broker) {
+  image.ForEachBroker([&](const BrokerInfo& broker) {
+    if (IsCordoned(image, broker.id)) return true;
     // Release 0.2 leaves the mark on a broker that has stopped.
     if (broker.fenced || !broker.in_controlled_shutdown) usable.push_back({broker.id, broker.rack, broker.fenced});
     return true;

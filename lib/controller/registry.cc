@@ -6,6 +6,7 @@
 
 #include "absl/container/btree_set.h"
 #include "absl/strings/str_cat.h"
+#include "controller/configs.h"
 #include "controller/errors.h"
 #include "controller/isr.h"
 #include "controller/registration_check.h"
@@ -239,6 +240,9 @@ absl::StatusOr<UnregisterBrokerResponse> UnregisterBroker(const UnregisterBroker
   // Nobody expects it back: an ISR without it is better than one that waits for it.
   const metadata::UnregisterBrokerRecord removal{broker->id, broker->epoch};
   if (DropFitsOneSlice(config, draft.image(), removal.broker)) DropFromIsrs(config, removal.broker, draft);
+  // The next broker with this id is another one.
+  if (IsCordoned(draft.image(), removal.broker))
+    draft.Add(metadata::ConfigRecord{metadata::ResourceOf(removal.broker), std::string(kCordonKey), std::nullopt});
   draft.Add(removal);
   return UnregisterBrokerResponse{};
 }

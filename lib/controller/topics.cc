@@ -164,7 +164,7 @@ NodeId ChooseNewReplica(const MetadataImage& image, const metadata::PartitionSta
   ReplicaList in_new_rack;
   ReplicaList in_used_rack;
   image.ForEachBroker([&](const BrokerInfo& broker) {
-    if (!broker.active() || partition.HasReplica(broker.id)) return true;
+    if (!broker.active() || partition.HasReplica(broker.id) || IsCordoned(image, broker.id)) return true;
     bool is_used = false;
     for (size_t i = 0; i < partition.replica_count(); ++i) {
       const BrokerInfo* replica = image.FindBroker(partition.replica(i));
@@ -190,6 +190,7 @@ void ForEachMissingReplica(const ControllerConfig& config, const MetadataImage& 
     const metadata::PartitionState& partition = topics.partitions[state.SlotOf(p)];
     // Without a leader there is nothing to copy, and a recovery would have one more replica to wait for.
     if (partition.replica_count() >= wanted || partition.leader() == kNoNode) continue;
+    if (partition.is_reassigning() && !partition.Unpack().removing_replicas.empty()) continue;  // an operator moves it
     const NodeId replica = ChooseNewReplica(image, partition);
     if (replica != kNoNode && !visit({topic->id, p}, replica)) return;
   }

@@ -181,7 +181,9 @@ absl::Status CheckChange(const PartitionId& id, const PartitionInfo& before, con
     return Broken(absl::StrCat("partition ", Show(id), " went from (", Show(before), ") to (", Show(after),
                                ") with leader epoch +", elections, " and partition epoch +", changes));
   }
-  if (changes == 1 && elections != (moved ? 1 : 0)) {
+  const bool lost_replica = !std::all_of(before.replicas.begin(), before.replicas.end(),
+                                         [&](NodeId replica) { return after.HasReplica(replica); });
+  if (changes == 1 && elections != (moved || lost_replica ? 1 : 0)) {
     return Broken(absl::StrCat("partition ", Show(id), " has leader epoch +", elections, " where its leader ",
                                moved ? "changed" : "stayed"));
   }

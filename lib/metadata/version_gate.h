@@ -18,6 +18,9 @@
 
 namespace quorate::metadata {
 
+// The first level with reassignments on request, replication throttles and cordoned brokers.
+inline constexpr int16_t kQuorateVersionReassignments = 4;
+
 // OK when the cluster is at `level` of quorate.version or above; else UNSUPPORTED_VERSION, with a message that says
 // what to do. `what` begins the message: "changing configs".
 absl::Status RequireQuorateVersion(const MetadataImage& image, int16_t level, absl::string_view what);

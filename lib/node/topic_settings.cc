@@ -4,7 +4,12 @@
 #include <cstdint>
 #include <initializer_list>
 #include <optional>
+#include <string>
+#include <utility>
+#include <vector>
 
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
 #include "config/topic_settings.h"
 #include "controller/configs.h"
 
@@ -29,15 +34,32 @@ std::optional<absl::Duration> TimeSetSince(absl::string_view key, std::initializ
 }
 
 // A broker's key that has a default, from the first layer that sets it.
-int32_t BrokerInt(absl::string_view name, std::initializer_list<const config::Values*> layers) {
+int64_t BrokerNumber(absl::string_view name, std::initializer_list<const config::Values*> layers) {
   const config::Key& key = *config::FindKey(config::Resource::kBroker, name);
   for (const config::Values* values : layers) {
     const auto set = values->find(name);
     if (set == values->end()) continue;
     const absl::StatusOr<int64_t> number = config::ParseNumber(key, set->second);
-    if (number.ok()) return static_cast<int32_t>(*number);
+    if (number.ok()) return *number;
   }
-  return static_cast<int32_t>(config::ParseNumber(key, key.value.value_or("")).value_or(0));
+  return config::ParseNumber(key, key.value.value_or("")).value_or(0);
+}
+
+// `replicas` holds "*", or entries like "0:1" for partition 0 on broker 1.
+partition::ThrottleSettings ThrottleOf(const std::vector<std::string>& replicas, NodeId broker, int64_t rate) {
+  partition::ThrottleSettings throttle;
+  if (replicas.empty()) return throttle;
+  throttle.rate = std::max<int64_t>(rate, 1);
+  for (const std::string& replica : replicas) {
+    const std::pair<absl::string_view, absl::string_view> parts = absl::StrSplit(replica, ':');
+    int32_t partition = 0;
+    int32_t id = 0;
+    if (absl::SimpleAtoi(parts.first, &partition) && absl::SimpleAtoi(parts.second, &id) && id == broker.value())
+      throttle.partitions.push_back(partition);
+    throttle.all_partitions = throttle.all_partitions || replica == "*";
+  }
+  std::sort(throttle.partitions.begin(), throttle.partitions.end());
+  return throttle;
 }
 
 }  // namespace
@@ -80,9 +102,14 @@ partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo&
   };
   settings.producer_id_expiration = time_set_since("producer.id.expiration.ms");
   settings.compaction_interval = time_set_since("log.cleaner.backoff.ms");
-  const auto broker_int = [&](absl::string_view key) {
-    return BrokerInt(key, {&image.BrokerConfigs(broker), &image.ClusterConfigs(), &file});
+  const auto broker_number = [&](absl::string_view key) {
+    return BrokerNumber(key, {&image.BrokerConfigs(broker), &image.ClusterConfigs(), &file});
   };
+  const auto broker_int = [&](absl::string_view key) { return static_cast<int32_t>(broker_number(key)); };
+  settings.leader_throttle =
+      ThrottleOf(now.leader_throttled_replicas, broker, broker_number("leader.replication.throttled.rate"));
+  settings.follower_throttle =
+      ThrottleOf(now.follower_throttled_replicas, broker, broker_number("follower.replication.throttled.rate"));
   settings.producers_max = broker_int("quorate.partition.producers.max");
   settings.decompression_ratio_max = broker_int("quorate.decompression.ratio.max");
   return settings;

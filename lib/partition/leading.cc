@@ -106,8 +106,10 @@ void Leading::CheckInvariants() const {
 
 bool Leading::HasMinIsr() const {
   // A minimum that the replicas could never reach counts as all of them (K-P11).
+  // Replicas that are being added don't count. An older controller counts them, and its ELR rests on that.
+  const size_t adding = assignment_.elr.empty() ? assignment_.adding_replicas.size() : 0;
   const size_t min = std::min(static_cast<size_t>(std::max(options_.min_insync_replicas, 1)),
-                              std::max<size_t>(assignment_.replicas.size(), 1));
+                              std::max<size_t>(assignment_.replicas.size() - adding, 1));
   return assignment_.isr.size() >= min;
 }
 

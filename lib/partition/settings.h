@@ -7,12 +7,28 @@
 #ifndef QUORATE_PARTITION_SETTINGS_H_
 #define QUORATE_PARTITION_SETTINGS_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "absl/time/time.h"
 
 namespace quorate::partition {
+
+inline constexpr int64_t kUnthrottled = INT64_MAX;
+
+// One side of the replication throttle, for one topic on one broker.
+struct ThrottleSettings {
+  int64_t rate = kUnthrottled;  // bytes per second, for all throttled partitions of the broker together
+  bool all_partitions = false;
+  std::vector<int32_t> partitions = {};  // sorted
+
+  [[nodiscard]] int64_t RateOf(int32_t partition) const {
+    return all_partitions || std::binary_search(partitions.begin(), partitions.end(), partition) ? rate : kUnthrottled;
+  }
+  friend bool operator==(const ThrottleSettings&, const ThrottleSettings&) = default;
+};
 
 struct Settings {
   int32_t min_insync_replicas = 1;  // min.insync.replicas; capped at the number of replicas
@@ -42,6 +58,9 @@ struct Settings {
 
   int32_t producers_max = 50'000;         // quorate.partition.producers.max
   int32_t decompression_ratio_max = 200;  // quorate.decompression.ratio.max
+
+  ThrottleSettings leader_throttle;    // leader.replication.throttled.rate and .replicas
+  ThrottleSettings follower_throttle;  // follower.replication.throttled.rate and .replicas
 
   // Shared by all topics of a broker; none: the value from the broker's start.
   std::optional<absl::Duration> producer_id_expiration;  // producer.id.expiration.ms

@@ -39,6 +39,9 @@ std::string EncodeCreatePartitions(const controller::CreatePartitionsRequest& re
 absl::StatusOr<controller::CreatePartitionsRequest> DecodeCreatePartitions(absl::string_view bytes, bool* forwarded);
 std::string EncodeElectLeaders(const controller::ElectLeadersRequest& request);
 absl::StatusOr<controller::ElectLeadersRequest> DecodeElectLeaders(absl::string_view bytes, bool* forwarded);
+std::string EncodeAlterReassignments(const controller::AlterReassignmentsRequest& request);
+absl::StatusOr<controller::AlterReassignmentsRequest> DecodeAlterReassignments(absl::string_view bytes,
+                                                                               bool* forwarded);
 std::string EncodeUpdateFeatures(const controller::UpdateFeaturesRequest& request);
 absl::StatusOr<controller::UpdateFeaturesRequest> DecodeUpdateFeatures(absl::string_view bytes, bool* forwarded);
 
@@ -82,6 +85,8 @@ std::string EncodePartitionsCreated(const controller::CreatePartitionsResponse& 
 absl::StatusOr<controller::CreatePartitionsResponse> DecodePartitionsCreated(absl::string_view bytes);
 std::string EncodeElected(const controller::ElectLeadersResponse& response);
 absl::StatusOr<controller::ElectLeadersResponse> DecodeElected(absl::string_view bytes);
+std::string EncodeReassigned(const controller::AlterReassignmentsResponse& response);
+absl::StatusOr<controller::AlterReassignmentsResponse> DecodeReassigned(absl::string_view bytes);
 std::string EncodeFeaturesUpdated(const controller::UpdateFeaturesResponse& response);
 absl::StatusOr<controller::UpdateFeaturesResponse> DecodeFeaturesUpdated(absl::string_view bytes);
 

@@ -1,4 +1,4 @@
-// The encoding of CreatePartitions and ElectLeaders.
+// The encoding of CreatePartitions, ElectLeaders and AlterReassignments.
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -131,6 +131,53 @@ absl::StatusOr<controller::ElectLeadersResponse> DecodeElected(absl::string_view
                                    outcome.has_error() ? FromWire(outcome.error()) : absl::OkStatus()});
   }
   return response;
+}
+
+// ---- AlterReassignments --------------------------------------------------------------------------------
+
+std::string EncodeAlterReassignments(const controller::AlterReassignmentsRequest& request) {
+  v1::AlterReassignmentsRequest out;
+  out.set_keep_replication_factor(!request.allow_replication_factor_change);
+  for (const controller::AlterReassignmentsRequest::Partition& partition : request.partitions) {
+    v1::Reassignment* to = out.add_partitions();
+    to->mutable_partition()->set_topic(partition.topic);
+    to->mutable_partition()->set_partition(partition.partition);
+    to->set_cancel(!partition.replicas.has_value());
+    for (const NodeId broker : partition.replicas.value_or(ReplicaList())) to->add_broker_ids(broker.value());
+  }
+  return out.SerializeAsString();
+}
+
+absl::StatusOr<controller::AlterReassignmentsRequest> DecodeAlterReassignments(absl::string_view bytes,
+                                                                               bool* forwarded) {
+  v1::AlterReassignmentsRequest in;
+  if (absl::Status parsed = ParseStrictly(bytes, &in); !parsed.ok()) return parsed;
+  *forwarded = in.forwarded();
+  if (in.partitions_size() > static_cast<int>(limits::kRecordsPerOperationMax)) {
+    return Invalid(absl::StrCat("one request reassigns at most ", limits::kRecordsPerOperationMax, " partitions, not ",
+                                in.partitions_size()));
+  }
+  controller::AlterReassignmentsRequest request;
+  request.allow_replication_factor_change = !in.keep_replication_factor();
+  for (const v1::Reassignment& from : in.partitions()) {
+    if (absl::Status bad = CheckName(from.partition().topic()); !bad.ok()) return bad;
+    if (from.cancel() && from.broker_ids_size() > 0) return Invalid("brokers must not be given together with cancel");
+    request.partitions.push_back({from.partition().topic(), from.partition().partition()});
+    if (from.cancel()) continue;
+    ReplicaList& replicas = request.partitions.back().replicas.emplace();
+    for (const int32_t broker : from.broker_ids()) replicas.push_back(NodeId(broker));
+  }
+  return request;
+}
+
+std::string EncodeReassigned(const controller::AlterReassignmentsResponse& response) {
+  return EncodeElected({response.partitions});
+}
+
+absl::StatusOr<controller::AlterReassignmentsResponse> DecodeReassigned(absl::string_view bytes) {
+  absl::StatusOr<controller::ElectLeadersResponse> outcomes = DecodeElected(bytes);
+  if (!outcomes.ok()) return outcomes.status();
+  return controller::AlterReassignmentsResponse{std::move(outcomes->partitions)};
 }
 
 }  // namespace quorate::requests

@@ -17,6 +17,7 @@ inline constexpr char kDeleteTopics[] = "/quorate.v1.Admin/DeleteTopics";
 inline constexpr char kCreatePartitions[] = "/quorate.v1.Admin/CreatePartitions";
 inline constexpr char kAlterConfigs[] = "/quorate.v1.Admin/AlterConfigs";
 inline constexpr char kElectLeaders[] = "/quorate.v1.Admin/ElectLeaders";
+inline constexpr char kAlterReassignments[] = "/quorate.v1.Admin/AlterReassignments";
 inline constexpr char kUnregisterBroker[] = "/quorate.v1.Admin/UnregisterBroker";
 inline constexpr char kUpdateFeatures[] = "/quorate.v1.Admin/UpdateFeatures";
 inline constexpr char kDescribeConfigs[] = "/quorate.v1.Admin/DescribeConfigs";

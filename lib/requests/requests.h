@@ -81,6 +81,8 @@ struct ResponseTypeOf<controller::AlterConfigsRequest> : Is<controller::AlterCon
 template <>
 struct ResponseTypeOf<controller::ElectLeadersRequest> : Is<controller::ElectLeadersResponse> {};
 template <>
+struct ResponseTypeOf<controller::AlterReassignmentsRequest> : Is<controller::AlterReassignmentsResponse> {};
+template <>
 struct ResponseTypeOf<controller::UpdateFeaturesRequest> : Is<controller::UpdateFeaturesResponse> {};
 template <>
 struct ResponseTypeOf<controller::UnregisterBrokerRequest> : Is<controller::UnregisterBrokerResponse> {};

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "metadata/version_gate.h"
 #include "requests/admin_codec.h"
 #include "requests/broker_codec.h"
 #include "requests/methods.h"
@@ -213,6 +214,17 @@ std::vector<Row> TopicRows() {
       {&EncodeElectLeaders, &DecodeElectLeaders, &Alone<controller::ElectLeadersRequest, &EncodeElected>,
        &DecodeElected},
       &Controller::ElectLeaders)));
+  using Reassign = controller::AlterReassignmentsRequest;
+  rows.push_back(ByController<Reassign>(
+      kAlterReassignments,
+      {&EncodeAlterReassignments, &DecodeAlterReassignments, &Alone<Reassign, &EncodeReassigned>, &DecodeReassigned},
+      &Controller::AlterReassignments));
+  rows.back().level = [](const void*) { return metadata::kQuorateVersionReassignments; };
+  // A second cancellation would fail after a successful first one.
+  rows.back().repeatable = [](const void* request) {
+    return std::ranges::all_of(static_cast<const Reassign*>(request)->partitions,
+                               [](const Reassign::Partition& partition) { return partition.replicas.has_value(); });
+  };
   for (Row& row : rows) row = Checked(std::move(row));
   return rows;
 }

@@ -16,6 +16,7 @@ namespace quorate::cluster_simulator {
 namespace {
 constexpr int32_t kAdminMillis = 3000;
 constexpr int8_t kTopicResource = 2;
+constexpr int8_t kBrokerResource = 4;
 }  // namespace
 
 template <typename Response, typename Request>
@@ -68,6 +69,20 @@ void Admin::Elect(PartitionHistory* partition, bool unclean) {
   request.topic_partitions.emplace().push_back({partition->topic, {partition->id.partition}});
   partition->unclean |= unclean;
   Call<wire::ElectLeadersResponse>(cluster_->AnyBroker(), request, 2);
+}
+
+void Admin::Reassign(const PartitionHistory& partition, std::optional<std::vector<int32_t>> replicas) {
+  wire::AlterPartitionReassignmentsRequest request;
+  request.timeout_ms = kAdminMillis;
+  request.topics = {{partition.topic, {{partition.id.partition, std::move(replicas)}}}};
+  Call<wire::AlterPartitionReassignmentsResponse>(cluster_->AnyBroker(), request, 1);
+}
+
+void Admin::ConfigureBrokers(const std::string& key, std::optional<std::string> value) {
+  wire::IncrementalAlterConfigsRequest request;
+  const int8_t operation = value.has_value() ? 0 : 1;
+  request.resources = {{kBrokerResource, "", {{key, operation, std::move(value)}}}};
+  Call<wire::IncrementalAlterConfigsResponse>(cluster_->AnyBroker(), request, 1);
 }
 
 int16_t Admin::DeleteRecords(PartitionHistory* partition, int64_t below) {

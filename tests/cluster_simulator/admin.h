@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "cluster_simulator/ledger.h"
 
@@ -22,6 +23,10 @@ class Admin {
   void DeleteTopic(const std::string& name);
   void Configure(const std::string& topic, const std::map<std::string, std::string>& settings);
   void Elect(PartitionHistory* partition, bool unclean);
+  // Without `replicas`, cancels the reassignment.
+  void Reassign(const PartitionHistory& partition, std::optional<std::vector<int32_t>> replicas);
+  // Sets a default for all brokers, or deletes it.
+  void ConfigureBrokers(const std::string& key, std::optional<std::string> value);
   // Returns Kafka's error code.
   int16_t DeleteRecords(PartitionHistory* partition, int64_t below);
 

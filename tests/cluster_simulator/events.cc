@@ -12,6 +12,7 @@ namespace quorate::cluster_simulator {
 
 namespace {
 constexpr char kChangingTopic[] = "changing";
+constexpr const char* kThrottledSides[] = {"leader", "follower"};
 }  // namespace
 
 void Events::CreateTopics() {
@@ -79,6 +80,10 @@ void Events::Apply(const Event& event) {
       return workload_->set_traffic(true);
     case EventKind::kHeal:
       return Heal();
+    case EventKind::kReassign:
+    case EventKind::kCancelReassignment:
+    case EventKind::kThrottle:
+      return ApplyToReassignments(event.kind, random);
     case EventKind::kMinIsr:
     case EventKind::kRetention:
     case EventKind::kCompaction:
@@ -153,6 +158,49 @@ void Events::ApplyToPartition(EventKind kind, PartitionHistory* partition, Rando
       return;
     default:
       return admin_.Elect(partition, kind == EventKind::kElectUnclean);
+  }
+}
+
+void Events::ApplyToReassignments(EventKind kind, Random& random) {
+  const std::vector<PartitionHistory*> partitions = ledger_->LivePartitions();
+  if (partitions.empty()) return;
+  if (kind == EventKind::kThrottle) {
+    const std::string prefix = absl::StrCat(kThrottledSides[random.Below(2)], ".replication.throttled.");
+    admin_.ConfigureBrokers(prefix + "rate", Pick(random, {"0", "2000", "50000"}));
+    for (const char* topic : {kPermanentTopic, kChangingTopic}) admin_.Configure(topic, {{prefix + "replicas", "*"}});
+    return;
+  }
+  if (kind == EventKind::kCancelReassignment) {
+    for (const PartitionHistory* partition : partitions) {
+      const std::optional<PartitionInfo> info = cluster_->Find(partition->id);
+      if (!info.has_value() || (info->adding_replicas.empty() && info->removing_replicas.empty())) continue;
+      cluster_->report().Count("cancellations requested");
+      admin_.Reassign(*partition, std::nullopt);
+    }
+    return;
+  }
+  // With three brokers, a replica can only be added after one was removed, so one event takes up to three steps.
+  const PartitionHistory& partition = *partitions[random.Below(partitions.size())];
+  for (uint64_t steps = 1 + random.Below(3); steps > 0; --steps) {
+    std::vector<int32_t> target;
+    for (const Machine* machine : Shuffled(random)) {
+      if (machine->is_broker()) target.push_back(machine->id());
+    }
+    target.resize(1 + random.Below(target.size()));
+    admin_.Reassign(partition, std::move(target));
+    if (steps > 1) cluster_->RunFor(absl::Milliseconds(Pick(random, {0, 0, 300, 300, 13000})));
+  }
+}
+
+void Events::EndThrottles() {
+  constexpr int kAttemptsMax = 30;
+  for (const char* side : kThrottledSides) {
+    const std::string key = absl::StrCat(side, ".replication.throttled.rate");
+    for (int attempt = 0; attempt < kAttemptsMax && cluster_->image().ClusterConfigs().contains(key); ++attempt) {
+      Supervise();
+      admin_.ConfigureBrokers(key, std::nullopt);
+      cluster_->RunFor(absl::Seconds(1));
+    }
   }
 }
 

@@ -20,10 +20,13 @@ class Events {
   // Restarts the nodes that have halted, and replaces a damaged disk on which its node can't run.
   void Supervise();
   void CreateTopics();
+  // Deletes the throttle rates, under which a replica may never catch up.
+  void EndThrottles();
 
  private:
   void ApplyToBroker(EventKind kind, Machine& broker, Random& random);
   void ApplyToPartition(EventKind kind, PartitionHistory* partition, Random& random);
+  void ApplyToReassignments(EventKind kind, Random& random);
   void CreateTopic(const std::string& name, Random& random);
   void StopGracefully(Machine& machine);
   void CutPower(Machine& machine);

@@ -53,11 +53,26 @@ std::vector<PartitionHistory*> Ledger::Refresh() {
     if (partition->deleted) continue;
     partition->replicas = static_cast<int>(info->replicas.size());
     RefreshPolicies(partition, image);
+    RefreshBrokers(partition, info->replicas);
     if (std::exchange(partition->traced_epoch, info->partition_epoch) == info->partition_epoch) continue;
-    cluster_->report().Trace(absl::StrCat("partition ", partition->name, " leader=", info->leader.value(), " epoch=",
-                                          info->leader_epoch, " isr=", Joined(info->isr), " elr=", Joined(info->elr)));
+    cluster_->report().Trace(absl::StrCat("partition ", partition->name, " leader=", info->leader.value(),
+                                          " epoch=", info->leader_epoch, " isr=", Joined(info->isr),
+                                          " elr=", Joined(info->elr), " replicas=", Joined(info->replicas)));
   }
   return added;
+}
+
+// A removed replica's log doesn't count as a copy, even if the broker gets the replica again before it deletes the log.
+void Ledger::RefreshBrokers(PartitionHistory* partition, const ReplicaList& brokers) {
+  const ReplicaList before = std::exchange(partition->brokers, brokers);
+  if (before.empty() || before == brokers) return;
+  cluster_->report().Count("changes of replicas");
+  for (const RecordId id : partition->records) {
+    for (const NodeId broker : brokers) {
+      if (std::ranges::count(before, broker) == 0) cluster_->At(broker.value()).disk().Forget(id);
+    }
+    if (records_[id].committed) CheckCopies(id);
+  }
 }
 
 void Ledger::RefreshPolicies(PartitionHistory* partition, const MetadataImage& image) {
@@ -143,8 +158,9 @@ void Ledger::OnGroupCommit(RecordId id) {
 void Ledger::CheckCopies(RecordId id) {
   Record& record = records_[id];
   if (!data_was_destroyed_ || record.last_copy_lost) return;
-  for (const auto& machine : cluster_->machines()) {
-    if (machine->disk().Holds(id) && !machine->IsDamaged(record.partition->name)) return;
+  for (const NodeId broker : record.partition->brokers) {
+    Machine& machine = cluster_->At(broker.value());
+    if (machine.disk().Holds(id) && !machine.IsDamaged(record.partition->name)) return;
   }
   // The record may be committed without a client knowing yet, so this holds for unacknowledged ones, too.
   record.last_copy_lost = record.partition->lossy = true;

@@ -29,6 +29,7 @@ struct PartitionHistory {
   std::string topic;
   std::string name;  // also its directory's
   int replicas = 0;
+  ReplicaList brokers;  // of those replicas
   int min_isr = 1;
   int32_t traced_epoch = -1;
   bool deleted = false;
@@ -85,6 +86,7 @@ class Ledger {
     bool under_compaction = false;
   };
 
+  void RefreshBrokers(PartitionHistory* partition, const ReplicaList& brokers);
   void RefreshPolicies(PartitionHistory* partition, const MetadataImage& image);
   void CheckCopies(RecordId id);
   [[nodiscard]] bool MayBeAbsent(RecordId id) const;

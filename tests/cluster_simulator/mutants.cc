@@ -51,6 +51,7 @@ std::vector<Mutant> AllMutants() {
       IsReplicated, {{kGracefulStop, lasts}, {kHeal, lasts}, {kElectPreferred}, {kElectPreferred, settles}}};
   const Focus unclean_leader = {
       IsDedicated, {{kAllowUnclean}, {kDeleteRecords}, {kDeleteRecords}, {kDeleteRecords}, {kStopAllReplaceDisk}}};
+  const Focus moves = {IsReplicated, {{kReassign}, {kReassign}, {kReassign}, {kReassign}, {kReassign}, {kReassign}}};
   std::vector<Mutant> mutants = {
       {"B-11", "the last member of an ISR stays in it with an empty disk", loses, new_disk},
       {"B-12", "a broker with a new directory id counts as intact", loses, new_disk},
@@ -83,6 +84,7 @@ std::vector<Mutant> AllMutants() {
       {"B-54", "a follower on a full disk retries and logs without backoff", spins, {IsReplicated, {}, kFullDisk}},
       {"B-55", "a stopped broker stays shutting down", {"requests-end"}, {IsReplicated, {}, kGracefulStop}},
       {"B-61", "producer state is stale after a deletion and a restart", {"in-sequence"}, deleted_producer},
+      {"B-71", "a replica that a reassignment adds counts as in sync from the start", loses, moves},
       {"J-early", "an append is answered before its flush", loses, power_losses},
       {"P-03", "the leader counts itself before it is durable", loses, power_losses},
       {"P-06", "a follower acknowledges what isn't durable", loses, power_losses},
@@ -93,7 +95,7 @@ std::vector<Mutant> AllMutants() {
 }
 
 std::optional<Plan> DrawFocusedPlan(uint64_t seed, const Focus& focus) {
-  Plan plan = DrawPlan(seed);
+  Plan plan = DrawPlanWithoutReassignments(seed);
   if (!focus.suits(plan)) return std::nullopt;
   const std::vector<Event> drawn = std::exchange(plan.events, {});
   for (const Focus::Step& step : focus.events) {

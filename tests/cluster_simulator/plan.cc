@@ -26,6 +26,9 @@ NodeOptions DrawOptions(Random& random, int brokers) {
 }  // namespace
 
 absl::string_view NameOf(EventKind kind) {
+  if (kind == EventKind::kReassign) return "reassign";
+  if (kind == EventKind::kCancelReassignment) return "cancel-reassignment";
+  if (kind == EventKind::kThrottle) return "throttle";
   static constexpr std::array<absl::string_view, kEventKinds> kNames = {"crash",
                                                                         "power-loss",
                                                                         "graceful-stop",
@@ -66,6 +69,21 @@ absl::string_view NameOf(EventKind kind) {
 }
 
 Plan DrawPlan(uint64_t seed) {
+  Plan plan = DrawPlanWithoutReassignments(seed);
+  Xoshiro random(~seed);
+  if (plan.brokers() == 1 || random.Below(2) == 0) return plan;
+  for (uint64_t left = 2 + random.Below(8); left > 0; --left) {
+    using enum EventKind;
+    Event event;
+    event.kind = Pick(random, {kReassign, kReassign, kReassign, kReassign, kCancelReassignment, kThrottle});
+    event.choice = random.Next();
+    event.after = PickMillis(random, {0, 0, 5, 50, 300, 1000});
+    plan.events.insert(plan.events.begin() + static_cast<ptrdiff_t>(random.Below(plan.events.size() + 1)), event);
+  }
+  return plan;
+}
+
+Plan DrawPlanWithoutReassignments(uint64_t seed) {
   Xoshiro random(seed);
   Plan plan;
   plan.seed = seed;

@@ -57,8 +57,12 @@ enum class EventKind : uint8_t {
   kExtremeSettings,
   kIdle,
   kHeal,
+  // These are drawn from a random stream of their own, and inserted between the others.
+  kReassign,
+  kCancelReassignment,
+  kThrottle,
 };
-inline constexpr size_t kEventKinds = static_cast<size_t>(EventKind::kHeal) + 1;
+inline constexpr size_t kEventKinds = static_cast<size_t>(EventKind::kHeal) + 1;  // of the first stream
 absl::string_view NameOf(EventKind kind);
 
 struct Event {
@@ -83,6 +87,7 @@ struct Plan {
 };
 
 Plan DrawPlan(uint64_t seed);
+Plan DrawPlanWithoutReassignments(uint64_t seed);
 std::string Describe(const Event& event);
 std::string Describe(const Plan& plan);
 

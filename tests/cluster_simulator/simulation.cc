@@ -96,6 +96,7 @@ class Simulation {
     events_.Heal();
     // The metadata may still show the state from before the last fault.
     cluster_.RunFor(absl::Seconds(1));
+    events_.EndThrottles();
     Require("rejoins", kRecoveryLimit, [this] { return MissingReplica(); });
   }
 
@@ -115,6 +116,8 @@ class Simulation {
       for (const NodeId replica : info->replicas) {
         if (!info->InIsr(replica)) return absl::StrCat(partition->name, " lacks node ", replica.value(), " in its ISR");
       }
+      if (!info->adding_replicas.empty() || !info->removing_replicas.empty())
+        return partition->name + " is still being reassigned";
     }
     return "";
   }

@@ -1,5 +1,6 @@
 #include "broker/replication/fetch_session_client.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/invariant.h"
@@ -35,7 +36,12 @@ void FetchSessionClient::Set(const PartitionId& id, const Position& position, Of
   if (is_new || !SameRecords(entry.position, position)) entry.valid_from = 0;
   entry.position = position;
   changed_.insert(id);
-  forgotten_.erase(id);
+  if (forgotten_.erase(id) > 0) entry.in_session = true;
+}
+
+void FetchSessionClient::LimitBytes(const PartitionId& id, int64_t bytes) {
+  const auto found = partitions_.find(id);
+  if (found != partitions_.end()) found->second.max_bytes = bytes;
 }
 
 void FetchSessionClient::Remove(const PartitionId& id) {
@@ -60,7 +66,7 @@ void FetchSessionClient::Name(const PartitionId& id, Entry& entry, int32_t max_b
   requested.fetch_offset = entry.position.from.value();
   requested.last_fetched_epoch = entry.position.last_epoch;
   requested.log_start_offset = entry.position.start.value();
-  requested.partition_max_bytes = max_bytes;
+  requested.partition_max_bytes = static_cast<int32_t>(std::min<int64_t>(max_bytes, entry.max_bytes));
   requested.high_watermark = entry.high_watermark.value();
 }
 

@@ -55,6 +55,8 @@ class FetchSessionClient {
   // `high_watermark`: as the follower knows it.
   void Set(const PartitionId& id, const Position& position, Offset high_watermark);
   void Remove(const PartitionId& id);
+  // After Set: requests at most this many bytes of the partition, if that is less than the common limit.
+  void LimitBytes(const PartitionId& id, int64_t bytes);
   // The next request names every partition. A leader counts a position only when it is named.
   void NameAllAgain();
 
@@ -78,6 +80,7 @@ class FetchSessionClient {
   struct Entry {
     Position position;
     Offset high_watermark;
+    int64_t max_bytes = INT64_MAX;
     bool in_session = false;  // the leader's session has it
     uint64_t valid_from = 0;  // the first request that asked for these records; 0: none yet
   };

@@ -34,6 +34,13 @@ using partition::Replica;
 constexpr int kInFlightMax = 4;
 constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
 
+// A turn is paid for in advance with this much of the budget, so that few are granted before the first bytes arrive.
+constexpr absl::Duration kTurnDeposit = absl::Milliseconds(10);
+
+int64_t DepositOf(int64_t rate, const ReplicasOptions& options) {
+  return std::min<int64_t>(Throttle::BytesIn(kTurnDeposit, rate), options.fetch_partition_max_bytes);
+}
+
 absl::Duration GatherFor(int in_flight) { return kGatherMin * (1 << (3 * (in_flight - 1))); }
 
 FetchSessionClient::Limits LimitsOf(const ReplicasOptions& options) {
@@ -304,9 +311,14 @@ void Fetchers::Update(Follower& follower, const PartitionId& id, const Replica& 
   leader.lost.erase(id);
   const bool writing = !next.has_value() && replica.open() && replica.durable() != replica.end();
   SetWriting(follower, writing);
-  if (next.has_value() && !next->request_offsets) {
+  if (next.has_value() && AwaitsTurn(follower, id, replica)) {
+    leader.session.Remove(id);
+  } else if (next.has_value() && !next->request_offsets) {
     const bool repairs = next->last_epoch == partition::kRepairEpoch;
     leader.session.Set(id, *next, repairs ? next->repair_end : replica.high_watermark());
+    const bool has_turn = follower.turn == Turn::kGranted;
+    leader.session.LimitBytes(
+        id, has_turn ? Throttle::BytesIn(Throttle::kBurst, follower.partition->follower_rate()) : INT64_MAX);
   } else if (next.has_value()) {
     leader.session.Remove(id);
     leader.lost.emplace(id, *next);
@@ -324,6 +336,61 @@ void Fetchers::ResumeAt(Instant when, const std::shared_ptr<Partition>& partitio
     const std::shared_ptr<Partition> self = weak.lock();
     if (self != nullptr) self->ResumeFetching();
   });
+}
+
+// ---- The throttle ----
+
+bool Fetchers::AwaitsTurn(Follower& follower, const PartitionId& id, const Replica& replica) {
+  // The high watermark, and so the producers, wait for a follower that is about to join the ISR.
+  const bool is_in_sync = replica.assignment().InIsr(context_->options.self) ||
+                          (follower.leader_watermark != kNoOffset && replica.end() >= follower.leader_watermark);
+  if (is_in_sync || follower.partition->follower_rate() == partition::kUnthrottled) {
+    follower.turn = Turn::kNone;
+    return false;
+  }
+  if (follower.turn == Turn::kNone) {
+    follower.turn = Turn::kWaiting;
+    if (awaiting_turn_.empty()) GrantTurnsAt(context_->clock->Now());
+    awaiting_turn_.push_back(id);
+  }
+  return follower.turn == Turn::kWaiting;
+}
+
+void Fetchers::EndTurn(Follower& follower, const wire::Records& records) {
+  if (follower.turn != Turn::kGranted) return;
+  follower.turn = Turn::kNone;
+  const int64_t rate = follower.partition->follower_rate();
+  const int64_t unpaid = static_cast<int64_t>(SizeOf(records)) - DepositOf(rate, context_->options);
+  if (rate != partition::kUnthrottled) throttle_.Charge(context_->clock->Now(), rate, std::max<int64_t>(unpaid, 0));
+}
+
+void Fetchers::GrantTurnsAt(Instant when) {
+  context_->executor->PostAt(when, [weak = weak_from_this()] {
+    if (const std::shared_ptr<Fetchers> self = weak.lock()) self->GrantTurns();
+  });
+}
+
+void Fetchers::GrantTurns() {
+  std::vector<std::shared_ptr<Partition>> granted;
+  {
+    const MutexLock lock(mutex_);
+    const Instant now = context_->clock->Now();
+    for (; !awaiting_turn_.empty(); awaiting_turn_.pop_front()) {
+      const auto found = followers_.find(awaiting_turn_.front());
+      if (found == followers_.end() || found->second.turn != Turn::kWaiting) continue;
+      Follower& follower = found->second;
+      if (const int64_t rate = follower.partition->follower_rate(); rate != partition::kUnthrottled) {
+        if (const absl::Duration wait = throttle_.Wait(now, rate); wait > absl::ZeroDuration()) {
+          GrantTurnsAt(now + wait);
+          break;
+        }
+        throttle_.Charge(now, rate, DepositOf(rate, context_->options));
+      }
+      follower.turn = Turn::kGranted;
+      granted.push_back(follower.partition);
+    }
+  }
+  for (const std::shared_ptr<Partition>& partition : granted) partition->ResumeFetching();
 }
 
 // ---- Requests ----
@@ -478,6 +545,8 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
           data.error_code == wire::kNone && !HasBytes(data.records) && data.diverging_epoch.end_offset < 0;
       if (std::exchange(to.responded_from, requested->from) != requested->from) to.errors = 0;
       to.errors = is_quiet ? 0 : to.errors + 1;
+      if (data.error_code == wire::kNone) to.leader_watermark = Offset(data.high_watermark);
+      if (HasBytes(data.records)) EndTurn(to, data.records);
       if (HasBytes(data.records)) SetWriting(to, true);  // until the partition reports the outcome
       deliveries.push_back({to.partition, *requested, &data, context_->BackoffAfter(std::max(to.errors - 1, 0))});
     }

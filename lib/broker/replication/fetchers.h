@@ -18,11 +18,15 @@
 // replica.fetch.backoff.ms (K-R36), because after an election the other brokers often need only a moment to learn of
 // it. An unreachable leader is retried with the same backoff, and at once when the metadata gives it a new leadership.
 //
+// A throttled replica outside the ISR needs a turn for each fetch. It waits in one queue for all leaders, and is in no
+// session meanwhile, so the other partitions aren't slowed down.
+//
 // Thread-safe. Partitions and the channel are called without a lock held.
 #ifndef QUORATE_BROKER_REPLICATION_FETCHERS_H_
 #define QUORATE_BROKER_REPLICATION_FETCHERS_H_
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <vector>
 
@@ -31,6 +35,7 @@
 #include "broker/partition.h"
 #include "broker/replication/fetch_session_client.h"
 #include "broker/replication/replica_channel.h"
+#include "broker/replication/throttle.h"
 #include "quorate/environment.h"
 
 namespace quorate::broker {
@@ -50,6 +55,7 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   void Stop();
 
  private:
+  enum class Turn : uint8_t { kNone, kWaiting, kGranted };
   // A partition that follows.
   struct Follower {
     std::shared_ptr<Partition> partition;
@@ -59,6 +65,8 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
     Offset responded_from = kNoOffset;  // the fetch offset of the last response
     int errors = 0;                     // responses in a row that left the replica at that offset
     Instant backoff_until;
+    Turn turn = Turn::kNone;              // under the throttle
+    Offset leader_watermark = kNoOffset;  // in the last response
   };
   struct Leader {
     FetchSessionClient session;
@@ -86,6 +94,11 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   // ---- With mutex_ held ----
   Leader& LeaderOf(NodeId id) QUORATE_REQUIRES(mutex_);
   void Update(Follower& follower, const PartitionId& id, const partition::Replica& replica) QUORATE_REQUIRES(mutex_);
+  // Whether the throttle holds this follower back. If so, it is queued.
+  bool AwaitsTurn(Follower& follower, const PartitionId& id, const partition::Replica& replica)
+      QUORATE_REQUIRES(mutex_);
+  void EndTurn(Follower& follower, const wire::Records& records) QUORATE_REQUIRES(mutex_);
+  void GrantTurnsAt(Instant when) QUORATE_REQUIRES(mutex_);
   void Leave(Follower& follower, const PartitionId& id) QUORATE_REQUIRES(mutex_);
   void SetWriting(Follower& follower, bool writing) QUORATE_REQUIRES(mutex_);
   void ResumeAt(Instant when, const std::shared_ptr<Partition>& partition) QUORATE_REQUIRES(mutex_);
@@ -98,6 +111,7 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
       QUORATE_REQUIRES(mutex_);
 
   // ---- Without mutex_ ----
+  void GrantTurns();
   void SendDue(NodeId id);
   void OnResponse(NodeId id, uint64_t number, absl::StatusOr<Received<wire::FetchResponse>> reply);
   void Deliver(Delivery delivery);
@@ -109,6 +123,8 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   Mutex mutex_;
   absl::btree_map<PartitionId, Follower> followers_ QUORATE_GUARDED_BY(mutex_);
   absl::btree_map<NodeId, std::unique_ptr<Leader>> leaders_ QUORATE_GUARDED_BY(mutex_);
+  Throttle throttle_;
+  std::deque<PartitionId> awaiting_turn_ QUORATE_GUARDED_BY(mutex_);  // not empty: GrantTurns is scheduled
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
   bool waiting_for_space_ QUORATE_GUARDED_BY(mutex_) = false;
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;

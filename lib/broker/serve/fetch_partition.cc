@@ -233,6 +233,7 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     WaitHere(owner, plan);
     return owner->OnEntryRead();
   }
+  if (!PassThrottle(owner, replica, budget)) return owner->OnEntryRead();
   // The wait begins before the read, so that records which arrive during a disk read aren't missed.
   if (params.accumulates) WaitHere(owner, plan);
   budget.bytes = std::min(budget.bytes, max_bytes());
@@ -249,8 +250,44 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     TruncateAt(plan.limit, &*slices);
   }
   TakeSlices(params, budget, plan.limit, *std::move(slices));
+  ChargeThrottle(owner->context());
   if (bytes_ == 0 && !has_more_) WaitHere(owner, plan);
   owner->OnEntryRead();
+}
+
+bool FetchPartition::PassThrottle(const OwnerPtr& owner, const partition::Replica& replica, Budget& budget) {
+  throttle_rate_ = partition::kUnthrottled;
+  const int64_t rate = place_->partition->leader_rate();
+  const NodeId id = owner->params().follower;
+  if (rate == partition::kUnthrottled || id == kNoNode || replica.assignment().InIsr(id)) return true;
+  const BrokerContext& context = owner->context();
+  const Instant now = context.clock->Now();
+  // The high watermark, and so the producers, wait for a follower that is about to join the ISR.
+  const partition::Follower* follower = replica.FindFollower(id);
+  if (follower != nullptr && !follower->stalled && now >= follower->rejoin_at &&
+      follower->IsCaughtUp(replica.end(), now, context.options.replica_lag_time_max)) {
+    return true;
+  }
+  const absl::Duration wait = context.leader_throttle->Wait(now, rate);
+  if (wait == absl::ZeroDuration()) {
+    throttle_rate_ = rate;
+    budget.bytes = std::min(budget.bytes, static_cast<uint64_t>(Throttle::BytesIn(Throttle::kBurst, rate)));
+    return true;
+  }
+  if (!owner->params().waits || throttle_wake_at_ > now) return false;
+  // All waiting partitions wake, and only a few get their turn, so short waits would be busy work.
+  throttle_wake_at_ = now + std::max(wait, Throttle::kBurst / 2);
+  context.executor->PostAt(throttle_wake_at_, [weak_owner = std::weak_ptr<Owner>(owner), weak = weak_from_this()] {
+    const OwnerPtr session = weak_owner.lock();
+    const std::shared_ptr<FetchPartition> self = weak.lock();
+    if (session != nullptr && self != nullptr) session->OnEntryWakes(self);
+  });
+  return false;
+}
+
+void FetchPartition::ChargeThrottle(const BrokerContext& context) const {
+  if (throttle_rate_ != partition::kUnthrottled)
+    context.leader_throttle->Charge(context.clock->Now(), throttle_rate_, static_cast<int64_t>(bytes_));
 }
 
 void FetchPartition::TakeSlices(const FetchParams& params, Budget budget, Offset limit,
@@ -287,6 +324,7 @@ void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset l
         is_follower ? TruncateAt(limit, &*slices) : TruncateForConsumer(limit, &*slices);
         if (!slices->empty()) {
           self->TakeSlices(owner->params(), budget, limit, *std::move(slices));
+          self->ChargeThrottle(owner->context());
           return owner->OnEntryRead();
         }
         // The range up to the limit is a gap. Plan the read again: it waits, unless there are more records by now.

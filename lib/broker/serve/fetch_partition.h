@@ -96,6 +96,9 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
 
   // ---- On the partition's strand ----
   void ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica, partition::Effects* out);
+  // False: the follower has to wait, and is woken. Otherwise `budget` may have shrunk.
+  bool PassThrottle(const OwnerPtr& owner, const partition::Replica& replica, Budget& budget);
+  void ChargeThrottle(const BrokerContext& context) const;
   void WaitHere(const OwnerPtr& owner, const partition::ReadPlan& plan);
   void TakeSlices(const FetchParams& params, Budget budget, Offset limit, std::vector<BufferSlice> slices);
   void ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit);
@@ -116,6 +119,9 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   uint64_t available_ = 0;
   bool is_full_ = false;
   bool has_more_ = false;
+
+  int64_t throttle_rate_ = partition::kUnthrottled;  // of the current read
+  Instant throttle_wake_at_;
 
   Offset nothing_below_ = kNoOffset;  // there is no batch from the fetch offset up to here
   Offset read_from_;                  // the fetch offset, or the end of the damaged range that holds it

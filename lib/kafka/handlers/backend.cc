@@ -74,6 +74,7 @@ void ServeBrokerApis(const Backend& backend, ApiTable* table) {
   ServeUpdateFeatures(backend, table);
   ServeUnregisterBroker(backend, table);
   ServeFindCoordinator(backend, table);
+  ServeAlterReassignments(backend, table);
   ServeListReassignments(backend, table);
   ServeDescribeQuorum(backend, table);
   ServeRaftVoters(backend, table);

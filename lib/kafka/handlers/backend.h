@@ -84,6 +84,7 @@ void ServeUpdateFeatures(const Backend& backend, ApiTable* table);
 void ServeUnregisterBroker(const Backend& backend, ApiTable* table);
 void ServeFindCoordinator(const Backend& backend, ApiTable* table);
 void ServeDescribeLogDirs(const Backend& backend, ApiTable* table);
+void ServeAlterReassignments(const Backend& backend, ApiTable* table);
 void ServeListReassignments(const Backend& backend, ApiTable* table);
 void ServeQuorateAdmin(const Backend& backend, ApiTable* table);
 void ServeDescribeQuorum(const Backend& backend, ApiTable* table);

@@ -65,9 +65,14 @@ void ServeListReassignments(const Backend& backend, ApiTable* table) {
   using wire::ListPartitionReassignmentsResponse;
   table->Serve<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse>(
       {.listeners = kAllListeners},
-      [requests = backend.requests](const Call&, const ListPartitionReassignmentsRequest& request,
+      [requests = backend.requests](const Call& call, const ListPartitionReassignmentsRequest& request,
                                     Reply<ListPartitionReassignmentsResponse> reply) {
-        std::move(reply)(ListReassignments(*requests->Image(), request));
+        // A client takes a reassignment that it has just started, and that isn't listed, for complete.
+        requests->FreshImage(call.context, [requests, request, reply = std::move(reply)](
+                                               const absl::StatusOr<requests::FreshImage>& fresh) mutable {
+          const MetadataImagePtr image = fresh.ok() ? fresh->image : requests->Image();
+          std::move(reply)(ListReassignments(*image, request));
+        });
       });
 }
 

@@ -1,0 +1,59 @@
+// File: broker/replication/throttle.h
+//
+// The budget of a broker's throttled replication in one direction (KIP-73). The size of a transfer is known only
+// afterwards, so the budget keeps a debt: a transfer may begin once the earlier ones are paid for. The rate comes with
+// each call, so a new one applies to the present debt, too.
+//
+// Thread-safe; no clock of its own.
+#ifndef QUORATE_BROKER_REPLICATION_THROTTLE_H_
+#define QUORATE_BROKER_REPLICATION_THROTTLE_H_
+
+#include <algorithm>
+#include <cstdint>
+
+#include "absl/time/time.h"
+#include "base/mutex.h"
+#include "quorate/environment.h"
+
+namespace quorate::broker {
+
+class Throttle {
+ public:
+  // An idle budget saves up for this long, and one transfer should take no longer.
+  static constexpr absl::Duration kBurst = absl::Milliseconds(100);
+  // A waiter checks again after this time at the latest, because the rate may have changed.
+  static constexpr absl::Duration kWaitMax = absl::Seconds(1);
+
+  // The bytes that `rate`, in bytes per second, allows in `time`; at least one.
+  static int64_t BytesIn(absl::Duration time, int64_t rate) {
+    return std::max<int64_t>(static_cast<int64_t>(static_cast<double>(rate) * absl::ToDoubleSeconds(time)), 1);
+  }
+
+  // The time until the next check; zero: a transfer may begin.
+  absl::Duration Wait(Instant now, int64_t rate) {
+    const MutexLock lock(mutex_);
+    Pay(now, rate);
+    if (debt_ <= 0) return absl::ZeroDuration();
+    return std::clamp(absl::Seconds(debt_ / static_cast<double>(rate)), absl::Milliseconds(1), kWaitMax);
+  }
+  void Charge(Instant now, int64_t rate, int64_t bytes) {
+    const MutexLock lock(mutex_);
+    Pay(now, rate);
+    debt_ += static_cast<double>(bytes);
+  }
+
+ private:
+  void Pay(Instant now, int64_t rate) QUORATE_REQUIRES(mutex_) {
+    const double paid = static_cast<double>(rate) * absl::ToDoubleSeconds(std::max(now, paid_until_) - paid_until_);
+    debt_ = std::max(debt_ - paid, -static_cast<double>(BytesIn(kBurst, rate)));
+    paid_until_ = std::max(now, paid_until_);
+  }
+
+  Mutex mutex_;
+  double debt_ QUORATE_GUARDED_BY(mutex_) = 0;  // in bytes; negative: savings
+  Instant paid_until_ QUORATE_GUARDED_BY(mutex_);
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_REPLICATION_THROTTLE_H_

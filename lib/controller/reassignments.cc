@@ -1,0 +1,141 @@
+#include "controller/reassignments.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/container/btree_set.h"
+#include "absl/strings/str_cat.h"
+#include "controller/configs.h"
+#include "controller/errors.h"
+#include "controller/partition_change.h"
+#include "metadata/version_gate.h"
+#include "quorate/limits.h"
+#include "quorate/status.h"
+
+namespace quorate::controller {
+namespace {
+
+// A partition that a request names, as it is.
+struct ReassignedPartition {
+  PartitionId id;
+  PartitionInfo info;
+  std::string name;
+
+  [[nodiscard]] absl::Status Refuse(absl::string_view why) const {
+    return MakeKafkaError(kInvalidReplicaAssignment, absl::StrCat("The reassignment of ", name, " ", why, "."));
+  }
+};
+
+// A replica may stay on any broker, so that a partition on two lost brokers can leave them one after the other.
+absl::Status CheckTarget(const ReassignedPartition& partition, const ReplicaList& target, const MetadataImage& image) {
+  if (target.empty()) return partition.Refuse("has no replica");
+  absl::btree_set<NodeId> all;
+  for (const NodeId broker : target) {
+    if (!all.insert(broker).second) return partition.Refuse(absl::StrCat("names broker ", broker.value(), " twice"));
+    if (partition.info.HasReplica(broker)) continue;
+    if (image.FindBroker(broker) == nullptr)
+      return partition.Refuse(absl::StrCat("names unknown broker ", broker.value()));
+    if (IsCordoned(image, broker)) return partition.Refuse(absl::StrCat("names cordoned broker ", broker.value()));
+  }
+  all.insert(partition.info.replicas.begin(), partition.info.replicas.end());
+  if (all.size() <= limits::kReplicasMax) return absl::OkStatus();
+  return partition.Refuse(absl::StrCat("needs ", all.size(), " old and new replicas at once; at most ",
+                                       limits::kReplicasMax, " are allowed"));
+}
+
+void AddChange(const PartitionId& id, const PartitionInfo& current, const PartitionTarget& target, Draft& draft) {
+  const MetadataImage& image = draft.image();
+  const auto is_active = [&image](NodeId replica) { return IsActive(image, replica); };
+  if (auto record = BuildPartitionChange(id, current, target, is_active, RulesOf(image, id.topic)))
+    draft.Add(*std::move(record));
+}
+
+absl::Status StartReassignment(const ReassignedPartition& partition, const ReplicaList& target, bool may_change_factor,
+                               Draft& draft) {
+  const PartitionInfo& current = partition.info;
+  if (absl::Status bad = CheckTarget(partition, target, draft.image()); !bad.ok()) return bad;
+  const size_t factor = current.replicas.size() - current.removing_replicas.size();
+  if (!may_change_factor && target.size() != factor) {
+    return MakeKafkaError(kInvalidReplicationFactor,
+                          absl::StrCat("The replication factor of ", partition.name, " is changed from ", factor,
+                                       " to ", target.size(), "."));
+  }
+  metadata::PartitionChangeRecord record = BeginReassignment(partition.id, current, target);
+  const PartitionInfo begun = metadata::Changed(current, record);
+  if (!record.changes_nothing()) draft.Add(std::move(record));
+  // A reassignment that adds nothing may be complete at once.
+  AddChange(partition.id, begun, {begun.isr, ElectionMode::kOnline, std::nullopt}, draft);
+  return absl::OkStatus();
+}
+
+// Whether an original replica is known to have every committed record, so that the added ones can go. Without a leader,
+// an added replica that is just as complete may be the only one to come back.
+bool OriginalsSuffice(const PartitionInfo& partition, const MetadataImage& image) {
+  const auto is_added = [&](NodeId replica) {
+    return std::ranges::find(partition.adding_replicas, replica) != partition.adding_replicas.end();
+  };
+  if (partition.leader != kNoNode) {
+    return std::ranges::any_of(partition.isr, [&](NodeId id) { return !is_added(id) && IsActive(image, id); });
+  }
+  return !(partition.isr.empty() && partition.elr.empty()) && std::ranges::none_of(partition.isr, is_added) &&
+         std::ranges::none_of(partition.elr, is_added);
+}
+
+absl::Status CancelReassignment(const ReassignedPartition& partition, Draft& draft) {
+  const PartitionInfo& current = partition.info;
+  if (current.adding_replicas.empty() && current.removing_replicas.empty()) {
+    return MakeKafkaError(kNoReassignmentInProgress, absl::StrCat(partition.name, " isn't being reassigned."));
+  }
+  if (!current.adding_replicas.empty() && !OriginalsSuffice(current, draft.image())) {
+    return partition.Refuse(
+        "can't be cancelled, because an added replica may have the only copy of some records; wait until an original "
+        "replica is in sync, or reassign the partition again");
+  }
+  PartitionTarget target{current.isr, ElectionMode::kOnline, std::nullopt};
+  target.cancels_reassignment = true;
+  AddChange(partition.id, current, target, draft);
+  return absl::OkStatus();
+}
+
+absl::Status AlterReassignment(const AlterReassignmentsRequest::Partition& requested, bool may_change_factor,
+                               Draft& draft) {
+  const std::optional<TopicInfo> topic = draft.image().FindTopic(requested.topic);
+  if (!topic.has_value()) {
+    return MakeKafkaError(kUnknownTopicOrPartition, absl::StrCat("There is no topic named '", requested.topic, "'."));
+  }
+  std::string name = absl::StrCat(requested.topic, "-", requested.partition);
+  std::optional<PartitionInfo> info = draft.image().FindPartition(topic->id, requested.partition);
+  if (!info) return MakeKafkaError(kUnknownTopicOrPartition, absl::StrCat("There is no partition ", name, "."));
+  const ReassignedPartition partition{{topic->id, requested.partition}, *std::move(info), std::move(name)};
+  return requested.replicas.has_value() ? StartReassignment(partition, *requested.replicas, may_change_factor, draft)
+                                        : CancelReassignment(partition, draft);
+}
+
+}  // namespace
+
+absl::StatusOr<AlterReassignmentsResponse> AlterReassignments(const AlterReassignmentsRequest& request,
+                                                              const ControllerConfig& config, Portion& portion,
+                                                              Draft& draft) {
+  const absl::Status old =
+      metadata::RequireQuorateVersion(draft.image(), metadata::kQuorateVersionReassignments, "Reassigning partitions");
+  if (!old.ok()) return old;
+  AlterReassignmentsResponse response;
+  absl::btree_set<std::pair<absl::string_view, int32_t>> seen;
+  for (size_t i = portion.from; i < request.partitions.size(); ++i) {
+    if (std::max(i - portion.from, draft.size()) >= config.slice_records) {
+      portion.next = i;
+      break;
+    }
+    const AlterReassignmentsRequest::Partition& requested = request.partitions[i];
+    if (!seen.emplace(requested.topic, requested.partition).second) {  // rests on the result of the first
+      if (absl::Status status = draft.Settle(); !status.ok()) return status;
+    }
+    response.partitions.push_back({requested.topic, requested.partition,
+                                   AlterReassignment(requested, request.allow_replication_factor_change, draft)});
+  }
+  return response;
+}
+
+}  // namespace quorate::controller

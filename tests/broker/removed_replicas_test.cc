@@ -1,0 +1,69 @@
+// A broker's logs while reassignments take its replicas away and bring them back, and the throttle's arithmetic.
+#include "broker/lifecycle/removed_replicas.h"
+
+#include "broker/replicas_cluster.h"
+#include "broker/replication/throttle.h"
+#include "support/catch.h"
+
+namespace quorate::broker {
+namespace {
+
+// One partition with a record on brokers 1 to 3.
+struct MovingPartition : ReplicasCluster {
+  MovingPartition() : ReplicasCluster({.partitions = 1}) {
+    clients().Produce(0);
+    REQUIRE(RunUntil([&] { return Settled() && LogsOn(3) == 1; }, absl::Seconds(5)));
+  }
+
+  void MoveTo(std::initializer_list<int> brokers) {
+    const ReplicaList target = controller::Nodes(brokers);
+    controller::Cluster& quorum = controller().quorum();
+    REQUIRE(quorum.Take(quorum.controller().AlterReassignments({{{"orders", 0, target}}}, controller().Now())).ok());
+    controller().Publish();
+    REQUIRE(RunUntil([&] { return controller().Partition(0).replicas == target && Settled(); }, absl::Seconds(5)));
+  }
+  bool DeletesLog(int broker) {
+    return RunUntil([&] { return LogsOn(broker) == 0; }, 2 * RemovedReplicas::kDelay);
+  }
+};
+
+TEST_CASE("A removed replica's log is deleted after a delay, and copied again when the replica returns") {
+  MovingPartition cluster;
+  cluster.MoveTo({1, 2});
+  cluster.RunFor(RemovedReplicas::kDelay / 2);
+  CHECK(cluster.LogsOn(3) == 1);
+  REQUIRE(cluster.DeletesLog(3));
+  cluster.MoveTo({3});
+  REQUIRE(cluster.LogsOn(3) == 1);
+  CHECK(cluster.node(3).journal->Partitions().front().end > Offset(0));
+}
+
+TEST_CASE("A removed replica's log stays while a remaining replica is out of sync") {
+  MovingPartition cluster;
+  cluster.MoveTo({1, 2});
+  cluster.Crash(2, testing::Survival::kAll);
+  CHECK_FALSE(cluster.DeletesLog(3));
+  cluster.Start(2);
+  CHECK(cluster.DeletesLog(3));
+}
+
+TEST_CASE("A replica that returns before its log is deleted keeps it") {
+  MovingPartition cluster;
+  cluster.MoveTo({1, 2});
+  cluster.RunFor(absl::Seconds(1));
+  cluster.MoveTo({1, 2, 3});
+  CHECK_FALSE(cluster.DeletesLog(3));
+}
+
+TEST_CASE("A throttle saves up for one burst only, and a new rate applies to its debt") {
+  Throttle throttle;
+  const Instant start = Instant() + absl::Hours(1);
+  CHECK(throttle.Wait(start, 1000) == absl::ZeroDuration());
+  throttle.Charge(start, 1000, 600);
+  CHECK(throttle.Wait(start, 1000) == absl::Milliseconds(500));
+  CHECK(throttle.Wait(start, 1) == Throttle::kWaitMax);
+  CHECK(throttle.Wait(start + absl::Milliseconds(125), 4000) == absl::ZeroDuration());
+}
+
+}  // namespace
+}  // namespace quorate::broker

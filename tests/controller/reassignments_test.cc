@@ -1,0 +1,168 @@
+#include "controller/cluster.h"
+#include "controller/configs.h"
+#include "controller/errors.h"
+
+namespace quorate::controller {
+namespace {
+
+// Four brokers, and the topic "t" with one partition.
+struct Reassigning : Cluster {
+  explicit Reassigning(std::initializer_list<int> replicas, ControllerConfig config = TestConfig())
+      : Cluster(std::move(config)) {
+    set_check_each_record();
+    Start({1, 2, 3, 4});
+    id = CreateOn("t", replicas);
+  }
+
+  // These return Kafka's error code.
+  int Alter(std::optional<ReplicaList> target, bool may_change_factor = true) {
+    const auto response =
+        Take(controller().AlterReassignments({{{"t", 0, std::move(target)}}, may_change_factor}, ctx()));
+    return KafkaErrorOf(response.ok() ? response->partitions.at(0).status : response.status());
+  }
+  int MoveTo(std::initializer_list<int> target) { return Alter(Nodes(target)); }
+  int Cancel() { return Alter(std::nullopt); }
+  int Set(metadata::ConfigResource resource, absl::string_view key, const char* value) {
+    const auto response =
+        Take(controller().AlterConfigs({{{std::move(resource), {{std::string(key), value}}}}}, ctx()));
+    return KafkaErrorOf(response->resources.at(0).status);
+  }
+
+  void SetIsr(std::initializer_list<int> isr) {
+    const PartitionInfo info = now_is();
+    AlterPartitionRequest::Partition asked{id, info.leader_epoch, {}, info.recovery, info.partition_epoch};
+    for (const int member : isr) asked.new_isr.push_back({NodeId(member)});
+    const auto response =
+        Take(controller().AlterPartition({info.leader, Beat(info.leader.value()).epoch, {asked}}, ctx()));
+    REQUIRE(response->partitions.at(0).status.ok());
+  }
+  void SetMinIsr(const char* value) {
+    REQUIRE(Set({metadata::ConfigResourceType::kTopic, "t"}, kMinIsrKey, value) == 0);
+  }
+  [[nodiscard]] PartitionInfo now_is() const { return At(id); }
+
+  PartitionId id;
+};
+
+TEST_CASE("a removed leader hands over when the new replica is in sync, also under a new controller") {
+  Reassigning c({1, 2});
+  REQUIRE(c.MoveTo({3, 2}) == 0);
+  CHECK(c.now_is().replicas == Nodes({3, 2, 1}));
+  const Offset end = c.end();
+  REQUIRE(c.MoveTo({3, 2}) == 0);
+  CHECK(c.end() == end);
+  c.Elect();
+  c.SetIsr({1, 2, 3});
+  CHECK(c.now_is().replicas == Nodes({3, 2}));
+  CHECK(c.now_is().leader == NodeId(3));
+  CHECK_FALSE(metadata::IsExtended(c.now_is()));
+}
+
+TEST_CASE("a reassignment that adds nothing completes at once, and only a removal raises the leader epoch") {
+  Reassigning c({1, 2, 3});
+  REQUIRE(c.MoveTo({3, 2, 1}) == 0);
+  CHECK(c.now_is().isr == Nodes({3, 2, 1}));
+  CHECK(c.now_is().leader_epoch == 0);
+  REQUIRE(c.MoveTo({2, 1}) == 0);
+  CHECK(c.now_is().replicas == Nodes({2, 1}));
+  CHECK(c.now_is().leader == NodeId(1));
+  CHECK(c.now_is().leader_epoch == 1);
+}
+
+TEST_CASE("a reassignment doesn't trade a replica in sync for one that isn't") {
+  Reassigning c({1, 2, 3});
+  c.SetIsr({1, 2});
+  REQUIRE(c.MoveTo({2, 3}) == 0);
+  CHECK(c.now_is().removing_replicas == Nodes({1}));
+  c.SetIsr({1, 2, 3});
+  CHECK(c.now_is().replicas == Nodes({2, 3}));
+}
+
+TEST_CASE("a reassignment replaces a lost broker while another one is down") {
+  Reassigning c({1, 2, 3});
+  c.Fence(2);
+  REQUIRE(c.Take(c.controller().UnregisterBroker({NodeId(3)}, c.ctx())).ok());
+  REQUIRE(c.MoveTo({1, 4, 3}) == 0);
+  c.SetIsr({1, 4});
+  CHECK(c.now_is().replicas == Nodes({1, 4, 3}));
+}
+
+TEST_CASE("a cancellation returns to the original replicas, also after a second reassignment") {
+  Reassigning c({1, 2});
+  CHECK(c.Cancel() == kNoReassignmentInProgress);
+  REQUIRE(c.MoveTo({1, 3}) == 0);
+  REQUIRE(c.MoveTo({1, 4}) == 0);
+  SECTION("cancelled") {
+    REQUIRE(c.Cancel() == 0);
+    CHECK(c.now_is().replicas == Nodes({1, 2}));
+  }
+  SECTION("completed without the superseded replica") {
+    c.SetIsr({1, 2, 4});
+    CHECK(c.now_is().replicas == Nodes({1, 4}));
+  }
+  CHECK_FALSE(metadata::IsExtended(c.now_is()));
+}
+
+TEST_CASE("a cancellation never drops the only complete replica") {
+  Reassigning c({1});
+  REQUIRE(c.MoveTo({2, 3}) == 0);
+  c.SetIsr({1, 2});
+  c.Fence(1);
+  CHECK(c.Cancel() == kInvalidReplicaAssignment);
+  c.Fence(2);
+  CHECK(c.Cancel() == kInvalidReplicaAssignment);
+  c.Send(c.Beat(1));
+  c.Send(c.Beat(2));
+  c.SetIsr({1, 2});
+  REQUIRE(c.Cancel() == 0);
+  CHECK(c.now_is().replicas == Nodes({1}));
+  CHECK(c.now_is().leader == NodeId(1));
+}
+
+TEST_CASE("adding replicas don't raise the minimum on which the ELR rests, and leave the ELR when cancelled") {
+  Reassigning c({1, 2});
+  c.SetMinIsr("3");
+  REQUIRE(c.MoveTo({1, 2, 3, 4}) == 0);
+  c.SetIsr({1, 2, 3});
+  c.SetIsr({1, 3});
+  CHECK(c.now_is().elr.empty());
+  c.SetIsr({1, 2, 3});
+  c.SetIsr({1});
+  CHECK(c.now_is().elr == Nodes({2, 3}));
+  REQUIRE(c.Cancel() == 0);
+  CHECK(c.now_is().elr == Nodes({2}));
+}
+
+TEST_CASE("an invalid reassignment is refused") {
+  Reassigning c({1, 2});
+  CHECK(c.MoveTo({}) == kInvalidReplicaAssignment);
+  CHECK(c.MoveTo({3, 3}) == kInvalidReplicaAssignment);
+  CHECK(c.MoveTo({1, 9}) == kInvalidReplicaAssignment);
+  CHECK(c.Alter(Nodes({1}), false) == kInvalidReplicationFactor);
+  const auto unknown = c.Take(c.controller().AlterReassignments({{{"u", 0}, {"t", 1}, {"t", -1}}}, c.ctx()));
+  for (const auto& partition : unknown->partitions) CHECK(KafkaErrorOf(partition.status) == kUnknownTopicOrPartition);
+  CHECK(c.now_is().partition_epoch == 0);
+}
+
+TEST_CASE("reassignments, throttle rates and cordons need level 4") {
+  ControllerConfig config = TestConfig();
+  config.quorate_version_max = 3;
+  Reassigning c({1}, config);
+  CHECK(c.MoveTo({2}) == kUnsupportedVersion);
+  CHECK(c.Set(metadata::ResourceOf(NodeId(1)), "leader.replication.throttled.rate", "1") == kUnsupportedVersion);
+  CHECK(c.Set(metadata::ResourceOf(NodeId(1)), kCordonKey, "*") == kUnsupportedVersion);
+}
+
+TEST_CASE("a cordoned broker gets no new replicas, until its id is unregistered") {
+  Reassigning c({1});
+  CHECK(c.Set(metadata::ResourceOf(NodeId(4)), kCordonKey, "/data") == kInvalidConfig);
+  REQUIRE(c.Set(metadata::ResourceOf(NodeId(4)), kCordonKey, "*") == 0);
+  CHECK(c.MoveTo({4}) == kInvalidReplicaAssignment);
+  REQUIRE(c.Create({"u", 8, 3}).status.ok());
+  CHECK(c.image()->ReplicaCount(NodeId(4)) == 0);
+  REQUIRE(c.Take(c.controller().UnregisterBroker({NodeId(4)}, c.ctx())).ok());
+  CHECK_FALSE(IsCordoned(*c.image(), NodeId(4)));
+}
+
+}  // namespace
+}  // namespace quorate::controller
