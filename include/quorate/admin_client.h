@@ -185,6 +185,25 @@ struct ElectionResult {
   absl::Status status;  // ELECTION_NOT_NEEDED: there was nothing to do
 };
 
+struct NewReassignment {
+  PartitionName partition = {};
+  // The target, the preferred leader first. Nullopt cancels the reassignment in progress.
+  std::optional<std::vector<NodeId>> replicas = {};
+};
+
+struct ReassignmentResult {
+  PartitionName partition = {};
+  absl::Status status = {};
+};
+
+// A reassignment in progress.
+struct ReassignmentDescription {
+  PartitionName partition = {};
+  std::vector<NodeId> replicas = {};  // old and new ones
+  std::vector<NodeId> adding = {};
+  std::vector<NodeId> removing = {};
+};
+
 struct ReplicaOnDisk {
   std::string topic;
   int32_t partition = 0;
@@ -351,6 +370,14 @@ class AdminClient {
   virtual absl::Status UpdateFeatures(const std::vector<FeatureChange>& /*changes*/, bool /*validate_only*/) {
     return Unsupported();
   }
+
+  // ---- Reassignments, from quorate.version 4 on. Results are sorted by partition.
+  // Starts or cancels them, and doesn't wait for their completion.
+  virtual absl::StatusOr<std::vector<ReassignmentResult>> AlterReassignments(
+      const std::vector<NewReassignment>& /*reassignments*/, bool /*allow_replication_factor_change*/) {
+    return Unsupported();
+  }
+  virtual absl::StatusOr<std::vector<ReassignmentDescription>> ListReassignments() { return Unsupported(); }
 
   // ---- Records. From here on the servers must be brokers, and results are in the order of the arguments.
   // The first offset whose record has `timestamp` (milliseconds since 1970) or a later one; -1 if no record is that

@@ -14,21 +14,22 @@ class App;
 
 namespace quorate::cli {
 
-void AddServerCommand(CLI::App* app, Context* context);             // server_command.cc
-void AddDevCommand(CLI::App* app, Context* context);                // dev_command.cc
-void AddHealthCommand(CLI::App* app, Context* context);             // health_command.cc
-void AddStorageCommand(CLI::App* app, Context* context);            // storage_command.cc
-void AddMetadataQuorumCommand(CLI::App* app, Context* context);     // metadata_quorum_command.cc
-void AddConfigsCommand(CLI::App* app, Context* context);            // configs_command.cc
-void AddTopicsCommand(CLI::App* app, Context* context);             // topics_command.cc
-void AddBrokerApiVersionsCommand(CLI::App* app, Context* context);  // broker_api_versions_command.cc
-void AddBrokersCommand(CLI::App* app, Context* context);            // brokers_command.cc
-void AddClusterCommand(CLI::App* app, Context* context);            // cluster_command.cc
-void AddLeaderElectionCommand(CLI::App* app, Context* context);     // leader_election_command.cc
-void AddLogDirsCommand(CLI::App* app, Context* context);            // log_dirs_command.cc
-void AddGetOffsetsCommand(CLI::App* app, Context* context);         // get_offsets_command.cc
-void AddDeleteRecordsCommand(CLI::App* app, Context* context);      // delete_records_command.cc
-void AddConsumerGroupsCommand(CLI::App* app, Context* context);     // consumer_groups_command.cc
+void AddServerCommand(CLI::App* app, Context* context);              // server_command.cc
+void AddDevCommand(CLI::App* app, Context* context);                 // dev_command.cc
+void AddHealthCommand(CLI::App* app, Context* context);              // health_command.cc
+void AddStorageCommand(CLI::App* app, Context* context);             // storage_command.cc
+void AddMetadataQuorumCommand(CLI::App* app, Context* context);      // metadata_quorum_command.cc
+void AddConfigsCommand(CLI::App* app, Context* context);             // configs_command.cc
+void AddTopicsCommand(CLI::App* app, Context* context);              // topics_command.cc
+void AddBrokerApiVersionsCommand(CLI::App* app, Context* context);   // broker_api_versions_command.cc
+void AddBrokersCommand(CLI::App* app, Context* context);             // brokers_command.cc
+void AddClusterCommand(CLI::App* app, Context* context);             // cluster_command.cc
+void AddLeaderElectionCommand(CLI::App* app, Context* context);      // leader_election_command.cc
+void AddReassignPartitionsCommand(CLI::App* app, Context* context);  // reassign_partitions_command.cc
+void AddLogDirsCommand(CLI::App* app, Context* context);             // log_dirs_command.cc
+void AddGetOffsetsCommand(CLI::App* app, Context* context);          // get_offsets_command.cc
+void AddDeleteRecordsCommand(CLI::App* app, Context* context);       // delete_records_command.cc
+void AddConsumerGroupsCommand(CLI::App* app, Context* context);      // consumer_groups_command.cc
 
 // With librdkafka only.
 void AddConsoleProducerCommand(CLI::App* app, Context* context);  // console_producer_command.cc

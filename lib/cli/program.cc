@@ -30,12 +30,13 @@ constexpr MissingOptions kMissingOptions[] = {
      "--broker-logger --client --client-defaults --client-metrics --group --ip --ip-defaults --user --user-defaults"},
     {"quorate consumer-groups", "--type --validate-regex"},
     {"quorate console-consumer", "--enable-systest-events"},
+    {"quorate reassign-partitions", "--replica-alter-log-dirs-throttle"},
     {"quorate storage format", "--add-scram"},
 };
 
 constexpr absl::string_view kMissingTools =
     "acls client-metrics consumer-perf-test delegation-tokens dump-log e2e-latency features groups "
-    "metadata-shell producer-perf-test reassign-partitions replica-verification share-groups streams-application-reset "
+    "metadata-shell producer-perf-test replica-verification share-groups streams-application-reset "
     "streams-groups transactions verifiable-consumer verifiable-producer";
 
 bool Has(absl::string_view words, absl::string_view word) {
@@ -137,6 +138,7 @@ int RunProgram(const std::vector<std::string>& args, Context* context) {
   AddBrokerApiVersionsCommand(&app, context);
   AddClusterCommand(&app, context);
   AddLeaderElectionCommand(&app, context);
+  AddReassignPartitionsCommand(&app, context);
   AddLogDirsCommand(&app, context);
 #ifdef QUORATE_CLI_HAS_KAFKA_CLIENT
   AddConsoleProducerCommand(&app, context);

@@ -25,6 +25,7 @@ constexpr Tool kTools[] = {
     {"kafka-leader-election", "leader-election"},
     {"kafka-log-dirs", "log-dirs"},
     {"kafka-metadata-quorum", "metadata-quorum"},
+    {"kafka-reassign-partitions", "reassign-partitions"},
     {"kafka-server-start", "server"},
     {"kafka-storage", "storage"},
     {"kafka-topics", "topics"},

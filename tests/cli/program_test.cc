@@ -99,7 +99,7 @@ TEST_CASE("A usage error names what is wrong, what is right, and where to read o
        "feature-dependencies and import-partition. See quorate storage --help."},
       {{"storage", "format", "-c", "f", "-t", "i", "--add-scram=x"},
        "'--add-scram=x' of Kafka's tool isn't here yet. See quorate storage format --help."},
-      {{"reassign-partitions", "--list"}, "Kafka's kafka-reassign-partitions isn't here yet. See quorate --help."},
+      {{"delegation-tokens", "--describe"}, "Kafka's kafka-delegation-tokens isn't here yet. See quorate --help."},
       {{"topics", "--bootstrap-server", "a:1", "--describe", "--zookeeper"},
        "'--zookeeper' isn't an option of quorate topics. See quorate topics --help."},
       {{"topics", "--list", "extra"}, "'extra' is one word too many for quorate topics. See quorate topics --help."},

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pages import MANUAL, ROOT, code_words, differences, finish, read, rows
 
 CONFIGURATION = MANUAL / "configuration.md"
-KEY_ROW = re.compile(r'((?:(?:ClusterWide|Idle)\(\s*)*)(?:Int|Short|Long|Double|Boolean|Text|List|Replicas)\('
+KEY_ROW = re.compile(r'((?:(?:ClusterWide|PerBroker|Idle)\(\s*)*)(?:Int|Short|Long|Double|Boolean|Text|List|Replicas)\('
                      r'"([a-z0-9.]+)",\s*(kNone|kEndless|"[^"]*")')
 # A node computes these defaults from its descriptor limit.
 COMPUTED_DEFAULTS = {"max.connections", "max.connections.per.ip"}
@@ -31,8 +31,11 @@ def keys_of(file: str) -> dict[str, Key]:
         wrappers, name, default = match.groups()
         # The strings after a topic key's closing parenthesis name its broker keys.
         broker_keys = re.findall(r'"([a-z0-9]+(?:\.[a-z0-9]+)+)"', text[match.end():end])
-        value = {"kNone": None, "kEndless": "no limit"}.get(default, default.strip('"'))
-        keys[name] = Key(value, "ClusterWide" in wrappers, "Idle" in wrappers, broker_keys)
+        value = {"kNone": None, "kEndless": "no limit", '""': None}.get(default, default.strip('"'))
+        is_dynamic = "ClusterWide" in wrappers or "PerBroker" in wrappers
+        if "Replicas(" in match[0]:  # the string is its description
+            value = None
+        keys[name] = Key(value, is_dynamic, "Idle" in wrappers, broker_keys)
     return keys
 
 
@@ -47,7 +50,8 @@ def check_keys() -> Iterator[str]:
     topic_keys, broker_keys = keys_of("topic_keys.cc"), keys_of("broker_keys.cc")
     documented = {}
     for name, fallbacks, default, _ in rows(CONFIGURATION, "topic key"):
-        documented[code_words(name)[0]] = (default_of(default), code_words(fallbacks) or code_words(name))
+        same = code_words(name) if fallbacks == "the same" else []
+        documented[code_words(name)[0]] = (default_of(default), code_words(fallbacks) or same)
     effective = {name: (key.default, key.broker_keys) for name, key in topic_keys.items() if not key.is_idle}
     yield from differences("topic keys (default, broker keys)", documented, effective)
 

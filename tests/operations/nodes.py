@@ -45,6 +45,7 @@ class Nodes:
         self.settings = {node: dict(settings) for node in IDS}
         self.groups: dict[int, int] = {}  # the Unix group of a node's process, by which a firewall tells nodes apart
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
+        self.commands: list[subprocess.Popen[str]] = []  # the operator's, in the background
         self.log_offsets: dict[int, int] = {}  # where the lines of a node's current process begin
         ports = free_ports(2 * len(IDS))
         self.broker_ports = dict(zip(IDS, ports[::2], strict=True))
@@ -72,17 +73,19 @@ class Nodes:
         return (self.folder / f"node-{node}.log").read_bytes()[offset:].decode(errors="replace")
 
     def any_log_has(self, text: str) -> bool:
-        return any(text in self.log(node) for node in IDS)
+        return any(text in self.log(node) for node in self.broker_ports)
 
     def write_config(self, node: int) -> Path:
         voters = ",".join(f"{voter}@127.0.0.1:{port}" for voter, port in self.controller_ports.items())
+        listeners = f"PLAINTEXT://127.0.0.1:{self.broker_ports[node]}"
+        if node in IDS:
+            listeners += f",CONTROLLER://127.0.0.1:{self.controller_ports[node]}"
         settings = {
-            "process.roles": "broker,controller",
+            "process.roles": "broker,controller" if node in IDS else "broker",
             "node.id": node,
             "controller.quorum.voters": voters,
             "controller.listener.names": "CONTROLLER",
-            "listeners": f"PLAINTEXT://127.0.0.1:{self.broker_ports[node]},"
-            f"CONTROLLER://127.0.0.1:{self.controller_ports[node]}",
+            "listeners": listeners,
             "log.dirs": self.data(node),
         } | self.settings[node]
         path = self.folder / f"node-{node}.properties"
@@ -99,6 +102,15 @@ class Nodes:
                 self.log_offsets[node] = log.tell()
                 command = [self.programs[node], "server", str(self.write_config(node))]
                 self.processes[node] = subprocess.Popen(command, stdout=log, stderr=log, group=self.groups.get(node))
+
+    def add_broker(self, node: int) -> None:
+        """Formats and starts a node that isn't a controller."""
+        (self.broker_ports[node],) = free_ports(1)
+        self.programs[node] = self.program
+        self.settings[node] = dict(self.settings[IDS[0]])
+        self.format(node)
+        self.start(node)
+        self.wait_until_ready()
 
     def stop(self, *nodes: int) -> None:
         """Shuts them down gracefully, one after the other."""
@@ -131,12 +143,15 @@ class Nodes:
                     return False
         return self.tool("broker-api-versions").count("(id: ") == len(IDS)
 
-    def wait_until_healthy(self) -> None:
+    def wait_until_ready(self) -> None:
         def has_started(node: int) -> bool:
             require(self.processes[node].poll() is None, f"node {node} exited with {self.processes[node].returncode}")
             return "[server] ready after" in self.log(node, self.log_offsets[node])
 
-        wait_until("all nodes are ready", lambda: all(map(has_started, IDS)))
+        wait_until("all nodes are ready", lambda: all(map(has_started, self.broker_ports)))
+
+    def wait_until_healthy(self) -> None:
+        self.wait_until_ready()
         wait_until("all replicas are in sync", self.is_healthy)
 
 
@@ -151,4 +166,7 @@ def three_nodes(program: str, settings: dict[str, object]) -> Iterator[Nodes]:
         raise
     finally:
         nodes.kill(*list(nodes.processes))
+        for command in nodes.commands:
+            command.kill()
+            command.communicate()
     shutil.rmtree(nodes.folder, ignore_errors=True)

@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cli/admin/replica_moves.h"
 #include "cli/commands.h"
 #include "cli/common/connection.h"
 #include "cli/common/output.h"
@@ -100,7 +101,10 @@ void AddBrokersCommand(CLI::App* app, Context* context) {
   auto args = std::make_shared<BrokersArgs>();
   AddConnectionOptions(command, &args->connection);
   AddOutputOption(command, &args->format);
-  command->callback([args, context] { context->exit_code = RunBrokers(*args, *context); });
+  AddDecommissionCommand(command, context);
+  command->callback([args, context, command] {
+    if (command->get_subcommands().empty()) context->exit_code = RunBrokers(*args, *context);
+  });
 }
 
 }  // namespace quorate::cli

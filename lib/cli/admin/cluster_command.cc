@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cli/admin/replica_moves.h"
 #include "cli/commands.h"
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
@@ -83,6 +84,10 @@ int Unregister(const ClusterArgs& args, const Context& context) {
   const auto client = Connect(context, args.connection);
   if (!client.ok()) return Fail(context, client.status());
   if (absl::Status done = (*client)->UnregisterBroker(NodeId(args.id)); !done.ok()) return Fail(context, done);
+  if (const auto topics = (*client)->DescribeTopics(std::nullopt); topics.ok()) {
+    const std::string stranded = DescribeStranded(NodeId(args.id), *topics);
+    if (!stranded.empty()) Warn(context, stranded);
+  }
   if (args.format == OutputFormat::kJson) {
     *context.out << Json{{"unregistered", args.id}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
   } else {
@@ -94,8 +99,8 @@ int Unregister(const ClusterArgs& args, const Context& context) {
 }  // namespace
 
 void AddClusterCommand(CLI::App* app, Context* context) {
-  CLI::App* cluster =
-      app->add_subcommand("cluster", "Show the cluster's id and endpoints, unregister brokers (kafka-cluster.sh)");
+  CLI::App* cluster = app->add_subcommand(
+      "cluster", "Show the cluster's id and endpoints, rebalance, unregister brokers (kafka-cluster.sh)");
   cluster->require_subcommand(1);
   auto args = std::make_shared<ClusterArgs>();
   const auto add = [&](const char* name, const char* description, int (*run)(const ClusterArgs&, const Context&)) {
@@ -109,6 +114,7 @@ void AddClusterCommand(CLI::App* app, Context* context) {
   add("cluster-id", "Print the cluster's id", &PrintId);
   add("list-endpoints", "List where the brokers are", &ListEndpoints)
       ->add_flag("--include-fenced-brokers", args->fenced, "Also of brokers that are out of service");
+  AddRebalanceCommand(cluster, context);
   add("unregister", "Forget a broker that won't come back", &Unregister)
       ->add_option("--id,-i", args->id, "The broker's id")
       ->type_name("N")

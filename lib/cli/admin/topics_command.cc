@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/admin/configs_text.h"
+#include "cli/admin/replica_moves.h"
 #include "cli/admin/topics_text.h"
 #include "cli/commands.h"
 #include "cli/common/checks.h"
@@ -90,6 +91,7 @@ struct TopicsArgs {
   bool if_not_exists = false, if_exists = false;
   bool exclude_internal = false;
   PartitionFilter filter;
+  MoveOptions moves;
   bool as_kafka_tool = false;  // started as kafka-topics.sh
 };
 
@@ -124,15 +126,24 @@ std::string Misuse(const TopicsArgs& args) {
   if (!args.topic.empty() && SplitTopicList(args.topic).empty()) {
     return absl::StrCat("--topic '", args.topic, "' names no topic");
   }
+  if ((args.moves.dry_run || args.moves.throttle) && !(args.alter && args.replication_factor)) {
+    return "--dry-run and --throttle go with --alter --replication-factor only";
+  }
   if (!args.create) {
-    if (args.replication_factor || !args.configs.empty() || args.if_not_exists) {
-      return "--replication-factor, --config and --if-not-exists go with --create only; quorate configs changes the "
-             "settings of a topic that exists";
+    if (!args.configs.empty() || args.if_not_exists) {
+      return "--config and --if-not-exists go with --create only; quorate configs changes the settings of a topic that "
+             "exists";
     }
-    if (!args.alter && (args.partitions || !args.replica_assignment.empty())) {
-      return "--partitions and --replica-assignment go with --create and --alter only";
+    if (!args.alter && (args.replication_factor || args.partitions || !args.replica_assignment.empty())) {
+      return "--replication-factor, --partitions and --replica-assignment go with --create and --alter only";
     }
-    if (args.alter && !args.partitions) return "with --alter, say how many partitions it shall have: --partitions N";
+    if (args.alter && !args.partitions && !args.replication_factor) {
+      return "with --alter, say how many partitions it shall have: --partitions N, or how many replicas: "
+             "--replication-factor N";
+    }
+    if (args.replication_factor && (args.partitions || !args.replica_assignment.empty())) {
+      return "change the partitions and the replication factor in two commands";
+    }
   } else if (args.if_exists) {
     return "--if-exists goes with --describe, --alter and --delete; with --create it is --if-not-exists";
   }
@@ -298,6 +309,19 @@ int Alter(const TopicsArgs& args, AdminClient& admin, const Context& context) {
   return CheckMissing(args, context, missing) == kExitOk ? exit_code : kExitFailure;
 }
 
+int AlterReplicationFactor(const TopicsArgs& args, AdminClient& admin, const Context& context) {
+  const absl::StatusOr<TopicList> existing = admin.ListTopics();
+  if (!existing.ok()) return FailTopic(args, context, OfRead(existing.status()));
+  absl::StatusOr<TopicSelection> selection = MatchTopics(SplitTopicList(args.topic), existing->names);
+  if (!selection.ok()) return FailTopic(args, context, selection.status());
+  if (args.exclude_internal)
+    std::erase_if(selection->names, [](const std::string& name) { return IsInternalTopic(name); });
+  const int exit_code = CheckMissing(args, context, selection->missing);
+  if (exit_code != kExitOk || selection->names.empty()) return exit_code;
+  return ChangeReplicationFactor(selection->names, static_cast<size_t>(*args.replication_factor), args.moves,
+                                 args.format, admin, context);
+}
+
 int Delete(const TopicsArgs& args, AdminClient& admin, const Context& context) {
   absl::StatusOr<TopicSelection> selection = Select(args, admin, context);
   if (!selection.ok()) return FailTopic(args, context, selection.status());
@@ -330,6 +354,7 @@ int RunTopics(const TopicsArgs& args, const Context& context) {
   if (args.create) return Create(args, **admin, context);
   if (args.list) return List(args, **admin, context);
   if (args.describe) return Describe(args, **admin, context);
+  if (args.alter && args.replication_factor) return AlterReplicationFactor(args, **admin, context);
   if (args.alter) return Alter(args, **admin, context);
   return Delete(args, **admin, context);
 }
@@ -344,7 +369,7 @@ void AddTopicsCommand(CLI::App* app, Context* context) {
   command->add_flag("--create", args->create, "Create a topic");
   command->add_flag("--list", args->list, "List the names of all topics");
   command->add_flag("--describe", args->describe, "Show leader, replicas and in-sync replicas of each partition");
-  command->add_flag("--alter", args->alter, "Give topics more partitions");
+  command->add_flag("--alter", args->alter, "Give topics more partitions, or another replication factor");
   command->add_flag("--delete", args->remove, "Delete topics");
   command->add_option("--topic", args->topic, "The topic; except for --create also regular expressions, by commas")
       ->type_name("NAME");
@@ -363,6 +388,7 @@ void AddTopicsCommand(CLI::App* app, Context* context) {
   command->add_option("--config", args->configs, "With --create: a setting of the topic; once for each")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false);
+  AddMoveOptions(command, &args->moves);
   command->add_flag("--if-not-exists", args->if_not_exists, "With --create: a topic that exists is no error");
   command->add_flag("--if-exists", args->if_exists, "With --describe, --alter, --delete: a missing topic is no error");
   command->add_flag("--exclude-internal", args->exclude_internal, "Leave out topics that brokers made for themselves");

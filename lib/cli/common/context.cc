@@ -120,7 +120,7 @@ absl::Status OfRead(const absl::Status& status) {
   return MakeError(*detail, status.message());
 }
 
-absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path) {
+absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path, size_t bytes_max) {
   absl::StatusOr<bool> exists = files->Exists(path);
   if (!exists.ok()) return exists.status();
   if (!*exists) {
@@ -135,9 +135,9 @@ absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path)
   if (!file.ok()) return file.status();
   absl::StatusOr<uint64_t> size = (*file)->Size();
   if (!size.ok()) return size.status();
-  if (*size > kFileBytesMax) {
+  if (*size > bytes_max) {
     return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
-                     absl::StrCat(path, " has ", *size, " bytes; a properties file may have ", kFileBytesMax));
+                     absl::StrCat(path, " has ", *size, " bytes; a properties file may have ", bytes_max));
   }
   std::string text;
   if (absl::Status read = (*file)->ReadAt(0, *size, &text); !read.ok()) return read;

@@ -61,9 +61,9 @@ absl::Status OfRead(const absl::Status& status);
 // `text` with a full stop (or what it ends with already).
 std::string Sentence(absl::string_view text);
 
-// The whole content of a file, at most `kFileBytesMax`. The error names the path.
+// The whole content of a file, at most `bytes_max`. The error names the path.
 inline constexpr size_t kFileBytesMax = 1u << 20;
-absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path);
+absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path, size_t bytes_max = kFileBytesMax);
 
 // A fresh random id: version 4, never a reserved one, and never with a leading '-', which a command line
 // would take for an option (as Kafka's random-uuid does).

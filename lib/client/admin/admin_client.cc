@@ -36,6 +36,11 @@ class KafkaAdminClient final : public AdminClient {
                                        std::optional<std::vector<PartitionName>> partitions) override {
     return client::ElectLeaders(cluster_, election, partitions);
   }
+  Results<ReassignmentResult> AlterReassignments(const std::vector<NewReassignment>& reassignments,
+                                                 bool allow_replication_factor_change) override {
+    return client::AlterReassignments(cluster_, reassignments, allow_replication_factor_change);
+  }
+  Results<ReassignmentDescription> ListReassignments() override { return client::ListReassignments(cluster_); }
   Results<ResourceDescription> DescribeConfigs(std::vector<ConfigResource> resources) override {
     return client::DescribeConfigs(cluster_, resources);
   }

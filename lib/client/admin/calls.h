@@ -50,6 +50,12 @@ Results<TopicDescription> DescribeTopics(ClusterClient& cluster, const std::opti
 Results<ElectionResult> ElectLeaders(ClusterClient& cluster, Election election,
                                      const std::optional<std::vector<PartitionName>>& partitions);
 
+// reassignments.cc
+Results<ReassignmentResult> AlterReassignments(ClusterClient& cluster,
+                                               const std::vector<NewReassignment>& reassignments,
+                                               bool allow_replication_factor_change);
+Results<ReassignmentDescription> ListReassignments(ClusterClient& cluster);
+
 // configs.cc
 Results<ResourceDescription> DescribeConfigs(ClusterClient& cluster, const std::vector<ConfigResource>& resources);
 Results<ResourceResult> AlterConfigs(ClusterClient& cluster, const std::vector<ResourceChange>& changes,

@@ -1,0 +1,335 @@
+// quorate reassign-partitions: kafka-reassign-partitions.sh, with its options, files and output.
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "cli/admin/reassignments.h"
+#include "cli/admin/replica_planner.h"
+#include "cli/commands.h"
+#include "cli/common/checks.h"
+#include "cli/common/connection.h"
+#include "cli/common/context.h"
+#include "cli/common/output.h"
+
+namespace quorate::cli {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr size_t kReassignmentFileBytesMax = size_t{256} << 20;
+
+struct ReassignArgs {
+  ConnectionArgs connection;
+  bool generate = false, execute = false, verify = false, cancel = false, list = false;
+  std::string reassignment_file, topics_file, broker_list;
+  int64_t throttle = -1;
+  bool additional = false, preserve_throttles = false, ignore_racks = false, keep_factor = false;
+};
+
+// ---- Files ----
+
+std::string ShownEntry(const Json& entry) { return entry.dump(-1, ' ', false, Json::error_handler_t::replace); }
+
+bool IsIndex(const Json& value) {
+  return value.is_number_unsigned() && value.get<uint64_t>() <= static_cast<uint64_t>(INT32_MAX);
+}
+
+bool NamesTopic(const Json& entry) {
+  return entry.is_object() && entry.contains("topic") && entry["topic"].is_string();
+}
+
+// The non-empty list under `key` of a file of version 1.
+absl::StatusOr<Json> ReadEntries(const Context& context, const std::string& path, const char* key) {
+  const absl::StatusOr<std::string> text = ReadFile(context.files, path, kReassignmentFileBytesMax);
+  if (!text.ok()) return text.status();
+  Json json;
+  try {
+    json = Json::parse(DecodeText(*text));
+  } catch (const Json::exception& error) {
+    const absl::string_view what = error.what();
+    return Bad(absl::StrCat(path, " isn't JSON: ", what.substr(what.find(' ') + 1)));
+  }
+  if (!json.is_object() || !json.contains(key) || !json[key].is_array() || json[key].empty())
+    return Bad(absl::StrCat(path, " has no list of ", key));
+  if (json.contains("version") && json["version"] != 1)
+    return Bad(absl::StrCat(path, " has version ", ShownEntry(json["version"]), ", and 1 is known"));
+  return std::move(json[key]);
+}
+
+absl::StatusOr<ReplicaAssignments> ReadReassignmentFile(const Context& context, const std::string& path) {
+  const absl::StatusOr<Json> entries = ReadEntries(context, path, "partitions");
+  if (!entries.ok()) return entries.status();
+  ReplicaAssignments assignments;
+  for (const Json& entry : *entries) {
+    const auto bad = [&](absl::string_view why) {
+      return Bad(absl::StrCat(path, " has the entry ", ShownEntry(entry), ", ", why));
+    };
+    const bool is_complete = NamesTopic(entry) && entry.contains("partition") && IsIndex(entry["partition"]) &&
+                             entry.contains("replicas") && entry["replicas"].is_array() && !entry["replicas"].empty() &&
+                             std::all_of(entry["replicas"].begin(), entry["replicas"].end(), &IsIndex);
+    if (!is_complete) return bad(R"(which isn't like {"topic": "mail", "partition": 0, "replicas": [1, 2]})");
+    for (const Json& directory : entry.value("log_dirs", Json::array())) {
+      if (directory != "any") return bad(R"(but a replica's directory can't be chosen; write "any" in log_dirs)");
+    }
+    std::vector<NodeId> replicas;
+    for (const Json& id : entry["replicas"]) replicas.emplace_back(id.get<int32_t>());
+    if (std::set(replicas.begin(), replicas.end()).size() < replicas.size()) return bad("which names a broker twice");
+    const PartitionName name{entry["topic"].get<std::string>(), entry["partition"].get<int32_t>()};
+    if (!assignments.emplace(name, std::move(replicas)).second) return bad("whose partition is listed twice");
+  }
+  return assignments;
+}
+
+std::string ToReassignmentFile(const ReplicaAssignments& assignments) {
+  Json list = Json::array();
+  for (const auto& [name, replicas] : assignments) {
+    std::vector<int32_t> ids;
+    for (const NodeId replica : replicas) ids.push_back(replica.value());
+    list.push_back({{"topic", name.topic},
+                    {"partition", name.partition},
+                    {"replicas", ids},
+                    {"log_dirs", std::vector<std::string>(ids.size(), "any")}});
+  }
+  return ShownEntry(Json{{"version", 1}, {"partitions", std::move(list)}});
+}
+
+// ---- Actions ----
+
+const char* PluralOf(size_t count) { return count == 1 ? "" : "s"; }
+
+std::string JoinPartitions(const std::vector<PartitionName>& partitions) {
+  return absl::StrJoin(partitions, ",",
+                       [](std::string* out, const PartitionName& name) { *out += TopicAndIndex(name); });
+}
+
+absl::Status PrintReassignments(AdminClient& admin, std::ostream& out) {
+  absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
+  if (!ongoing.ok()) return OfRead(ongoing.status());
+  out << (ongoing->empty() ? "No partition reassignments found.\n" : "Current partition reassignments:\n");
+  for (const ReassignmentDescription& one : *ongoing) {
+    out << TopicAndIndex(one.partition) << ": replicas: " << JoinIds(one.replicas) << '.';
+    if (!one.adding.empty()) out << " adding: " << JoinIds(one.adding) << '.';
+    if (!one.removing.empty()) out << " removing: " << JoinIds(one.removing) << '.';
+    out << '\n';
+  }
+  return absl::OkStatus();
+}
+
+// Makes the listed brokers the only ones that accept replicas.
+absl::Status ApplyBrokerList(const ReassignArgs& args, Layout* layout) {
+  for (Layout::Broker& broker : layout->brokers) {
+    broker.accepts = false;
+    if (args.ignore_racks) broker.rack.clear();
+  }
+  for (const absl::string_view word : absl::StrSplit(args.broker_list, ',', absl::SkipWhitespace())) {
+    int32_t id = 0;
+    const auto broker = absl::SimpleAtoi(word, &id)
+                            ? std::ranges::find(layout->brokers, NodeId(id), &Layout::Broker::id)
+                            : layout->brokers.end();
+    if (broker == layout->brokers.end()) return Bad(absl::StrCat("--broker-list: '", word, "' isn't a broker's id"));
+    if (std::exchange(broker->accepts, true)) return Bad(absl::StrCat("--broker-list names broker ", id, " twice"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status GenerateReassignments(const ReassignArgs& args, AdminClient& admin, const Context& context) {
+  const absl::StatusOr<Json> entries = ReadEntries(context, args.topics_file, "topics");
+  if (!entries.ok()) return entries.status();
+  const absl::StatusOr<ClusterPlacement> placement = ReadPlacement(admin);
+  if (!placement.ok()) return placement.status();
+  std::set<std::string> topics;
+  for (const Json& entry : *entries) {
+    if (!NamesTopic(entry)) {
+      return Bad(absl::StrCat(args.topics_file, " has the entry ", ShownEntry(entry),
+                              R"(, which isn't like {"topic": "mail"})"));
+    }
+    const std::string& topic = *topics.insert(entry["topic"].get<std::string>()).first;
+    if (!placement->present.contains({topic, 0})) return Bad(absl::StrCat("Topic ", topic, " not found"));
+  }
+  Layout layout = placement->layout;
+  if (absl::Status bad = ApplyBrokerList(args, &layout); !bad.ok()) return bad;
+  std::erase_if(layout.partitions, [&](const Layout::Partition& one) { return !topics.contains(one.name.topic); });
+  ReplicaAssignments current;
+  std::set<NodeId> leaving;
+  for (const Layout::Partition& partition : layout.partitions) {
+    current.emplace(partition.name, partition.replicas);
+    leaving.insert(partition.replicas.begin(), partition.replicas.end());
+  }
+  for (const Layout::Broker& broker : layout.brokers) {
+    if (broker.accepts) leaving.erase(broker.id);
+  }
+  if (absl::Status impossible = PlanEvacuation(leaving, &layout); !impossible.ok()) return impossible;
+  PlanRebalance(&layout);
+  ReplicaAssignments proposed;
+  for (const Layout::Partition& partition : layout.partitions) proposed.emplace(partition.name, partition.replicas);
+  *context.out << "Current partition replica assignment\n"
+               << ToReassignmentFile(current) << "\n\nProposed partition reassignment configuration\n"
+               << ToReassignmentFile(proposed) << '\n';
+  return absl::OkStatus();
+}
+
+absl::Status ExecuteReassignments(const ReassignArgs& args, const ReplicaAssignments& targets,
+                                  const ClusterPlacement& placement, AdminClient& admin, std::ostream& out) {
+  if (!args.additional && !placement.ongoing.empty()) {
+    return Bad(
+        "Cannot execute because there is an existing partition assignment. Use --additional to override this and "
+        "create a new partition assignment in addition to the existing one. The --additional flag can also be used to "
+        "change the throttle by resubmitting the current reassignment");
+  }
+  ReplicaAssignments current;
+  std::vector<PartitionName> names;
+  for (const auto& [name, replicas] : targets) {
+    const auto present = placement.present.find(name);
+    if (present == placement.present.end()) return Bad(absl::StrCat("Unable to find partition: ", TopicAndIndex(name)));
+    for (const NodeId id : replicas) {
+      if (std::ranges::count(placement.layout.brokers, id, &Layout::Broker::id) == 0 &&
+          std::ranges::count(present->second, id) == 0) {
+        return Bad(absl::StrCat("Unknown broker id ", id.value()));
+      }
+    }
+    current.insert(*present);
+    names.push_back(name);
+  }
+  out << "Current partition replica assignment\n\n"
+      << ToReassignmentFile(current) << "\n\nSave this to use as the --reassignment-json-file option during rollback\n";
+  if (args.throttle >= 0) {
+    if (absl::Status failed = SetThrottles(admin, placement, targets, args.throttle); !failed.ok()) return failed;
+    out << "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is "
+           "removed.\nThe inter-broker throttle limit was set to "
+        << args.throttle << " B/s\n";
+  }
+  if (absl::Status failed = StartReassignments(admin, targets, !args.keep_factor); !failed.ok()) return failed;
+  out << "Successfully started partition reassignment" << PluralOf(names.size()) << " for " << JoinPartitions(names)
+      << '\n';
+  return absl::OkStatus();
+}
+
+absl::Status ClearThrottlesOf(const ReplicaAssignments& targets, const ClusterPlacement& placement, AdminClient& admin,
+                              std::ostream& out) {
+  std::vector<NodeId> brokers;
+  for (const Layout::Broker& broker : placement.layout.brokers) brokers.push_back(broker.id);
+  std::set<std::string> topics;
+  for (const auto& [name, replicas] : targets) {
+    if (placement.present.contains(name)) topics.insert(name.topic);
+  }
+  out << "Clearing broker-level throttles on broker" << PluralOf(brokers.size()) << ' ' << JoinIds(brokers)
+      << "\nClearing topic-level throttles on topic" << PluralOf(topics.size()) << ' ' << absl::StrJoin(topics, ",")
+      << '\n';
+  return ClearThrottles(admin, placement, topics);
+}
+
+absl::Status VerifyReassignments(const ReassignArgs& args, const ReplicaAssignments& targets,
+                                 const ClusterPlacement& placement, AdminClient& admin, std::ostream& out) {
+  out << "Status of partition reassignment:\n";
+  for (const auto& [name, target] : targets) {
+    const auto found = placement.present.find(name);
+    const std::vector<NodeId> present = found == placement.present.end() ? std::vector<NodeId>() : found->second;
+    if (placement.ongoing.contains(name)) {
+      out << "Reassignment of partition " << TopicAndIndex(name) << " is still in progress.\n";
+    } else if (present == target) {
+      out << "Reassignment of partition " << TopicAndIndex(name) << " is completed.\n";
+    } else {
+      out << "There is no active reassignment of partition " << ShownText(TopicAndIndex(name))
+          << ", but replica set is " << JoinIds(present) << " rather than " << JoinIds(target) << ".\n";
+    }
+  }
+  out << '\n';
+  if (args.preserve_throttles || !placement.ongoing.empty()) return absl::OkStatus();
+  return ClearThrottlesOf(targets, placement, admin, out);
+}
+
+absl::Status CancelListed(const ReassignArgs& args, const ReplicaAssignments& targets,
+                          const ClusterPlacement& placement, AdminClient& admin, std::ostream& out) {
+  std::vector<PartitionName> active;
+  for (const auto& [name, target] : targets) {
+    if (placement.ongoing.contains(name)) active.push_back(name);
+  }
+  if (absl::Status failed = CancelReassignments(admin, active); !failed.ok()) return failed;
+  if (active.empty()) {
+    out << "None of the specified partition reassignments are active.\n";
+  } else {
+    out << "Successfully cancelled partition reassignment" << PluralOf(active.size())
+        << " for: " << JoinPartitions(active) << '\n';
+  }
+  return args.preserve_throttles ? absl::OkStatus() : ClearThrottlesOf(targets, placement, admin, out);
+}
+
+absl::Status CheckReassignArgs(const ReassignArgs& args) {
+  if (args.generate + args.execute + args.verify + args.cancel + args.list != 1)
+    return Bad("Command must include exactly one action: --generate, --execute, --verify, --cancel, --list");
+  if (args.generate && (args.topics_file.empty() || args.broker_list.empty()))
+    return Bad("--generate needs --topics-to-move-json-file and --broker-list");
+  if (!args.generate && (!args.topics_file.empty() || !args.broker_list.empty() || args.ignore_racks))
+    return Bad("--topics-to-move-json-file, --broker-list and --disable-rack-aware go with --generate only");
+  if ((args.generate || args.list) != args.reassignment_file.empty())
+    return Bad("--execute, --verify and --cancel need --reassignment-json-file, and the other actions don't take it");
+  if (!args.execute && (args.throttle >= 0 || args.additional || args.keep_factor))
+    return Bad("--throttle, --additional and --disallow-replication-factor-change go with --execute only");
+  if (args.preserve_throttles && !args.verify && !args.cancel)
+    return Bad("--preserve-throttles goes with --verify and --cancel only");
+  return absl::OkStatus();
+}
+
+absl::Status RunReassign(const ReassignArgs& args, const Context& context) {
+  if (absl::Status misuse = CheckReassignArgs(args); !misuse.ok()) return misuse;
+  const absl::StatusOr<std::unique_ptr<AdminClient>> admin = Connect(context, args.connection);
+  if (!admin.ok()) return admin.status();
+  if (args.list) return PrintReassignments(**admin, *context.out);
+  if (args.generate) return GenerateReassignments(args, **admin, context);
+  const absl::StatusOr<ReplicaAssignments> targets = ReadReassignmentFile(context, args.reassignment_file);
+  if (!targets.ok()) return targets.status();
+  const absl::StatusOr<ClusterPlacement> placement = ReadPlacement(**admin);
+  if (!placement.ok()) return placement.status();
+  if (args.execute) return ExecuteReassignments(args, *targets, *placement, **admin, *context.out);
+  if (args.verify) return VerifyReassignments(args, *targets, *placement, **admin, *context.out);
+  return CancelListed(args, *targets, *placement, **admin, *context.out);
+}
+
+}  // namespace
+
+void AddReassignPartitionsCommand(CLI::App* app, Context* context) {
+  CLI::App* command =
+      app->add_subcommand("reassign-partitions", "Move replicas as a JSON file says (kafka-reassign-partitions.sh)");
+  auto args = std::make_shared<ReassignArgs>();
+  AddConnectionOptions(command, &args->connection);
+  command->add_flag("--generate", args->generate, "Propose a reassignment file; changes nothing");
+  command->add_flag("--execute", args->execute, "Start the file's reassignments");
+  command->add_flag("--verify", args->verify, "Show their state, and clear the throttles once all have ended");
+  command->add_flag("--cancel", args->cancel, "Cancel them, and clear the throttles");
+  command->add_flag("--list", args->list, "List the reassignments in progress");
+  command
+      ->add_option("--reassignment-json-file", args->reassignment_file,
+                   R"({"version": 1, "partitions": [{"topic": "mail", "partition": 0, "replicas": [1, 2]}]})")
+      ->type_name("FILE");
+  command
+      ->add_option("--topics-to-move-json-file", args->topics_file, R"({"version": 1, "topics": [{"topic": "mail"}]})")
+      ->type_name("FILE");
+  command->add_option("--broker-list", args->broker_list, "The brokers that shall hold these topics")
+      ->type_name("ID,...");
+  command->add_flag("--disable-rack-aware", args->ignore_racks, "Ignore the brokers' racks");
+  command->add_option("--throttle", args->throttle, "Copy at most this many bytes per second and broker")
+      ->type_name("BYTES")
+      ->check(WholeNumber(-1, INT64_MAX));
+  command->add_option("--timeout", args->connection.timeout_ms, "The same as --timeout-ms")
+      ->type_name("MS")
+      ->check(WholeNumber(1, INT32_MAX));
+  command->add_flag("--additional", args->additional, "Start them although others are in progress");
+  command->add_flag("--preserve-throttles", args->preserve_throttles, "Don't clear the throttles");
+  command->add_flag("--disallow-replication-factor-change", args->keep_factor, "Refuse another number of replicas");
+  command->callback([args, context] {
+    const absl::Status status = RunReassign(*args, *context);
+    context->exit_code = status.ok() ? kExitOk : Fail(*context, status);
+  });
+}
+
+}  // namespace quorate::cli

@@ -1,0 +1,199 @@
+#include "cli/admin/reassignments.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/common/context.h"
+#include "quorate/kafka_errors.h"
+#include "quorate/limits.h"
+#include "quorate/status.h"
+
+namespace quorate::cli {
+namespace {
+
+constexpr size_t kItemsPerRequest = 1000;
+constexpr char kLeaderRateKey[] = "leader.replication.throttled.rate";
+constexpr char kFollowerRateKey[] = "follower.replication.throttled.rate";
+constexpr char kLeaderReplicasKey[] = "leader.replication.throttled.replicas";
+constexpr char kFollowerReplicasKey[] = "follower.replication.throttled.replicas";
+
+template <typename Item>
+std::vector<Item> RequestFrom(const std::vector<Item>& items, size_t begin) {
+  const auto at = [&](size_t index) { return items.begin() + static_cast<ptrdiff_t>(std::min(index, items.size())); };
+  return std::vector<Item>(at(begin), at(begin + kItemsPerRequest));
+}
+
+std::vector<NodeId> WithoutReplicas(std::vector<NodeId> replicas, const std::vector<NodeId>& others) {
+  std::erase_if(replicas, [&](NodeId replica) { return std::ranges::count(others, replica) > 0; });
+  return replicas;
+}
+
+ConfigResource ResourceOfBroker(NodeId broker) { return {ConfigResource::Type::kBroker, absl::StrCat(broker.value())}; }
+
+// A broker that doesn't respond gets no replicas.
+bool AcceptsReplicas(const ResourceDescription& broker) {
+  return broker.status.ok() && std::ranges::none_of(broker.configs, [](const ConfigDescription& config) {
+           return config.key == kCordonKey && config.source == ConfigSource::kBroker &&
+                  absl::StripAsciiWhitespace(config.value.value_or("")) == "*";
+         });
+}
+
+absl::Status ReadBrokers(AdminClient& admin, ClusterPlacement* placement) {
+  absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
+  if (!cluster.ok()) return cluster.status();
+  if (cluster->stale) {
+    return MakeError(Reason::kNoLeader, Outcome::kNotApplied, "the cluster's present state can't be read");
+  }
+  std::ranges::sort(cluster->brokers, {}, &BrokerDescription::id);
+  std::vector<ConfigResource> resources;
+  for (const BrokerDescription& broker : cluster->brokers) {
+    placement->layout.brokers.push_back({broker.id, broker.rack, false});
+    if (broker.fenced || broker.in_controlled_shutdown) continue;
+    placement->running.insert(broker.id);
+    resources.push_back(ResourceOfBroker(broker.id));
+  }
+  if (resources.empty()) return absl::OkStatus();
+  const absl::StatusOr<std::vector<ResourceDescription>> configs = admin.DescribeConfigs(std::move(resources));
+  if (!configs.ok()) return configs.status();
+  for (Layout::Broker& broker : placement->layout.brokers) {
+    const auto found = std::ranges::find(*configs, ResourceOfBroker(broker.id), &ResourceDescription::resource);
+    broker.accepts = found != configs->end() && AcceptsReplicas(*found);
+  }
+  return absl::OkStatus();
+}
+
+// Topics that were deleted meanwhile are no error.
+absl::Status ChangeThrottles(AdminClient& admin, const std::vector<ResourceChange>& changes) {
+  for (size_t begin = 0; begin < changes.size(); begin += kItemsPerRequest) {
+    const absl::StatusOr<std::vector<ResourceResult>> results = admin.AlterConfigs(RequestFrom(changes, begin), false);
+    if (!results.ok()) return results.status();
+    for (const ResourceResult& result : *results) {
+      if (!result.status.ok() && KafkaErrorOf(result.status) != kafka_errors::kUnknownTopicOrPartition)
+        return result.status;
+    }
+  }
+  return absl::OkStatus();
+}
+
+// A throttle slows only replicas outside the ISR, so * can stand in for a list that is too long.
+ConfigChange ThrottledReplicas(const char* key, const std::set<std::string>& replicas) {
+  const std::string list = absl::StrJoin(replicas, ",");
+  return {key, ConfigChange::Operation::kSet, list.size() > limits::kConfigValueBytesMax ? "*" : list};
+}
+
+absl::Status SendReassignments(AdminClient& admin, const std::vector<NewReassignment>& all, bool allow_factor_change) {
+  std::vector<std::string> refused;
+  std::string cause;
+  for (size_t begin = 0; begin < all.size(); begin += kItemsPerRequest) {
+    const auto results = admin.AlterReassignments(RequestFrom(all, begin), allow_factor_change);
+    if (!results.ok()) return results.status();
+    for (const ReassignmentResult& result : *results) {
+      if (result.status.ok()) continue;
+      if (refused.empty()) cause = std::string(result.status.message());
+      refused.push_back(TopicAndIndex(result.partition));
+    }
+  }
+  return refused.empty() ? absl::OkStatus() : Bad(absl::StrCat("the cluster refused ", ListSome(refused), ": ", cause));
+}
+
+}  // namespace
+
+absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin) {
+  ClusterPlacement placement;
+  if (absl::Status read = ReadBrokers(admin, &placement); !read.ok()) return OfRead(read);
+  // In this order, a reassignment that completes between the two calls has the same target in both.
+  absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
+  if (!ongoing.ok()) return OfRead(ongoing.status());
+  const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);
+  if (!topics.ok()) return OfRead(topics.status());
+  for (const ReassignmentDescription& one : *ongoing) placement.ongoing.emplace(one.partition, one);
+  for (const TopicDescription& topic : *topics) {
+    for (const PartitionDescription& partition : topic.partitions) {
+      const PartitionName name{topic.name, partition.partition};
+      const auto found = placement.ongoing.find(name);
+      const ReassignmentDescription state =
+          found == placement.ongoing.end() ? ReassignmentDescription{name, partition.replicas} : found->second;
+      placement.layout.partitions.push_back({name, WithoutReplicas(state.replicas, state.removing), partition.isr});
+      placement.present.emplace(name, WithoutReplicas(state.replicas, state.adding));
+    }
+  }
+  std::ranges::sort(placement.layout.partitions, {}, &Layout::Partition::name);
+  return placement;
+}
+
+absl::Status SetThrottles(AdminClient& admin, const ClusterPlacement& placement, const ReplicaAssignments& targets,
+                          int64_t rate) {
+  ReplicaAssignments all = targets;
+  for (const auto& [name, one] : placement.ongoing) all.emplace(name, one.replicas);
+  std::map<std::string, std::pair<std::set<std::string>, std::set<std::string>>> topics;  // leaders and followers
+  std::set<NodeId> brokers;
+  for (const auto& [name, target] : all) {
+    const auto present = placement.present.find(name);
+    if (present == placement.present.end()) continue;
+    const std::vector<NodeId> added = WithoutReplicas(target, present->second);
+    if (added.empty()) continue;
+    auto& [leaders, followers] = topics[name.topic];
+    for (const NodeId source : present->second) leaders.insert(absl::StrCat(name.partition, ":", source.value()));
+    for (const NodeId copy : added) followers.insert(absl::StrCat(name.partition, ":", copy.value()));
+    brokers.insert(present->second.begin(), present->second.end());
+    brokers.insert(added.begin(), added.end());
+  }
+  std::vector<ResourceChange> changes;
+  for (const Layout::Broker& broker : placement.layout.brokers) {
+    if (!brokers.contains(broker.id)) continue;
+    changes.push_back({ResourceOfBroker(broker.id),
+                       {{kLeaderRateKey, ConfigChange::Operation::kSet, absl::StrCat(rate)},
+                        {kFollowerRateKey, ConfigChange::Operation::kSet, absl::StrCat(rate)}}});
+  }
+  for (const auto& [topic, replicas] : topics) {
+    changes.push_back({{ConfigResource::Type::kTopic, topic},
+                       {ThrottledReplicas(kLeaderReplicasKey, replicas.first),
+                        ThrottledReplicas(kFollowerReplicasKey, replicas.second)}});
+  }
+  return ChangeThrottles(admin, changes);
+}
+
+absl::Status ClearThrottles(AdminClient& admin, const ClusterPlacement& placement,
+                            const std::set<std::string>& topics) {
+  const auto deletion = [](const char* first, const char* second) {
+    return std::vector<ConfigChange>{{first, ConfigChange::Operation::kDelete},
+                                     {second, ConfigChange::Operation::kDelete}};
+  };
+  std::vector<ResourceChange> changes;
+  for (const Layout::Broker& broker : placement.layout.brokers) {
+    changes.push_back({ResourceOfBroker(broker.id), deletion(kLeaderRateKey, kFollowerRateKey)});
+  }
+  for (const std::string& topic : topics) {
+    changes.push_back({{ConfigResource::Type::kTopic, topic}, deletion(kLeaderReplicasKey, kFollowerReplicasKey)});
+  }
+  return ChangeThrottles(admin, changes);
+}
+
+absl::Status StartReassignments(AdminClient& admin, const ReplicaAssignments& targets, bool allow_factor_change) {
+  std::vector<NewReassignment> all;
+  for (const auto& [name, replicas] : targets) all.push_back({name, replicas});
+  return SendReassignments(admin, all, allow_factor_change);
+}
+
+absl::Status CancelReassignments(AdminClient& admin, const std::vector<PartitionName>& partitions) {
+  std::vector<NewReassignment> all;
+  for (const PartitionName& name : partitions) all.push_back({name, std::nullopt});
+  return SendReassignments(admin, all, true);
+}
+
+std::string TopicAndIndex(const PartitionName& partition) {
+  return absl::StrCat(partition.topic, "-", partition.partition);
+}
+
+std::string ListSome(const std::vector<std::string>& items) {
+  constexpr ptrdiff_t kListedMax = 20;
+  if (std::ssize(items) <= kListedMax) return absl::StrJoin(items, ", ");
+  return absl::StrCat(absl::StrJoin(items.begin(), items.begin() + kListedMax, ", "), " and ",
+                      std::ssize(items) - kListedMax, " more");
+}
+
+}  // namespace quorate::cli

@@ -1,0 +1,48 @@
+// The steps that all commands which move replicas share: reading the layout, setting and clearing throttles, and
+// starting and cancelling reassignments.
+#ifndef QUORATE_CLI_ADMIN_REASSIGNMENTS_H_
+#define QUORATE_CLI_ADMIN_REASSIGNMENTS_H_
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "cli/admin/replica_planner.h"
+#include "quorate/admin_client.h"
+
+namespace quorate::cli {
+
+inline constexpr char kCordonKey[] = "cordoned.log.dirs";
+
+using ReplicaAssignments = std::map<PartitionName, std::vector<NodeId>>;
+
+struct ClusterPlacement {
+  Layout layout;
+  std::set<NodeId> running;
+  ReplicaAssignments present;  // the replicas of each partition, without those that are being added
+  std::map<PartitionName, ReassignmentDescription> ongoing;
+};
+
+absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin);
+
+// Throttles the reassignments to `targets`, and those in progress, to `rate` bytes per second and broker.
+absl::Status SetThrottles(AdminClient& admin, const ClusterPlacement& placement, const ReplicaAssignments& targets,
+                          int64_t rate);
+// Clears the rates of all brokers, and the throttled replicas of `topics`.
+absl::Status ClearThrottles(AdminClient& admin, const ClusterPlacement& placement, const std::set<std::string>& topics);
+
+// The error names the partitions that were refused. The others have been changed.
+absl::Status StartReassignments(AdminClient& admin, const ReplicaAssignments& targets, bool allow_factor_change);
+absl::Status CancelReassignments(AdminClient& admin, const std::vector<PartitionName>& partitions);
+
+// "mail-0"
+std::string TopicAndIndex(const PartitionName& partition);
+// "mail-0, mail-1 and 70 more"
+std::string ListSome(const std::vector<std::string>& items);
+
+}  // namespace quorate::cli
+
+#endif  // QUORATE_CLI_ADMIN_REASSIGNMENTS_H_

@@ -1,0 +1,398 @@
+#include "cli/admin/replica_moves.h"
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <functional>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "cli/admin/reassignments.h"
+#include "cli/admin/replica_planner.h"
+#include "cli/common/checks.h"
+#include "quorate/kafka_errors.h"
+#include "quorate/status.h"
+
+namespace quorate::cli {
+namespace {
+
+constexpr absl::Duration kMovePollInterval = absl::Milliseconds(250);
+// A cluster may be restarted meanwhile.
+constexpr absl::Duration kMoveOutageMax = absl::Minutes(10);
+constexpr absl::string_view kResumeHint = "Moves that have started go on; run the same command again to resume";
+
+// A bar that is redrawn on a terminal. Elsewhere it is a line for each change, at most one in kLineInterval.
+class MoveProgress {
+ public:
+  MoveProgress(const Context& context, size_t total) : context_(context), total_(total) {}
+  ~MoveProgress() {
+    if (context_.terminal && !last_.empty()) *context_.err << '\n';
+  }
+  MoveProgress(const MoveProgress&) = delete;
+  MoveProgress& operator=(const MoveProgress&) = delete;
+
+  void Show(size_t done, absl::string_view remark) {
+    constexpr size_t kWidth = 20;
+    constexpr absl::Duration kLineInterval = absl::Seconds(2);
+    std::string text = absl::StrCat(done, " of ", total_, " partitions moved", remark.empty() ? "" : "; ", remark);
+    const Instant now = context_.clock->Now();
+    if (text == last_ || (!context_.terminal && done < total_ && now < next_line_at_)) return;
+    if (context_.terminal) {
+      const size_t filled = kWidth * done / total_;
+      *context_.err << "\r[" << std::string(filled, '#') << std::string(kWidth - filled, '.') << "] " << text
+                    << "\x1b[K";
+    } else {
+      *context_.err << text << '\n';
+    }
+    context_.err->flush();
+    last_ = std::move(text);
+    next_line_at_ = now + kLineInterval;
+  }
+
+ private:
+  const Context& context_;
+  const size_t total_;
+  std::string last_;
+  Instant next_line_at_;
+};
+
+struct MoveGoal {
+  std::function<absl::Status(Layout*)> plan;
+  // Whether a reassignment in progress serves this goal.
+  std::function<bool(const ReassignmentDescription&)> includes;
+};
+
+// Runs one command's moves.
+class ReplicaMover {
+ public:
+  ReplicaMover(MoveGoal goal, const MoveOptions& options, OutputFormat format, AdminClient& admin,
+               const Context& context)
+      : goal_(std::move(goal)), options_(options), format_(format), admin_(admin), context_(context) {}
+
+  // Changes nothing in the cluster.
+  absl::Status Plan() {
+    absl::StatusOr<ClusterPlacement> read = ReadPlacement(admin_);
+    if (!read.ok()) return read.status();
+    placement_ = *std::move(read);
+    Layout planned = placement_.layout;
+    if (absl::Status impossible = goal_.plan(&planned); !impossible.ok()) return impossible;
+    new_targets_.clear();
+    targets_.clear();
+    for (size_t p = 0; p < planned.partitions.size(); ++p) {
+      const Layout::Partition& partition = planned.partitions[p];
+      const bool is_new = partition.replicas != placement_.layout.partitions[p].replicas;
+      const auto ongoing = placement_.ongoing.find(partition.name);
+      if (is_new) new_targets_.emplace(partition.name, partition.replicas);
+      if (is_new || (ongoing != placement_.ongoing.end() && goal_.includes(ongoing->second)))
+        targets_.emplace(partition.name, partition.replicas);
+    }
+    return absl::OkStatus();
+  }
+  [[nodiscard]] const ClusterPlacement& placement() const { return placement_; }
+
+  // After Plan. Prints the plan, and carries it out unless this is a dry run. Returns the exit code.
+  int Run() {
+    PrintPlan();
+    if (options_.dry_run) return kExitOk;
+    absl::Status status;
+    if (options_.throttle.has_value()) status = SetThrottles(admin_, placement_, targets_, *options_.throttle);
+    if (status.ok()) status = StartReassignments(admin_, new_targets_, true);
+    if (status.ok() && !targets_.empty()) {
+      if (status = Wait(); absl::IsAborted(status)) return Fail(context_, status.message());
+    }
+    if (status.ok() && options_.throttle.has_value()) status = EndThrottles();
+    return status.ok() ? kExitOk : Fail(context_, status.message(), kResumeHint);
+  }
+
+  // A line for people; JSON has only the plan.
+  void Say(absl::string_view line) const {
+    if (format_ == OutputFormat::kHuman) *context_.out << line << '\n' << std::flush;
+  }
+
+ private:
+  // The JSON is a file for reassign-partitions --execute.
+  void PrintPlan() const {
+    std::vector<std::vector<std::string>> rows = {{"Partition", "Replicas", "Target"}};
+    nlohmann::ordered_json list = nlohmann::ordered_json::array();
+    size_t copies = 0;
+    for (const auto& [name, target] : targets_) {
+      const std::vector<NodeId>& present = placement_.present.at(name);
+      std::vector<int32_t> ids;
+      for (const NodeId replica : target) {
+        ids.push_back(replica.value());
+        if (std::ranges::count(present, replica) == 0) ++copies;
+      }
+      rows.push_back({TopicAndIndex(name), JoinIds(present), JoinIds(target)});
+      list.push_back({{"topic", name.topic}, {"partition", name.partition}, {"replicas", ids}});
+    }
+    if (format_ == OutputFormat::kJson) {
+      *context_.out << nlohmann::ordered_json{{"version", 1}, {"partitions", std::move(list)}}.dump(2) << '\n';
+      return;
+    }
+    if (targets_.empty()) return Say("No partition needs to move.");
+    if (options_.dry_run) PrintTable(*context_.out, rows);
+    const size_t resumed = targets_.size() - new_targets_.size();
+    Say(absl::StrCat(options_.dry_run ? "Would reassign " : "Reassigning ", targets_.size(), " partition(s), copying ",
+                     copies, " replica(s)", resumed > 0 ? absl::StrCat("; ", resumed, " are in progress already") : "",
+                     "."));
+  }
+
+  absl::Status Wait() {
+    constexpr int kMismatchesMax = 8;  // two nodes' responses may differ for a moment
+    MoveProgress progress(context_, targets_.size());
+    Instant last_response = context_.clock->Now();
+    size_t done = 0;
+    for (int mismatches = 0;; absl::SleepFor(kMovePollInterval)) {
+      const absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin_.ListReassignments();
+      if (!ongoing.ok()) {
+        if (context_.clock->Now() - last_response > kMoveOutageMax) return ongoing.status();
+        progress.Show(done, "waiting for the cluster");
+        continue;
+      }
+      last_response = context_.clock->Now();
+      done = targets_.size();
+      std::set<NodeId> brokers;
+      for (const ReassignmentDescription& one : *ongoing) {
+        if (!targets_.contains(one.partition)) continue;
+        --done;
+        brokers.insert(one.replicas.begin(), one.replicas.end());
+      }
+      if (done < targets_.size()) {
+        progress.Show(done, DescribeFenced(brokers));
+        continue;
+      }
+      const std::optional<std::vector<std::string>> astray = FindAstray();
+      if (!astray.has_value()) {
+        progress.Show(done, "waiting for the cluster");
+        continue;
+      }
+      if (astray->empty()) break;
+      if (++mismatches == kMismatchesMax) {
+        return absl::AbortedError(absl::StrCat("the move was cancelled or replaced for ", ListSome(*astray)));
+      }
+    }
+    progress.Show(done, "");
+    return absl::OkStatus();
+  }
+
+  std::string DescribeFenced(const std::set<NodeId>& brokers) {
+    const absl::StatusOr<ClusterDescription> cluster = admin_.DescribeCluster();
+    if (!cluster.ok() || cluster->stale) return "waiting for the cluster";
+    std::vector<NodeId> fenced;
+    for (const BrokerDescription& broker : cluster->brokers) {
+      if (broker.fenced && brokers.contains(broker.id)) fenced.push_back(broker.id);
+    }
+    return fenced.empty() ? "" : absl::StrCat("not running: broker ", JoinIds(fenced));
+  }
+
+  // The partitions whose replicas aren't their target; nullopt if the cluster can't tell.
+  std::optional<std::vector<std::string>> FindAstray() {
+    const absl::StatusOr<std::vector<TopicDescription>> topics = admin_.DescribeTopics(std::nullopt);
+    if (!topics.ok()) return std::nullopt;
+    std::vector<std::string> astray;
+    for (const TopicDescription& topic : *topics) {
+      if (topic.stale) return std::nullopt;
+      for (const PartitionDescription& partition : topic.partitions) {
+        const auto target = targets_.find({topic.name, partition.partition});
+        if (target != targets_.end() && target->second != partition.replicas)
+          astray.push_back(TopicAndIndex(target->first));
+      }
+    }
+    return astray;
+  }
+
+  // An interrupted run may have throttled topics that are complete by now, so all topics are checked.
+  absl::Status EndThrottles() {
+    const absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin_.ListReassignments();
+    if (!ongoing.ok()) return ongoing.status();
+    if (!ongoing->empty()) {
+      Warn(context_, "the throttles stay, because other reassignments are in progress");
+      return absl::OkStatus();
+    }
+    const absl::StatusOr<std::vector<TopicDescription>> topics = admin_.DescribeTopics(std::nullopt);
+    if (!topics.ok()) return topics.status();
+    std::set<std::string> throttled;
+    for (const TopicDescription& topic : *topics) {
+      if (topic.configs.contains("leader.replication.throttled.replicas")) throttled.insert(topic.name);
+    }
+    for (const auto& [name, target] : targets_) throttled.insert(name.topic);
+    return ClearThrottles(admin_, placement_, throttled);
+  }
+
+  const MoveGoal goal_;
+  const MoveOptions& options_;
+  const OutputFormat format_;
+  AdminClient& admin_;
+  const Context& context_;
+  ClusterPlacement placement_;
+  ReplicaAssignments targets_;      // of all moves to wait for
+  ReplicaAssignments new_targets_;  // of those that aren't in progress yet
+};
+
+struct MoveArgs {
+  ConnectionArgs connection;
+  OutputFormat format = OutputFormat::kHuman;
+  MoveOptions options;
+  int32_t broker = -1;
+  bool cancel = false;
+};
+
+absl::Status SetCordon(AdminClient& admin, NodeId broker, bool is_cordoned) {
+  const ConfigChange change = is_cordoned ? ConfigChange{kCordonKey, ConfigChange::Operation::kSet, "*"}
+                                          : ConfigChange{kCordonKey, ConfigChange::Operation::kDelete, ""};
+  const auto results =
+      admin.AlterConfigs({{{ConfigResource::Type::kBroker, absl::StrCat(broker.value())}, {change}}}, false);
+  if (!results.ok()) return results.status();
+  const absl::Status status = results->empty() ? absl::OkStatus() : results->front().status;
+  return KafkaErrorOf(status) == kafka_errors::kBrokerIdNotRegistered ? absl::OkStatus() : status;
+}
+
+bool RemovesBroker(const ReassignmentDescription& reassignment, NodeId broker) {
+  return std::ranges::count(reassignment.removing, broker) > 0;
+}
+
+int CancelDecommission(const MoveArgs& args, AdminClient& admin, const Context& context) {
+  const absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
+  if (!ongoing.ok()) return Fail(context, OfRead(ongoing.status()));
+  std::vector<PartitionName> moves;
+  for (const ReassignmentDescription& one : *ongoing) {
+    if (RemovesBroker(one, NodeId(args.broker))) moves.push_back(one.partition);
+  }
+  absl::Status status = SetCordon(admin, NodeId(args.broker), false);
+  if (status.ok()) status = CancelReassignments(admin, moves);
+  if (!status.ok()) return Fail(context, status);
+  if (args.format == OutputFormat::kJson) {
+    *context.out << nlohmann::json{{"cancelled", moves.size()}}.dump(2) << '\n';
+  } else {
+    *context.out << "Cancelled " << moves.size() << " move(s). Broker " << args.broker << " accepts replicas again.\n";
+  }
+  return kExitOk;
+}
+
+// Refuses an id that the cluster doesn't know, and replicas that nothing could be copied from.
+absl::Status CheckDecommission(NodeId broker, const ClusterPlacement& placement) {
+  bool is_known = std::ranges::count(placement.layout.brokers, broker, &Layout::Broker::id) > 0;
+  std::vector<std::string> only_there;
+  for (const auto& [name, replicas] : placement.present) {
+    is_known = is_known || std::ranges::count(replicas, broker) > 0;
+    if (replicas == std::vector{broker} && !placement.ongoing.contains(name)) only_there.push_back(TopicAndIndex(name));
+  }
+  if (!is_known) return Bad(absl::StrCat("there is no broker ", broker.value(), "; quorate brokers lists them"));
+  if (only_there.empty() || placement.running.contains(broker)) return absl::OkStatus();
+  return Bad(absl::StrCat("broker ", broker.value(), " isn't running, and has the only replica of ",
+                          ListSome(only_there), "; start it, or delete these topics"));
+}
+
+int Decommission(const MoveArgs& args, AdminClient& admin, const Context& context) {
+  if (args.cancel) return CancelDecommission(args, admin, context);
+  const NodeId broker(args.broker);
+  ReplicaMover mover({[broker](Layout* layout) { return PlanEvacuation({broker}, layout); },
+                      [broker](const ReassignmentDescription& one) { return RemovesBroker(one, broker); }},
+                     args.options, args.format, admin, context);
+  absl::Status status = mover.Plan();
+  if (status.ok()) status = CheckDecommission(broker, mover.placement());
+  if (status.ok() && !args.options.dry_run) {
+    status = SetCordon(admin, broker, true);
+    if (status.ok()) status = mover.Plan();  // with the partitions that were created before the cordon
+  }
+  if (!status.ok()) return Fail(context, status);
+  const int exit_code = mover.Run();
+  if (exit_code != kExitOk || args.options.dry_run) return exit_code;
+  mover.Say(absl::StrCat("Broker ", args.broker, " holds no replicas, and gets no new ones."));
+  if (std::ranges::count(mover.placement().layout.brokers, broker, &Layout::Broker::id) > 0)
+    mover.Say(absl::StrCat("Stop it, then run: quorate cluster unregister --id ", args.broker));
+  return kExitOk;
+}
+
+int Rebalance(const MoveArgs& args, AdminClient& admin, const Context& context) {
+  const auto plan = [](Layout* layout) {
+    PlanRebalance(layout);
+    return absl::OkStatus();
+  };
+  ReplicaMover mover({plan, [](const ReassignmentDescription&) { return true; }}, args.options, args.format, admin,
+                     context);
+  if (absl::Status status = mover.Plan(); !status.ok()) return Fail(context, status);
+  for (const Layout::Broker& broker : mover.placement().layout.brokers) {
+    if (broker.accepts) continue;
+    Warn(context, absl::StrCat("broker ", broker.id.value(), " is left out, because it isn't running or is cordoned"));
+  }
+  const int exit_code = mover.Run();
+  if (exit_code != kExitOk || args.options.dry_run) return exit_code;
+  if (const auto elected = admin.ElectLeaders(Election::kPreferred, std::nullopt); !elected.ok())
+    Warn(context, absl::StrCat("the preferred leaders weren't elected: ", elected.status().message()));
+  mover.Say("The cluster is balanced.");
+  return kExitOk;
+}
+
+std::shared_ptr<MoveArgs> SetUpMoveCommand(CLI::App* command, Context* context,
+                                           int (*run)(const MoveArgs&, AdminClient&, const Context&)) {
+  auto args = std::make_shared<MoveArgs>();
+  AddConnectionOptions(command, &args->connection);
+  AddOutputOption(command, &args->format);
+  AddMoveOptions(command, &args->options);
+  command->callback([args, context, run] {
+    const absl::StatusOr<std::unique_ptr<AdminClient>> admin = Connect(*context, args->connection);
+    context->exit_code = admin.ok() ? run(*args, **admin, *context) : Fail(*context, admin.status());
+  });
+  return args;
+}
+
+}  // namespace
+
+void AddMoveOptions(CLI::App* command, MoveOptions* options) {
+  command->add_flag("--dry-run", options->dry_run, "Show which replicas would move, and change nothing");
+  command->add_option("--throttle", options->throttle, "Copy at most this many bytes per second and broker")
+      ->type_name("BYTES")
+      ->check(WholeNumber(1, INT64_MAX));
+}
+
+void AddDecommissionCommand(CLI::App* brokers, Context* context) {
+  CLI::App* command = brokers->add_subcommand("decommission", "Move all replicas off a broker");
+  const std::shared_ptr<MoveArgs> args = SetUpMoveCommand(command, context, &Decommission);
+  command->add_option("ID", args->broker, "The broker's id")
+      ->type_name("N")
+      ->required()
+      ->check(WholeNumber(0, INT32_MAX));
+  command->add_flag("--cancel", args->cancel, "Stop the moves in progress, and let the broker take replicas again")
+      ->excludes("--dry-run", "--throttle");
+}
+
+void AddRebalanceCommand(CLI::App* cluster, Context* context) {
+  SetUpMoveCommand(cluster->add_subcommand("rebalance", "Spread replicas and leaders evenly over the brokers"), context,
+                   &Rebalance);
+}
+
+int ChangeReplicationFactor(const std::vector<std::string>& topics, size_t factor, const MoveOptions& options,
+                            OutputFormat format, AdminClient& admin, const Context& context) {
+  const std::set<std::string> names(topics.begin(), topics.end());
+  ReplicaMover mover({[&](Layout* layout) { return PlanReplicationFactor(names, factor, layout); },
+                      [&](const ReassignmentDescription& one) { return names.contains(one.partition.topic); }},
+                     options, format, admin, context);
+  if (absl::Status status = mover.Plan(); !status.ok()) return Fail(context, status);
+  const int exit_code = mover.Run();
+  if (exit_code == kExitOk && !options.dry_run)
+    mover.Say(absl::StrCat("The replication factor of ", ListSome(topics), " is ", factor, "."));
+  return exit_code;
+}
+
+std::string DescribeStranded(NodeId broker, const std::vector<TopicDescription>& topics) {
+  std::vector<std::string> stranded;
+  std::vector<std::string> offline;
+  for (const TopicDescription& topic : topics) {
+    for (const PartitionDescription& partition : topic.partitions) {
+      if (std::ranges::count(partition.replicas, broker) == 0) continue;
+      stranded.push_back(TopicAndIndex({topic.name, partition.partition}));
+      if (std::ranges::all_of(partition.isr, [&](NodeId id) { return id == broker; }))
+        offline.push_back(stranded.back());
+    }
+  }
+  if (stranded.empty()) return "";
+  return absl::StrCat("broker ", broker.value(), " strands a replica of ", ListSome(stranded), ". ",
+                      offline.empty() ? "" : absl::StrCat("No other replica is in sync for ", ListSome(offline), ". "),
+                      "To replace them, run: quorate brokers decommission ", broker.value());
+}
+
+}  // namespace quorate::cli

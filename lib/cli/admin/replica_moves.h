@@ -1,0 +1,40 @@
+// The commands that plan a reassignment, start it and wait for it: brokers decommission, cluster rebalance and
+// topics --alter --replication-factor.
+//
+// They keep no state. All moves start at once, so the cluster completes them without the command. A command that runs
+// again plans from the targets of the moves in progress, and waits for those, too.
+#ifndef QUORATE_CLI_ADMIN_REPLICA_MOVES_H_
+#define QUORATE_CLI_ADMIN_REPLICA_MOVES_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/common/connection.h"
+#include "cli/common/context.h"
+#include "cli/common/output.h"
+
+namespace quorate::cli {
+
+struct MoveOptions {
+  bool dry_run = false;
+  std::optional<int64_t> throttle = {};
+};
+// Adds --dry-run and --throttle.
+void AddMoveOptions(CLI::App* command, MoveOptions* options);
+
+void AddDecommissionCommand(CLI::App* brokers, Context* context);
+void AddRebalanceCommand(CLI::App* cluster, Context* context);
+
+// Returns the exit code.
+int ChangeReplicationFactor(const std::vector<std::string>& topics, size_t factor, const MoveOptions& options,
+                            OutputFormat format, AdminClient& admin, const Context& context);
+
+// The warning for a broker that is unregistered with these replicas on it; empty if it has none.
+std::string DescribeStranded(NodeId broker, const std::vector<TopicDescription>& topics);
+
+}  // namespace quorate::cli
+
+#endif  // QUORATE_CLI_ADMIN_REPLICA_MOVES_H_

@@ -1,0 +1,241 @@
+#include "cli/admin/replica_planner.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <tuple>
+#include <utility>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/strings/str_cat.h"
+#include "quorate/status.h"
+
+namespace quorate::cli {
+namespace {
+
+// A layout with the counts that the choices rest on. A partition is known by its index in the layout.
+class CountedLayout {
+ public:
+  explicit CountedLayout(Layout* layout) : partitions_(layout->partitions) {
+    std::map<std::string, int> racks;
+    for (const Layout::Broker& broker : layout->brokers) {
+      racks_[broker.id] = racks.try_emplace(broker.rack, static_cast<int>(racks.size())).first->second;
+      if (broker.accepts) accepting_.push_back(broker.id);
+    }
+    std::sort(accepting_.begin(), accepting_.end());
+    absl::flat_hash_map<absl::string_view, size_t> topics;
+    for (size_t p = 0; p < partitions_.size(); ++p) {
+      topics_.push_back(topics.try_emplace(partitions_[p].name.topic, topics.size()).first->second);
+      for (const NodeId replica : replicas(p)) Count(p, replica, 1);
+    }
+  }
+
+  [[nodiscard]] size_t size() const { return partitions_.size(); }
+  [[nodiscard]] const std::vector<NodeId>& accepting() const { return accepting_; }
+  [[nodiscard]] const std::vector<NodeId>& replicas(size_t p) const { return partitions_[p].replicas; }
+  [[nodiscard]] bool Accepts(NodeId broker) const { return std::ranges::binary_search(accepting_, broker); }
+  [[nodiscard]] bool Holds(size_t p, NodeId broker) const { return std::ranges::count(replicas(p), broker) > 0; }
+  [[nodiscard]] int Load(NodeId broker) const { return ValueOr(loads_, broker, 0); }
+  [[nodiscard]] int TopicLoad(size_t p, NodeId broker) const {
+    return ValueOr(topic_loads_, std::pair(topics_[p], broker), 0);
+  }
+
+  // The partition's replicas in the rack of `broker`, apart from the one on `ignored`.
+  [[nodiscard]] int RackMates(size_t p, NodeId broker, NodeId ignored) const {
+    const int rack = ValueOr(racks_, broker, -1);
+    return static_cast<int>(std::ranges::count_if(
+        replicas(p), [&](NodeId replica) { return replica != ignored && ValueOr(racks_, replica, -1) == rack; }));
+  }
+
+  // The best broker for a replica in place of `replaced`, or for a further one; kNoNode if there is none.
+  [[nodiscard]] NodeId Choose(size_t p, NodeId replaced) const {
+    NodeId best = kNoNode;
+    std::tuple<int, int, int> best_rank;
+    for (const NodeId broker : accepting_) {
+      if (Holds(p, broker)) continue;
+      const std::tuple rank(RackMates(p, broker, replaced), Load(broker), TopicLoad(p, broker));
+      if (best != kNoNode && rank >= best_rank) continue;
+      best = broker;
+      best_rank = rank;
+    }
+    return best;
+  }
+
+  void Add(size_t p, NodeId broker) {
+    partitions_[p].replicas.push_back(broker);
+    Count(p, broker, 1);
+  }
+  void Drop(size_t p, NodeId broker) {
+    std::erase(partitions_[p].replicas, broker);
+    Count(p, broker, -1);
+  }
+  void Move(size_t p, NodeId from, NodeId to) {
+    *std::ranges::find(partitions_[p].replicas, from) = to;
+    Count(p, from, -1);
+    Count(p, to, 1);
+  }
+
+ private:
+  template <typename Key>
+  static int ValueOr(const absl::flat_hash_map<Key, int>& map, const Key& key, int otherwise) {
+    const auto found = map.find(key);
+    return found == map.end() ? otherwise : found->second;
+  }
+  void Count(size_t p, NodeId broker, int change) {
+    loads_[broker] += change;
+    topic_loads_[std::pair(topics_[p], broker)] += change;
+  }
+
+  std::vector<Layout::Partition>& partitions_;
+  std::vector<NodeId> accepting_;  // sorted
+  std::vector<size_t> topics_;     // by partition
+  absl::flat_hash_map<NodeId, int> racks_;
+  absl::flat_hash_map<NodeId, int> loads_;
+  absl::flat_hash_map<std::pair<size_t, NodeId>, int> topic_loads_;
+};
+
+absl::Status TooFewBrokers(const Layout::Partition& partition, size_t factor) {
+  return MakeError(
+      Reason::kInvalidArgument, Outcome::kNotApplied,
+      absl::StrCat("too few brokers run and accept replicas for the ", factor, " replica(s) of ", partition.name.topic,
+                   "-", partition.name.partition, "; start another broker, or choose a lower replication factor"));
+}
+
+NodeId ChooseReplicaToDrop(const CountedLayout& counted, size_t p, const std::vector<NodeId>& isr) {
+  const std::vector<NodeId>& replicas = counted.replicas(p);
+  return *std::ranges::max_element(replicas, {}, [&](NodeId replica) {
+    return std::tuple(std::ranges::count(isr, replica) == 0, !counted.Accepts(replica),
+                      counted.RackMates(p, replica, replica), replica != replicas.front(), counted.Load(replica));
+  });
+}
+
+// Returns whether a replica moved.
+bool SpreadOverRacks(CountedLayout& counted, size_t p) {
+  const NodeId from = *std::ranges::max_element(counted.replicas(p), {}, [&](NodeId replica) {
+    return std::tuple(counted.Accepts(replica), counted.RackMates(p, replica, replica), counted.Load(replica));
+  });
+  const int mates = counted.RackMates(p, from, from);
+  const NodeId to = mates > 0 && counted.Accepts(from) ? counted.Choose(p, from) : kNoNode;
+  if (to == kNoNode || counted.RackMates(p, to, from) >= mates) return false;
+  counted.Move(p, from, to);
+  return true;
+}
+
+// One pass of moves from the fullest brokers to the emptiest. It scans a broker's replicas once for each other broker
+// and each of kTopicSurpluses.
+class BalancingPass {
+ public:
+  explicit BalancingPass(CountedLayout* counted) : counted_(*counted) {
+    for (size_t p = 0; p < counted_.size(); ++p) {
+      for (const NodeId replica : counted_.replicas(p)) held_[replica].push_back(p);
+    }
+  }
+
+  // Returns whether a replica moved.
+  bool MoveOne() {
+    std::vector<NodeId> by_load = counted_.accepting();
+    std::ranges::stable_sort(by_load, {}, [this](NodeId broker) { return counted_.Load(broker); });
+    for (auto from = by_load.rbegin(); from != by_load.rend(); ++from) {
+      for (const NodeId to : by_load) {
+        if (counted_.Load(*from) - counted_.Load(to) < 2) break;
+        const std::optional<size_t> p = FindMovable(*from, to);
+        if (!p.has_value()) continue;
+        counted_.Move(*p, *from, to);
+        return true;
+      }
+    }
+    return false;
+  }
+
+ private:
+  // By how many replicas a topic must be ahead on the source, from the best choice to the last resort.
+  static constexpr std::array<int, 3> kTopicSurpluses = {2, 1, INT32_MIN};
+
+  std::optional<size_t> FindMovable(NodeId from, NodeId to) {
+    const std::vector<size_t>& held = held_[from];
+    std::array<size_t, kTopicSurpluses.size()>& cursors = cursors_[{from, to}];
+    for (size_t tier = 0; tier < cursors.size(); ++tier) {
+      for (size_t& at = cursors[tier]; at < held.size(); ++at) {
+        const size_t p = held[at];
+        if (counted_.Holds(p, from) && !counted_.Holds(p, to) &&
+            counted_.TopicLoad(p, from) - counted_.TopicLoad(p, to) >= kTopicSurpluses[tier] &&
+            counted_.RackMates(p, to, from) <= counted_.RackMates(p, from, from)) {
+          return p;
+        }
+      }
+    }
+    return std::nullopt;
+  }
+
+  CountedLayout& counted_;
+  std::map<NodeId, std::vector<size_t>> held_;  // at the start of the pass
+  std::map<std::pair<NodeId, NodeId>, std::array<size_t, kTopicSurpluses.size()>> cursors_;
+};
+
+// Reordering copies no data. Each swap lowers the sum of the squared counts, so the loop ends.
+void BalancePreferredLeaders(const CountedLayout& counted, std::vector<Layout::Partition>& partitions) {
+  absl::flat_hash_map<NodeId, int> leads;
+  for (const NodeId broker : counted.accepting()) leads[broker] = 0;
+  for (const Layout::Partition& partition : partitions) ++leads[partition.replicas.front()];
+  for (bool changed = true; std::exchange(changed, false);) {
+    for (Layout::Partition& partition : partitions) {
+      NodeId& first = partition.replicas.front();
+      NodeId& idlest = *std::ranges::min_element(partition.replicas, {}, [&](NodeId replica) {
+        return counted.Accepts(replica) ? leads[replica] : INT32_MAX;
+      });
+      if (!counted.Accepts(first) || leads[first] - leads[idlest] < 2) continue;
+      --leads[first];
+      ++leads[idlest];
+      std::swap(first, idlest);
+      changed = true;
+    }
+  }
+}
+
+}  // namespace
+
+absl::Status PlanEvacuation(const std::set<NodeId>& leaving, Layout* layout) {
+  for (Layout::Broker& broker : layout->brokers) broker.accepts = broker.accepts && !leaving.contains(broker.id);
+  CountedLayout counted(layout);
+  for (size_t p = 0; p < counted.size(); ++p) {
+    for (const NodeId from : counted.replicas(p)) {
+      if (!leaving.contains(from)) continue;
+      const NodeId to = counted.Choose(p, from);
+      if (to == kNoNode) return TooFewBrokers(layout->partitions[p], counted.replicas(p).size());
+      counted.Move(p, from, to);
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status PlanReplicationFactor(const std::set<std::string>& topics, size_t factor, Layout* layout) {
+  CountedLayout counted(layout);
+  for (size_t p = 0; p < counted.size(); ++p) {
+    const Layout::Partition& partition = layout->partitions[p];
+    if (!topics.contains(partition.name.topic)) continue;
+    while (partition.replicas.size() > factor) counted.Drop(p, ChooseReplicaToDrop(counted, p, partition.isr));
+    while (partition.replicas.size() < factor) {
+      const NodeId broker = counted.Choose(p, kNoNode);
+      if (broker == kNoNode) return TooFewBrokers(partition, factor);
+      counted.Add(p, broker);
+    }
+  }
+  return absl::OkStatus();
+}
+
+void PlanRebalance(Layout* layout) {
+  CountedLayout counted(layout);
+  for (size_t p = 0; p < counted.size(); ++p) {
+    while (SpreadOverRacks(counted, p)) {
+    }
+  }
+  // A move may enable one that the pass has skipped.
+  for (bool moved = true; std::exchange(moved, false);) {
+    for (BalancingPass pass(&counted); pass.MoveOne();) moved = true;
+  }
+  BalancePreferredLeaders(counted, layout->partitions);
+}
+
+}  // namespace quorate::cli

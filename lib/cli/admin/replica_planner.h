@@ -1,0 +1,49 @@
+// Decides where replicas go. Each function changes the layout as little as its goal allows, and leaves a layout that
+// meets the goal as it is. A partition's replicas never end up in fewer racks than necessary.
+//
+// Pure and deterministic. The time is linear in partitions times brokers, apart from sorting.
+#ifndef QUORATE_CLI_ADMIN_REPLICA_PLANNER_H_
+#define QUORATE_CLI_ADMIN_REPLICA_PLANNER_H_
+
+#include <cstddef>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "quorate/admin_client.h"
+#include "quorate/types.h"
+
+namespace quorate::cli {
+
+struct Layout {
+  struct Broker {
+    NodeId id = kNoNode;
+    std::string rack = {};  // brokers without one count as one rack
+    bool accepts = true;    // new replicas: it runs, and isn't cordoned
+  };
+  struct Partition {
+    PartitionName name = {};
+    std::vector<NodeId> replicas = {};  // during a reassignment, its target; they may be on unregistered brokers
+    std::vector<NodeId> isr = {};
+  };
+  std::vector<Broker> brokers;
+  std::vector<Partition> partitions;
+};
+
+// After an error the layout is partly changed.
+
+// Replaces each replica on these brokers with one on the least loaded broker of the least used rack.
+absl::Status PlanEvacuation(const std::set<NodeId>& leaving, Layout* layout);
+
+// Adds replicas likewise, or drops them: first those out of sync, then those that share a rack, and the preferred
+// leader last.
+absl::Status PlanReplicationFactor(const std::set<std::string>& topics, size_t factor, Layout* layout);
+
+// Spreads each partition over the racks, then evens out the numbers of replicas and of preferred leaders among the
+// brokers that accept replicas. The replicas to move are taken from the topics that are spread least evenly.
+void PlanRebalance(Layout* layout);
+
+}  // namespace quorate::cli
+
+#endif  // QUORATE_CLI_ADMIN_REPLICA_PLANNER_H_

@@ -1,0 +1,60 @@
+// AdminClient's calls about partition reassignments.
+#include <algorithm>
+#include <utility>
+
+#include "client/admin/calls.h"
+#include "client/errors.h"
+#include "wire/messages/replicas.h"
+
+namespace quorate::client {
+
+Results<ReassignmentResult> AlterReassignments(ClusterClient& cluster,
+                                               const std::vector<NewReassignment>& reassignments,
+                                               bool allow_replication_factor_change) {
+  wire::AlterPartitionReassignmentsRequest request;
+  request.allow_replication_factor_change = allow_replication_factor_change;
+  std::map<std::string, size_t> places;  // of topics, in the request
+  Effect effect = Effect::kIdempotent;
+  for (const auto& [name, target] : reassignments) {
+    const auto [place, is_new] = places.emplace(name.topic, request.topics.size());
+    if (is_new) request.topics.emplace_back().name = name.topic;
+    auto& partition = request.topics[place->second].partitions.emplace_back();
+    partition.partition_index = name.partition;
+    if (!target.has_value()) {
+      effect = Effect::kOnce;  // a second cancellation fails
+      continue;
+    }
+    partition.replicas.emplace();
+    for (const NodeId replica : *target) partition.replicas->push_back(replica.value());
+  }
+  const Versions versions{.oldest = static_cast<int16_t>(allow_replication_factor_change ? 0 : 1)};
+  const auto response =
+      cluster.Send<wire::AlterPartitionReassignmentsResponse>(request, Route::Controller(), effect, versions);
+  if (!response.ok()) return response.status();
+  std::vector<ReassignmentResult> results;
+  for (const auto& topic : response->responses) {
+    for (const auto& one : topic.partitions) results.push_back({{topic.name, one.partition_index}, StatusOf(one)});
+  }
+  if (results.size() != reassignments.size()) return MismatchedResponse();
+  std::ranges::stable_sort(results, {}, &ReassignmentResult::partition);
+  return results;
+}
+
+Results<ReassignmentDescription> ListReassignments(ClusterClient& cluster) {
+  const auto response = cluster.Send<wire::ListPartitionReassignmentsResponse>(
+      wire::ListPartitionReassignmentsRequest(), Route::Controller(), Effect::kNone);
+  if (!response.ok()) return response.status();
+  std::vector<ReassignmentDescription> ongoing;
+  for (const auto& topic : response->topics) {
+    for (const auto& one : topic.partitions) {
+      ongoing.push_back({{topic.name, one.partition_index},
+                         ToNodeIds(one.replicas),
+                         ToNodeIds(one.adding_replicas),
+                         ToNodeIds(one.removing_replicas)});
+    }
+  }
+  std::ranges::sort(ongoing, {}, &ReassignmentDescription::partition);
+  return ongoing;
+}
+
+}  // namespace quorate::client

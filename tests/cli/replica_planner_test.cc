@@ -1,0 +1,159 @@
+#include "cli/admin/replica_planner.h"
+
+#include <algorithm>
+#include <map>
+#include <random>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "support/catch.h"
+
+namespace quorate::cli {
+namespace {
+
+// Broker i + 1 is in racks[i].
+Layout WithRacks(const std::string& racks) {
+  Layout layout;
+  for (const char rack : racks) layout.brokers.push_back({NodeId(static_cast<int>(layout.brokers.size()) + 1), {rack}});
+  return layout;
+}
+
+// Stripes a topic over the first `brokers` brokers.
+void Stripe(Layout& layout, const std::string& topic, int partitions, int factor, int brokers) {
+  for (int p = 0; p < partitions; ++p) {
+    std::vector<NodeId> replicas;
+    for (int r = 0; r < factor; ++r) replicas.emplace_back((p + r) % brokers + 1);
+    layout.partitions.push_back({{topic, p}, replicas, replicas});
+  }
+}
+
+std::vector<int> ReplicaCounts(const Layout& layout, const std::string& topic = "") {
+  std::vector<int> counts(layout.brokers.size());
+  for (const Layout::Partition& partition : layout.partitions) {
+    if (!topic.empty() && partition.name.topic != topic) continue;
+    for (const NodeId replica : partition.replicas) ++counts.at(static_cast<size_t>(replica.value()) - 1);
+  }
+  return counts;
+}
+
+int CopiesBetween(const Layout& before, const Layout& after) {
+  int copies = 0;
+  for (size_t p = 0; p < after.partitions.size(); ++p) {
+    for (const NodeId id : after.partitions[p].replicas)
+      copies += std::ranges::count(before.partitions[p].replicas, id) == 0;
+  }
+  return copies;
+}
+
+size_t RacksOf(const Layout& layout, const Layout::Partition& partition) {
+  std::set<std::string> racks;
+  for (const NodeId replica : partition.replicas) racks.insert(layout.brokers.at(replica.value() - 1).rack);
+  return racks.size();
+}
+
+bool IsRebalanced(const Layout& layout) {
+  Layout again = layout;
+  PlanRebalance(&again);
+  return std::ranges::equal(layout.partitions, again.partitions, {}, &Layout::Partition::replicas,
+                            &Layout::Partition::replicas);
+}
+
+TEST_CASE("a rebalance gives a new broker its share of each topic and of the leaders, and copies nothing else") {
+  Layout before = WithRacks("aaaa");
+  Stripe(before, "big", 48, 3, 3);
+  Stripe(before, "small", 12, 3, 3);
+  Layout after = before;
+  PlanRebalance(&after);
+  CHECK(ReplicaCounts(after) == std::vector{45, 45, 45, 45});
+  CHECK(ReplicaCounts(after, "small") == std::vector{9, 9, 9, 9});
+  CHECK(CopiesBetween(before, after) == 45);
+  std::map<NodeId, int> leads;
+  for (const Layout::Partition& partition : after.partitions) ++leads[partition.replicas.front()];
+  for (const Layout::Broker& broker : after.brokers) CHECK(leads[broker.id] == 15);
+  CHECK(IsRebalanced(after));
+}
+
+TEST_CASE("a rebalance puts racks before equal counts, and leaves out brokers that accept nothing") {
+  Layout layout = WithRacks("aaabc");
+  layout.brokers.back().accepts = false;
+  Stripe(layout, "t", 9, 2, 3);
+  PlanRebalance(&layout);
+  CHECK(ReplicaCounts(layout) == std::vector{3, 3, 3, 9, 0});
+}
+
+TEST_CASE("a rebalance of a random layout is even, minimal without racks, and final") {
+  std::mt19937 random(GENERATE(range(1U, 21U)));
+  const bool has_racks = random() % 2 == 0;
+  Layout before = WithRacks(has_racks ? "abcabc" : "aaaaaa");
+  for (const char* topic : {"t", "u", "v"}) {
+    const int factor = 1 + static_cast<int>(random() % 3);
+    const int partitions = 6 * (1 + static_cast<int>(random() % 5));
+    Stripe(before, topic, partitions, factor, 3 + static_cast<int>(random() % 4));
+  }
+  Layout after = before;
+  PlanRebalance(&after);
+  CHECK(IsRebalanced(after));
+  const std::vector<int> counts = ReplicaCounts(after);
+  CHECK(std::ranges::max(counts) - std::ranges::min(counts) <= (has_racks ? 2 : 0));
+  int surplus = 0;
+  for (const int count : ReplicaCounts(before)) surplus += std::max(count - counts.front(), 0);
+  if (!has_racks) CHECK(CopiesBetween(before, after) == surplus);
+  CHECK(std::ranges::all_of(after.partitions, [&](const Layout::Partition& one) {
+    return std::set(one.replicas.begin(), one.replicas.end()).size() == one.replicas.size() &&
+           RacksOf(after, one) == (has_racks ? one.replicas.size() : 1);
+  }));
+}
+
+TEST_CASE("an evacuation moves only that broker's replicas, and keeps the racks") {
+  Layout before = WithRacks("abcaab");
+  Stripe(before, "t", 12, 3, 3);
+  Layout after = before;
+  REQUIRE(PlanEvacuation({NodeId(1)}, &after).ok());
+  CHECK(ReplicaCounts(after) == std::vector{0, 12, 12, 6, 6, 0});
+  CHECK(CopiesBetween(before, after) == 12);
+}
+
+TEST_CASE("an evacuation replaces an unregistered broker, and fails if no broker is left") {
+  Layout layout = WithRacks("aaa");
+  layout.partitions = {{{"t", 0}, {NodeId(9), NodeId(1), NodeId(2)}}};
+  REQUIRE(PlanEvacuation({NodeId(9)}, &layout).ok());
+  CHECK(layout.partitions[0].replicas == std::vector{NodeId(3), NodeId(1), NodeId(2)});
+  CHECK_THAT(std::string(PlanEvacuation({NodeId(1)}, &layout).message()), Catch::Contains("3 replica(s) of t-0"));
+}
+
+TEST_CASE("a new replication factor keeps the preferred leaders, and spreads over racks") {
+  Layout before = WithRacks("abab");
+  Stripe(before, "t", 8, 1, 4);
+  Stripe(before, "other", 4, 1, 4);
+  Layout after = before;
+  for (const size_t factor : {4U, 2U, 1U, 2U}) {
+    REQUIRE(PlanReplicationFactor({"t"}, factor, &after).ok());
+    for (size_t p = 0; p < 8; ++p) {
+      Layout::Partition& partition = after.partitions[p];
+      CHECK(partition.replicas.size() == factor);
+      CHECK(partition.replicas.front() == before.partitions[p].replicas.front());
+      CHECK(RacksOf(after, partition) == std::min<size_t>(factor, 2));
+      partition.isr = partition.replicas;
+    }
+  }
+  CHECK(ReplicaCounts(after) == std::vector{5, 5, 5, 5});
+  CHECK_FALSE(PlanReplicationFactor({"t"}, 5, &after).ok());
+}
+
+TEST_CASE("a lower replication factor drops the replicas that are out of sync") {
+  Layout layout = WithRacks("aab");
+  layout.partitions = {{{"t", 0}, {NodeId(1), NodeId(2), NodeId(3)}, {NodeId(2)}}};
+  REQUIRE(PlanReplicationFactor({"t"}, 1, &layout).ok());
+  CHECK(layout.partitions[0].replicas == std::vector{NodeId(2)});
+}
+
+TEST_CASE("a rebalance copes with many partitions") {
+  Layout layout = WithRacks("abcabc");
+  for (int topic = 0; topic < 100; ++topic) Stripe(layout, std::to_string(topic), 60, 3, 3);
+  PlanRebalance(&layout);
+  CHECK(ReplicaCounts(layout) == std::vector<int>(6, 3000));
+}
+
+}  // namespace
+}  // namespace quorate::cli

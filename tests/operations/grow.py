@@ -1,0 +1,174 @@
+"""Grows and shrinks a cluster under load, with kills in between, and requires that no record is lost or doubled.
+
+    grow.py PROGRAM [ROUNDS]
+
+One round adds a fourth broker, rebalances, decommissions the first and raises a replication factor. Each further round
+moves the replicas off the next broker and back.
+"""
+
+import json
+import subprocess
+import sys
+import time
+from collections import Counter
+
+from confluent_kafka import Producer
+from load import Load, steady_load
+from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
+
+RATE = 300
+NEWCOMER = 4
+STILL = 1  # a throttle, in bytes per second, under which no copy completes
+FAST = 10_000_000
+ARCHIVE_RECORDS = 100
+RECORD_BYTES = 5000
+
+
+def replicas(nodes: Nodes, topic: str) -> list[list[int]]:
+    (described,) = json.loads(nodes.tool("topics", "--describe", "--topic", topic, "--output", "json"))["topics"]
+    return [partition["replicas"] for partition in described["partitions"]]
+
+
+def is_moving(nodes: Nodes) -> bool:
+    return "adding" in nodes.tool("reassign-partitions", "--list")
+
+
+def command(nodes: Nodes, *words: object) -> list[str]:
+    return [nodes.program, *map(str, words), "--bootstrap-server", nodes.servers]
+
+
+def begin(nodes: Nodes, *words: object) -> subprocess.Popen[str]:
+    """Starts a command whose moves can't complete."""
+    process = subprocess.Popen(command(nodes, *words, "--throttle", STILL), stdout=subprocess.PIPE,
+                               stderr=subprocess.STDOUT, text=True)
+    nodes.commands.append(process)
+    wait_until("the moves have started", lambda: process.poll() is not None or is_moving(nodes))
+    if process.poll() is not None:
+        sys.exit(f"FAILED: {words} ended early: {process.communicate()[0]}")
+    return process
+
+
+def restart(nodes: Nodes, load: Load, *ids: int) -> None:
+    nodes.kill(*ids)
+    nodes.start(*ids)
+    nodes.wait_until_ready()
+    load.wait_for(RATE // 4)
+
+
+def fill_archive(nodes: Nodes) -> None:
+    """The topic's sole replica is on broker 1, and its minimum ISR is above that."""
+    nodes.tool("topics", "--create", "--topic", "archive", "--replica-assignment", 1, "--config", "min.insync.replicas=2")
+    producer = Producer({"bootstrap.servers": nodes.servers, "batch.num.messages": 1, "enable.idempotence": True})
+    for _ in range(ARCHIVE_RECORDS):
+        producer.produce("archive", bytes(RECORD_BYTES))
+    require(producer.flush(TIMEOUT_S) == 0, "the archive wasn't written")
+
+
+def check_throttles(nodes: Nodes) -> None:
+    """Each side's throttle by itself limits a copy."""
+    size = ARCHIVE_RECORDS * RECORD_BYTES
+    for side, target in (("leader", 2), ("follower", 3)):
+        key = f"{side}.replication.throttled"
+        nodes.tool("configs", "--alter", "--broker-defaults", "--add-config", f"{key}.rate={size}")
+        nodes.tool("configs", "--alter", "--topic", "archive", "--add-config", f"{key}.replicas=*")
+        plan = nodes.folder / "plan.json"
+        plan.write_text(json.dumps({"partitions": [{"topic": "archive", "partition": 0, "replicas": [target]}]}))
+        began = time.monotonic()
+        nodes.tool("reassign-partitions", "--execute", "--reassignment-json-file", plan)
+        verify = ("reassign-partitions", "--verify", "--reassignment-json-file", plan)
+        wait_until("the archive has moved", lambda verify=verify: "is completed" in nodes.tool(*verify))
+        took = time.monotonic() - began
+        print(f"a second's worth of the {side}'s throttle took {took:.2f} s")
+        require(took > 0.6, f"the {side}'s throttle doesn't hold")
+        nodes.tool("configs", "--alter", "--broker-defaults", "--delete-config", f"{key}.rate")
+
+
+def check_cancellation(nodes: Nodes) -> None:
+    topics = nodes.folder / "topics.json"
+    topics.write_text('{"version": 1, "topics": [{"topic": "archive"}]}')
+    plan = nodes.folder / "plan.json"
+    proposal = nodes.tool("reassign-partitions", "--generate", "--topics-to-move-json-file", topics, "--broker-list", 4)
+    plan.write_text(proposal.splitlines()[-1])
+    nodes.tool("reassign-partitions", "--execute", "--reassignment-json-file", plan, "--throttle", STILL)
+    listed = nodes.tool("reassign-partitions", "--list")
+    require("archive-0: replicas: 4,3. adding: 4. removing: 3." in listed, listed)
+    nodes.tool("reassign-partitions", "--cancel", "--reassignment-json-file", plan)
+    require(replicas(nodes, "archive") == [[3]], "the cancelled move has changed the replicas")
+
+
+def rebalance(nodes: Nodes, load: Load) -> None:
+    """The command and a broker are killed halfway."""
+    before = replicas(nodes, "orders")
+    require("Would reassign" in nodes.tool("cluster", "rebalance", "--dry-run"), "there is nothing to rebalance")
+    require(replicas(nodes, "orders") == before, "a dry run has moved replicas")
+    begin(nodes, "cluster", "rebalance").kill()
+    restart(nodes, load, NEWCOMER)
+    print(nodes.tool("cluster", "rebalance", "--throttle", FAST), end="")
+    counts = Counter(broker for partition in replicas(nodes, "orders") for broker in partition)
+    require(len(counts) == 4 and max(counts.values()) - min(counts.values()) <= 2, f"uneven: {counts}")
+    require("No partition needs to move" in nodes.tool("cluster", "rebalance"), "a second rebalance moves replicas")
+
+
+def decommission(nodes: Nodes, load: Load, broker: int) -> None:
+    """The command outlives a kill of all nodes."""
+    process = begin(nodes, "brokers", "decommission", broker)
+    restart(nodes, load, *nodes.processes)
+    nodes.tool("brokers", "decommission", broker, "--throttle", FAST)
+    output = process.communicate(timeout=TIMEOUT_S)[0]
+    require(process.returncode == 0 and "partitions moved" in output, output)
+    require(all(broker not in partition for partition in replicas(nodes, "orders")), "the broker still has replicas")
+    require("throttled" not in nodes.tool("configs", "--describe", "--topic", "orders"), "a throttle has stayed")
+
+
+def raise_replication_factor(nodes: Nodes, load: Load) -> None:
+    """The sole replica takes writes with acks=all while it is copied."""
+    words = ("topics", "--alter", "--topic", "archive", "--replication-factor", 3)
+    begin(nodes, *words).kill()
+    errors: list[object] = []
+    producer = Producer({"bootstrap.servers": nodes.servers, "enable.idempotence": True})
+    producer.produce("archive", b"last", on_delivery=lambda error, _: errors.append(error))
+    require(producer.flush(TIMEOUT_S) == 0 and errors == [None], f"a growing partition refuses writes: {errors}")
+    restart(nodes, load, replicas(nodes, "archive")[0][0])
+    print(nodes.tool(*words, "--throttle", FAST), end="")
+    require(sorted(replicas(nodes, "archive")[0]) == [2, 3, 4], "the cordoned broker got a replica")
+    end = nodes.tool("get-offsets", "--topic", "archive").strip()
+    require(end == f"archive:0:{ARCHIVE_RECORDS + 1}", f"the archive ends at {end}")
+
+
+def check_unregister_warns(nodes: Nodes) -> None:
+    nodes.stop(NEWCOMER)
+    result = subprocess.run(command(nodes, "cluster", "unregister", "--id", NEWCOMER), capture_output=True, text=True,
+                            timeout=TIMEOUT_S, check=False)
+    require(result.returncode == 0 and "strands a replica of archive-0" in result.stderr, result.stderr)
+
+
+def main() -> None:
+    rounds = int(sys.argv[2]) if len(sys.argv) > 2 else 1
+    with three_nodes(sys.argv[1], {"offsets.topic.num.partitions": 1}) as nodes:
+        nodes.format(*IDS)
+        nodes.start(*IDS)
+        nodes.wait_until_healthy()
+        nodes.create_topic("orders", 8)
+        fill_archive(nodes)
+        with steady_load(nodes, "orders", RATE) as load:
+            check_throttles(nodes)
+            nodes.add_broker(NEWCOMER)
+            check_cancellation(nodes)
+            rebalance(nodes, load)
+            for extra in range(rounds - 1):
+                broker = 1 + extra % NEWCOMER
+                decommission(nodes, load, broker)
+                nodes.tool("brokers", "decommission", broker, "--cancel")
+                rebalance(nodes, load)
+            decommission(nodes, load, 1)
+            raise_replication_factor(nodes, load)
+            wait_until("broker 1 has deleted its replicas",
+                       lambda: "orders-" not in nodes.tool("log-dirs", "--describe", "--broker-list", 1))
+            load.wait_for(RATE // 4)
+            print(load.finish())
+        check_unregister_warns(nodes)
+        require(not nodes.any_log_has("event=halt "), "a node halted")
+
+
+if __name__ == "__main__":
+    main()
