@@ -304,6 +304,46 @@ struct GroupResult {
   absl::Status status = {};
 };
 
+struct TransactionFilter {
+  std::vector<std::string> states = {};           // Kafka's names, such as "Ongoing"; empty: all
+  std::optional<absl::Duration> older_than = {};  // since the id's last transaction began
+  std::string id_pattern = {};                    // a regular expression (RE2); empty: all
+};
+
+struct TransactionListing {
+  std::string transactional_id = {};
+  NodeId coordinator = kNoNode;
+  int64_t producer_id = -1;
+  std::string state = {};
+};
+
+struct TransactionDescription {
+  std::string transactional_id = {};
+  absl::Status status = {};
+  NodeId coordinator = kNoNode;
+  std::string state = {};
+  int64_t producer_id = -1;
+  int16_t producer_epoch = -1;
+  absl::Duration timeout = {};
+  std::optional<absl::Time> start = {};  // of its last transaction
+  std::vector<TopicPartition> partitions = {};
+};
+
+struct ProducerDescription {
+  int64_t producer_id = -1;
+  int16_t producer_epoch = -1;
+  int32_t coordinator_epoch = -1;  // of its last marker
+  int32_t last_sequence = -1;
+  absl::Time last_write = {};
+  int64_t transaction_start = -1;  // the first offset of its open transaction; -1: it has none
+};
+
+struct PartitionProducers {
+  TopicPartition partition = {};
+  absl::Status status = {};
+  std::vector<ProducerDescription> producers = {};
+};
+
 struct AdminClientOptions {
   std::vector<Endpoint> servers = {};  // tried in turn
   absl::Duration timeout = absl::Seconds(30);
@@ -412,6 +452,26 @@ class AdminClient {
   // GROUP_SUBSCRIBED_TO_TOPIC for a partition whose topic a member subscribes to.
   virtual absl::StatusOr<std::vector<PartitionOffset>> DeleteGroupOffsets(
       const std::string& /*group*/, const std::vector<TopicPartition>& /*partitions*/) {
+    return Unsupported();
+  }
+
+  // ---- Transactions.
+  // By id.
+  virtual absl::StatusOr<std::vector<TransactionListing>> ListTransactions(const TransactionFilter& /*filter*/) {
+    return Unsupported();
+  }
+  // TRANSACTIONAL_ID_NOT_FOUND for an unknown id.
+  virtual absl::StatusOr<std::vector<TransactionDescription>> DescribeTransactions(
+      const std::vector<std::string>& /*ids*/) {
+    return Unsupported();
+  }
+  // The idempotent and transactional producers, as each partition's leader knows them.
+  virtual absl::StatusOr<std::vector<PartitionProducers>> DescribeProducers(
+      const std::vector<TopicPartition>& /*partitions*/) {
+    return Unsupported();
+  }
+  // Aborts the producer's open transaction in this partition alone. Use it only if no coordinator will end it.
+  virtual absl::Status AbortTransaction(const TopicPartition& /*partition*/, const ProducerDescription& /*producer*/) {
     return Unsupported();
   }
 

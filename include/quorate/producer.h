@@ -29,6 +29,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -38,6 +39,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "quorate/record.h"
+#include "quorate/status.h"
 #include "quorate/types.h"
 
 namespace quorate {
@@ -63,6 +65,16 @@ struct ProducerOptions {
   absl::Duration delivery_timeout = absl::Minutes(2);        // delivery.timeout.ms: from Send to the callback
   size_t buffer_bytes = 32u << 20;                           // buffer.memory: of records whose callback hasn't run
   size_t batch_bytes = 1'000'000;                            // batch.size, before compression
+  // transactional.id. If set, records are sent only in transactions. It needs kAll and idempotence.
+  std::string transactional_id = {};
+  absl::Duration transaction_timeout = absl::Minutes(1);  // transaction.timeout.ms: from its first record on
+};
+
+// A group's offsets, committed together with a transaction's records. The group's membership isn't checked, so give the
+// producers that process one input partition the same transactional id.
+struct TransactionOffsets {
+  std::string group_id = {};
+  std::vector<std::pair<TopicPartition, Offset>> positions = {};  // the next offset to read
 };
 
 struct ProducerRecord {
@@ -84,6 +96,7 @@ struct RecordPosition {
 class Producer {
  public:
   using Done = absl::AnyInvocable<void(absl::StatusOr<RecordPosition>) &&>;
+  using TransactionDone = absl::AnyInvocable<void(absl::Status) &&>;
 
   // `node` is a broker; it needn't be started yet. kInvalidArgument names what is wrong with it or with the options.
   static absl::StatusOr<std::unique_ptr<Producer>> Create(Node* node, ProducerOptions options);
@@ -108,6 +121,23 @@ class Producer {
   virtual absl::Status SendOrWait(const ProducerRecord& record, Done&& done, absl::Duration /*timeout*/) {
     Send(record, std::move(done));
     return absl::OkStatus();
+  }
+
+  // ---- Transactions. Each request of these calls is retried for delivery_timeout. PRODUCER_FENCED is final: a newer
+  // producer has the transactional id. After any other error, begin again.
+  // Send records once `done` has run with OK. The first call fences earlier producers, and aborts their transaction.
+  virtual void BeginTransaction(TransactionDone done) { RefuseTransaction(std::move(done)); }
+  // Waits for the transaction's records, and aborts it if one of them has failed. The transaction is over in any case;
+  // OutcomeOf an error says whether it may have been committed.
+  virtual void CommitTransaction(TransactionOffsets /*offsets*/, TransactionDone done) {
+    RefuseTransaction(std::move(done));
+  }
+  virtual void AbortTransaction(TransactionDone done) { RefuseTransaction(std::move(done)); }
+
+ private:
+  // For an application's own implementation that doesn't override these calls.
+  static void RefuseTransaction(TransactionDone done) {
+    if (done) std::move(done)(MakeError(Reason::kRefused, Outcome::kNotApplied, "this producer has no transactions"));
   }
 };
 

@@ -141,7 +141,10 @@ partition::BatchInfo ToInfo(const wire::BatchHeader& header) {
 partition::BatchInfo ToInfo(const wire::BatchHeader& header, const BatchWalk& walk) {
   partition::BatchInfo info = ToInfo(header);
   std::string bytes;
-  if (!header.is_control() || !walk.ReadBatch(&bytes).ok()) return info;
+  if (!header.is_control()) return info;
+  info.marker = partition::Marker::kEmptied;
+  if (!walk.ReadBatch(&bytes).ok()) return info;
+  info.coordinator_epoch = wire::CoordinatorEpochOf({header, bytes});
   const std::optional<bool> commits = wire::CommitsTransaction({header, bytes});
   if (commits.has_value()) info.marker = *commits ? partition::Marker::kCommit : partition::Marker::kAbort;
   return info;

@@ -1,5 +1,6 @@
 #include "broker/broker_metrics.h"
 
+#include <algorithm>
 #include <string>
 
 #include "quorate/status.h"
@@ -18,7 +19,13 @@ uint64_t BrokerMetrics::CountRefusal(wire::ErrorCode error, Instant now) {
   return count - refusals.logged.exchange(count);
 }
 
-void BrokerMetrics::Collect(MetricsBuilder* out) const {
+void BrokerMetrics::OnOldestTransaction(std::optional<int64_t> before_ms, std::optional<int64_t> now_ms) {
+  const MutexLock lock(mutex_);
+  if (before_ms.has_value()) transactions_since_ms_.extract(*before_ms);
+  if (now_ms.has_value()) transactions_since_ms_.insert(*now_ms);
+}
+
+void BrokerMetrics::Collect(int64_t wall_ms, MetricsBuilder* out) const {
   out->Counter("quorate_produced_records_total", "Records that this broker accepted as a leader.", produced_records);
   out->Counter("quorate_produced_bytes_total", "The bytes of their batches.", produced_bytes);
   for (size_t i = 0; i < refusals_.size(); ++i) {
@@ -31,6 +38,11 @@ void BrokerMetrics::Collect(MetricsBuilder* out) const {
                truncations);
   out->Counter("quorate_group_rebalances_total", "Rebalances of the groups that this broker coordinates.", rebalances);
   out->Histogram("quorate_journal_flush_duration_seconds", "Syncs of the journal.", journal_flush);
+  const MutexLock lock(mutex_);
+  const int64_t age_ms =
+      transactions_since_ms_.empty() ? 0 : std::max<int64_t>(wall_ms - *transactions_since_ms_.begin(), 0);
+  out->Gauge("quorate_oldest_open_transaction_seconds", "How long a replica's last stable offset has been held back.",
+             static_cast<double>(age_ms) / 1000);
 }
 
 }  // namespace quorate::broker

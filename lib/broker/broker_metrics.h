@@ -9,8 +9,11 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <optional>
+#include <set>
 
 #include "base/metrics.h"
+#include "base/mutex.h"
 #include "quorate/environment.h"
 #include "wire/errors.h"
 
@@ -27,7 +30,10 @@ class BrokerMetrics {
   // Counts a refused batch. Returns how many had this error since it was last logged, or 0 if it was logged recently.
   uint64_t CountRefusal(wire::ErrorCode error, Instant now);
 
-  void Collect(MetricsBuilder* out) const;
+  // A partition's oldest open transaction has changed. Both are the times at which one began; nullopt: none is open.
+  void OnOldestTransaction(std::optional<int64_t> before_ms, std::optional<int64_t> now_ms);
+
+  void Collect(int64_t wall_ms, MetricsBuilder* out) const;
 
  private:
   struct Refusals {
@@ -37,6 +43,9 @@ class BrokerMetrics {
   };
 
   std::array<Refusals, 256> refusals_;  // by the low byte of the error code
+
+  mutable Mutex mutex_;
+  std::multiset<int64_t> transactions_since_ms_ QUORATE_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate::broker

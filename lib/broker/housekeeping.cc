@@ -134,6 +134,8 @@ void Housekeeping::CompactAll() {
 void Housekeeping::Compact(const journal::PartitionKey& key, const partition::Settings& settings, Offset last_stable) {
   journal::CompactionLimits limits = LimitsOf(settings);
   limits.last_stable = last_stable;
+  const std::optional<PartitionInfo> info = table_->image()->FindPartition(TopicId(key.topic), key.partition);
+  limits.keeps_markers = !info.has_value() || info->isr.size() < info->replicas.size();
   limits.permitted = [weak = weak_from_this(), topic = TopicId(key.topic), settings] {
     const std::shared_ptr<Housekeeping> self = weak.lock();
     return self != nullptr && self->MayCompact(topic, settings);

@@ -9,6 +9,7 @@
 #include "absl/functional/any_invocable.h"
 #include "base/mutex.h"
 #include "broker/coordinator/coordinator_shards.h"
+#include "broker/coordinator/node_transactions.h"
 #include "broker/damage_relay.h"
 #include "broker/housekeeping.h"
 #include "broker/lifecycle/metadata_lease.h"
@@ -118,6 +119,20 @@ auto CallWeakly(const std::shared_ptr<Part>& part, void (Part::*method)(Argument
   };
 }
 
+class NodeGroups final : public GroupCoordinators {
+ public:
+  explicit NodeGroups(std::shared_ptr<CoordinatorShards<OfGroups>> shards) : shards_(std::move(shards)) {}
+
+  void Handle(int32_t partition, groups::Caller caller, groups::Request request,
+              ResponseCallback<groups::Response> respond) override {
+    shards_->Handle(partition, std::move(caller), std::move(request), std::move(respond));
+  }
+  [[nodiscard]] std::vector<int32_t> Led() const override { return shards_->Led(); }
+
+ private:
+  const std::shared_ptr<CoordinatorShards<OfGroups>> shards_;
+};
+
 // A node's implementation of Replicas: it assembles the parts that do the work. A part that may be called back after
 // the node has released its replicas, by the journal for example, is shared and owns its dependencies.
 //
@@ -142,7 +157,8 @@ class NodeReplicas final : public Replicas {
   void InitProducerId(const CallContext& context, int16_t version, wire::InitProducerIdRequest request,
                       ResponseCallback<wire::InitProducerIdResponse> respond) override;
 
-  GroupCoordinators* groups() override { return groups_.get(); }
+  GroupCoordinators* groups() override { return groups_ == nullptr ? nullptr : &group_coordinators_; }
+  TransactionCoordinators* transactions() override { return &transactions_; }
 
   void OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) override;
   void OnSettingsChanged() override;
@@ -165,13 +181,15 @@ class NodeReplicas final : public Replicas {
   const std::shared_ptr<Context> context_;
   const std::shared_ptr<PartitionTable> table_;
   const std::shared_ptr<ProducerIdPool> producer_ids_;
+  const std::shared_ptr<CoordinatorShards<OfGroups>> groups_;  // null: this node coordinates no groups
+  NodeGroups group_coordinators_{groups_};
+  NodeTransactions transactions_;
   const std::shared_ptr<ProduceHandler> produce_;
   const std::shared_ptr<FetchSessionCache> sessions_;
   const std::shared_ptr<MetadataLease> lease_;
   const std::shared_ptr<Strays> strays_;
   const std::shared_ptr<RemovedReplicas> removed_;
   const std::shared_ptr<Housekeeping> housekeeping_;
-  std::shared_ptr<CoordinatorShards> groups_;    // null: this node coordinates no groups
   std::shared_ptr<Fetchers> fetchers_;           // null without a channel to other brokers
   std::shared_ptr<Wakeups> wakeups_;             // likewise
   std::shared_ptr<IsrProposals> isr_proposals_;  // null without one to the controller
@@ -203,7 +221,12 @@ NodeReplicas::NodeReplicas(ReplicasOptions options, ReplicasDependencies depende
       table_(std::make_shared<PartitionTable>(context_, dependencies_.settings)),
       producer_ids_(
           std::make_shared<ProducerIdPool>(dependencies_.producer_ids, options.self, options.request_timeout)),
-      produce_(std::make_shared<ProduceHandler>(context_, table_)),
+      groups_(dependencies_.make_coordinator == nullptr
+                  ? nullptr
+                  : std::make_shared<CoordinatorShards<OfGroups>>(
+                        ShardContext<OfGroups>{context_, table_, dependencies_.make_coordinator})),
+      transactions_(context_, table_, groups_, producer_ids_, dependencies_.channel),
+      produce_(std::make_shared<ProduceHandler>(context_, table_, transactions_.verifier())),
       sessions_(std::make_shared<FetchSessionCache>(context_, table_, dependencies_.random)),
       lease_(std::make_shared<MetadataLease>(context_, table_, dependencies_.metadata_barrier)),
       strays_(std::make_shared<Strays>(context_, table_, lease_)),
@@ -230,10 +253,7 @@ NodeReplicas::NodeReplicas(ReplicasOptions options, ReplicasDependencies depende
       if (const auto partition = table->FindIfOpen({TopicId(key.topic), key.partition})) partition->OnDamage();
     });
   }
-  if (dependencies_.make_coordinator != nullptr) {
-    groups_ = std::make_shared<CoordinatorShards>(GroupContext{context_, table_, dependencies_.make_coordinator});
-    groups_->Start();
-  }
+  if (groups_ != nullptr) groups_->Start();
   housekeeping_->Start();
 }
 
@@ -308,14 +328,13 @@ void NodeReplicas::DeleteRecords(const CallContext& context, int16_t /*version*/
   pending->Done();
 }
 
-void NodeReplicas::InitProducerId(const CallContext& /*context*/, int16_t /*version*/,
-                                  wire::InitProducerIdRequest request,
+void NodeReplicas::InitProducerId(const CallContext& /*context*/, int16_t version, wire::InitProducerIdRequest request,
                                   ResponseCallback<wire::InitProducerIdResponse> respond) {
   if (request.transactional_id.has_value()) {
-    wire::InitProducerIdResponse response;
-    response.error_code = request.transactional_id->empty() ? wire::kInvalidRequest : wire::kNotCoordinator;
-    response.producer_epoch = -1;
-    return std::move(respond)(std::move(response));
+    return transactions_.Handle({version}, std::move(request),
+                                [respond = std::move(respond)](const transactions::Response& response) mutable {
+                                  std::move(respond)(std::get<wire::InitProducerIdResponse>(response));
+                                });
   }
   producer_ids_->Next([respond = std::move(respond)](wire::ErrorCode error, int64_t id) mutable {
     wire::InitProducerIdResponse response;
@@ -331,6 +350,7 @@ void NodeReplicas::OnMetadata(MetadataImagePtr image, const MetadataDelta& delta
   table_->OnMetadata(std::move(image), delta);
   strays_->OnMetadata();
   if (groups_ != nullptr) groups_->OnMetadata(delta);
+  transactions_.shards().OnMetadata(delta);
 }
 
 void NodeReplicas::OnSettingsChanged() { table_->OnSettingsChanged(); }
@@ -339,6 +359,7 @@ void NodeReplicas::SetBrokerEpoch(BrokerEpoch epoch) {
   table_->SetBrokerEpoch(epoch);
   strays_->OnMetadata();
   if (groups_ != nullptr) groups_->SetBrokerEpoch(epoch);
+  transactions_.shards().SetBrokerEpoch(epoch);
   producer_ids_->SetBrokerEpoch(epoch);
   if (fetchers_ != nullptr) fetchers_->SetBrokerEpoch(epoch);
   if (wakeups_ != nullptr && epoch != kNoBrokerEpoch) wakeups_->Start();
@@ -352,6 +373,7 @@ void NodeReplicas::OnControllerChanged() {
 void NodeReplicas::End() {
   housekeeping_->Stop();
   lease_->Stop();
+  transactions_.shards().Stop();
   if (groups_ != nullptr) groups_->Stop();
   if (fetchers_ != nullptr) fetchers_->Stop();
   if (wakeups_ != nullptr) wakeups_->Stop();

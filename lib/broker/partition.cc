@@ -163,6 +163,10 @@ void Partition::CarryOut() {
     last_sent_watermark_ = replica_.high_watermark();
     context_->journal->RaiseWatermark(key(), last_sent_watermark_);
   }
+  const std::optional<int64_t> oldest_ms = closed_ ? std::nullopt : replica_.producers().OldestOpenSinceMs();
+  if (oldest_ms != oldest_transaction_ms_) {
+    context_->metrics->OnOldestTransaction(std::exchange(oldest_transaction_ms_, oldest_ms), oldest_ms);
+  }
   const bool fetch = effects_.fetch;
   const bool isr = effects_.isr;
   effects_.clear();
@@ -266,32 +270,35 @@ void Partition::ArmTimer() {
 // ---- Writing ----
 
 void Partition::Append(NewBatch batch, partition::Write write, Finish finish) {
-  Do([this, batch = std::move(batch), write, finish = std::move(finish)](Replica& replica, Effects* out) mutable {
-    if (write.refused == wire::kNone && !context_->journal->CheckAppendTo(key()).ok())
-      write.refused = wire::kKafkaStorageError;
-    write.token = ++last_token_;
-    if (write.refused == wire::kKafkaStorageError) replica.HandOver(context_->clock->Now(), out);
-    replica.SetIsolated(context_->contact->isolated());
-    const partition::Admission admission = replica.Append(context_->clock->Now(), batch.info, write, out);
-    if (FollowsFromProducerState(admission.error)) {
-      ConfirmError(admission.error, [finish = std::move(finish)](wire::ErrorCode error) mutable {
-        std::move(finish)(error, kNoOffset);
-      });
-    } else if (admission.error != wire::kNone || write.acks == 0) {
-      std::move(finish)(admission.error, admission.base);
-    } else {
-      finishes_.emplace(write.token, std::move(finish));
-    }
-    if (!admission.append) return;
-    if (!QUORATE_INVARIANT(batch.bytes != nullptr && batch.size >= wire::kBatchHeaderBytes, "size=", batch.size))
-      return;
-    wire::SetBaseOffset(admission.base.value(), batch.bytes);
-    wire::SetLeaderEpoch(replica.assignment().leader_epoch, batch.bytes);
-    BufferSlice& slice = to_store_.emplace_back();
-    slice.owner = std::move(batch.owner);
-    slice.memory = absl::string_view(batch.bytes, batch.size);
-    to_store_end_ = admission.base + batch.info.last_delta + 1;
+  Do([this, batch = std::move(batch), write, finish = std::move(finish)](Replica& /*replica*/, Effects* out) mutable {
+    AppendNow(std::move(batch), write, std::move(finish), out);
   });
+}
+
+void Partition::AppendNow(NewBatch batch, partition::Write write, Finish finish, Effects* out) {
+  if (write.refused == wire::kNone && !context_->journal->CheckAppendTo(key()).ok())
+    write.refused = wire::kKafkaStorageError;
+  write.token = ++last_token_;
+  if (write.refused == wire::kKafkaStorageError) replica_.HandOver(context_->clock->Now(), out);
+  replica_.SetIsolated(context_->contact->isolated());
+  const partition::Admission admission = replica_.Append(context_->clock->Now(), batch.info, write, out);
+  // A coordinator needs its results in order.
+  if (FollowsFromProducerState(admission.error) && !write.coordinator_of_epoch.has_value()) {
+    ConfirmError(admission.error,
+                 [finish = std::move(finish)](wire::ErrorCode error) mutable { std::move(finish)(error, kNoOffset); });
+  } else if (admission.error != wire::kNone || write.acks == 0) {
+    std::move(finish)(admission.error, admission.base);
+  } else {
+    finishes_.emplace(write.token, std::move(finish));
+  }
+  if (!admission.append) return;
+  if (!QUORATE_INVARIANT(batch.bytes != nullptr && batch.size >= wire::kBatchHeaderBytes, "size=", batch.size)) return;
+  wire::SetBaseOffset(admission.base.value(), batch.bytes);
+  wire::SetLeaderEpoch(replica_.assignment().leader_epoch, batch.bytes);
+  BufferSlice& slice = to_store_.emplace_back();
+  slice.owner = std::move(batch.owner);
+  slice.memory = absl::string_view(batch.bytes, batch.size);
+  to_store_end_ = admission.base + batch.info.last_delta + 1;
 }
 
 void Partition::ConfirmError(wire::ErrorCode error, absl::AnyInvocable<void(wire::ErrorCode) &&> done) {

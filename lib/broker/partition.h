@@ -99,6 +99,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Writes a batch as this partition's leader. `finish` runs once, with the error and the base offset, when the write
   // is acknowledged as `write` requires. This class chooses the write's token.
   void Append(NewBatch batch, partition::Write write, Finish finish);
+  // The same inside an action.
+  void AppendNow(NewBatch batch, partition::Write write, Finish finish, Effects* out);
   // Inside an action: stores whole batches from a leader's response, which the state machine has accepted, up to `end`.
   // They are written once the action's other effects are carried out.
   void Store(std::vector<BufferSlice> batches, Offset end);
@@ -180,7 +182,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   absl::flat_hash_map<uint64_t, Finish> finishes_;
   absl::flat_hash_map<uint64_t, Task> wakes_;
   Instant timer_at_ = Instant::Infinite();
-  Offset last_sent_watermark_;  // as last reported to the journal
+  Offset last_sent_watermark_;                    // as last reported to the journal
+  std::optional<int64_t> oldest_transaction_ms_;  // as last reported to the metrics
   std::atomic<int64_t> log_start_{0};
   std::atomic<int64_t> leader_rate_{partition::kUnthrottled};
   std::atomic<int64_t> follower_rate_{partition::kUnthrottled};

@@ -73,6 +73,7 @@ class DamageRelay;
 class GroupCoordinators;
 class PeerContact;
 class ReplicaChannel;
+class TransactionCoordinators;
 
 // Producer ids come from the controller in blocks, each committed before it is used (K-I9).
 struct ProducerIdBlock {
@@ -105,7 +106,9 @@ struct ReplicasOptions {
   absl::Duration compaction_check_interval = absl::Seconds(15);  // log.cleaner.backoff.ms
   size_t fetch_sessions_max = 1000;                              // max.incremental.fetch.session.cache.slots
   absl::Duration groups_commit_timeout = absl::Seconds(5);       // offsets.commit.timeout.ms
-  absl::Duration stray_delete_delay = absl::InfiniteDuration();  // quorate.stray.delete.delay.ms; infinite: never
+  absl::Duration transaction_timeout_max = absl::Minutes(15);    // transaction.max.timeout.ms
+  absl::Duration transactional_id_expiration = absl::Hours(24 * 7);  // transactional.id.expiration.ms
+  absl::Duration stray_delete_delay = absl::InfiniteDuration();      // quorate.stray.delete.delay.ms; infinite: never
 };
 
 // The dependencies of Replicas. Pointers outlive it.
@@ -157,12 +160,13 @@ class Replicas {
                                     ResponseCallback<wire::OffsetForLeaderEpochResponse> respond) = 0;
   virtual void DeleteRecords(const CallContext& context, int16_t version, wire::DeleteRecordsRequest request,
                              ResponseCallback<wire::DeleteRecordsResponse> respond) = 0;
-  // Without a transactional id: ids for idempotent producers. With one: NOT_COORDINATOR, since there is no transaction
-  // coordinator.
+  // Without a transactional id: ids for idempotent producers. With one, the request goes to its coordinator.
   virtual void InitProducerId(const CallContext& context, int16_t version, wire::InitProducerIdRequest request,
                               ResponseCallback<wire::InitProducerIdResponse> respond) = 0;
   // The consumer groups; null if this node coordinates none. They end with Stop.
   [[nodiscard]] virtual GroupCoordinators* groups() { return nullptr; }
+  // Likewise the transactions.
+  [[nodiscard]] virtual TransactionCoordinators* transactions() { return nullptr; }
 
   // ---- Notifications from the node. ----
 

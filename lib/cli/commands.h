@@ -26,6 +26,7 @@ void AddBrokersCommand(CLI::App* app, Context* context);             // brokers_
 void AddClusterCommand(CLI::App* app, Context* context);             // cluster_command.cc
 void AddLeaderElectionCommand(CLI::App* app, Context* context);      // leader_election_command.cc
 void AddReassignPartitionsCommand(CLI::App* app, Context* context);  // reassign_partitions_command.cc
+void AddTransactionsCommand(CLI::App* app, Context* context);        // transactions_command.cc
 void AddLogDirsCommand(CLI::App* app, Context* context);             // log_dirs_command.cc
 void AddGetOffsetsCommand(CLI::App* app, Context* context);          // get_offsets_command.cc
 void AddDeleteRecordsCommand(CLI::App* app, Context* context);       // delete_records_command.cc

@@ -37,7 +37,7 @@ constexpr MissingOptions kMissingOptions[] = {
 constexpr absl::string_view kMissingTools =
     "acls client-metrics consumer-perf-test delegation-tokens dump-log e2e-latency features groups "
     "metadata-shell producer-perf-test replica-verification share-groups streams-application-reset "
-    "streams-groups transactions verifiable-consumer verifiable-producer";
+    "streams-groups verifiable-consumer verifiable-producer";
 
 bool Has(absl::string_view words, absl::string_view word) {
   const std::vector<absl::string_view> all = absl::StrSplit(words, ' ');
@@ -140,6 +140,7 @@ int RunProgram(const std::vector<std::string>& args, Context* context) {
   AddLeaderElectionCommand(&app, context);
   AddReassignPartitionsCommand(&app, context);
   AddLogDirsCommand(&app, context);
+  AddTransactionsCommand(&app, context);
 #ifdef QUORATE_CLI_HAS_KAFKA_CLIENT
   AddConsoleProducerCommand(&app, context);
   AddConsoleConsumerCommand(&app, context);

@@ -29,6 +29,7 @@ constexpr Tool kTools[] = {
     {"kafka-server-start", "server"},
     {"kafka-storage", "storage"},
     {"kafka-topics", "topics"},
+    {"kafka-transactions", "transactions"},
 };
 }  // namespace
 

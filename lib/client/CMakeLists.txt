@@ -2,14 +2,14 @@
 quorate_room(client_core
   SOURCES batch_sender.cc client_connection.cc consumer.cc errors.cc partition_fetch.cc pending_calls.cc prefetcher.cc
           producer.cc
-  COLD_SOURCES consumer_offsets.cc group_assignor.cc group_member.cc
+  COLD_SOURCES transaction_manager.cc consumer_offsets.cc group_assignor.cc group_member.cc
   DEPENDS quorate::io quorate::quorum quorate::system quorate::wire)
 
 # client: the admin client.
 quorate_room(client
   SOURCES cluster_client.cc server_connections.cc admin/admin_client.cc admin/cluster.cc admin/configs.cc
           admin/forwards.cc admin/groups.cc admin/quorum.cc admin/records.cc admin/topics.cc
-          admin/reassignments.cc
+          admin/reassignments.cc admin/transactions.cc
   DEPENDS quorate::client_core quorate::requests)
 quorate_optimize_lightly(quorate_client)
 # Applications of releases 0.1 and 0.2 link quorate::requests for AdminClient.

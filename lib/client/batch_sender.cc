@@ -22,6 +22,7 @@ struct ProducerStamp {
   int64_t id = -1;
   int16_t epoch = -1;
   int32_t sequence = -1;  // of the next record
+  bool transactional = false;
 };
 
 // Records of one partition that are sent together: encoded as they come, compressed once, and sent as often as needed.
@@ -78,6 +79,7 @@ std::shared_ptr<std::string> OutgoingBatch::Encode(const ProducerStamp& stamp) {
   }
   if (stamp.id != header_.producer_id || stamp.epoch != header_.producer_epoch ||
       stamp.sequence != header_.base_sequence) {
+    if (stamp.transactional) header_.attributes |= wire::kTransactionalBit;
     header_.producer_id = stamp.id;
     header_.producer_epoch = stamp.epoch;
     header_.base_sequence = stamp.sequence;
@@ -258,6 +260,7 @@ void BatchSender::Produce(const Turn& turn, const BatchPtr& batch, const TopicId
   const std::shared_ptr<std::string> bytes = batch->Encode(stamp);
   ++batch->attempts;
   wire::ProduceRequest request;
+  if (stamp.transactional) request.transactional_id = options_.transactional_id;
   request.acks = static_cast<int16_t>(options_.acks);
   request.timeout_ms =
       static_cast<int32_t>(absl::ToInt64Milliseconds(std::min(batch->deadline() - now, kProduceTimeoutMax)));
@@ -277,7 +280,7 @@ bool BatchSender::HasProducerId(const Turn& turn) {
   {
     const MutexLock lock(mutex_);
     ProducerStamp& stamp = turn.partition->stamp;
-    if (stamp.id < 0 && producer_id_ >= 0) stamp = {producer_id_, 0, 0};
+    if (stamp.id < 0 && producer_id_ >= 0) stamp = {producer_id_, first_epoch_, 0, !options_.transactional_id.empty()};
     if (stamp.id >= 0) return true;
     waiting_for_id_.push_back(turn);
     if (std::exchange(requests_id_, true)) return false;
@@ -299,9 +302,16 @@ void BatchSender::OnProducerId(int64_t id) {
   for (const Turn& turn : waiting) id >= 0 ? SendOnWorker(turn) : RetryLater(turn);
 }
 
+void BatchSender::SetTransactionalProducer(int64_t id, int16_t epoch) {
+  const MutexLock lock(mutex_);
+  producer_id_ = id;
+  first_epoch_ = epoch;
+  for (const PartitionPtr& partition : partitions_) partition->stamp = {};
+}
+
 void BatchSender::BumpEpochLocked(Partition* partition) {
   ProducerStamp& stamp = partition->stamp;
-  if (stamp.id < 0) return;
+  if (stamp.id < 0 || stamp.transactional) return;  // the failure aborts the transaction
   if (stamp.epoch < INT16_MAX) {
     stamp = {stamp.id, static_cast<int16_t>(stamp.epoch + 1), 0};
   } else {
@@ -331,7 +341,7 @@ void BatchSender::OnError(const Turn& turn, OutgoingBatch* batch,
                           const wire::ProduceResponse::PartitionProduceResponse& result) {
   // An error with an offset came after the batch was appended, so the next leader may have it.
   batch->may_be_stored |= result.base_offset >= 0;
-  if (IsProducerStateMismatch(result.error_code) && options_.idempotence) {
+  if (IsProducerStateMismatch(result.error_code) && options_.idempotence && options_.transactional_id.empty()) {
     batch->may_be_stored = false;
     {
       const MutexLock lock(mutex_);

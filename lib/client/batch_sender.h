@@ -92,6 +92,9 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
               Producer::Done done) QUORATE_EXCLUDES(mutex_);
   void Send(const Turn& turn) QUORATE_EXCLUDES(mutex_);
 
+  // Starts the sequences of a new transaction. No record may be in flight.
+  void SetTransactionalProducer(int64_t id, int16_t epoch) QUORATE_EXCLUDES(mutex_);
+
   // Visits the callback of each partition's newest record, under the lock.
   void ForEachLastCallback(absl::FunctionRef<void(Producer::Done*)> visit) QUORATE_EXCLUDES(mutex_);
   // Queues all callbacks with `cause`; the caller schedules them. Nothing may be appended afterwards.
@@ -129,6 +132,7 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
   std::vector<PartitionPtr> partitions_ QUORATE_GUARDED_BY(mutex_);
   int64_t producer_id_ QUORATE_GUARDED_BY(mutex_) = -1;  // for partitions that have none
+  int16_t first_epoch_ QUORATE_GUARDED_BY(mutex_) = 0;   // likewise
   bool requests_id_ QUORATE_GUARDED_BY(mutex_) = false;
   std::vector<Turn> waiting_for_id_ QUORATE_GUARDED_BY(mutex_);
   bool watched_ QUORATE_GUARDED_BY(mutex_) = false;  // a timer checks for batches that never get a response

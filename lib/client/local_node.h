@@ -27,6 +27,7 @@
 #include "wire/messages/init_producer_id.h"
 #include "wire/messages/list_offsets.h"
 #include "wire/messages/produce.h"
+#include "wire/messages/transactions.h"
 
 namespace quorate::client {
 
@@ -100,6 +101,13 @@ class LocalNode {
                              Done<wire::HeartbeatResponse> done) = 0;
   virtual void ToCoordinator(std::shared_ptr<const wire::LeaveGroupRequest> request, absl::Duration timeout,
                              Done<wire::LeaveGroupResponse> done) = 0;
+  // The same for a transactional producer, under transaction.version 2. The first two go to the coordinator of its id.
+  virtual void ToCoordinator(std::shared_ptr<const wire::InitProducerIdRequest> request, absl::Duration timeout,
+                             Done<wire::InitProducerIdResponse> done) = 0;
+  virtual void ToCoordinator(std::shared_ptr<const wire::EndTxnRequest> request, absl::Duration timeout,
+                             Done<wire::EndTxnResponse> done) = 0;
+  virtual void ToCoordinator(std::shared_ptr<const wire::TxnOffsetCommitRequest> request, absl::Duration timeout,
+                             Done<wire::TxnOffsetCommitResponse> done) = 0;
 };
 
 // The implementations of Producer::Create and Consumer::Create. `node` is null on a node that is no broker.

@@ -47,7 +47,7 @@ bool IsMissing(const NodeView& view, NodeId self, const TopicPartition& partitio
 // the disk hangs, it runs late.
 void FetchPartition(std::shared_ptr<LocalNode> node, FetchParams params, LocalNode::Done<RawRecords> done);
 
-// Checks and decompresses the batches, and leaves out control batches and the records of aborted transactions (K-T6).
+// Checks and decompresses the batches, and leaves out control batches and the records of aborted transactions (K-F5).
 // Reads the slices that are in files. Returns kCorruption if the first new batch can't be read; the records before a
 // corrupt batch are returned first.
 absl::StatusOr<FetchedRecords> DecodeRecords(const RawRecords& raw);

@@ -19,6 +19,7 @@
 #include "client/batch_sender.h"
 #include "client/errors.h"
 #include "client/local_node.h"
+#include "client/transaction_manager.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "wire/errors.h"
@@ -124,6 +125,9 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
         options_(options),
         callbacks_(std::make_shared<CallbackQueue<Delivery>>(node_)),
         sender_(std::make_shared<BatchSender>(node_, options, callbacks_)),
+        transactions_(options.transactional_id.empty()
+                          ? nullptr
+                          : std::make_shared<TransactionManager>(node_, options, sender_, callbacks_)),
         full_(MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                         absl::StrCat("the buffer is full (buffer_bytes is ", options.buffer_bytes,
                                      "): use SendOrWait, or wait for callbacks"))),
@@ -134,6 +138,8 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
   absl::Status TrySend(const ProducerRecord& record, Producer::Done* done);
   absl::Status SendOrWait(const ProducerRecord& record, Producer::Done* done, absl::Duration timeout);
   absl::Status Flush(absl::Duration timeout);
+  // Null, after refusing the call, without a transactional id.
+  TransactionManager* TransactionsFor(Producer::TransactionDone* done);
   void Close(const absl::Status& cause) override;
   // After Close: no callback runs from here on.
   void Drain() { callbacks_->Drain(); }
@@ -184,8 +190,9 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
   const ProducerOptions options_;
   const std::shared_ptr<CallbackQueue<Delivery>> callbacks_;
   const std::shared_ptr<BatchSender> sender_;
-  const absl::Status full_;                    // all refusals share its memory
-  BufferBudget refusals_{kQueuedRefusalsMax};  // counts callbacks, not bytes
+  const std::shared_ptr<TransactionManager> transactions_;  // null without a transactional id
+  const absl::Status full_;                                 // all refusals share its memory
+  BufferBudget refusals_{kQueuedRefusalsMax};               // counts callbacks, not bytes
 
   Mutex mutex_;                                     // taken before the sender's
   absl::Status closed_ QUORATE_GUARDED_BY(mutex_);  // OK until the producer is closed
@@ -211,6 +218,7 @@ absl::Status ProducerCore::AdmitLocked(const ProducerRecord& record, size_t byte
 
 void ProducerCore::Send(const ProducerRecord& record, Producer::Done done) {
   absl::Status refused = TrySend(record, &done);
+  if (!refused.ok() && transactions_ != nullptr) transactions_->OnRecordLost(refused);
   if (refused.ok() || done == nullptr) return;
   // The wait is short, because the caller may hold a lock that a callback needs.
   if (!refusals_.Fits(1) && node_->MayBlock() && !IsInCallback()) refusals_.AwaitSpace(1, kRefusalDelay);
@@ -236,6 +244,11 @@ absl::Status ProducerCore::TrySend(const ProducerRecord& record, Producer::Done*
   {
     const MutexLock lock(mutex_);
     if (absl::Status refused = AdmitLocked(record, bytes, view.has_value()); !refused.ok()) return refused;
+    if (absl::Status refused = transactions_ == nullptr ? absl::OkStatus() : transactions_->Admit(done);
+        !refused.ok()) {
+      sender_->budget().Release(bytes);
+      return refused;
+    }
     const int64_t timestamp = absl::ToUnixMillis(record.timestamp.value_or(view->wall_time));
     const Instant deadline = view->now + options_.delivery_timeout;
     auto known = topics_.find(record.topic);
@@ -438,8 +451,18 @@ void ProducerCore::Close(const absl::Status& cause) {
       for (auto& [partition, queue] : topic.held) FailHeldLocked(&queue, cause);
     }
     topics_.clear();
+    if (transactions_ != nullptr) transactions_->Close(cause);
   }
   callbacks_->Schedule();
+}
+
+TransactionManager* ProducerCore::TransactionsFor(Producer::TransactionDone* done) {
+  if (transactions_ != nullptr || *done == nullptr) return transactions_.get();
+  callbacks_->Add({[done = std::move(*done)](const absl::StatusOr<RecordPosition>& result) mutable {
+                     std::move(done)(result.status());
+                   },
+                   MakeError(Reason::kRefused, Outcome::kNotApplied, "the producer has no transactional_id")});
+  return nullptr;
 }
 
 // The application owns the handle. Timers and requests in flight keep the core alive.
@@ -452,6 +475,16 @@ class ProducerHandle final : public Producer {
   }
   void Send(const ProducerRecord& record, Done done) override { core_->Send(record, std::move(done)); }
   absl::Status Flush(absl::Duration timeout) override { return core_->Flush(timeout); }
+  void BeginTransaction(TransactionDone done) override {
+    if (TransactionManager* manager = core_->TransactionsFor(&done)) manager->Begin(std::move(done));
+  }
+  void CommitTransaction(TransactionOffsets offsets, TransactionDone done) override {
+    if (TransactionManager* manager = core_->TransactionsFor(&done))
+      manager->End(true, std::move(offsets), std::move(done));
+  }
+  void AbortTransaction(TransactionDone done) override {
+    if (TransactionManager* manager = core_->TransactionsFor(&done)) manager->End(false, {}, std::move(done));
+  }
   absl::Status SendOrWait(const ProducerRecord& record, Done&& done, absl::Duration timeout) override {
     return core_->SendOrWait(record, &done, timeout);
   }
@@ -473,6 +506,13 @@ absl::Status CheckOptions(const ProducerOptions& options) {
   }
   if (options.buffer_bytes == 0 || options.batch_bytes == 0 || options.batch_bytes > INT32_MAX / 2) {
     absl::StrAppend(&problems, "\nbuffer_bytes, batch_bytes: at least 1, a batch at most 1 GiB");
+  }
+  if (!options.transactional_id.empty() && (options.acks != Acks::kAll || !options.idempotence)) {
+    absl::StrAppend(&problems, "\ntransactional_id: needs acks kAll and idempotence");
+  }
+  if (options.transaction_timeout < absl::Milliseconds(1) ||
+      options.transaction_timeout > absl::Milliseconds(INT32_MAX)) {
+    absl::StrAppend(&problems, "\ntransaction_timeout: a millisecond at least, 24 days at most");
   }
   if (problems.empty()) return absl::OkStatus();
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("a producer's options:", problems));

@@ -10,8 +10,6 @@ namespace {
 
 constexpr int64_t kIntMax = INT32_MAX;
 
-constexpr absl::string_view kNoTransactions = "there are no transactions yet";
-
 constexpr Key kBrokerRows[] = {
     // ---- Identity and listeners ----
     List("process.roles", kNone, "broker, controller", "The roles of this process: broker, controller, or both."),
@@ -53,7 +51,7 @@ constexpr Key kBrokerRows[] = {
     Int("quorate.quorum.apply.stall.ms", "30000", Bounds{0, kHour},
         "A leader hands over when applying one part of the log takes this long; 0: never."),
 
-    Int("quorate.version.max", "3", Bounds{kQuorateVersionMin, kQuorateVersionMax},
+    Int("quorate.version.max", "4", Bounds{kQuorateVersionMin, kQuorateVersionMax},
         "As active controller, this node raises the feature quorate.version no further."),
 
     // ---- Data ----
@@ -190,23 +188,18 @@ constexpr Key kBrokerRows[] = {
         "The most committed offsets in one partition of __consumer_offsets."),
 
     // ---- Transactions ----
-    Idle(Int("transaction.max.timeout.ms", "900000", AtLeast(1),
-             "The longest time that a producer may give a transaction."),
-         kNoTransactions),
-    Idle(Int("transaction.state.log.num.partitions", "50", Bounds{1, limits::kPartitionsPerTopicMax},
-             "Partitions of __transaction_state; not to be changed once it exists."),
-         kNoTransactions),
-    Idle(Short("transaction.state.log.replication.factor", "3", AtLeast(1),
-               "Its replicas; it is not created while there are fewer brokers."),
-         kNoTransactions),
-    Idle(Int("transaction.state.log.min.isr", "2", AtLeast(1), "Its min.insync.replicas."), kNoTransactions),
-    Idle(Int("transaction.state.log.segment.bytes", "104857600", AtLeast(1), "Its segment.bytes."), kNoTransactions),
-    Idle(Int("transactional.id.expiration.ms", "604800000", AtLeast(1),
-             "How long a transactional id without transactions is remembered."),
-         kNoTransactions),
+    Int("transaction.max.timeout.ms", "900000", AtLeast(1), "The longest time that a producer may give a transaction."),
+    Int("transaction.state.log.num.partitions", "50", Bounds{1, limits::kPartitionsPerTopicMax},
+        "Partitions of __transaction_state; not to be changed once it exists."),
+    Short("transaction.state.log.replication.factor", "3", AtLeast(1),
+          "Its replicas. If the key isn't set, it begins with the brokers that exist."),
+    Int("transaction.state.log.min.isr", "2", AtLeast(1), "Its min.insync.replicas."),
+    Int("transaction.state.log.segment.bytes", "104857600", AtLeast(1), "Its segment.bytes."),
+    Int("transactional.id.expiration.ms", "604800000", AtLeast(1),
+        "How long a transactional id without transactions is remembered."),
     Idle(Int("transaction.abort.timed.out.transaction.cleanup.interval.ms", "10000", AtLeast(1),
              "How often transactions are looked for that took too long."),
-         kNoTransactions),
+         "each transaction is aborted as soon as its timeout has passed"),
 };
 
 }  // namespace

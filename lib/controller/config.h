@@ -22,6 +22,7 @@ struct ControllerConfig {
   bool unclean_leader_election_enable = false;               // unclean.leader.election.enable
   int32_t min_insync_replicas = 1;                           // min.insync.replicas (controller/configs.h)
   int32_t offsets_replication_factor = 3;                    // offsets.topic.replication.factor
+  int32_t transactions_replication_factor = 3;               // transaction.state.log.replication.factor
   // leader.imbalance.check.interval.seconds; infinite: auto.leader.rebalance.enable is off.
   absl::Duration leader_balance_interval = absl::Minutes(1);
   int16_t bootstrap_metadata_version = kMetadataVersionMax;  // of a new cluster

@@ -158,6 +158,7 @@ bool MayBeCut(const CreateTopicsRequest& request, const ControllerConfig& config
 }
 
 constexpr absl::string_view kOffsetsTopicName = "__consumer_offsets";
+constexpr absl::string_view kTransactionsTopicName = "__transaction_state";
 
 // An active broker without a replica of the partition, in a rack without one if possible; kNoNode if there is none.
 NodeId ChooseNewReplica(const MetadataImage& image, const metadata::PartitionState& partition) {
@@ -178,12 +179,13 @@ NodeId ChooseNewReplica(const MetadataImage& image, const metadata::PartitionSta
 }
 
 // Calls `visit` with each partition that can get a further replica, and that replica, until it returns false.
-void ForEachMissingReplica(const ControllerConfig& config, const MetadataImage& image,
-                           absl::FunctionRef<bool(const PartitionId&, NodeId)> visit) {
-  const std::optional<TopicInfo> topic = image.FindTopic(kOffsetsTopicName);
-  if (!topic.has_value() || image.quorate_version() < kQuorateVersionElr) return;
-  const size_t wanted = std::min(
-      {static_cast<size_t>(config.offsets_replication_factor), image.broker_count(), size_t{limits::kReplicasMax}});
+// Returns false if it did.
+bool ForEachMissingReplicaOf(absl::string_view name, int32_t replication_factor, const MetadataImage& image,
+                             absl::FunctionRef<bool(const PartitionId&, NodeId)> visit) {
+  const std::optional<TopicInfo> topic = image.FindTopic(name);
+  if (!topic.has_value() || image.quorate_version() < kQuorateVersionElr) return true;
+  const size_t wanted =
+      std::min({static_cast<size_t>(replication_factor), image.broker_count(), size_t{limits::kReplicasMax}});
   const metadata::TopicsState& topics = image.state().topics();
   const metadata::TopicState& state = topics.topics[*topics.FindTopicSlot(topic->id)];
   for (int32_t p = 0; p < state.partition_count; ++p) {
@@ -192,7 +194,15 @@ void ForEachMissingReplica(const ControllerConfig& config, const MetadataImage& 
     if (partition.replica_count() >= wanted || partition.leader() == kNoNode) continue;
     if (partition.is_reassigning() && !partition.Unpack().removing_replicas.empty()) continue;  // an operator moves it
     const NodeId replica = ChooseNewReplica(image, partition);
-    if (replica != kNoNode && !visit({topic->id, p}, replica)) return;
+    if (replica != kNoNode && !visit({topic->id, p}, replica)) return false;
+  }
+  return true;
+}
+
+void ForEachMissingReplica(const ControllerConfig& config, const MetadataImage& image,
+                           absl::FunctionRef<bool(const PartitionId&, NodeId)> visit) {
+  if (ForEachMissingReplicaOf(kOffsetsTopicName, config.offsets_replication_factor, image, visit)) {
+    ForEachMissingReplicaOf(kTransactionsTopicName, config.transactions_replication_factor, image, visit);
   }
 }
 

@@ -1,5 +1,6 @@
 #include "groups/committed_offsets.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/invariant.h"
@@ -22,9 +23,32 @@ bool HasPartition(const std::optional<TopicInfo>& topic, int32_t index) {
   return topic.has_value() && index >= 0 && index < topic->partition_count;
 }
 
+constexpr int16_t kTxnCommitVersionWithTopicIds = 6;
+// The version of OffsetCommit by whose rules a group checks the member of a TxnOffsetCommit.
+constexpr int16_t kCommitVersionForTransactions = 9;
+
+wire::OffsetCommitRequest AsPlainCommit(const wire::TxnOffsetCommitRequest& request) {
+  wire::OffsetCommitRequest plain;
+  plain.generation_id_or_member_epoch = request.generation_id_or_member_epoch;
+  plain.member_id = request.member_id;
+  plain.group_instance_id = request.group_instance_id;
+  for (const auto& topic : request.topics) {
+    plain.topics.push_back({topic.name, topic.topic_id, {}});
+    for (const auto& [index, offset, leader_epoch, metadata] : topic.partitions) {
+      plain.topics.back().partitions.push_back({index, offset, leader_epoch, metadata});
+    }
+  }
+  return plain;
+}
+
 }  // namespace
 
 void CommittedOffsets::Put(const std::string& topic, int32_t partition, OffsetValue value) {
+  if (!pending_.empty()) pending_.erase({topic, partition});
+  PutCommitted(topic, partition, std::move(value));
+}
+
+void CommittedOffsets::PutCommitted(const std::string& topic, int32_t partition, OffsetValue value) {
   const auto [offsets, is_new] = topics_.try_emplace(topic);
   if (is_new) known_.try_emplace(topic, TopicId(value.topic_id));
   if (offsets->second.insert_or_assign(partition, std::move(value)).second) ++size_;
@@ -32,10 +56,33 @@ void CommittedOffsets::Put(const std::string& topic, int32_t partition, OffsetVa
 
 bool CommittedOffsets::Has(absl::string_view topic, int32_t partition) const {
   const auto found = topics_.find(topic);
-  return found != topics_.end() && found->second.contains(partition);
+  return (found != topics_.end() && found->second.contains(partition)) || IsPending(topic, partition);
+}
+
+bool CommittedOffsets::IsPending(absl::string_view topic, int32_t partition) const {
+  return !pending_.empty() && pending_.contains({std::string(topic), partition});
+}
+
+void CommittedOffsets::PutPending(int64_t producer_id, const std::string& topic, int32_t partition, OffsetValue value) {
+  std::vector<Pending>& commits = pending_[{topic, partition}];
+  std::erase_if(commits, [producer_id](const Pending& commit) { return commit.producer_id == producer_id; });
+  commits.push_back({producer_id, std::move(value)});
+}
+
+void CommittedOffsets::EndTransaction(int64_t producer_id, bool commit) {
+  for (auto at = pending_.begin(); at != pending_.end();) {
+    std::vector<Pending>& commits = at->second;
+    const auto ended = std::ranges::find(commits, producer_id, &Pending::producer_id);
+    if (ended != commits.end()) {
+      if (commit) PutCommitted(at->first.first, at->first.second, std::move(ended->value));
+      commits.erase(commit ? commits.begin() : ended, std::next(ended));
+    }
+    at = commits.empty() ? pending_.erase(at) : std::next(at);
+  }
 }
 
 void CommittedOffsets::Erase(const std::string& topic, int32_t partition) {
+  if (!pending_.empty()) pending_.erase({topic, partition});
   const auto found = topics_.find(topic);
   if (found == topics_.end()) return;
   const size_t erased = found->second.erase(partition);
@@ -48,12 +95,47 @@ void CommittedOffsets::Erase(const std::string& topic, int32_t partition) {
 
 wire::OffsetCommitResponse CommittedOffsets::Commit(Event* event, const Caller& caller, Group* group,
                                                     const wire::OffsetCommitRequest& request, size_t new_offsets_max) {
+  const wire::ErrorCode refused = group->CheckCommit(event, caller, request);
+  return Write(event, *group, request, caller.version >= 10, refused, -1, new_offsets_max);
+}
+
+// K-T8.
+wire::TxnOffsetCommitResponse CommittedOffsets::CommitPending(Event* event, const Caller& caller, Group* group,
+                                                              const wire::TxnOffsetCommitRequest& request,
+                                                              size_t new_offsets_max) {
+  const wire::OffsetCommitRequest plain = AsPlainCommit(request);
+  const bool is_newest = caller.version >= kTxnCommitVersionWithTopicIds;
+  wire::ErrorCode refused = wire::kNone;
+  // A producer that doesn't know its consumer's membership is fenced by its transactional id alone.
+  if (plain.generation_id_or_member_epoch >= 0 || !plain.member_id.empty() || plain.group_instance_id.has_value()) {
+    refused = group->CheckCommit(event, {kCommitVersionForTransactions, caller.client_id, caller.host}, plain);
+  }
+  // The next owner of the partition waits for a stable offset.
+  if (refused == wire::kRebalanceInProgress) refused = wire::kNone;
+  if (refused == wire::kGroupIdNotFound && !empty()) refused = wire::kUnknownMemberId;
+  const wire::OffsetCommitResponse written =
+      Write(event, *group, plain, is_newest, refused, request.producer_id, new_offsets_max);
+  event->out.producer = {request.producer_id, request.producer_epoch};
+  wire::TxnOffsetCommitResponse response;
+  for (const auto& topic : written.topics) {
+    response.topics.push_back({topic.name, topic.topic_id, {}});
+    for (const auto& [index, error] : topic.partitions) {
+      const bool is_new_error = error == wire::kStaleMemberEpoch || error == wire::kGroupIdNotFound;
+      response.topics.back().partitions.push_back(
+          {index, is_new_error && !is_newest ? wire::kIllegalGeneration : error});
+    }
+  }
+  return response;
+}
+
+wire::OffsetCommitResponse CommittedOffsets::Write(Event* event, const Group& group,
+                                                   const wire::OffsetCommitRequest& request, bool by_id,
+                                                   wire::ErrorCode refused, int64_t producer_id,
+                                                   size_t new_offsets_max) {
   struct Change {
     OffsetKey key;
     OffsetValue value;
   };
-  const bool by_id = caller.version >= 10;
-  const wire::ErrorCode refused = group->CheckCommit(event, caller, request);
   const int64_t expires = ExpiresAt(event->now.wall_ms, request.retention_time_ms);
   std::vector<Change> changes;
   size_t bytes = 0;
@@ -69,7 +151,7 @@ wire::OffsetCommitResponse CommittedOffsets::Commit(Event* event, const Caller& 
       const std::string metadata = partition.committed_metadata.value_or("");
       wire::ErrorCode error = refused;
       if (error == wire::kStaleMemberEpoch && known.has_value() &&
-          group->HadAlready(request, {known->id, partition.partition_index})) {
+          group.HadAlready(request, {known->id, partition.partition_index})) {
         error = wire::kNone;
       }
       if (!HasPartition(known, partition.partition_index)) {
@@ -83,22 +165,26 @@ wire::OffsetCommitResponse CommittedOffsets::Commit(Event* event, const Caller& 
       }
       reply.partitions.push_back({.partition_index = partition.partition_index, .error_code = error});
       if (error != wire::kNone) continue;
-      changes.push_back({.key = {group->id(), std::string(known->name), partition.partition_index},
+      changes.push_back({.key = {group.id(), std::string(known->name), partition.partition_index},
                          .value = {.offset = partition.committed_offset,
                                    .leader_epoch = partition.committed_leader_epoch,
                                    .metadata = metadata,
                                    .commit_ms = event->now.wall_ms,
                                    .expire_ms = expires,
                                    .topic_id = known->id.value()}});
-      bytes += RecordBytes(group->id().size() + known->name.size() + 10, metadata.size() + 45);
+      bytes += RecordBytes(group.id().size() + known->name.size() + 10, metadata.size() + 45);
     }
   }
   if (bytes > event->options.batch_bytes_max) {
-    return std::get<wire::OffsetCommitResponse>(Refuse(request, caller.version, wire::kInvalidCommitOffsetSize));
+    return std::get<wire::OffsetCommitResponse>(Refuse(request, 0, wire::kInvalidCommitOffsetSize));
   }
   for (Change& change : changes) {
     event->Append(EncodeOffsetKey(change.key), EncodeOffsetValue(change.value));
-    Put(change.key.topic, change.key.partition, std::move(change.value));
+    if (producer_id < 0) {
+      Put(change.key.topic, change.key.partition, std::move(change.value));
+    } else {
+      PutPending(producer_id, change.key.topic, change.key.partition, std::move(change.value));
+    }
   }
   return response;
 }
@@ -107,12 +193,16 @@ wire::OffsetCommitResponse CommittedOffsets::Commit(Event* event, const Caller& 
 
 // A missing offset isn't an error (K-C34).
 template <typename Partition>
-Partition CommittedOffsets::FetchOne(const std::optional<TopicInfo>& topic, int32_t index) const {
+Partition CommittedOffsets::FetchOne(const std::optional<TopicInfo>& topic, int32_t index, bool require_stable) const {
   Partition response;
   response.partition_index = index;
   response.committed_offset = -1;
   response.metadata = "";
   if (!topic.has_value()) return response;
+  if (require_stable && IsPending(topic->name, index)) {
+    response.error_code = wire::kUnstableOffsetCommit;
+    return response;
+  }
   const auto offsets = topics_.find(topic->name);
   if (offsets == topics_.end()) return response;
   const auto found = offsets->second.find(index);
@@ -124,7 +214,7 @@ Partition CommittedOffsets::FetchOne(const std::optional<TopicInfo>& topic, int3
 }
 
 template <typename Topic>
-std::vector<Topic> CommittedOffsets::FetchAll(const Event& event) const {
+std::vector<Topic> CommittedOffsets::FetchAll(const Event& event, bool require_stable) const {
   using Partition = typename decltype(Topic::partitions)::value_type;
   std::vector<Topic> all;
   for (const auto& [name, partitions] : topics_) {
@@ -133,7 +223,7 @@ std::vector<Topic> CommittedOffsets::FetchAll(const Event& event) const {
     response.name = name;
     if constexpr (requires { response.topic_id; }) response.topic_id = topic.has_value() ? topic->id.value() : Uuid();
     for (const auto& [index, offset] : partitions) {
-      if (!IsOrphan(topic, offset)) response.partitions.push_back(FetchOne<Partition>(topic, index));
+      if (!IsOrphan(topic, offset)) response.partitions.push_back(FetchOne<Partition>(topic, index, require_stable));
     }
     if (!response.partitions.empty()) all.push_back(std::move(response));
   }
@@ -146,7 +236,7 @@ wire::OffsetFetchResponse CommittedOffsets::Fetch(const Event& event, const Call
   OffsetFetchResponse response;
   if (caller.version < 8) {
     if (!request.topics.has_value()) {
-      response.topics = FetchAll<OffsetFetchResponse::Topic>(event);
+      response.topics = FetchAll<OffsetFetchResponse::Topic>(event, request.require_stable);
       return response;
     }
     for (const auto& requested : *request.topics) {
@@ -154,7 +244,7 @@ wire::OffsetFetchResponse CommittedOffsets::Fetch(const Event& event, const Call
       topic.name = requested.name;
       const std::optional<TopicInfo> known = event.image->FindTopic(requested.name);
       for (const int32_t index : requested.partition_indexes) {
-        topic.partitions.push_back(FetchOne<OffsetFetchResponse::Partition>(known, index));
+        topic.partitions.push_back(FetchOne<OffsetFetchResponse::Partition>(known, index, request.require_stable));
       }
     }
     return response;
@@ -165,7 +255,7 @@ wire::OffsetFetchResponse CommittedOffsets::Fetch(const Event& event, const Call
     reply.error_code = group.CheckFetch(requested_group);
     if (reply.error_code != wire::kNone) continue;
     if (!requested_group.topics.has_value()) {
-      reply.topics = FetchAll<OffsetFetchResponse::Topics>(event);
+      reply.topics = FetchAll<OffsetFetchResponse::Topics>(event, request.require_stable);
       continue;
     }
     const bool by_id = caller.version >= 10;
@@ -176,7 +266,7 @@ wire::OffsetFetchResponse CommittedOffsets::Fetch(const Event& event, const Call
       const std::optional<TopicInfo> known =
           by_id ? event.image->FindTopic(TopicId(requested.topic_id)) : event.image->FindTopic(requested.name);
       for (const int32_t index : requested.partition_indexes) {
-        topic.partitions.push_back(FetchOne<OffsetFetchResponse::Partitions>(known, index));
+        topic.partitions.push_back(FetchOne<OffsetFetchResponse::Partitions>(known, index, request.require_stable));
         if (by_id && !known.has_value()) topic.partitions.back().error_code = wire::kUnknownTopicId;
       }
     }
@@ -205,8 +295,7 @@ wire::OffsetDeleteResponse CommittedOffsets::Delete(Event* event, const Group& g
       const int32_t index = partition.partition_index;
       const wire::ErrorCode error = HasPartition(known, index) ? refused : wire::kUnknownTopicOrPartition;
       reply.partitions.push_back({.partition_index = index, .error_code = error});
-      const auto offsets = topics_.find(topic.name);
-      if (error != wire::kNone || offsets == topics_.end() || !offsets->second.contains(index)) continue;
+      if (error != wire::kNone || !Has(topic.name, index)) continue;
       gone.push_back({.group = group.id(), .topic = topic.name, .partition = index});
       bytes += RecordBytes(group.id().size() + topic.name.size() + 10, 0);
     }
@@ -228,7 +317,8 @@ bool CommittedOffsets::Drop(Event* event, const Group& group, Drops drops) {
   for (auto topic = topics_.begin(); topic != topics_.end();) {
     const std::optional<TopicInfo> known = event->image->FindTopic(topic->first);
     for (auto offset = topic->second.begin(); offset != topic->second.end();) {
-      if (!drops(topic->first, known, offset->second)) {
+      // The tombstone would delete a pending offset, too.
+      if (IsPending(topic->first, offset->first) || !drops(topic->first, known, offset->second)) {
         ++offset;
         continue;
       }
@@ -244,6 +334,12 @@ bool CommittedOffsets::Drop(Event* event, const Group& group, Drops drops) {
 }
 
 bool CommittedOffsets::DropAll(Event* event, const Group& group) {
+  while (!pending_.empty()) {
+    if (event->appended_bytes >= event->RecordBytesMax()) return false;
+    const auto [topic, partition] = pending_.begin()->first;
+    event->Append(EncodeOffsetKey({.group = group.id(), .topic = topic, .partition = partition}), std::nullopt);
+    Erase(topic, partition);
+  }
   return Drop(event, group, [](const auto&...) { return true; });
 }
 

@@ -5,6 +5,9 @@
 // An offset belongs to a topic id. When a topic is deleted and its name is reused, the old offsets are hidden at once,
 // and deleted soon after (DropUnused).
 //
+// An offset of an open transaction is pending until that ends. Of two commits, the one that is later in the log wins,
+// whichever transaction ends first.
+//
 // A value; one thread at a time.
 #ifndef QUORATE_GROUPS_COMMITTED_OFFSETS_H_
 #define QUORATE_GROUPS_COMMITTED_OFFSETS_H_
@@ -12,7 +15,10 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "groups/group.h"
 #include "groups/records.h"
@@ -28,14 +34,19 @@ class CommittedOffsets {
   // `known` outlives the object.
   explicit CommittedOffsets(TopicIds* known) : known_(*known) {}
 
+  // These two also discard the partition's pending offsets.
   void Put(const std::string& topic, int32_t partition, OffsetValue value);
   void Erase(const std::string& topic, int32_t partition);
-  [[nodiscard]] bool empty() const { return topics_.empty(); }
-  [[nodiscard]] size_t size() const { return size_; }
+  void PutPending(int64_t producer_id, const std::string& topic, int32_t partition, OffsetValue value);
+  void EndTransaction(int64_t producer_id, bool commit);
+  [[nodiscard]] bool empty() const { return topics_.empty() && pending_.empty(); }
+  [[nodiscard]] size_t size() const { return size_ + pending_.size(); }
 
   // Each appends records for its changes, or nothing if it refuses the request.
   wire::OffsetCommitResponse Commit(Event* event, const Caller& caller, Group* group,
                                     const wire::OffsetCommitRequest& request, size_t new_offsets_max);
+  wire::TxnOffsetCommitResponse CommitPending(Event* event, const Caller& caller, Group* group,
+                                              const wire::TxnOffsetCommitRequest& request, size_t new_offsets_max);
   [[nodiscard]] wire::OffsetFetchResponse Fetch(const Event& event, const Caller& caller, const Group& group,
                                                 const wire::OffsetFetchRequest& request) const;
   wire::OffsetDeleteResponse Delete(Event* event, const Group& group, const wire::OffsetDeleteRequest& request);
@@ -45,17 +56,29 @@ class CommittedOffsets {
   bool DropAll(Event* event, const Group& group);
 
  private:
+  struct Pending {
+    int64_t producer_id = -1;
+    OffsetValue value;
+  };
+
+  // `refused`: the group's error for this member. `producer_id`: -1 outside of a transaction.
+  wire::OffsetCommitResponse Write(Event* event, const Group& group, const wire::OffsetCommitRequest& request,
+                                   bool by_id, wire::ErrorCode refused, int64_t producer_id, size_t new_offsets_max);
+  void PutCommitted(const std::string& topic, int32_t partition, OffsetValue value);
+  // Committed or pending.
   [[nodiscard]] bool Has(absl::string_view topic, int32_t partition) const;
+  [[nodiscard]] bool IsPending(absl::string_view topic, int32_t partition) const;
   template <typename Partition>
-  [[nodiscard]] Partition FetchOne(const std::optional<TopicInfo>& topic, int32_t index) const;
+  [[nodiscard]] Partition FetchOne(const std::optional<TopicInfo>& topic, int32_t index, bool require_stable) const;
   template <typename Topic>
-  [[nodiscard]] std::vector<Topic> FetchAll(const Event& event) const;
+  [[nodiscard]] std::vector<Topic> FetchAll(const Event& event, bool require_stable) const;
   template <typename Drops>
   bool Drop(Event* event, const Group& group, Drops drops);
 
   TopicIds& known_;
   size_t size_ = 0;
   std::map<std::string, std::map<int32_t, OffsetValue>, std::less<>> topics_;  // by topic and partition
+  std::map<std::pair<std::string, int32_t>, std::vector<Pending>> pending_;    // likewise; each in the order of the log
 };
 
 }  // namespace quorate::groups

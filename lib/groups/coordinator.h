@@ -56,11 +56,18 @@ struct RebalanceStart {
   const char* reason = "";
 };
 
+struct TransactionalProducer {
+  int64_t id = -1;
+  int16_t epoch = -1;
+};
+
 struct Effects {
   std::vector<Record> append;  // as one batch: all or nothing
   std::vector<Reply> responses;
-  const char* limit_reached = nullptr;          // the key of a limit for which a request was refused
-  std::vector<RebalanceStart> rebalances = {};  // for the log
+  const char* limit_reached = nullptr;                           // the key of a limit for which a request was refused
+  std::vector<RebalanceStart> rebalances = {};                   // for the log
+  std::optional<TransactionalProducer> producer = std::nullopt;  // `append` belongs to its transaction
+  std::optional<MarkerRequest> marker = std::nullopt;            // to be appended
 };
 
 struct Options {
@@ -96,6 +103,8 @@ class Coordinator {
 
   // ---- Before Start: the log's records, in order. An error names a record that can't be decoded. ----
   virtual absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value) = 0;
+  // After those: the records of the transactions that are still open, in order.
+  virtual absl::Status ReplayPending(int64_t producer_id, absl::string_view key, absl::string_view value) = 0;
   // Gives each member a full session timeout to send a heartbeat. `image` is the one that made this broker the leader,
   // or a later one. An older one may lack topics that have offsets, and they would be treated as deleted.
   virtual void Start(Now now, MetadataImagePtr image, Effects* out) = 0;

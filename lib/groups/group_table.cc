@@ -94,6 +94,7 @@ class GroupTable final : public Coordinator {
   GroupTable(const Options& options, Random* random) : options_(options), random_(*random) {}
 
   absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value) override;
+  absl::Status ReplayPending(int64_t producer_id, absl::string_view key, absl::string_view value) override;
   void Start(Now now, MetadataImagePtr image, Effects* out) override;
   void Handle(Now now, const Caller& caller, uint64_t token, Request request, Effects* out) override;
   void OnTime(Now now, Effects* out) override;
@@ -133,6 +134,7 @@ class GroupTable final : public Coordinator {
 
   void Delete(Event* event, Entry* entry);
   void Sweep(Event* event);
+  void EndTransaction(Event* event, uint64_t token, const MarkerRequest& marker);
 
   Options options_;
   Random& random_;
@@ -144,6 +146,8 @@ class GroupTable final : public Coordinator {
   size_t total_members_ = 0;  // as of each entry's last Settle
   size_t total_offsets_ = 0;
   std::set<std::pair<Instant, absl::string_view>> wakes_;  // the names point into entries_
+
+  std::map<int64_t, std::set<std::string>> groups_in_transaction_;  // by producer id
 
   Instant next_sweep_ = Instant::Infinite();
   std::string sweep_from_;
@@ -231,6 +235,17 @@ absl::Status GroupTable::ReplayOffset(absl::string_view key, std::optional<absl:
   return absl::OkStatus();
 }
 
+absl::Status GroupTable::ReplayPending(int64_t producer_id, absl::string_view key, absl::string_view value) {
+  if (!IsOffsetKey(key)) return absl::OkStatus();
+  const absl::StatusOr<OffsetKey> offset = DecodeOffsetKey(key);
+  if (!offset.ok()) return offset.status();
+  absl::StatusOr<OffsetValue> pending = DecodeOffsetValue(value);
+  if (!pending.ok()) return pending.status();
+  Enter(offset->group)->second.offsets.PutPending(producer_id, offset->topic, offset->partition, *std::move(pending));
+  groups_in_transaction_[producer_id].insert(offset->group);
+  return absl::OkStatus();
+}
+
 absl::Status GroupTable::ReplayGroup(GroupKind kind, const std::string& id, absl::string_view key,
                                      std::optional<absl::string_view> value) {
   const auto entry = Enter(id);
@@ -262,6 +277,7 @@ void GroupTable::Handle(Now now, const Caller& caller, uint64_t token, Request r
   Event event = Begin(now, out);
   if (!started_) return event.Respond(token, Refuse(request, caller.version, wire::kCoordinatorLoadInProgress));
   if (const auto* list = std::get_if<wire::ListGroupsRequest>(&request)) return List(&event, token, *list);
+  if (const auto* marker = std::get_if<MarkerRequest>(&request)) return EndTransaction(&event, token, *marker);
   const std::string& id = GroupOf(request);
   const auto known = entries_.find(id);
   const auto* heartbeat = std::get_if<wire::ConsumerGroupHeartbeatRequest>(&request);
@@ -295,7 +311,9 @@ std::optional<Response> GroupTable::CheckLimits(Event* event, const Caller& call
   const bool is_static = join != nullptr ? join->group_instance_id.has_value()
                                          : heartbeat != nullptr && heartbeat->instance_id.has_value();
   const bool may_return = is_static && known != nullptr && known->group->has_members();
-  const bool adds_group = known == nullptr && (joins || std::holds_alternative<wire::OffsetCommitRequest>(request));
+  const bool commits = std::holds_alternative<wire::OffsetCommitRequest>(request) ||
+                       std::holds_alternative<wire::TxnOffsetCommitRequest>(request);
+  const bool adds_group = known == nullptr && (joins || commits);
   wire::ErrorCode error = wire::kPolicyViolation;
   if (adds_group && entries_.size() >= options_.total_groups_max) {
     event->out.limit_reached = "quorate.coordinator.groups.max";
@@ -314,10 +332,14 @@ std::optional<Response> GroupTable::CheckLimits(Event* event, const Caller& call
 
 void GroupTable::Route(Event* event, const Caller& caller, uint64_t token, const Request& request, Entry* entry) {
   CommittedOffsets& offsets = entry->offsets;
+  const size_t room = options_.total_offsets_max - std::min(total_offsets_, options_.total_offsets_max);
   std::visit(Overloaded{[&](const wire::OffsetCommitRequest& r) {
-                          const size_t room =
-                              options_.total_offsets_max - std::min(total_offsets_, options_.total_offsets_max);
                           event->Respond(token, offsets.Commit(event, caller, entry->group.get(), r, room), true);
+                        },
+                        [&](const wire::TxnOffsetCommitRequest& r) {
+                          event->Respond(token, offsets.CommitPending(event, caller, entry->group.get(), r, room),
+                                         true);
+                          if (event->appended_bytes > 0) groups_in_transaction_[r.producer_id].insert(r.group_id);
                         },
                         [&](const wire::OffsetFetchRequest& r) {
                           event->Respond(token, offsets.Fetch(*event, caller, *entry->group, r), true);
@@ -358,6 +380,18 @@ void GroupTable::FitKind(Event* event, const Request& request, Entry* entry) {
   if (other == nullptr) return;
   entry->group->Delete(event);
   entry->group = std::move(other);
+}
+
+void GroupTable::EndTransaction(Event* event, uint64_t token, const MarkerRequest& marker) {
+  for (const std::string& id : groups_in_transaction_[marker.producer_id]) {
+    const auto entry = entries_.find(id);
+    if (entry == entries_.end()) continue;
+    entry->second.offsets.EndTransaction(marker.producer_id, marker.commit);
+    Settle(event->now, entry);
+  }
+  groups_in_transaction_.erase(marker.producer_id);
+  event->out.marker = marker;
+  event->Respond(token, MarkerResponse{}, true);
 }
 
 void GroupTable::List(Event* event, uint64_t token, const wire::ListGroupsRequest& request) {

@@ -15,8 +15,9 @@ const std::string& First(const std::vector<std::string>& groups) {
   return groups.empty() ? *kNone : groups.front();
 }
 
-wire::OffsetCommitResponse RefuseCommit(const wire::OffsetCommitRequest& request, wire::ErrorCode error) {
-  wire::OffsetCommitResponse response;
+template <typename CommitResponse, typename CommitRequest>
+CommitResponse RefuseCommit(const CommitRequest& request, wire::ErrorCode error) {
+  CommitResponse response;
   for (const auto& topic : request.topics) {
     auto& refused = response.topics.emplace_back();
     refused.name = topic.name;
@@ -71,6 +72,7 @@ const std::string& GroupOf(const Request& request) {
                  [](const wire::DeleteGroupsRequest& r) -> const std::string& { return First(r.groups_names); },
                  [](const wire::ConsumerGroupDescribeRequest& r) -> const std::string& { return First(r.group_ids); },
                  [](const wire::ListGroupsRequest&) -> const std::string& { return First({}); },
+                 [](const MarkerRequest&) -> const std::string& { return First({}); },
                  [](const auto& r) -> const std::string& { return r.group_id; }},
       request);
 }
@@ -86,7 +88,13 @@ Response Refuse(const Request& request, int16_t version, wire::ErrorCode error) 
           [&](const wire::SyncGroupRequest&) -> Response { return WithError<wire::SyncGroupResponse>(error); },
           [&](const wire::HeartbeatRequest&) -> Response { return WithError<wire::HeartbeatResponse>(error); },
           [&](const wire::LeaveGroupRequest&) -> Response { return WithError<wire::LeaveGroupResponse>(error); },
-          [&](const wire::OffsetCommitRequest& r) -> Response { return RefuseCommit(r, error); },
+          [&](const wire::OffsetCommitRequest& r) -> Response {
+            return RefuseCommit<wire::OffsetCommitResponse>(r, error);
+          },
+          [&](const wire::TxnOffsetCommitRequest& r) -> Response {
+            return RefuseCommit<wire::TxnOffsetCommitResponse>(r, error);
+          },
+          [&](const MarkerRequest&) -> Response { return MarkerResponse{error}; },
           [&](const OffsetFetchRequest& r) -> Response { return RefuseFetch(r, version, error); },
           [&](const wire::OffsetDeleteRequest&) -> Response { return WithError<wire::OffsetDeleteResponse>(error); },
           [&](const wire::ListGroupsRequest&) -> Response { return WithError<wire::ListGroupsResponse>(error); },

@@ -15,20 +15,33 @@
 #include "wire/messages/consumer_groups.h"
 #include "wire/messages/group_offsets.h"
 #include "wire/messages/groups.h"
+#include "wire/messages/transactions.h"
 
 namespace quorate::groups {
 
+// Ends a producer's transaction for all groups of the coordinator, and writes its marker (K-T8).
+struct MarkerRequest {
+  int64_t producer_id = -1;
+  int16_t producer_epoch = -1;
+  bool commit = false;
+  int32_t coordinator_epoch = -1;  // of the transaction coordinator
+  bool bumps_epoch = false;        // K-T11
+};
+struct MarkerResponse {
+  wire::ErrorCode error_code = wire::kNone;
+};
+
 // Order: as in Response.
-using Request =
-    std::variant<wire::JoinGroupRequest, wire::SyncGroupRequest, wire::HeartbeatRequest, wire::LeaveGroupRequest,
-                 wire::OffsetCommitRequest, wire::OffsetFetchRequest, wire::OffsetDeleteRequest,
-                 wire::ListGroupsRequest, wire::DescribeGroupsRequest, wire::DeleteGroupsRequest,
-                 wire::ConsumerGroupHeartbeatRequest, wire::ConsumerGroupDescribeRequest>;
-using Response =
-    std::variant<wire::JoinGroupResponse, wire::SyncGroupResponse, wire::HeartbeatResponse, wire::LeaveGroupResponse,
-                 wire::OffsetCommitResponse, wire::OffsetFetchResponse, wire::OffsetDeleteResponse,
-                 wire::ListGroupsResponse, wire::DescribeGroupsResponse, wire::DeleteGroupsResponse,
-                 wire::ConsumerGroupHeartbeatResponse, wire::ConsumerGroupDescribeResponse>;
+using Request = std::variant<wire::JoinGroupRequest, wire::SyncGroupRequest, wire::HeartbeatRequest,
+                             wire::LeaveGroupRequest, wire::OffsetCommitRequest, wire::OffsetFetchRequest,
+                             wire::OffsetDeleteRequest, wire::ListGroupsRequest, wire::DescribeGroupsRequest,
+                             wire::DeleteGroupsRequest, wire::ConsumerGroupHeartbeatRequest,
+                             wire::ConsumerGroupDescribeRequest, wire::TxnOffsetCommitRequest, MarkerRequest>;
+using Response = std::variant<wire::JoinGroupResponse, wire::SyncGroupResponse, wire::HeartbeatResponse,
+                              wire::LeaveGroupResponse, wire::OffsetCommitResponse, wire::OffsetFetchResponse,
+                              wire::OffsetDeleteResponse, wire::ListGroupsResponse, wire::DescribeGroupsResponse,
+                              wire::DeleteGroupsResponse, wire::ConsumerGroupHeartbeatResponse,
+                              wire::ConsumerGroupDescribeResponse, wire::TxnOffsetCommitResponse, MarkerResponse>;
 
 // The client that sent a request.
 struct Caller {

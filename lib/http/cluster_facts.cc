@@ -125,12 +125,14 @@ void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
   const size_t wanted = std::min(kInternalReplicas, facts.brokers.size());
   for (const auto& [topic, replicas] : partitions.internal_replicas) {
     if (replicas >= wanted) continue;
+    absl::string_view key;
+    if (topic == "__consumer_offsets") key = "offsets.topic.replication.factor";
+    if (topic == "__transaction_state") key = "transaction.state.log.replication.factor";
     problems->push_back({"internal_topic_replicas",
                          absl::StrCat(topic, " has a replication factor of ", replicas, " in a cluster of ",
                                       facts.brokers.size(), " brokers"),
-                         topic == "__consumer_offsets" ? absl::StrCat("Set offsets.topic.replication.factor=", wanted,
-                                                                      " and restart the controllers")
-                                                       : absl::StrCat("Give its partitions ", wanted, " replicas")});
+                         !key.empty() ? absl::StrCat("Set ", key, "=", wanted, " and restart the controllers")
+                                      : absl::StrCat("Give its partitions ", wanted, " replicas")});
   }
 }
 
@@ -202,6 +204,14 @@ std::vector<HealthProblem> FindProblems(const ClusterFacts& facts) {
   CheckBrokers(facts.brokers, &problems);
   CheckDisks(facts.disks, &problems);
   CheckPartitions(facts, &problems);
+  if (const std::vector<std::string>& ids = facts.long_transactions; !ids.empty()) {
+    problems.push_back(
+        {"transaction_open",
+         absl::StrCat("the transaction of ", QuotedText(ids.front()),
+                      " has held read_committed consumers back for over ", absl::FormatDuration(kLongTransaction),
+                      ids.size() > 1 ? absl::StrCat(", like ", ids.size() - 1, " more") : ""),
+         "Run quorate transactions describe; check its producer, and that its partitions take writes"});
+  }
   const auto rank = [](const HealthProblem& problem) {
     return std::find(std::begin(kProblemKinds), std::end(kProblemKinds), problem.kind);
   };

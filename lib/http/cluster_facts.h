@@ -25,10 +25,11 @@
 namespace quorate::http {
 
 // Gravest first.
-inline constexpr absl::string_view kProblemKinds[] = {"unreachable",   "no_quorum",        "partitions_offline",
-                                                      "under_min_isr", "disk_offline",     "disk_full",
-                                                      "broker_fenced", "broker_silent",    "voter_lost",
-                                                      "disk_low",      "under_replicated", "internal_topic_replicas"};
+inline constexpr absl::string_view kProblemKinds[] = {"unreachable",     "no_quorum",        "partitions_offline",
+                                                      "under_min_isr",   "disk_offline",     "disk_full",
+                                                      "broker_fenced",   "broker_silent",    "voter_lost",
+                                                      "disk_low",        "under_replicated", "internal_topic_replicas",
+                                                      "transaction_open"};
 
 enum class PartitionHealth : uint8_t { kOk, kUnderReplicated, kUnderMinIsr, kOffline };
 PartitionHealth HealthOf(const PartitionInfo& partition, int32_t min_isr);
@@ -70,6 +71,9 @@ struct DiskFacts {
   int64_t reserve_bytes = 0;  // records are refused when no more than this is free
 };
 
+// A transaction that is open for longer counts as a problem.
+inline constexpr absl::Duration kLongTransaction = absl::Minutes(5);
+
 struct ClusterFacts {
   absl::Status reached = {};                     // why no node responded
   absl::Status leader = {};                      // why the quorum has no leader
@@ -77,6 +81,7 @@ struct ClusterFacts {
   std::vector<BrokerFacts> brokers = {};
   std::vector<DiskFacts> disks = {};
   PartitionFacts partitions = {};
+  std::vector<std::string> long_transactions = {};  // their transactional ids
 };
 
 // Whether the leader hasn't heard from this voter for a few seconds. It compares only times of the leader's clock.

@@ -143,6 +143,7 @@ struct CompactionLimits {
   absl::Duration max_lag = absl::InfiniteDuration();     // max.compaction.lag.ms
   absl::Duration delete_retention = absl::Hours(24);     // delete.retention.ms
   absl::Duration producer_expiration = absl::Hours(24);  // producer.id.expiration.ms
+  bool keeps_markers = false;  // another replica may have the records of a transaction, and still lack its marker
   // Called before each step of the pass, on the journal's thread and without a lock held. False cancels the rest of
   // the pass. Null: always true.
   std::function<bool()> permitted = nullptr;

@@ -6,9 +6,9 @@ quorate_room(kafka
           handlers/init_producer_id.cc handlers/join_group.cc handlers/leave_group.cc handlers/list_groups.cc
           handlers/list_offsets.cc handlers/listener_view.cc handlers/metadata.cc handlers/offset_commit.cc
           handlers/offset_delete.cc handlers/offset_fetch.cc handlers/offset_for_leader_epoch.cc handlers/produce.cc
-          handlers/sync_group.cc
+          handlers/sync_group.cc handlers/transactions.cc
   COLD_SOURCES api_versions.cc handlers/alter_configs.cc handlers/backend.cc
-          handlers/coordinator_key.cc handlers/create_partitions.cc handlers/create_topics.cc handlers/delete_topics.cc
+          handlers/create_partitions.cc handlers/create_topics.cc handlers/delete_topics.cc
           handlers/describe_cluster.cc handlers/describe_configs.cc handlers/describe_log_dirs.cc
           handlers/describe_quorum.cc handlers/describe_topic_partitions.cc handlers/elect_leaders.cc
           handlers/find_coordinator.cc handlers/list_config_resources.cc handlers/list_reassignments.cc

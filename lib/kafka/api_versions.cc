@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/string_view.h"
 #include "quorate/cluster_name.h"
+#include "transactions/requests.h"
 #include "wire/errors.h"
 #include "wire/messages/quorate.h"
 
@@ -51,6 +52,12 @@ void AddFeatures(const NodeFacts& facts, int16_t version, wire::ApiVersionsRespo
     response->finalized_features.push_back({std::string(name), level, level});
     return true;
   });
+  // Java producers choose their protocol by this feature. It follows quorate.version, and has no record of its own.
+  if (image->quorate_version() >= kQuorateVersionTransactions) {
+    constexpr int16_t kLevel = transactions::kBumpsEpochs;
+    response->supported_features.push_back({"transaction.version", kLevel, kLevel});
+    response->finalized_features.push_back({"transaction.version", kLevel, kLevel});
+  }
   // Clients treat the response with the higher epoch as the newer one.
   response->finalized_features_epoch = image->provenance().end.value() - 1;
 }

@@ -13,8 +13,10 @@
 #include "wire/messages/fetch.h"
 #include "wire/messages/group_offsets.h"
 #include "wire/messages/groups.h"
+#include "wire/messages/init_producer_id.h"
 #include "wire/messages/list_offsets.h"
 #include "wire/messages/produce.h"
+#include "wire/messages/transactions.h"
 
 namespace quorate::kafka {
 namespace {
@@ -26,6 +28,9 @@ using client::ClientConnectionOptions;
 // The first versions that name topics by id, and that carry the leader epoch.
 constexpr int16_t kFetchOldest = 13;
 constexpr int16_t kListOffsetsOldest = 4;
+constexpr int16_t kAddPartitionsOldest = 4;
+constexpr int16_t kMarkersOldest = 2;
+constexpr int16_t kTransactionsOldest = 5;
 constexpr int16_t kProduceOldest = 9;
 constexpr int16_t kOffsetsOldest = 9;
 
@@ -83,6 +88,26 @@ class ClientImpl final : public ReplicaClient {
                  Done<wire::OffsetFetchResponse> done) override {
     Send({coordinator, Lane::kGroups}, std::move(request), kOffsetsOldest, timeout, std::move(done));
   }
+  void AddPartitionsToTxn(NodeId coordinator, std::shared_ptr<const wire::AddPartitionsToTxnRequest> request,
+                          absl::Duration timeout, Done<wire::AddPartitionsToTxnResponse> done) override {
+    Send({coordinator, Lane::kVerify}, std::move(request), kAddPartitionsOldest, timeout, std::move(done));
+  }
+  void WriteTxnMarkers(NodeId leader, std::shared_ptr<const wire::WriteTxnMarkersRequest> request,
+                       absl::Duration timeout, Done<wire::WriteTxnMarkersResponse> done) override {
+    Send({leader, Lane::kMarkers}, std::move(request), kMarkersOldest, timeout, std::move(done));
+  }
+  void InitProducerId(NodeId coordinator, std::shared_ptr<const wire::InitProducerIdRequest> request,
+                      absl::Duration timeout, Done<wire::InitProducerIdResponse> done) override {
+    Send({coordinator, Lane::kTransactions}, std::move(request), kTransactionsOldest, timeout, std::move(done));
+  }
+  void EndTxn(NodeId coordinator, std::shared_ptr<const wire::EndTxnRequest> request, absl::Duration timeout,
+              Done<wire::EndTxnResponse> done) override {
+    Send({coordinator, Lane::kTransactions}, std::move(request), kTransactionsOldest, timeout, std::move(done));
+  }
+  void TxnOffsetCommit(NodeId coordinator, std::shared_ptr<const wire::TxnOffsetCommitRequest> request,
+                       absl::Duration timeout, Done<wire::TxnOffsetCommitResponse> done) override {
+    Send({coordinator, Lane::kTransactions}, std::move(request), kTransactionsOldest, timeout, std::move(done));
+  }
   void Watch(NodeId broker, absl::Duration after) override {
     // Only the fetch connection reports a dead broker.
     const std::shared_ptr<ClientConnection> connection = ConnectionTo({broker, Lane::kFetch});
@@ -95,7 +120,17 @@ class ClientImpl final : public ReplicaClient {
   void Stop() override;
 
  private:
-  enum class Lane : uint8_t { kFetch, kOther, kProduce, kGroups, kProbe, kFirstRead };  // and one for each further read
+  enum class Lane : uint8_t {
+    kFetch,
+    kOther,
+    kProduce,
+    kGroups,
+    kProbe,
+    kVerify,
+    kMarkers,
+    kTransactions,
+    kFirstRead
+  };  // and one for each further read
   using Key = std::pair<NodeId, Lane>;
 
   // Null once it is stopped.

@@ -75,6 +75,11 @@ void SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts) {
           {broker.broker, directory.path, directory.status, directory.usable_bytes, directory.total_bytes, reserve});
     }
   }
+  // The list needs every broker, and would wait for one that is known to be unreachable.
+  if (!std::ranges::all_of(*described, [](const BrokerLogDirs& broker) { return broker.status.ok(); })) return;
+  const auto open = admin.ListTransactions({{"Ongoing", "PrepareCommit", "PrepareAbort"}, http::kLongTransaction});
+  if (!open.ok()) return;
+  for (const TransactionListing& transaction : *open) facts->long_transactions.push_back(transaction.transactional_id);
 }
 
 std::optional<GroupSurvey> SurveyGroups(AdminClient& admin, const std::atomic<bool>& stop) {

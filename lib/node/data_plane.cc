@@ -166,6 +166,8 @@ void DataPlane::MakeReplicas() {
   replicas.retention_check_interval = options.broker.retention_check_interval;
   replicas.compaction_check_interval = options.broker.compaction_check_interval;
   replicas.groups_commit_timeout = options.broker.offsets_commit_timeout;
+  replicas.transaction_timeout_max = options.broker.transaction_timeout_max;
+  replicas.transactional_id_expiration = options.broker.transactional_id_expiration;
   const int64_t stray_delay_ms = config::BrokerNumber(properties_, "quorate.stray.delete.delay.ms");
   replicas.stray_delete_delay = stray_delay_ms < 0 ? absl::InfiniteDuration() : absl::Milliseconds(stray_delay_ms);
   broker::ReplicasDependencies dependencies;
@@ -222,6 +224,7 @@ kafka::ApiTable DataPlane::MakeTable() const {
   backend.clock = given_.clock;
   backend.replicas = replicas_.get();
   if (replicas_ != nullptr) backend.groups = replicas_->groups();
+  if (replicas_ != nullptr) backend.transactions = replicas_->transactions();
   backend.auto_create_topics = options.broker.auto_create_topics;
   backend.auto_create_topics_max =
       static_cast<size_t>(config::BrokerNumber(properties_, "quorate.auto.create.topics.max"));
@@ -286,7 +289,7 @@ std::vector<http::DiskFacts> DataPlane::DescribeDisks() const {
 void DataPlane::CollectMetrics(MetricsBuilder* out) const {
   if (server_ != nullptr) server_->CollectMetrics(out);
   if (journal_ == nullptr) return;
-  metrics_->Collect(out);
+  metrics_->Collect(absl::ToUnixMillis(given_.clock->WallNow()), out);
   uint64_t bytes = 0;
   uint64_t damaged = 0;
   for (const journal::KnownPartition& known : journal_->Partitions()) {

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "broker/coordinator/group_coordinators.h"
 #include "config/fields.h"
 #include "config/listener_security.h"
 #include "kafka/handlers/find_coordinator.h"
@@ -38,6 +39,7 @@ controller::ControllerConfig MakeControllerConfig(const NodeOptions& options, co
   config.min_insync_replicas =
       static_cast<int32_t>(config::BrokerNumber(config::FileValues(options), "min.insync.replicas"));
   config.offsets_replication_factor = options.broker.offsets_topic_replication_factor;
+  config.transactions_replication_factor = options.broker.transaction_log_replication_factor;
   config.leader_balance_interval = number("auto.leader.rebalance.enable") == 0
                                        ? absl::InfiniteDuration()
                                        : absl::Seconds(number("leader.imbalance.check.interval.seconds"));
@@ -212,8 +214,9 @@ RecordAccess::Parts NodeImpl::PartsForRecords() {
   parts.run_on_apply = [this](Task task) { RunOnApply(std::move(task)); };
   parts.is_in_host = [this] { return IsCalling(); };
   parts.on_exception = [this](absl::Status why) { HaltBecause(std::move(why)); };
-  parts.create_groups_topic = [this](Task done) {
-    requests_->CallWithin(kCreateTopicMax, kafka::GroupsTopic(config::FileValues(options_), *slot_.Load()),
+  parts.create_internal_topic = [this](absl::string_view name, Task done) {
+    const auto make = name == broker::kGroupsTopic ? kafka::GroupsTopic : kafka::TransactionsTopic;
+    requests_->CallWithin(kCreateTopicMax, make(config::FileValues(options_), *slot_.Load()),
                           [done = std::move(done)](const absl::StatusOr<controller::CreateTopicsResponse>&) mutable {
                             std::move(done)();
                           });

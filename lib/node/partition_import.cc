@@ -189,6 +189,8 @@ absl::Status Import::CopyAndImport() {
     journal::RemoveCopy(import_.files, target_).IgnoreError();
     return status;
   }
+  // This cluster gives the same ids to other producers, which the old epochs would fence.
+  producers.ForgetTransactional();
   // Idempotent producers that were active a moment ago may continue here.
   producers.Expire(absl::ToUnixMillis(SystemClock()->WallNow()),
                    absl::ToInt64Milliseconds(options_.broker.producer_id_expiration));

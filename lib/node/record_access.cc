@@ -1,14 +1,17 @@
 #include "node/record_access.h"
 
+#include <type_traits>
 #include <utility>
 #include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "broker/coordinator/group_coordinators.h"
+#include "broker/coordinator/transaction_coordinators.h"
 #include "client/errors.h"
-#include "kafka/handlers/coordinator_key.h"
+#include "metadata/version_gate.h"
 #include "quorate/node.h"
 #include "quorate/system.h"
+#include "wire/coordinator_key.h"
 
 namespace quorate::node {
 namespace {
@@ -33,6 +36,10 @@ auto FromOtherBroker(client::LocalNode::Done<Response>* done) {
     received.ok() ? std::move(done)(*received->response) : std::move(done)(received.status());
   };
 }
+
+template <typename Request>
+constexpr bool kIsForTransactionCoordinator =
+    std::is_same_v<Request, wire::InitProducerIdRequest> || std::is_same_v<Request, wire::EndTxnRequest>;
 
 absl::Status NoCoordinator(absl::string_view text) {
   return client::RecordError(wire::kCoordinatorNotAvailable, Outcome::kNotApplied, text);
@@ -207,34 +214,49 @@ void RecordAccess::ListOffsets(NodeId broker, wire::ListOffsetsRequest request, 
   });
 }
 
-// The coordinator is the leader of the group's partition of __consumer_offsets (K-M7).
+// The coordinator is the leader of the key's partition of its internal topic (K-M7).
 template <typename Request, typename Response>
-void RecordAccess::RouteToCoordinator(const std::string& group, const Request& request, Done<Response>* done,
+void RecordAccess::RouteToCoordinator(const std::string& key, const Request& request, Done<Response>* done,
                                       absl::FunctionRef<void(broker::ConsumerChannel*, NodeId)> send) {
   const bool runs = WithNode([&](const Running& node) {
     const MetadataImagePtr image = parts_.image();
     if (node.replicas == nullptr || node.replicas->groups() == nullptr || image->broker_count() == 0) {
       return std::move(*done)(NoCoordinator("this broker hasn't joined its cluster yet"));
     }
-    const std::optional<TopicInfo> topic = image->FindTopic(broker::kGroupsTopic);
+    const absl::string_view name =
+        kIsForTransactionCoordinator<Request> ? broker::kTransactionsTopic : broker::kGroupsTopic;
+    if constexpr (kIsForTransactionCoordinator<Request>) {
+      const absl::Status early = metadata::RequireQuorateVersion(*image, kQuorateVersionTransactions, "A transaction");
+      if (!early.ok()) return std::move(*done)(early);
+    }
+    const std::optional<TopicInfo> topic = image->FindTopic(name);
     if (!topic.has_value()) {
       // The client retries whatever the outcome: another broker may have been faster, or this one may soon learn of
       // the topic.
-      return parts_.create_groups_topic([done = std::move(*done)]() mutable {
-        std::move(done)(NoCoordinator(absl::StrCat(broker::kGroupsTopic, " couldn't be created")));
+      return parts_.create_internal_topic(name, [name, done = std::move(*done)]() mutable {
+        std::move(done)(NoCoordinator(absl::StrCat(name, " couldn't be created")));
       });
     }
-    const int32_t partition = kafka::CoordinatorPartition(group, topic->partition_count);
+    const int32_t partition = wire::CoordinatorPartition(key, topic->partition_count);
     const std::optional<PartitionInfo> info = image->FindPartition(topic->id, partition);
     if (!info.has_value() || info->leader == kNoNode) {
-      return std::move(*done)(NoCoordinator("the group has no coordinator at the moment"));
+      return std::move(*done)(NoCoordinator("there is no coordinator at the moment"));
     }
     if (info->leader != parts_.self) return send(node.consumers, info->leader);
     const int16_t version = wire::ApiOf(Request::kKey).max_version;
-    node.replicas->groups()->Handle(partition, {version, kLocalClientId, "/in-process"}, request,
-                                    [done = std::move(*done)](groups::Response response) mutable {
-                                      std::move(done)(std::get<Response>(std::move(response)));
-                                    });
+    auto respond = [done = std::move(*done)](auto response) mutable {
+      std::move(done)(std::get<Response>(std::move(response)));
+    };
+    if constexpr (kIsForTransactionCoordinator<Request>) {
+      node.replicas->transactions()->Handle({version}, request, std::move(respond));
+    } else if constexpr (std::is_same_v<Request, wire::TxnOffsetCommitRequest>) {
+      node.replicas->transactions()->CommitOffsets({version, kLocalClientId, "/in-process"}, request,
+                                                   [respond = std::move(respond)](Response response) mutable {
+                                                     respond(groups::Response(std::move(response)));
+                                                   });
+    } else {
+      node.replicas->groups()->Handle(partition, {version, kLocalClientId, "/in-process"}, request, std::move(respond));
+    }
   });
   if (!runs) std::move (*done)(client::NodeStopped());
 }
@@ -279,6 +301,29 @@ void RecordAccess::ToCoordinator(std::shared_ptr<const wire::LeaveGroupRequest> 
                                  Done<wire::LeaveGroupResponse> done) {
   RouteToCoordinator(request->group_id, *request, &done, [&](broker::ConsumerChannel* channel, NodeId coordinator) {
     channel->LeaveGroup(coordinator, request, timeout, FromOtherBroker(&done));
+  });
+}
+
+void RecordAccess::ToCoordinator(std::shared_ptr<const wire::InitProducerIdRequest> request, absl::Duration timeout,
+                                 Done<wire::InitProducerIdResponse> done) {
+  RouteToCoordinator(request->transactional_id.value_or(""), *request, &done,
+                     [&](broker::ConsumerChannel* channel, NodeId coordinator) {
+                       channel->InitProducerId(coordinator, request, timeout, FromOtherBroker(&done));
+                     });
+}
+
+void RecordAccess::ToCoordinator(std::shared_ptr<const wire::EndTxnRequest> request, absl::Duration timeout,
+                                 Done<wire::EndTxnResponse> done) {
+  RouteToCoordinator(request->transactional_id, *request, &done,
+                     [&](broker::ConsumerChannel* channel, NodeId coordinator) {
+                       channel->EndTxn(coordinator, request, timeout, FromOtherBroker(&done));
+                     });
+}
+
+void RecordAccess::ToCoordinator(std::shared_ptr<const wire::TxnOffsetCommitRequest> request, absl::Duration timeout,
+                                 Done<wire::TxnOffsetCommitResponse> done) {
+  RouteToCoordinator(request->group_id, *request, &done, [&](broker::ConsumerChannel* channel, NodeId coordinator) {
+    channel->TxnOffsetCommit(coordinator, request, timeout, FromOtherBroker(&done));
   });
 }
 

@@ -42,8 +42,8 @@ class RecordAccess final : public client::LocalNode {
     std::function<void(absl::Status)> on_exception;
     // Auto-creates a topic, as for a Kafka client that names a missing one. Null: auto-creation is disabled.
     std::function<void(std::string topic, absl::AnyInvocable<void(absl::Status) &&> done)> create_topic;
-    // Creates the offsets topic, and calls back when the attempt has ended, whatever its outcome.
-    std::function<void(Task done)> create_groups_topic;
+    // Creates one of the two internal topics, and calls back when the attempt has ended, whatever its outcome.
+    std::function<void(absl::string_view name, Task done)> create_internal_topic;
   };
 
   explicit RecordAccess(Parts parts) : parts_(std::move(parts)) {}
@@ -87,6 +87,12 @@ class RecordAccess final : public client::LocalNode {
                      Done<wire::HeartbeatResponse> done) override;
   void ToCoordinator(std::shared_ptr<const wire::LeaveGroupRequest> request, absl::Duration timeout,
                      Done<wire::LeaveGroupResponse> done) override;
+  void ToCoordinator(std::shared_ptr<const wire::InitProducerIdRequest> request, absl::Duration timeout,
+                     Done<wire::InitProducerIdResponse> done) override;
+  void ToCoordinator(std::shared_ptr<const wire::EndTxnRequest> request, absl::Duration timeout,
+                     Done<wire::EndTxnResponse> done) override;
+  void ToCoordinator(std::shared_ptr<const wire::TxnOffsetCommitRequest> request, absl::Duration timeout,
+                     Done<wire::TxnOffsetCommitResponse> done) override;
 
  private:
   // The parts that the node provides after this object is made.

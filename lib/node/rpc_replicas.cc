@@ -12,8 +12,10 @@
 #include "wire/messages/fetch.h"
 #include "wire/messages/group_offsets.h"
 #include "wire/messages/groups.h"
+#include "wire/messages/init_producer_id.h"
 #include "wire/messages/list_offsets.h"
 #include "wire/messages/produce.h"
+#include "wire/messages/transactions.h"
 
 namespace quorate::node {
 namespace {
@@ -31,6 +33,10 @@ constexpr int16_t kHeartbeatVersion = 4;
 constexpr int16_t kLeaveGroupVersion = 5;
 constexpr int16_t kProduceVersion = 12;
 constexpr int16_t kOffsetsVersion = 10;
+// These need level 4 of quorate.version.
+constexpr int16_t kAddPartitionsVersion = 5;
+constexpr int16_t kMarkersVersion = 2;
+constexpr int16_t kTransactionsVersion = 5;
 // A call carries kRpcMessageBytesMax. The other half is for the partitions' headers.
 constexpr auto kRpcFetchBytesMax = static_cast<int32_t>(limits::kRpcMessageBytesMax / 2);
 
@@ -149,6 +155,32 @@ void RpcReplicaChannel::Commit(NodeId coordinator, std::shared_ptr<const wire::O
 void RpcReplicaChannel::Committed(NodeId coordinator, std::shared_ptr<const wire::OffsetFetchRequest> request,
                                   absl::Duration timeout, Done<wire::OffsetFetchResponse> done) {
   Send(coordinator, kOffsetsVersion, *request, timeout, std::move(done));
+}
+
+void RpcReplicaChannel::AddPartitionsToTxn(NodeId coordinator,
+                                           std::shared_ptr<const wire::AddPartitionsToTxnRequest> request,
+                                           absl::Duration timeout, Done<wire::AddPartitionsToTxnResponse> done) {
+  Send(coordinator, kAddPartitionsVersion, *request, timeout, std::move(done));
+}
+
+void RpcReplicaChannel::WriteTxnMarkers(NodeId leader, std::shared_ptr<const wire::WriteTxnMarkersRequest> request,
+                                        absl::Duration timeout, Done<wire::WriteTxnMarkersResponse> done) {
+  Send(leader, kMarkersVersion, *request, timeout, std::move(done));
+}
+
+void RpcReplicaChannel::InitProducerId(NodeId coordinator, std::shared_ptr<const wire::InitProducerIdRequest> request,
+                                       absl::Duration timeout, Done<wire::InitProducerIdResponse> done) {
+  Send(coordinator, kTransactionsVersion, *request, timeout, std::move(done));
+}
+
+void RpcReplicaChannel::EndTxn(NodeId coordinator, std::shared_ptr<const wire::EndTxnRequest> request,
+                               absl::Duration timeout, Done<wire::EndTxnResponse> done) {
+  Send(coordinator, kTransactionsVersion, *request, timeout, std::move(done));
+}
+
+void RpcReplicaChannel::TxnOffsetCommit(NodeId coordinator, std::shared_ptr<const wire::TxnOffsetCommitRequest> request,
+                                        absl::Duration timeout, Done<wire::TxnOffsetCommitResponse> done) {
+  Send(coordinator, kTransactionsVersion, *request, timeout, std::move(done));
 }
 
 void RpcReplicaChannel::Fetch(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,

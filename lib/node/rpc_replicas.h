@@ -53,6 +53,16 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
               Done<wire::OffsetCommitResponse> done) override;
   void Committed(NodeId coordinator, std::shared_ptr<const wire::OffsetFetchRequest> request, absl::Duration timeout,
                  Done<wire::OffsetFetchResponse> done) override;
+  void AddPartitionsToTxn(NodeId coordinator, std::shared_ptr<const wire::AddPartitionsToTxnRequest> request,
+                          absl::Duration timeout, Done<wire::AddPartitionsToTxnResponse> done) override;
+  void WriteTxnMarkers(NodeId leader, std::shared_ptr<const wire::WriteTxnMarkersRequest> request,
+                       absl::Duration timeout, Done<wire::WriteTxnMarkersResponse> done) override;
+  void InitProducerId(NodeId coordinator, std::shared_ptr<const wire::InitProducerIdRequest> request,
+                      absl::Duration timeout, Done<wire::InitProducerIdResponse> done) override;
+  void EndTxn(NodeId coordinator, std::shared_ptr<const wire::EndTxnRequest> request, absl::Duration timeout,
+              Done<wire::EndTxnResponse> done) override;
+  void TxnOffsetCommit(NodeId coordinator, std::shared_ptr<const wire::TxnOffsetCommitRequest> request,
+                       absl::Duration timeout, Done<wire::TxnOffsetCommitResponse> done) override;
   // Refuses later calls, and returns when no thread is inside the client any more.
   void Stop();
 

@@ -13,13 +13,13 @@
 #include "absl/strings/str_cat.h"
 #include "base/random_uuid.h"
 #include "broker/coordinator/group_coordinators.h"
-#include "kafka/handlers/coordinator_key.h"
 #include "node/cluster_faults.h"
 #include "node/leader_mover.h"
 #include "node/unsynced_files.h"
 #include "quorate/cluster_name.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "wire/coordinator_key.h"
 
 namespace quorate {
 namespace {
@@ -521,7 +521,7 @@ absl::Status Cluster::MoveCoordinator(node::LeaderMover::KeyType type, const std
     return absl::StrCat("there is no ", topic, " (", (*mover)->FindCoordinator(type, key).message(), ")");
   });
   if (!created.ok()) return created;
-  return MoveLeader({topic, kafka::CoordinatorPartition(key, partitions)}, id);
+  return MoveLeader({topic, wire::CoordinatorPartition(key, partitions)}, id);
 }
 
 absl::Status Cluster::CreateTopic(NewTopic topic) {

@@ -12,8 +12,8 @@
 
 namespace quorate::partition {
 
-// The one record of a control batch ends its producer's transaction.
-enum class Marker : uint8_t { kNone, kAbort, kCommit };
+// The one record of a control batch ends its producer's transaction. kEmptied: compaction has removed that record.
+enum class Marker : uint8_t { kNone, kAbort, kCommit, kEmptied };
 
 // Sequence numbers go from 0 to 2^31 - 1 and then begin again.
 constexpr int32_t SequenceAfter(int32_t sequence, int32_t steps) {
@@ -37,6 +37,9 @@ struct BatchInfo {
   Marker marker = Marker::kNone;
   int32_t coordinator_epoch = -1;  // of a marker
   int64_t max_timestamp = -1;
+  // Each transaction of this producer has an epoch of its own, and its marker has the next one (K-T11). The request
+  // says so, and not the batch, so only the leader knows it.
+  bool bumps_epoch = false;
 
   [[nodiscard]] Offset last() const { return base + last_delta; }
   [[nodiscard]] Offset end() const { return base + last_delta + 1; }

@@ -117,6 +117,13 @@ struct StoredLog {
   bool producers_partial = false;         // damage hid batches from `producers`
 };
 
+// The circumstances in which the coordinator was asked whether a transaction includes this partition (K-T10).
+struct Verification {
+  int32_t leader_epoch = -1;
+  Offset log_end = kNoOffset;
+  int32_t coordinator_epoch = -1;
+};
+
 struct Write {
   uint64_t token = 0;
   int16_t acks = -1;  // 0 and 1: only this replica has to have it
@@ -128,6 +135,9 @@ struct Write {
   Instant flush_deadline = {};
   bool follows_refusal = false;  // this broker may just have refused an earlier batch of the producer (K-I5)
   size_t producers_max = Producers::kProducersMax;
+  std::optional<Verification> verification = std::nullopt;  // the batch is refused unless it still holds
+  // Set by a coordinator: the leader epoch in which it loaded the log. Its batches have no sequence numbers.
+  std::optional<int32_t> coordinator_of_epoch = std::nullopt;
 };
 
 struct Admission {

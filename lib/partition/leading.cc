@@ -40,6 +40,7 @@ void Leading::Begin(Instant now, std::optional<IsrProposal> inherited, Effects* 
   }
   const std::optional<Offset> led_before = log_.epochs().StartOf(assignment_.leader_epoch);
   epoch_start_ = led_before.value_or(log_.end());
+  first_end_ = log_.end();
   last_round_end_ = log_.end();
   if (!led_before.has_value()) {
     log_.BeginEpoch(assignment_.leader_epoch, log_.end());
@@ -113,13 +114,35 @@ bool Leading::HasMinIsr() const {
   return assignment_.isr.size() >= min;
 }
 
+Producers::Verdict Leading::CheckProducer(const BatchInfo& batch, const Write& write) const {
+  const Producers& producers = log_.producers();
+  if (write.coordinator_of_epoch.has_value()) return {.error = producers.CheckEpochs(batch)};
+  const Producers::Verdict verdict = producers.Check(batch, write.producers_max);
+  // A transaction with an epoch of its own begins with sequence 0 (K-I7).
+  if (verdict.begins_late && batch.bumps_epoch && !producers.ContinuesTransaction(batch)) {
+    return {.error = wire::kOutOfOrderSequenceNumber};
+  }
+  return verdict;
+}
+
+// A batch that follows its transaction's marker would open a transaction that no coordinator ever ends (K-T10).
+bool Leading::StillHolds(const Verification& verification, int64_t producer_id) const {
+  return verification.leader_epoch == assignment_.leader_epoch && verification.log_end >= first_end_ &&
+         !log_.producers().MayHaveEnded(producer_id, verification.log_end, verification.coordinator_epoch);
+}
+
 Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& write, Effects* out) {
+  if (write.coordinator_of_epoch.value_or(assignment_.leader_epoch) != assignment_.leader_epoch) {
+    return {.error = wire::kNotLeaderOrFollower};
+  }
   if (write.acks == -1 && !HasMinIsr()) return {.error = refusal_.Remember(now, wire::kNotEnoughReplicas)};
   if (write.acks == -1 && IsCutOff(now)) return {.error = refusal_.Remember(now, wire::kNotLeaderOrFollower)};
-  if (write.refused == wire::kKafkaStorageError) return {.error = refusal_.Remember(now, write.refused)};
+  if (write.refused == wire::kKafkaStorageError || write.refused == wire::kNotEnoughReplicas) {
+    return {.error = refusal_.Remember(now, write.refused)};
+  }
   if (write.refused != wire::kNone) return {.error = write.refused};
   QUORATE_INVARIANT(batch.last_delta >= 0, "last_delta=", batch.last_delta, " producer=", batch.producer_id);
-  const Producers::Verdict verdict = log_.producers().Check(batch, write.producers_max);
+  const Producers::Verdict verdict = CheckProducer(batch, write);
   // The previous batch was refused a moment ago, and will be retried. A client that got OUT_OF_ORDER_SEQUENCE_NUMBER
   // now might assume lost records and give up. And if a new producer's second batch were accepted here, the first would
   // be lost, because it would arrive too late (K-I5).
@@ -127,6 +150,10 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
   if (is_early && now < refusal_.successors_until) return {.error = refusal_.error};
   if (is_early && write.follows_refusal) return {.error = wire::kNotLeaderOrFollower};
   if (verdict.error != wire::kNone) return {.error = verdict.error};
+  // The producer retries, and is verified again.
+  if (write.verification.has_value() && !StillHolds(*write.verification, batch.producer_id)) {
+    return {.error = refusal_.Remember(now, wire::kNotEnoughReplicas)};
+  }
 
   Admission admission;
   Offset end;

@@ -54,6 +54,7 @@ class Leading {
   [[nodiscard]] Instant next_deadline() const;
 
   Admission Append(Instant now, const BatchInfo& batch, const Write& write, Effects* out);
+  [[nodiscard]] bool StillHolds(const Verification& verification, int64_t producer_id) const;
   void OnDurable(Instant now, Effects* out);
   void OnEpochDurable(Instant now, int32_t epoch, Effects* out);
   void AdvanceWatermark(Instant now, Effects* out);
@@ -94,6 +95,7 @@ class Leading {
   };
 
   [[nodiscard]] bool HasMinIsr() const;
+  [[nodiscard]] Producers::Verdict CheckProducer(const BatchInfo& batch, const Write& write) const;
   [[nodiscard]] Offset FollowerLimit() const;
   [[nodiscard]] bool CountsForWatermark(const Follower& follower, Instant now) const;
   [[nodiscard]] bool MayJoinIsr(const Follower& follower) const;
@@ -118,6 +120,7 @@ class Leading {
 
   Followers followers_;
   std::vector<FollowerDamage> shared_damage_;  // each range begins in damage of this log
+  Offset first_end_;                           // the log end when this role began
   Offset epoch_start_;                         // the end when this leader epoch began
   bool epoch_durable_ = true;                  // whether the epoch's start is on disk
   std::optional<IsrProposal> proposal_;

@@ -104,7 +104,8 @@ class LogState {
   [[nodiscard]] bool open() const { return open_; }
   [[nodiscard]] Offset start() const { return start_; }
   [[nodiscard]] Offset high_watermark() const { return high_watermark_; }
-  [[nodiscard]] Offset last_stable() const { return producers_.LastStable(high_watermark_); }
+  // The first records of an open transaction may have been deleted.
+  [[nodiscard]] Offset last_stable() const { return std::max(start_, producers_.LastStable(high_watermark_)); }
   [[nodiscard]] Offset end() const { return end_; }
   [[nodiscard]] Offset durable() const { return durable_; }
   [[nodiscard]] Offset durable_start() const { return durable_start_; }

@@ -66,8 +66,10 @@ class SnapshotFieldReader {
 
 constexpr uint32_t kFixedMagic = 0x314e5051;   // "QPN1"
 constexpr uint32_t kVarintMagic = 0x324e5051;  // "QPN2"
-// In place of the coordinator epoch -1: the producer's next batch may skip sequence numbers.
-constexpr int32_t kMaySkip = -2;
+
+// A snapshot stores the coordinator epoch in this form, which is its own inverse and below -1, if the producer's next
+// batch may skip sequence numbers.
+int32_t MirrorEpoch(int32_t epoch) { return static_cast<int32_t>(std::max<int64_t>(-3 - int64_t{epoch}, INT32_MIN)); }
 
 absl::Status Damaged(absl::string_view what) {
   return MakeError(Reason::kCorruption, Outcome::kNotApplied, absl::StrCat("the producer snapshot ", what));
@@ -84,6 +86,7 @@ struct PreviousFields {
 
 Producers::Verdict Producers::Check(const BatchInfo& batch, size_t producers_max) const {
   if (batch.producer_id < 0) return {};
+  if (batch.marker != Marker::kNone) return {.error = CheckEpochs(batch)};
   const auto found = producers_.find(batch.producer_id);
   if (found == producers_.end()) {
     if (producers_.size() >= producers_max) return {.error = wire::kPolicyViolation};
@@ -95,6 +98,7 @@ Producers::Verdict Producers::Check(const BatchInfo& batch, size_t producers_max
   const bool may_skip = known.gaps != gaps_;
   if (batch.producer_epoch > known.epoch) {
     if (batch.first_sequence != 0 && !may_skip) return {.error = wire::kOutOfOrderSequenceNumber};
+    if (known.transaction != kNoOffset && !batch.transactional) return {.error = wire::kInvalidTxnState};
     return {.begins_late = batch.first_sequence != 0};
   }
   for (size_t i = 0; i < known.batches; ++i) {
@@ -114,6 +118,29 @@ Producers::Verdict Producers::Check(const BatchInfo& batch, size_t producers_max
   }
   if (known.transaction != kNoOffset && !batch.transactional) return {.error = wire::kInvalidTxnState};
   return {.begins_late = begins_late};
+}
+
+wire::ErrorCode Producers::CheckEpochs(const BatchInfo& batch) const {
+  const auto found = producers_.find(batch.producer_id);
+  if (found == producers_.end()) return wire::kNone;
+  const Producer& known = found->second;
+  if (batch.producer_epoch < known.epoch) return wire::kInvalidProducerEpoch;
+  if (batch.marker == Marker::kNone) return wire::kNone;
+  // A late copy of the previous transaction's marker has the epoch of the open one (KIP-1228).
+  if (batch.bumps_epoch && ContinuesTransaction(batch)) return wire::kInvalidProducerEpoch;
+  return batch.coordinator_epoch < known.coordinator_epoch ? wire::kTransactionCoordinatorFenced : wire::kNone;
+}
+
+bool Producers::ContinuesTransaction(const BatchInfo& batch) const {
+  const auto found = producers_.find(batch.producer_id);
+  return found != producers_.end() && found->second.transaction != kNoOffset &&
+         found->second.epoch == batch.producer_epoch;
+}
+
+bool Producers::MayHaveEnded(int64_t producer_id, Offset log_end, int32_t coordinator_epoch) const {
+  const auto found = producers_.find(producer_id);
+  return found != producers_.end() &&
+         (found->second.last_marker >= log_end || found->second.coordinator_epoch > coordinator_epoch);
 }
 
 void Producers::Observe(const BatchInfo& batch, int64_t now_ms) {
@@ -136,6 +163,7 @@ void Producers::Observe(const BatchInfo& batch, int64_t now_ms) {
   producer.sent[producer.batches++] = {batch.first_sequence, batch.last_delta, batch.base};
   if (batch.transactional && producer.transaction == kNoOffset) {
     producer.transaction = batch.base;
+    producer.transaction_ms = now_ms;
     const bool is_new = open_.emplace(batch.base, batch.producer_id).second;
     QUORATE_INVARIANT(is_new, "producer=", batch.producer_id, " began_at=", batch.base.value());
   }
@@ -143,9 +171,14 @@ void Producers::Observe(const BatchInfo& batch, int64_t now_ms) {
 
 void Producers::ObserveMarker(const BatchInfo& batch, Producer& producer) {
   producer.coordinator_epoch = std::max(producer.coordinator_epoch, batch.coordinator_epoch);
-  if (producer.transaction == kNoOffset) return;
+  // A marker with a bumped epoch keeps the batches of its transaction out by that epoch.
+  if (!batch.bumps_epoch) producer.last_marker = batch.base;
+  if (producer.transaction == kNoOffset || batch.marker == Marker::kEmptied) return;
   ended_.push_back({producer.transaction, batch.base});
-  if (batch.marker == Marker::kAbort) aborted_.push_back({batch.producer_id, producer.transaction, batch.base});
+  if (batch.marker == Marker::kAbort) {
+    aborted_.push_back({batch.producer_id, producer.transaction, batch.base});
+    longest_aborted_ = std::max(longest_aborted_, batch.base - producer.transaction);
+  }
   // A transaction that stayed open for ever would hide all later records from read_committed consumers.
   const size_t closed = open_.erase({producer.transaction, batch.producer_id});
   QUORATE_INVARIANT(closed == 1, "producer=", batch.producer_id, " began_at=", producer.transaction.value());
@@ -193,9 +226,33 @@ std::vector<Producers::Aborted> Producers::AbortedIn(Offset from, Offset to) con
   const auto first = std::lower_bound(aborted_.begin(), aborted_.end(), from,
                                       [](const Aborted& entry, Offset offset) { return entry.last < offset; });
   std::vector<Aborted> overlapping;
-  std::copy_if(first, aborted_.end(), std::back_inserter(overlapping),
-               [to](const Aborted& entry) { return entry.first < to; });
+  for (auto entry = first; entry != aborted_.end() && entry->last - longest_aborted_ < to; ++entry) {
+    if (entry->first < to) overlapping.push_back(*entry);
+  }
   return overlapping;
+}
+
+std::optional<int64_t> Producers::OldestOpenSinceMs() const {
+  if (open_.empty()) return std::nullopt;
+  return producers_.find(open_.begin()->second)->second.transaction_ms;
+}
+
+void Producers::ForgetTransactional() {
+  absl::erase_if(producers_, [](const auto& entry) {
+    return entry.second.last_marker != kNoOffset && entry.second.transaction == kNoOffset;
+  });
+}
+
+std::vector<Producers::Description> Producers::Describe() const {
+  std::vector<Description> all;
+  for (const auto& [id, producer] : producers_) {
+    all.push_back({id, producer.epoch, -1, producer.timestamp_ms, producer.coordinator_epoch, producer.transaction});
+    if (producer.batches == 0) continue;
+    const Sent& last = producer.sent[producer.batches - 1];
+    all.back().last_sequence = SequenceAfter(last.first_sequence, last.last_delta);
+  }
+  std::sort(all.begin(), all.end(), [](const Description& a, const Description& b) { return a.id < b.id; });
+  return all;
 }
 
 void Producers::RaiseStart(Offset start) {
@@ -226,11 +283,11 @@ std::string Producers::EncodeAs(bool varints, size_t batches_max) const {
   out.Put(static_cast<uint32_t>(by_id.size()));
   for (const auto& [id, producer] : by_id) {
     const size_t batches = std::min<size_t>(producer->batches, batches_max);
-    const bool may_skip = producer->gaps != gaps_ && producer->coordinator_epoch < 0;
+    const bool may_skip = producer->gaps != gaps_;
     out.Put(id, &previous.id);
     out.Put(producer->epoch);
     out.Put(static_cast<uint8_t>(batches));
-    out.Put(may_skip ? kMaySkip : producer->coordinator_epoch);
+    out.Put(may_skip ? MirrorEpoch(producer->coordinator_epoch) : producer->coordinator_epoch);
     out.Put(producer->last_seen_ms, &previous.time);
     out.Put(producer->transaction.value());
     for (size_t i = producer->batches - batches; i < producer->batches; ++i) {
@@ -272,9 +329,10 @@ absl::StatusOr<Producers> Producers::Decode(absl::string_view snapshot) {
     producer.epoch = in.Take<int16_t>();
     producer.batches = in.Take<uint8_t>();
     const auto coordinator_epoch = in.Take<int32_t>();
-    producer.coordinator_epoch = std::max(coordinator_epoch, -1);
-    producer.gaps = coordinator_epoch == kMaySkip ? 0 : table.gaps_;
-    producer.timestamp_ms = producer.last_seen_ms = in.Take<int64_t>(&previous.time);
+    const bool may_skip = coordinator_epoch < -1;
+    producer.coordinator_epoch = may_skip ? MirrorEpoch(coordinator_epoch) : coordinator_epoch;
+    producer.gaps = may_skip ? 0 : table.gaps_;
+    producer.transaction_ms = producer.timestamp_ms = producer.last_seen_ms = in.Take<int64_t>(&previous.time);
     producer.transaction = Offset(in.Take<int64_t>());
     if (producer.batches > kBatchesKept) return Damaged("has more batches of a producer than are kept");
     for (size_t batch = 0; batch < producer.batches; ++batch) {
@@ -296,6 +354,7 @@ absl::StatusOr<Producers> Producers::Decode(absl::string_view snapshot) {
     const auto id = in.Take<int64_t>();
     const Offset first(in.Take<int64_t>());
     table.aborted_.push_back({id, first, Offset(in.Take<int64_t>())});
+    table.longest_aborted_ = std::max(table.longest_aborted_, table.aborted_.back().last - first);
   }
   if (!bytes.AtEnd()) return Damaged("ends early or late");
   return table;

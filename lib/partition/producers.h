@@ -34,7 +34,8 @@ class Producers {
   static constexpr size_t kBatchesKept = 5;
 
   struct Verdict {
-    // POLICY_VIOLATION (too many producers), OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH or INVALID_TXN_STATE.
+    // POLICY_VIOLATION (too many producers), OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH or INVALID_TXN_STATE;
+    // for a marker also TRANSACTION_COORDINATOR_FENCED.
     wire::ErrorCode error = wire::kNone;
     std::optional<Offset> duplicate_of = std::nullopt;  // the base offset that the same batch got before
     Offset duplicate_end = kNoOffset;
@@ -43,6 +44,8 @@ class Producers {
   };
   // Whether a leader that keeps at most `producers_max` producers may append `batch`.
   [[nodiscard]] Verdict Check(const BatchInfo& batch, size_t producers_max) const;
+  // The same for a batch without sequence numbers: a marker, or a coordinator's records (K-T24).
+  [[nodiscard]] wire::ErrorCode CheckEpochs(const BatchInfo& batch) const;
 
   // Records that `batch` is in the log. Followers accept whatever their leader accepted. `now_ms` is the time for
   // producer expiry.
@@ -70,6 +73,27 @@ class Producers {
   // Those that overlap [from, to).
   [[nodiscard]] std::vector<Aborted> AbortedIn(Offset from, Offset to) const;
   void RaiseStart(Offset start);
+  [[nodiscard]] bool HasAbortedFrom(Offset from) const { return !aborted_.empty() && aborted_.back().last >= from; }
+  // Whether the batch belongs to a transaction that is open here.
+  [[nodiscard]] bool ContinuesTransaction(const BatchInfo& batch) const;
+  // Whether the transaction that a coordinator confirmed may have ended since the log ended at `log_end`: the producer
+  // has a marker from there on, or one of a later coordinator.
+  [[nodiscard]] bool MayHaveEnded(int64_t producer_id, Offset log_end, int32_t coordinator_epoch) const;
+  // When this replica saw the oldest open transaction begin; nullopt if there is none.
+  [[nodiscard]] std::optional<int64_t> OldestOpenSinceMs() const;
+  // Forgets the producers whose transactions have ended. For an imported log, whose coordinator stays behind.
+  void ForgetTransactional();
+
+  struct Description {
+    int64_t id = -1;
+    int16_t epoch = -1;
+    int32_t last_sequence = -1;
+    int64_t timestamp_ms = -1;
+    int32_t coordinator_epoch = -1;
+    Offset transaction = kNoOffset;  // the first offset of the open one
+  };
+  // By id.
+  [[nodiscard]] std::vector<Description> Describe() const;
 
   [[nodiscard]] size_t size() const { return producers_.size(); }
 
@@ -93,6 +117,8 @@ class Producers {
     int64_t timestamp_ms = 0;        // of its last batch, at most last_seen_ms
     uint64_t gaps = 0;               // gaps_ at its last batch
     Offset transaction = kNoOffset;  // the first offset of the open one
+    int64_t transaction_ms = 0;      // when that began; after a snapshot, its last batch
+    Offset last_marker = kNoOffset;  // of those that didn't bump the epoch; not in snapshots
     std::array<Sent, kBatchesKept> sent;
   };
   struct Ended {  // a transaction whose marker isn't below the high watermark yet
@@ -108,6 +134,7 @@ class Producers {
   std::set<std::pair<Offset, int64_t>> open_;  // transactions by their first offset
   std::vector<Ended> ended_;                   // by marker
   std::vector<Aborted> aborted_;               // by marker
+  int64_t longest_aborted_ = 0;                // in offsets; it bounds the search of AbortedIn
   uint64_t gaps_ = 0;                          // calls of OnGap
 };
 

@@ -174,6 +174,20 @@ Admission Replica::Append(Instant now, const BatchInfo& batch, const Write& writ
   return admission;
 }
 
+bool Replica::NeedsVerification(const BatchInfo& batch, size_t producers_max) const {
+  if (leading() == nullptr || !batch.transactional || producers().ContinuesTransaction(batch)) return false;
+  const Producers::Verdict verdict = producers().Check(batch, producers_max);
+  return verdict.error == wire::kNone && !verdict.duplicate_of.has_value();
+}
+
+wire::ErrorCode Replica::CheckVerified(const Verification& verification, int64_t producer_id, int16_t epoch) const {
+  if (leading() == nullptr || !leading()->StillHolds(verification, producer_id)) return wire::kNotEnoughReplicas;
+  BatchInfo batch;
+  batch.producer_id = producer_id;
+  batch.producer_epoch = epoch;
+  return producers().CheckEpochs(batch);
+}
+
 void Replica::OnDurable(Instant now, Offset end, Effects* out) {
   log_.OnDurable(end);
   if (leading() != nullptr) leading()->OnDurable(now, out);

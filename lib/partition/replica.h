@@ -64,6 +64,11 @@ class Replica {
 
   // ---- Writing ----
   Admission Append(Instant now, const BatchInfo& batch, const Write& write, Effects* out);
+  // Whether appending `batch` would open a transaction here. Its coordinator must then confirm it first (K-T10).
+  [[nodiscard]] bool NeedsVerification(const BatchInfo& batch, size_t producers_max) const;
+  // The error with which Append would now refuse a coordinator's verified batch of this producer.
+  [[nodiscard]] wire::ErrorCode CheckVerified(const Verification& verification, int64_t producer_id,
+                                              int16_t epoch) const;
   void OnDurable(Instant now, Offset end, Effects* out);
   void OnEpochDurable(Instant now, int32_t epoch, Effects* out);
 

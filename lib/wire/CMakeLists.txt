@@ -1,6 +1,6 @@
 # wire: Kafka's bytes, without behaviour: descriptions of messages, codec, record batches, compression, error numbers.
 quorate_room(wire
-  SOURCES api.cc batch_builder.cc batch_check.cc batch_records.cc codec.cc compression.cc
+  SOURCES api.cc batch_builder.cc batch_check.cc batch_records.cc codec.cc compression.cc coordinator_key.cc
           frame.cc reader.cc record_batch.cc records.cc writer.cc messages/fetch.cc messages/produce.cc
   COLD_SOURCES field_printer.cc messages/acls.cc messages/api_versions.cc messages/client_quotas.cc messages/cluster.cc
           messages/configs.cc messages/consumer_groups.cc messages/delete_records.cc

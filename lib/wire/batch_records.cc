@@ -46,6 +46,14 @@ std::optional<bool> CommitsTransaction(const Batch& control) {
   return type == 1;
 }
 
+int32_t CoordinatorEpochOf(const Batch& marker) {
+  RecordReader reader(marker.records());
+  const std::optional<RecordView> record = reader.Next();
+  // The value has an i16 version and the i32 epoch.
+  if (!record.has_value() || !record->value.has_value() || record->value->size() < 6) return -1;
+  return ReadBigEndian<int32_t>(record->value->data() + 2);
+}
+
 void WriteNullable(const std::optional<absl::string_view>& bytes, Writer* out) {
   out->ZigZag(bytes.has_value() ? static_cast<int64_t>(bytes->size()) : -1);
   if (bytes.has_value()) out->Bytes(*bytes);

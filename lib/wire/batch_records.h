@@ -30,6 +30,8 @@ std::optional<std::string> MakePortable(const Batch& batch);
 // Whether a control batch commits (true) or aborts (false) its producer's transaction (K-T1). None: it isn't a
 // transaction marker.
 std::optional<bool> CommitsTransaction(const Batch& control);
+// The epoch of the coordinator that wrote a transaction marker; -1 if the batch has none.
+int32_t CoordinatorEpochOf(const Batch& marker);
 
 // Writes a key, a value or a header's value: a length, -1 for null, and then the bytes.
 void WriteNullable(const std::optional<absl::string_view>& bytes, Writer* out);

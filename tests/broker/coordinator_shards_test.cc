@@ -36,6 +36,7 @@ class Numbers final : public groups::Coordinator {
     CHECK(now.wall_ms > 0);
     CHECK(image->FindTopic(kGroupsTopic).has_value());
   }
+  absl::Status ReplayPending(int64_t, absl::string_view, absl::string_view) override { return absl::OkStatus(); }
   void Handle(groups::Now now, const groups::Caller& /*caller*/, uint64_t token, groups::Request request,
               groups::Effects* out) override {
     std::visit(

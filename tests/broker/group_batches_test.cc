@@ -6,10 +6,14 @@ namespace quorate::broker {
 namespace {
 
 TEST_CASE("A coordinator's batches are committed in order, each when the watermark is at its end") {
-  GroupBatches batches;
-  const groups::Record record{"key", "value"};
-  (void)batches.Make({record, record}, 0);
-  const size_t second = batches.Make({record}, 0).size;
+  CoordinatorBatches batches;
+  NewBatch batch;
+  batch.size = 100;
+  batch.info.last_delta = 1;
+  batches.Add(batch);
+  const size_t second = batch.size = 70;
+  batch.info.last_delta = 0;
+  batches.Add(batch);
   CHECK(batches.appended() == 2);
   CHECK_FALSE(batches.needed().has_value());
   batches.Placed(Offset(10));

@@ -1,6 +1,4 @@
 // What is read of a partition of __consumer_offsets, whoever wrote it.
-#include "broker/coordinator/group_loader.h"
-
 #include <memory>
 #include <optional>
 #include <string>
@@ -9,6 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "broker/coordinator/coordinator_loader.h"
 #include "journal/fixtures.h"
 
 namespace quorate::broker {
@@ -27,6 +26,9 @@ class Notes final : public groups::Coordinator {
     return absl::OkStatus();
   }
   void Start(groups::Now, MetadataImagePtr, groups::Effects*) override {}
+  absl::Status ReplayPending(int64_t producer_id, absl::string_view key, absl::string_view value) override {
+    return Replay(absl::StrCat(key, " of ", producer_id), value);
+  }
   void Handle(groups::Now, const groups::Caller&, uint64_t, groups::Request, groups::Effects*) override {}
   void OnTime(groups::Now, groups::Effects*) override {}
   [[nodiscard]] Instant next_deadline() const override { return Instant::Infinite(); }
@@ -67,11 +69,12 @@ struct Log {
     end += records;
     REQUIRE(machine.Append(Key(0), batch, end).ok());
   }
-  absl::StatusOr<LoadedGroups> Load(bool cancelled = false) {
+  absl::StatusOr<Loaded<groups::Coordinator>> Load(bool cancelled = false) {
     notes.clear();
-    return machine.Ask<LoadedGroups>([&](auto done) {
-      LoadGroups(machine.journal.get(), Key(0), Offset(0), Offset(end), std::make_unique<Notes>(&notes),
-                 std::make_shared<const std::atomic<bool>>(cancelled), std::move(done));
+    return machine.Ask<Loaded<groups::Coordinator>>([&](auto done) {
+      LoadCoordinator<groups::Coordinator>(machine.journal.get(), Key(0), Offset(0), Offset(end),
+                                           std::make_unique<Notes>(&notes),
+                                           std::make_shared<const std::atomic<bool>>(cancelled), std::move(done));
     });
   }
 
@@ -94,7 +97,8 @@ TEST_CASE("what was committed in a transaction counts from its marker on, and wh
   log.InTransaction(6, "aborted", "2");  // the same producer's next one
   log.EndTransaction(6, true);
   CHECK(log.Load().status().ok());
-  CHECK(log.notes == std::vector<std::string>{"overtaken=2", "between=1", "committed=2", "gone=(gone)", "aborted=2"});
+  CHECK(log.notes ==
+        std::vector<std::string>{"overtaken=2", "between=1", "committed=2", "gone=(gone)", "aborted=2", "open of 7=1"});
 }
 
 TEST_CASE("all records are replayed in order, with each codec, and markers left out", "[groups]") {
@@ -104,7 +108,7 @@ TEST_CASE("all records are replayed in order, with each codec, and markers left 
   log.Append({{"a", "3"}, {"b", std::nullopt}}, wire::Compression::kLz4);
   log.Append(wire::EndTransactionMarker(true, 5, 0, 0, 1), 1);
   log.Append({{"c", std::string(5000, 'x')}}, wire::Compression::kZstd);
-  const absl::StatusOr<LoadedGroups> loaded = log.Load();
+  const absl::StatusOr<Loaded<groups::Coordinator>> loaded = log.Load();
   REQUIRE(loaded.ok());
   CHECK(loaded->coordinator != nullptr);
   CHECK(loaded->records == 5);
@@ -116,7 +120,7 @@ TEST_CASE("all records are replayed in order, with each codec, and markers left 
 TEST_CASE("a record that nobody can read is named, and costs nothing else", "[groups]") {
   Log log;
   log.Append({{"a", "1"}, {"bad", "?"}, {"bad", "??"}, {"b", "2"}});
-  const absl::StatusOr<LoadedGroups> loaded = log.Load();
+  const absl::StatusOr<Loaded<groups::Coordinator>> loaded = log.Load();
   REQUIRE(loaded.ok());
   CHECK(loaded->unreadable == 2);
   CHECK(loaded->first_reason == "offset 1: nobody can read this");

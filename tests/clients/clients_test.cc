@@ -80,6 +80,28 @@ TEST_CASE("Kafka's Java client writes records and reads them back in order", "[c
   CHECK(output.text.find("ok: 500 records") != std::string::npos);
 }
 
+constexpr char kTransactionsOutcome[] = "offsets [1, 4], values first first first last last last";
+
+TEST_CASE("Python's confluent-kafka commits and aborts records and offsets, and is fenced", "[clients]") {
+  if (!Have("python3-confluent-kafka", {"/usr/bin/python3", "-c", "import confluent_kafka"})) return;
+  const std::string topic = MakeTopic("python-transactions");
+  const CommandOutput output = RunCommand(
+      {"/usr/bin/python3", CLIENTS_DIR "/transaction_client.py", ServersOf(ThreeNodes()), topic}, kClientPatience);
+  INFO(output.text);
+  CHECK(output.text.find(kTransactionsOutcome) != std::string::npos);
+}
+
+TEST_CASE("Kafka's Java client does the same under transaction.version 2, and describes the transaction", "[clients]") {
+  if (!Have("Kafka's Java client", {"/bin/sh", "-c", "java -version && ls " JAVA_LIBRARIES "/kafka-clients-*.jar"}))
+    return;
+  const std::string topic = MakeTopic("java-transactions");
+  const CommandOutput output =
+      RunCommand(Java({CLIENTS_DIR "/java/TransactionClient.java", ServersOf(ThreeNodes()), topic}), kClientPatience);
+  INFO(output.text);
+  CHECK(output.text.find("Ongoing in epoch 2 with 4 partitions from offset 4, listed true") != std::string::npos);
+  CHECK(output.text.find(kTransactionsOutcome) != std::string::npos);
+}
+
 TEST_CASE("Kafka's Java client reads large batches that the broker compressed with each codec", "[clients]") {
   if (!Have("Kafka's Java client", {"/bin/sh", "-c", "java -version && ls " JAVA_LIBRARIES "/kafka-clients-*.jar"}))
     return;

@@ -1,6 +1,7 @@
 add_library(quorate_cluster_simulator STATIC
   admin.cc cluster.cc consumer.cc disk.cc events.cc fencing.cc group_member.cc ledger.cc machine.cc
-  network.cc plan.cc producer.cc repairs.cc scheduler.cc settings.cc simulation.cc workload.cc)
+  network.cc plan.cc producer.cc repairs.cc scheduler.cc settings.cc simulation.cc transaction_ledger.cc
+  transaction_loops.cc workload.cc)
 target_include_directories(quorate_cluster_simulator PUBLIC ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(quorate_cluster_simulator PUBLIC quorate::node quorate::testing quorate_build_flags)
 
@@ -16,7 +17,8 @@ quorate_timeout("cluster_simulator;cluster_simulator_determinism" 600)
 
 if(NOT QUORATE_SANITIZE)
   # The objects with seeded bugs come before the node's archives, so the linker never takes their plain twins.
-  quorate_simulated(quorate_cluster_simulated PARTS_OF broker controller DEPENDS quorate::broker quorate::controller)
+  quorate_simulated(quorate_cluster_simulated PARTS_OF broker controller ROOMS transactions
+    DEPENDS quorate::broker quorate::controller PRIVATE_DEPENDS PkgConfig::LIBRE2)
   add_executable(quorate-cluster-mutants mutants.cc mutants_main.cc $<TARGET_OBJECTS:quorate_cluster_simulated>
     $<TARGET_OBJECTS:quorate_journal_simulated> $<TARGET_OBJECTS:quorate_partition_simulated>)
   target_compile_definitions(quorate-cluster-mutants PRIVATE QUORATE_SIMULATION)

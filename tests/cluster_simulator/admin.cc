@@ -37,13 +37,15 @@ std::optional<Response> Admin::Call(int broker, const Request& request, int16_t 
   return state->response;
 }
 
-void Admin::CreateTopic(const std::string& name, int32_t partitions, int16_t replicas, Random& random) {
+void Admin::CreateTopic(const std::string& name, int32_t partitions, int16_t replicas, Random& random,
+                        const std::map<std::string, std::string>& fixed) {
   wire::CreateTopicsRequest request;
   request.timeout_ms = kAdminMillis;
   request.topics = {{name, partitions, replicas, {}, {}}};
   config::Values settings = DrawTopicSettings(random);
   settings["min.insync.replicas"] = absl::StrCat(std::min<int>(replicas, Pick(random, {1, 2, 2})));
   settings["retention.ms"] = "-1";
+  for (const auto& [key, value] : fixed) settings[key] = value;
   for (const auto& [key, value] : settings) request.topics[0].configs.push_back({key, value});
   Call<wire::CreateTopicsResponse>(cluster_->AnyBroker(), request, 4);
 }

@@ -19,7 +19,8 @@ class Admin {
 
   Admin(Cluster* cluster, Ledger* ledger) : cluster_(cluster), ledger_(ledger) {}
 
-  void CreateTopic(const std::string& name, int32_t partitions, int16_t replicas, Random& random);
+  void CreateTopic(const std::string& name, int32_t partitions, int16_t replicas, Random& random,
+                   const std::map<std::string, std::string>& fixed = {});
   void DeleteTopic(const std::string& name);
   void Configure(const std::string& topic, const std::map<std::string, std::string>& settings);
   void Elect(PartitionHistory* partition, bool unclean);

@@ -92,7 +92,7 @@ void Events::Apply(const Event& event) {
     case EventKind::kElectPreferred:
     case EventKind::kDeleteRecords: {
       std::vector<PartitionHistory*> partitions = ledger_->LivePartitions();
-      std::erase_if(partitions, [](const PartitionHistory* partition) { return partition->topic == kOffsetsTopic; });
+      std::erase_if(partitions, [](const PartitionHistory* partition) { return !IsOrdinaryTopic(partition->topic); });
       if (!partitions.empty()) ApplyToPartition(event.kind, partitions[random.Below(partitions.size())], random);
       return;
     }

@@ -157,7 +157,7 @@ void Ledger::OnGroupCommit(RecordId id) {
 
 void Ledger::CheckCopies(RecordId id) {
   Record& record = records_[id];
-  if (!data_was_destroyed_ || record.last_copy_lost) return;
+  if (data_losses_ == 0 || record.last_copy_lost) return;
   for (const NodeId broker : record.partition->brokers) {
     Machine& machine = cluster_->At(broker.value());
     if (machine.disk().Holds(id) && !machine.IsDamaged(record.partition->name)) return;
@@ -167,7 +167,7 @@ void Ledger::CheckCopies(RecordId id) {
 }
 
 void Ledger::OnDataDestroyed() {
-  data_was_destroyed_ = true;
+  ++data_losses_;
   for (RecordId id = 0; id < records_.size(); ++id) {
     if (records_[id].committed) CheckCopies(id);
   }
@@ -199,7 +199,7 @@ void Ledger::OnLogStart(PartitionHistory* partition, int32_t leader_epoch, int64
                         int64_t log_start) {
   if (partition->deleted) return;
   // A log start has no marker, so the ledger can't tell whether its last copy was destroyed.
-  if (log_start < committed_before && !partition->unclean && !data_was_destroyed_) {
+  if (log_start < committed_before && !partition->unclean && data_losses_ == 0) {
     cluster_->report().Violate(
         "log-start", absl::StrCat(partition->name, " started at ", committed_before, " and now at ", log_start));
   }

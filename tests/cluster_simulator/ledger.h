@@ -15,6 +15,15 @@
 namespace quorate::cluster_simulator {
 
 inline constexpr char kOffsetsTopic[] = "__consumer_offsets";
+// The topics of transaction_loops.h.
+inline constexpr char kTransactionsTopic[] = "__transaction_state";
+inline constexpr char kOutputTopic[] = "output";
+inline constexpr char kCompactedTopic[] = "compacted";
+
+// Whether the topic gets the ordinary producers, consumers and operator's events.
+inline bool IsOrdinaryTopic(const std::string& topic) {
+  return topic != kOffsetsTopic && topic != kTransactionsTopic && topic != kOutputTopic && topic != kCompactedTopic;
+}
 
 // A log start that a leader has shown and may not have replicated yet. As in Kafka, it can be lost with that leader.
 struct PendingLogStart {
@@ -70,6 +79,7 @@ class Ledger {
   void OnDeleteRequested(const PartitionHistory& partition, int64_t below);
   // A disk has lost data. Excuses the records of which that was the last intact copy.
   void OnDataDestroyed();
+  [[nodiscard]] int data_losses() const { return data_losses_; }
 
   // The offset after the last committed record that must still be there.
   [[nodiscard]] int64_t RequiredEnd(const PartitionHistory& partition) const;
@@ -96,7 +106,7 @@ class Ledger {
   std::vector<Record> records_;
   // By partition name, because a delayed DeleteRecords may reach the topic's next incarnation.
   std::map<std::string, int64_t> deletable_below_;
-  bool data_was_destroyed_ = false;
+  int data_losses_ = 0;
 };
 
 }  // namespace quorate::cluster_simulator

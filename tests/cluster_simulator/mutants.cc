@@ -26,6 +26,7 @@ bool CleansOften(const Plan& plan) {
          plan.options.broker.compaction_check_interval <= absl::Seconds(1);
 }
 bool SingleSyncs(const Plan& plan) { return IsSingle(plan) && plan.syncs(); }
+bool SingleCleansOften(const Plan& plan) { return SingleSyncs(plan) && CleansOften(plan); }
 bool ReplicasCleanOften(const Plan& plan) { return IsReplicated(plan) && CleansOften(plan); }
 
 }  // namespace
@@ -52,6 +53,16 @@ std::vector<Mutant> AllMutants() {
   const Focus unclean_leader = {
       IsDedicated, {{kAllowUnclean}, {kDeleteRecords}, {kDeleteRecords}, {kDeleteRecords}, {kStopAllReplaceDisk}}};
   const Focus moves = {IsReplicated, {{kReassign}, {kReassign}, {kReassign}, {kReassign}, {kReassign}, {kReassign}}};
+  const std::set<std::string> splits = {"atomic", "read-committed", "stable-advances"};
+  const auto transactional = [](Focus focus) {
+    focus.transactions = true;
+    return focus;
+  };
+  const Focus::Step traffic = {kHeal, absl::Seconds(11)};  // until the records are in their segments
+  const Focus late_requests = transactional({IsReplicated, {traffic}});
+  const Focus coordinator_changes =
+      transactional({Syncs, {{kCrash}, {kHeal, lasts}, {kCrash}, {kHeal, lasts}, {kRestartAll}}});
+  const Focus compactions = transactional({SingleCleansOften, {traffic, traffic, traffic, {kCrash}, {kStart}}});
   std::vector<Mutant> mutants = {
       {"B-11", "the last member of an ISR stays in it with an empty disk", loses, new_disk},
       {"B-12", "a broker with a new directory id counts as intact", loses, new_disk},
@@ -90,6 +101,11 @@ std::vector<Mutant> AllMutants() {
       {"P-06", "a follower acknowledges what isn't durable", loses, power_losses},
       {"P-09", "a follower doesn't learn of producers", {"exactly-once", "in-sequence"}, leader_changes},
       {"P-11", "a follower doesn't name its last epoch, and keeps a diverged tail", {"durable", "rejoins"}, failovers},
+      {"T-01", "a write outside a transaction opens one", splits, transactional({IsSingle, {traffic}})},
+      {"T-02", "a new coordinator doesn't send the markers of a decided transaction", splits, coordinator_changes},
+      {"T-03", "a verification outlives its transaction's marker", splits, late_requests},
+      {"T-04", "compaction removes a marker whose records stay", splits, compactions},
+      {"T-05", "a truncation loses the aborted transactions", splits, transactional(failovers)},
   };
   return mutants;
 }
@@ -106,6 +122,7 @@ std::optional<Plan> DrawFocusedPlan(uint64_t seed, const Focus& focus) {
     event.choice += index;
   }
   plan.lasting_fault.kind = focus.lasting_fault;
+  plan.transactions = focus.transactions;
   return plan;
 }
 

@@ -21,6 +21,7 @@ struct Focus {
   bool (*suits)(const Plan&);
   std::vector<Step> events;
   EventKind lasting_fault = EventKind::kGracefulStop;
+  bool transactions = false;
 };
 
 struct Mutant {

@@ -3,7 +3,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "node/rpc_kafka.h"
 #include "quorate/status.h"
+#include "wire/big_endian.h"
 
 namespace quorate::cluster_simulator {
 
@@ -158,10 +160,11 @@ class Network::Client final : public RpcClient {
     const Executor::TimerId timer = lane_.PostAt(network->scheduler_->Now() + timeout, [network, id] {
       network->Complete(id, MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown, "no response in time"));
     });
-    network->calls_[id] = {this, host_, -1, timer, std::move(done)};
+    network->calls_[id] = {this, host_, -1, timer, std::move(done), network->DelayOf(host_, method, payload)};
+    const absl::Duration delay = network->latency_ + network->DelayOf(host_, method, payload);
     if (network->hosts_[host_] != HostState::kRunning) return;
     RpcRequest request{{}, std::move(payload), timeout, absl::StrCat("node-", host_)};
-    network->scheduler_->After(network->latency_,
+    network->scheduler_->After(delay,
                                [network, id, to, name = std::string(method), request = std::move(request)]() mutable {
                                  network->Deliver(id, to, name, std::move(request));
                                });
@@ -226,6 +229,11 @@ void Network::HealLinks() {
   for (const auto& [ends, link] : links_) SetLink(ends.first, ends.second, Link::kUp);
 }
 
+absl::Duration Network::DelayOf(int from, absl::string_view method, absl::string_view payload) const {
+  if (delay_ == nullptr || from == kClientHost || method != node::kKafkaCall) return absl::ZeroDuration();
+  return delay_(static_cast<wire::ApiKey>(wire::ReadBigEndian<int16_t>(payload.data())));
+}
+
 Link Network::LinkOf(int from, int to) const {
   const auto link = links_.find({from, to});
   return link == links_.end() ? Link::kUp : link->second;
@@ -251,7 +259,10 @@ void Network::Deliver(uint64_t call, const Endpoint& to, const std::string& meth
 }
 
 void Network::Respond(uint64_t call, int host, absl::StatusOr<std::string> response) {
-  scheduler_->After(latency_, [this, call, host, response = std::move(response)]() mutable {
+  const auto known = calls_.find(call);
+  const absl::Duration delay =
+      known == calls_.end() ? absl::ZeroDuration() : std::exchange(known->second.response_delay, {});
+  scheduler_->After(latency_ + delay, [this, call, host, response = std::move(response)]() mutable {
     const auto pending = calls_.find(call);
     if (pending == calls_.end()) return;
     if (LinkOf(host, pending->second.from) == Link::kDropping) {

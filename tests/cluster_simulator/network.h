@@ -4,6 +4,7 @@
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_NETWORK_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -11,6 +12,7 @@
 
 #include "cluster_simulator/scheduler.h"
 #include "quorate/node.h"
+#include "wire/api.h"
 
 namespace quorate::cluster_simulator {
 
@@ -41,6 +43,8 @@ class Network {
   void SetHostState(int host, HostState state);
   void SetLink(int from, int to, Link link);
   void HealLinks();
+  // `delay` is added to each Kafka request between nodes, and again to its response.
+  void DelayCalls(std::function<absl::Duration(wire::ApiKey)> delay) { delay_ = std::move(delay); }
 
   [[nodiscard]] uint64_t calls_between_nodes() const { return calls_between_nodes_; }
 
@@ -55,6 +59,7 @@ class Network {
     int served_by = -1;  // -1 until the request has arrived
     Executor::TimerId timer = Executor::kNoTimer;
     RpcReply done;
+    absl::Duration response_delay = {};
   };
 
   [[nodiscard]] Link LinkOf(int from, int to) const;
@@ -62,6 +67,7 @@ class Network {
   void Respond(uint64_t call, int host, absl::StatusOr<std::string> response);
   void Complete(uint64_t call, absl::StatusOr<std::string> response);
   void ResetCallsTo(int host);
+  [[nodiscard]] absl::Duration DelayOf(int from, absl::string_view method, absl::string_view payload) const;
 
   Scheduler* const scheduler_;
   const absl::Duration latency_;
@@ -72,6 +78,7 @@ class Network {
   // A machine without power closes no connection, so its transport stays registered until the power returns.
   std::map<int, std::unique_ptr<PeerHandler>> silent_transports_;
   std::map<uint64_t, PendingCall> calls_;
+  std::function<absl::Duration(wire::ApiKey)> delay_;
   uint64_t last_call_ = 0;
   uint64_t calls_between_nodes_ = 0;
 };

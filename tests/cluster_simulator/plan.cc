@@ -19,6 +19,7 @@ NodeOptions DrawOptions(Random& random, int brokers) {
   ApplySettings(DrawBrokerSettings(random), &options);
   options.broker.auto_create_topics = false;
   options.broker.offsets_topic_partitions = 1;
+  options.broker.transaction_log_partitions = 1;
   options.broker.offsets_topic_replication_factor = static_cast<int16_t>(brokers);
   return options;
 }
@@ -111,6 +112,7 @@ Plan DrawPlanWithoutReassignments(uint64_t seed) {
                                           EventKind::kFullDisk, EventKind::kHungDisk, EventKind::kFailingDisk}),
                             plan.brokers());
   plan.calms_down = random.Below(8) == 0;
+  plan.transactions = random.Below(4) == 0;
   return plan;
 }
 
@@ -119,6 +121,7 @@ std::string Describe(const Event& event) { return absl::StrCat(NameOf(event.kind
 std::string Describe(const Plan& plan) {
   static constexpr std::array<absl::string_view, 3> kShapes = {"single", "combined", "dedicated"};
   std::string text = absl::StrCat(kShapes[static_cast<size_t>(plan.shape)], plan.syncs() ? "" : " flush=none",
+                                  plan.transactions ? " transactions" : "",
                                   " session=", absl::FormatDuration(plan.options.broker_session_timeout),
                                   " lag=", absl::FormatDuration(plan.options.broker.replica_lag_time_max), ":");
   for (const Event& event : plan.events) absl::StrAppend(&text, " ", Describe(event));

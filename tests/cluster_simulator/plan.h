@@ -80,6 +80,7 @@ struct Plan {
   std::vector<Event> events;
   Event lasting_fault;      // of one broker, for the liveness check
   bool calms_down = false;  // before that fault, so that the adaptive timeouts are at their minimum
+  bool transactions = false;
 
   [[nodiscard]] int brokers() const { return shape == Shape::kSingle ? 1 : 3; }
   [[nodiscard]] int nodes() const { return shape == Shape::kDedicated ? 4 : brokers(); }

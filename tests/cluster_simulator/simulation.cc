@@ -71,6 +71,10 @@ class Simulation {
     events_.CreateTopics();
     workload_.set_traffic(true);
     cluster_.RunFor(absl::Seconds(1.5));
+    if (cluster_.plan().transactions) {
+      workload_.transactions().Start();
+      cluster_.RunFor(absl::Seconds(1));
+    }
     if (cluster_.plan().seed % 2 == 1) return;
     // Records reach their segments ten seconds after the journal, and most disk faults need segments.
     workload_.set_traffic(false);
@@ -90,6 +94,7 @@ class Simulation {
   // Every replica returns to its ISR without the help of traffic.
   void Recover() {
     report_.Trace("PHASE recover");
+    workload_.transactions().Stop();
     workload_.set_traffic(false);
     for (Workload::Clients& clients : workload_.clients()) clients.producer.Abandon();
     faulty_node_ = 0;
@@ -293,6 +298,24 @@ class Simulation {
     if (Require("readable", kRecoveryLimit, [&] { return unread(false); })) {
       Require("durable", kRecoveryLimit, [&] { return unread(true); });
     }
+    CheckTransactions();
+  }
+
+  // Their producers are dead, so only the coordinator can end the open ones.
+  void CheckTransactions() {
+    TransactionLoops& loops = workload_.transactions();
+    if (!cluster_.plan().transactions || loops.MayHaveLostData() || report_.failed()) return;
+    for (const PartitionHistory* partition : ledger_.LivePartitions()) {
+      if (!IsOrdinaryTopic(partition->topic) && !MustBeReadable(*partition)) return;
+    }
+    report_.Count("transaction checks");
+    const auto holds = [&](const std::string& property, std::string (TransactionLoops::*problem)()) {
+      return Require(property, kRecoveryLimit, [&] { return loops.MayHaveLostData() ? "" : (loops.*problem)(); });
+    };
+    if (!holds("transactions-end", &TransactionLoops::OpenTransaction)) return;
+    loops.Rewind();
+    if (holds("stable-advances", &TransactionLoops::UnstableOffset))
+      holds("atomic", &TransactionLoops::PartialTransaction);
   }
 
   bool MustBeReadable(const PartitionHistory& partition) {

@@ -4,10 +4,10 @@
 
 namespace quorate::cluster_simulator {
 
-Workload::Workload(Cluster* cluster, Ledger* ledger) : cluster_(cluster) {
+Workload::Workload(Cluster* cluster, Ledger* ledger) : cluster_(cluster), transactions_(cluster, ledger) {
   cluster->OnImage([this, ledger] {
     for (PartitionHistory* partition : ledger->Refresh()) {
-      if (partition->topic == kOffsetsTopic) continue;
+      if (!IsOrdinaryTopic(partition->topic)) continue;
       clients_.push_back({partition, {cluster_, ledger, partition}, {cluster_, ledger, partition}});
     }
   });
@@ -27,6 +27,7 @@ void Workload::Tick() {
     if (random.Below(100) == 0) clients.consumer.Rewind();
     if (random.Below(8) == 0) clients.consumer.Poll();
   }
+  transactions_.Tick();
   for (GroupMember& member : members_) {
     if (random.Below(6) == 0) member.Poll();
   }

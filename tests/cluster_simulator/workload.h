@@ -1,4 +1,5 @@
-// The clients: a producer and a consumer for each partition, and a group with two members.
+// The clients: a producer and a consumer for each partition, a group with two members, and in some seeds
+// transactional loops.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_WORKLOAD_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_WORKLOAD_H_
 
@@ -7,6 +8,7 @@
 #include "cluster_simulator/consumer.h"
 #include "cluster_simulator/group_member.h"
 #include "cluster_simulator/producer.h"
+#include "cluster_simulator/transaction_loops.h"
 
 namespace quorate::cluster_simulator {
 
@@ -24,6 +26,7 @@ class Workload {
   void set_traffic(bool on) { traffic_ = on; }
   std::deque<Clients>& clients() { return clients_; }
   std::deque<GroupMember>& members() { return members_; }
+  TransactionLoops& transactions() { return transactions_; }
 
  private:
   void Tick();
@@ -31,6 +34,7 @@ class Workload {
   Cluster* const cluster_;
   std::deque<Clients> clients_;
   std::deque<GroupMember> members_;
+  TransactionLoops transactions_;
   bool traffic_ = false;
 };
 

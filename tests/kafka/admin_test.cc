@@ -2,10 +2,10 @@
 #include <string>
 #include <vector>
 
-#include "kafka/handlers/coordinator_key.h"
 #include "kafka/small_cluster.h"
 #include "quorate/status.h"
 #include "support/catch.h"
+#include "wire/coordinator_key.h"
 #include "wire/errors.h"
 #include "wire/messages/find_coordinator.h"
 #include "wire/messages/quorum.h"
@@ -90,13 +90,13 @@ TEST_CASE("A feature that can't be updated is refused as a whole", "[kafka]") {
 }
 
 TEST_CASE("K-M7: a key belongs to the partition that Kafka finds for it", "[kafka]") {
-  CHECK(CoordinatorPartition("", 50) == 0);
-  CHECK(CoordinatorPartition("a", 50) == 97 % 50);
-  CHECK(CoordinatorPartition("polygenelubricants", 50) == 0);  // hash -2^31, whose absolute value doesn't exist
-  CHECK(CoordinatorPartition("group-1", 1 << 30) == 293427299);
-  CHECK(CoordinatorPartition("\xc3\xa4", 1000) == 228);                 // U+00E4
-  CHECK(CoordinatorPartition("\xf0\x9f\x98\x80", 1 << 30) == 1772899);  // U+1F600: 31 * 0xd83d + 0xde00
-  CHECK(CoordinatorPartition("\xff", 1 << 30) == 0xfffd);
+  CHECK(wire::CoordinatorPartition("", 50) == 0);
+  CHECK(wire::CoordinatorPartition("a", 50) == 97 % 50);
+  CHECK(wire::CoordinatorPartition("polygenelubricants", 50) == 0);  // hash -2^31, whose absolute value doesn't exist
+  CHECK(wire::CoordinatorPartition("group-1", 1 << 30) == 293427299);
+  CHECK(wire::CoordinatorPartition("\xc3\xa4", 1000) == 228);                 // U+00E4
+  CHECK(wire::CoordinatorPartition("\xf0\x9f\x98\x80", 1 << 30) == 1772899);  // U+1F600: 31 * 0xd83d + 0xde00
+  CHECK(wire::CoordinatorPartition("\xff", 1 << 30) == 0xfffd);
 }
 
 TEST_CASE("K-M8: who asks first has the groups' topic created, with as many replicas as there can be", "[kafka]") {

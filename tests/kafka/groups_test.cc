@@ -10,9 +10,9 @@
 #include "base/overloaded.h"
 #include "broker/coordinator/group_coordinators.h"
 #include "kafka/ask.h"
-#include "kafka/handlers/coordinator_key.h"
 #include "kafka/small_cluster.h"
 #include "support/catch.h"
+#include "wire/coordinator_key.h"
 #include "wire/errors.h"
 #include "wire/messages/find_coordinator.h"
 
@@ -105,14 +105,15 @@ TEST_CASE("each group of a request is asked for at its own partition, and the an
   REQUIRE(described.groups.size() == 3);
   for (size_t i = 0; i < 3; ++i) {
     CHECK(described.groups[i].group_id == describe.groups[i]);
-    CHECK(described.groups[i].group_state == absl::StrCat("partition ", CoordinatorPartition(describe.groups[i], 50)));
+    CHECK(described.groups[i].group_state ==
+          absl::StrCat("partition ", wire::CoordinatorPartition(describe.groups[i], 50)));
   }
   CHECK(f.coordinators.callers.at(0).client_id == "tool");
   CHECK(f.coordinators.callers.at(0).host == "/::1");
   CHECK(f.coordinators.callers.at(0).version == 5);
 
   f.coordinators.at_once = true;
-  f.coordinators.led = {CoordinatorPartition("orders", 50)};
+  f.coordinators.led = {wire::CoordinatorPartition("orders", 50)};
   wire::DeleteGroupsRequest remove;
   remove.groups_names = {"payments", "orders"};
   const auto deleted = f.cluster.Ask<wire::DeleteGroupsResponse>(remove, 3);

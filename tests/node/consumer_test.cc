@@ -517,7 +517,7 @@ std::vector<std::string> ValuesOf(const FetchedRecords& fetched) {
   return values;
 }
 
-TEST_CASE("K-T6: markers are no records, and aborted transactions are left out up to their marker") {
+TEST_CASE("K-F5: markers are no records, and aborted transactions are left out up to their marker") {
   RawRecords raw =
       RawOf({Batch(0, 7, true, {"a", "b"}), Batch(2, 8, true, {"c"}), MarkerAt(3, 7, false), Batch(4, 7, true, {"d"}),
              MarkerAt(5, 8, true), Batch(6, -1, false, {"e"}), MarkerAt(7, 7, true)});

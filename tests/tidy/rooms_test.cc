@@ -13,10 +13,10 @@ namespace quorate::tidy {
 namespace {
 
 // From the ground up. A room may include headers of those before it, and of itself.
-const std::vector<std::string> kRooms = {"base",    "wire",      "raft",    "storage", "net",      "transport",
-                                         "quorum",  "service",   "testing", "config",  "metadata", "controller",
-                                         "journal", "partition", "groups",  "broker",  "requests", "client",
-                                         "kafka",   "http",      "node",    "cli"};
+const std::vector<std::string> kRooms = {"base",    "wire",      "raft",    "storage",      "net",      "transport",
+                                         "quorum",  "service",   "testing", "config",       "metadata", "controller",
+                                         "journal", "partition", "groups",  "transactions", "broker",   "requests",
+                                         "client",  "kafka",     "http",    "node",         "cli"};
 
 // What a room may not know although it lies below it.
 const std::map<std::string, std::set<std::string>> kStrangers = {
@@ -34,19 +34,21 @@ const std::map<std::string, std::set<std::string>> kStrangers = {
      {"raft", "storage", "net", "transport", "quorum", "service", "testing", "metadata", "controller", "journal"}},
     {"groups",
      {"raft", "storage", "net", "transport", "quorum", "service", "testing", "metadata", "controller", "journal"}},
+    {"transactions",
+     {"raft", "storage", "net", "transport", "quorum", "service", "testing", "controller", "journal", "groups"}},
     {"broker", {"raft", "storage", "net", "transport", "quorum", "service", "testing", "controller"}},
     {"config", {"raft", "storage", "net", "transport", "quorum", "service", "testing"}},
-    {"requests", {"raft", "storage", "net", "testing", "journal", "partition", "groups", "broker"}},
-    {"client", {"raft", "storage", "service", "testing", "journal", "partition", "groups", "broker"}},
+    {"requests", {"raft", "storage", "net", "testing", "journal", "partition", "groups", "transactions", "broker"}},
+    {"client", {"raft", "storage", "service", "testing", "journal", "partition", "groups", "transactions", "broker"}},
     {"kafka", {"raft", "storage", "transport", "quorum", "service", "testing", "journal", "partition"}},
     // It knows only snapshots of state.
     {"http",
      {"wire", "raft", "storage", "transport", "quorum", "service", "testing", "config", "metadata", "controller",
-      "journal", "partition", "groups", "broker", "requests", "client", "kafka"}},
+      "journal", "partition", "groups", "transactions", "broker", "requests", "client", "kafka"}},
     // The program is built from the public headers alone.
-    {"cli", {"base",    "wire",    "raft",     "storage",    "net",     "transport", "quorum",
-             "service", "testing", "metadata", "controller", "journal", "partition", "groups",
-             "broker",  "config",  "requests", "client",     "kafka",   "http",      "node"}},
+    {"cli", {"base",    "wire",     "raft",       "storage", "net",       "transport", "quorum",       "service",
+             "testing", "metadata", "controller", "journal", "partition", "groups",    "transactions", "broker",
+             "config",  "requests", "client",     "kafka",   "http",      "node"}},
 };
 
 int Height(const std::string& room) {

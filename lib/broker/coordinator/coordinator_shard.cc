@@ -4,12 +4,11 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
-#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
-#include "base/overloaded.h"
 #include "base/utf8.h"
 #include "broker/batch_walk.h"
 #include "quorate/status.h"
@@ -33,27 +32,45 @@ constexpr absl::Duration kLimitLogInterval = absl::Seconds(30);
 // The smallest batch limit, whatever max.message.bytes says. It suffices to delete a group.
 constexpr size_t kGroupBatchBytesMin = 4096;
 
-}  // namespace
-
-NewBatch GroupBatches::Make(const std::vector<groups::Record>& records, int64_t now_ms) {
-  wire::BatchBuilder builder({});
-  for (const groups::Record& record : records) {
-    wire::NewRecord added{.timestamp = now_ms, .key = record.key};
-    if (record.value.has_value()) added.value = *record.value;
-    builder.Add(added);
-  }
-  auto bytes = std::make_shared<std::string>(builder.Build());
+NewBatch OwnedBatch(std::string built) {
+  auto bytes = std::make_shared<std::string>(std::move(built));
   NewBatch batch;
   batch.info = ToInfo(wire::ReadBatchHeader(bytes->data()));
   batch.bytes = bytes->data();
   batch.size = bytes->size();
   batch.owner = std::move(bytes);
-  open_.push_back({batch.info.last_delta + 1, batch.size, kNoOffset});
-  bytes_ += batch.size;
   return batch;
 }
 
-void GroupBatches::Placed(Offset base) {
+template <typename Record>
+NewBatch MakeRecordBatch(const std::vector<Record>& records, const wire::BatchBuilder::Options& options,
+                         int64_t now_ms) {
+  wire::BatchBuilder builder(options);
+  for (const Record& record : records) {
+    wire::NewRecord added{.timestamp = now_ms, .key = record.key};
+    if (record.value.has_value()) added.value = *record.value;
+    builder.Add(added);
+  }
+  return OwnedBatch(builder.Build());
+}
+
+}  // namespace
+
+NewBatch MakeMarkerBatch(const groups::MarkerRequest& marker, int64_t now_ms) {
+  NewBatch batch = OwnedBatch(wire::EndTransactionMarker(marker.commit, marker.producer_id, marker.producer_epoch,
+                                                         marker.coordinator_epoch, now_ms));
+  batch.info.marker = marker.commit ? partition::Marker::kCommit : partition::Marker::kAbort;
+  batch.info.coordinator_epoch = marker.coordinator_epoch;
+  batch.info.bumps_epoch = marker.bumps_epoch;
+  return batch;
+}
+
+void CoordinatorBatches::Add(const NewBatch& batch) {
+  open_.push_back({batch.info.last_delta + 1, batch.size, kNoOffset});
+  bytes_ += batch.size;
+}
+
+void CoordinatorBatches::Placed(Offset base) {
   if (!QUORATE_INVARIANT(placed_ < open_.size(), "base=", base.value(), " open=", open_.size())) return;
   // Responses go out in the order of the batches that they depend on.
   QUORATE_INVARIANT(placed_ == 0 || base >= open_[placed_ - 1].end, "base=", base.value());
@@ -61,7 +78,7 @@ void GroupBatches::Placed(Offset base) {
   batch.end = base + batch.records;
 }
 
-void GroupBatches::CommitUpTo(Offset watermark) {
+void CoordinatorBatches::CommitUpTo(Offset watermark) {
   for (; placed_ > 0 && open_.front().end <= watermark; open_.pop_front()) {
     --placed_;
     ++committed_;
@@ -69,21 +86,26 @@ void GroupBatches::CommitUpTo(Offset watermark) {
   }
 }
 
-std::optional<Offset> GroupBatches::needed() const {
+std::optional<Offset> CoordinatorBatches::needed() const {
   if (placed_ == 0) return std::nullopt;
   return open_.front().end;
 }
 
-CoordinatorShard::CoordinatorShard(std::shared_ptr<const GroupContext> context, PartitionId id)
+template <typename Kind>
+CoordinatorShard<Kind>::CoordinatorShard(std::shared_ptr<const ShardContext<Kind>> context, PartitionId id)
     : context_(std::move(context)),
       id_(id),
-      strand_(context_->broker->executor, nullptr, nullptr, [this] { return shared_from_this(); }) {}
+      strand_(context_->broker->executor, nullptr, nullptr, [this] { return this->shared_from_this(); }) {}
 
-groups::Now CoordinatorShard::Now() const { return {context_->broker->clock->Now(), context_->broker->WallMs()}; }
+template <typename Kind>
+auto CoordinatorShard<Kind>::Now() const -> typename Kind::Now {
+  return {context_->broker->clock->Now(), context_->broker->WallMs()};
+}
 
 // ---- Metadata changes ----
 
-void CoordinatorShard::Lead(int32_t leader_epoch) {
+template <typename Kind>
+void CoordinatorShard<Kind>::Lead(int32_t leader_epoch) {
   Enter([this, leader_epoch] {
     if (state_ == State::kResigned || leader_epoch <= leader_epoch_) return;
     leader_epoch_ = leader_epoch;
@@ -93,13 +115,15 @@ void CoordinatorShard::Lead(int32_t leader_epoch) {
   });
 }
 
-void CoordinatorShard::Load() {
+template <typename Kind>
+void CoordinatorShard<Kind>::Load() {
   Enter([this] {
     if (state_ == State::kIdle) BeginLoading();
   });
 }
 
-void CoordinatorShard::Resign(wire::ErrorCode error) {
+template <typename Kind>
+void CoordinatorShard<Kind>::Resign(wire::ErrorCode error) {
   Enter([this, error] {
     if (state_ == State::kResigned) return;
     Drop(error);
@@ -109,7 +133,8 @@ void CoordinatorShard::Resign(wire::ErrorCode error) {
   });
 }
 
-void CoordinatorShard::OnTopicsChanged() {
+template <typename Kind>
+void CoordinatorShard<Kind>::OnTopicsChanged() {
   Enter([this] {
     if (state_ != State::kActive) return;
     coordinator_->OnMetadata(Now(), context_->table->image(), &effects_);
@@ -119,14 +144,15 @@ void CoordinatorShard::OnTopicsChanged() {
 
 // ---- Requests ----
 
-void CoordinatorShard::Handle(groups::Caller caller, groups::Request request,
-                              ResponseCallback<groups::Response> respond) {
-  Enter([this, held = HeldRequest{std::move(caller), std::move(request), std::move(respond), Instant()}]() mutable {
-    Take(std::move(held));
-  });
+template <typename Kind>
+void CoordinatorShard<Kind>::Handle(Caller caller, Request request, ResponseCallback<Response> respond,
+                                    Verification verification) {
+  Enter([this, held = HeldRequest{std::move(caller), std::move(request), std::move(respond), verification,
+                                  Instant()}]() mutable { Take(std::move(held)); });
 }
 
-void CoordinatorShard::Take(HeldRequest request) {
+template <typename Kind>
+void CoordinatorShard<Kind>::Take(HeldRequest request) {
   if (state_ == State::kResigned) return Refuse(std::move(request), resigned_with_);
   if (state_ != State::kActive) {
     const Instant now = context_->broker->clock->Now();
@@ -140,32 +166,38 @@ void CoordinatorShard::Take(HeldRequest request) {
   }
   RefreshRules();
   const bool is_full = active_.size() >= kRequestsMax || batches_.uncommitted_bytes() >= kUncommittedBytesMax;
-  if (is_full || (OnlyWrites(request.request) && !HasMinIsr())) {
+  if (is_full || (Kind::OnlyWrites(request.request) && !HasMinIsr())) {
     return Refuse(std::move(request), wire::kCoordinatorNotAvailable);
   }
   QUORATE_INVARIANT(coordinator_ != nullptr && partition_ != nullptr, "leader_epoch=", leader_epoch_);
   const uint64_t token = ++last_token_;
-  active_.emplace(token, ActiveRequest{OutlineOf(request.request), request.caller.version, std::move(request.respond)});
+  active_.emplace(token,
+                  ActiveRequest{Kind::OutlineOf(request.request), request.caller.version, std::move(request.respond)});
   coordinator_->Handle(Now(), request.caller, token, std::move(request.request), &effects_);
-  CarryOut();
+  CarryOut(request.verification);
 }
 
-void CoordinatorShard::RefreshRules() {
+template <typename Kind>
+void CoordinatorShard<Kind>::RefreshRules() {
   if (std::shared_ptr<const TopicRules> rules = context_->table->RulesOf(id_.topic)) rules_ = std::move(rules);
-  const int64_t bytes = rules_->settings.max_message_bytes - static_cast<int64_t>(wire::kBatchHeaderBytes);
-  coordinator_->SetBatchBytesMax(
-      std::clamp(static_cast<size_t>(std::max<int64_t>(bytes, 0)), kGroupBatchBytesMin, kUncommittedBytesMax));
+  if constexpr (std::is_same_v<Kind, OfGroups>) {
+    const int64_t bytes = rules_->settings.max_message_bytes - static_cast<int64_t>(wire::kBatchHeaderBytes);
+    coordinator_->SetBatchBytesMax(
+        std::clamp(static_cast<size_t>(std::max<int64_t>(bytes, 0)), kGroupBatchBytesMin, kUncommittedBytesMax));
+  }
 }
 
-void CoordinatorShard::LogLimit(absl::string_view key) {
+template <typename Kind>
+void CoordinatorShard<Kind>::LogLimit(absl::string_view key) {
   const Instant now = context_->broker->clock->Now();
   if (now < log_limit_at_) return;
   log_limit_at_ = now + kLimitLogInterval;
-  context_->broker->log_sink->Write(LogLevel::kWarning, "groups",
+  context_->broker->log_sink->Write(LogLevel::kWarning, Kind::kLogComponent,
                                     absl::StrCat("event=limit_reached partition=", id_.partition, " key=", key));
 }
 
-bool CoordinatorShard::HasMinIsr() const {
+template <typename Kind>
+bool CoordinatorShard<Kind>::HasMinIsr() const {
   const std::optional<PartitionInfo> info = context_->table->image()->FindPartition(id_.topic, id_.partition);
   if (!info.has_value()) return false;
   if (info->isr.size() == info->replicas.size()) return true;
@@ -173,11 +205,30 @@ bool CoordinatorShard::HasMinIsr() const {
   return info->isr.size() >= std::min(min, info->replicas.size());
 }
 
-void CoordinatorShard::CarryOut() {
+template <typename Kind>
+void CoordinatorShard<Kind>::CarryOut(const Verification& verification) {
   const absl::Status broken = InvariantScope::Take();
   if (!broken.ok()) return Fail(wire::kCoordinatorNotAvailable, broken.message());
-  groups::Effects effects = std::exchange(effects_, {});
-  QUORATE_INVARIANT(effects.append.empty() || state_ == State::kActive, "records=", effects.append.size());
+  QUORATE_INVARIANT(effects_.append.empty() || state_ == State::kActive, "records=", effects_.append.size());
+  CarryOutEffects(std::exchange(effects_, {}), verification);
+  ArmTimer();
+}
+
+template <typename Kind>
+void CoordinatorShard<Kind>::SendAfterLog(uint64_t token, Response response, bool needs_leader_check) {
+  if (batches_.committed() == batches_.appended()) return Send(token, std::move(response), needs_leader_check);
+  const Instant deadline = context_->broker->clock->Now() + context_->broker->options.groups_commit_timeout;
+  due_.push_back({batches_.appended(), token, std::move(response), needs_leader_check, deadline});
+}
+
+template <typename Kind>
+void CoordinatorShard<Kind>::RunAfterLog(Task task) {
+  if (batches_.committed() == batches_.appended()) return std::move(task)();
+  due_tasks_.emplace_back(batches_.appended(), std::move(task));
+}
+
+template <>
+void CoordinatorShard<OfGroups>::CarryOutEffects(groups::Effects effects, const Verification& verification) {
   if (effects.limit_reached != nullptr) LogLimit(effects.limit_reached);
   for (const groups::RebalanceStart& rebalance : effects.rebalances) {
     context_->broker->metrics->rebalances.Add();
@@ -185,52 +236,96 @@ void CoordinatorShard::CarryOut() {
         LogLevel::kInfo, "groups",
         absl::StrCat("event=rebalance group=", QuotedText(rebalance.group), " reason=\"", rebalance.reason, "\""));
   }
-  if (!effects.append.empty()) Append(effects.append);
-  const Instant deadline = context_->broker->clock->Now() + context_->broker->options.groups_commit_timeout;
-  for (groups::Reply& response : effects.responses) {
-    if (response.after_log && batches_.committed() < batches_.appended()) {
-      due_.push_back({batches_.appended(), response.token, std::move(response.response), deadline});
+  if (!effects.append.empty()) {
+    wire::BatchBuilder::Options options;
+    if (effects.producer.has_value()) {
+      options = {.producer_id = effects.producer->id,
+                 .producer_epoch = effects.producer->epoch,
+                 .base_sequence = 0,
+                 .transactional = true};
+    }
+    Append(MakeRecordBatch(effects.append, options, context_->broker->WallMs()), verification);
+  }
+  if (effects.marker.has_value()) Append(MakeMarkerBatch(*effects.marker, context_->broker->WallMs()), std::nullopt);
+  for (groups::Reply& reply : effects.responses) {
+    // A deposed coordinator doesn't know the member id that its successor gave this instance.
+    const bool needs_leader_check = OfGroups::FencesInstance(reply.response);
+    if (reply.after_log) {
+      SendAfterLog(reply.token, std::move(reply.response), needs_leader_check);
     } else {
-      Send(response.token, std::move(response.response));
+      Send(reply.token, std::move(reply.response), needs_leader_check);
     }
   }
-  ArmTimer();
 }
 
-void CoordinatorShard::Send(uint64_t token, groups::Response response) {
+template <>
+void CoordinatorShard<OfTransactions>::CarryOutEffects(transactions::Effects effects,
+                                                       const Verification& /*verification*/) {
+  if (effects.ids_limit_reached) LogLimit("transactional_ids");
+  for (const std::string& id : effects.timed_out) {
+    context_->broker->log_sink->Write(LogLevel::kInfo, OfTransactions::kLogComponent,
+                                      absl::StrCat("event=transaction_timed_out id=", QuotedText(id)));
+  }
+  if (!effects.append.empty()) Append(MakeRecordBatch(effects.append, {}, context_->broker->WallMs()), std::nullopt);
+  for (transactions::Reply& reply : effects.responses) {
+    SendAfterLog(reply.token, std::move(reply.response), reply.needs_leader_check);
+  }
+  for (transactions::Markers& markers : effects.markers) {
+    RunAfterLog([this, markers = std::move(markers)]() mutable {
+      auto written = InThisGeneration([id = markers.transactional_id](CoordinatorShard& shard) {
+        shard.coordinator_->OnMarkersWritten(shard.Now(), id, &shard.effects_);
+        shard.CarryOut();
+      });
+      context_->services.send_markers(std::move(markers), leader_epoch_, cancelled_, std::move(written));
+    });
+  }
+  for (size_t i = 0; i < effects.producer_ids_wanted; ++i) {
+    context_->services.next_producer_id(
+        InThisGeneration([](CoordinatorShard& shard, wire::ErrorCode error, int64_t id) {
+          shard.coordinator_->OnProducerId(shard.Now(), error == wire::kNone ? id : -1, &shard.effects_);
+          shard.CarryOut();
+        }));
+  }
+}
+
+template <typename Kind>
+void CoordinatorShard<Kind>::Send(uint64_t token, Response response, bool needs_leader_check) {
   auto node = active_.extract(token);
   if (!QUORATE_INVARIANT(!node.empty(), "token=", token, " last=", last_token_)) return;  // each is answered once
   ActiveRequest& active = node.mapped();
   const auto& confirm_leader = context_->broker->hooks.confirm_leader;
-  if (!FencesInstance(response) || confirm_leader == nullptr) return std::move(active.respond)(std::move(response));
-  // A deposed coordinator doesn't know the member id that its successor gave this instance.
-  confirm_leader(
-      id_, leader_epoch_,
-      [self = shared_from_this(), active = std::move(active), response = std::move(response)](bool leads) mutable {
-        if (!leads) response = RefuseGroupRequest(active.outline, active.version, wire::kNotCoordinator);
-        self->Enter([respond = std::move(active.respond), response = std::move(response)]() mutable {
-          std::move(respond)(std::move(response));
-        });
-      });
+  if (!needs_leader_check || confirm_leader == nullptr) return std::move(active.respond)(std::move(response));
+  confirm_leader(id_, leader_epoch_,
+                 [self = this->shared_from_this(), active = std::move(active),
+                  response = std::move(response)](bool leads) mutable {
+                   if (!leads) response = Kind::Refuse(active.outline, active.version, wire::kNotCoordinator);
+                   self->Enter([respond = std::move(active.respond), response = std::move(response)]() mutable {
+                     std::move(respond)(std::move(response));
+                   });
+                 });
 }
 
-void CoordinatorShard::RefuseActive(uint64_t token, wire::ErrorCode error) {
+template <typename Kind>
+void CoordinatorShard<Kind>::RefuseActive(uint64_t token, wire::ErrorCode error) {
   const auto active = active_.find(token);
   if (active == active_.end()) return;
-  Send(token, RefuseGroupRequest(active->second.outline, active->second.version, error));
+  Send(token, Kind::Refuse(active->second.outline, active->second.version, error), false);
 }
 
-void CoordinatorShard::Refuse(HeldRequest request, wire::ErrorCode error) {
-  std::move(request.respond)(RefuseGroupRequest(request.request, request.caller.version, error));
+template <typename Kind>
+void CoordinatorShard<Kind>::Refuse(HeldRequest request, wire::ErrorCode error) {
+  std::move(request.respond)(Kind::Refuse(request.request, request.caller.version, error));
 }
 
-void CoordinatorShard::RefuseHeld(wire::ErrorCode error) {
+template <typename Kind>
+void CoordinatorShard<Kind>::RefuseHeld(wire::ErrorCode error) {
   for (HeldRequest& request : std::exchange(held_, {})) Refuse(std::move(request), error);
 }
 
 // ---- Loading ----
 
-void CoordinatorShard::BeginLoading() {
+template <typename Kind>
+void CoordinatorShard<Kind>::BeginLoading() {
   state_ = State::kLoading;
   ++generation_;
   PartitionTable::LookupResult found = context_->table->Find(id_.topic, id_.partition);
@@ -242,7 +337,8 @@ void CoordinatorShard::BeginLoading() {
 
 // The partition may learn of its leadership later than we do. And its records above the high watermark aren't committed
 // yet, so loading waits until the high watermark reaches the log end.
-void CoordinatorShard::CheckLog() {
+template <typename Kind>
+void CoordinatorShard<Kind>::CheckLog() {
   auto again = InThisGeneration([](CoordinatorShard& shard) { shard.CheckLog(); });
   auto read = InThisGeneration(
       [](CoordinatorShard& shard, Offset start, Offset end, bool is_sole) { shard.ReadLog(start, end, is_sole); });
@@ -262,33 +358,36 @@ void CoordinatorShard::CheckLog() {
 }
 
 // Another replica may still have the commits in a damaged range. A sole replica has nothing to wait for.
-void CoordinatorShard::ReadLog(Offset start, Offset end, bool is_sole) {
-  cancel_loading_ = std::make_shared<std::atomic<bool>>(false);
-  LoadGroups(context_->broker->journal, partition_->key(), start, end, context_->make_coordinator(), cancel_loading_,
-             InThisGeneration([](CoordinatorShard& shard, absl::StatusOr<LoadedGroups> loaded) {
-               shard.OnLoaded(std::move(loaded));
-             }),
-             /*skips_damage=*/is_sole);
+template <typename Kind>
+void CoordinatorShard<Kind>::ReadLog(Offset start, Offset end, bool is_sole) {
+  cancelled_ = std::make_shared<std::atomic<bool>>(false);
+  LoadCoordinator<typename Kind::Coordinator>(
+      context_->broker->journal, partition_->key(), start, end, context_->make_coordinator(), cancelled_,
+      InThisGeneration([](CoordinatorShard& shard, absl::StatusOr<Loaded<typename Kind::Coordinator>> loaded) {
+        shard.OnLoaded(std::move(loaded));
+      }),
+      /*skips_damage=*/is_sole);
 }
 
-void CoordinatorShard::OnLoaded(absl::StatusOr<LoadedGroups> loaded) {
+template <typename Kind>
+void CoordinatorShard<Kind>::OnLoaded(absl::StatusOr<Loaded<typename Kind::Coordinator>> loaded) {
   if (!loaded.ok()) return Fail(wire::kCoordinatorNotAvailable, loaded.status().message());
   if (!loaded->skipped.empty()) {
     context_->broker->log_sink->Write(
-        LogLevel::kError, "groups",
-        absl::StrCat("event=group_records_lost partition=", id_.partition, " ranges=", loaded->skipped.size(),
+        LogLevel::kError, Kind::kLogComponent,
+        absl::StrCat("event=", Kind::kLostEvent, " partition=", id_.partition, " ranges=", loaded->skipped.size(),
                      " first=", loaded->skipped.front().begin.value(), " last=", loaded->skipped.back().end.value() - 1,
-                     " effect=\"groups may resume from an earlier commit, or from none\""));
+                     " effect=\"", Kind::kLostEffect, "\""));
   }
   if (loaded->records > 0) {
-    std::string line = absl::StrCat("event=groups_loaded partition=", id_.partition, " leader_epoch=", leader_epoch_,
-                                    " records=", loaded->records);
+    std::string line = absl::StrCat("event=", Kind::kLogComponent, "_loaded partition=", id_.partition,
+                                    " leader_epoch=", leader_epoch_, " records=", loaded->records);
     if (loaded->unreadable > 0) {
       absl::StrAppend(&line, " ignored=", loaded->unreadable, " reason=\"", loaded->first_reason, "\"");
     }
-    context_->broker->log_sink->Write(loaded->unreadable > 0 ? LogLevel::kWarning : LogLevel::kInfo, "groups", line);
+    context_->broker->log_sink->Write(loaded->unreadable > 0 ? LogLevel::kWarning : LogLevel::kInfo,
+                                      Kind::kLogComponent, line);
   }
-  cancel_loading_.reset();
   QUORATE_INVARIANT(state_ == State::kLoading && coordinator_ == nullptr, "leader_epoch=", leader_epoch_);
   coordinator_ = std::move(loaded->coordinator);
   state_ = State::kActive;
@@ -300,18 +399,23 @@ void CoordinatorShard::OnLoaded(absl::StatusOr<LoadedGroups> loaded) {
 
 // ---- Appending ----
 
-void CoordinatorShard::Append(const std::vector<groups::Record>& records) {
+template <typename Kind>
+void CoordinatorShard<Kind>::Append(NewBatch batch, const Verification& verification) {
   // With acks=0 the result is the batch's offset. The high watermark later shows that it is committed.
   partition::Write write;
   write.acks = 0;
   write.wall_ms = context_->broker->WallMs();
-  partition_->Append(batches_.Make(records, write.wall_ms), write,
+  write.verification = verification;
+  write.coordinator_of_epoch = leader_epoch_;
+  batches_.Add(batch);
+  partition_->Append(std::move(batch), write,
                      InThisGeneration([](CoordinatorShard& shard, wire::ErrorCode error, Offset base) {
                        shard.OnAppended(error, base);
                      }));
 }
 
-void CoordinatorShard::OnAppended(wire::ErrorCode error, Offset base) {
+template <typename Kind>
+void CoordinatorShard<Kind>::OnAppended(wire::ErrorCode error, Offset base) {
   if (error == wire::kNotLeaderOrFollower) return Fail(wire::kNotCoordinator, "another broker leads the partition");
   if (error != wire::kNone)
     return Fail(wire::kCoordinatorNotAvailable,
@@ -320,7 +424,8 @@ void CoordinatorShard::OnAppended(wire::ErrorCode error, Offset base) {
   Watch();
 }
 
-void CoordinatorShard::Watch() {
+template <typename Kind>
+void CoordinatorShard<Kind>::Watch() {
   if (watching_ || !batches_.needed().has_value()) return;
   watching_ = true;
   auto again = InThisGeneration([](CoordinatorShard& shard) {
@@ -338,60 +443,71 @@ void CoordinatorShard::Watch() {
   });
 }
 
-void CoordinatorShard::OnWatermark(bool leads, Offset watermark) {
+template <typename Kind>
+void CoordinatorShard<Kind>::OnWatermark(bool leads, Offset watermark) {
   watching_ = false;
   if (!leads) return Fail(wire::kNotCoordinator, "another broker leads the partition");
   batches_.CommitUpTo(watermark);
   while (!due_.empty() && due_.front().batch <= batches_.committed()) {
     Due due = std::move(due_.front());
     due_.pop_front();
-    Send(due.token, std::move(due.response));
+    Send(due.token, std::move(due.response), due.needs_leader_check);
+  }
+  for (; !due_tasks_.empty() && due_tasks_.front().first <= batches_.committed(); due_tasks_.pop_front()) {
+    std::move(due_tasks_.front().second)();
   }
   Watch();
 }
 
 // ---- Unloading ----
 
-void CoordinatorShard::Drop(wire::ErrorCode error) {
+template <typename Kind>
+void CoordinatorShard<Kind>::Drop(wire::ErrorCode error) {
   ++generation_;
   state_ = State::kIdle;
-  if (cancel_loading_ != nullptr) cancel_loading_->store(true, std::memory_order_relaxed);
-  cancel_loading_.reset();
+  if (cancelled_ != nullptr) cancelled_->store(true, std::memory_order_relaxed);
+  cancelled_.reset();
   coordinator_.reset();
   partition_.reset();
   effects_ = {};
   batches_ = {};
   due_.clear();
+  due_tasks_.clear();
   watching_ = false;
   while (!active_.empty()) RefuseActive(active_.begin()->first, error);
 }
 
-void CoordinatorShard::Fail(wire::ErrorCode error, absl::string_view why) {
+template <typename Kind>
+void CoordinatorShard<Kind>::Fail(wire::ErrorCode error, absl::string_view why) {
   context_->broker->log_sink->Write(
-      LogLevel::kWarning, "groups",
+      LogLevel::kWarning, Kind::kLogComponent,
       absl::StrCat("event=coordinator_dropped partition=", id_.partition, " reason=\"", why, "\""));
   backoff_until_ = context_->broker->clock->Now() + kDropBackoff;
   Drop(error);
   RefuseHeld(wire::kCoordinatorNotAvailable);
+  ArmTimer();
 }
 
 // ---- Time ----
 
-Instant CoordinatorShard::NextDeadline() const {
+template <typename Kind>
+Instant CoordinatorShard<Kind>::NextDeadline() const {
   Instant next = Instant::Infinite();
   if (coordinator_ != nullptr) next = coordinator_->next_deadline();
+  if (Kind::kAlwaysLoaded && state_ == State::kIdle) next = backoff_until_;
   if (!due_.empty()) next = std::min(next, due_.front().deadline);
   if (!held_.empty()) next = std::min(next, held_.front().deadline);
   return next;
 }
 
-void CoordinatorShard::ArmTimer() {
+template <typename Kind>
+void CoordinatorShard<Kind>::ArmTimer() {
   const Instant next = NextDeadline();
   if (next >= timer_at_) return;
   const Instant due = std::max(next, context_->broker->clock->Now() + kTimerStep);
   if (due >= timer_at_) return;
   timer_at_ = due;
-  context_->broker->executor->PostAt(due, [weak = weak_from_this(), due] {
+  context_->broker->executor->PostAt(due, [weak = this->weak_from_this(), due] {
     const std::shared_ptr<CoordinatorShard> self = weak.lock();
     if (self == nullptr) return;
     self->Enter([shard = self.get(), due] {
@@ -401,7 +517,8 @@ void CoordinatorShard::ArmTimer() {
   });
 }
 
-void CoordinatorShard::OnTime() {
+template <typename Kind>
+void CoordinatorShard<Kind>::OnTime() {
   if (state_ == State::kResigned) return;
   const Instant now = context_->broker->clock->Now();
   const auto waits =
@@ -415,6 +532,7 @@ void CoordinatorShard::OnTime() {
     // The record is in the log, and may still be committed.
     RefuseActive(token, wire::kCoordinatorNotAvailable);
   }
+  if (Kind::kAlwaysLoaded && state_ == State::kIdle && now >= backoff_until_) BeginLoading();
   if (coordinator_ != nullptr && coordinator_->next_deadline() <= now) {
     RefreshRules();
     coordinator_->OnTime(Now(), &effects_);
@@ -422,61 +540,7 @@ void CoordinatorShard::OnTime() {
   CarryOut();
 }
 
-groups::Request OutlineOf(const groups::Request& request) {
-  return std::visit(Overloaded{[](const wire::JoinGroupRequest& join) -> groups::Request {
-                                 wire::JoinGroupRequest outline;
-                                 outline.group_id = join.group_id;
-                                 outline.member_id = join.member_id;
-                                 return outline;
-                               },
-                               [](const wire::SyncGroupRequest& sync) -> groups::Request {
-                                 wire::SyncGroupRequest outline;
-                                 outline.group_id = sync.group_id;
-                                 outline.member_id = sync.member_id;
-                                 return outline;
-                               },
-                               [](const wire::ConsumerGroupHeartbeatRequest& heartbeat) -> groups::Request {
-                                 wire::ConsumerGroupHeartbeatRequest outline;
-                                 outline.group_id = heartbeat.group_id;
-                                 outline.member_id = heartbeat.member_id;
-                                 return outline;
-                               },
-                               [](const auto& other) -> groups::Request { return other; }},
-                    request);
-}
-
-groups::Response RefuseGroupRequest(const groups::Request& request, int16_t version, wire::ErrorCode error) {
-  if (error == wire::kCoordinatorLoadInProgress) {
-    // A rebalance in progress is forgotten, so its members have to rejoin. Members that send heartbeats stay members.
-    if (std::holds_alternative<wire::SyncGroupRequest>(request)) error = wire::kRebalanceInProgress;
-    if (std::holds_alternative<wire::HeartbeatRequest>(request)) error = wire::kNone;
-  }
-  return groups::Refuse(request, version, error);
-}
-
-bool FencesInstance(const groups::Response& response) {
-  const auto fences = [](const auto& part) {
-    return part.error_code == wire::kFencedInstanceId || part.error_code == wire::kUnreleasedInstanceId;
-  };
-  if (const auto* commit = std::get_if<wire::OffsetCommitResponse>(&response)) {
-    return std::ranges::any_of(commit->topics,
-                               [&](const auto& topic) { return std::ranges::any_of(topic.partitions, fences); });
-  }
-  return std::visit(
-      [&](const auto& other) {
-        if constexpr (requires { other.error_code; }) {
-          return fences(other);
-        } else {
-          return false;
-        }
-      },
-      response);
-}
-
-bool OnlyWrites(const groups::Request& request) {
-  return std::holds_alternative<wire::OffsetCommitRequest>(request) ||
-         std::holds_alternative<wire::OffsetDeleteRequest>(request) ||
-         std::holds_alternative<wire::DeleteGroupsRequest>(request);
-}
+template class CoordinatorShard<OfGroups>;
+template class CoordinatorShard<OfTransactions>;
 
 }  // namespace quorate::broker

@@ -1,8 +1,8 @@
 // File: broker/coordinator/coordinator_shard.h
 //
-// One partition of __consumer_offsets that this broker leads: the coordinator of its groups, and a strand that runs it.
-// The coordinator's decisions are appended to the partition. Responses that depend on them go out in order, once the
-// in-sync replicas have the records.
+// One partition of __consumer_offsets or __transaction_state that this broker leads: its coordinator, and a strand that
+// runs it. `Kind` is one of coordinator_kinds.h. The coordinator's decisions are appended to the partition. Responses
+// that depend on them go out in order, once the in-sync replicas have the records.
 //
 //   idle → loading: the log is read, from its start to the end that it had when this broker began to lead
 //        → active: requests, time and metadata changes go to the coordinator
@@ -28,28 +28,27 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "base/strand.h"
-#include "broker/coordinator/group_coordinators.h"
-#include "broker/coordinator/group_loader.h"
+#include "broker/coordinator/coordinator_kinds.h"
+#include "broker/coordinator/coordinator_loader.h"
 #include "broker/partition.h"
 #include "broker/partition_table.h"
-#include "groups/coordinator.h"
-#include "groups/requests.h"
 #include "wire/errors.h"
 
 namespace quorate::broker {
 
-// The batches that one coordinator instance appends. This class builds them from records, numbers them, and tracks
+// The batches that one coordinator instance appends. This class numbers them, and tracks
 // which are committed. A response that depends on batch n goes out once committed() is n or more.
 //
 // Not thread-safe.
-class GroupBatches {
+class CoordinatorBatches {
  public:
   // The next batch. It counts as appended from now on.
-  NewBatch Make(const std::vector<groups::Record>& records, int64_t now_ms);
+  void Add(const NewBatch& batch);
   // The oldest batch without offsets got the base offset `base`.
   void Placed(Offset base);
   void CommitUpTo(Offset watermark);
@@ -73,16 +72,26 @@ class GroupBatches {
   uint64_t committed_ = 0;
 };
 
-// State shared by all CoordinatorShards of a node.
-struct GroupContext {
+NewBatch MakeMarkerBatch(const groups::MarkerRequest& marker, int64_t now_ms);
+
+// State shared by all CoordinatorShards of a node and a kind.
+template <typename Kind>
+struct ShardContext {
   std::shared_ptr<BrokerContext> broker;
   std::shared_ptr<PartitionTable> table;
-  std::function<std::unique_ptr<groups::Coordinator>()> make_coordinator;
+  std::function<std::unique_ptr<typename Kind::Coordinator>()> make_coordinator;
+  typename Kind::Services services = {};
 };
 
-class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard> {
+template <typename Kind>
+class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Kind>> {
  public:
-  CoordinatorShard(std::shared_ptr<const GroupContext> context, PartitionId id);
+  using Caller = typename Kind::Caller;
+  using Request = typename Kind::Request;
+  using Response = typename Kind::Response;
+  using Verification = std::optional<partition::Verification>;
+
+  CoordinatorShard(std::shared_ptr<const ShardContext<Kind>> context, PartitionId id);
 
   // This broker leads the partition since `leader_epoch`. Epochs that were already reported are ignored.
   void Lead(int32_t leader_epoch);
@@ -92,42 +101,45 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard> {
   void Resign(wire::ErrorCode error);
   // Topics were created, deleted or extended.
   void OnTopicsChanged();
-  void Handle(groups::Caller caller, groups::Request request, ResponseCallback<groups::Response> respond);
+  // `verification`: of the transaction in which the request writes.
+  void Handle(Caller caller, Request request, ResponseCallback<Response> respond, Verification verification);
 
  private:
   enum class State : uint8_t { kIdle, kLoading, kActive, kResigned };
 
   // A request that the coordinator hasn't got yet.
   struct HeldRequest {
-    groups::Caller caller;
-    groups::Request request;
-    ResponseCallback<groups::Response> respond;
+    Caller caller;
+    Request request;
+    ResponseCallback<Response> respond;
+    Verification verification;
     Instant deadline;
   };
   // A request that the coordinator is handling.
   struct ActiveRequest {
-    groups::Request outline;
+    Request outline;
     int16_t version = 0;
-    ResponseCallback<groups::Response> respond;
+    ResponseCallback<Response> respond;
   };
   // A response that waits for its batch to be committed.
   struct Due {
     uint64_t batch = 0;
     uint64_t token = 0;
-    groups::Response response;
+    Response response;
+    bool needs_leader_check = false;
     Instant deadline;
   };
 
   template <typename F>
   void Enter(F task) {
-    const std::shared_ptr<CoordinatorShard> self = shared_from_this();
+    const std::shared_ptr<CoordinatorShard> self = this->shared_from_this();
     strand_.Enter(std::move(task));
   }
   // Wraps a callback so that it runs on the strand, and only if the coordinator hasn't been dropped since. `run` gets
   // this object as an argument, because the callback may outlive it.
   template <typename F>
   auto InThisGeneration(F run) {
-    return [weak = weak_from_this(), generation = generation_, run = std::move(run)](auto... arguments) mutable {
+    return [weak = this->weak_from_this(), generation = generation_, run = std::move(run)](auto... arguments) mutable {
       const std::shared_ptr<CoordinatorShard> self = weak.lock();
       if (self == nullptr) return;
       self->Enter(
@@ -141,10 +153,10 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard> {
   void BeginLoading();
   void CheckLog();
   void ReadLog(Offset start, Offset end, bool is_sole);
-  void OnLoaded(absl::StatusOr<LoadedGroups> loaded);
+  void OnLoaded(absl::StatusOr<Loaded<typename Kind::Coordinator>> loaded);
 
   // ---- On the strand: appending ----
-  void Append(const std::vector<groups::Record>& records);
+  void Append(NewBatch batch, const Verification& verification);
   void OnAppended(wire::ErrorCode error, Offset base);
   void Watch();
   void OnWatermark(bool leads, Offset watermark);
@@ -154,8 +166,13 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard> {
   // The topic's settings may change while the coordinator runs.
   void RefreshRules();
   void LogLimit(absl::string_view key);
-  void CarryOut();
-  void Send(uint64_t token, groups::Response response);
+  void CarryOut(const Verification& verification = std::nullopt);
+  // Each kind has its own.
+  void CarryOutEffects(typename Kind::Effects effects, const Verification& verification);
+  // These two wait until all batches so far are committed.
+  void SendAfterLog(uint64_t token, Response response, bool needs_leader_check);
+  void RunAfterLog(Task task);
+  void Send(uint64_t token, Response response, bool needs_leader_check);
   void RefuseActive(uint64_t token, wire::ErrorCode error);
   static void Refuse(HeldRequest held, wire::ErrorCode error);
   void RefuseHeld(wire::ErrorCode error);
@@ -167,9 +184,9 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard> {
   void ArmTimer();
   [[nodiscard]] Instant NextDeadline() const;
   [[nodiscard]] bool HasMinIsr() const;
-  [[nodiscard]] groups::Now Now() const;
+  [[nodiscard]] typename Kind::Now Now() const;
 
-  const std::shared_ptr<const GroupContext> context_;
+  const std::shared_ptr<const ShardContext<Kind>> context_;
   const PartitionId id_;
   Strand strand_;
 
@@ -180,34 +197,20 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard> {
   uint64_t generation_ = 0;
   Instant backoff_until_;
   Instant log_limit_at_;
-  std::shared_ptr<Partition> partition_;     // while loading or active
-  std::shared_ptr<const TopicRules> rules_;  // likewise
-  std::shared_ptr<std::atomic<bool>> cancel_loading_;
-  std::unique_ptr<groups::Coordinator> coordinator_;  // while active
-  groups::Effects effects_;
+  std::shared_ptr<Partition> partition_;                     // while loading or active
+  std::shared_ptr<const TopicRules> rules_;                  // likewise
+  std::shared_ptr<std::atomic<bool>> cancelled_;             // ends the loading and the markers of this generation
+  std::unique_ptr<typename Kind::Coordinator> coordinator_;  // while active
+  typename Kind::Effects effects_;
   std::vector<HeldRequest> held_;  // until the log is loaded
   uint64_t last_token_ = 0;
   std::map<uint64_t, ActiveRequest> active_;  // by token
-  GroupBatches batches_;                      // of the current coordinator
+  CoordinatorBatches batches_;                // of the current coordinator
   bool watching_ = false;
-  std::deque<Due> due_;  // in the order of their batches, and of their deadlines
+  std::deque<Due> due_;                              // in the order of their batches, and of their deadlines
+  std::deque<std::pair<uint64_t, Task>> due_tasks_;  // by batch
   Instant timer_at_ = Instant::Infinite();
 };
-
-// The responses to group requests when there is no coordinator. Each makes the client take the right next step.
-
-// The parts of a request that RefuseGroupRequest needs, without the subscriptions and assignments, which may be large.
-groups::Request OutlineOf(const groups::Request& request);
-
-// Like groups::Refuse. While the groups are loading, members get Kafka's substitutes for COORDINATOR_LOAD_IN_PROGRESS,
-// which some clients don't expect there.
-groups::Response RefuseGroupRequest(const groups::Request& request, int16_t version, wire::ErrorCode error);
-
-// Whether the request only writes. Such a request is refused at once while too few replicas are in sync.
-bool OnlyWrites(const groups::Request& request);
-
-// Whether the response says that another member has the caller's group.instance.id. Clients end on that.
-[[nodiscard]] bool FencesInstance(const groups::Response& response);
 
 }  // namespace quorate::broker
 

@@ -25,9 +25,11 @@ bool TopicsChanged(const MetadataDelta& delta) {
 
 }  // namespace
 
-void CoordinatorShards::Handle(int32_t partition, groups::Caller caller, groups::Request request,
-                               ResponseCallback<groups::Response> respond) {
-  std::shared_ptr<CoordinatorShard> shard;
+template <typename Kind>
+void CoordinatorShards<Kind>::Handle(int32_t partition, Caller caller, Request request,
+                                     ResponseCallback<Response> respond,
+                                     std::optional<partition::Verification> verification) {
+  std::shared_ptr<CoordinatorShard<Kind>> shard;
   bool has_topic = false;
   {
     const MutexLock lock(mutex_);
@@ -38,19 +40,22 @@ void CoordinatorShards::Handle(int32_t partition, groups::Caller caller, groups:
   if (shard == nullptr || !context_->table->takes_records()) {
     const wire::ErrorCode error =
         shard == nullptr && has_topic ? wire::kNotCoordinator : wire::kCoordinatorNotAvailable;
-    return std::move(respond)(RefuseGroupRequest(request, caller.version, error));
+    return std::move(respond)(Kind::Refuse(request, caller.version, error));
   }
-  shard->Handle(std::move(caller), std::move(request), std::move(respond));
+  shard->Handle(std::move(caller), std::move(request), std::move(respond), verification);
 }
 
-std::vector<int32_t> CoordinatorShards::Led() const {
+template <typename Kind>
+std::vector<int32_t> CoordinatorShards<Kind>::Led() const {
   const MutexLock lock(mutex_);
   std::vector<int32_t> led;
   for (const auto& [partition, shard] : shards_) led.push_back(partition);
   return led;
 }
 
-void CoordinatorShards::CollectChange(int32_t partition, const PartitionInfo* info, std::vector<Change>* changes) {
+template <typename Kind>
+void CoordinatorShards<Kind>::CollectChange(int32_t partition, const PartitionInfo* info,
+                                            std::vector<Change>* changes) {
   const auto known = shards_.find(partition);
   if (info == nullptr || info->leader != context_->broker->options.self) {
     if (known == shards_.end()) return;
@@ -58,17 +63,19 @@ void CoordinatorShards::CollectChange(int32_t partition, const PartitionInfo* in
     shards_.erase(known);
     return;
   }
-  std::shared_ptr<CoordinatorShard>& shard = shards_[partition];
-  if (shard == nullptr) shard = std::make_shared<CoordinatorShard>(context_, PartitionId{topic_, partition});
+  std::shared_ptr<CoordinatorShard<Kind>>& shard = shards_[partition];
+  if (shard == nullptr) shard = std::make_shared<CoordinatorShard<Kind>>(context_, PartitionId{topic_, partition});
   changes->push_back({shard, info->leader_epoch, info->replicas.size() > 1});
 }
 
-bool CoordinatorShards::IsComplete(const MetadataImage& image) const {
+template <typename Kind>
+bool CoordinatorShards<Kind>::IsComplete(const MetadataImage& image) const {
   const BrokerInfo* const self = image.FindBroker(context_->broker->options.self);
   return self != nullptr && !self->fenced && self->epoch == epoch_;
 }
 
-void CoordinatorShards::SetBrokerEpoch(BrokerEpoch epoch) {
+template <typename Kind>
+void CoordinatorShards<Kind>::SetBrokerEpoch(BrokerEpoch epoch) {
   {
     const MutexLock lock(mutex_);
     if (complete_ || epoch == kNoBrokerEpoch) return;
@@ -77,7 +84,8 @@ void CoordinatorShards::SetBrokerEpoch(BrokerEpoch epoch) {
   OnMetadata({});
 }
 
-void CoordinatorShards::OnMetadata(const MetadataDelta& delta) {
+template <typename Kind>
+void CoordinatorShards<Kind>::OnMetadata(const MetadataDelta& delta) {
   std::vector<Change> changes;
   Shards without_topic;
   Shards all;
@@ -86,7 +94,7 @@ void CoordinatorShards::OnMetadata(const MetadataDelta& delta) {
     const MetadataImagePtr image = context_->table->image();
     if (stopped_ || (!complete_ && !IsComplete(*image))) return;
     complete_ = true;
-    const std::optional<TopicInfo> topic = image->FindTopic(kGroupsTopic);
+    const std::optional<TopicInfo> topic = image->FindTopic(Kind::kTopic);
     const TopicId id = topic.has_value() ? topic->id : TopicId();
     const bool is_new = id != topic_;
     if (is_new) without_topic.swap(shards_);
@@ -112,15 +120,16 @@ void CoordinatorShards::OnMetadata(const MetadataDelta& delta) {
       one.shard->Resign(wire::kNotCoordinator);
     } else {
       one.shard->Lead(one.leader_epoch);
-      if (one.has_followers) one.shard->Load();
+      if (one.has_followers || Kind::kAlwaysLoaded) one.shard->Load();
     }
   }
   for (const auto& [partition, shard] : all) shard->OnTopicsChanged();
 }
 
-void CoordinatorShards::LoadAllLater() {
+template <typename Kind>
+void CoordinatorShards<Kind>::LoadAllLater() {
   BrokerContext& broker = *context_->broker;
-  broker.executor->PostAt(broker.clock->Now() + kLoadAllInterval, [weak = weak_from_this()] {
+  broker.executor->PostAt(broker.clock->Now() + kLoadAllInterval, [weak = this->weak_from_this()] {
     const std::shared_ptr<CoordinatorShards> self = weak.lock();
     if (self == nullptr) return;
     Shards all;
@@ -134,7 +143,8 @@ void CoordinatorShards::LoadAllLater() {
   });
 }
 
-void CoordinatorShards::Stop() {
+template <typename Kind>
+void CoordinatorShards<Kind>::Stop() {
   Shards all;
   {
     const MutexLock lock(mutex_);
@@ -143,5 +153,8 @@ void CoordinatorShards::Stop() {
   }
   for (const auto& [partition, shard] : all) shard->Resign(wire::kNotCoordinator);
 }
+
+template class CoordinatorShards<OfGroups>;
+template class CoordinatorShards<OfTransactions>;
 
 }  // namespace quorate::broker

@@ -1,9 +1,9 @@
 // File: broker/coordinator/coordinator_shards.h
 //
-// The partitions of __consumer_offsets that this broker leads according to the metadata. Each has its own
+// The partitions of an internal topic that this broker leads according to the metadata. Each has its own
 // CoordinatorShard, so they don't wait for each other. A partition with followers is loaded as soon as this broker
 // leads it, since clients are about to arrive. A sole replica is loaded when it is first needed. All are loaded
-// eventually, because old offsets must expire even without requests.
+// eventually, because old offsets must expire even without requests. Transaction coordinators are always loaded.
 //
 // Thread-safe. Each CoordinatorShard is called without the lock held.
 #ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARDS_H_
@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -20,14 +21,20 @@
 
 namespace quorate::broker {
 
-class CoordinatorShards final : public GroupCoordinators, public std::enable_shared_from_this<CoordinatorShards> {
+template <typename Kind>
+class CoordinatorShards : public std::enable_shared_from_this<CoordinatorShards<Kind>> {
  public:
-  explicit CoordinatorShards(GroupContext context)
-      : context_(std::make_shared<const GroupContext>(std::move(context))) {}
+  using Caller = typename Kind::Caller;
+  using Request = typename Kind::Request;
+  using Response = typename Kind::Response;
 
-  void Handle(int32_t partition, groups::Caller caller, groups::Request request,
-              ResponseCallback<groups::Response> respond) override;
-  [[nodiscard]] std::vector<int32_t> Led() const override;
+  explicit CoordinatorShards(ShardContext<Kind> context)
+      : context_(std::make_shared<const ShardContext<Kind>>(std::move(context))) {}
+
+  // These two as in GroupCoordinators.
+  void Handle(int32_t partition, Caller caller, Request request, ResponseCallback<Response> respond,
+              std::optional<partition::Verification> verification = std::nullopt);
+  [[nodiscard]] std::vector<int32_t> Led() const;
 
   void Start() { LoadAllLater(); }
   // Call after the partition table has received the delta.
@@ -38,9 +45,9 @@ class CoordinatorShards final : public GroupCoordinators, public std::enable_sha
   void Stop();
 
  private:
-  using Shards = std::map<int32_t, std::shared_ptr<CoordinatorShard>>;
+  using Shards = std::map<int32_t, std::shared_ptr<CoordinatorShard<Kind>>>;
   struct Change {
-    std::shared_ptr<CoordinatorShard> shard;
+    std::shared_ptr<CoordinatorShard<Kind>> shard;
     int32_t leader_epoch = -1;  // -1: this broker doesn't lead it any more
     bool has_followers = false;
   };
@@ -52,7 +59,7 @@ class CoordinatorShards final : public GroupCoordinators, public std::enable_sha
 
   void LoadAllLater();
 
-  const std::shared_ptr<const GroupContext> context_;
+  const std::shared_ptr<const ShardContext<Kind>> context_;
 
   mutable Mutex mutex_;
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;

@@ -27,6 +27,12 @@ struct OffsetCommitRequest;
 struct OffsetCommitResponse;
 struct OffsetFetchRequest;
 struct OffsetFetchResponse;
+struct InitProducerIdRequest;
+struct InitProducerIdResponse;
+struct EndTxnRequest;
+struct EndTxnResponse;
+struct TxnOffsetCommitRequest;
+struct TxnOffsetCommitResponse;
 }  // namespace quorate::wire
 
 namespace quorate::broker {
@@ -52,6 +58,13 @@ class ConsumerChannel {
                          absl::Duration timeout, ReplicaChannel::Done<wire::HeartbeatResponse> done) = 0;
   virtual void LeaveGroup(NodeId coordinator, std::shared_ptr<const wire::LeaveGroupRequest> request,
                           absl::Duration timeout, ReplicaChannel::Done<wire::LeaveGroupResponse> done) = 0;
+  // A transactional producer in this process, in version 5 or above.
+  virtual void InitProducerId(NodeId coordinator, std::shared_ptr<const wire::InitProducerIdRequest> request,
+                              absl::Duration timeout, ReplicaChannel::Done<wire::InitProducerIdResponse> done) = 0;
+  virtual void EndTxn(NodeId coordinator, std::shared_ptr<const wire::EndTxnRequest> request, absl::Duration timeout,
+                      ReplicaChannel::Done<wire::EndTxnResponse> done) = 0;
+  virtual void TxnOffsetCommit(NodeId coordinator, std::shared_ptr<const wire::TxnOffsetCommitRequest> request,
+                               absl::Duration timeout, ReplicaChannel::Done<wire::TxnOffsetCommitResponse> done) = 0;
 };
 
 }  // namespace quorate::broker

@@ -27,6 +27,10 @@ struct FetchRequest;
 struct FetchResponse;
 struct ListOffsetsRequest;
 struct ListOffsetsResponse;
+struct AddPartitionsToTxnRequest;
+struct AddPartitionsToTxnResponse;
+struct WriteTxnMarkersRequest;
+struct WriteTxnMarkersResponse;
 }  // namespace quorate::wire
 
 namespace quorate::broker {
@@ -53,6 +57,18 @@ class ReplicaChannel {
   virtual void Probe(NodeId broker, std::shared_ptr<const wire::ListOffsetsRequest> request, absl::Duration timeout,
                      Done<wire::ListOffsetsResponse> done) {
     ListOffsets(broker, std::move(request), timeout, std::move(done));
+  }
+  // A partition's leader verifies a transaction, in version 4 or above. The coordinator may keep the request until the
+  // previous transaction's markers are written, so those must not wait behind it.
+  virtual void AddPartitionsToTxn(NodeId /*coordinator*/,
+                                  std::shared_ptr<const wire::AddPartitionsToTxnRequest> /*request*/,
+                                  absl::Duration /*timeout*/, Done<wire::AddPartitionsToTxnResponse> done) {
+    std::move(done)(MakeError(Reason::kUnreachable, Outcome::kNotApplied, "this channel carries no transactions"));
+  }
+  // In version 2 or above.
+  virtual void WriteTxnMarkers(NodeId /*leader*/, std::shared_ptr<const wire::WriteTxnMarkersRequest> /*request*/,
+                               absl::Duration /*timeout*/, Done<wire::WriteTxnMarkersResponse> done) {
+    std::move(done)(MakeError(Reason::kUnreachable, Outcome::kNotApplied, "this channel carries no transactions"));
   }
   // Sends an in-process producer's records to the partitions' `leader`. Not with acks=0, which has no response.
   virtual void Produce(NodeId /*leader*/, std::shared_ptr<const wire::ProduceRequest> /*request*/,

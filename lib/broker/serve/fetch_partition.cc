@@ -1,6 +1,7 @@
 #include "broker/serve/fetch_partition.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -88,6 +89,38 @@ NodeId SelectReadReplica(const MetadataImage& image, const partition::Replica& r
     if (best == nullptr || follower->end > best->end) best = follower;
   }
   return best == nullptr ? kNoNode : best->id;
+}
+
+struct TransactionalBatches {
+  std::map<int64_t, std::vector<Offset>> bases = {};  // by producer id
+  Offset end = kNoOffset;
+  uint64_t bytes = 0;  // of all batches whose headers could be read
+};
+
+TransactionalBatches FindTransactionalBatches(const std::vector<BufferSlice>& slices) {
+  TransactionalBatches found;
+  BatchWalk walk(slices);
+  for (wire::BatchHeader header; walk.Next(&header);) {
+    if (header.is_transactional()) found.bases[header.producer_id].emplace_back(header.base_offset);
+    found.end = Offset(header.next_offset());
+    found.bytes += header.size();
+  }
+  return found;
+}
+
+// Lists only the aborted transactions that have a batch in the response (K-F5). Compaction may have removed all others
+// with their markers, and a consumer skips a listed producer's batches until it sees an abort marker.
+std::vector<wire::FetchResponse::AbortedTransaction> AbortedAmong(const TransactionalBatches& batches, Offset from,
+                                                                  const partition::Replica& replica) {
+  std::vector<wire::FetchResponse::AbortedTransaction> listed;
+  for (const partition::Producers::Aborted& aborted : replica.producers().AbortedIn(from, batches.end)) {
+    const auto bases = batches.bases.find(aborted.producer_id);
+    if (bases == batches.bases.end()) continue;
+    const auto first = std::lower_bound(bases->second.begin(), bases->second.end(), aborted.first);
+    if (first != bases->second.end() && *first <= aborted.last)
+      listed.push_back({aborted.producer_id, aborted.first.value()});
+  }
+  return listed;
 }
 
 }  // namespace
@@ -223,12 +256,8 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     return owner->OnEntryRead();
   }
   read_from_ = from = std::max(from, plan.skip_to);
-  if (params.stable_only) {
-    data.aborted_transactions.emplace();
-    for (const partition::Producers::Aborted& aborted : replica.producers().AbortedIn(from, plan.limit)) {
-      data.aborted_transactions->push_back({aborted.producer_id, aborted.first.value()});
-    }
-  }
+  if (params.stable_only) data.aborted_transactions.emplace();
+  const bool has_aborted = params.stable_only && replica.producers().HasAbortedFrom(from);
   if (plan.limit <= from || plan.limit <= nothing_below_) {
     WaitHere(owner, plan);
     return owner->OnEntryRead();
@@ -243,12 +272,13 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
   }
   std::optional<std::vector<BufferSlice>> slices =
       owner->context().journal->ReadTail(place_->partition->key(), from, budget.bytes);
-  if (!slices.has_value()) return ReadFromDisk(owner, budget, plan.limit);
+  if (!slices.has_value()) return ReadFromDisk(owner, budget, plan.limit, has_aborted);
   if (params.follower == kNoNode) {
     TruncateForConsumer(plan.limit, &*slices);
   } else if (plan.limit < replica.end()) {
     TruncateAt(plan.limit, &*slices);
   }
+  if (has_aborted) data.aborted_transactions = AbortedAmong(FindTransactionalBatches(*slices), from, replica);
   TakeSlices(params, budget, plan.limit, *std::move(slices));
   ChargeThrottle(owner->context());
   if (bytes_ == 0 && !has_more_) WaitHere(owner, plan);
@@ -307,10 +337,10 @@ void FetchPartition::TakeSlices(const FetchParams& params, Budget budget, Offset
   result_.records = std::move(slices);
 }
 
-void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit) {
+void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit, bool has_aborted) {
   owner->context().journal->Read(
       place_->partition->key(), read_from_, budget.bytes,
-      [self = shared_from_this(), owner, budget, limit,
+      [self = shared_from_this(), owner, budget, limit, has_aborted,
        is_follower = owner->params().follower != kNoNode](absl::StatusOr<std::vector<BufferSlice>> slices) {
         if (slices.ok()) {
           const absl::Status pinned = PinOrReadFiles(owner->context().options.response_budget.get(), &*slices);
@@ -323,6 +353,7 @@ void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset l
         }
         is_follower ? TruncateAt(limit, &*slices) : TruncateForConsumer(limit, &*slices);
         if (!slices->empty()) {
+          if (has_aborted) return self->TakeSlicesWithAborted(owner, budget, limit, *std::move(slices));
           self->TakeSlices(owner->params(), budget, limit, *std::move(slices));
           self->ChargeThrottle(owner->context());
           return owner->OnEntryRead();
@@ -331,6 +362,25 @@ void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset l
         self->nothing_below_ = limit;
         self->Read(owner, budget);
       });
+}
+
+void FetchPartition::TakeSlicesWithAborted(const OwnerPtr& owner, Budget budget, Offset limit,
+                                           std::vector<BufferSlice> slices) {
+  TransactionalBatches batches = FindTransactionalBatches(slices);
+  place_->partition->Do([self = shared_from_this(), owner, budget, limit, slices = std::move(slices),
+                         batches = std::move(batches)](partition::Replica& replica, partition::Effects* out) mutable {
+    // The replica forgets an aborted transaction when its records leave the log.
+    if (!replica.open() || replica.start() > self->read_from_ || replica.last_stable() < limit) {
+      return self->ReadHere(owner, budget, replica, out);
+    }
+    if (batches.bytes != SizeOf(slices)) {
+      self->result_ = Failure(self->requested_.partition, wire::kKafkaStorageError);
+      return owner->OnEntryRead();
+    }
+    self->result_.aborted_transactions = AbortedAmong(batches, self->read_from_, replica);
+    self->TakeSlices(owner->params(), budget, limit, std::move(slices));
+    owner->OnEntryRead();
+  });
 }
 
 bool FetchPartition::ReportReadError(const absl::Status& error) {

@@ -9,6 +9,7 @@
 #include "absl/time/time.h"
 #include "base/utf8.h"
 #include "broker/batch_walk.h"
+#include "broker/coordinator/transaction_verifier.h"
 #include "broker/serve/leader_hints.h"
 #include "metadata/version_gate.h"
 #include "partition/batch_info.h"
@@ -27,6 +28,7 @@ using wire::ProduceResponse;
 using Slot = ProduceResponse::PartitionProduceResponse;
 
 constexpr int16_t kProduceVersionWithAbortableErrors = 11;
+constexpr int16_t kProduceVersionThatAddsPartitions = 12;
 constexpr int16_t kProduceVersionWithTopicIds = 13;
 
 void Refuse(wire::BatchError error, Slot* slot) {
@@ -38,7 +40,7 @@ void Refuse(wire::BatchError error, Slot* slot) {
   }
 }
 
-// The checks of a batch that come before the leadership check (K-L2, K-L1, K-P9, K-T9, K-T10).
+// The checks of a batch that come before the leadership check (K-L2, K-L1, K-P9, K-T9).
 wire::BatchError CheckRequest(const ProduceRequest& request, int16_t version, const TopicRules& rules,
                               std::optional<absl::string_view> records, wire::Batch* batch) {
   if (wire::BatchError error = wire::TakeProducedBatch(records, version, batch); !error.ok()) return error;
@@ -48,10 +50,8 @@ wire::BatchError CheckRequest(const ProduceRequest& request, int16_t version, co
   if (!request.transactional_id.has_value()) {
     return {wire::kTransactionalIdAuthorizationFailed, "a transactional batch without a transactional id", {}};
   }
-  const bool knows_abortable = version >= kProduceVersionWithAbortableErrors;
-  return {knows_abortable ? wire::kTransactionAbortable : wire::kInvalidTxnState,
-          "the partition isn't in a transaction of this producer",
-          {}};
+  if (batch->header.producer_id < 0) return {wire::kInvalidRecord, "a transactional batch without a producer id", {}};
+  return {};
 }
 
 // Whether the response includes the log start offset. Kafka omits it with errors that it finds before it looks at the
@@ -64,6 +64,8 @@ bool ReportsLogStart(wire::ErrorCode error) {
     case wire::kCorruptMessage:
     case wire::kMessageTooLarge:
     case wire::kRecordListTooLarge:
+    case wire::kInvalidProducerIdMapping:
+    case wire::kTransactionAbortable:
     case wire::kKafkaStorageError:
       return false;
     default:
@@ -207,6 +209,9 @@ void ProduceHandler::Part::Finish(wire::ErrorCode error, Offset base) {
         "the partition has as many idempotent producers as quorate.partition.producers.max allows; reuse producers, "
         "or lower producer.id.expiration.ms";
   }
+  if (error == wire::kTransactionAbortable || error == wire::kInvalidTxnState) {
+    slot->error_message = "the batch and the partition aren't both in the producer's open transaction";
+  }
   slot->error_code = error;
   slot->base_offset = base.value();
   slot->log_start_offset = ReportsLogStart(error) ? found.partition->log_start().value() : -1;
@@ -336,10 +341,16 @@ void ProduceHandler::TakeBatch(const Call& call, const std::shared_ptr<Pending>&
     Refuse(std::move(error), slot);
   }
   pending->expected.fetch_add(1, std::memory_order_relaxed);
-  part->found.partition->Append(std::move(to_store), write,
-                                [shared = std::shared_ptr<Part>(pending, part)](wire::ErrorCode result, Offset base) {
-                                  shared->Finish(result, base);
-                                });
+  auto finish = [shared = std::shared_ptr<Part>(pending, part)](wire::ErrorCode result, Offset base) {
+    shared->Finish(result, base);
+  };
+  if (!to_store.info.transactional) return part->found.partition->Append(std::move(to_store), write, std::move(finish));
+  const bool adds_partition = call.version >= kProduceVersionThatAddsPartitions;
+  to_store.info.bumps_epoch = adds_partition;
+  verifier_->Append(part->found.partition,
+                    {*call.request.transactional_id, sent.header.producer_id, sent.header.producer_epoch,
+                     adds_partition, call.version >= kProduceVersionWithAbortableErrors},
+                    std::move(to_store), write, std::move(finish));
 }
 
 }  // namespace quorate::broker

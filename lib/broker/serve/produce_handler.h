@@ -57,10 +57,13 @@ class RefusedBatches {
   Instant overflow_until_ QUORATE_GUARDED_BY(mutex_);  // until then every batch counts as having a refused predecessor
 };
 
+class TransactionVerifier;
+
 class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
  public:
-  ProduceHandler(std::shared_ptr<BrokerContext> context, std::shared_ptr<PartitionTable> table)
-      : context_(std::move(context)), table_(std::move(table)) {}
+  ProduceHandler(std::shared_ptr<BrokerContext> context, std::shared_ptr<PartitionTable> table,
+                 std::shared_ptr<TransactionVerifier> verifier)
+      : context_(std::move(context)), table_(std::move(table)), verifier_(std::move(verifier)) {}
 
   // As Replicas::Produce.
   void Produce(const CallContext& context, int16_t version, wire::ProduceRequest request,
@@ -88,6 +91,7 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
 
   const std::shared_ptr<BrokerContext> context_;
   const std::shared_ptr<PartitionTable> table_;
+  const std::shared_ptr<TransactionVerifier> verifier_;
   RefusedBatches refused_;
 
   std::atomic<bool> holds_{false};  // held_ isn't empty, or is being drained; written with the lock held

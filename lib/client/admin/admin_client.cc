@@ -132,6 +132,19 @@ class KafkaAdminClient final : public AdminClient {
     return client::DeleteGroupOffsets(cluster_, group, partitions);
   }
 
+  Results<TransactionListing> ListTransactions(const TransactionFilter& filter) override {
+    return client::ListTransactions(cluster_, filter);
+  }
+  Results<TransactionDescription> DescribeTransactions(const std::vector<std::string>& ids) override {
+    return client::DescribeTransactions(cluster_, ids);
+  }
+  Results<PartitionProducers> DescribeProducers(const std::vector<TopicPartition>& partitions) override {
+    return client::DescribeProducers(cluster_, partitions);
+  }
+  absl::Status AbortTransaction(const TopicPartition& partition, const ProducerDescription& producer) override {
+    return client::AbortTransaction(cluster_, partition, producer);
+  }
+
  private:
   ClusterClient cluster_;
 };

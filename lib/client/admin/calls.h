@@ -92,6 +92,13 @@ Results<PartitionOffset> AlterGroupOffsets(ClusterClient& cluster, const std::st
 Results<PartitionOffset> DeleteGroupOffsets(ClusterClient& cluster, const std::string& group,
                                             const std::vector<TopicPartition>& partitions);
 
+// transactions.cc
+Results<TransactionListing> ListTransactions(ClusterClient& cluster, const TransactionFilter& filter);
+Results<TransactionDescription> DescribeTransactions(ClusterClient& cluster, const std::vector<std::string>& ids);
+Results<PartitionProducers> DescribeProducers(ClusterClient& cluster, const std::vector<TopicPartition>& partitions);
+absl::Status AbortTransaction(ClusterClient& cluster, const TopicPartition& partition,
+                              const ProducerDescription& producer);
+
 }  // namespace quorate::client
 
 #endif  // QUORATE_CLIENT_ADMIN_CALLS_H_

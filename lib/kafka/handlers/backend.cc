@@ -82,6 +82,7 @@ void ServeBrokerApis(const Backend& backend, ApiTable* table) {
   if (backend.log_dirs != nullptr) ServeDescribeLogDirs(backend, table);
   if (backend.replicas != nullptr) ServeRecords(backend, table);
   if (backend.groups != nullptr) ServeGroups(backend, table);
+  if (backend.transactions != nullptr) ServeTransactions(backend, table);
 }
 
 }  // namespace quorate::kafka

@@ -28,6 +28,7 @@
 namespace quorate::broker {
 class GroupCoordinators;
 class Replicas;
+class TransactionCoordinators;
 }  // namespace quorate::broker
 
 namespace quorate::kafka {
@@ -59,7 +60,8 @@ struct Backend {
   const config::Values* properties = nullptr;   // NodeOptions::properties; null: nothing is set
   // Thread-safe and quick; null: DescribeLogDirs isn't offered.
   std::function<std::vector<LogDir>()> log_dirs = nullptr;
-  size_t auto_create_topics_max = SIZE_MAX;  // quorate.auto.create.topics.max
+  size_t auto_create_topics_max = SIZE_MAX;                 // quorate.auto.create.topics.max
+  broker::TransactionCoordinators* transactions = nullptr;  // null: this node offers no API for them
 };
 
 // The call's context, with the timeout that the client set in the request.
@@ -111,6 +113,9 @@ void ServeConsumerGroupHeartbeat(const Backend& backend, ApiTable* table);
 void ServeConsumerGroupDescribe(const Backend& backend, ApiTable* table);
 void ServeOffsetFetch(const Backend& backend, ApiTable* table);
 void ServeListGroups(const Backend& backend, ApiTable* table);
+
+// This needs Backend::transactions.
+void ServeTransactions(const Backend& backend, ApiTable* table);
 
 // Each registers one of the two lists above.
 void ServeRecords(const Backend& backend, ApiTable* table);

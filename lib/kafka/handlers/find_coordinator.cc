@@ -1,4 +1,5 @@
-// FindCoordinator: the broker that coordinates a group. The first request creates the offsets topic.
+// FindCoordinator: the broker that coordinates a group or a transactional id. The first request for each kind
+// creates its internal topic.
 #include "wire/messages/find_coordinator.h"
 
 #include <algorithm>
@@ -10,17 +11,17 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/coordinator/group_coordinators.h"
+#include "broker/coordinator/transaction_coordinators.h"
 #include "config/fields.h"
 #include "kafka/handlers/backend.h"
-#include "kafka/handlers/coordinator_key.h"
 #include "kafka/handlers/find_coordinator.h"
 #include "kafka/handlers/listener_view.h"
+#include "metadata/version_gate.h"
+#include "wire/coordinator_key.h"
 #include "wire/errors.h"
 
 namespace quorate::kafka {
 namespace {
-
-constexpr absl::string_view kReplicasKey = "offsets.topic.replication.factor";
 
 using wire::FindCoordinatorRequest;
 using wire::FindCoordinatorResponse;
@@ -29,20 +30,36 @@ using Coordinator = FindCoordinatorResponse::Coordinator;
 enum KeyType : int8_t { kGroup = 0, kTransaction = 1, kShare = 2 };
 
 constexpr int16_t kVersionWithSeveralKeys = 4;
-using broker::kGroupsTopic;
+constexpr int16_t kFirstVersionOfNewClients = 3;
+
+// Empty for share groups, which have no coordinator.
+absl::string_view InternalTopicOf(int8_t type) {
+  if (type == kGroup) return broker::kGroupsTopic;
+  return type == kTransaction ? broker::kTransactionsTopic : "";
+}
+
+absl::Status CheckLevel(const MetadataImage& image, int8_t type) {
+  if (type != kTransaction) return absl::OkStatus();
+  return metadata::RequireQuorateVersion(image, kQuorateVersionTransactions, "A transactional producer");
+}
 
 Coordinator Refuse(const std::string& key, wire::ErrorCode error, absl::string_view message) {
   return {key, -1, "", -1, error, std::string(message)};
 }
 
-Coordinator Find(const MetadataImage& image, const ListenerView& view, const std::string& key, int8_t type) {
+Coordinator Find(const MetadataImage& image, const ListenerView& view, const std::string& key, int8_t type,
+                 int16_t version) {
   if (type != kGroup && type != kTransaction && type != kShare) {
     return Refuse(key, wire::kInvalidRequest, absl::StrCat("There is no coordinator of type ", type, "."));
   }
-  // Transactions and share groups have no topic yet, and so no coordinator.
-  const std::optional<TopicInfo> topic = type == kGroup ? image.FindTopic(kGroupsTopic) : std::nullopt;
+  if (const absl::Status early = CheckLevel(image, type); !early.ok()) {
+    // librdkafka, which sends the old versions, retries every other error until its timeout. It shows the message.
+    const bool is_old = version < kFirstVersionOfNewClients;
+    return Refuse(key, is_old ? wire::kTransactionalIdAuthorizationFailed : wire::kUnsupportedVersion, early.message());
+  }
+  const std::optional<TopicInfo> topic = image.FindTopic(InternalTopicOf(type));
   if (topic.has_value()) {
-    const int32_t index = CoordinatorPartition(key, topic->partition_count);
+    const int32_t index = wire::CoordinatorPartition(key, topic->partition_count);
     const std::optional<PartitionInfo> partition = image.FindPartition(topic->id, index);
     const ListenerView::Broker* const leader = partition.has_value() ? view.Find(partition->leader) : nullptr;
     if (leader != nullptr) {
@@ -58,11 +75,11 @@ FindCoordinatorResponse MakeResponse(const MetadataImage& image, const Call& cal
   FindCoordinatorResponse response;
   if (call.version() >= kVersionWithSeveralKeys) {
     for (const std::string& key : request.coordinator_keys) {
-      response.coordinators.push_back(Find(image, view, key, request.key_type));
+      response.coordinators.push_back(Find(image, view, key, request.key_type, call.version()));
     }
     return response;
   }
-  Coordinator found = Find(image, view, request.key, request.key_type);
+  Coordinator found = Find(image, view, request.key, request.key_type, call.version());
   response.error_code = found.error_code;
   response.error_message = found.error_code == wire::kNone ? "NONE" : found.error_message;  // as in Kafka
   response.node_id = found.node_id;
@@ -71,48 +88,68 @@ FindCoordinatorResponse MakeResponse(const MetadataImage& image, const Call& cal
   return response;
 }
 
-controller::CreateTopicsRequest GroupsTopicOf(const Backend& backend) {
-  static const auto* const kNothingSet = new config::Values;
-  const config::Values& properties = backend.properties != nullptr ? *backend.properties : *kNothingSet;
-  return GroupsTopic(properties, *backend.requests->Image());
-}
-
-}  // namespace
-
-controller::CreateTopicsRequest GroupsTopic(const config::Values& properties, const MetadataImage& image) {
-  const auto number = [&](absl::string_view key) { return config::BrokerNumber(properties, key); };
+// `prefix`: of the broker's keys for this topic.
+controller::CreateTopicsRequest InternalTopic(absl::string_view name, absl::string_view prefix,
+                                              absl::string_view compression, const config::Values& properties,
+                                              const MetadataImage& image) {
+  const auto number = [&](absl::string_view key) {
+    return config::BrokerNumber(properties, absl::StrCat(prefix, key));
+  };
   controller::CreateTopicsRequest::Topic topic;
-  topic.name = std::string(broker::kGroupsTopic);
-  topic.partitions = static_cast<int32_t>(number("offsets.topic.num.partitions"));
-  topic.replication_factor = static_cast<int32_t>(number(kReplicasKey));
-  // Kafka's default is three, and with fewer brokers no group would ever work. An explicit value is kept.
-  if (!properties.contains(kReplicasKey)) {
+  topic.name = std::string(name);
+  topic.partitions = static_cast<int32_t>(number("num.partitions"));
+  topic.replication_factor = static_cast<int32_t>(number("replication.factor"));
+  // Kafka's default is three, and with fewer brokers no coordinator would ever work. An explicit value is kept.
+  if (!properties.contains(absl::StrCat(prefix, "replication.factor"))) {
     topic.replication_factor = std::min(topic.replication_factor, static_cast<int32_t>(image.broker_count()));
   }
   // The broker's key allows sizes that the topic's key refuses, and the topic could then never be created.
   const int64_t segment_bytes =
-      std::max(number("offsets.topic.segment.bytes"), config::FindKey(config::Resource::kTopic, "segment.bytes")->min);
-  topic.configs = {
-      {"cleanup.policy", "compact"}, {"compression.type", "producer"}, {"segment.bytes", absl::StrCat(segment_bytes)}};
+      std::max(number("segment.bytes"), config::FindKey(config::Resource::kTopic, "segment.bytes")->min);
+  topic.configs = {{"cleanup.policy", "compact"},
+                   {"compression.type", std::string(compression)},
+                   {"segment.bytes", absl::StrCat(segment_bytes)}};
   controller::CreateTopicsRequest request;
   request.topics.push_back(std::move(topic));
   return request;
 }
 
+}  // namespace
+
+const config::Values& PropertiesOf(const Backend& backend) {
+  static const auto* const kNothingSet = new config::Values;
+  return backend.properties != nullptr ? *backend.properties : *kNothingSet;
+}
+
+controller::CreateTopicsRequest GroupsTopic(const config::Values& properties, const MetadataImage& image) {
+  return InternalTopic(broker::kGroupsTopic, "offsets.topic.", "producer", properties, image);
+}
+
+controller::CreateTopicsRequest TransactionsTopic(const config::Values& properties, const MetadataImage& image) {
+  controller::CreateTopicsRequest request =
+      InternalTopic(broker::kTransactionsTopic, "transaction.state.log.", "uncompressed", properties, image);
+  const int64_t min_isr = config::BrokerNumber(properties, "transaction.state.log.min.isr");
+  auto& configs = request.topics.front().configs;
+  configs.insert(configs.end(), {"min.insync.replicas", absl::StrCat(min_isr)});
+  configs.insert(configs.end(), {"unclean.leader.election.enable", "false"});
+  return request;
+}
+
 void ServeFindCoordinator(const Backend& backend, ApiTable* table) {
-  table->Serve<FindCoordinatorRequest, FindCoordinatorResponse>(
-      {}, [backend](const Call& call, FindCoordinatorRequest request, Reply<FindCoordinatorResponse> reply) {
-        const MetadataImagePtr image = backend.requests->Image();
-        const bool asks = call.version() < kVersionWithSeveralKeys || !request.coordinator_keys.empty();
-        if (request.key_type != kGroup || !asks || image->FindTopic(kGroupsTopic).has_value()) {
-          return std::move(reply)(MakeResponse(*image, call, request));
-        }
-        CreateTopicsAndThen(
-            backend, call, GroupsTopicOf(backend),
-            [&call, request = std::move(request), reply = std::move(reply)](const MetadataImage& now) mutable {
-              std::move(reply)(MakeResponse(now, call, request));
-            });
-      });
+  table->Serve<FindCoordinatorRequest, FindCoordinatorResponse>({}, [backend](const Call& call,
+                                                                              FindCoordinatorRequest request,
+                                                                              Reply<FindCoordinatorResponse> reply) {
+    const MetadataImagePtr image = backend.requests->Image();
+    const bool asks = call.version() < kVersionWithSeveralKeys || !request.coordinator_keys.empty();
+    const absl::string_view topic = InternalTopicOf(request.key_type);
+    if (topic.empty() || !asks || image->FindTopic(topic).has_value() || !CheckLevel(*image, request.key_type).ok()) {
+      return std::move(reply)(MakeResponse(*image, call, request));
+    }
+    const auto make_topic = request.key_type == kGroup ? GroupsTopic : TransactionsTopic;
+    CreateTopicsAndThen(backend, call, make_topic(PropertiesOf(backend), *image),
+                        [&call, request = std::move(request), reply = std::move(reply)](
+                            const MetadataImage& now) mutable { std::move(reply)(MakeResponse(now, call, request)); });
+  });
 }
 
 }  // namespace quorate::kafka

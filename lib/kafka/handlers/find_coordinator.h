@@ -1,8 +1,8 @@
 // File: kafka/handlers/find_coordinator.h
 //
-// The request that creates the offsets topic, sent when a client first needs a coordinator.
+// The requests that create the internal topics, sent when a client first needs a coordinator.
 //
-// Pure function.
+// Pure functions.
 #ifndef QUORATE_KAFKA_HANDLERS_FIND_COORDINATOR_H_
 #define QUORATE_KAFKA_HANDLERS_FIND_COORDINATOR_H_
 
@@ -14,6 +14,11 @@ namespace quorate::kafka {
 
 // `properties`: this broker's static configuration (offsets.topic.*).
 controller::CreateTopicsRequest GroupsTopic(const config::Values& properties, const MetadataImage& image);
+// The same for transaction.state.log.*.
+controller::CreateTopicsRequest TransactionsTopic(const config::Values& properties, const MetadataImage& image);
+
+struct Backend;
+const config::Values& PropertiesOf(const Backend& backend);
 
 }  // namespace quorate::kafka
 

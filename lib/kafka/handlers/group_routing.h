@@ -18,8 +18,8 @@
 #include "broker/coordinator/group_coordinators.h"
 #include "broker/replicas.h"
 #include "kafka/handlers/backend.h"
-#include "kafka/handlers/coordinator_key.h"
 #include "kafka/handlers/listener_view.h"
+#include "wire/coordinator_key.h"
 #include "wire/errors.h"
 
 namespace quorate::kafka {
@@ -43,7 +43,7 @@ void RouteOne(const Backend& backend, const Call& call, Request request, Callbac
     const groups::Response refused = groups::Refuse(requested, call.version(), wire::kCoordinatorNotAvailable);
     return std::move(reply)(std::get<Response>(refused));
   }
-  const int32_t partition = CoordinatorPartition(groups::GroupOf(requested), topic->partition_count);
+  const int32_t partition = wire::CoordinatorPartition(groups::GroupOf(requested), topic->partition_count);
   backend.groups->Handle(partition, CallerOf(call), std::move(requested),
                          [reply = std::move(reply)](groups::Response response) mutable {
                            std::move(reply)(std::get<Response>(std::move(response)));

@@ -1,8 +1,8 @@
-#include "kafka/handlers/coordinator_key.h"
+#include "wire/coordinator_key.h"
 
 #include <cstddef>
 
-namespace quorate::kafka {
+namespace quorate::wire {
 namespace {
 
 constexpr uint32_t kReplacement = 0xfffd;  // Java's substitute for invalid UTF-8
@@ -39,4 +39,4 @@ int32_t CoordinatorPartition(absl::string_view key, int32_t partitions) {
   return number == INT32_MIN ? 0 : (number < 0 ? -number : number) % partitions;
 }
 
-}  // namespace quorate::kafka
+}  // namespace quorate::wire

@@ -1,21 +1,21 @@
-// File: kafka/handlers/coordinator_key.h
+// File: wire/coordinator_key.h
 //
 // Maps a group id or transactional id to a partition of its internal topic, whose leader is the coordinator (K-M7).
 // Kafka's clients never compute this, but its tools and brokers do, so the result must match theirs.
 //
 // Pure function.
-#ifndef QUORATE_KAFKA_HANDLERS_COORDINATOR_KEY_H_
-#define QUORATE_KAFKA_HANDLERS_COORDINATOR_KEY_H_
+#ifndef QUORATE_WIRE_COORDINATOR_KEY_H_
+#define QUORATE_WIRE_COORDINATOR_KEY_H_
 
 #include <cstdint>
 
 #include "absl/strings/string_view.h"
 
-namespace quorate::kafka {
+namespace quorate::wire {
 
 // The absolute value of Java's String.hashCode, modulo the number of partitions. `key` is UTF-8; `partitions` > 0.
 int32_t CoordinatorPartition(absl::string_view key, int32_t partitions);
 
-}  // namespace quorate::kafka
+}  // namespace quorate::wire
 
-#endif  // QUORATE_KAFKA_HANDLERS_COORDINATOR_KEY_H_
+#endif  // QUORATE_WIRE_COORDINATOR_KEY_H_

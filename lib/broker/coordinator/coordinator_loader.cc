@@ -1,9 +1,11 @@
-#include "broker/coordinator/group_loader.h"
+#include "broker/coordinator/coordinator_loader.h"
 
 #include <functional>
 #include <map>
 #include <optional>
 #include <string>
+#include <tuple>
+#include <type_traits>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -22,33 +24,44 @@ struct HeldRecord {
   std::optional<std::string> value;
 };
 
+template <typename Coordinator>
 struct Load {
-  LoadedGroups groups;
+  Loaded<Coordinator> loaded;
   absl::Status status;
   std::shared_ptr<const std::atomic<bool>> cancelled;
-  // The newest record of each key, by producer. Transactions still open at the end are ignored like aborted ones.
+  // The newest record of each key, by producer.
   std::map<int64_t, std::map<std::string, HeldRecord, std::less<>>> open;
 
   void ReplayRecord(int64_t offset, std::optional<absl::string_view> key, std::optional<absl::string_view> value);
   absl::Status ReplayBatch(const wire::BatchHeader& header, const BatchWalk& walk);
   void EndTransaction(const wire::BatchHeader& header, const BatchWalk& walk);
+  void ReplayOpenTransactions();
+  void Count(int64_t offset, const absl::Status& replayed);
 };
 
-void Load::ReplayRecord(int64_t offset, std::optional<absl::string_view> key, std::optional<absl::string_view> value) {
-  ++groups.records;
+template <typename Coordinator>
+void Load<Coordinator>::ReplayRecord(int64_t offset, std::optional<absl::string_view> key,
+                                     std::optional<absl::string_view> value) {
   // An offset committed here overrides an earlier one, even if that one's transaction ends later.
   for (auto transaction = open.begin(); key.has_value() && transaction != open.end(); ++transaction) {
     const auto older = transaction->second.find(*key);
     if (older != transaction->second.end() && older->second.offset < offset) transaction->second.erase(older);
   }
   const absl::Status replayed = key.has_value()
-                                    ? groups.coordinator->Replay(*key, value)
+                                    ? loaded.coordinator->Replay(*key, value)
                                     : MakeError(Reason::kCorruption, Outcome::kNotApplied, "the record has no key");
-  if (replayed.ok()) return;
-  if (groups.unreadable++ == 0) groups.first_reason = absl::StrCat("offset ", offset, ": ", replayed.message());
+  Count(offset, replayed);
 }
 
-absl::Status Load::ReplayBatch(const wire::BatchHeader& header, const BatchWalk& walk) {
+template <typename Coordinator>
+void Load<Coordinator>::Count(int64_t offset, const absl::Status& replayed) {
+  ++loaded.records;
+  if (replayed.ok()) return;
+  if (loaded.unreadable++ == 0) loaded.first_reason = absl::StrCat("offset ", offset, ": ", replayed.message());
+}
+
+template <typename Coordinator>
+absl::Status Load<Coordinator>::ReplayBatch(const wire::BatchHeader& header, const BatchWalk& walk) {
   std::string batch;
   if (absl::Status read = walk.ReadBatch(&batch); !read.ok()) return read;
   std::string memory;
@@ -71,24 +84,40 @@ absl::Status Load::ReplayBatch(const wire::BatchHeader& header, const BatchWalk&
                    absl::StrCat("the batch at offset ", header.base_offset, " has a record that isn't whole"));
 }
 
-void Load::EndTransaction(const wire::BatchHeader& header, const BatchWalk& walk) {
+template <typename Coordinator>
+void Load<Coordinator>::EndTransaction(const wire::BatchHeader& header, const BatchWalk& walk) {
   const auto transaction = open.extract(header.producer_id);
   if (transaction.empty() || ToInfo(header, walk).marker != partition::Marker::kCommit) return;
   for (const auto& [key, held] : transaction.mapped()) ReplayRecord(held.offset, key, held.value);
 }
 
+template <typename Coordinator>
+void Load<Coordinator>::ReplayOpenTransactions() {
+  std::map<int64_t, std::tuple<int64_t, absl::string_view, absl::string_view>> by_offset;
+  for (const auto& [producer_id, records] : open) {
+    for (const auto& [key, held] : records) {
+      if (held.value.has_value()) by_offset.try_emplace(held.offset, producer_id, key, *held.value);
+    }
+  }
+  for (const auto& [offset, record] : by_offset) {
+    const auto& [producer_id, key, value] = record;
+    Count(offset, loaded.coordinator->ReplayPending(producer_id, key, value));
+  }
+}
+
 }  // namespace
 
-void LoadGroups(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset end,
-                std::unique_ptr<groups::Coordinator> coordinator, std::shared_ptr<const std::atomic<bool>> cancelled,
-                absl::AnyInvocable<void(absl::StatusOr<LoadedGroups>) &&> done, bool skips_damage) {
-  auto load = std::make_shared<Load>();
-  load->groups.coordinator = std::move(coordinator);
+template <typename Coordinator>
+void LoadCoordinator(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset end,
+                     std::unique_ptr<Coordinator> coordinator, std::shared_ptr<const std::atomic<bool>> cancelled,
+                     absl::AnyInvocable<void(absl::StatusOr<Loaded<Coordinator>>) &&> done, bool skips_damage) {
+  auto load = std::make_shared<Load<Coordinator>>();
+  load->loaded.coordinator = std::move(coordinator);
   load->cancelled = std::move(cancelled);
   std::function<void(journal::OffsetRange)> on_skip;
   if (skips_damage) {
     on_skip = [load](journal::OffsetRange range) {
-      load->groups.skipped.push_back(range);
+      load->loaded.skipped.push_back(range);
       load->open.clear();  // their markers may be lost, and a later one must not commit them
     };
   }
@@ -107,9 +136,17 @@ void LoadGroups(journal::Journal* journal, journal::PartitionKey key, Offset sta
       [load, done = std::move(done)](absl::Status status) mutable {
         if (status.ok()) status = load->status;
         if (!status.ok()) return std::move(done)(std::move(status));
-        std::move(done)(std::move(load->groups));
+        if constexpr (std::is_same_v<Coordinator, groups::Coordinator>) load->ReplayOpenTransactions();
+        std::move(done)(std::move(load->loaded));
       },
       std::move(on_skip));
 }
+
+template void LoadCoordinator(journal::Journal*, journal::PartitionKey, Offset, Offset,
+                              std::unique_ptr<groups::Coordinator>, std::shared_ptr<const std::atomic<bool>>,
+                              absl::AnyInvocable<void(absl::StatusOr<Loaded<groups::Coordinator>>) &&>, bool);
+template void LoadCoordinator(journal::Journal*, journal::PartitionKey, Offset, Offset,
+                              std::unique_ptr<transactions::Coordinator>, std::shared_ptr<const std::atomic<bool>>,
+                              absl::AnyInvocable<void(absl::StatusOr<Loaded<transactions::Coordinator>>) &&>, bool);
 
 }  // namespace quorate::broker

@@ -1,0 +1,82 @@
+// File: broker/coordinator/coordinator_kinds.h
+//
+// The two kinds of coordinators that a CoordinatorShard runs: their types, their topic, and the responses that a client
+// gets while there is no coordinator. Each of those makes the client take the right next step.
+//
+// Pure functions and plain values; any thread.
+#ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_KINDS_H_
+#define QUORATE_BROKER_COORDINATOR_COORDINATOR_KINDS_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/strings/string_view.h"
+#include "broker/coordinator/group_coordinators.h"
+#include "broker/coordinator/transaction_coordinators.h"
+#include "groups/coordinator.h"
+#include "transactions/coordinator.h"
+#include "wire/errors.h"
+
+namespace quorate::broker {
+
+struct OfGroups {
+  using Coordinator = groups::Coordinator;
+  using Caller = groups::Caller;
+  using Request = groups::Request;
+  using Response = groups::Response;
+  using Effects = groups::Effects;
+  using Now = groups::Now;
+  struct Services {};
+
+  static constexpr absl::string_view kTopic = kGroupsTopic;
+  static constexpr absl::string_view kLogComponent = "groups";
+  static constexpr absl::string_view kLostEvent = "group_records_lost";
+  static constexpr absl::string_view kLostEffect = "groups may resume from an earlier commit, or from none";
+  // Whether the coordinator has urgent work without requests.
+  static constexpr bool kAlwaysLoaded = false;
+
+  // The parts of a request that Refuse needs, without the subscriptions and assignments, which may be large.
+  static Request OutlineOf(const Request& request);
+  // Like groups::Refuse. While the groups are loading, members get Kafka's substitutes for
+  // COORDINATOR_LOAD_IN_PROGRESS, which some clients don't expect there.
+  static Response Refuse(const Request& request, int16_t version, wire::ErrorCode error);
+  // Whether the request only writes. Such a request is refused at once while too few replicas are in sync.
+  static bool OnlyWrites(const Request& request);
+  // Whether the response says that another member has the caller's group.instance.id. Clients end on that.
+  static bool FencesInstance(const Response& response);
+};
+
+struct OfTransactions {
+  using Coordinator = transactions::Coordinator;
+  using Caller = transactions::Caller;
+  using Request = transactions::Request;
+  using Response = transactions::Response;
+  using Effects = transactions::Effects;
+  using Now = transactions::Now;
+  struct Services {
+    // As MarkerWriter::Send and ProducerIdPool::Next.
+    std::function<void(transactions::Markers, int32_t coordinator_epoch,
+                       std::shared_ptr<const std::atomic<bool>> cancelled, Task done)>
+        send_markers;
+    std::function<void(absl::AnyInvocable<void(wire::ErrorCode, int64_t id) &&>)> next_producer_id;
+  };
+
+  static constexpr absl::string_view kTopic = kTransactionsTopic;
+  static constexpr absl::string_view kLogComponent = "transactions";
+  static constexpr absl::string_view kLostEvent = "transaction_records_lost";
+  static constexpr absl::string_view kLostEffect = "transactions may hang, or end on some of their partitions only";
+  static constexpr bool kAlwaysLoaded = true;  // open transactions hold readers back
+
+  static Request OutlineOf(const Request& request) { return request; }
+  static Response Refuse(const Request& request, int16_t version, wire::ErrorCode error) {
+    return transactions::Refuse(request, version, error);
+  }
+  static bool OnlyWrites(const Request& request);
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_COORDINATOR_COORDINATOR_KINDS_H_

@@ -1,0 +1,78 @@
+// File: broker/coordinator/transaction_verifier.h
+//
+// Asks a transaction's coordinator before a partition takes the transaction's first batch (KIP-890). Without that, a
+// late batch could open a transaction that no marker ever ends. Under the old protocol the coordinator confirms that
+// the producer has added the partition (K-T10); under transaction.version 2 it adds it (K-T11).
+//
+// The producer's further batches wait behind the first, so they keep their order. The connections' limits on requests
+// in flight bound them.
+//
+// Thread-safe.
+#ifndef QUORATE_BROKER_COORDINATOR_TRANSACTION_VERIFIER_H_
+#define QUORATE_BROKER_COORDINATOR_TRANSACTION_VERIFIER_H_
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/mutex.h"
+#include "broker/coordinator/coordinator_shards.h"
+#include "broker/replication/replica_channel.h"
+
+namespace quorate::broker {
+
+// The transaction that a producer says it writes in.
+struct TransactionClaim {
+  std::string transactional_id;
+  int64_t producer_id = -1;
+  int16_t producer_epoch = -1;
+  bool adds_partition = false;
+  bool knows_abortable = false;  // the client understands TRANSACTION_ABORTABLE
+};
+
+class TransactionVerifier : public std::enable_shared_from_this<TransactionVerifier> {
+ public:
+  // The error is one that a Produce may return: NOT_ENOUGH_REPLICAS stands for all that a retry may mend.
+  using Done = absl::AnyInvocable<void(wire::ErrorCode, partition::Verification) &&>;
+
+  // `channel` may be null, and must live until the partitions are closed.
+  TransactionVerifier(std::shared_ptr<BrokerContext> context, std::shared_ptr<PartitionTable> table,
+                      std::shared_ptr<CoordinatorShards<OfTransactions>> coordinators, ReplicaChannel* channel)
+      : context_(std::move(context)),
+        table_(std::move(table)),
+        coordinators_(std::move(coordinators)),
+        channel_(channel) {}
+
+  // As Partition::Append, for a transactional batch.
+  void Append(std::shared_ptr<Partition> partition, TransactionClaim claim, NewBatch batch, partition::Write write,
+              Partition::Finish finish);
+  // Inside an action of a leader. `done` runs once, on any thread.
+  void Verify(const Partition& partition, const partition::Replica& replica, const TransactionClaim& claim, Done done);
+
+ private:
+  struct Waiting {
+    TransactionClaim claim;
+    NewBatch batch;
+    partition::Write write;
+    Partition::Finish finish;
+  };
+  using Queue = std::deque<Waiting>;  // belongs to its partition's strand
+
+  void Drain(const std::shared_ptr<Partition>& partition, Queue* queue, partition::Replica& replica,
+             partition::Effects* out);
+
+  const std::shared_ptr<BrokerContext> context_;
+  const std::shared_ptr<PartitionTable> table_;
+  const std::shared_ptr<CoordinatorShards<OfTransactions>> coordinators_;
+  ReplicaChannel* const channel_;
+
+  Mutex mutex_;
+  std::map<std::pair<const Partition*, int64_t>, Queue> queues_ QUORATE_GUARDED_BY(mutex_);  // by producer id
+};
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_COORDINATOR_TRANSACTION_VERIFIER_H_

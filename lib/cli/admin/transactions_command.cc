@@ -1,0 +1,211 @@
+// quorate transactions: kafka-transactions.sh. Shows transactions and producers, and aborts a hanging transaction.
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
+#include "cli/commands.h"
+#include "cli/common/checks.h"
+#include "cli/common/connection.h"
+#include "cli/common/output.h"
+#include "quorate/status.h"
+
+namespace quorate::cli {
+
+namespace {
+
+struct TransactionsArgs {
+  ConnectionArgs connection;
+  OutputFormat format = OutputFormat::kHuman;
+  std::string transactional_id, pattern, topic;
+  std::optional<int32_t> partition;
+  std::optional<int64_t> duration_ms;
+  int64_t start_offset = -1;
+  int64_t timeout_max_minutes = 15;
+};
+
+// Kafka's column names, which are also the keys in JSON. A null cell is shown as "None".
+struct TransactionsTable {
+  std::vector<std::string> columns = {};
+  std::vector<std::vector<nlohmann::ordered_json>> rows = {};
+};
+using TableOrError = absl::StatusOr<TransactionsTable>;
+
+void PrintTransactionsTable(const TransactionsTable& table, OutputFormat format, std::ostream& out) {
+  auto objects = nlohmann::ordered_json::array();
+  std::vector<std::vector<std::string>> lines = {table.columns};
+  for (const auto& row : table.rows) {
+    objects.push_back(nlohmann::ordered_json::object());
+    lines.emplace_back();
+    for (size_t i = 0; i < row.size(); ++i) {
+      objects.back()[table.columns[i]] = row[i];
+      lines.back().push_back(row[i].is_string() ? ShownText(row[i].get<std::string>())
+                             : row[i].is_null() ? "None"
+                                                : row[i].dump());
+    }
+  }
+  if (format == OutputFormat::kHuman) return PrintTable(out, lines);
+  out << objects.dump(2, ' ', false, nlohmann::ordered_json::error_handler_t::replace) << '\n';
+}
+
+nlohmann::ordered_json CellIf(bool present, int64_t number) {
+  return present ? nlohmann::ordered_json(number) : nlohmann::ordered_json();
+}
+
+TableOrError ListAllTransactions(AdminClient& admin, const TransactionsArgs& args) {
+  TransactionFilter filter{.id_pattern = args.pattern};
+  if (args.duration_ms.has_value()) filter.older_than = absl::Milliseconds(*args.duration_ms);
+  const auto listings = admin.ListTransactions(filter);
+  if (!listings.ok()) return listings.status();
+  TransactionsTable table{{"TransactionalId", "Coordinator", "ProducerId", "TransactionState"}};
+  for (const TransactionListing& one : *listings) {
+    table.rows.push_back({one.transactional_id, one.coordinator.value(), one.producer_id, one.state});
+  }
+  return table;
+}
+
+TableOrError DescribeOneTransaction(AdminClient& admin, const TransactionsArgs& args) {
+  const auto descriptions = admin.DescribeTransactions({args.transactional_id});
+  if (!descriptions.ok()) return descriptions.status();
+  const TransactionDescription& one = descriptions->front();
+  if (!one.status.ok()) return one.status;
+  const absl::Time start = one.start.value_or(absl::UnixEpoch());
+  const std::string partitions = absl::StrJoin(
+      one.partitions, ",", [](std::string* out, const TopicPartition& partition) { *out += ToText(partition); });
+  TransactionsTable table{{"CoordinatorId", "TransactionalId", "ProducerId", "ProducerEpoch", "TransactionState",
+                           "TransactionTimeoutMs", "CurrentTransactionStartTimeMs", "TransactionDurationMs",
+                           "TopicPartitions"}};
+  table.rows.push_back({one.coordinator.value(), one.transactional_id, one.producer_id, one.producer_epoch, one.state,
+                        absl::ToInt64Milliseconds(one.timeout), CellIf(one.start.has_value(), UnixMillis(start)),
+                        CellIf(one.start.has_value(), absl::ToInt64Milliseconds(absl::Now() - start)), partitions});
+  return table;
+}
+
+absl::StatusOr<std::vector<ProducerDescription>> ProducersOfPartition(AdminClient& admin,
+                                                                      const TransactionsArgs& args) {
+  auto results = admin.DescribeProducers({{args.topic, *args.partition}});
+  if (!results.ok()) return results.status();
+  if (!results->front().status.ok()) return results->front().status;
+  return std::move(results->front().producers);
+}
+
+TableOrError DescribePartitionProducers(AdminClient& admin, const TransactionsArgs& args) {
+  const auto producers = ProducersOfPartition(admin, args);
+  if (!producers.ok()) return producers.status();
+  TransactionsTable table{{"ProducerId", "ProducerEpoch", "LatestCoordinatorEpoch", "LastSequence", "LastTimestamp",
+                           "CurrentTransactionStartOffset"}};
+  for (const ProducerDescription& one : *producers) {
+    table.rows.push_back({one.producer_id, one.producer_epoch, one.coordinator_epoch, one.last_sequence,
+                          UnixMillis(one.last_write), CellIf(one.transaction_start >= 0, one.transaction_start)});
+  }
+  return table;
+}
+
+TableOrError AbortOneTransaction(AdminClient& admin, const TransactionsArgs& args) {
+  const auto producers = ProducersOfPartition(admin, args);
+  if (!producers.ok()) return producers.status();
+  const auto found = std::ranges::find(*producers, args.start_offset, &ProducerDescription::transaction_start);
+  if (found == producers->end()) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     absl::StrCat("Could not find any open transactions starting at offset ", args.start_offset,
+                                  " on partition ", args.topic, "-", *args.partition));
+  }
+  if (absl::Status failed = admin.AbortTransaction({args.topic, *args.partition}, *found); !failed.ok()) return failed;
+  return TransactionsTable();
+}
+
+// A transaction hangs if it is older than any timeout, and no coordinator knows that it includes the partition.
+TableOrError FindHangingTransactions(AdminClient& admin, const TransactionsArgs& args) {
+  const auto topics = admin.DescribeTopics(std::vector<std::string>{args.topic});
+  if (!topics.ok()) return topics.status();
+  if (!topics->front().status.ok()) return topics->front().status;
+  std::vector<TopicPartition> partitions;
+  for (size_t index = 0; index < topics->front().partitions.size(); ++index) {
+    if (!args.partition.has_value()) partitions.push_back({args.topic, static_cast<int32_t>(index)});
+  }
+  if (args.partition.has_value()) partitions.push_back({args.topic, *args.partition});
+  const auto results = admin.DescribeProducers(partitions);
+  if (!results.ok()) return results.status();
+  const auto listings = admin.ListTransactions({.states = {"Ongoing", "PrepareCommit", "PrepareAbort"}});
+  if (!listings.ok()) return listings.status();
+  std::vector<std::string> ids;
+  for (const TransactionListing& listing : *listings) ids.push_back(listing.transactional_id);
+  const auto known = ids.empty() ? std::vector<TransactionDescription>() : admin.DescribeTransactions(ids);
+  if (!known.ok()) return known.status();
+  std::map<int64_t, std::vector<TopicPartition>> coordinated;  // by producer id
+  for (const TransactionDescription& transaction : *known) {
+    if (!transaction.status.ok()) return transaction.status;
+    coordinated[transaction.producer_id] = transaction.partitions;
+  }
+  TransactionsTable table{{"Topic", "Partition", "ProducerId", "ProducerEpoch", "CoordinatorEpoch", "StartOffset",
+                           "LastTimestamp", "Duration(min)"}};
+  for (const PartitionProducers& result : *results) {
+    if (!result.status.ok()) return result.status;
+    for (const ProducerDescription& one : result.producers) {
+      const absl::Duration age = absl::Now() - one.last_write;
+      if (one.transaction_start < 0 || age < absl::Minutes(args.timeout_max_minutes)) continue;
+      if (std::ranges::binary_search(coordinated[one.producer_id], result.partition)) continue;
+      table.rows.push_back({args.topic, result.partition.partition, one.producer_id, one.producer_epoch,
+                            one.coordinator_epoch, one.transaction_start, UnixMillis(one.last_write),
+                            absl::ToInt64Minutes(age)});
+    }
+  }
+  return table;
+}
+
+}  // namespace
+
+void AddTransactionsCommand(CLI::App* app, Context* context) {
+  CLI::App* command =
+      app->add_subcommand("transactions", "Show transactions, and abort hanging ones (kafka-transactions.sh)");
+  auto args = std::make_shared<TransactionsArgs>();
+  AddBrokerOptions(command, &args->connection);
+  AddOutputOption(command, &args->format);
+  command->require_subcommand(1);
+  const auto add = [&](const char* name, const char* text, TableOrError (*run)(AdminClient&, const TransactionsArgs&)) {
+    return command->add_subcommand(name, text)->fallthrough()->callback([args, context, run] {
+      const auto admin = Connect(*context, args->connection);
+      const TableOrError table = admin.ok() ? run(**admin, *args) : admin.status();
+      context->exit_code = table.ok() ? kExitOk : Fail(*context, table.status());
+      if (table.ok() && !table->columns.empty()) PrintTransactionsTable(*table, args->format, *context->out);
+    });
+  };
+  const auto add_partition = [&](CLI::App* subcommand, bool required) {
+    subcommand->add_option("--topic", args->topic, "The topic")->type_name("NAME")->required();
+    subcommand->add_option("--partition", args->partition, "The partition")
+        ->type_name("N")
+        ->check(WholeNumber(0, INT32_MAX))
+        ->required(required);
+    return subcommand;
+  };
+  CLI::App* list = add("list", "List the transactional ids", ListAllTransactions);
+  list->add_option("--duration-filter", args->duration_ms, "Only those whose transaction began longer ago")
+      ->type_name("MS")
+      ->check(WholeNumber(0, INT64_MAX));
+  list->add_option("--transactional-id-pattern", args->pattern, "Only ids that match")->type_name("REGEX");
+  add("describe", "Describe the transaction of one id", DescribeOneTransaction)
+      ->add_option("--transactional-id", args->transactional_id, "The id")
+      ->type_name("ID")
+      ->required();
+  add_partition(add("describe-producers", "List the producers of a partition", DescribePartitionProducers), true);
+  add_partition(add("find-hanging", "Find open transactions that no coordinator will end", FindHangingTransactions),
+                false)
+      ->add_option("--max-transaction-timeout", args->timeout_max_minutes, "Only those that are older [15]")
+      ->type_name("MINUTES")
+      ->check(WholeNumber(0, INT32_MAX));
+  add_partition(add("abort", "Abort a hanging transaction in one partition", AbortOneTransaction), true)
+      ->add_option("--start-offset", args->start_offset, "Its first offset")
+      ->type_name("OFFSET")
+      ->check(WholeNumber(0, INT64_MAX))
+      ->required();
+}
+
+}  // namespace quorate::cli

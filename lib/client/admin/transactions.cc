@@ -1,0 +1,135 @@
+// The admin calls about transactions (KIP-664).
+#include "wire/messages/transactions.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/admin/calls.h"
+#include "client/errors.h"
+#include "wire/messages/transaction_tools.h"
+
+namespace quorate::client {
+
+Results<TransactionListing> ListTransactions(ClusterClient& cluster, const TransactionFilter& filter) {
+  wire::ListTransactionsRequest request;
+  request.state_filters = filter.states;
+  Versions versions;
+  if (filter.older_than.has_value()) {
+    request.duration_filter = absl::ToInt64Milliseconds(*filter.older_than);
+    versions.oldest = 1;
+  }
+  if (!filter.id_pattern.empty()) {
+    request.transactional_id_pattern = filter.id_pattern;
+    versions.oldest = 2;
+  }
+  // If a broker fails, its transactions may move, so the next attempt asks all brokers again.
+  const auto attempt = [&](const Server& bootstrap) -> Results<TransactionListing> {
+    const absl::StatusOr<std::map<NodeId, Server>> brokers = cluster.FetchBrokers(bootstrap);
+    if (!brokers.ok()) return brokers.status();
+    std::map<std::string, TransactionListing> by_id;  // two brokers list an id whose coordinator is just moving
+    for (const auto& [id, broker] : *brokers) {
+      const auto response = cluster.connections().Exchange<wire::ListTransactionsResponse>(broker, request, versions);
+      if (!response.ok()) {
+        return WithContext(absl::StrCat("broker ", id.value(), " doesn't list its transactions"), response.status());
+      }
+      for (const auto& found : response->transaction_states) {
+        by_id[found.transactional_id] = {found.transactional_id, id, found.producer_id, found.transaction_state};
+      }
+    }
+    std::vector<TransactionListing> listings;
+    for (auto& [id, listing] : by_id) listings.push_back(std::move(listing));
+    return listings;
+  };
+  return cluster.Run<std::vector<TransactionListing>>(Route::AnyBroker(), Effect::kNone, cluster.NewDeadline(),
+                                                      attempt);
+}
+
+Results<TransactionDescription> DescribeTransactions(ClusterClient& cluster, const std::vector<std::string>& ids) {
+  using Statuses = ClusterClient::Statuses<std::string>;
+  std::map<std::string, TransactionDescription> found;
+  const auto send = [&](const Server& server, const std::vector<std::string>& batch) -> absl::StatusOr<Statuses> {
+    const auto response = cluster.connections().Exchange<wire::DescribeTransactionsResponse>(
+        server, wire::DescribeTransactionsRequest{batch});
+    if (!response.ok()) return response.status();
+    Statuses statuses;
+    for (const auto& state : response->transaction_states) {
+      statuses[state.transactional_id] = StatusOf(state);
+      TransactionDescription& description =
+          found[state.transactional_id] = {.coordinator = server.id,
+                                           .state = state.transaction_state,
+                                           .producer_id = state.producer_id,
+                                           .producer_epoch = state.producer_epoch,
+                                           .timeout = absl::Milliseconds(state.transaction_timeout_ms)};
+      if (state.transaction_start_time_ms > 0)
+        description.start = absl::FromUnixMillis(state.transaction_start_time_ms);
+      for (const auto& topic : state.topics) {
+        for (const int32_t index : topic.partitions) description.partitions.push_back({topic.topic, index});
+      }
+      std::sort(description.partitions.begin(), description.partitions.end());
+    }
+    return statuses;
+  };
+  const auto statuses = cluster.SendToCoordinators(CoordinatorType::kTransaction, ids, Effect::kNone, send);
+  if (!statuses.ok()) return statuses.status();
+  std::vector<TransactionDescription> descriptions;
+  for (const std::string& id : ids) {
+    TransactionDescription& description = descriptions.emplace_back(found[id]);
+    description.transactional_id = id;
+    description.status = statuses->at(id);
+  }
+  return descriptions;
+}
+
+Results<PartitionProducers> DescribeProducers(ClusterClient& cluster, const std::vector<TopicPartition>& partitions) {
+  using Statuses = ClusterClient::Statuses<TopicPartition>;
+  std::map<TopicPartition, std::vector<ProducerDescription>> found;
+  const auto send = [&](const Server& leader, const std::vector<TopicPartition>& batch) -> absl::StatusOr<Statuses> {
+    wire::DescribeProducersRequest request;
+    for (const auto& [topic, indexes] : ByTopic(batch)) request.topics.push_back({topic, indexes});
+    const auto response = cluster.connections().Exchange<wire::DescribeProducersResponse>(leader, std::move(request));
+    if (!response.ok()) return response.status();
+    Statuses statuses;
+    for (const auto& topic : response->topics) {
+      for (const auto& result : topic.partitions) {
+        const TopicPartition partition{topic.name, result.partition_index};
+        statuses[partition] = StatusOf(result);
+        std::vector<ProducerDescription>& producers = found[partition] = {};
+        for (const auto& producer : result.active_producers) {
+          producers.push_back({producer.producer_id, static_cast<int16_t>(producer.producer_epoch),
+                               producer.coordinator_epoch, producer.last_sequence,
+                               absl::FromUnixMillis(producer.last_timestamp), producer.current_txn_start_offset});
+        }
+      }
+    }
+    return statuses;
+  };
+  const auto statuses = cluster.SendToLeaders(partitions, Effect::kNone, send);
+  if (!statuses.ok()) return statuses.status();
+  std::vector<PartitionProducers> results;
+  for (const TopicPartition& partition : partitions)
+    results.push_back({partition, statuses->at(partition), found[partition]});
+  return results;
+}
+
+absl::Status AbortTransaction(ClusterClient& cluster, const TopicPartition& partition,
+                              const ProducerDescription& producer) {
+  wire::WriteTxnMarkersRequest request;
+  request.markers.push_back({producer.producer_id,
+                             producer.producer_epoch,
+                             false,
+                             {{partition.topic, {partition.partition}}},
+                             std::max(producer.coordinator_epoch, 0)});
+  // A repeated marker could abort the producer's next transaction.
+  return cluster.Retry(Route::Leader(partition), Effect::kOnce, cluster.NewDeadline(), [&](const Server& leader) {
+    const auto response = cluster.connections().Exchange<wire::WriteTxnMarkersResponse>(leader, request);
+    if (!response.ok()) return response.status();
+    const auto& markers = response->markers;
+    if (markers.empty() || markers[0].topics.empty() || markers[0].topics[0].partitions.empty())
+      return MismatchedResponse();
+    return StatusOf(markers[0].topics[0].partitions[0]);
+  });
+}
+
+}  // namespace quorate::client

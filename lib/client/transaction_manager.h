@@ -1,0 +1,90 @@
+// File: client/transaction_manager.h
+//
+// The transactions of one Producer, under transaction.version 2: partitions join with their first batch, and each
+// transaction has an epoch of its own.
+//
+//   idle → beginning → open → ending: waits for the records, commits the offsets, sends EndTxn → idle
+//
+// If a record or the offsets fail, a commit becomes an abort. If EndTxn fails, the next Begin sends InitProducerId with
+// the present epoch, which settles the transaction or finds this producer fenced.
+//
+// Thread-safe. Requests are sent, and the application is called, without the lock.
+#ifndef QUORATE_CLIENT_TRANSACTION_MANAGER_H_
+#define QUORATE_CLIENT_TRANSACTION_MANAGER_H_
+
+#include <cstdint>
+#include <memory>
+#include <utility>
+
+#include "base/backoff.h"
+#include "base/mutex.h"
+#include "client/batch_sender.h"
+
+namespace quorate::client {
+
+class TransactionManager : public std::enable_shared_from_this<TransactionManager> {
+ public:
+  TransactionManager(std::shared_ptr<LocalNode> node, ProducerOptions options, std::shared_ptr<BatchSender> sender,
+                     std::shared_ptr<CallbackQueue<Delivery>> callbacks)
+      : node_(std::move(node)),
+        options_(std::move(options)),
+        sender_(std::move(sender)),
+        callbacks_(std::move(callbacks)) {}
+
+  void Begin(Producer::TransactionDone done) QUORATE_EXCLUDES(mutex_);
+  void End(bool commit, TransactionOffsets offsets, Producer::TransactionDone done) QUORATE_EXCLUDES(mutex_);
+
+  // Counts a record into the open transaction, and makes `done` report its result here. Fails if none is open.
+  absl::Status Admit(Producer::Done* done) QUORATE_EXCLUDES(mutex_);
+  // The open transaction lacks a record that the application has sent.
+  void OnRecordLost(const absl::Status& cause) QUORATE_EXCLUDES(mutex_);
+  // Queues the pending callback with `cause`; the caller schedules it.
+  void Close(const absl::Status& cause) QUORATE_EXCLUDES(mutex_);
+
+ private:
+  enum class State : uint8_t { kIdle, kBeginning, kOpen, kEnding };
+  // One request with its retries.
+  struct Retries {
+    Instant deadline;
+    Backoff backoff{absl::Milliseconds(5), absl::Milliseconds(100)};
+    int attempts = 0;
+  };
+
+  // `done` gets the response, or the error that ended the retries.
+  template <typename Response, typename Request>
+  void Call(std::shared_ptr<const Request> request, Retries retries, LocalNode::Done<Response> done);
+  template <typename Response, typename Request>
+  void Call(Request request, LocalNode::Done<Response> done);
+
+  void OnRecordDone(const absl::Status& status);
+  void CommitOffsets();
+  void SendEndTxn();
+  void TakeProducer(int64_t id, int16_t epoch);
+  // Completes the pending call.
+  void Finish(State next, absl::Status status);
+  void Report(Producer::TransactionDone done, absl::Status status);
+  [[nodiscard]] absl::Status CheckStateLocked(State expected) const QUORATE_REQUIRES(mutex_);
+
+  const std::shared_ptr<LocalNode> node_;
+  const ProducerOptions options_;
+  const std::shared_ptr<BatchSender> sender_;
+  const std::shared_ptr<CallbackQueue<Delivery>> callbacks_;
+
+  Mutex mutex_;
+  absl::Status closed_ QUORATE_GUARDED_BY(mutex_);
+  State state_ QUORATE_GUARDED_BY(mutex_) = State::kIdle;
+  Producer::TransactionDone done_ QUORATE_GUARDED_BY(mutex_);  // while beginning or ending
+  int64_t producer_id_ QUORATE_GUARDED_BY(mutex_) = -1;
+  int16_t epoch_ QUORATE_GUARDED_BY(mutex_) = -1;
+  bool needs_init_ QUORATE_GUARDED_BY(mutex_) = true;
+  // Of the present transaction.
+  bool has_writes_ QUORATE_GUARDED_BY(mutex_) = false;
+  size_t records_in_flight_ QUORATE_GUARDED_BY(mutex_) = 0;
+  absl::Status failure_ QUORATE_GUARDED_BY(mutex_);
+  bool commits_ QUORATE_GUARDED_BY(mutex_) = false;
+  TransactionOffsets offsets_ QUORATE_GUARDED_BY(mutex_);
+};
+
+}  // namespace quorate::client
+
+#endif  // QUORATE_CLIENT_TRANSACTION_MANAGER_H_

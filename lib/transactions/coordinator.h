@@ -1,0 +1,156 @@
+// File: transactions/coordinator.h
+//
+// Coordinates the transactional ids of one partition of __transaction_state (KIP-98, KIP-890). It is a function of its
+// inputs, and is driven like the group coordinator (groups/coordinator.h): memory is ahead of the log, and no output
+// leaves before all records so far are committed.
+//
+//   Empty, Complete… → Ongoing     the first partition is added
+//   Ongoing → Prepare…             EndTxn, the timeout, or a new producer with the same id. This record decides
+//   Prepare… → Complete…           every partition has its marker
+//
+// A request that arrives while the markers are written waits briefly for them. Kafka responds CONCURRENT_TRANSACTIONS
+// instead, and the client's backoff then costs more than the transaction.
+//
+// One thread at a time.
+#ifndef QUORATE_TRANSACTIONS_COORDINATOR_H_
+#define QUORATE_TRANSACTIONS_COORDINATOR_H_
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "quorate/environment.h"
+#include "quorate/metadata.h"
+#include "transactions/records.h"
+#include "transactions/requests.h"
+
+namespace quorate::transactions {
+
+struct Options {
+  absl::Duration timeout_max = absl::Minutes(15);      // transaction.max.timeout.ms
+  absl::Duration id_expiration = absl::Hours(24 * 7);  // transactional.id.expiration.ms
+  size_t ids_max = 100'000;                            // at this limit, the id that has been idle longest expires early
+  absl::Duration markers_wait = absl::Milliseconds(250);
+};
+
+struct Now {
+  Instant time;         // for timeouts
+  int64_t wall_ms = 0;  // for records and the expiry of ids
+};
+
+struct Record {
+  std::string key;
+  std::optional<std::string> value;  // absent: a tombstone
+};
+
+struct Reply {
+  uint64_t token = 0;
+  Response response;
+  // Clients give up on this response, or take it for a commit, and no new record proves that this broker still leads.
+  bool needs_leader_check = false;
+};
+
+// The end of a transaction, to be written to all its partitions and reported with OnMarkersWritten (K-T7).
+struct Markers {
+  std::string transactional_id;
+  int64_t producer_id = -1;
+  int16_t producer_epoch = -1;
+  bool commit = false;
+  bool bumps_epoch = false;  // the transaction's batches have a lower epoch, and the next one's may have this one
+  TopicPartitions partitions = {};
+};
+
+struct Effects {
+  std::vector<Record> append;  // as one batch
+  // These two wait until all records so far are committed.
+  std::vector<Reply> responses;
+  std::vector<Markers> markers;
+  std::vector<std::string> timed_out;  // transactional ids, for the operator's log
+  size_t producer_ids_wanted = 0;      // report each with OnProducerId
+  bool ids_limit_reached = false;
+};
+
+class Coordinator {
+ public:
+  explicit Coordinator(const Options& options) : options_(options) {}
+
+  // ---- Before Start: the log's records, in order. An error names a record that can't be decoded. ----
+  absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value);
+  // Resumes the markers of decided transactions, and the timeouts of ongoing ones.
+  void Start(Now now, MetadataImagePtr image, Effects* out);
+
+  // ---- After Start ----
+  // `token` gets exactly one response, perhaps from a later event.
+  void Handle(Now now, const Caller& caller, uint64_t token, Request request, Effects* out);
+  void OnMarkersWritten(Now now, const std::string& transactional_id, Effects* out);
+  // `id` has never been used; -1: none is available now.
+  void OnProducerId(Now now, int64_t id, Effects* out);
+  void OnMetadata(Now now, MetadataImagePtr image, Effects* out);
+  void OnTime(Now now, Effects* out);
+  [[nodiscard]] Instant next_deadline() const;
+
+ private:
+  struct Call {
+    uint64_t token = 0;
+    int16_t version = 0;
+    Request request;
+  };
+  struct Entry {
+    Transaction transaction;
+    // Its key in deadlines_. Ongoing: the timeout. Prepare…: the end of the wait for the markers.
+    Instant deadline = Instant::Infinite();
+    std::optional<int64_t> idle_since_ms;  // its key in idle_
+    std::vector<Call> waiting;             // for the markers
+  };
+  using Entries = std::map<std::string, Entry, std::less<>>;
+
+  // Each of these responds to the call or keeps it.
+  void Dispatch(Now now, Call call, Effects* out);
+  void InitProducer(Now now, Call call, Effects* out);
+  void AddPartitions(Now now, Call call, Effects* out);
+  void EndTransaction(Now now, Call call, Effects* out);
+  void EndAgain(Now now, Entries::iterator at, Call call, Effects* out);
+  static void WaitForMarkers(Entry* entry, Call call, Effects* out);
+  // Without a spare id, keeps the call until OnProducerId and returns nullopt.
+  std::optional<int64_t> TakeProducerId(Call* call, Effects* out);
+  static void RespondWithError(const Call& call, wire::ErrorCode error, Effects* out);
+
+  [[nodiscard]] std::optional<AddResponse> CheckPartitions(const AddRequest& request) const;
+  [[nodiscard]] Response Describe(const DescribeRequest& request) const;
+  [[nodiscard]] Response List(Now now, const wire::ListTransactionsRequest& request) const;
+
+  // Aborts the ongoing transaction and bumps the epoch. `may_continue`: its producer is entitled to the new epoch.
+  void Abort(Now now, Entries::iterator at, bool may_continue, Effects* out);
+  void Prepare(Now now, Entries::iterator at, bool commit, Effects* out);
+  void RequestMarkers(Now now, Entries::iterator at, Effects* out);
+  void Complete(Now now, Entries::iterator at, Effects* out);
+  // Appends the entry's state.
+  void Store(Now now, Entries::iterator at, Effects* out);
+  void TrackIdleness(Now now, Entries::iterator at);
+  void SetDeadline(Entries::iterator at, Instant deadline);
+  void ExpireOldest(Effects* out);
+  void ScheduleExpiry(Now now);
+
+  const Options options_;
+  MetadataImagePtr image_ = MetadataImage::Empty();
+  Entries entries_;
+  // The names in these two point into entries_.
+  std::set<std::pair<Instant, absl::string_view>> deadlines_;
+  std::set<std::pair<int64_t, absl::string_view>> idle_;  // the ids without a transaction, by their last update
+  Instant next_expiry_ = Instant::Infinite();
+  std::optional<int64_t> spare_producer_id_;
+  std::deque<Call> waiting_for_id_;
+};
+
+}  // namespace quorate::transactions
+
+#endif  // QUORATE_TRANSACTIONS_COORDINATOR_H_

@@ -1,0 +1,55 @@
+// File: transactions/requests.h
+//
+// A coordinator's requests and responses: Kafka's own messages, each about one transactional id. The caller splits a
+// request about several ids, and merges the responses. AddOffsetsToTxn adds a partition of __consumer_offsets.
+//
+// Plain values.
+#ifndef QUORATE_TRANSACTIONS_REQUESTS_H_
+#define QUORATE_TRANSACTIONS_REQUESTS_H_
+
+#include <cstdint>
+#include <string>
+#include <variant>
+
+#include "wire/errors.h"
+#include "wire/messages/init_producer_id.h"
+#include "wire/messages/transaction_tools.h"
+#include "wire/messages/transactions.h"
+
+namespace quorate::transactions {
+
+// The level of transaction.version from which the end of each transaction bumps the producer's epoch (K-T11).
+inline constexpr int16_t kBumpsEpochs = 2;
+// Clients send the earlier versions of AddPartitionsToTxn. Brokers send this one and later ones, on a client's behalf.
+inline constexpr int16_t kAddVersionOfBrokers = 4;
+
+using AddRequest = wire::AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction;
+using AddResponse = wire::AddPartitionsToTxnResponse::AddPartitionsToTxnResult;
+struct DescribeRequest {
+  std::string transactional_id;
+};
+using DescribeResponse = wire::DescribeTransactionsResponse::TransactionState;
+
+// Order: as in Response.
+using Request = std::variant<wire::InitProducerIdRequest, AddRequest, wire::EndTxnRequest, DescribeRequest,
+                             wire::ListTransactionsRequest>;
+using Response = std::variant<wire::InitProducerIdResponse, AddResponse, wire::EndTxnResponse, DescribeResponse,
+                              wire::ListTransactionsResponse>;
+
+// The client that sent a request.
+struct Caller {
+  int16_t version = 0;  // of the request
+};
+
+// The transactional id that a request is about. ListTransactions names none, and goes to every partition.
+const std::string& IdOf(const Request& request);
+
+// A response that carries only `error`, in the form that this version of the request knows.
+Response Refuse(const Request& request, int16_t version, wire::ErrorCode error);
+
+// The response's error; of several partitions, the first.
+wire::ErrorCode ErrorOf(const Response& response);
+
+}  // namespace quorate::transactions
+
+#endif  // QUORATE_TRANSACTIONS_REQUESTS_H_

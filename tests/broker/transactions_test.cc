@@ -1,0 +1,285 @@
+// Transactions on one broker, from the coordinator to the partitions and the groups. The simulator for whole clusters
+// has several brokers and their faults.
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "broker/coordinator/group_coordinators.h"
+#include "broker/coordinator/transaction_coordinators.h"
+#include "broker/replicas_fixture.h"
+#include "support/catch.h"
+
+namespace quorate::broker {
+namespace {
+
+constexpr int16_t kOldProduce = 11;
+constexpr int16_t kNewProduce = 12;
+
+// A broker with the topic "out", and one transactional producer.
+struct TransactionalBroker {
+  explicit TransactionalBroker(ReplicasOptions options = {}, partition::Settings settings = {})
+      : one(options, kQuorateVersionMax, [this] { return groups::Coordinator::Make({}, &random); }) {
+    one.settings["out"] = settings;
+    one.CreateTopic(std::string(kTransactionsTopic));
+    one.CreateTopic(std::string(kGroupsTopic));
+    one.CreateTopic("out", 2);
+    Init();
+  }
+
+  template <typename Response, typename Call>
+  Response Now(Call call) {
+    const Later<Response> later = one.Ask<Response>(call);
+    one.machine.Run();
+    return later->value();
+  }
+  transactions::Response Coordinate(transactions::Request request, int16_t version) {
+    return Now<transactions::Response>(
+        [&](auto done) { one.replicas->transactions()->Handle({version}, std::move(request), std::move(done)); });
+  }
+  void Init() {
+    const auto response = std::get<wire::InitProducerIdResponse>(Coordinate(wire::InitProducerIdRequest{"t", 5000}, 4));
+    REQUIRE(response.error_code == wire::kNone);
+    producer = response.producer_id;
+    epoch = response.producer_epoch;
+  }
+  void Add(int32_t partition = 0) {
+    const transactions::AddRequest add{"t", producer, epoch, false, {{"out", {partition}}}};
+    REQUIRE(transactions::ErrorOf(Coordinate(add, 3)) == wire::kNone);
+  }
+  void End(bool commit, int16_t version = 5) {
+    const auto response =
+        std::get<wire::EndTxnResponse>(Coordinate(wire::EndTxnRequest{"t", producer, epoch, commit}, version));
+    REQUIRE(response.error_code == wire::kNone);
+    epoch = response.producer_epoch;
+  }
+  Later<wire::ProduceResponse> Send(const std::string& value, int32_t sequence, int16_t version,
+                                    int32_t partition = 0) {
+    const std::string& batch = *batches.emplace_back(std::make_unique<std::string>(Sent{.values = {value},
+                                                                                        .producer = producer,
+                                                                                        .producer_epoch = epoch,
+                                                                                        .sequence = sequence,
+                                                                                        .key = value,
+                                                                                        .transactional = true}
+                                                                                       .Build()));
+    wire::ProduceRequest request;
+    request.transactional_id = "t";
+    request.acks = -1;
+    request.topic_data.push_back({"out", Uuid(), {{partition, absl::string_view(batch)}}});
+    return one.Produce(std::move(request), version);
+  }
+  wire::ErrorCode Write(const std::string& value, int32_t sequence = 0, int16_t version = kNewProduce,
+                        int32_t partition = 0) {
+    const auto response = Send(value, sequence, version, partition);
+    one.machine.Run();
+    return response->value().responses.at(0).partition_responses.at(0).error_code;
+  }
+  wire::ErrorCode Mark(wire::WriteTxnMarkersRequest::WritableTxnMarker marker, const std::string& topic = "out") {
+    marker.topics = {{topic, {0}}};
+    return Now<wire::WriteTxnMarkersResponse>(
+               [&](auto done) { one.replicas->transactions()->WriteMarkers({{marker}}, std::move(done)); })
+        .markers.at(0)
+        .topics.at(0)
+        .partitions.at(0)
+        .error_code;
+  }
+  OneBroker::FetchPart ReadCommitted(int64_t offset = 0, int partition = 0) {
+    wire::FetchRequest request = OneBroker::From("out", offset, partition);
+    request.max_wait_ms = 0;
+    request.isolation_level = 1;
+    return one.FetchNow(std::move(request)).responses.at(0).partitions.at(0);
+  }
+  // The first offsets of the aborted transactions that a fetch reports.
+  std::vector<int64_t> Aborted(int64_t offset = 0) {
+    std::vector<int64_t> firsts;
+    const OneBroker::FetchPart part = ReadCommitted(offset);
+    for (const auto& aborted : part.aborted_transactions.value()) firsts.push_back(aborted.first_offset);
+    return firsts;
+  }
+
+  wire::ErrorCode CommitOffset(int64_t offset, int32_t generation = -1) {
+    const wire::TxnOffsetCommitRequest request{"t",        "group", producer, epoch,
+                                               generation, "",      {},       {{"out", Uuid(), {{0, offset, -1, ""}}}}};
+    return Now<wire::TxnOffsetCommitResponse>([&](auto done) {
+             one.replicas->transactions()->CommitOffsets({5, "", ""}, request, std::move(done));
+           })
+        .topics.at(0)
+        .partitions.at(0)
+        .error_code;
+  }
+  groups::Response AskGroup(groups::Request request) {
+    return Now<groups::Response>([&](auto done) {
+      one.replicas->groups()->Handle(0, {7, "", ""}, std::move(request), std::move(done));
+    });
+  }
+  // Or the negated error.
+  int64_t CommittedOffset(bool require_stable) {
+    wire::OffsetFetchRequest request;
+    request.group_id = "group";
+    request.topics = std::vector<wire::OffsetFetchRequest::Topic>{{"out", {0}}};
+    request.require_stable = require_stable;
+    const auto found = std::get<wire::OffsetFetchResponse>(AskGroup(request)).topics.at(0).partitions.at(0);
+    return found.error_code == wire::kNone ? found.committed_offset : -found.error_code;
+  }
+  void Restart(bool gracefully = false) {
+    gracefully ? one.Stop() : one.Crash();
+    one.machine.options.create = false;
+    one.Start();
+  }
+
+  Xoshiro random{1};
+  std::vector<std::unique_ptr<std::string>> batches;
+  OneBroker one;
+  int64_t producer = -1;
+  int16_t epoch = -1;
+};
+
+TEST_CASE("A transaction is hidden while it is open, and listed once it is aborted", "[transactions]") {
+  TransactionalBroker broker;
+  REQUIRE(broker.Write("committed") == wire::kNone);
+  REQUIRE(broker.Write("committed", 0, kNewProduce, 1) == wire::kNone);
+  CHECK(Values(broker.ReadCommitted().records).empty());
+  broker.End(true);
+  for (const int partition : {0, 1}) CHECK(broker.ReadCommitted(0, partition).last_stable_offset == 2);
+  CHECK(broker.Write("not from sequence 0", 1) == wire::kOutOfOrderSequenceNumber);
+  REQUIRE(broker.Write("aborted") == wire::kNone);
+  broker.End(false);
+  REQUIRE(broker.Write("open") == wire::kNone);
+
+  broker.Restart(GENERATE(false, true));
+  CHECK(broker.ReadCommitted().last_stable_offset == 4);
+  CHECK(broker.Aborted() == std::vector<int64_t>{2});
+  CHECK(broker.Aborted(4).empty());
+  broker.one.machine.RunFor(absl::Seconds(5));  // the timeout
+  CHECK(broker.ReadCommitted().last_stable_offset == 6);
+  CHECK(broker.Aborted() == std::vector<int64_t>{2, 4});
+  CHECK(broker.Write("late", 1) == wire::kInvalidProducerEpoch);
+}
+
+TEST_CASE("Under the old protocol a batch needs its partition in an open transaction", "[transactions]") {
+  TransactionalBroker broker;
+  CHECK(broker.Write("early", 0, kOldProduce) == wire::kTransactionAbortable);
+  CHECK(broker.Write("early", 0, 10) == wire::kInvalidTxnState);
+  broker.Add();
+  REQUIRE(broker.Write("first", 0, kOldProduce) == wire::kNone);
+  broker.End(false, 4);
+  CHECK(broker.Write("first", 0, kOldProduce) == wire::kNone);  // a duplicate
+  CHECK(broker.Write("late", 1, kOldProduce) == wire::kTransactionAbortable);
+  const OneBroker::FetchPart part = broker.ReadCommitted();
+  CHECK(part.last_stable_offset == 2);
+  CHECK(part.high_watermark == 2);
+}
+
+TEST_CASE("Batches in flight keep their order while the first is verified", "[transactions]") {
+  TransactionalBroker broker;
+  for (int32_t sequence = 0; sequence < 5; ++sequence) broker.Send(absl::StrCat(sequence), sequence, kNewProduce);
+  broker.one.machine.Run();
+  CHECK(Values(broker.one.ReadNow("out", 0).records) == std::vector<std::string>{"0", "1", "2", "3", "4"});
+}
+
+TEST_CASE("A partition refuses the markers of old epochs and deposed coordinators", "[transactions]") {
+  TransactionalBroker broker;
+  const std::string topic = GENERATE("out", "__consumer_offsets");
+  REQUIRE(broker.Write("first") == wire::kNone);
+  REQUIRE(broker.CommitOffset(1) == wire::kNone);
+  broker.End(true);
+  REQUIRE(broker.Write("second") == wire::kNone);
+  REQUIRE(broker.CommitOffset(2) == wire::kNone);
+  broker.Restart(GENERATE(false, true));
+  const int64_t id = broker.producer;
+  CHECK(broker.Mark({id, 0, true, {}, 0, 0}, topic) == wire::kInvalidProducerEpoch);
+  CHECK(broker.Mark({id, 1, true, {}, 0, 2}, topic) == wire::kInvalidProducerEpoch);  // the first one's marker again
+  CHECK(broker.Mark({id, 2, true, {}, -1, 2}, topic) == wire::kTransactionCoordinatorFenced);
+  CHECK(broker.ReadCommitted().last_stable_offset == 2);
+  CHECK(broker.CommittedOffset(false) == 1);
+  CHECK(broker.Mark({id, 2, true, {}, 0, 2}, "none") == wire::kUnknownTopicOrPartition);
+}
+
+TEST_CASE("A transaction ends although one of its topics was deleted", "[transactions]") {
+  TransactionalBroker broker;
+  const TopicId doomed = broker.one.CreateTopic("doomed");
+  const transactions::AddRequest add{"t", broker.producer, broker.epoch, false, {{"doomed", {0}}}};
+  broker.one.machine.Run();
+  REQUIRE(transactions::ErrorOf(broker.Coordinate(add, 4)) == wire::kNone);
+  broker.one.Apply({metadata::RemoveTopicRecord{doomed}});
+  broker.End(true);
+  CHECK(broker.Write("next") == wire::kNone);
+}
+
+TEST_CASE("The last stable offset and the aborted transactions follow DeleteRecords", "[transactions]") {
+  TransactionalBroker broker;
+  for (int32_t sequence = 0; sequence < 3; ++sequence) REQUIRE(broker.Write("aborted", sequence) == wire::kNone);
+  broker.one.Delete("out", 2);
+  broker.one.machine.Run();
+  CHECK(broker.ReadCommitted(2).last_stable_offset == 2);
+  broker.End(false);
+  broker.Restart(GENERATE(false, true));
+  CHECK(broker.ReadCommitted(2).last_stable_offset == 4);
+  CHECK(broker.Aborted(2).size() == 1);
+}
+
+TEST_CASE("A transaction that compaction has removed with its marker isn't reported as aborted", "[transactions]") {
+  partition::Settings settings;
+  settings.compact = true;
+  settings.delete_old = false;
+  settings.segment_age = absl::Milliseconds(1);
+  settings.min_cleanable_dirty_ratio = 0;
+  settings.delete_retention = absl::ZeroDuration();
+  TransactionalBroker broker({}, settings);
+  REQUIRE(broker.Write("aborted") == wire::kNone);
+  broker.End(false);
+  for (int round = 0; round < 5; ++round) {
+    REQUIRE(broker.Write(absl::StrCat("committed ", round)) == wire::kNone);
+    broker.End(true);
+    broker.one.machine.RunFor(absl::Seconds(31));
+  }
+  broker.Restart(/*gracefully=*/true);
+  const OneBroker::FetchPart part = broker.ReadCommitted();
+  REQUIRE(Values(part.records).front() == "committed 0");
+  CHECK(part.aborted_transactions.value().empty());
+}
+
+TEST_CASE("Offsets in a transaction are pending until it ends, also across a restart", "[transactions]") {
+  TransactionalBroker broker;
+  CHECK(broker.CommitOffset(7, /*generation=*/3) == wire::kIllegalGeneration);
+  REQUIRE(broker.CommitOffset(7) == wire::kNone);
+  const bool overtaken = GENERATE(false, true);
+  if (overtaken) {
+    wire::OffsetCommitRequest plain;
+    plain.group_id = "group";
+    plain.topics = {{"out", Uuid(), {{0, 9, -1, ""}}}};
+    broker.AskGroup(plain);
+  }
+  if (GENERATE(false, true)) broker.Restart();
+  CHECK(broker.CommittedOffset(false) == (overtaken ? 9 : -1));
+  CHECK(broker.CommittedOffset(true) == (overtaken ? 9 : -wire::kUnstableOffsetCommit));
+  const bool commit = GENERATE(false, true);
+  broker.End(commit);
+  const int64_t expected = overtaken ? 9 : commit ? 7 : -1;
+  CHECK(broker.CommittedOffset(true) == expected);
+  --broker.epoch;
+  CHECK(broker.CommitOffset(8) == wire::kInvalidProducerEpoch);
+  broker.Restart();
+  CHECK(broker.CommittedOffset(true) == expected);
+}
+
+TEST_CASE("Deleting a group discards its pending offsets", "[transactions]") {
+  TransactionalBroker broker;
+  REQUIRE(broker.CommitOffset(7) == wire::kNone);
+  broker.AskGroup(wire::DeleteGroupsRequest{{"group"}});
+  if (GENERATE(false, true)) broker.Restart();
+  broker.End(true);
+  CHECK(broker.CommittedOffset(true) == -1);
+}
+
+TEST_CASE("Below its level of quorate.version a transactional producer is refused", "[transactions]") {
+  OneBroker one({}, kQuorateVersionTransactions - 1);
+  const auto response = one.Ask<wire::InitProducerIdResponse>([&](auto done) {
+    one.replicas->InitProducerId(one.context, 4, {"t", 5000}, std::move(done));
+  });
+  CHECK(response->value().error_code == wire::kUnsupportedVersion);
+}
+
+}  // namespace
+}  // namespace quorate::broker

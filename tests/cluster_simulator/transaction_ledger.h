@@ -1,0 +1,77 @@
+// The checker of transactions. It knows every transaction that was begun, and reads their outputs as a read_committed
+// consumer does.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_TRANSACTION_LEDGER_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_TRANSACTION_LEDGER_H_
+
+#include <array>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cluster_simulator/ledger.h"
+#include "wire/messages/fetch.h"
+
+namespace quorate::cluster_simulator {
+
+struct NamedPartition {
+  const char* topic;
+  int32_t index;
+};
+inline constexpr std::array<NamedPartition, 3> kOutputs = {
+    {{kOutputTopic, 0}, {kOutputTopic, 1}, {kCompactedTopic, 0}}};
+
+// Turns one input offset into one record in each of its outputs, and commits the next offset.
+struct SentTransaction {
+  size_t number = 0;
+  std::string loop;  // the transactional id, and the group
+  int64_t input = 0;
+  std::vector<size_t> outputs = {};  // indexes of kOutputs
+  bool commit_requested = false;
+  bool fenced = false;     // a successor had been initialised before the commit was requested
+  bool committed = false;  // acknowledged or read
+  bool aborted = false;    // acknowledged
+};
+
+class TransactionLedger {
+ public:
+  TransactionLedger(Cluster* cluster, Ledger* ledger) : cluster_(cluster), ledger_(ledger) {}
+
+  SentTransaction* Begin(const std::string& loop, int64_t input, std::vector<size_t> outputs);
+  void OnEnded(SentTransaction* transaction, bool committed);
+  // 0: the partition has no leader, or doesn't exist.
+  int LeaderOf(NamedPartition partition);
+
+  // Every committed record is on two disks, if there are several. The checks end once that many may have lost data.
+  [[nodiscard]] bool MayHaveLostData() const;
+  void Violate(const std::string& property, const std::string& detail);
+
+  void Poll(size_t output);
+  void Rewind(size_t output);
+  // These return an empty text if their property holds for the records that were read since the last Rewind.
+  [[nodiscard]] std::string UnstableOutput() const;
+  // `committed_offset`: of the loop's group, once all its transactions have ended.
+  [[nodiscard]] std::string PartialTransaction(const std::string& loop, int64_t committed_offset) const;
+
+ private:
+  struct Reader {
+    int64_t position = 0;
+    int64_t high_watermark = -1;
+    bool in_flight = false;
+    uint64_t generation = 0;
+    std::map<size_t, int64_t> offsets = {};  // by the transaction's number
+  };
+
+  void OnFetched(size_t output, const wire::FetchResponse::PartitionData& data);
+  void OnRecord(size_t output, int64_t offset, absl::string_view value);
+
+  Cluster* const cluster_;
+  Ledger* const ledger_;
+  std::deque<SentTransaction> transactions_;
+  std::array<Reader, kOutputs.size()> readers_;
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_TRANSACTION_LEDGER_H_

@@ -1,0 +1,365 @@
+#include "cluster_simulator/transaction_loops.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "cluster_simulator/admin.h"
+#include "cluster_simulator/events.h"
+#include "wire/batch_builder.h"
+#include "wire/errors.h"
+#include "wire/messages/find_coordinator.h"
+#include "wire/messages/group_offsets.h"
+#include "wire/messages/init_producer_id.h"
+#include "wire/messages/produce.h"
+#include "wire/messages/transaction_tools.h"
+#include "wire/messages/transactions.h"
+
+namespace quorate::cluster_simulator {
+
+namespace {
+
+constexpr absl::Duration kStepTimeout = absl::Milliseconds(600);
+constexpr int32_t kTransactionTimeoutMs = 3000;
+constexpr NamedPartition kTransactionLog{kTransactionsTopic, 0};
+constexpr NamedPartition kGroupLog{kOffsetsTopic, 0};
+
+wire::OffsetFetchRequest StableOffsetRequest(const std::string& group) {
+  wire::OffsetFetchRequest request;
+  request.group_id = group;
+  request.topics = std::vector<wire::OffsetFetchRequest::Topic>{{kPermanentTopic, {0}}};
+  request.require_stable = true;
+  return request;
+}
+
+std::optional<int64_t> StableOffsetIn(const wire::OffsetFetchResponse& response) {
+  if (response.error_code != wire::kNone) return std::nullopt;
+  const wire::OffsetFetchResponse::Partition& found = response.topics.at(0).partitions.at(0);
+  if (found.error_code != wire::kNone) return std::nullopt;
+  return std::max<int64_t>(found.committed_offset, 0);
+}
+
+}  // namespace
+
+// One incarnation of a loop. It repeats each step until that succeeds, and dies of an error that no retry mends.
+class TransactionLoops::Process {
+ public:
+  Process(TransactionLoops* loops, Loop* loop) : loops_(*loops), ledger_(loops->ledger_), loop_(*loop) {}
+
+  void Kill() { dead_ = true; }
+  [[nodiscard]] bool dead() const { return dead_; }
+
+  void Poll() {
+    if (dead_ || in_flight_) return;
+    switch (step_) {
+      case Step::kInit:
+        return Init();
+      case Step::kConsume:
+        return Consume();
+      case Step::kBegin:
+        return Begin();
+      case Step::kAddPartitions:
+        return AddPartitions();
+      case Step::kProduce:
+        return Produce();
+      case Step::kAddOffsets:
+        return AddOffsets();
+      case Step::kCommitOffset:
+        return CommitOffset();
+      case Step::kEnd:
+        return End();
+    }
+  }
+
+ private:
+  enum class Step : uint8_t { kInit, kConsume, kBegin, kAddPartitions, kProduce, kAddOffsets, kCommitOffset, kEnd };
+
+  bool OneIn(uint64_t cases) { return loops_.random_.Below(cases) == 0; }
+
+  void GoTo(Step step) {
+    step_ = step;
+    Poll();
+  }
+
+  template <typename Response, typename Request, typename Done>
+  void Send(NamedPartition to, const Request& request, int16_t version, Done done) {
+    const int broker = ledger_.LeaderOf(to);
+    if (broker == 0) return;
+    in_flight_ = true;
+    loops_.cluster_->Send<Response>(broker, request, version, kStepTimeout, [this, done](const Response* response) {
+      in_flight_ = false;
+      if (response != nullptr && !dead_) done(*response);
+    });
+  }
+
+  // Sends a copy whose response nobody reads. `bytes` owns the request's records.
+  template <typename Response, typename Request>
+  void SendLate(NamedPartition to, const Request& request, int16_t version, std::shared_ptr<void> bytes = nullptr) {
+    loops_.cluster_->report().Count("late transactional requests");
+    const absl::Duration delay = absl::Milliseconds(Pick(loops_.random_, {0, 2, 20, 300, 1500}));
+    loops_.cluster_->scheduler().After(delay, [this, to, request, version, bytes] {
+      const int broker = ledger_.LeaderOf(to);
+      if (broker != 0) loops_.cluster_->Send<Response>(broker, request, version, kStepTimeout, [](const Response*) {});
+    });
+  }
+
+  bool Succeeded(const char* what, int16_t error) {
+    loops_.cluster_->report().Trace(absl::StrCat(loop_.name, " epoch=", epoch_, " ", what, " transaction=",
+                                                 transaction_ == nullptr ? 0 : transaction_->number, " error=", error));
+    const bool is_fenced = error == wire::kProducerFenced || error == wire::kInvalidProducerEpoch;
+    if (is_fenced) loops_.cluster_->report().Count("producers fenced");
+    dead_ = is_fenced || error == wire::kInvalidProducerIdMapping || error == wire::kInvalidTxnState ||
+            error == wire::kTransactionAbortable || error == wire::kOutOfOrderSequenceNumber;
+    if (error == wire::kOutOfOrderSequenceNumber) ledger_.Violate("in-sequence", loop_.name + " gets a batch refused");
+    return error == wire::kNone;
+  }
+
+  void Init() {
+    if (!loops_.cluster_->image().FindTopic(kTransactionsTopic).has_value()) {
+      wire::FindCoordinatorRequest request;  // creates the topic
+      request.key = loop_.name;
+      request.key_type = 1;
+      return Send<wire::FindCoordinatorResponse>(kGroupLog, request, 3, [](const auto&) {});
+    }
+    Send<wire::InitProducerIdResponse>(kTransactionLog, wire::InitProducerIdRequest{loop_.name, kTransactionTimeoutMs},
+                                       4, [this](const wire::InitProducerIdResponse& response) {
+                                         if (!Succeeded("init", response.error_code)) return;
+                                         producer_id_ = response.producer_id;
+                                         epoch_ = response.producer_epoch;
+                                         loop_.newest_epoch = std::max(loop_.newest_epoch, epoch_);
+                                         GoTo(Step::kConsume);
+                                       });
+  }
+
+  void Consume() {
+    Send<wire::OffsetFetchResponse>(kGroupLog, StableOffsetRequest(loop_.name), 7,
+                                    [this](const wire::OffsetFetchResponse& response) {
+                                      const std::optional<int64_t> offset = StableOffsetIn(response);
+                                      if (!offset.has_value()) return;
+                                      input_ = *offset;
+                                      GoTo(Step::kBegin);
+                                    });
+  }
+
+  void Begin() {
+    const size_t first = loops_.random_.Below(kOutputs.size());
+    transaction_ = ledger_.Begin(loop_.name, input_, {first, (first + 1) % kOutputs.size()});
+    produced_ = 0;
+    commits_ = !OneIn(4);
+    GoTo(loop_.bumps_epochs ? Step::kProduce : Step::kAddPartitions);
+  }
+
+  void AddPartitions() {
+    const NamedPartition output = kOutputs[transaction_->outputs[produced_]];
+    const wire::AddPartitionsToTxnRequest request{
+        {}, loop_.name, producer_id_, epoch_, {{output.topic, {output.index}}}};
+    Send<wire::AddPartitionsToTxnResponse>(
+        kTransactionLog, request, 3, [this](const wire::AddPartitionsToTxnResponse& response) {
+          const auto& result = response.results_by_topic_v3_and_below.at(0).results_by_partition.at(0);
+          if (Succeeded("add", result.partition_error_code)) GoTo(Step::kProduce);
+        });
+  }
+
+  void Produce() {
+    const size_t index = transaction_->outputs[produced_];
+    const NamedPartition output = kOutputs[index];
+    const std::string number = absl::StrCat(transaction_->number);
+    wire::BatchBuilder builder({.producer_id = producer_id_,
+                                .producer_epoch = epoch_,
+                                .base_sequence = sequences_[index],
+                                .transactional = true});
+    // Keys differ, so compaction removes only aborted records and their markers.
+    builder.Add({absl::ToUnixMillis(loops_.cluster_->scheduler().WallNow()) - 1000, number, number});
+    const auto batch = std::make_shared<std::string>(builder.Build());
+    wire::ProduceRequest request;
+    request.transactional_id = loop_.name;
+    request.acks = -1;
+    request.timeout_ms = 500;
+    request.topic_data = {{output.topic, Uuid(), {{output.index, *batch}}}};
+    const int16_t version = loop_.bumps_epochs ? 12 : 11;
+    if (OneIn(8)) SendLate<wire::ProduceResponse>(output, request, version, batch);
+    if (OneIn(10)) {
+      // It aborts with the batch in flight. Under the old protocol only a new epoch keeps that batch out of the next
+      // transaction.
+      SendLate<wire::ProduceResponse>(output, request, version, batch);
+      commits_ = false;
+      needs_new_epoch_ = !loop_.bumps_epochs;
+      return GoTo(Step::kEnd);
+    }
+    Send<wire::ProduceResponse>(output, request, version, [this, index](const wire::ProduceResponse& response) {
+      if (!Succeeded("produce", response.responses.at(0).partition_responses.at(0).error_code)) return;
+      ++sequences_[index];
+      if (++produced_ < transaction_->outputs.size())
+        return GoTo(loop_.bumps_epochs ? Step::kProduce : Step::kAddPartitions);
+      GoTo(loop_.bumps_epochs ? Step::kCommitOffset : Step::kAddOffsets);
+    });
+  }
+
+  void AddOffsets() {
+    Send<wire::AddOffsetsToTxnResponse>(kTransactionLog,
+                                        wire::AddOffsetsToTxnRequest{loop_.name, producer_id_, epoch_, loop_.name}, 3,
+                                        [this](const wire::AddOffsetsToTxnResponse& response) {
+                                          if (Succeeded("add offsets", response.error_code)) GoTo(Step::kCommitOffset);
+                                        });
+  }
+
+  void CommitOffset() {
+    wire::TxnOffsetCommitRequest request;
+    request.transactional_id = request.group_id = loop_.name;
+    request.producer_id = producer_id_;
+    request.producer_epoch = epoch_;
+    request.topics = {{kPermanentTopic, Uuid(), {{0, input_ + 1, -1, ""}}}};
+    const int16_t version = loop_.bumps_epochs ? 5 : 4;
+    if (loop_.bumps_epochs && OneIn(8)) SendLate<wire::TxnOffsetCommitResponse>(kGroupLog, request, version);
+    Send<wire::TxnOffsetCommitResponse>(
+        kGroupLog, request, version, [this](const wire::TxnOffsetCommitResponse& response) {
+          if (!Succeeded("commit offset", response.topics.at(0).partitions.at(0).error_code)) return;
+          step_ = Step::kEnd;
+          if (!OneIn(3)) Poll();  // otherwise the transaction stays open for a while
+        });
+  }
+
+  void End() {
+    if (commits_ && !std::exchange(transaction_->commit_requested, true))
+      transaction_->fenced = epoch_ < loop_.newest_epoch;
+    const wire::EndTxnRequest request{loop_.name, producer_id_, epoch_, commits_};
+    const int16_t version = loop_.bumps_epochs ? 5 : 4;
+    if (loop_.bumps_epochs && OneIn(4)) SendLate<wire::EndTxnResponse>(kTransactionLog, request, version);
+    Send<wire::EndTxnResponse>(kTransactionLog, request, version, [this](const wire::EndTxnResponse& response) {
+      if (!Succeeded(commits_ ? "commit" : "abort", response.error_code)) return;
+      ledger_.OnEnded(transaction_, commits_);
+      if (needs_new_epoch_) return Kill();
+      if (loop_.bumps_epochs) {
+        producer_id_ = response.producer_id;
+        epoch_ = response.producer_epoch;
+        sequences_ = {};
+      }
+      input_ += commits_ ? 1 : 0;
+      step_ = commits_ ? Step::kBegin : Step::kConsume;
+      if (OneIn(3)) Poll();  // the next transaction meets the markers of this one
+    });
+  }
+
+  TransactionLoops& loops_;
+  TransactionLedger& ledger_;
+  Loop& loop_;
+  Step step_ = Step::kInit;
+  bool in_flight_ = false;
+  bool dead_ = false;
+  int64_t producer_id_ = -1;
+  int16_t epoch_ = -1;
+  std::array<int32_t, kOutputs.size()> sequences_ = {};
+  int64_t input_ = 0;
+  SentTransaction* transaction_ = nullptr;
+  size_t produced_ = 0;  // of the transaction's outputs
+  bool commits_ = false;
+  bool needs_new_epoch_ = false;
+};
+
+TransactionLoops::TransactionLoops(Cluster* cluster, Ledger* ledger)
+    : cluster_(cluster),
+      records_(ledger),
+      ledger_(cluster, ledger),
+      random_(cluster->plan().seed ^ 0x7478),
+      loops_{{"old-protocol", false}, {"new-protocol", true}} {}
+
+TransactionLoops::~TransactionLoops() = default;
+
+void TransactionLoops::Start() {
+  Admin admin(cluster_, records_);
+  const auto replicas = static_cast<int16_t>(cluster_->plan().brokers());
+  const Admin::Setting two_copies("min.insync.replicas", replicas > 1 ? "2" : "1");
+  admin.Configure(kOffsetsTopic, {two_copies});
+  admin.CreateTopic(kOutputTopic, 2, replicas, random_, {two_copies});
+  admin.CreateTopic(kCompactedTopic, 1, replicas, random_,
+                    {two_copies,
+                     {"cleanup.policy", "compact"},
+                     {"delete.retention.ms", "1"},
+                     {"min.cleanable.dirty.ratio", "0"},
+                     {"segment.ms", "300"}});
+  cluster_->network().DelayCalls([this](wire::ApiKey api) {
+    const bool is_slow = (api == wire::ApiKey::kAddPartitionsToTxn || api == wire::ApiKey::kWriteTxnMarkers) &&
+                         running_ && random_.Below(8) == 0;
+    return absl::Milliseconds(is_slow ? Pick(random_, {20, 100, 400}) : 0);
+  });
+  running_ = true;
+}
+
+void TransactionLoops::Tick() {
+  if (!running_) return;
+  for (Loop& loop : loops_) {
+    const bool is_dead = loop.newest == nullptr || loop.newest->dead();
+    if (random_.Below(is_dead ? 4 : 80) != 0) continue;
+    if (!is_dead && random_.Below(2) == 0) loop.newest->Kill();
+    loop.newest = processes_.emplace_back(std::make_unique<Process>(this, &loop)).get();
+  }
+  for (const std::unique_ptr<Process>& process : processes_) {
+    if (!process->dead() && random_.Below(4) == 0) process->Poll();
+  }
+  for (size_t output = 0; output < kOutputs.size(); ++output) {
+    if (random_.Below(150) == 0) ledger_.Rewind(output);
+    if (random_.Below(10) == 0) ledger_.Poll(output);
+  }
+}
+
+void TransactionLoops::Stop() {
+  running_ = false;
+  for (const std::unique_ptr<Process>& process : processes_) process->Kill();
+}
+
+void TransactionLoops::Rewind() {
+  for (size_t output = 0; output < kOutputs.size(); ++output) ledger_.Rewind(output);
+}
+
+std::string TransactionLoops::OpenTransaction() {
+  if (!cluster_->image().FindTopic(kTransactionsTopic).has_value()) return "";
+  const int coordinator = ledger_.LeaderOf(kTransactionLog);
+  for (Loop& loop : loops_) {
+    if (loop.state == "Empty" || absl::StartsWith(loop.state, "Complete")) continue;
+    if (coordinator != 0 && !std::exchange(loop.in_flight, true)) {
+      cluster_->Send<wire::DescribeTransactionsResponse>(coordinator, wire::DescribeTransactionsRequest{{loop.name}}, 0,
+                                                         kStepTimeout,
+                                                         [&loop](const wire::DescribeTransactionsResponse* response) {
+                                                           loop.in_flight = false;
+                                                           if (response == nullptr) return;
+                                                           const auto& found = response->transaction_states.at(0);
+                                                           if (found.error_code == wire::kTransactionalIdNotFound)
+                                                             loop.state = "Empty";
+                                                           if (found.error_code == wire::kNone)
+                                                             loop.state = found.transaction_state;
+                                                         });
+    }
+    return absl::StrCat("the transaction of ", loop.name, " is ", loop.state);
+  }
+  return "";
+}
+
+std::string TransactionLoops::UnstableOffset() {
+  for (size_t output = 0; output < kOutputs.size(); ++output) ledger_.Poll(output);
+  const int coordinator = ledger_.LeaderOf(kGroupLog);
+  for (Loop& loop : loops_) {
+    if (loop.committed_offset.has_value()) continue;
+    if (coordinator != 0 && !std::exchange(loop.in_flight, true)) {
+      cluster_->Send<wire::OffsetFetchResponse>(coordinator, StableOffsetRequest(loop.name), 7, kStepTimeout,
+                                                [&loop](const wire::OffsetFetchResponse* response) {
+                                                  loop.in_flight = false;
+                                                  if (response != nullptr)
+                                                    loop.committed_offset = StableOffsetIn(*response);
+                                                });
+    }
+    return absl::StrCat("the offset of ", loop.name, " isn't stable");
+  }
+  return ledger_.UnstableOutput();
+}
+
+std::string TransactionLoops::PartialTransaction() {
+  std::string problem = UnstableOffset();
+  for (const Loop& loop : loops_) {
+    if (problem.empty()) problem = ledger_.PartialTransaction(loop.name, *loop.committed_offset);
+  }
+  return problem;
+}
+
+}  // namespace quorate::cluster_simulator

@@ -1,0 +1,62 @@
+// Consume-transform-produce loops, one for each transaction protocol. A loop's process is replaced now and then, and
+// the old one goes on as a zombie. Requests are repeated late, and the brokers' own calls about transactions are
+// delayed. All their choices come from a random stream of their own.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_TRANSACTION_LOOPS_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_TRANSACTION_LOOPS_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/xoshiro.h"
+#include "cluster_simulator/transaction_ledger.h"
+
+namespace quorate::cluster_simulator {
+
+class TransactionLoops {
+ public:
+  TransactionLoops(Cluster* cluster, Ledger* ledger);
+  ~TransactionLoops();
+
+  // Creates the topics. The offsets topic exists already.
+  void Start();
+  // Lets each process take its next step.
+  void Tick();
+  // Kills all processes, and leaves their transactions to the coordinator.
+  void Stop();
+  // Begins to read the outputs anew.
+  void Rewind();
+
+  // These send the requests that they need, and return an empty text once their property holds.
+  std::string OpenTransaction();
+  std::string UnstableOffset();
+  std::string PartialTransaction();
+  [[nodiscard]] bool MayHaveLostData() const { return ledger_.MayHaveLostData(); }
+
+ private:
+  class Process;
+  struct Loop {
+    std::string name;
+    bool bumps_epochs = false;
+    int16_t newest_epoch = -1;  // that InitProducerId has given to a process
+    Process* newest = nullptr;
+    // For the checks at the end.
+    bool in_flight = false;
+    std::string state = "unknown";
+    std::optional<int64_t> committed_offset = std::nullopt;
+  };
+
+  Cluster* const cluster_;
+  Ledger* const records_;
+  TransactionLedger ledger_;
+  Xoshiro random_;
+  std::vector<Loop> loops_;
+  std::vector<std::unique_ptr<Process>> processes_;  // dead ones, too: their callbacks may still run
+  bool running_ = false;
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_TRANSACTION_LOOPS_H_
