@@ -25,6 +25,10 @@ std::string LoggedValue(config::Resource resource, const std::string& key, const
   return config::IsSensitive(config::FindKey(resource, key)) ? "(hidden)" : value.value_or("");
 }
 
+std::string LoggedIds(const ReplicaList& ids) {
+  return absl::StrJoin(ids, ",", [](std::string* out, NodeId id) { absl::StrAppend(out, id.value()); });
+}
+
 // ---- Admin requests ----
 
 void ListChanges(const controller::CreateTopicsRequest& request, const controller::CreateTopicsResponse& response,
@@ -89,6 +93,17 @@ void ListChanges(const controller::ElectLeadersRequest& request, const controlle
       absl::StrCat("event=leaders_elected type=", request.unclean ? "unclean" : "preferred", " partitions=", elected));
 }
 
+void ListChanges(const controller::AlterReassignmentsRequest& request,
+                 const controller::AlterReassignmentsResponse& response, Lines* lines) {
+  for (size_t i = 0; i < std::min(request.partitions.size(), response.partitions.size()); ++i) {
+    if (!response.partitions[i].status.ok()) continue;
+    const auto& [topic, partition, target] = request.partitions[i];
+    lines->push_back(absl::StrCat("event=reassignment_", target.has_value() ? "started" : "cancelled", " topic=", topic,
+                                  " partition=", partition,
+                                  target.has_value() ? " replicas=" + LoggedIds(*target) : ""));
+  }
+}
+
 void ListChanges(const AddControllerRequest& request, const Nothing& /*response*/, Lines* lines) {
   if (!request.dry_run) lines->push_back(absl::StrCat("event=controller_added voter=", request.voter.key.ToString()));
 }
@@ -114,14 +129,11 @@ ChangeLister FindListerAmong(const void* tag) {
 ChangeLister FindLister(const void* tag) {
   return FindListerAmong<controller::CreateTopicsRequest, controller::DeleteTopicsRequest,
                          controller::CreatePartitionsRequest, controller::AlterConfigsRequest,
-                         controller::ElectLeadersRequest, AddControllerRequest, RemoveControllerRequest>(tag);
+                         controller::ElectLeadersRequest, controller::AlterReassignmentsRequest, AddControllerRequest,
+                         RemoveControllerRequest>(tag);
 }
 
 // ---- The controller's decisions ----
-
-std::string LoggedIds(const ReplicaList& ids) {
-  return absl::StrJoin(ids, ",", [](std::string* out, NodeId id) { absl::StrAppend(out, id.value()); });
-}
 
 DecisionLine DescribeFencing(const MetadataImage& before, const metadata::BrokerRegistrationChangeRecord& change) {
   const char* state = "shutting_down";

@@ -92,8 +92,13 @@ def check_cancellation(nodes: Nodes) -> None:
     nodes.tool("reassign-partitions", "--execute", "--reassignment-json-file", plan, "--throttle", STILL)
     listed = nodes.tool("reassign-partitions", "--list")
     require("archive-0: replicas: 4,3. adding: 4. removing: 3." in listed, listed)
+    described = nodes.tool("topics", "--describe", "--topic", "archive")
+    require("ReplicationFactor: 1" in described and "Adding Replicas: 4\tRemoving Replicas: 3" in described, described)
+    missing = nodes.tool("topics", "--describe", "--topic", "archive", "--under-replicated-partitions")
+    require(not missing, f"an adding replica counts as missing: {missing}")
     nodes.tool("reassign-partitions", "--cancel", "--reassignment-json-file", plan)
     require(replicas(nodes, "archive") == [[3]], "the cancelled move has changed the replicas")
+    require(nodes.any_log_has("event=reassignment_cancelled topic=archive"), "the log doesn't name the cancellation")
 
 
 def rebalance(nodes: Nodes, load: Load) -> None:

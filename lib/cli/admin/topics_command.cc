@@ -250,6 +250,23 @@ int List(const TopicsArgs& args, AdminClient& admin, const Context& context) {
   return kExitOk;
 }
 
+// A reassignment in progress waits for a replica outside the ISR, so a healthy cluster isn't asked. Neither is a node
+// of an earlier release, which reports no ELR.
+OngoingReassignments FindReassignments(const std::vector<TopicDescription>& topics, AdminClient& admin) {
+  const bool may_move = std::ranges::any_of(topics, [](const TopicDescription& topic) {
+    return !topic.stale && std::ranges::any_of(topic.partitions, [](const PartitionDescription& partition) {
+      return partition.elr.has_value() && partition.isr.size() < partition.replicas.size();
+    });
+  });
+  OngoingReassignments ongoing;
+  if (!may_move) return ongoing;
+  for (const ReassignmentDescription& one :
+       admin.ListReassignments().value_or(std::vector<ReassignmentDescription>())) {
+    ongoing.emplace(one.partition, one);
+  }
+  return ongoing;
+}
+
 int Describe(const TopicsArgs& args, AdminClient& admin, const Context& context) {
   absl::StatusOr<TopicSelection> selection = Select(args, admin, context);
   if (!selection.ok()) return FailTopic(args, context, selection.status());
@@ -272,7 +289,7 @@ int Describe(const TopicsArgs& args, AdminClient& admin, const Context& context)
   }
   std::sort(shown.begin(), shown.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
   if (!shown.empty() || missing.empty() || args.if_exists) {
-    PrintTopics(*context.out, args.format, shown, args.filter);
+    PrintTopics(*context.out, args.format, shown, args.filter, FindReassignments(shown, admin));
   }
   return CheckMissing(args, context, missing);
 }

@@ -27,10 +27,24 @@ Json IdsAsJson(const std::vector<NodeId>& ids) {
   return list;
 }
 
-Json TopicAsJson(const TopicDescription& topic, const PartitionFilter& filter) {
+// Its lists are empty if the partition isn't being reassigned.
+ReassignmentDescription ReassignmentOf(const OngoingReassignments& ongoing, const std::string& topic,
+                                       int32_t partition) {
+  const auto found = ongoing.find({topic, partition});
+  return found == ongoing.end() ? ReassignmentDescription() : found->second;
+}
+
+int ReplicationFactorOf(const TopicDescription& topic, const OngoingReassignments& ongoing) {
+  const ReassignmentDescription first = ReassignmentOf(ongoing, topic.name, 0);
+  return first.replicas.empty() ? topic.replication_factor
+                                : static_cast<int>(first.replicas.size() - first.adding.size());
+}
+
+Json TopicAsJson(const TopicDescription& topic, const PartitionFilter& filter, const OngoingReassignments& ongoing) {
   Json partitions = Json::array();
   for (const PartitionDescription& partition : topic.partitions) {
-    if (!filter.Shows(topic, partition)) continue;
+    const ReassignmentDescription move = ReassignmentOf(ongoing, topic.name, partition.partition);
+    if (!filter.Shows(topic, partition, move.adding.size())) continue;
     Json leader = partition.leader == kNoNode ? Json(nullptr) : Json(partition.leader.value());
     partitions.push_back(Json{{"partition", partition.partition},
                               {"leader", std::move(leader)},
@@ -39,35 +53,43 @@ Json TopicAsJson(const TopicDescription& topic, const PartitionFilter& filter) {
                               {"replicas", IdsAsJson(partition.replicas)},
                               {"isr", IdsAsJson(partition.isr)}});
     if (partition.elr.has_value()) partitions.back()["elr"] = IdsAsJson(*partition.elr);
+    if (move.replicas.empty()) continue;
+    partitions.back()["addingReplicas"] = IdsAsJson(move.adding);
+    partitions.back()["removingReplicas"] = IdsAsJson(move.removing);
   }
   return Json{{"name", topic.name},
               {"topicId", topic.topic_id.ToString()},
               {"partitionCount", topic.partitions.size()},
-              {"replicationFactor", topic.replication_factor},
+              {"replicationFactor", ReplicationFactorOf(topic, ongoing)},
               {"configs", topic.configs.empty() ? Json::object() : Json(topic.configs)},
               {"partitions", std::move(partitions)}};
 }
 
-void PrintTopic(std::ostream& out, const TopicDescription& topic, const PartitionFilter& filter) {
+void PrintTopic(std::ostream& out, const TopicDescription& topic, const PartitionFilter& filter,
+                const OngoingReassignments& ongoing) {
   if (!filter.partitions()) {
     out << "Topic: " << topic.name << "\tTopicId: " << topic.topic_id.ToString()
-        << "\tPartitionCount: " << topic.partitions.size() << "\tReplicationFactor: " << topic.replication_factor
+        << "\tPartitionCount: " << topic.partitions.size()
+        << "\tReplicationFactor: " << ReplicationFactorOf(topic, ongoing)
         << "\tConfigs: " << ShownText(absl::StrJoin(topic.configs, ",", absl::PairFormatter("="))) << '\n';
   }
   for (const PartitionDescription& partition : topic.partitions) {
-    if (!filter.Shows(topic, partition)) continue;
+    const ReassignmentDescription move = ReassignmentOf(ongoing, topic.name, partition.partition);
+    if (!filter.Shows(topic, partition, move.adding.size())) continue;
     out << "\tTopic: " << topic.name << "\tPartition: " << partition.partition
         << "\tLeader: " << (partition.leader == kNoNode ? std::string("none") : absl::StrCat(partition.leader.value()))
-        << "\tReplicas: " << JoinIds(partition.replicas) << "\tIsr: " << JoinIds(partition.isr)
-        << "\tElr: " << (partition.elr.has_value() ? JoinIds(*partition.elr) : "N/A") << "\tLastKnownElr: N/A\n";
+        << "\tReplicas: " << JoinIds(partition.replicas) << "\tIsr: " << JoinIds(partition.isr);
+    if (!move.replicas.empty())
+      out << "\tAdding Replicas: " << JoinIds(move.adding) << "\tRemoving Replicas: " << JoinIds(move.removing);
+    out << "\tElr: " << (partition.elr.has_value() ? JoinIds(*partition.elr) : "N/A") << "\tLastKnownElr: N/A\n";
   }
 }
 
 }  // namespace
 
-bool PartitionFilter::Shows(const TopicDescription& topic, const PartitionDescription& partition) const {
+bool PartitionFilter::Shows(const TopicDescription& topic, const PartitionDescription& partition, size_t adding) const {
   if (count() == 0) return true;
-  if (under_replicated && partition.isr.size() < partition.replicas.size()) return true;
+  if (under_replicated && partition.isr.size() + adding < partition.replicas.size()) return true;
   if (unavailable && partition.leader == kNoNode) return true;
   if (!under_min_isr && !at_min_isr) return false;
   size_t min_isr = 1;  // Kafka's default; only others are among the topic's settings
@@ -77,15 +99,15 @@ bool PartitionFilter::Shows(const TopicDescription& topic, const PartitionDescri
 }
 
 void PrintTopics(std::ostream& out, OutputFormat format, const std::vector<TopicDescription>& topics,
-                 const PartitionFilter& filter) {
+                 const PartitionFilter& filter, const OngoingReassignments& ongoing) {
   Json list = Json::array();
   for (const TopicDescription& topic : topics) {
     if (filter.overrides && topic.configs.empty()) continue;
     if (format == OutputFormat::kHuman) {
-      PrintTopic(out, topic, filter);
+      PrintTopic(out, topic, filter, ongoing);
       continue;
     }
-    Json entry = TopicAsJson(topic, filter);
+    Json entry = TopicAsJson(topic, filter, ongoing);
     if (!filter.partitions() || !entry["partitions"].empty()) list.push_back(std::move(entry));
   }
   if (format == OutputFormat::kHuman) return;

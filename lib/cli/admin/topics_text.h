@@ -3,6 +3,7 @@
 #ifndef QUORATE_CLI_ADMIN_TOPICS_TEXT_H_
 #define QUORATE_CLI_ADMIN_TOPICS_TEXT_H_
 
+#include <map>
 #include <ostream>
 #include <string>
 #include <vector>
@@ -23,12 +24,14 @@ struct PartitionFilter {
   bool overrides = false;         // instead of partitions: topics whose settings aren't all defaults
   [[nodiscard]] int count() const { return under_replicated + unavailable + under_min_isr + at_min_isr + overrides; }
   [[nodiscard]] bool partitions() const { return count() > 0 && !overrides; }
-  // `topic`: the partition's.
-  [[nodiscard]] bool Shows(const TopicDescription& topic, const PartitionDescription& partition) const;
+  // `topic`: the partition's. `adding`: how many of its replicas a reassignment is adding; they aren't missing yet.
+  [[nodiscard]] bool Shows(const TopicDescription& topic, const PartitionDescription& partition, size_t adding) const;
 };
 
+using OngoingReassignments = std::map<PartitionName, ReassignmentDescription>;
+
 void PrintTopics(std::ostream& out, OutputFormat format, const std::vector<TopicDescription>& topics,
-                 const PartitionFilter& filter);
+                 const PartitionFilter& filter, const OngoingReassignments& ongoing = {});
 
 // "1:2:3,2:3:1": a partition between commas, its brokers between colons, the preferred leader first.
 absl::StatusOr<std::vector<std::vector<NodeId>>> ParseReplicaAssignment(const std::string& text);
