@@ -57,7 +57,8 @@ def restart(nodes: Nodes, load: Load, *ids: int) -> None:
 
 def fill_archive(nodes: Nodes) -> None:
     """The topic's sole replica is on broker 1, and its minimum ISR is above that."""
-    nodes.tool("topics", "--create", "--topic", "archive", "--replica-assignment", 1, "--config", "min.insync.replicas=2")
+    nodes.tool("topics", "--create", "--topic", "archive", "--replica-assignment", 1,
+               "--config", "min.insync.replicas=2")
     producer = Producer({"bootstrap.servers": nodes.servers, "batch.num.messages": 1, "enable.idempotence": True})
     for _ in range(ARCHIVE_RECORDS):
         producer.produce("archive", bytes(RECORD_BYTES))
