@@ -101,6 +101,7 @@ class SimFileSystem final : public FileSystem {
   // ---- Looking and tampering. The file must exist. ----
   [[nodiscard]] uint64_t calls() const;
   [[nodiscard]] uint64_t TotalBytes() const;
+  using FileSystem::TotalBytes;  // the size of the volume
   [[nodiscard]] uint64_t CountOf(FileCall call) const;
   [[nodiscard]] std::string Contents(const std::string& path) const;
   void FlipBit(const std::string& path, uint64_t bit);
