@@ -74,6 +74,7 @@ class OrderWriter {
     rd_kafka_topic_destroy(topic);
     return error;
   }
+  rd_kafka_t* handle() { return handle_.get(); }
 
  private:
   Handle handle_{nullptr, rd_kafka_destroy};
@@ -124,7 +125,7 @@ class OrderReader {
 };
 
 TEST_CASE("An in-process consumer shares a group with librdkafka, whichever of them leads it") {
-  // The first member leads. The coordinator is local in one run and remote in the other.
+  // The first member leads. The group's coordinator is local to one of the two nodes, and remote to the other.
   const bool leads = GENERATE(true, false);
   const std::unique_ptr<TestCluster> cluster = ClusterWithOrders(2, 4);
   OrderWriter writer(*cluster);
@@ -132,10 +133,9 @@ TEST_CASE("An in-process consumer shares a group with librdkafka, whichever of t
     for (int32_t i = 0; i < 4; ++i) REQUIRE(writer.Write(value, i) == 0);
   };
   for (const int id : {1, 2}) {
-    const std::string group = "group-" + std::to_string(leads ? 1 : 2);
     const std::string round = std::to_string(id);
     std::unique_ptr<Consumer> ours =
-        *Consumer::Create(cluster->node(id), {.group_id = group, .heartbeat_interval = absl::Milliseconds(50)});
+        *Consumer::Create(cluster->node(id), {.group_id = "billing", .heartbeat_interval = absl::Milliseconds(50)});
     std::multiset<std::string> values;
     const auto poll = [&] {
       const absl::StatusOr<Consumer::Polled> polled = ours->Poll(absl::Milliseconds(10));
@@ -150,8 +150,7 @@ TEST_CASE("An in-process consumer shares a group with librdkafka, whichever of t
       REQUIRE(ours->Subscribe({"orders"}, {}).ok());
       REQUIRE(RepeatUntil([&] { return poll() == 4; }));
     }
-    OrderReader theirs(*cluster,
-                       {{"group.id", group}, {"partition.assignment.strategy", id == 1 ? "range" : "roundrobin"}});
+    OrderReader theirs(*cluster, {{"partition.assignment.strategy", id == 1 ? "range" : "roundrobin"}});
     if (!leads) {
       REQUIRE(RepeatUntil([&] { return theirs.Poll().size() == 4; }));
       REQUIRE(ours->Subscribe({"orders"}, {}).ok());
@@ -203,6 +202,7 @@ TEST_CASE("librdkafka retries injected errors, and reports those that are final"
 
   fail(KafkaApi::kFindCoordinator, kafka_errors::kCoordinatorNotAvailable);
   fail(KafkaApi::kJoinGroup, kafka_errors::kUnknownMemberId);
+  fail(KafkaApi::kSyncGroup, kafka_errors::kRebalanceInProgress);
   fail(KafkaApi::kOffsetFetch, kafka_errors::kCoordinatorLoadInProgress);
   fail(KafkaApi::kListOffsets, kafka_errors::kNotLeaderOrFollower);
   fail(KafkaApi::kFetch, kafka_errors::kNotLeaderOrFollower, 2);
@@ -256,6 +256,24 @@ TEST_CASE("librdkafka follows leaders and coordinators that are moved") {
     }));
   }
   CHECK(reader.values.size() == 2);
+}
+
+TEST_CASE("A transaction of librdkafka survives injected errors and a move of its coordinator") {
+  const std::unique_ptr<TestCluster> cluster = ClusterWithOrders(3, 1);
+  REQUIRE_DONE(cluster->MoveTransactionCoordinator("shop", 1));
+  for (const KafkaApi api : {KafkaApi::kInitProducerId, KafkaApi::kAddPartitionsToTxn}) {
+    REQUIRE_DONE(cluster->FailRequests({.api = api, .error = kafka_errors::kConcurrentTransactions, .node = 1}));
+  }
+  OrderWriter writer(*cluster, {{"transactional.id", "shop"}});
+  REQUIRE(rd_kafka_init_transactions(writer.handle(), 60'000) == nullptr);
+  REQUIRE(rd_kafka_begin_transaction(writer.handle()) == nullptr);
+  REQUIRE(writer.Write("committed") == 0);
+  REQUIRE_DONE(cluster->MoveTransactionCoordinator("shop", 2));
+  REQUIRE_DONE(
+      cluster->FailRequests({.api = KafkaApi::kEndTxn, .error = kafka_errors::kConcurrentTransactions, .node = 2}));
+  REQUIRE(rd_kafka_commit_transaction(writer.handle(), 60'000) == nullptr);
+  CHECK(cluster->PendingFailures() == 0);
+  CHECK(OrderReader(*cluster).Receives("committed"));
 }
 
 TEST_CASE("librdkafka loses no record when the leader is isolated, stopped, killed or wiped") {

@@ -2,6 +2,7 @@
 #include "quorate/test_cluster.h"
 
 #include <atomic>
+#include <chrono>
 #include <cstdlib>
 #include <filesystem>
 #include <future>
@@ -141,6 +142,13 @@ TEST_CASE("SendOrWait leaves no holes, and a blocked callback keeps the buffer f
   };
   while (sent < 1000 && send(absl::Milliseconds(50))) ++sent;
   CHECK(sent < 110);
+  // Refusals wait for the blocked callback, too. Beyond 4096 of them, each takes a millisecond.
+  const auto before = std::chrono::steady_clock::now();
+  const std::string large(1000, 'x');
+  for (int i = 0; i < 4096 + 200; ++i) {
+    producer->Send({.topic = "orders", .value = large}, [](const absl::StatusOr<RecordPosition>&) {});
+  }
+  CHECK(std::chrono::steady_clock::now() - before >= std::chrono::milliseconds(200));
   go_on.set_value();
   for (; sent < 2000; ++sent) REQUIRE(send(absl::Minutes(1)));
   const std::vector<std::string> values = ReadAll(cluster->node(1), "orders", sent);
@@ -218,6 +226,18 @@ TEST_CASE("Faults that can't be injected are refused, and a sole node starts emp
   INFO(started);
   REQUIRE(started.ok());
   CHECK(cluster->node(1)->image()->topic_count() == 0);
+}
+
+TEST_CASE("A node of a cluster that keeps its data copies its replicas after a wipe") {
+  const OwnPlace place;
+  const std::unique_ptr<TestCluster> cluster = Make({.nodes = 3, .directory = std::getenv("TMPDIR")});
+  REQUIRE(cluster->CreateTopic({.name = "orders"}).ok());
+  REQUIRE(Send(**Producer::Create(cluster->node(1), {}), {.topic = "orders", .value = "kept"}).ok());
+  for (const absl::Status& status : {cluster->WipeDisk(2), cluster->Start(2), cluster->WaitUntilInSync()}) {
+    INFO(status);
+    REQUIRE(status.ok());
+  }
+  CHECK(ReadAll(cluster->node(2), "orders", 1) == std::vector<std::string>{"kept"});
 }
 
 TEST_CASE("Of three nodes one may go, and come back") {
