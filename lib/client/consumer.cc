@@ -19,6 +19,7 @@
 #include "client/partition_fetch.h"
 #include "client/pending_calls.h"
 #include "client/prefetcher.h"
+#include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "quorum/guarded.h"
@@ -30,7 +31,6 @@ namespace {
 constexpr absl::Duration kReadGrace = absl::Seconds(35);  // beyond a read's wait, because its lookups may take a while
 constexpr absl::Duration kFindOffsetWait = absl::Seconds(5);
 constexpr absl::Duration kLeaveWait = absl::Seconds(5);
-constexpr size_t kTopicNameMax = 249;
 
 absl::Status Misuse(absl::string_view text) { return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, text); }
 
@@ -176,7 +176,9 @@ absl::Status ConsumerCore::Assign(std::vector<TopicPartition> partitions, ReadFr
 
 absl::Status ConsumerCore::Subscribe(const std::vector<std::string>& topics, const RebalanceCallbacks& callbacks) {
   if (options_.group_id.empty()) return Misuse("Subscribe needs a group: ConsumerOptions::group_id names it");
-  const auto is_invalid = [](const std::string& topic) { return topic.empty() || topic.size() > kTopicNameMax; };
+  const auto is_invalid = [](const std::string& topic) {
+    return topic.empty() || topic.size() > limits::kTopicNameBytesMax;
+  };
   if (topics.empty() || std::any_of(topics.begin(), topics.end(), is_invalid)) {
     return Misuse("Subscribe needs topics, with names of 1 to 249 characters");
   }

@@ -1,5 +1,8 @@
 #include "client/group_assignor.h"
 
+#include <algorithm>
+
+#include "quorate/limits.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
 
@@ -17,7 +20,7 @@ void WriteTopicName(const std::string& topic, wire::Writer* out) {
 
 std::string ReadTopicName(wire::Reader* in) {
   const auto length = in->Int<int16_t>();
-  if (length < 0) in->Fail();
+  if (length < 0 || static_cast<size_t>(length) > limits::kTopicNameBytesMax) in->Fail();
   return in->ok() ? std::string(in->Bytes(static_cast<size_t>(length))) : std::string();
 }
 
@@ -63,11 +66,12 @@ std::optional<std::vector<TopicPartition>> DecodeAssignment(absl::string_view by
   in.Int<int16_t>();
   for (auto topics = in.Int<int32_t>(); topics > 0 && in.ok(); --topics) {
     const std::string topic = ReadTopicName(&in);
-    for (auto left = in.Int<int32_t>(); left > 0 && in.TakeMemory(topic.size()); --left) {
+    for (auto left = in.Int<int32_t>(); left > 0 && in.ok(); --left) {
       partitions.push_back({topic, in.Int<int32_t>()});
     }
   }
   if (!in.ok()) return std::nullopt;
+  std::sort(partitions.begin(), partitions.end());
   return partitions;
 }
 

@@ -9,10 +9,10 @@
 #include "base/retry.h"
 #include "client/admin/calls.h"
 #include "client/errors.h"
+#include "client/group_assignor.h"
 #include "quorate/limits.h"
 #include "wire/messages/consumer_groups.h"
 #include "wire/messages/group_offsets.h"
-#include "wire/reader.h"
 
 namespace quorate::client {
 namespace {
@@ -24,24 +24,6 @@ using GroupsByName = std::map<std::string, GroupDescription>;
 constexpr Versions kOffsetVersions{.oldest = 8, .newest = 9};
 
 Route CoordinatorOf(const std::string& group) { return Route::Coordinator(CoordinatorType::kGroup, group); }
-
-// Decodes a classic member's ConsumerProtocolAssignment. Every version begins with the same fields. A member that has
-// no assignment yet has no bytes.
-std::vector<TopicPartition> DecodeAssignment(absl::string_view bytes) {
-  wire::Reader in(bytes);
-  in.Int<int16_t>();
-  std::vector<TopicPartition> partitions;
-  for (int32_t topics = in.Int<int32_t>(); topics > 0 && in.ok(); --topics) {
-    const absl::string_view topic = in.Bytes(in.Int<uint16_t>());
-    if (topic.size() > limits::kTopicNameBytesMax) return {};
-    for (int32_t count = in.Int<int32_t>(); count > 0 && in.ok(); --count) {
-      partitions.push_back({std::string(topic), in.Int<int32_t>()});
-    }
-  }
-  if (!in.ok()) return {};
-  std::sort(partitions.begin(), partitions.end());
-  return partitions;
-}
 
 std::vector<TopicPartition> PartitionsOf(const wire::ConsumerGroupDescribeResponse::Assignment& assignment) {
   std::vector<TopicPartition> partitions;
@@ -78,7 +60,9 @@ GroupDescription DescriptionOf(const wire::DescribeGroupsResponse::DescribedGrou
   for (const wire::DescribeGroupsResponse::DescribedGroupMember& member : from.members) {
     group.members.push_back(
         {member.member_id, member.group_instance_id.value_or(""), member.client_id, member.client_host});
-    if (from.protocol_type == "consumer") group.members.back().assignment = DecodeAssignment(member.member_assignment);
+    if (from.protocol_type != "consumer") continue;
+    group.members.back().assignment =
+        DecodeAssignment(member.member_assignment).value_or(std::vector<TopicPartition>());
   }
   return group;
 }
