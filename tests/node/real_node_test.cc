@@ -241,6 +241,10 @@ TEST_CASE("An admin client hears from a node without a majority why nothing happ
     CHECK(OutcomeOf(created.status()) == Outcome::kNotApplied);
     CHECK(absl::StrContains(created.status().message(), "reaches 1 of 3 voters"));
   }
+  // Kafka's request for this has no timeout.
+  const auto altered =
+      host.Admin(absl::Seconds(2))->AlterConfigs({{{.name = "orders"}, {{.key = "segment.ms"}}}}, false);
+  CHECK(OutcomeOf(altered.status()) == Outcome::kNotApplied);
 }
 
 TEST_CASE("The admin client says which server it can't reach, within its timeout") {

@@ -77,7 +77,7 @@ class KafkaAdminClient final : public AdminClient {
     ServerConnections& connections = cluster_.connections();
     return cluster_.Retry(
         Route::Controller().OrRpc(), Effect::kOnce, cluster_.NewDeadline(), [&](const Server& server) {
-          if (server.needs_rpc()) {
+          if (server.is_quorate) {
             const std::string request = requests::EncodeUnregisterBroker({broker});
             return Decoded(connections.CallMethod(server, requests::kUnregisterBroker, request),
                            &requests::DecodeUnregistered)

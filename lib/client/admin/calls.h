@@ -2,9 +2,9 @@
 //
 // AdminClient's larger calls, by subject. quorate/admin_client.h documents them.
 //
-// A change goes through Kafka's API, or through gRPC for a server that needs_rpc. A read of quorate's metadata or
-// quorum goes through a method of admin.proto, because Kafka's responses lack read barriers and several fields; Apache
-// Kafka gets its own APIs.
+// Topics and leaders are changed through Kafka's APIs, or through gRPC for a server that needs_rpc. Where Kafka's
+// messages lack something that AdminClient promises (a read barrier, a timeout, a field, a dry run), a node of quorate
+// gets a method of admin.proto instead, and only Apache Kafka gets Kafka's API.
 //
 // Any thread. The functions block.
 #ifndef QUORATE_CLIENT_ADMIN_CALLS_H_

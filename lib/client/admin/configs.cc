@@ -168,14 +168,14 @@ Results<ResourceResult> AlterConfigs(ClusterClient& cluster, const std::vector<R
   const bool names_broker = std::any_of(
       changes.begin(), changes.end(), [](const ResourceChange& change) { return !BrokerOf(change.resource).empty(); });
   const auto attempt = [&](const Server& server) -> Results<ResourceResult> {
-    if (server.needs_rpc()) {
+    if (server.is_quorate) {
       const std::string request = requests::EncodeAlterConfigs(requests::ToRequest(changes, validate_only));
       const auto response = Decoded(cluster.connections().CallMethod(server, requests::kAlterConfigs, request),
                                     &requests::DecodeConfigOutcomes);
       if (!response.ok()) return response.status();
       return requests::ToResults(*response);
     }
-    if (names_broker && server.is_broker && !server.is_quorate) {
+    if (names_broker && server.is_broker) {
       return AlterEachAtKafka(cluster, server, changes, validate_only);
     }
     return AlterAt(cluster, server, changes, validate_only);

@@ -81,7 +81,7 @@ void Alter(const Backend& backend, const Call& call, const Request& request, boo
                              response.responses[places[i]].error_code = ErrorCodeOf(status);
                              response.responses[places[i]].error_message = ErrorMessageOf(status);
                            }
-                           std::move(reply)(std::move(response), altered.status());
+                           std::move(reply)(std::move(response));
                          });
 }
 

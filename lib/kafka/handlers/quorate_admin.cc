@@ -11,10 +11,12 @@
 namespace quorate::kafka {
 namespace {
 
+// Kafka's IncrementalAlterConfigs and UnregisterBroker have no timeout, so they would outlive a client that gives up.
 // All other admin methods are served by the handlers of Kafka's own APIs.
 constexpr absl::string_view kCarriedMethods[] = {
-    requests::kListTopics,     requests::kDescribeTopics, requests::kDescribeCluster,  requests::kDescribeConfigs,
-    requests::kDescribeQuorum, requests::kAddController,  requests::kRemoveController, requests::kTransferLeadership};
+    requests::kListTopics,     requests::kDescribeTopics,  requests::kDescribeCluster,  requests::kDescribeConfigs,
+    requests::kDescribeQuorum, requests::kAddController,   requests::kRemoveController, requests::kTransferLeadership,
+    requests::kAlterConfigs,   requests::kUnregisterBroker};
 
 }  // namespace
 

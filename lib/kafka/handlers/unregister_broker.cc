@@ -3,7 +3,6 @@
 
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/errors.h"
-#include "requests/admin_codec.h"
 #include "wire/messages/quorum.h"
 
 namespace quorate::kafka {
@@ -20,7 +19,7 @@ void ServeUnregisterBroker(const Backend& backend, ApiTable* table) {
               UnregisterBrokerResponse response;
               response.error_code = ErrorCodeOf(result.status());
               response.error_message = ErrorMessageOf(result.status());
-              std::move(reply)(std::move(response), result.status());
+              std::move(reply)(std::move(response));
             });
       });
 }
