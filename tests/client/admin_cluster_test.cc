@@ -1,4 +1,5 @@
 // AdminClient against real nodes: each request finds its leader or coordinator, also after that broker has died.
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <vector>
@@ -98,8 +99,11 @@ TEST_CASE("Changes, features and the released subsets work through Kafka's proto
   CHECK(topic.configs.at("retention.ms") == "5");
 
   const std::vector<FeatureDescription> features = Must(admin->DescribeFeatures());
-  REQUIRE(features.back().name == "quorate.version");
-  const auto beyond = static_cast<int16_t>(features.back().supported_max + 1);
+  const auto version = std::find_if(features.begin(), features.end(), [](const FeatureDescription& feature) {
+    return feature.name == "quorate.version";
+  });
+  REQUIRE(version != features.end());
+  const auto beyond = static_cast<int16_t>(version->supported_max + 1);
   CHECK(KafkaErrorOf(admin->UpdateFeatures({{"quorate.version", beyond}}, true)) ==
         kafka_errors::kInvalidUpdateVersion);
 

@@ -107,7 +107,6 @@ DEPARTURES = [
     ("topics --describe", r"min\.insync\.replicas=1,?", ""),
     ("configs --describe --broker-defaults", r" min\.insync\.replicas=1 .*\n", ""),
     ("brokers", r"PLAINTEXT://", ""),
-    ("log-dirs", r'"totalBytes":N,', ""),
 ]
 
 
