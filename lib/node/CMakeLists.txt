@@ -4,8 +4,8 @@ quorate_room(node
           metadata_applier.cc
           publisher_hub.cc record_access.cc rpc_kafka.cc rpc_replicas.cc
   COLD_SOURCES broker_role.cc broker_watch.cc forwarding_channel.cc
-          group_options.cc networks.cc node.cc node_impl.cc node_ports.cc partition_import.cc records_directory.cc
-          status_board.cc stored_metadata.cc test_cluster.cc topic_settings.cc unsynced_files.cc
+          networks.cc node.cc node_impl.cc node_ports.cc partition_import.cc records_directory.cc
+          status_board.cc stored_metadata.cc test_cluster.cc topic_settings.cc
           cluster_faults.cc error_responses.cc leader_mover.cc
           log_dirs.cc log_reporter.cc
           broker_probes.cc

@@ -1,11 +1,16 @@
 // Node::Create: everything that can be checked before anything runs.
 #include "quorate/node.h"
 
+#include <memory>
+#include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/host_handle.h"
 #include "node/first_format.h"
-#include "node/node_handle.h"
+#include "node/node_impl.h"
 #include "quorate/metadata_directory.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
@@ -13,6 +18,66 @@
 
 namespace quorate {
 namespace {
+
+// The application's handle to a node. A node that is destroyed in one of its own callbacks stops calling its
+// publishers.
+class NodeHandle final : public Node {
+ public:
+  explicit NodeHandle(std::unique_ptr<node::NodeImpl> node) : node_(std::move(node)) {}
+
+  [[nodiscard]] absl::Duration start_backoff() const override { return node_->start_backoff(); }
+  absl::Status Start() override { return node_->Start(); }
+  absl::Status Shutdown(absl::Duration deadline) override { return node_->Shutdown(deadline); }
+  void BeginControlledShutdown(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done) override {
+    node_->BeginControlledShutdown(timeout, std::move(done));
+  }
+  [[nodiscard]] MetadataImagePtr image() const override { return node_->image(); }
+  uint64_t AddPublisher(std::shared_ptr<MetadataPublisher> publisher) override {
+    return node_->AddPublisher(std::move(publisher));
+  }
+  void RemovePublisher(uint64_t id) override { node_->RemovePublisher(id); }
+  uint64_t WatchLeadership(absl::AnyInvocable<void(const Leadership&)> watcher) override {
+    return node_->WatchLeadership(std::move(watcher));
+  }
+  void UnwatchLeadership(uint64_t id) override { node_->UnwatchLeadership(id); }
+  [[nodiscard]] QuorumDescription DescribeQuorum() const override { return node_->DescribeQuorum(); }
+  void CreateTopics(std::vector<NewTopic> topics, bool validate_only, absl::Duration timeout,
+                    absl::AnyInvocable<void(absl::StatusOr<std::vector<TopicResult>>) &&> done) override {
+    node_->CreateTopics(std::move(topics), validate_only, timeout, std::move(done));
+  }
+  void DeleteTopics(std::vector<std::string> names, absl::Duration timeout,
+                    absl::AnyInvocable<void(absl::StatusOr<std::vector<TopicResult>>) &&> done) override {
+    node_->DeleteTopics(std::move(names), timeout, std::move(done));
+  }
+  void AddController(Voter voter, VoterChangeOptions options, absl::AnyInvocable<void(absl::Status) &&> done) override {
+    node_->AddController(std::move(voter), options, std::move(done));
+  }
+  void RemoveController(ReplicaKey key, VoterChangeOptions options,
+                        absl::AnyInvocable<void(absl::Status) &&> done) override {
+    node_->RemoveController(key, options, std::move(done));
+  }
+  void TransferLeadership(std::optional<NodeId> to, absl::Duration timeout,
+                          absl::AnyInvocable<void(absl::Status) &&> done) override {
+    node_->TransferLeadership(to, timeout, std::move(done));
+  }
+  void SuspectLeader(NodeId leader) override { node_->SuspectLeader(leader); }
+  void TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<LogPosition>) &&> done) override {
+    node_->TakeSnapshot(std::move(done));
+  }
+  [[nodiscard]] NodeStatus status() const override { return node_->status(); }
+  absl::Status WaitUntilBrokerRunning(absl::Duration timeout) override {
+    return node_->WaitUntilBrokerRunning(timeout);
+  }
+  absl::Status WaitUntilQuorumUsable(absl::Duration timeout) override { return node_->WaitUntilQuorumUsable(timeout); }
+  [[nodiscard]] std::shared_ptr<node::RecordAccess> record_access() override { return node_->record_access(); }
+  [[nodiscard]] Metrics CollectMetrics() override { return node_->CollectMetrics(); }
+  [[nodiscard]] std::optional<Endpoint> http_endpoint() const override { return node_->http_endpoint(); }
+  [[nodiscard]] std::vector<Endpoint> bound_endpoints() const override { return node_->bound_endpoints(); }
+  [[nodiscard]] std::vector<Endpoint> advertised_endpoints() const override { return node_->advertised_endpoints(); }
+
+ private:
+  const HostHandle<node::NodeImpl> node_;
+};
 
 void FillDefaults(NodeDependencies* dependencies) {
   if (dependencies->clock == nullptr) dependencies->clock = SystemClock();
@@ -84,7 +149,7 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Create(NodeOptions options, NodeDepe
   if (absl::Status opened = OpenDirectory(options, &dependencies); !opened.ok()) return opened;
   absl::StatusOr<QuorumOptions> quorum = MakeQuorumOptions(options, dependencies.directory->identity());
   if (!quorum.ok()) return quorum.status();
-  return std::make_unique<node::NodeHandle>(
+  return std::make_unique<NodeHandle>(
       std::make_unique<node::NodeImpl>(std::move(options), std::move(dependencies), *std::move(quorum)));
 }
 

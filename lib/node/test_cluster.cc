@@ -5,8 +5,10 @@
 #include <condition_variable>
 #include <cstdlib>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -15,14 +17,73 @@
 #include "broker/coordinator/group_coordinators.h"
 #include "node/cluster_faults.h"
 #include "node/leader_mover.h"
-#include "node/unsynced_files.h"
 #include "quorate/cluster_name.h"
+#include "quorate/file_system.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "wire/coordinator_key.h"
 
 namespace quorate {
 namespace {
+
+// Real files that are never synced, for data that must survive the process but not the machine. New files aren't filled
+// with zeros either.
+class UnsyncedFiles final : public FileSystem {
+ public:
+  // `files` outlives this object, which outlives the files that it opens.
+  explicit UnsyncedFiles(FileSystem* files) : files_(files) {}
+
+  absl::StatusOr<std::string> AbsolutePath(const std::string& path) override { return files_->AbsolutePath(path); }
+  absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
+  absl::StatusOr<std::vector<std::string>> List(const std::string& directory) override {
+    return files_->List(directory);
+  }
+  absl::StatusOr<bool> Exists(const std::string& path) override { return files_->Exists(path); }
+  absl::StatusOr<bool> IsDirectory(const std::string& path) override { return files_->IsDirectory(path); }
+  absl::Status CreateDirectories(const std::string& path) override { return files_->CreateDirectories(path); }
+  absl::Status Rename(const std::string& from, const std::string& to) override { return files_->Rename(from, to); }
+  absl::Status Remove(const std::string& path) override { return files_->Remove(path); }
+  absl::Status SyncDirectory(const std::string& /*path*/) override { return absl::OkStatus(); }
+  absl::StatusOr<uint64_t> FreeBytes(const std::string& path) override { return files_->FreeBytes(path); }
+  absl::StatusOr<uint64_t> TotalBytes(const std::string& path) override { return files_->TotalBytes(path); }
+  absl::Status SyncAll(const std::string& /*directory*/) override { return absl::OkStatus(); }
+
+ private:
+  FileSystem* const files_;
+};
+
+class UnsyncedFile final : public File {
+ public:
+  explicit UnsyncedFile(std::unique_ptr<File> file) : file_(std::move(file)) {}
+
+  absl::Status WriteAt(uint64_t offset, absl::Span<const absl::string_view> parts) override {
+    return file_->WriteAt(offset, parts);
+  }
+  absl::Status ReadAt(uint64_t offset, size_t length, std::string* out) override {
+    return file_->ReadAt(offset, length, out);
+  }
+  absl::Status Sync() override { return absl::OkStatus(); }
+  absl::Status Truncate(uint64_t size) override { return file_->Truncate(size); }
+  absl::Status ZeroFill(uint64_t offset, uint64_t length) override {
+    const absl::StatusOr<uint64_t> size = file_->Size();
+    if (!size.ok()) return size.status();
+    // Beyond the end there is a hole, which reads as zeros.
+    if (offset >= *size) return file_->Truncate(offset + length);
+    return file_->ZeroFill(offset, length);
+  }
+  absl::StatusOr<uint64_t> Size() override { return file_->Size(); }
+  absl::Status TryLock() override { return file_->TryLock(); }
+  [[nodiscard]] int descriptor() const override { return file_->descriptor(); }
+
+ private:
+  const std::unique_ptr<File> file_;
+};
+
+absl::StatusOr<std::unique_ptr<File>> UnsyncedFiles::Open(const std::string& path, OpenMode mode) {
+  absl::StatusOr<std::unique_ptr<File>> file = files_->Open(path, mode);
+  if (!file.ok()) return file.status();
+  return std::make_unique<UnsyncedFile>(*std::move(file));
+}
 
 constexpr char kHost[] = "127.0.0.1";
 constexpr char kClients[] = "PLAINTEXT";
@@ -236,7 +297,7 @@ class Cluster final : public TestCluster {
                                int id);
 
   const TestClusterOptions given_;
-  node::UnsyncedFiles files_;
+  UnsyncedFiles files_;
   std::string directory_;
   std::string bootstrap_servers_;
   node::ClusterFaults faults_;
