@@ -93,10 +93,10 @@ TEST_CASE("A usage error names what is wrong, what is right, and where to read o
   const std::vector<Example> examples = {
       {{"storage"},
        "say which command of quorate storage you mean: random-uuid, format, info, version-mapping, "
-       "feature-dependencies and import-partition. See quorate storage --help."},
+       "feature-dependencies, import-partition and recover-quorum. See quorate storage --help."},
       {{"storage", "bogus"},
        "'bogus' isn't a command of quorate storage; the commands are random-uuid, format, info, version-mapping, "
-       "feature-dependencies and import-partition. See quorate storage --help."},
+       "feature-dependencies, import-partition and recover-quorum. See quorate storage --help."},
       {{"storage", "format", "-c", "f", "-t", "i", "--add-scram=x"},
        "'--add-scram=x' of Kafka's tool isn't here yet. See quorate storage format --help."},
       {{"delegation-tokens", "--describe"}, "Kafka's kafka-delegation-tokens isn't here yet. See quorate --help."},
@@ -114,7 +114,7 @@ TEST_CASE("A usage error names what is wrong, what is right, and where to read o
        "--timeout-ms: '0' isn't a whole number from 1 to 86400000. See quorate topics --help."},
       {{"server", "f", "--log-level", "loud"},
        "--log-level: 'loud' isn't one of debug, info, warning, error. See quorate server --help."},
-      {{"server"}, "FILE is required. See quorate server --help."},
+      {{"server"}, "FILE is required. Name a properties file, or use --env; quorate dev needs neither."},
       {{"metadata-quorum", "describe", "--bogus"},
        "'--bogus' isn't an option of quorate metadata-quorum describe. See quorate metadata-quorum describe --help."},
   };
@@ -126,11 +126,11 @@ TEST_CASE("A usage error names what is wrong, what is right, and where to read o
     CHECK(result.err == "error: " + example.error + "\n");
   }
   CHECK(cluster.calls == 0);
-  CHECK_THAT(
-      Run(&cluster, {"quorate"}).err,
-      Contains("say which command of quorate you mean: server, storage, topics, ") && Contains("See quorate --help."));
+  CHECK_THAT(Run(&cluster, {"quorate"}).err,
+             Contains("say which command of quorate you mean: server, dev, health, storage, topics, ") &&
+                 Contains("See quorate --help."));
   CHECK_THAT(Run(&cluster, {"quorate", "bogus"}).err,
-             Contains("'bogus' isn't a command of quorate; the commands are server, storage, topics, "));
+             Contains("'bogus' isn't a command of quorate; the commands are server, dev, health, storage, topics, "));
   CHECK(Run(&cluster, {"quorate", "topics", "--bootstrap-server", "a:1", "--list", "--output", "JSON"}).exit_code == 0);
 }
 

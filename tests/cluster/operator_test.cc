@@ -55,7 +55,9 @@ TEST_CASE("A broker that is lost is seen, forgotten, and nobody's leader", "[clu
   // It dies for good.
   cluster.Kill(3);
   REQUIRE(WaitUntil([&] { return state_of_3()["state"] == "fenced"; }, kOperatorPatience));
-  CHECK(run({"cluster", "unregister", "--id", "3"}).text == "Broker 3 is no longer registered.\n");
+  CHECK(run({"cluster", "unregister", "--id", "3"}).text ==
+        "warning: broker 3 strands a replica of t-0, t-1. To replace them, run: quorate brokers decommission 3.\n"
+        "Broker 3 is no longer registered.\n");
   CHECK(WaitUntil(
       [&] {
         const Json all = brokers();

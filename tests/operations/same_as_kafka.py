@@ -1,4 +1,4 @@
-"""Runs the same admin commands of quorate against a quorate cluster and an Apache Kafka cluster, and compares the output.
+"""Runs quorate's admin commands against a quorate cluster and an Apache Kafka cluster, and compares the output.
 
     same_as_kafka.py PROGRAM QUORATE_HOST:PORT KAFKA_HOST:PORT
 
