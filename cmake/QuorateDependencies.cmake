@@ -3,7 +3,8 @@
 # There are three levels, each with the one before it: `core` (raft, quorum, testing), `grpc` (grpc, service) and `node`
 # (the rest). A target that the application has already defined is used as it is. Nothing is made global.
 
-# Defines PkgConfig::NAME through pkg-config or, where there is no .pc file, from the library and a header.
+# Defines PkgConfig::NAME through pkg-config or, where there is no .pc file, from the library and a header. A last
+# argument OR_HEADER_ONLY accepts the header alone.
 function(quorate_find_library name package library header)
   if(TARGET PkgConfig::${name})
     return()
@@ -24,6 +25,9 @@ function(quorate_find_library name package library header)
     add_library(PkgConfig::${name} INTERFACE IMPORTED)
     set_target_properties(PkgConfig::${name} PROPERTIES
       INTERFACE_LINK_LIBRARIES ${QUORATE_${name}_FILE} INTERFACE_INCLUDE_DIRECTORIES ${QUORATE_${name}_HEADERS})
+  elseif(QUORATE_${name}_HEADERS AND "OR_HEADER_ONLY" IN_LIST ARGN)
+    add_library(PkgConfig::${name} INTERFACE IMPORTED)
+    set_target_properties(PkgConfig::${name} PROPERTIES INTERFACE_INCLUDE_DIRECTORIES ${QUORATE_${name}_HEADERS})
   else()
     set(missing ${missing} ${package} PARENT_SCOPE)
   endif()
@@ -63,7 +67,7 @@ function(quorate_find_dependencies level result)
     quorate_find_library(LIBLZ4 liblz4 lz4 lz4frame.h)
     quorate_find_library(LIBZSTD libzstd zstd zstd.h)
     quorate_find_library(LIBRE2 re2 re2 re2/re2.h)
-    quorate_find_library(LIBHTTPLIB cpp-httplib cpp-httplib httplib.h)
+    quorate_find_library(LIBHTTPLIB cpp-httplib cpp-httplib httplib.h OR_HEADER_ONLY)
     quorate_find_library(LIBPROMETHEUS prometheus-cpp-core prometheus-cpp-core prometheus/text_serializer.h)
   endif()
   set(${result} "${missing}" PARENT_SCOPE)
