@@ -28,7 +28,8 @@ class Quorate(ConanFile):  # type: ignore[misc]
         return Path(self.recipe_folder).resolve().parents[1]
 
     def set_version(self) -> None:
-        self.version = re.findall(r"project\(quorate VERSION (\S+)", (self.checkout() / "CMakeLists.txt").read_text())[0]
+        project = (self.checkout() / "CMakeLists.txt").read_text()
+        self.version = re.findall(r"project\(quorate VERSION (\S+)", project)[0]
 
     def export_sources(self) -> None:
         for name in ("CMakeLists.txt", "README.md", "CHANGELOG.md", "LICENSE"):

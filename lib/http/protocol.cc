@@ -17,7 +17,13 @@ class MemoryStream final : public httplib::Stream {
   explicit MemoryStream(absl::string_view input) : input_(input) {}
 
   [[nodiscard]] bool is_readable() const override { return true; }
+#ifdef CPPHTTPLIB_VERSION_NUM  // current releases have it, and Debian 12's 0.11 doesn't
+  [[nodiscard]] bool wait_readable() const override { return true; }
+  [[nodiscard]] bool wait_writable() const override { return true; }
+  [[nodiscard]] time_t duration() const override { return 0; }
+#else
   [[nodiscard]] bool is_writable() const override { return true; }
+#endif
   ssize_t read(char* to, size_t size) override {
     const size_t count = input_.copy(to, size);
     input_.remove_prefix(count);
@@ -71,7 +77,11 @@ class ReadOnlyServer final : public httplib::Server {
   std::string Respond(absl::string_view head) {
     MemoryStream stream(head);
     bool closed = false;
+#ifdef CPPHTTPLIB_VERSION_NUM
+    process_request(stream, "", 0, "", 0, /*close_connection=*/true, closed, &DropCostlyWishes);
+#else
     process_request(stream, /*close_connection=*/true, closed, &DropCostlyWishes);
+#endif
     return stream.TakeOutput();
   }
 };

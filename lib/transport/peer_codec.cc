@@ -38,7 +38,7 @@ struct StackArena {
     options.initial_block_size = kArenaBytes;
     return options;
   }
-  v1::PeerMessage* NewMessage() { return google::protobuf::Arena::CreateMessage<v1::PeerMessage>(&arena); }
+  v1::PeerMessage* NewMessage() { return v1::PeerMessage::default_instance().New(&arena); }
 };
 
 absl::Status Malformed(absl::string_view what) {
