@@ -14,7 +14,7 @@ Offset Seek(Machine* machine, int64_t from, int64_t timestamp) {
 
 TEST_CASE("Parts and time indexes say where a time may be", "[journal]") {
   Machine machine;
-  machine.options.journal_bytes = 8u << 20;
+  machine.options.journal_bytes = 16u << 20;  // so that nothing settles early
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
   machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 100'000, .index_interval_bytes = 4096});
