@@ -307,7 +307,7 @@ TEST_CASE("A partition that is written to all the time is compacted all the same
     log.machine.journal->Compact(Key(0), log.limits, [](const absl::Status& status) { CHECK(status.ok()); });
   }
   log.machine.RunFor(absl::Seconds(5));  // the last pass ends
-  CHECK(largest < 1'000'000);  // of 3 MB
+  CHECK(largest < 1'000'000);            // of 3 MB
 }
 
 TEST_CASE("Without room for the new files beside the old ones nothing is compacted, until there is some", "[journal]") {
