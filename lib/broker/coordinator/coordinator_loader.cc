@@ -16,7 +16,8 @@
 #include "wire/records.h"
 
 namespace quorate::broker {
-namespace {
+
+// These types have external linkage, because the lambdas of the exported LoadCoordinator capture them.
 
 // A record of a transaction that may still be aborted.
 struct HeldRecord {
@@ -25,7 +26,7 @@ struct HeldRecord {
 };
 
 template <typename Coordinator>
-struct Load {
+struct CoordinatorLoad {
   Loaded<Coordinator> loaded;
   absl::Status status;
   std::shared_ptr<const std::atomic<bool>> cancelled;
@@ -40,8 +41,8 @@ struct Load {
 };
 
 template <typename Coordinator>
-void Load<Coordinator>::ReplayRecord(int64_t offset, std::optional<absl::string_view> key,
-                                     std::optional<absl::string_view> value) {
+void CoordinatorLoad<Coordinator>::ReplayRecord(int64_t offset, std::optional<absl::string_view> key,
+                                                std::optional<absl::string_view> value) {
   // An offset committed here overrides an earlier one, even if that one's transaction ends later.
   for (auto transaction = open.begin(); key.has_value() && transaction != open.end(); ++transaction) {
     const auto older = transaction->second.find(*key);
@@ -54,14 +55,14 @@ void Load<Coordinator>::ReplayRecord(int64_t offset, std::optional<absl::string_
 }
 
 template <typename Coordinator>
-void Load<Coordinator>::Count(int64_t offset, const absl::Status& replayed) {
+void CoordinatorLoad<Coordinator>::Count(int64_t offset, const absl::Status& replayed) {
   ++loaded.records;
   if (replayed.ok()) return;
   if (loaded.unreadable++ == 0) loaded.first_reason = absl::StrCat("offset ", offset, ": ", replayed.message());
 }
 
 template <typename Coordinator>
-absl::Status Load<Coordinator>::ReplayBatch(const wire::BatchHeader& header, const BatchWalk& walk) {
+absl::Status CoordinatorLoad<Coordinator>::ReplayBatch(const wire::BatchHeader& header, const BatchWalk& walk) {
   std::string batch;
   if (absl::Status read = walk.ReadBatch(&batch); !read.ok()) return read;
   std::string memory;
@@ -85,14 +86,14 @@ absl::Status Load<Coordinator>::ReplayBatch(const wire::BatchHeader& header, con
 }
 
 template <typename Coordinator>
-void Load<Coordinator>::EndTransaction(const wire::BatchHeader& header, const BatchWalk& walk) {
+void CoordinatorLoad<Coordinator>::EndTransaction(const wire::BatchHeader& header, const BatchWalk& walk) {
   const auto transaction = open.extract(header.producer_id);
   if (transaction.empty() || ToInfo(header, walk).marker != partition::Marker::kCommit) return;
   for (const auto& [key, held] : transaction.mapped()) ReplayRecord(held.offset, key, held.value);
 }
 
 template <typename Coordinator>
-void Load<Coordinator>::ReplayOpenTransactions() {
+void CoordinatorLoad<Coordinator>::ReplayOpenTransactions() {
   std::map<int64_t, std::tuple<int64_t, absl::string_view, absl::string_view>> by_offset;
   for (const auto& [producer_id, records] : open) {
     for (const auto& [key, held] : records) {
@@ -105,13 +106,11 @@ void Load<Coordinator>::ReplayOpenTransactions() {
   }
 }
 
-}  // namespace
-
 template <typename Coordinator>
 void LoadCoordinator(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset end,
                      std::unique_ptr<Coordinator> coordinator, std::shared_ptr<const std::atomic<bool>> cancelled,
                      absl::AnyInvocable<void(absl::StatusOr<Loaded<Coordinator>>) &&> done, bool skips_damage) {
-  auto load = std::make_shared<Load<Coordinator>>();
+  auto load = std::make_shared<CoordinatorLoad<Coordinator>>();
   load->loaded.coordinator = std::move(coordinator);
   load->cancelled = std::move(cancelled);
   std::function<void(journal::OffsetRange)> on_skip;
