@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -160,7 +161,7 @@ absl::Status RefuseZooKeeperFile(PropertiesReader& reader, const std::string& fi
   const std::string listeners = value_of("listeners", "PLAINTEXT://:9092");
   const char* const port = absl::StrContains(listeners, ":9093") ? "19093" : "9093";
   const std::string protocols = value_of("listener.security.protocol.map", "");
-  return MakeError(
+  absl::Status status = MakeError(
       Reason::kInvalidArgument, Outcome::kNotApplied,
       absl::StrCat(
           file_name, " has zookeeper.connect, and quorate needs no ZooKeeper. Write these lines instead:",
@@ -169,7 +170,9 @@ absl::Status RefuseZooKeeperFile(PropertiesReader& reader, const std::string& fi
           protocols.empty() ? ""
                             : absl::StrCat("\n  listener.security.protocol.map=", protocols, ",CONTROLLER:PLAINTEXT"),
           "\n  controller.quorum.voters=", id, "@localhost:", port, "\nFor several nodes, list each as ID@HOST:", port,
-          " in the last line. Then format an empty log.dirs with quorate storage format"));
+          " in the last line. Then format an empty log.dirs with quorate storage format."));
+  status.SetPayload("quorate.dev/problem-list", absl::Cord());  // as in ProblemList: its lines are to be shown as lines
+  return status;
 }
 
 // All keys that are one plain value each.

@@ -170,6 +170,7 @@ def check_containers(folder: Path) -> None:
         require(read_first(f"localhost:{outer}") == b"first", "the directory was formatted again")
     require("belong to cluster shop" in refusal("server", "--env", CLUSTER_ID="other", **apache), "CLUSTER_ID may change")
     require("can't enforce" in refusal("server", "--env", KAFKA_AUTHORIZER_CLASS_NAME="A", **apache), "it runs open")
+    require("\n  process.roles=" in refusal("server", "--env", KAFKA_ZOOKEEPER_CONNECT="127.0.0.1:1"), "no lines to write")
 
     dynamic = apache | {"KAFKA_CONTROLLER_QUORUM_VOTERS": "", "KAFKA_LOG_DIRS": str(folder / "dynamic"),
                         "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": f"127.0.0.1:{controller},127.0.0.1:{inner}"}
