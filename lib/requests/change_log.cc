@@ -135,13 +135,12 @@ ChangeLister FindLister(const void* tag) {
 
 // ---- The controller's decisions ----
 
-DecisionLine DescribeFencing(const MetadataImage& before, const metadata::BrokerRegistrationChangeRecord& change) {
+// No warning: a broker that leads nothing is fenced at once when it stops in order. If it stays away, that is a problem
+// (node/monitor.h).
+DecisionLine DescribeFencing(const metadata::BrokerRegistrationChangeRecord& change) {
   const char* state = "shutting_down";
   if (change.fenced.has_value()) state = *change.fenced ? "fenced" : "unfenced";
-  const BrokerInfo* broker = before.FindBroker(change.broker);
-  const bool is_sudden = change.fenced == true && broker != nullptr && !broker->in_controlled_shutdown;
-  return {is_sudden ? LogLevel::kWarning : LogLevel::kInfo,
-          absl::StrCat("event=fencing broker=", change.broker.value(), " state=", state)};
+  return {LogLevel::kInfo, absl::StrCat("event=fencing broker=", change.broker.value(), " state=", state)};
 }
 
 class PartitionChanges {
@@ -210,7 +209,7 @@ std::vector<DecisionLine> DescribeDecision(const MetadataImage& before, absl::Sp
     if (const auto* change = std::get_if<metadata::PartitionChangeRecord>(&record)) {
       partitions.Add(before, *change);
     } else if (const auto* fencing = std::get_if<metadata::BrokerRegistrationChangeRecord>(&record)) {
-      lines.push_back(DescribeFencing(before, *fencing));
+      lines.push_back(DescribeFencing(*fencing));
     } else if (const auto* gone = std::get_if<metadata::UnregisterBrokerRecord>(&record)) {
       lines.push_back(
           {LogLevel::kInfo, absl::StrCat("event=fencing broker=", gone->broker.value(), " state=unregistered")});

@@ -306,11 +306,12 @@ def page(nodes: Nodes) -> None:
     start_with_data(nodes)
     nodes.create_topic("payments", 12)
     with traffic(nodes):
-        shown = render("healthy", "topic=orders", seconds=600)
+        shown = render("healthy", "topic=orders", 720, 300)
     require(">Healthy<" in shown and ">billing<" in shown and "KiB/s" in shown, shown)
 
     commit(nodes, MARKUP, "orders", 1)
-    nodes.create_topic("wide", 10_000)
+    nodes.create_topic("wide", 5000)  # One request can't create all.
+    nodes.tool("topics", "--alter", "--topic", "wide", "--partitions", 10_000)
     nodes.tool("topics", "--create", "--topic", "sole", "--replica-assignment", "2,3")
     nodes.kill(3)
     wait_until("the page has the fault", lambda: "partitions_offline" in str(status(nodes, 1)["problems"]))

@@ -141,7 +141,7 @@ def check_compose(folder: Path) -> None:
 
 def check_containers(folder: Path) -> None:
     """One node with an inner and an outer listener, as most compose files for Kafka have it."""
-    inner, outer, controller = free_ports(3)
+    inner, outer, controller, peer = free_ports(4)
     log = folder / "container.log"
     apache = {
         "KAFKA_NODE_ID": "1",
@@ -173,7 +173,7 @@ def check_containers(folder: Path) -> None:
     require("\n  process.roles=" in refusal("server", "--env", KAFKA_ZOOKEEPER_CONNECT="127.0.0.1:1"), "no lines to write")
 
     dynamic = apache | {"KAFKA_CONTROLLER_QUORUM_VOTERS": "", "KAFKA_LOG_DIRS": str(folder / "dynamic"),
-                        "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": f"127.0.0.1:{controller},127.0.0.1:{inner}"}
+                        "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": f"127.0.0.1:{controller},127.0.0.1:{peer}"}
     require("first voters" in refusal("server", "--env", **dynamic), "a controller founds a second cluster")
     voter = f"1@127.0.0.1:{controller}:{Nodes.run(PROGRAM, 'storage', 'random-uuid').strip()}"
     with running(log, "server", "--env", KAFKA_INITIAL_CONTROLLERS=voter, **dynamic) as node:
