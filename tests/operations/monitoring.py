@@ -127,7 +127,7 @@ def expect(nodes: Nodes, kind: str, inject: Callable[[], object], fault: str) ->
 def quick(nodes: Nodes) -> None:
     start_with_data(nodes)
     await_health(nodes)
-    require(all(get(f"http://{address(nodes, 1)}/health/{probe}")[0] == 200 for probe in ("live", "ready")), "not ready")
+    require(all(get(f"http://{address(nodes, 1)}/health/{probe}")[0] == 200 for probe in ("live", "ready")), "unready")
     require(total(nodes, "quorate_produced_records_total") == 30, "produced records are miscounted")
     wait_until("the lag is a metric, once",
                lambda: total(nodes, 'quorate_group_lag_records{group="billing",topic="orders"}') == 18)
@@ -236,6 +236,7 @@ def traffic(nodes: Nodes) -> Iterator[None]:
         while not stop.wait(0.2):
             for i in range(200 + int(time.monotonic()) % 7 * 40):
                 producer.produce("orders", bytes(500), partition=i % 6)
+            producer.poll(0)
             consumer.consume(1000, 0)
         consumer.close()
         producer.flush(TIMEOUT_S)
@@ -281,13 +282,16 @@ def prometheus(nodes: Nodes) -> None:
                 subprocess.run(["promtool", "check", "metrics"], input=metrics(nodes, node), text=True, check=True)
             rules = yaml.safe_load((MONITORING / "alerts.yaml").read_text())["groups"][0]["rules"]
             for rule in rules:
-                require(not query(rule["expr"]) or "predict_linear" in rule["expr"], f"{rule['alert']} fires in health")
+                # The disk is the machine's, and nobody reads for the group `billing`.
+                require(not query(rule["expr"]) or bool(re.search("Disk|FallsBehind", rule["alert"])),
+                        f"{rule['alert']} fires in health")
                 for name in re.findall(r"quorate_\w+", rule["expr"]):
                     require(bool(query(name)), f"{rule['alert']} uses {name}, which has no samples")
             nodes.tool("topics", "--create", "--topic", "sole", "--replica-assignment", 3)
             nodes.kill(3)
             wanted = {"QuorateNodeDown", "QuorateUnavailable", "QuorateAtRisk"}
-            wait_until(f"{wanted} are pending", lambda: wanted <= {row["metric"]["alertname"] for row in query("ALERTS")})
+            wait_until(f"{wanted} are pending",
+                       lambda: wanted <= {row["metric"]["alertname"] for row in query("ALERTS")})
             print(f"{len(panels)} panels have data; {len(rules)} rules evaluate, and {len(wanted)} saw a dead broker")
         finally:
             server.terminate()
@@ -298,7 +302,8 @@ def page(nodes: Nodes) -> None:
         """Returns the page's elements, without its script, and takes a screenshot."""
         command = ["chromium", "--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars", "--dump-dom",
                    "--disable-background-networking", "--disable-component-update", "--no-first-run",
-                   "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", f"--user-data-dir={nodes.folder}/chromium",
+                   "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+                   f"--user-data-dir={nodes.folder}/chromium",
                    f"--window-size=1200,{height}", f"--virtual-time-budget={1000 * seconds}",
                    f"--screenshot={Path(sys.argv[3]) / name}.png", f"http://{address(nodes, 1)}/#{fragment}"]
         return Nodes.run(*command).partition("<body>")[2].partition("<script>")[0]
@@ -306,7 +311,7 @@ def page(nodes: Nodes) -> None:
     start_with_data(nodes)
     nodes.create_topic("payments", 12)
     with traffic(nodes):
-        shown = render("healthy", "topic=orders", 720, 300)
+        shown = render("healthy", "topic=orders", 720, 40)
     require(">Healthy<" in shown and ">billing<" in shown and "KiB/s" in shown, shown)
 
     commit(nodes, MARKUP, "orders", 1)

@@ -45,7 +45,8 @@ def running(log: Path, *arguments: object, **variables: str) -> Iterator[subproc
 
 
 def await_line(process: subprocess.Popen[bytes], log: Path, pattern: str) -> re.Match[str]:
-    wait_until(f"{log} has '{pattern}'", lambda: bool(re.search(pattern, log.read_text())) or process.poll() is not None)
+    wait_until(f"{log} has '{pattern}'",
+               lambda: bool(re.search(pattern, log.read_text())) or process.poll() is not None)
     match = re.search(pattern, log.read_text())
     if match is None:
         sys.exit(f"FAILED: the program ended before '{pattern}'")
@@ -168,9 +169,9 @@ def check_containers(folder: Path) -> None:
     with running(log, "server", "--env", **bitnami) as node:
         await_line(node, log, r"(?s)cluster shop.*ready after")
         require(read_first(f"localhost:{outer}") == b"first", "the directory was formatted again")
-    require("belong to cluster shop" in refusal("server", "--env", CLUSTER_ID="other", **apache), "CLUSTER_ID may change")
+    require("belong to cluster shop" in refusal("server", "--env", CLUSTER_ID="other", **apache), "the id may change")
     require("can't enforce" in refusal("server", "--env", KAFKA_AUTHORIZER_CLASS_NAME="A", **apache), "it runs open")
-    require("\n  process.roles=" in refusal("server", "--env", KAFKA_ZOOKEEPER_CONNECT="127.0.0.1:1"), "no lines to write")
+    require("\n  process.roles=" in refusal("server", "--env", KAFKA_ZOOKEEPER_CONNECT="127.0.0.1:1"), "no remedy")
 
     dynamic = apache | {"KAFKA_CONTROLLER_QUORUM_VOTERS": "", "KAFKA_LOG_DIRS": str(folder / "dynamic"),
                         "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": f"127.0.0.1:{controller},127.0.0.1:{peer}"}

@@ -30,7 +30,7 @@ bool IsForScripts(absl::string_view name) {
 // and more.
 bool IsFromKubernetes(absl::string_view name, absl::string_view value) {
   if (absl::EndsWith(name, "_SERVICE_HOST") || absl::StrContains(name, "_SERVICE_PORT")) return true;
-  if (absl::EndsWith(name, "_PORT")) return absl::StrContains(value, "://");
+  if (absl::EndsWith(name, "_PORT") && absl::StrContains(value, "://")) return true;
   const size_t port = name.rfind("_PORT_");
   if (port == absl::string_view::npos) return false;
   name.remove_prefix(port + absl::string_view("_PORT_").size());
