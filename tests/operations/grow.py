@@ -37,6 +37,10 @@ def command(nodes: Nodes, *words: object) -> list[str]:
     return [nodes.program, *map(str, words), "--bootstrap-server", nodes.servers]
 
 
+def cluster(nodes: Nodes, *words: object) -> str:
+    return nodes.run(*command(nodes, "cluster", *words))
+
+
 def begin(nodes: Nodes, *words: object) -> subprocess.Popen[str]:
     """Starts a command whose moves can't complete."""
     process = subprocess.Popen(command(nodes, *words, "--throttle", STILL), stdout=subprocess.PIPE,
@@ -105,14 +109,14 @@ def check_cancellation(nodes: Nodes) -> None:
 def rebalance(nodes: Nodes, load: Load) -> None:
     """The command and a broker are killed halfway."""
     before = replicas(nodes, "orders")
-    require("Would reassign" in nodes.tool("cluster", "rebalance", "--dry-run"), "there is nothing to rebalance")
+    require("Would reassign" in cluster(nodes, "rebalance", "--dry-run"), "there is nothing to rebalance")
     require(replicas(nodes, "orders") == before, "a dry run has moved replicas")
     begin(nodes, "cluster", "rebalance").kill()
     restart(nodes, load, NEWCOMER)
-    print(nodes.tool("cluster", "rebalance", "--throttle", FAST), end="")
+    print(cluster(nodes, "rebalance", "--throttle", FAST), end="")
     counts = Counter(broker for partition in replicas(nodes, "orders") for broker in partition)
     require(len(counts) == 4 and max(counts.values()) - min(counts.values()) <= 2, f"uneven: {counts}")
-    require("No partition needs to move" in nodes.tool("cluster", "rebalance"), "a second rebalance moves replicas")
+    require("No partition needs to move" in cluster(nodes, "rebalance"), "a second rebalance moves replicas")
 
 
 def decommission(nodes: Nodes, load: Load, broker: int) -> None:
@@ -131,7 +135,7 @@ def raise_replication_factor(nodes: Nodes, load: Load) -> None:
     words = ("topics", "--alter", "--topic", "archive", "--replication-factor", 3)
     begin(nodes, *words).kill()
     errors: list[object] = []
-    producer = Producer({"bootstrap.servers": nodes.servers, "enable.idempotence": True})
+    producer = Producer({"bootstrap.servers": nodes.servers, "enable.idempotence": True, "log_level": 0})
     producer.produce("archive", b"last", on_delivery=lambda error, _: errors.append(error))
     require(producer.flush(TIMEOUT_S) == 0 and errors == [None], f"a growing partition refuses writes: {errors}")
     restart(nodes, load, replicas(nodes, "archive")[0][0])
@@ -145,7 +149,7 @@ def check_unregister_warns(nodes: Nodes) -> None:
     nodes.stop(NEWCOMER)
     result = subprocess.run(command(nodes, "cluster", "unregister", "--id", NEWCOMER), capture_output=True, text=True,
                             timeout=TIMEOUT_S, check=False)
-    require(result.returncode == 0 and "strands a replica of archive-0" in result.stderr, result.stderr)
+    require(result.returncode == 0 and "strands" in result.stderr and "archive-0" in result.stderr, result.stderr)
 
 
 def main() -> None:

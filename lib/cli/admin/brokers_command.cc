@@ -101,7 +101,7 @@ void AddBrokersCommand(CLI::App* app, Context* context) {
   auto args = std::make_shared<BrokersArgs>();
   AddConnectionOptions(command, &args->connection);
   AddOutputOption(command, &args->format);
-  AddDecommissionCommand(command, context);
+  AddDecommissionCommand(command, &args->connection, context);
   command->callback([args, context, command] {
     if (command->get_subcommands().empty()) context->exit_code = RunBrokers(*args, *context);
   });

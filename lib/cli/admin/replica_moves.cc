@@ -234,6 +234,7 @@ class ReplicaMover {
 
 struct MoveArgs {
   ConnectionArgs connection;
+  const ConnectionArgs* outer = nullptr;  // applies if `connection` names no server
   OutputFormat format = OutputFormat::kHuman;
   MoveOptions options;
   int32_t broker = -1;
@@ -334,7 +335,9 @@ std::shared_ptr<MoveArgs> SetUpMoveCommand(CLI::App* command, Context* context,
   AddOutputOption(command, &args->format);
   AddMoveOptions(command, &args->options);
   command->callback([args, context, run] {
-    const absl::StatusOr<std::unique_ptr<AdminClient>> admin = Connect(*context, args->connection);
+    const ConnectionArgs& own = args->connection;
+    const bool inherits = args->outer != nullptr && own.bootstrap_server.empty() && own.bootstrap_controller.empty();
+    const absl::StatusOr<std::unique_ptr<AdminClient>> admin = Connect(*context, inherits ? *args->outer : own);
     context->exit_code = admin.ok() ? run(*args, **admin, *context) : Fail(*context, admin.status());
   });
   return args;
@@ -349,9 +352,10 @@ void AddMoveOptions(CLI::App* command, MoveOptions* options) {
       ->check(WholeNumber(1, INT64_MAX));
 }
 
-void AddDecommissionCommand(CLI::App* brokers, Context* context) {
+void AddDecommissionCommand(CLI::App* brokers, const ConnectionArgs* outer, Context* context) {
   CLI::App* command = brokers->add_subcommand("decommission", "Move all replicas off a broker");
   const std::shared_ptr<MoveArgs> args = SetUpMoveCommand(command, context, &Decommission);
+  args->outer = outer;
   command->add_option("ID", args->broker, "The broker's id")
       ->type_name("N")
       ->required()

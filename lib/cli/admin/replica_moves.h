@@ -25,7 +25,8 @@ struct MoveOptions {
 // Adds --dry-run and --throttle.
 void AddMoveOptions(CLI::App* command, MoveOptions* options);
 
-void AddDecommissionCommand(CLI::App* brokers, Context* context);
+// `outer` holds the options before the word "decommission", and outlives `brokers`.
+void AddDecommissionCommand(CLI::App* brokers, const ConnectionArgs* outer, Context* context);
 void AddRebalanceCommand(CLI::App* cluster, Context* context);
 
 // Returns the exit code.
