@@ -20,7 +20,8 @@ struct MovingPartition : ReplicasCluster {
     controller::Cluster& quorum = controller().quorum();
     REQUIRE(quorum.Take(quorum.controller().AlterReassignments({{{"orders", 0, target}}}, controller().Now())).ok());
     controller().Publish();
-    REQUIRE(RunUntil([&] { return controller().Partition(0).replicas == target && Settled(); }, absl::Seconds(5)));
+    REQUIRE(RunUntil([&] { return controller().Partition(0).isr == target; }, absl::Seconds(5)));
+    REQUIRE(controller().Partition(0).replicas == target);
   }
   bool DeletesLog(int broker) {
     return RunUntil([&] { return LogsOn(broker) == 0; }, 2 * RemovedReplicas::kDelay);

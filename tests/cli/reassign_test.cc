@@ -26,7 +26,6 @@ TEST_CASE("a wrong reassignment file is refused with its cause", "[cli]") {
       {R"({"topic": "t", "partition": 0, "replicas": []})", "isn't like"},
       {R"({"topic": "t", "partition": 0, "replicas": [4294967297]})", "isn't like"},
       {R"({"topic": "t", "partition": 0, "replicas": [1, 1]})", "names a broker twice"},
-      {R"({"topic": "t", "partition": 0, "replicas": [1], "log_dirs": ["/data"]})", "directory can't be chosen"},
       {R"({"topic": "t", "partition": 0, "replicas": [1]}, {"topic": "t", "partition": 0, "replicas": [2]})",
        "listed twice"},
   }));

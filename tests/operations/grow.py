@@ -77,7 +77,8 @@ def check_throttles(nodes: Nodes) -> None:
         nodes.tool("configs", "--alter", "--broker-defaults", "--add-config", f"{key}.rate={size}")
         nodes.tool("configs", "--alter", "--topic", "archive", "--add-config", f"{key}.replicas=*")
         plan = nodes.folder / "plan.json"
-        plan.write_text(json.dumps({"partitions": [{"topic": "archive", "partition": 0, "replicas": [target]}]}))
+        move = {"topic": "archive", "partition": 0, "replicas": [target], "log_dirs": [str(nodes.data(target))]}
+        plan.write_text(json.dumps({"partitions": [move]}))
         began = time.monotonic()
         nodes.tool("reassign-partitions", "--execute", "--reassignment-json-file", plan)
         verify = ("reassign-partitions", "--verify", "--reassignment-json-file", plan)

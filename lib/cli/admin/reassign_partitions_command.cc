@@ -70,6 +70,7 @@ absl::StatusOr<ReplicaAssignments> ReadReassignmentFile(const Context& context, 
   const absl::StatusOr<Json> entries = ReadEntries(context, path, "partitions");
   if (!entries.ok()) return entries.status();
   ReplicaAssignments assignments;
+  bool names_directory = false;
   for (const Json& entry : *entries) {
     const auto bad = [&](absl::string_view why) {
       return Bad(absl::StrCat(path, " has the entry ", ShownEntry(entry), ", ", why));
@@ -79,7 +80,7 @@ absl::StatusOr<ReplicaAssignments> ReadReassignmentFile(const Context& context, 
                              std::all_of(entry["replicas"].begin(), entry["replicas"].end(), &IsIndex);
     if (!is_complete) return bad(R"(which isn't like {"topic": "mail", "partition": 0, "replicas": [1, 2]})");
     for (const Json& directory : entry.value("log_dirs", Json::array())) {
-      if (directory != "any") return bad(R"(but a replica's directory can't be chosen; write "any" in log_dirs)");
+      names_directory = names_directory || directory != "any";
     }
     std::vector<NodeId> replicas;
     for (const Json& id : entry["replicas"]) replicas.emplace_back(id.get<int32_t>());
@@ -87,6 +88,9 @@ absl::StatusOr<ReplicaAssignments> ReadReassignmentFile(const Context& context, 
     const PartitionName name{entry["topic"].get<std::string>(), entry["partition"].get<int32_t>()};
     if (!assignments.emplace(name, std::move(replicas)).second) return bad("whose partition is listed twice");
   }
+  // The rollback files of Kafka's tool name the replicas' present directories, and must stay usable.
+  if (names_directory)
+    Warn(context, absl::StrCat("the log_dirs of ", path, " are ignored: each broker chooses its own"));
   return assignments;
 }
 
