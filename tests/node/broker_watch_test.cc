@@ -37,6 +37,12 @@ class WatchingClient : public kafka::ReplicaClient {
               Done<wire::OffsetCommitResponse>) override {}
   void Committed(NodeId, std::shared_ptr<const wire::OffsetFetchRequest>, absl::Duration,
                  Done<wire::OffsetFetchResponse>) override {}
+  void InitProducerId(NodeId, std::shared_ptr<const wire::InitProducerIdRequest>, absl::Duration,
+                      Done<wire::InitProducerIdResponse>) override {}
+  void EndTxn(NodeId, std::shared_ptr<const wire::EndTxnRequest>, absl::Duration, Done<wire::EndTxnResponse>) override {
+  }
+  void TxnOffsetCommit(NodeId, std::shared_ptr<const wire::TxnOffsetCommitRequest>, absl::Duration,
+                       Done<wire::TxnOffsetCommitResponse>) override {}
   std::vector<absl::Duration> looks;
 };
 
