@@ -62,6 +62,9 @@ std::vector<Mutant> AllMutants() {
   const Focus late_requests = transactional({IsReplicated, {traffic}});
   const Focus coordinator_changes =
       transactional({Syncs, {{kCrash}, {kHeal, lasts}, {kCrash}, {kHeal, lasts}, {kRestartAll}}});
+  const Focus::Step cut = {kIsolate, absl::Seconds(2)};
+  const Focus::Step mend = {kHeal, absl::Seconds(2)};
+  const Focus truncations = transactional({HasLongTimeouts, {mend, cut, mend, cut, mend, cut, mend, cut, mend}});
   const Focus compactions = transactional({SingleCleansOften, {traffic, traffic, traffic, {kCrash}, {kStart}}});
   std::vector<Mutant> mutants = {
       {"B-11", "the last member of an ISR stays in it with an empty disk", loses, new_disk},
@@ -105,7 +108,7 @@ std::vector<Mutant> AllMutants() {
       {"T-02", "a new coordinator doesn't send the markers of a decided transaction", splits, coordinator_changes},
       {"T-03", "a verification outlives its transaction's marker", splits, late_requests},
       {"T-04", "compaction removes a marker whose records stay", splits, compactions},
-      {"T-05", "a truncation loses the aborted transactions", splits, transactional(failovers)},
+      {"T-05", "a truncation loses the aborted transactions", splits, truncations},
   };
   return mutants;
 }

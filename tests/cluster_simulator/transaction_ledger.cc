@@ -41,7 +41,8 @@ int TransactionLedger::LeaderOf(NamedPartition partition) {
 }
 
 bool TransactionLedger::MayHaveLostData() const {
-  return ledger_->data_losses() >= std::min(cluster_->plan().brokers(), 2);
+  const bool moved = cluster_->report().CountOf("changes of replicas") > 0;  // which may have left a single replica
+  return ledger_->data_losses() >= (moved ? 1 : std::min(cluster_->plan().brokers(), 2));
 }
 
 void TransactionLedger::Violate(const std::string& property, const std::string& detail) {
@@ -102,6 +103,7 @@ void TransactionLedger::OnFetched(size_t output, const wire::FetchResponse::Part
 }
 
 void TransactionLedger::OnRecord(size_t output, int64_t offset, absl::string_view value) {
+  if (value == kPlainRecord) return;
   size_t number = 0;
   if (!absl::SimpleAtoi(value, &number) || number >= transactions_.size()) {
     return cluster_->report().Violate("well-formed", NameOfOutput(output) + " serves a record that was never sent");

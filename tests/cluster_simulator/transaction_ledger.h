@@ -21,6 +21,8 @@ struct NamedPartition {
 };
 inline constexpr std::array<NamedPartition, 3> kOutputs = {
     {{kOutputTopic, 0}, {kOutputTopic, 1}, {kCompactedTopic, 0}}};
+// The key and the value of each record in them that belongs to no transaction.
+inline constexpr char kPlainRecord[] = "plain";
 
 // Turns one input offset into one record in each of its outputs, and commits the next offset.
 struct SentTransaction {

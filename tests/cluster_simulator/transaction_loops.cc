@@ -183,10 +183,18 @@ class TransactionLoops::Process {
     if (OneIn(10)) {
       // It aborts with the batch in flight. Under the old protocol only a new epoch keeps that batch out of the next
       // transaction.
-      SendLate<wire::ProduceResponse>(output, request, version, batch);
       commits_ = false;
       needs_new_epoch_ = !loop_.bumps_epochs;
-      return GoTo(Step::kEnd);
+      step_ = Step::kEnd;
+      if (OneIn(2)) {
+        SendLate<wire::ProduceResponse>(output, request, version, batch);
+        return Poll();
+      }
+      // The coordinator confirms the batch, and the marker overtakes its response.
+      loops_.delays_next_verification_ = true;
+      Send<wire::ProduceResponse>(output, request, version, [batch](const wire::ProduceResponse&) {});
+      in_flight_ = false;
+      return;
     }
     Send<wire::ProduceResponse>(output, request, version, [this, index](const wire::ProduceResponse& response) {
       if (!Succeeded("produce", response.responses.at(0).partition_responses.at(0).error_code)) return;
@@ -280,6 +288,9 @@ void TransactionLoops::Start() {
                      {"min.cleanable.dirty.ratio", "0"},
                      {"segment.ms", "300"}});
   cluster_->network().DelayCalls([this](wire::ApiKey api) {
+    if (api == wire::ApiKey::kAddPartitionsToTxn && std::exchange(delays_next_verification_, false)) {
+      return absl::Milliseconds(400);
+    }
     const bool is_slow = (api == wire::ApiKey::kAddPartitionsToTxn || api == wire::ApiKey::kWriteTxnMarkers) &&
                          running_ && random_.Below(8) == 0;
     return absl::Milliseconds(is_slow ? Pick(random_, {20, 100, 400}) : 0);
@@ -301,7 +312,22 @@ void TransactionLoops::Tick() {
   for (size_t output = 0; output < kOutputs.size(); ++output) {
     if (random_.Below(150) == 0) ledger_.Rewind(output);
     if (random_.Below(10) == 0) ledger_.Poll(output);
+    if (random_.Below(12) == 0) SendPlainRecord(kOutputs[output]);
   }
+}
+
+// These records lie between those of transactions, and give an isolated leader something to truncate.
+void TransactionLoops::SendPlainRecord(NamedPartition output) {
+  const int leader = ledger_.LeaderOf(output);
+  if (leader == 0) return;
+  wire::BatchBuilder builder(wire::BatchBuilder::Options{});
+  builder.Add({absl::ToUnixMillis(cluster_->scheduler().WallNow()) - 1000, kPlainRecord, kPlainRecord});
+  const auto batch = std::make_shared<std::string>(builder.Build());
+  wire::ProduceRequest request;
+  request.acks = 1;
+  request.timeout_ms = 500;
+  request.topic_data = {{output.topic, Uuid(), {{output.index, *batch}}}};
+  cluster_->Send<wire::ProduceResponse>(leader, request, 12, kStepTimeout, [batch](const wire::ProduceResponse*) {});
 }
 
 void TransactionLoops::Stop() {
@@ -319,17 +345,15 @@ std::string TransactionLoops::OpenTransaction() {
   for (Loop& loop : loops_) {
     if (loop.state == "Empty" || absl::StartsWith(loop.state, "Complete")) continue;
     if (coordinator != 0 && !std::exchange(loop.in_flight, true)) {
-      cluster_->Send<wire::DescribeTransactionsResponse>(coordinator, wire::DescribeTransactionsRequest{{loop.name}}, 0,
-                                                         kStepTimeout,
-                                                         [&loop](const wire::DescribeTransactionsResponse* response) {
-                                                           loop.in_flight = false;
-                                                           if (response == nullptr) return;
-                                                           const auto& found = response->transaction_states.at(0);
-                                                           if (found.error_code == wire::kTransactionalIdNotFound)
-                                                             loop.state = "Empty";
-                                                           if (found.error_code == wire::kNone)
-                                                             loop.state = found.transaction_state;
-                                                         });
+      const auto on_response = [&loop](const wire::DescribeTransactionsResponse* response) {
+        loop.in_flight = false;
+        if (response == nullptr) return;
+        const auto& found = response->transaction_states.at(0);
+        if (found.error_code == wire::kTransactionalIdNotFound) loop.state = "Empty";
+        if (found.error_code == wire::kNone) loop.state = found.transaction_state;
+      };
+      const wire::DescribeTransactionsRequest request{{loop.name}};
+      cluster_->Send<wire::DescribeTransactionsResponse>(coordinator, request, 0, kStepTimeout, on_response);
     }
     return absl::StrCat("the transaction of ", loop.name, " is ", loop.state);
   }

@@ -48,6 +48,8 @@ class TransactionLoops {
     std::optional<int64_t> committed_offset = std::nullopt;
   };
 
+  void SendPlainRecord(NamedPartition output);
+
   Cluster* const cluster_;
   Ledger* const records_;
   TransactionLedger ledger_;
@@ -55,6 +57,7 @@ class TransactionLoops {
   std::vector<Loop> loops_;
   std::vector<std::unique_ptr<Process>> processes_;  // dead ones, too: their callbacks may still run
   bool running_ = false;
+  bool delays_next_verification_ = false;
 };
 
 }  // namespace quorate::cluster_simulator
