@@ -36,6 +36,8 @@ struct FakeCluster {
   std::map<std::pair<ConfigResource::Type, std::string>, std::map<std::string, std::string>> configs;
   std::string dead_broker;
   std::vector<GroupListing> groups;
+  std::vector<TransactionDescription> transactions;
+  std::vector<ProducerDescription> producers;  // of every partition
 };
 
 class FakeAdmin final : public AdminClient {
@@ -148,6 +150,26 @@ class FakeAdmin final : public AdminClient {
   }
 
   absl::StatusOr<std::vector<GroupListing>> ListGroups() override { return cluster_->groups; }
+
+  absl::StatusOr<std::vector<TransactionListing>> ListTransactions(const TransactionFilter&) override {
+    std::vector<TransactionListing> listings;
+    for (const TransactionDescription& one : cluster_->transactions) {
+      listings.push_back({one.transactional_id, one.coordinator, one.producer_id, one.state});
+    }
+    return listings;
+  }
+  absl::StatusOr<std::vector<TransactionDescription>> DescribeTransactions(const std::vector<std::string>&) override {
+    return cluster_->transactions;
+  }
+  absl::StatusOr<std::vector<PartitionProducers>> DescribeProducers(const std::vector<TopicPartition>& asked) override {
+    std::vector<PartitionProducers> results;
+    for (const TopicPartition& partition : asked) results.push_back({partition, {}, cluster_->producers});
+    return results;
+  }
+  absl::Status AbortTransaction(const TopicPartition&, const ProducerDescription& producer) override {
+    std::erase_if(cluster_->producers, [&](const auto& one) { return one.producer_id == producer.producer_id; });
+    return absl::OkStatus();
+  }
 
   absl::StatusOr<QuorumDescription> DescribeQuorum() override {
     if (absl::Status down = Enter(); !down.ok()) return down;

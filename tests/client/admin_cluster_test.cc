@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/admin_client.h"
+#include "quorate/blocking.h"
 #include "quorate/broker_versions.h"
 #include "quorate/inspection_client.h"
 #include "quorate/kafka_errors.h"
@@ -80,6 +81,34 @@ TEST_CASE("Requests find leaders and coordinators from one bootstrap server", "[
   CHECK(Shown(admin->ListGroupOffsets("b")) == "mail-0:1 mail-1:2 ");
   for (const GroupResult& result : Must(admin->DeleteGroups(groups))) CHECK(result.status.ok());
   CHECK(Must(admin->ListGroups()).empty());
+}
+
+TEST_CASE("An open transaction is listed, described, and aborted in one partition", "[client]") {
+  const auto cluster = Must(TestCluster::Create({.start_timeout = absl::Seconds(120)}));
+  const auto admin = Must(AdminClient::Create({.servers = BrokerPort(*cluster, 1), .timeout = absl::Seconds(120)}));
+  REQUIRE(cluster->CreateTopic({.name = "mail", .partitions = 1}).ok());
+  CHECK(Must(admin->ListTransactions({})).empty());
+  const auto producer =
+      Must(Producer::Create(cluster->node(1), {.transactional_id = "t", .transaction_timeout = absl::Minutes(10)}));
+  const auto begun = Await<absl::Status>([&](auto done) { producer->BeginTransaction(std::move(done)); });
+  REQUIRE(begun == absl::OkStatus());
+  producer->Send({.topic = "mail", .value = "open"}, nullptr);
+  REQUIRE(producer->Flush(absl::Seconds(120)).ok());
+
+  const TransactionListing listed = Must(admin->ListTransactions({.states = {"Ongoing"}, .id_pattern = "t.*"})).at(0);
+  CHECK(listed.coordinator == NodeId(1));
+  CHECK(Must(admin->ListTransactions({.older_than = absl::Hours(1)})).empty());
+  CHECK(KafkaErrorOf(admin->ListTransactions({.id_pattern = "("}).status()) != kafka_errors::kNone);
+  const std::vector<TransactionDescription> described = Must(admin->DescribeTransactions({"missing", "t"}));
+  CHECK(KafkaErrorName(KafkaErrorOf(described.at(0).status)) == "TRANSACTIONAL_ID_NOT_FOUND");
+  CHECK(described.at(1).timeout == absl::Minutes(10));
+  CHECK(described.at(1).partitions == std::vector<TopicPartition>{{"mail", 0}});
+
+  const auto writer = [&] { return Must(admin->DescribeProducers({{"mail", 0}})).at(0).producers.at(0); };
+  CHECK(writer().producer_id == listed.producer_id);
+  CHECK(writer().transaction_start == 0);
+  CHECK(admin->AbortTransaction({"mail", 0}, writer()) == absl::OkStatus());
+  CHECK(writer().transaction_start == -1);
 }
 
 TEST_CASE("Changes, features and the released subsets work through Kafka's protocol", "[client]") {

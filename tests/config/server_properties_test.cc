@@ -324,7 +324,7 @@ TEST_CASE("Kafka's keys that have no effect here are remarked on") {
   const Result result = Parse(absl::StrCat(kCombined,
                                            "zookeeper.connect=z:2181\nlog.flush.interval.ms=1\n"
                                            "ssl.client.auth=none\nnum.partitions=2\nbroker.session.timeout.ms=100\n"
-                                           "transaction.state.log.min.isr=1\n"));
+                                           "transaction.abort.timed.out.transaction.cleanup.interval.ms=1\n"));
   INFO(result.options.status());
   REQUIRE(result.options.ok());
   CHECK(result.options->num_partitions == 2);
@@ -332,8 +332,7 @@ TEST_CASE("Kafka's keys that have no effect here are remarked on") {
   CHECK(absl::StrContains(result.warnings, ":18: the key 'zookeeper.connect' belongs to ZooKeeper"));
   CHECK(absl::StrContains(result.warnings, ":19: the key 'log.flush.interval.ms' has no effect: records are on disk"));
   CHECK(absl::StrContains(result.warnings, ":20: the key 'ssl.client.auth' has no effect"));
-  CHECK(
-      absl::StrContains(result.warnings, ":23: the key 'transaction.state.log.min.isr' has no effect: there are no "));
+  CHECK(absl::StrContains(result.warnings, "cleanup.interval.ms' has no effect: each transaction is aborted"));
   CHECK(absl::StrContains(result.warnings, ":21: num.partitions is set a second time (first in line 13)"));
   CHECK(absl::StrContains(result.warnings, "server.properties:22: broker.session.timeout.ms is less than twice"));
 }

@@ -43,6 +43,17 @@ TEST_CASE("the offsets topic gets replicas as brokers come, up to the configured
   CHECK(c.At(other).replicas == Nodes({1}));
 }
 
+TEST_CASE("the transactions' topic gets replicas up to a number of its own") {
+  ControllerConfig config = TestConfig();
+  config.transactions_replication_factor = 2;
+  Cluster c(config);
+  c.Start({1});
+  const PartitionId transactions = c.CreateOn("__transaction_state", {1});
+  c.Start({2, 3});
+  TickWhileDue(c);
+  CHECK(c.At(transactions).replicas.size() == 2);
+}
+
 TEST_CASE("the offsets topic keeps its replicas") {
   ControllerConfig config = TestConfig();
   SECTION("if they are the configured number") { config.offsets_replication_factor = 1; }

@@ -55,6 +55,14 @@ TEST_CASE("Partitions are summed by problem, gravest first", "[http]") {
   CHECK(absl::StartsWith(problems[3].remedy, "Bring back broker 3,"));
 }
 
+TEST_CASE("A long transaction is named as text", "[http]") {
+  ClusterFacts facts;
+  facts.long_transactions = {"a\nb", "c"};
+  REQUIRE(KindsOf(facts) == Kinds{"transaction_open"});
+  CHECK(absl::EndsWith(FindProblems(facts)[0].message, "for over 5m, like 1 more"));
+  CHECK_FALSE(absl::StrContains(FindProblems(facts)[0].message, '\n'));
+}
+
 TEST_CASE("A voter is judged by the leader's clock", "[http]") {
   const absl::Time now = absl::UnixEpoch();  // far from this machine's time
   const auto replica = [](int id, uint64_t directory, absl::Time fetched) {

@@ -251,6 +251,15 @@ TEST_CASE("Aborted records go at once, and a marker when its transaction has lef
   };
   CHECK(markers() == std::set<int64_t>{1, 2});
   log.machine.RunFor(absl::Hours(2));
+  SECTION("at the first pass") {}
+  SECTION("but not while a replica may lack it") {
+    log.limits.keeps_markers = true;
+    log.Roll();
+    log.Compact();
+    CHECK(markers() == std::set<int64_t>{1, 2});
+    log.limits.keeps_markers = false;
+    log.Append({}, {{kNow, "c", "new"}});
+  }
   log.Roll();
   log.Compact();
   CHECK(markers() == std::set<int64_t>{2});

@@ -122,10 +122,26 @@ TEST_CASE("K-M8: who asks first has the groups' topic created, with as many repl
   const auto one = cluster.Ask<FindCoordinatorResponse>(older, 1);
   CHECK(one.node_id == partition.leader.value());
   CHECK(one.error_message == "NONE");
-  older.key_type = 1;
+  older.key_type = 2;
   CHECK(cluster.Ask<FindCoordinatorResponse>(older, 1).error_code == wire::kCoordinatorNotAvailable);
   older.key_type = 9;
   CHECK(cluster.Ask<FindCoordinatorResponse>(older, 1).error_code == wire::kInvalidRequest);
+}
+
+TEST_CASE("The first transactional producer has the transactions' topic created", "[kafka]") {
+  SmallCluster cluster({1, 2});
+  cluster.properties = {{"transaction.state.log.num.partitions", "4"}};
+  FindCoordinatorRequest request;
+  request.key = "a";
+  request.key_type = 1;
+  const auto response = cluster.Ask<FindCoordinatorResponse>(request, 3);
+  const MetadataImagePtr& image = cluster.cluster.image();
+  const std::optional<TopicInfo> topic = image->FindTopic("__transaction_state");
+  REQUIRE(topic.has_value());
+  CHECK(topic->partition_count == 4);
+  CHECK(image->TopicConfigs(topic->id).at("min.insync.replicas") == "2");
+  CHECK(image->TopicConfigs(topic->id).at("unclean.leader.election.enable") == "false");
+  CHECK(response.node_id == image->FindPartition(topic->id, 97 % 4)->leader.value());
 }
 
 TEST_CASE("While the groups' topic can't be created there is no coordinator yet", "[kafka]") {

@@ -25,7 +25,8 @@ public class TransactionClient {
     private static KafkaConsumer<String, String> consumer;
 
     static KafkaProducer<String, String> start() {
-        var producer = new KafkaProducer<>(Map.<String, Object>of("bootstrap.servers", servers, "transactional.id", topic),
+        var producer = new KafkaProducer<>(
+                Map.<String, Object>of("bootstrap.servers", servers, "transactional.id", topic),
                 new StringSerializer(), new StringSerializer());
         producer.initTransactions();
         return producer;
@@ -63,10 +64,12 @@ public class TransactionClient {
         write(zombie, "fenced", 3);
         try (var admin = Admin.create(Map.of("bootstrap.servers", servers))) {
             var open = admin.describeTransactions(List.of(topic)).description(topic).get();
-            var producer = admin.describeProducers(List.of(first)).partitionResult(first).get().activeProducers().get(0);
-            boolean listed = admin.listTransactions().all().get().stream().anyMatch(t -> t.transactionalId().equals(topic));
-            System.out.println(open.state() + " in epoch " + open.producerEpoch() + " with " + open.topicPartitions().size()
-                    + " partitions from offset " + producer.currentTransactionStartOffset().orElse(-1) + ", listed " + listed);
+            var producers = admin.describeProducers(List.of(first)).partitionResult(first).get().activeProducers();
+            long start = producers.get(0).currentTransactionStartOffset().orElse(-1);
+            boolean listed = admin.listTransactions().all().get().stream()
+                    .anyMatch(t -> t.transactionalId().equals(topic));
+            System.out.println(open.state() + " in epoch " + open.producerEpoch() + " with "
+                    + open.topicPartitions().size() + " partitions from offset " + start + ", listed " + listed);
         }
 
         var successor = start();

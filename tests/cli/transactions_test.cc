@@ -1,0 +1,42 @@
+// quorate transactions, with one transaction that its coordinator knows and one that hangs.
+#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
+
+#include "cli/harness.h"
+#include "support/catch.h"
+
+namespace quorate::cli {
+namespace {
+
+CommandResult RunTransactions(FakeCluster* cluster, std::vector<std::string> args) {
+  args.insert(args.begin(), {"quorate", "transactions", "--bootstrap-server", "broker:9092"});
+  return Run(cluster, args);
+}
+
+TEST_CASE("A hanging transaction is found and aborted", "[cli]") {
+  using Catch::Matchers::Contains;
+  FakeCluster cluster;
+  cluster.topics["t"].partitions.resize(1);
+  cluster.transactions = {
+      {.transactional_id = "a\x1b", .state = "Ongoing", .producer_id = 1, .partitions = {{"t", 0}}}};
+  cluster.producers = {{.producer_id = 1, .transaction_start = 10}, {.producer_id = 2, .transaction_start = 20}, {}};
+  const std::string listed = RunTransactions(&cluster, {"list"}).out;
+  CHECK_THAT(listed, Contains("TransactionState") && Contains("Ongoing") && !Contains("\x1b"));
+  CHECK_THAT(RunTransactions(&cluster, {"describe", "--transactional-id", "a"}).out, Contains("t-0"));
+
+  const auto hanging = [&] {
+    return nlohmann::json::parse(RunTransactions(&cluster, {"find-hanging", "--topic", "t", "--output", "json"}).out);
+  };
+  REQUIRE(hanging().size() == 1);
+  CHECK(hanging().at(0).at("StartOffset").get<int>() == 20);
+  const auto abort_at = [&](const char* offset) {
+    return RunTransactions(&cluster, {"abort", "--topic", "t", "--partition", "0", "--start-offset", offset});
+  };
+  CHECK_THAT(abort_at("21").err, Contains("Could not find any open transactions starting at offset 21"));
+  CHECK(abort_at("20").exit_code == 0);
+  CHECK(hanging().empty());
+}
+
+}  // namespace
+}  // namespace quorate::cli
