@@ -317,7 +317,9 @@ void PartitionTable::CheckRegistration() {
   const BrokerInfo* self = image_->FindBroker(context_->options.self);
   if (registered_ || self == nullptr || self->epoch != epoch_) return;
   registered_ = true;
-  if (waited_to_lead_) UpdateAll();
+  if (!waited_to_lead_) return;
+  UpdateAll();
+  check_all_partitions_ = true;  // UpdateAll skips sole replicas, and an open one may have missed its election
 }
 
 void PartitionTable::UpdateAll() {
