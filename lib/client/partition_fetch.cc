@@ -197,14 +197,21 @@ class AbortedTransactions {
   }
 
   bool Contains(const wire::BatchHeader& batch) {
+    AdvanceTo(batch);
+    return batch.is_transactional() && producers_.contains(batch.producer_id);
+  }
+  void OnMarker(const wire::BatchHeader& marker) {
+    AdvanceTo(marker);  // the response may have nothing of the transaction but its marker
+    producers_.erase(marker.producer_id);
+  }
+
+ private:
+  void AdvanceTo(const wire::BatchHeader& batch) {
     for (; !coming_.empty() && coming_.front().first_offset <= batch.last_offset(); coming_.pop_front()) {
       producers_.insert(coming_.front().producer_id);
     }
-    return batch.is_transactional() && producers_.contains(batch.producer_id);
   }
-  void OnMarker(const wire::BatchHeader& marker) { producers_.erase(marker.producer_id); }
 
- private:
   std::deque<wire::FetchResponse::AbortedTransaction> coming_;
   std::set<int64_t> producers_;
 };

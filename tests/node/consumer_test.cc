@@ -529,6 +529,12 @@ TEST_CASE("K-F5: markers are no records, and aborted transactions are left out u
   CHECK(committed->next == Offset(8));
 }
 
+TEST_CASE("K-F5: an abort marker without its records doesn't hide the producer's next transaction") {
+  RawRecords raw = RawOf({MarkerAt(3, 7, false), Batch(4, 7, true, {"d"}), MarkerAt(5, 7, true)}, Offset(3));
+  raw.data.aborted_transactions = {{7, 0}};
+  CHECK(ValuesOf(*DecodeRecords(raw)) == std::vector<std::string>{"d"});
+}
+
 TEST_CASE("A batch that begins earlier is shown from the offset that was asked for") {
   const absl::StatusOr<FetchedRecords> read = DecodeRecords(RawOf({Batch(0, -1, false, {"a", "b", "c"})}, Offset(2)));
   REQUIRE(read.ok());
