@@ -1,6 +1,7 @@
 #include "broker/producer_snapshots.h"
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -36,13 +37,26 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
       absl::StatusOr<partition::Producers> producers = partition::Producers::Decode(state->snapshot);
       if (producers.ok()) {
         log_.producers = *std::move(producers);
-        next_ = state->snapshot_offset;
+        next_ = snapshot_offset_ = state->snapshot_offset;
+        NoteOpenTransactions();
       }
     }
     Walk(std::max(next_, log_.start));
   }
 
  private:
+  void NoteOpenTransactions() {
+    if (!log_.producers.OldestOpenSinceMs().has_value()) return;
+    for (const partition::Producers::Description& producer : log_.producers.Describe()) {
+      if (producer.transaction != kNoOffset) unseen_.emplace(producer.id, producer);
+    }
+  }
+
+  void OnGap() {
+    has_gap_ = true;
+    log_.producers.OnGap();
+  }
+
   void Walk(Offset from) {
     WalkLog(
         journal_, key_, from, log_.end,
@@ -55,7 +69,8 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
 
   void Apply(const wire::BatchHeader& header, const BatchWalk& walk) {
     if (Offset(header.base_offset) < next_) return;
-    if (Offset(header.base_offset) > next_) log_.producers.OnGap();
+    if (Offset(header.base_offset) > next_) OnGap();
+    unseen_.erase(header.producer_id);
     log_.producers.Observe(ToInfo(header, walk), now_ms_);
     log_.replayed_bytes += header.size();
     next_ = Offset(header.next_offset());
@@ -71,8 +86,38 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
       }
     }
     if (!status.ok()) return std::move(done_)(status);
-    if (next_ < log_.end) log_.producers.OnGap();
+    if (next_ < log_.end) OnGap();
     log_.producers.RaiseStart(log_.start);
+    if (has_gap_ && !unseen_.empty() && !log_.producers_partial) return EndVanishedTransactions();
+    std::move(done_)(std::move(log_));
+  }
+
+  // Retention or compaction may have removed a transaction and its marker since the snapshot. It would stay open for
+  // ever, so one that has no batch left in the log is ended here.
+  void EndVanishedTransactions() {
+    Offset from = snapshot_offset_;
+    for (const auto& [id, producer] : unseen_) from = std::min(from, producer.transaction);
+    WalkLog(
+        journal_, key_, std::max(from, log_.start), snapshot_offset_,
+        [this](const wire::BatchHeader& header, const BatchWalk& /*walk*/) {
+          const auto found = unseen_.find(header.producer_id);
+          if (found != unseen_.end() && Offset(header.base_offset) >= found->second.transaction) unseen_.erase(found);
+          return !unseen_.empty();
+        },
+        [self = shared_from_this()](const absl::Status& status) { self->OnSearched(status); });
+  }
+
+  void OnSearched(const absl::Status& status) {
+    if (status.ok() && !unseen_.empty()) {
+      for (const auto& [id, producer] : unseen_) {
+        log_.producers.Observe({.base = producer.transaction,
+                                .producer_id = id,
+                                .producer_epoch = producer.epoch,
+                                .marker = partition::Marker::kCommit},
+                               now_ms_);
+      }
+      log_.producers.OnGap();  // their last batches may be gone, too
+    }
     std::move(done_)(std::move(log_));
   }
 
@@ -82,6 +127,10 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
   StoredLogDone done_;
   partition::StoredLog log_;
   Offset next_;  // the producer state covers all batches below it
+  Offset snapshot_offset_ = kNoOffset;
+  bool has_gap_ = false;  // after the snapshot
+  // The producers that have an open transaction in the snapshot, and no batch found so far.
+  std::map<int64_t, partition::Producers::Description> unseen_;
 };
 
 }  // namespace

@@ -240,6 +240,20 @@ TEST_CASE("A transaction that compaction has removed with its marker isn't repor
   CHECK(part.aborted_transactions.value().empty());
 }
 
+TEST_CASE("A transaction of an old snapshot doesn't stay open after retention has deleted it", "[transactions]") {
+  partition::Settings settings;
+  settings.retention = absl::Minutes(1);
+  TransactionalBroker broker({}, settings);
+  REQUIRE(broker.Write("open in the snapshot") == wire::kNone);
+  broker.Restart(/*gracefully=*/true);
+  CHECK(broker.ReadCommitted().last_stable_offset == 0);
+  broker.End(true);
+  broker.Restart();
+  broker.one.machine.RunFor(absl::Minutes(6));  // nothing opens the partition meanwhile
+  REQUIRE(broker.one.SendNow("out", Sent{.values = {"later"}}.Build()).error_code == wire::kNone);
+  CHECK(broker.ReadCommitted(2).last_stable_offset == 3);
+}
+
 TEST_CASE("Offsets in a transaction are pending until it ends, also across a restart", "[transactions]") {
   TransactionalBroker broker;
   CHECK(broker.CommitOffset(7, /*generation=*/3) == wire::kIllegalGeneration);
