@@ -261,6 +261,8 @@ absl::Status WriteLoop::StageReplacement(ChangeCall* call) {
   const bool current = catalog_.With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(call->key);
     if (log == nullptr || log->pass == 0) return false;
+    // A repair may have begun since a compaction was cancelled, or the other way round.
+    if (const uint64_t pass = call->change->segment.pass; pass != 0 && pass != log->pass) return false;
     return call->change->type == Change::Type::kReplace || log->IsUnused();
   });
   if (current) {
