@@ -33,7 +33,7 @@ struct RecordsEnvironment {
   ExecutorFactory* executors = nullptr;
   Clock* clock = nullptr;
   std::shared_ptr<LogSink> log_sink;
-  std::function<void(absl::Status)> on_offline = {};          // the last directory has gone offline
+  std::function<void(absl::Status)> on_offline = {};          // a directory has gone offline; once
   std::function<void(journal::PartitionKey)> on_damage = {};  // as the journal's
   LatencyHistogram* flush_duration = nullptr;                 // likewise
 };

@@ -109,7 +109,7 @@ TEST_CASE("a broker doesn't start on log.dirs that may hide or mix records") {
   CHECK(absl::StrContains(started.message(), expected));
 }
 
-TEST_CASE("partitions spread over log.dirs, and a failed directory costs its broker only those replicas") {
+TEST_CASE("partitions spread over log.dirs, and no replica of a failed directory stays in its ISR") {
   constexpr int kSpread = 6;
   RecordsCluster cluster(3);
   NodeCluster::Member& victim = cluster.At(3);
@@ -139,9 +139,13 @@ TEST_CASE("partitions spread over log.dirs, and a failed directory costs its bro
     return absl::StartsWith(call.path, "/more") ? MakeError(Reason::kStorage, Outcome::kUnknown, "Input/output error")
                                                 : absl::OkStatus();
   });
-  send_all("during");
-  for (int32_t p = 0; p < kSpread; ++p) CHECK(in_sync(p) == !is_hit[p]);
-  CHECK(victim.fault == absl::OkStatus());
+  const auto first_hit = static_cast<int32_t>(std::find(is_hit.begin(), is_hit.end(), true) - is_hit.begin());
+  REQUIRE(cluster.Send(*producer, {.topic = "orders", .partition = first_hit, .value = "during"}).ok());
+  REQUIRE(cluster.Await([&] { return !victim.fault.ok(); }));
+  for (int32_t p = 0; p < kSpread; ++p) {  // the idle ones, too
+    CHECK(cluster.Await([&] { return !in_sync(p); }));
+    if (p != first_hit) REQUIRE(cluster.Send(*producer, {.topic = "orders", .partition = p, .value = "during"}).ok());
+  }
 
   cluster.Crash(3);
   victim.files.SetHook(nullptr);
