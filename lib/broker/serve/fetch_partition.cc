@@ -135,6 +135,8 @@ void FetchPartition::Update(const wire::FetchRequest::FetchPartition& requested,
 }
 
 bool FetchPartition::HasHigherOffsets() const {
+  // A follower that the throttle holds back stays below these offsets. Without a session it would fetch again at once.
+  if (throttle_rate_ != partition::kUnthrottled && bytes_ == 0) return false;
   return result_.high_watermark > last_sent_watermark_ || result_.log_start_offset > last_sent_start_;
 }
 
@@ -197,6 +199,7 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
   const FetchParams& params = owner->params();
   Offset from(requested_.fetch_offset);
   partition::ReadPlan plan;
+  throttle_rate_ = partition::kUnthrottled;
   // Behind a gap the reader stands at the damage, and the replica decides as it would there.
   const Offset gap_end = std::exchange(gap_end_, kNoOffset);
   const auto meets_damage = [&] { return gap_end > from && plan.error == wire::kNone && !plan.diverging.has_value(); };
@@ -286,7 +289,6 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
 }
 
 bool FetchPartition::PassThrottle(const OwnerPtr& owner, const partition::Replica& replica, Budget& budget) {
-  throttle_rate_ = partition::kUnthrottled;
   const int64_t rate = place_->partition->leader_rate();
   const NodeId id = owner->params().follower;
   if (rate == partition::kUnthrottled || id == kNoNode || replica.assignment().InIsr(id)) return true;
@@ -298,9 +300,9 @@ bool FetchPartition::PassThrottle(const OwnerPtr& owner, const partition::Replic
       follower->IsCaughtUp(replica.end(), now, context.options.replica_lag_time_max)) {
     return true;
   }
+  throttle_rate_ = rate;
   const absl::Duration wait = context.leader_throttle->Wait(now, rate);
   if (wait == absl::ZeroDuration()) {
-    throttle_rate_ = rate;
     budget.bytes = std::min(budget.bytes, static_cast<uint64_t>(Throttle::BytesIn(Throttle::kBurst, rate)));
     return true;
   }
