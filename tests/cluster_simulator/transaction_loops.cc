@@ -94,15 +94,20 @@ class TransactionLoops::Process {
     });
   }
 
-  // Sends a copy whose response nobody reads. `bytes` owns the request's records.
+  // Nobody reads the response, which may arrive during a later step. `bytes` owns the request's records.
+  template <typename Response, typename Request>
+  void SendAndForget(NamedPartition to, const Request& request, int16_t version, const std::shared_ptr<void>& bytes) {
+    const int broker = ledger_.LeaderOf(to);
+    if (broker != 0)
+      loops_.cluster_->Send<Response>(broker, request, version, kStepTimeout, [bytes](const Response*) {});
+  }
+
   template <typename Response, typename Request>
   void SendLate(NamedPartition to, const Request& request, int16_t version, std::shared_ptr<void> bytes = nullptr) {
     loops_.cluster_->report().Count("late transactional requests");
     const absl::Duration delay = absl::Milliseconds(Pick(loops_.random_, {0, 2, 20, 300, 1500}));
-    loops_.cluster_->scheduler().After(delay, [this, to, request, version, bytes] {
-      const int broker = ledger_.LeaderOf(to);
-      if (broker != 0) loops_.cluster_->Send<Response>(broker, request, version, kStepTimeout, [](const Response*) {});
-    });
+    loops_.cluster_->scheduler().After(
+        delay, [this, to, request, version, bytes] { SendAndForget<Response>(to, request, version, bytes); });
   }
 
   bool Succeeded(const char* what, int16_t error) {
@@ -192,9 +197,7 @@ class TransactionLoops::Process {
       }
       // The coordinator confirms the batch, and the marker overtakes its response.
       loops_.delays_next_verification_ = true;
-      Send<wire::ProduceResponse>(output, request, version, [batch](const wire::ProduceResponse&) {});
-      in_flight_ = false;
-      return;
+      return SendAndForget<wire::ProduceResponse>(output, request, version, batch);
     }
     Send<wire::ProduceResponse>(output, request, version, [this, index](const wire::ProduceResponse& response) {
       if (!Succeeded("produce", response.responses.at(0).partition_responses.at(0).error_code)) return;
