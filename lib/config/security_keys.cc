@@ -31,9 +31,6 @@ constexpr Restriction kUnenforced[] = {
     {"max.connection.creation.rate", "2147483647", "the rate of new connections would be unlimited"},
 };
 
-constexpr Restriction kListenerConnections = {"max.connections", "2147483647",
-                                              "only max.connections, for all listeners together, would apply"};
-
 // Restrictions that work. A misspelt one leaves its default in effect.
 constexpr absl::string_view kEnforced =
     "listeners listener.security.protocol.map security.inter.broker.protocol max.connections max.connections.per.ip "
@@ -80,7 +77,6 @@ std::string ObjectionTo(const Restriction& restriction, absl::string_view value)
 std::string SecurityObjection(absl::string_view key, absl::string_view value) {
   value = absl::StripAsciiWhitespace(value);
   const absl::string_view name = WithoutListener(key);
-  if (name != key && name == kListenerConnections.key) return ObjectionTo(kListenerConnections, value);
   std::vector<absl::string_view> guarded = absl::StrSplit(kTlsAndSaslKeys, ' ');
   for (const absl::string_view enforced : absl::StrSplit(kEnforced, ' ')) guarded.push_back(enforced);
   for (const Restriction& restriction : kUnenforced) {
