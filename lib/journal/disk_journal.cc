@@ -50,10 +50,6 @@ std::vector<absl::string_view> Views(const std::vector<BufferSlice>& slices) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Journal>> Journal::Open(JournalOptions options) {
-  return DiskJournal::Open(std::move(options));
-}
-
 absl::StatusOr<std::unique_ptr<DiskJournal>> DiskJournal::Open(JournalOptions options) {
   if (options.files == nullptr) options.files = PosixFileSystem();
   if (options.executors == nullptr) options.executors = ThreadExecutorFactory();

@@ -36,6 +36,10 @@ std::function<void(absl::Status)> AfterAll(size_t count, Journal::Done done) {
 
 }  // namespace
 
+absl::StatusOr<std::unique_ptr<Journal>> Journal::Open(JournalOptions options) {
+  return DiskJournal::Open(std::move(options));
+}
+
 absl::StatusOr<std::unique_ptr<Journal>> Journal::OpenAll(std::vector<JournalOptions> directories) {
   if (directories.empty()) return InvalidError("a journal needs a directory");
   if (directories.size() == 1) return Open(std::move(directories.front()));
