@@ -30,6 +30,7 @@ struct TransactionsArgs {
   std::optional<int64_t> duration_ms;
   int64_t start_offset = -1;
   int64_t timeout_max_minutes = 15;
+  absl::Time now;  // when the command began
 };
 
 // Kafka's column names, which are also the keys in JSON. A null cell is shown as "None".
@@ -85,7 +86,7 @@ TableOrError DescribeOneTransaction(AdminClient& admin, const TransactionsArgs& 
                            "TopicPartitions"}};
   table.rows.push_back({one.coordinator.value(), one.transactional_id, one.producer_id, one.producer_epoch, one.state,
                         absl::ToInt64Milliseconds(one.timeout), CellIf(one.start.has_value(), UnixMillis(start)),
-                        CellIf(one.start.has_value(), absl::ToInt64Milliseconds(absl::Now() - start)), partitions});
+                        CellIf(one.start.has_value(), absl::ToInt64Milliseconds(args.now - start)), partitions});
   return table;
 }
 
@@ -150,7 +151,7 @@ TableOrError FindHangingTransactions(AdminClient& admin, const TransactionsArgs&
   for (const PartitionProducers& result : *results) {
     if (!result.status.ok()) return result.status;
     for (const ProducerDescription& one : result.producers) {
-      const absl::Duration age = absl::Now() - one.last_write;
+      const absl::Duration age = args.now - one.last_write;
       if (one.transaction_start < 0 || age < absl::Minutes(args.timeout_max_minutes)) continue;
       if (std::ranges::binary_search(coordinated[one.producer_id], result.partition)) continue;
       table.rows.push_back({args.topic, result.partition.partition, one.producer_id, one.producer_epoch,
@@ -172,6 +173,7 @@ void AddTransactionsCommand(CLI::App* app, Context* context) {
   command->require_subcommand(1);
   const auto add = [&](const char* name, const char* text, TableOrError (*run)(AdminClient&, const TransactionsArgs&)) {
     return command->add_subcommand(name, text)->fallthrough()->callback([args, context, run] {
+      args->now = context->clock->WallNow();
       const auto admin = Connect(*context, args->connection);
       const TableOrError table = admin.ok() ? run(**admin, *args) : admin.status();
       context->exit_code = table.ok() ? kExitOk : Fail(*context, table.status());

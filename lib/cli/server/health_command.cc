@@ -1,6 +1,4 @@
 // quorate health: lists a cluster's problems with their remedies, and exits with 0 only if there are none.
-#include <poll.h>
-
 #include <CLI/CLI.hpp>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -9,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "cli/commands.h"
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
@@ -55,7 +54,7 @@ int RunHealth(const HealthArgs& args, const Context& context) {
     if (std::exchange(awaited, problems.front().kind) != problems.front().kind) {
       *context.err << "waiting: " << Sentence(problems.front().message) << '\n';
     }
-    ::poll(nullptr, 0, static_cast<int>(absl::ToInt64Milliseconds(kHealthInterval)));
+    absl::SleepFor(kHealthInterval);
     problems = CheckHealth(**admin);
   }
   PrintHealth(problems, args.format, *context.out);
