@@ -99,6 +99,7 @@ TEST_CASE("a full response budget shrinks responses, and serves each partition i
   OneBroker broker(options);
   broker.CreateTopic("orders", 2);
   for (int i = 0; i < 8; ++i) broker.SendNow("orders", Sent{.values = {std::string(50'000, 'x')}}.Build(), -1, i % 2);
+  broker.machine.RunFor(absl::Seconds(30));  // all batches settle, so that one read finds those of a partition
   wire::FetchRequest request = OneBroker::From("orders", 0);
   request.topics.at(0).partitions.push_back(OneBroker::From("orders", 0, 1).topics.at(0).partitions.at(0));
   request.min_bytes = 1 << 20;

@@ -12,7 +12,7 @@
 namespace quorate::cli {
 namespace {
 
-using Properties = std::map<std::string, std::string>;
+using PropertyMap = std::map<std::string, std::string>;
 
 TEST_CASE("Variables become keys, except those of the JVM and of Kubernetes", "[cli]") {
   const KafkaVariables variables = ReadKafkaVariables({{"KAFKA_BROKER_RACK", "apache"},
@@ -31,19 +31,19 @@ TEST_CASE("Variables become keys, except those of the JVM and of Kubernetes", "[
                                                        {"KAFKA_SERVICE_HOST", "10.0.0.1"},
                                                        {"KAFKA_UI_SERVICE_PORT_HTTP", "80"},
                                                        {"PATH", "/bin"}});
-  CHECK(variables.properties == Properties{{"a.b_c-d", "x"}, {"broker.rack", "bitnami"}, {"node.id", "2"}});
+  CHECK(variables.properties == PropertyMap{{"a.b_c-d", "x"}, {"broker.rack", "bitnami"}, {"node.id", "2"}});
   CHECK(variables.names.size() == 5);
   CHECK(variables.cluster_id == "abc");
   CHECK(variables.log_level == LogLevel::kWarning);
 }
 
 TEST_CASE("The image's defaults make one node, and never complete another topology", "[cli]") {
-  Properties alone = {{"node.id", "7"}, {"log.dir", "/d"}};
+  PropertyMap alone = {{"node.id", "7"}, {"log.dir", "/d"}};
   AddImageDefaults(&alone);
   CHECK(alone["controller.quorum.voters"] == "7@localhost:9093");
   CHECK_FALSE(alone.contains("log.dirs"));
 
-  Properties broker = {{"process.roles", "broker"}, {"advertised.listeners", "IN://b:1,OUT://[::1]:2"}};
+  PropertyMap broker = {{"process.roles", "broker"}, {"advertised.listeners", "IN://b:1,OUT://[::1]:2"}};
   AddImageDefaults(&broker);
   CHECK(broker["listeners"] == "IN://0.0.0.0:1,OUT://0.0.0.0:2");
   CHECK_FALSE(broker.contains("controller.quorum.voters"));
