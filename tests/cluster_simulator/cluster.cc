@@ -1,6 +1,7 @@
 #include "cluster_simulator/cluster.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorate::cluster_simulator {
 
@@ -21,10 +22,23 @@ void Cluster::Stop() {
 bool Cluster::Await(absl::FunctionRef<bool()> condition, absl::Duration limit) {
   constexpr absl::Duration kStep = absl::Milliseconds(20);
   const Instant end = scheduler_.Now() + limit;
+  const auto disk_writes = [this] {
+    uint64_t writes = 0;
+    for (const auto& machine : machines_) writes += machine->disk().writes();
+    return writes;
+  };
+  // A follower whose fetches hold one batch each needs many tasks to copy a log. That is work, as long as it writes.
+  auto catches_up = [&, before = disk_writes()]() mutable {
+    constexpr int32_t kSmallFetchBytes = 512;
+    const auto& broker = plan_.options.broker;
+    const uint64_t writes = disk_writes();
+    return std::exchange(before, writes) != writes &&
+           std::min(broker.replica_fetch_bytes_max, broker.replica_fetch_response_bytes_max) < kSmallFetchBytes;
+  };
   while (!condition()) {
     if (report_.failed() || scheduler_.Now() >= end) return false;
     // An interval of a millisecond keeps a node busy at the operator's wish.
-    if (!scheduler_.RunFor(std::min(kStep, end - scheduler_.Now())) && !EndExtremeSettings()) {
+    if (!scheduler_.RunFor(std::min(kStep, end - scheduler_.Now())) && !EndExtremeSettings() && !catches_up()) {
       report_.Violate("busy-loop", "too many tasks run in one second");
       return false;
     }
