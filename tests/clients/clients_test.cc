@@ -27,10 +27,14 @@ Cluster& ThreeNodes() {
   return *cluster;
 }
 
-std::string MakeTopic(const std::string& name) {
+std::string MakeTopic(const std::string& name, int32_t partitions = 1) {
   Cluster& cluster = ThreeNodes();
   REQUIRE(cluster.WaitUntilInService({1, 2, 3}));
-  const absl::Status created = cluster.Create(name, {1, 2, 3}, 3);
+  NewTopic topic;
+  topic.name = name;
+  topic.partitions = partitions;
+  topic.replication_factor = 3;
+  const absl::Status created = cluster.Create(topic, {1, 2, 3});
   INFO(created.ToString());
   REQUIRE(created.ok());
   REQUIRE(cluster.WaitUntilKnown(name, {1, 2, 3}));
@@ -84,7 +88,7 @@ constexpr char kTransactionsOutcome[] = "offsets [1, 4], values first first firs
 
 TEST_CASE("Python's confluent-kafka commits and aborts records and offsets, and is fenced", "[clients]") {
   if (!Have("python3-confluent-kafka", {"/usr/bin/python3", "-c", "import confluent_kafka"})) return;
-  const std::string topic = MakeTopic("python-transactions");
+  const std::string topic = MakeTopic("python-transactions", 3);
   const CommandOutput output = RunCommand(
       {"/usr/bin/python3", CLIENTS_DIR "/transaction_client.py", ServersOf(ThreeNodes()), topic}, kClientPatience);
   INFO(output.text);
@@ -94,7 +98,7 @@ TEST_CASE("Python's confluent-kafka commits and aborts records and offsets, and 
 TEST_CASE("Kafka's Java client does the same under transaction.version 2, and describes the transaction", "[clients]") {
   if (!Have("Kafka's Java client", {"/bin/sh", "-c", "java -version && ls " JAVA_LIBRARIES "/kafka-clients-*.jar"}))
     return;
-  const std::string topic = MakeTopic("java-transactions");
+  const std::string topic = MakeTopic("java-transactions", 3);
   const CommandOutput output =
       RunCommand(Java({CLIENTS_DIR "/java/TransactionClient.java", ServersOf(ThreeNodes()), topic}), kClientPatience);
   INFO(output.text);
