@@ -7,7 +7,7 @@ namespace {
 
 // Four brokers, and the topic "t" with one partition.
 struct Reassigning : Cluster {
-  explicit Reassigning(std::initializer_list<int> replicas, ControllerConfig config = TestConfig())
+  Reassigning(std::initializer_list<int> replicas, ControllerConfig config = TestConfig())
       : Cluster(std::move(config)) {
     set_check_each_record();
     Start({1, 2, 3, 4});
