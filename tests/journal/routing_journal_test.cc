@@ -21,8 +21,9 @@ struct TwoDirectories {
       if (paths[i] != kPath) all[i].directory_id = DirectoryId(Uuid(5, 6));
     }
     absl::StatusOr<std::unique_ptr<Journal>> opened = Journal::OpenAll(all);
-    if (opened.ok()) machine.journal = *std::move(opened);
-    return opened.status();
+    if (!opened.ok()) return opened.status();
+    machine.journal = *std::move(opened);
+    return absl::OkStatus();
   }
   void Fill(int from, int to) {
     for (int p = from; p < to; ++p) {
