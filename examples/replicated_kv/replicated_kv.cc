@@ -114,8 +114,9 @@ class Server {
       // The query runs after a read barrier, so it is linearizable.
       const auto get = [this](absl::string_view key) { return store_.Get(std::string(key)); };
       auto service = q::ProposalService::Create({.node = node, .listener = listener, .query = get});
-      if (service.ok()) service_ = *std::move(service);
-      return service.status();
+      if (!service.ok()) return service.status();
+      service_ = *std::move(service);
+      return absl::OkStatus();
     };
     auto member = q::QuorumMember::Open(std::move(options));
     if (!member.ok()) return member.status();
