@@ -26,7 +26,7 @@ struct BrokerRegistrationRequest {
   std::vector<FeatureRange> features;  // must name metadata.version
   std::vector<DirectoryId> log_dirs;   // may be empty: a broker without data of its own
   std::optional<std::string> rack;
-  // What the broker can prove of its former lives: everything that it acknowledged in its epochs up to this one is in
+  // The broker's proof of intact data: everything that it acknowledged in its epochs up to this one is in
   // log_dirs. Kafka's brokers can say so after a clean shutdown; one that syncs before it acknowledges always can, and
   // names the greatest epoch there is.
   BrokerEpoch previous_epoch = kNoBrokerEpoch;
