@@ -1,7 +1,7 @@
 # Rooms, from the ground up. A room links only rooms above it in this list (docs/internals/architecture.md).
 set(rooms base raft storage)
 if(QUORATE_GRPC)
-  list(APPEND rooms net)
+  list(APPEND rooms security net)
 endif()
 list(APPEND rooms transport quorum service testing)
 if(QUORATE_NODE)

@@ -97,6 +97,7 @@ struct RpcRequest {
   std::string payload = {};       // a serialized protocol buffer
   absl::Duration timeout = {};    // what is left of the caller's deadline; already capped by the server
   std::string peer = {};          // the caller's address, for logs
+  std::string principal = {};     // the caller as the transport authenticated it: "User:alice"; empty: "User:ANONYMOUS"
 };
 // Completes the call; exactly once, from any thread. Dropped when the caller went away.
 using RpcReply = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;

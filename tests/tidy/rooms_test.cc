@@ -13,15 +13,16 @@ namespace quorate::tidy {
 namespace {
 
 // From the ground up. A room may include headers of those before it, and of itself.
-const std::vector<std::string> kRooms = {"base",    "wire",      "raft",    "storage",      "net",      "transport",
-                                         "quorum",  "service",   "testing", "config",       "metadata", "controller",
-                                         "journal", "partition", "groups",  "transactions", "broker",   "requests",
-                                         "client",  "kafka",     "http",    "node",         "cli"};
+const std::vector<std::string> kRooms = {"base",       "wire",    "raft",      "storage", "security",     "net",
+                                         "transport",  "quorum",  "service",   "testing", "config",       "metadata",
+                                         "controller", "journal", "partition", "groups",  "transactions", "broker",
+                                         "requests",   "client",  "kafka",     "http",    "node",         "cli"};
 
 // What a room may not know although it lies below it.
 const std::map<std::string, std::set<std::string>> kStrangers = {
     {"raft", {"wire"}},
     {"storage", {"raft", "wire"}},
+    {"security", {"raft", "storage", "wire"}},
     {"net", {"raft", "storage", "wire"}},
     {"transport", {"raft", "storage", "wire"}},
     {"quorum", {"net", "wire"}},
@@ -48,7 +49,7 @@ const std::map<std::string, std::set<std::string>> kStrangers = {
     // The program is built from the public headers alone.
     {"cli", {"base",    "wire",     "raft",       "storage", "net",       "transport", "quorum",       "service",
              "testing", "metadata", "controller", "journal", "partition", "groups",    "transactions", "broker",
-             "config",  "requests", "client",     "kafka",   "http",      "node"}},
+             "config",  "requests", "client",     "kafka",   "http",      "node",      "security"}},
 };
 
 int Height(const std::string& room) {
