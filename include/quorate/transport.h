@@ -11,6 +11,7 @@
 #ifndef QUORATE_TRANSPORT_H_
 #define QUORATE_TRANSPORT_H_
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -31,7 +32,14 @@ struct PeerIntroduction {
   int16_t quorate_version = 0;
   int32_t host_version = 0;
   std::string address = {};  // from where it came, or where it was found; for people
+  // Of a peer that connected to us, as the transport authenticated it: "User:CN=node-1", or "User:ANONYMOUS".
+  std::string principal = {};
 };
+
+// Decides whether a peer that connected may take part in the quorum; an error refuses it. Only `principal` and
+// `address` are verified. It is called before the peer learns anything, and again every second while the connection
+// lasts, from several threads. It must not block.
+using PeerAuthorizer = std::function<absl::Status(const PeerIntroduction& peer)>;
 
 // Gets what a transport brings. Called from the transport's threads, possibly several at once; must
 // not block. Never called again after Transport::Stop returned.

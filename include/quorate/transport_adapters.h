@@ -100,6 +100,7 @@ struct GrpcTransportOptions {
   absl::Duration reconnect_backoff_max = absl::Milliseconds(500);
   absl::Duration connect_timeout = absl::Seconds(2);
   std::shared_ptr<LogSink> log_sink = {};  // null: NullLogSink()
+  PeerAuthorizer authorize_peer = {};      // null: every peer that reaches the listener
 };
 class GrpcTransport : public Transport {
  public:

@@ -7,9 +7,9 @@ quorate_room(transport
 if(QUORATE_GRPC)
   quorate_proto(peer_proto PROTOS quorate/v1/peer.proto)
   quorate_room(grpc
-    SOURCES grpc_byte_stream.cc grpc_bytes.cc grpc_channel.cc grpc_listener.cc grpc_rpc_client.cc
+    SOURCES grpc_byte_stream.cc grpc_bytes.cc grpc_channel.cc grpc_listener.cc grpc_peer_stream.cc grpc_rpc_client.cc
             grpc_status.cc grpc_transport.cc peer_codec.cc peer_codec_fields.cc peer_dialer.cc peer_door.cc peer_hub.cc peer_stream.cc
-            unary_call.cc
+            peer_transport.cc unary_call.cc
     DEPENDS quorate::transport quorate::net
     PRIVATE_DEPENDS quorate::peer_proto absl::inlined_vector gRPC::grpc++ Threads::Threads)
   if(QUORATE_SANITIZE MATCHES "thread")

@@ -17,8 +17,8 @@
 #include "quorate/status.h"
 #include "transport/grpc_byte_stream.h"
 #include "transport/grpc_bytes.h"
+#include "transport/grpc_peer_stream.h"
 #include "transport/grpc_settings.h"
-#include "transport/peer_stream.h"
 
 namespace quorate {
 
@@ -182,7 +182,7 @@ grpc::ServerGenericBidiReactor* GrpcListenerImpl::CreateReactor(grpc::GenericCal
     return new RefusedCall(context, MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node is stopping"));
   }
   if (context->method() == kPeerExchangeMethod && door_->IsInUse()) {
-    if (InboundStream* stream = door_->NewStream(context); stream != nullptr) return stream;
+    if (auto* stream = ServeGrpcPeer(door_, context); stream != nullptr) return stream;
     return new RefusedCall(context, MakeError(Reason::kShuttingDown, Outcome::kNotApplied,
                                               "this port takes no more peers now: it stops, or too many wait"));
   }

@@ -43,8 +43,8 @@ class GrpcListenerImpl final : public GrpcListener, private grpc::CallbackGeneri
   // Before Start.
   void HandleStream(std::string method, ByteStreamFactory factory);
   [[nodiscard]] bool HandlesStream(const std::string& method) const { return streams_.contains(method); }
-  // Peers that connect here and ask for it talk to `hub`.
-  void ServePeers(const std::shared_ptr<PeerHub>& hub) { door_->Add(hub); }
+  // Routes the peers that connect here.
+  [[nodiscard]] const std::shared_ptr<PeerDoor>& door() const { return door_; }
 
  private:
   class UnaryMethods;

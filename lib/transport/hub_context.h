@@ -1,6 +1,6 @@
 // File: transport/hub_context.h
 //
-// The state that both directions of the gRPC transport share (peer_hub.h, peer_dialer.h): this node's identity, the
+// The state that both directions of a peer transport share (peer_hub.h, peer_dialer.h): this node's identity, the
 // message handler, the log, and the counters.
 //
 // Thread-safe once the transport has been started.
@@ -9,6 +9,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -20,8 +21,23 @@
 
 namespace quorate::transport {
 
+// The fields that GrpcTransportOptions and TcpTransportOptions share.
+struct HubOptions {
+  absl::Duration reconnect_backoff_min = {};
+  absl::Duration reconnect_backoff_max = {};
+  absl::Duration connect_timeout = {};
+  std::shared_ptr<LogSink> log_sink = {};
+  PeerAuthorizer authorize_peer = {};
+};
+
+template <typename Options>
+HubOptions HubOptionsOf(const Options& options) {
+  return {options.reconnect_backoff_min, options.reconnect_backoff_max, options.connect_timeout, options.log_sink,
+          options.authorize_peer};
+}
+
 struct HubContext {
-  explicit HubContext(GrpcTransportOptions transport_options) : options(std::move(transport_options)) {}
+  explicit HubContext(HubOptions transport_options) : options(std::move(transport_options)) {}
 
   // Once a minute for each key.
   void LogThrottled(LogLevel level, const std::string& key, absl::string_view line) {
@@ -30,7 +46,7 @@ struct HubContext {
     }
   }
 
-  const GrpcTransportOptions options;
+  const HubOptions options;
   TransportIdentity identity;
   PeerHandler* handler = nullptr;  // set by Start, before any stream
   net::LogThrottle throttle{absl::Minutes(1)};

@@ -35,7 +35,7 @@ double Spread(NodeId a, NodeId b, uint32_t attempt) {
 bool IsRefusal(const absl::Status& status) {
   const Reason reason = ReasonOf(status);
   return reason == Reason::kWrongCluster || reason == Reason::kWrongReplica || reason == Reason::kInvalidArgument ||
-         reason == Reason::kUnsupportedVersion;
+         reason == Reason::kUnsupportedVersion || reason == Reason::kRefused;
 }
 
 }  // namespace
@@ -56,6 +56,7 @@ void PeerDialer::SetPeer(NodeId peer, const Endpoint& endpoint) {
     if (!inserted && SameAddress(link.endpoint, endpoint)) return;
     link.endpoint = endpoint;
     link.addresses.Reset();
+    link.declined_at.clear();
     link.question = Link::Question::kNone;
     link.remembered.clear();
     link.backoff = context_.options.reconnect_backoff_min;
@@ -191,12 +192,15 @@ Instant PeerDialer::CollectWork(Instant now, Work* work) {
 
 Instant PeerDialer::AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* work) {
   if (link->next_attempt > now) return link->next_attempt;
-  if (!link->addresses.HasNext()) {
+  const bool use_fallback = !link->declined_at.empty();
+  if (!use_fallback && !link->addresses.HasNext()) {
     const Instant later = BeginRound(peer, link, now, work);
     if (!link->addresses.HasNext()) return later;
   }
-  const AddressRounds::Try next = link->addresses.Next(context_.options.connect_timeout);
-  link->stream = make_stream_(peer, link->endpoint, next.address);
+  const absl::Duration timeout = context_.options.connect_timeout;
+  const AddressRounds::Try next =
+      use_fallback ? AddressRounds::Try{std::exchange(link->declined_at, {}), timeout} : link->addresses.Next(timeout);
+  link->stream = make_stream_({peer, link->endpoint, next.address}, use_fallback);
   link->attempt_deadline = now + next.patience;
   ++link->attempts;
   outbound_[link->stream.get()] = link->stream;
@@ -365,6 +369,12 @@ void PeerDialer::OnOutboundDone(OutboundStream* stream, const absl::Status& why)
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     Link* link = FindLink(stream);
+    if (link != nullptr && has_fallback_ && stream->declined() && SameAddress(link->endpoint, stream->endpoint())) {
+      link->declined_at = stream->address();
+      link->next_attempt = net::MonotonicNow();
+      link->stream = nullptr;
+      return Bury(stream);
+    }
     if (link != nullptr && !stopping_) {
       was_up = std::exchange(link->up, false);
       link->attempt_deadline = Instant::Infinite();
@@ -390,6 +400,10 @@ void PeerDialer::OnOutboundDone(OutboundStream* stream, const absl::Status& why)
     link->next_attempt = now + delay * Spread(context_.identity.self.id, peer, link->attempts);
     link->stream = nullptr;
   }
+  Bury(stream);
+}
+
+void PeerDialer::Bury(const OutboundStream* stream) {
   auto it = outbound_.find(stream);
   graveyard_.push_back(std::move(it->second));
   outbound_.erase(it);

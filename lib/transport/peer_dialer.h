@@ -18,6 +18,9 @@
 // is made at once; later ones back off up to the cap. A hello from a peer proves that it is alive, so a link that waits
 // for that peer retries at once. Two nodes thus reconnect within milliseconds of a restart, whatever the backoff.
 //
+// A peer that declines the preferred protocol is tried with the fallback at once, and the handler hears nothing of
+// that.
+//
 // Reports to the handler go through a queue, so that it sees connects and disconnects in order.
 //
 // Thread-safe. The lock is held for look-ups only, never while writing or calling the handler.
@@ -43,19 +46,17 @@
 #include "net/names.h"
 #include "transport/address_rounds.h"
 #include "transport/hub_context.h"
+#include "transport/peer_stream.h"
 
 namespace quorate::transport {
 
-class OutboundStream;
-
 class PeerDialer {
  public:
-  using MakeStream = absl::AnyInvocable<std::shared_ptr<OutboundStream>(NodeId peer, const Endpoint& endpoint,
-                                                                        const std::string& address)>;
+  using MakeStream = absl::AnyInvocable<std::shared_ptr<OutboundStream>(DialTarget target, bool use_fallback)>;
 
   // `context` and `names` outlive it.
-  PeerDialer(HubContext* context, net::Names* names, MakeStream make_stream)
-      : context_(*context), names_(names), make_stream_(std::move(make_stream)) {}
+  PeerDialer(HubContext* context, net::Names* names, bool has_fallback, MakeStream make_stream)
+      : context_(*context), names_(names), has_fallback_(has_fallback), make_stream_(std::move(make_stream)) {}
 
   void Start();
   void SetPeer(NodeId peer, const Endpoint& endpoint);
@@ -84,6 +85,7 @@ class PeerDialer {
     absl::StatusOr<net::Names::Addresses> answer;
 
     std::shared_ptr<OutboundStream> stream;  // null while waiting
+    std::string declined_at;                 // the address at which the next attempt uses the fallback
     bool up = false;
     NodeId leads_to = kNoNode;  // the node at the remote end, while up
     bool unreachable = false;   // the last round ended without a connection
@@ -135,8 +137,9 @@ class PeerDialer {
   void DeliverReports();
   void LogFailure(NodeId peer, const Endpoint& endpoint, const absl::Status& why, bool was_up);
 
-  // The next three: with mutex_ held.
+  // The next four: with mutex_ held.
   Link* FindLink(const OutboundStream* stream);
+  void Bury(const OutboundStream* stream);
   Link* FindDetour(NodeId peer);
   void Wake() {
     dirty_ = true;
@@ -145,6 +148,7 @@ class PeerDialer {
 
   HubContext& context_;
   net::Names* const names_;  // never called with mutex_ held: it calls back under its own lock
+  const bool has_fallback_;
   MakeStream make_stream_;
   std::thread thread_;
 

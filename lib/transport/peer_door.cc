@@ -34,16 +34,11 @@ std::vector<std::shared_ptr<PeerHub>> PeerDoor::Hubs() const {
   return hubs;
 }
 
-InboundStream* PeerDoor::NewStream(grpc::GenericCallbackServerContext* context) {
-  std::shared_ptr<InboundStream> stream;
-  {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    if (closed_ || waiting_.size() >= kWaitingMax) return nullptr;
-    stream = std::make_shared<InboundStream>(shared_from_this(), context);
-    waiting_.emplace(stream.get(), stream);
-  }
-  stream->Start();
-  return stream.get();
+bool PeerDoor::Enter(const std::shared_ptr<InboundStream>& stream) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (closed_ || waiting_.size() >= kWaitingMax) return false;
+  waiting_.emplace(stream.get(), stream);
+  return true;
 }
 
 void PeerDoor::EndOverdue(Instant now) {
@@ -55,6 +50,7 @@ void PeerDoor::EndOverdue(Instant now) {
     }
   }
   for (const auto& stream : overdue) stream->Cancel();
+  for (const auto& hub : Hubs()) hub->CancelUnauthorized();
 }
 
 void PeerDoor::Close() {

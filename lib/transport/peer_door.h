@@ -6,8 +6,6 @@
 #ifndef QUORATE_LIB_TRANSPORT_PEER_DOOR_H_
 #define QUORATE_LIB_TRANSPORT_PEER_DOOR_H_
 
-#include <grpcpp/generic/async_generic_service.h>
-
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -21,16 +19,16 @@ namespace quorate::transport {
 class InboundStream;
 class PeerHub;
 
-class PeerDoor : public std::enable_shared_from_this<PeerDoor> {
+class PeerDoor {
  public:
   // From now on streams may be routed to `hub`, for as long as it lives.
   void Add(const std::shared_ptr<PeerHub>& hub);
   // Whether any hub was ever added.
   [[nodiscard]] bool IsInUse() const;
 
-  // The reactor of a new stream; null: too many wait, or the listener stops.
-  InboundStream* NewStream(grpc::GenericCallbackServerContext* context);
-  // Closes the streams that haven't sent their hello in time.
+  // Takes a new stream. False: too many wait, or the listener stops.
+  bool Enter(const std::shared_ptr<InboundStream>& stream);
+  // Closes the streams that haven't sent their hello in time, and those whose peers have lost their rights.
   void EndOverdue(Instant now);
   // The listener stops: ends all streams that came through here.
   void Close();

@@ -3,12 +3,15 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/null_argument.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "transport/admission.h"
 #include "transport/peer_stream.h"
+#include "transport/stream_openers.h"
 
 namespace quorate::transport {
 namespace {
@@ -17,10 +20,12 @@ constexpr size_t kInboundStreamsMax = limits::kObserversMax + limits::kVotersMax
 
 }  // namespace
 
-PeerHub::PeerHub(GrpcTransportOptions options, net::Names* names)
+PeerHub::PeerHub(HubOptions options, StreamOpener* opener, StreamOpener* fallback, net::Names* names)
     : context_(std::move(options)),
-      dialer_(&context_, names, [this](NodeId peer, const Endpoint& endpoint, const std::string& address) {
-        return std::make_shared<OutboundStream>(shared_from_this(), peer, endpoint, address);
+      opener_(opener),
+      fallback_(fallback),
+      dialer_(&context_, names, fallback != nullptr, [this](DialTarget target, bool use_fallback) {
+        return (use_fallback ? fallback_ : opener_)->Make(shared_from_this(), std::move(target));
       }) {}
 
 PeerHub::~PeerHub() { Stop(); }
@@ -30,6 +35,10 @@ absl::Status PeerHub::Start(const TransportIdentity& identity, PeerHandler* hand
   const std::lock_guard<std::mutex> lock(mutex_);
   if (started_) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "the transport was started before");
+  }
+  for (StreamOpener* opener : {opener_, fallback_}) {
+    if (opener == nullptr) continue;
+    if (absl::Status started = opener->Start(); !started.ok()) return started;
   }
   context_.identity = identity;
   context_.handler = handler;
@@ -79,7 +88,7 @@ void PeerHub::Stop() {
   // A second caller returns when the first one's work is done, too.
   dialer_.AwaitStop();
   lock.lock();
-  all_gone_.wait(lock, [this] { return inbound_.empty(); });
+  all_gone_.wait(lock, [this] { return inbound_.empty() && checks_ == 0; });
 }
 
 GrpcTransport::Counters PeerHub::counters() const {
@@ -120,16 +129,53 @@ void PeerHub::CancelInbound() {
   for (const auto& stream : streams) stream->Cancel();
 }
 
-absl::Status PeerHub::OnInboundHello(const Hello& hello, const std::string& address) {
+void PeerHub::CancelUnauthorized() {
+  if (context_.options.authorize_peer == nullptr) return;
+  std::vector<std::shared_ptr<InboundStream>> streams;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (stopping_) return;
+    ++checks_;
+    for (const auto& [raw, stream] : inbound_) streams.push_back(stream);
+  }
+  for (const auto& stream : streams) {
+    if (!Authorize(stream->introduction()).ok()) stream->Cancel();
+  }
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (--checks_ == 0 && stopping_) all_gone_.notify_all();
+}
+
+absl::Status PeerHub::Authorize(const PeerIntroduction& peer) {
+  if (context_.options.authorize_peer == nullptr) return absl::OkStatus();
+  absl::Status verdict;
+  try {
+    verdict = context_.options.authorize_peer(peer);
+  } catch (...) {
+    verdict = absl::InternalError("authorize_peer threw an exception");
+  }
+  if (verdict.ok()) return verdict;
+  const std::string refusal = absl::StrCat(absl::CHexEscape(peer.principal), " may not be a peer");
+  NoteRefusal(peer, peer.principal, absl::StrCat(refusal, ": ", absl::CHexEscape(verdict.message())));
+  // The cause stays in this node's log: the response is the same for every quorum behind the port.
+  return MakeKafkaError(kafka_errors::kClusterAuthorizationFailed, refusal);
+}
+
+void PeerHub::NoteRefusal(const PeerIntroduction& peer, absl::string_view key, absl::string_view why) {
+  context_.refused_hellos.fetch_add(1, std::memory_order_relaxed);
+  context_.LogThrottled(LogLevel::kWarning, absl::StrCat("in ", key),
+                        absl::StrCat("event=peer_refused peer=", peer.peer.id.value(), " address=", peer.address,
+                                     " reason=\"", why, "\""));
+}
+
+absl::Status PeerHub::OnInboundHello(const Hello& hello, const PeerIntroduction& peer) {
+  // First, because every other response reveals the cluster's id.
+  if (absl::Status refusal = Authorize(peer); !refusal.ok()) return refusal;
   // Our own bootstrap link came home. It finds that out by the answer, and leaves; nothing to refuse or to log.
   if (hello.who.incarnation == context_.identity.incarnation) return absl::OkStatus();
   absl::Status refusal = CheckIntroduction(context_.identity, hello.who, hello.intended);
-  if (refusal.ok()) refusal = context_.handler->OnIntroduction(IntroductionOf(hello, address));
+  if (refusal.ok()) refusal = context_.handler->OnIntroduction(peer);
   if (!refusal.ok()) {
-    context_.refused_hellos.fetch_add(1, std::memory_order_relaxed);
-    context_.LogThrottled(LogLevel::kWarning, absl::StrCat("in ", hello.who.self.id.value()),
-                          absl::StrCat("event=peer_refused peer=", hello.who.self.id.value(), " address=", address,
-                                       " reason=\"", refusal.message(), "\""));
+    NoteRefusal(peer, absl::StrCat(peer.peer.id.value()), refusal.message());
     return refusal;
   }
   dialer_.OnPeerAlive(hello.who.self.id);

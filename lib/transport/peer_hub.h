@@ -1,4 +1,4 @@
-// The heart of the gRPC transport: which streams lead to us, and where a message goes. The streams that we open are the
+// The heart of a peer transport: which streams lead to us, and where a message goes. The streams that we open are the
 // dialer's (peer_dialer.h). One mutex guards the tables; it is held for look-ups only, never while encoding, writing or
 // calling the handler.
 //
@@ -25,11 +25,12 @@
 namespace quorate::transport {
 
 class InboundStream;
+class StreamOpener;
 
 class PeerHub : public std::enable_shared_from_this<PeerHub> {
  public:
-  // `names` outlives it.
-  explicit PeerHub(GrpcTransportOptions options, net::Names* names = net::Names::System());
+  // The pointers stay valid until Stop has returned. `fallback` may be null.
+  PeerHub(HubOptions options, StreamOpener* opener, StreamOpener* fallback, net::Names* names);
   ~PeerHub();
 
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler);
@@ -46,12 +47,14 @@ class PeerHub : public std::enable_shared_from_this<PeerHub> {
   bool Adopt(const std::shared_ptr<InboundStream>& stream);
   // Ends the streams that lead to us; the listener stops.
   void CancelInbound();
+  // Ends the streams whose peers the authorizer refuses by now.
+  void CancelUnauthorized();
 
   // -- For the streams --
   // Immutable after Start.
   [[nodiscard]] const TransportIdentity& identity() const { return context_.identity; }
   PeerDialer& dialer() { return dialer_; }
-  absl::Status OnInboundHello(const Hello& hello, const std::string& address);
+  absl::Status OnInboundHello(const Hello& hello, const PeerIntroduction& peer);
   // The handler's word on whom we opened a stream to.
   absl::Status OnOutboundHello(const Hello& hello, const std::string& address) {
     return context_.handler->OnIntroduction(IntroductionOf(hello, address));
@@ -64,14 +67,20 @@ class PeerHub : public std::enable_shared_from_this<PeerHub> {
  private:
   std::shared_ptr<InboundStream> ReturnPathTo(const ReplicaKey& replica);
   void ClaimReturnPath(InboundStream* stream);
+  absl::Status Authorize(const PeerIntroduction& peer);
+  // Logs once a minute for each `key`.
+  void NoteRefusal(const PeerIntroduction& peer, absl::string_view key, absl::string_view why);
 
   HubContext context_;
+  StreamOpener* const opener_;
+  StreamOpener* const fallback_;
   PeerDialer dialer_;
 
   mutable std::mutex mutex_;          // guards all below
-  std::condition_variable all_gone_;  // inbound_ became empty; Stop waits
+  std::condition_variable all_gone_;  // inbound_ became empty, or a check ended; Stop waits
   bool started_ = false;
   bool stopping_ = false;
+  int checks_ = 0;  // calls of CancelUnauthorized in flight
   absl::flat_hash_map<const InboundStream*, std::shared_ptr<InboundStream>> inbound_;
   std::map<ReplicaKey, std::shared_ptr<InboundStream>> return_paths_;
 };

@@ -1,32 +1,22 @@
-// The two ends of a peer stream (/quorate.v1.Peer/Exchange) as gRPC reactors: OutboundStream at the node that opened
-// it and sends requests, InboundStream at the node that serves it and sends responses. Both read one message at a
-// time, on whatever thread gRPC read it, and hand it to the hub there; the next read starts after that. Both write
-// through an OutQueue, from the sender's own thread when the stream is idle.
+// File: transport/peer_stream.h
 //
-// Ends, and why nothing is called on a dead call: a reactor's last callback is OnDone, and gRPC gives it only after
-// the call ended and nothing is outstanding. Reading is the only place that notices the end. It closes the OutQueue,
-// whose last user then releases the hold (client) or calls Finish (server); so both happen once, and never while
-// somebody is about to write. The hub counts reactors between their creation and OnDone; Stop waits for zero.
+// The two ends of a peer stream, whichever protocol carries it: OutboundStream at the node that opened it and sends
+// requests, InboundStream at the node that serves it and sends responses. These classes exchange the hellos and talk to
+// the hub. A subclass moves the bytes (tcp_peer_stream.cc, grpc_peer_stream.cc).
 //
-// Only the gRPC adapter's own files include this.
+// The subclass calls the protected functions one at a time, and End once, as the last. The hub counts streams between
+// their creation and End; its Stop waits for zero. Send and Cancel may come from any thread, also after End.
 #ifndef QUORATE_LIB_TRANSPORT_PEER_STREAM_H_
 #define QUORATE_LIB_TRANSPORT_PEER_STREAM_H_
 
-#include <grpcpp/channel.h>
-#include <grpcpp/client_context.h>
-#include <grpcpp/generic/async_generic_service.h>
-#include <grpcpp/support/client_callback.h>
-
 #include <atomic>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "quorate/environment.h"
 #include "quorate/messages.h"
-#include "transport/grpc_bytes.h"
-#include "transport/out_queue.h"
 #include "transport/peer_codec.h"
 
 namespace quorate::transport {
@@ -34,90 +24,98 @@ namespace quorate::transport {
 class PeerDoor;
 class PeerHub;
 
-// Encodes for one stream and queues. Returns what became of the message.
+// The fate of a message that was given to a stream.
 enum class SendResult : uint8_t { kSent, kInvalid, kFull, kClosed };
 
-class OutboundStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer> {
+class PeerStream {
  public:
-  // `address` is one of those that the endpoint's host has.
-  OutboundStream(std::shared_ptr<PeerHub> hub, NodeId peer, Endpoint endpoint, std::string address);
+  virtual ~PeerStream() = default;
+
+  // After the hellos. A full queue cancels the stream.
+  SendResult Send(Message message);
+  virtual void Cancel() = 0;
+
+ protected:
+  // Writes or queues, in the order of the calls.
+  virtual SendResult Write(PeerFrame frame) = 0;
+
+  StreamEnds ends_;       // remote: from the other side's hello
+  bool greeted_ = false;  // the reader's alone
+};
+
+// The destination of one connection attempt.
+struct DialTarget {
+  NodeId peer = kNoNode;
+  Endpoint endpoint = {};
+  std::string address = {};  // one of those that the endpoint's host has
+};
+
+class OutboundStream : public PeerStream {
+ public:
+  OutboundStream(std::shared_ptr<PeerHub> hub, DialTarget target);
 
   // Connects and says hello. Once.
-  void Start(absl::Duration connect_timeout);
-  // After the hub was told that the stream is up.
-  SendResult Send(Message message);
-  void Cancel();
-  // The other side took too long to answer the hello.
+  virtual void Start(absl::Duration connect_timeout) = 0;
+  // The other side took too long to respond to the hello.
   void GiveUp();
 
-  [[nodiscard]] NodeId peer() const { return peer_; }
-  [[nodiscard]] const Endpoint& endpoint() const { return endpoint_; }
-  [[nodiscard]] const std::string& address() const { return address_; }
+  [[nodiscard]] NodeId peer() const { return target_.peer; }
+  [[nodiscard]] const Endpoint& endpoint() const { return target_.endpoint; }
+  [[nodiscard]] const std::string& address() const { return target_.address; }
   [[nodiscard]] bool gave_up() const { return gave_up_.load(); }
-  // The address led back to this very process. Final when the stream is done.
+  // The next two are final when the stream has ended. The address led back to this very process.
   [[nodiscard]] bool met_ourselves() const { return met_ourselves_; }
+  // The other side accepted the connection, but doesn't speak this stream's protocol.
+  [[nodiscard]] bool declined() const { return declined_; }
 
- private:
-  void OnReadDone(bool ok) override;
-  void OnWriteDone(bool ok) override;
-  void OnDone(const grpc::Status& status) override;
-  bool AcceptHello();
-  void Apply(OutQueue<WireBuffer>::Next next, bool more_behind);
+ protected:
+  [[nodiscard]] PeerFrame OwnHello() const;
+  // The first message. False: the stream must end.
+  bool AcceptHello(absl::string_view bytes);
+  void Deliver(absl::StatusOr<Message> message);
+  // May destroy the stream.
+  void End(absl::Status why, bool declined = false);
   // For people: the endpoint, and which of its addresses was tried.
   [[nodiscard]] std::string Where() const;
 
+ private:
   const std::shared_ptr<PeerHub> hub_;
-  const NodeId peer_;
-  const Endpoint endpoint_;
-  const std::string address_;
-  std::shared_ptr<grpc::Channel> channel_;
-  grpc::ClientContext context_;
-  grpc::ByteBuffer incoming_;
-  OutQueue<WireBuffer> queue_;
-  StreamEnds ends_;  // remote: from the answer to our hello
-  bool greeted_ = false;
+  const DialTarget target_;
   std::atomic<bool> gave_up_{false};
   bool met_ourselves_ = false;
+  bool declined_ = false;
   absl::Status refusal_;  // why our side didn't want the connection
 };
 
-class InboundStream final : public grpc::ServerGenericBidiReactor, public std::enable_shared_from_this<InboundStream> {
+class InboundStream : public PeerStream, public std::enable_shared_from_this<InboundStream> {
  public:
-  InboundStream(std::shared_ptr<PeerDoor> door, grpc::GenericCallbackServerContext* context);
-
-  // Begins to read. Once, when the door knows of the stream.
-  void Start();
-  SendResult Send(Message message);
-  void Cancel();
+  // `principal` is empty if the connection isn't authenticated.
+  InboundStream(std::shared_ptr<PeerDoor> door, std::string address, std::string principal);
 
   [[nodiscard]] Instant created() const { return created_; }
+  [[nodiscard]] const std::string& address() const { return address_; }
   // After the hello.
   [[nodiscard]] const ReplicaKey& remote() const { return ends_.remote.self; }
   [[nodiscard]] IncarnationId remote_life() const { return ends_.remote.incarnation; }
-  [[nodiscard]] const std::string& address() const { return address_; }
+  [[nodiscard]] const PeerIntroduction& introduction() const { return introduction_; }
 
   // Whether responses to remote() go out here. The hub's.
   std::atomic<bool> is_return_path{false};
 
- private:
-  void OnReadDone(bool ok) override;
-  void OnWriteDone(bool ok) override;
-  void OnDone() override;
-  absl::Status AcceptHello();
-  void Close(const absl::Status& status);
-  void Apply(OutQueue<WireBuffer>::Next next, bool more_behind);
+ protected:
+  // The first message, to which it responds. An error is the refusal with which the stream must end.
+  absl::Status AcceptHello(absl::string_view bytes);
+  void Deliver(absl::StatusOr<Message> message);
+  // May destroy the stream.
+  void End();
 
+ private:
   const std::shared_ptr<PeerDoor> door_;
-  std::shared_ptr<PeerHub> hub_;  // null until the hello says whom it is for
+  std::shared_ptr<PeerHub> hub_;  // null until the hello names its receiver
   const std::string address_;
+  const std::string principal_;
   const Instant created_;
-  grpc::ByteBuffer incoming_;
-  OutQueue<WireBuffer> queue_;
-  StreamEnds ends_;
-  bool greeted_ = false;  // the reader's alone
-  absl::Status final_status_;
-  std::mutex mutex_;
-  grpc::GenericCallbackServerContext* context_;  // guarded by mutex_; null when the call is over
+  PeerIntroduction introduction_;  // set before a hub adopts the stream
 };
 
 }  // namespace quorate::transport

@@ -13,7 +13,7 @@
 #include "support/catch.h"
 #include "transport/address_rounds.h"
 #include "transport/grpc_node.h"
-#include "transport/peer_hub.h"
+#include "transport/stream_openers.h"
 
 namespace quorate::transport_test {
 namespace {
@@ -51,7 +51,8 @@ struct Caller {
     GrpcTransportOptions options;
     options.connect_timeout = connect_timeout;
     options.log_sink = log;
-    hub = std::make_shared<transport::PeerHub>(std::move(options), names);
+    hub = transport::NewPeerTransport(
+        {.options = transport::HubOptionsOf(options), .opener = transport::NewGrpcStreamOpener(), .names = names});
     identity = Identity(id);
     REQUIRE(hub->Start(identity, &sink).ok());
   }
@@ -60,7 +61,7 @@ struct Caller {
   std::shared_ptr<MemoryLog> log = std::make_shared<MemoryLog>();
   TransportIdentity identity;
   Sink sink;
-  std::shared_ptr<transport::PeerHub> hub;
+  std::unique_ptr<GrpcTransport> hub;
 };
 
 TEST_CASE("each address of a name has its turn, and the more patience the longer it takes", "[transport]") {

@@ -1,0 +1,192 @@
+#include "transport/grpc_peer_stream.h"
+
+#include <grpcpp/channel.h>
+#include <grpcpp/client_context.h>
+#include <grpcpp/generic/generic_stub.h>
+#include <grpcpp/support/client_callback.h>
+
+#include <mutex>
+#include <utility>
+
+#include "quorate/limits.h"
+#include "transport/grpc_bytes.h"
+#include "transport/grpc_channel.h"
+#include "transport/grpc_settings.h"
+#include "transport/grpc_status.h"
+#include "transport/out_queue.h"
+#include "transport/peer_stream.h"
+#include "transport/stream_openers.h"
+
+namespace quorate::transport {
+namespace {
+
+using Queue = OutQueue<WireBuffer>;
+
+constexpr ChannelLimits PeerChannelLimits(absl::Duration connect_timeout) {
+  return {limits::kPeerMessageBytesMax, limits::kPeerMessageBytesMax, connect_timeout};
+}
+
+// A frame with another right behind it need not be flushed by itself.
+grpc::WriteOptions HintFor(bool more_behind) {
+  grpc::WriteOptions options;
+  if (more_behind) options.set_buffer_hint();
+  return options;
+}
+
+// Queues `frame`; true in *write when the caller must write it.
+SendResult Enqueue(const PeerFrame& frame, Queue* queue, bool* write) {
+  switch (queue->Add(WireBuffer(frame), frame.size())) {
+    case Queue::Added::kWrite:
+      *write = true;
+      return SendResult::kSent;
+    case Queue::Added::kQueued:
+      return SendResult::kSent;
+    case Queue::Added::kFull:
+      return SendResult::kFull;
+    case Queue::Added::kClosed:
+      return SendResult::kClosed;
+  }
+  return SendResult::kClosed;
+}
+
+class GrpcOutboundStream final : public OutboundStream,
+                                 private grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer> {
+ public:
+  using OutboundStream::OutboundStream;
+
+  void Start(absl::Duration connect_timeout) override {
+    channel_ = NewChannel({endpoint().listener, address(), endpoint().port}, PeerChannelLimits(connect_timeout));
+    // A refused connection must fail the stream now, not leave it waiting for a better day.
+    context_.set_wait_for_ready(false);
+    grpc::GenericStub stub(channel_);
+    stub.PrepareBidiStreamingCall(&context_, kPeerExchangeMethod, {}, this);
+    AddHold();  // for writes from outside of reactions
+    StartRead(&incoming_);
+    Write(OwnHello());
+    StartCall();
+  }
+  void Cancel() override { context_.TryCancel(); }
+
+ private:
+  SendResult Write(PeerFrame frame) override {
+    bool write = false;
+    const SendResult result = Enqueue(frame, &queue_, &write);
+    if (write) StartWrite(queue_.current()->get());
+    return result;
+  }
+
+  void OnReadDone(bool ok) override {
+    if (!ok) return Apply(queue_.Close(), false);
+    if (greeted_) {
+      Deliver(TakeMessage(&incoming_, ends_));
+    } else if (!AcceptHello(TakeString(&incoming_))) {
+      Cancel();
+      return Apply(queue_.Close(), false);
+    }
+    StartRead(&incoming_);
+  }
+  void OnWriteDone(bool ok) override {
+    bool more_behind = false;
+    const Queue::Next next = queue_.Written(ok, &more_behind);
+    Apply(next, more_behind);
+  }
+  void OnDone(const grpc::Status& status) override {
+    End(FromGrpcStatus(status, context_, Where(), "the peer stream"));
+  }
+
+  void Apply(Queue::Next next, bool more_behind) {
+    if (next == Queue::Next::kWrite) StartWrite(queue_.current()->get(), HintFor(more_behind));
+    if (next == Queue::Next::kFinish) RemoveHold();
+  }
+
+  std::shared_ptr<grpc::Channel> channel_;
+  grpc::ClientContext context_;
+  grpc::ByteBuffer incoming_;
+  Queue queue_{limits::kPeerSendQueueBytesMax};
+};
+
+class GrpcInboundStream final : public InboundStream, public grpc::ServerGenericBidiReactor {
+ public:
+  GrpcInboundStream(std::shared_ptr<PeerDoor> door, grpc::GenericCallbackServerContext* context, std::string principal)
+      : InboundStream(std::move(door), context->peer(), std::move(principal)), context_(context) {}
+
+  // Begins to read. Once, when the door knows of the stream.
+  void Start() { StartRead(&incoming_); }
+  void Cancel() override {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (context_ != nullptr) context_->TryCancel();
+  }
+
+ private:
+  SendResult Write(PeerFrame frame) override {
+    bool write = false;
+    const SendResult result = Enqueue(frame, &queue_, &write);
+    if (write) StartWrite(queue_.current()->get());
+    return result;
+  }
+
+  void OnReadDone(bool ok) override {
+    if (!ok) return Close(absl::OkStatus());
+    if (greeted_) {
+      Deliver(TakeMessage(&incoming_, ends_));
+    } else if (absl::Status refusal = AcceptHello(TakeString(&incoming_)); !refusal.ok()) {
+      return Close(refusal);
+    }
+    StartRead(&incoming_);
+  }
+  void OnWriteDone(bool ok) override {
+    bool more_behind = false;
+    const Queue::Next next = queue_.Written(ok, &more_behind);
+    Apply(next, more_behind);
+  }
+  void OnDone() override {
+    {
+      const std::lock_guard<std::mutex> lock(mutex_);
+      context_ = nullptr;
+    }
+    End();
+  }
+
+  void Close(const absl::Status& status) {
+    final_status_ = status;
+    Apply(queue_.Close(), false);
+  }
+  void Apply(Queue::Next next, bool more_behind) {
+    if (next == Queue::Next::kWrite) StartWrite(queue_.current()->get(), HintFor(more_behind));
+    if (next != Queue::Next::kFinish) return;
+    grpc::Status status;
+    {
+      const std::lock_guard<std::mutex> lock(mutex_);
+      status = ToGrpcStatus(final_status_, context_);
+    }
+    Finish(status);
+  }
+
+  grpc::ByteBuffer incoming_;
+  Queue queue_{limits::kPeerSendQueueBytesMax};
+  absl::Status final_status_;
+  std::mutex mutex_;
+  grpc::GenericCallbackServerContext* context_;  // guarded by mutex_; null when the call is over
+};
+
+class GrpcStreamOpener final : public StreamOpener {
+ public:
+  absl::Status Start() override { return absl::OkStatus(); }
+  std::shared_ptr<OutboundStream> Make(std::shared_ptr<PeerHub> hub, DialTarget target) override {
+    return std::make_shared<GrpcOutboundStream>(std::move(hub), std::move(target));
+  }
+};
+
+}  // namespace
+
+grpc::ServerGenericBidiReactor* ServeGrpcPeer(const std::shared_ptr<PeerDoor>& door,
+                                              grpc::GenericCallbackServerContext* context, std::string principal) {
+  const auto stream = std::make_shared<GrpcInboundStream>(door, context, std::move(principal));
+  if (!door->Enter(stream)) return nullptr;
+  stream->Start();
+  return stream.get();
+}
+
+std::unique_ptr<StreamOpener> NewGrpcStreamOpener() { return std::make_unique<GrpcStreamOpener>(); }
+
+}  // namespace quorate::transport

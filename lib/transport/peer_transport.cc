@@ -1,0 +1,44 @@
+// The public face of the peer transports. It owns the openers, because streams keep the hub alive on their own threads.
+#include <memory>
+#include <utility>
+
+#include "transport/peer_door.h"
+#include "transport/peer_hub.h"
+#include "transport/stream_openers.h"
+
+namespace quorate::transport {
+namespace {
+
+class PeerTransport final : public GrpcTransport {
+ public:
+  explicit PeerTransport(PeerTransportParts parts)
+      : opener_(std::move(parts.opener)),
+        fallback_(std::move(parts.fallback)),
+        hub_(std::make_shared<PeerHub>(std::move(parts.options), opener_.get(), fallback_.get(), parts.names)) {
+    for (const std::shared_ptr<PeerDoor>& door : parts.doors) door->Add(hub_);
+  }
+  ~PeerTransport() override { hub_->Stop(); }
+
+  absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
+    return hub_->Start(identity, handler);
+  }
+  void SetPeer(NodeId peer, const Endpoint& endpoint) override { hub_->SetPeer(peer, endpoint); }
+  void ForgetPeer(NodeId peer) override { hub_->ForgetPeer(peer); }
+  void Send(Message message) override { hub_->Send(std::move(message)); }
+  void Stop() override { hub_->Stop(); }
+  [[nodiscard]] Counters counters() const override { return hub_->counters(); }
+
+ private:
+  const std::unique_ptr<StreamOpener> opener_;
+  const std::unique_ptr<StreamOpener> fallback_;
+  const std::shared_ptr<PeerHub> hub_;
+};
+
+}  // namespace
+
+std::unique_ptr<GrpcTransport> NewPeerTransport(PeerTransportParts parts) {
+  if (parts.options.log_sink == nullptr) parts.options.log_sink = NullLogSink();
+  return std::make_unique<PeerTransport>(std::move(parts));
+}
+
+}  // namespace quorate::transport
