@@ -221,7 +221,8 @@ absl::StatusOr<Decision<BrokerGoneResponse>> Controller::BrokerGone(const Broker
 
 absl::StatusOr<Decision<ReportLogsResponse>> Controller::ReportLogs(const ReportLogsRequest& request,
                                                                     const RequestContext& ctx) {
-  return Make<ReportLogsResponse>(ctx, [&](Draft& draft) { return controller::ReportLogs(request, reports_, draft); });
+  return Make<ReportLogsResponse>(
+      ctx, [&](Draft& draft) { return controller::ReportLogs(request, config_, reports_, draft); });
 }
 
 absl::StatusOr<Decision<RaiseVersionResponse>> Controller::RaiseVersion(const RaiseVersionRequest& request,

@@ -62,6 +62,18 @@ std::string RecoveryObstacle(const MetadataImage& image, const LogReports& repor
   return {};
 }
 
+// After a failed write the replica may lack records, so it isn't trusted. A sole replica stays in its ISR, because no
+// other can be better.
+std::optional<metadata::PartitionChangeRecord> TakeOffline(const MetadataImage& image, const LogReports& reports,
+                                                           const PartitionId& id, const PartitionInfo& partition,
+                                                           NodeId broker, ElectionMode mode) {
+  PartitionTarget target{partition.isr, mode, std::nullopt};
+  if (partition.replicas.size() > 1) target.distrusted = broker;
+  target.best_log = reports.BestActive(image, id, partition);
+  const auto can_lead = [&](NodeId replica) { return replica != broker && IsActive(image, replica); };
+  return BuildPartitionChange(id, partition, target, can_lead, RulesOf(image, id.topic));
+}
+
 }  // namespace
 
 bool LogReports::Add(NodeId broker, BrokerEpoch epoch, const ReportLogsRequest::Partition& reported) {
@@ -103,12 +115,15 @@ NodeId LogReports::BestActive(const MetadataImage& image, const PartitionId& id,
   return best;
 }
 
-absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, LogReports& reports, Draft& draft) {
+absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, const ControllerConfig& config,
+                                              LogReports& reports, Draft& draft) {
   const MetadataImage& image = draft.image();
   if (absl::Status old = metadata::RequireQuorateVersion(image, kQuorateVersionElr, "Reporting logs"); !old.ok())
     return old;
   if (absl::Status stale = RequireBrokerEpoch(image, request.broker, request.epoch); !stale.ok()) return stale;
   const auto is_active = [&image](NodeId replica) { return IsActive(image, replica); };
+  UncleanElections unclean(config, image);
+  PartitionTally failed;
   PartitionTally damaged;
   PartitionTally offline;
   PartitionTally recovered;
@@ -118,6 +133,13 @@ absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, 
     const std::optional<PartitionInfo> current = image.FindPartition(id.topic, id.partition);
     if (!current || !current->HasReplica(request.broker) || current->leader_epoch != reported.leader_epoch ||
         !seen.insert(id).second) {
+      continue;
+    }
+    if (reported.offline) {
+      if (auto record = TakeOffline(image, reports, id, *current, request.broker, unclean.ModeOf(id.topic))) {
+        failed.Add(image, id, absl::StrCat("a data directory of broker ", request.broker.value(), " has failed"));
+        draft.Add(*std::move(record));
+      }
       continue;
     }
     PartitionTarget target{current->isr, ElectionMode::kOnline, std::nullopt};
@@ -146,6 +168,7 @@ absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, 
       draft.Add(*std::move(record));
   }
   ReportLogsResponse response;
+  failed.AppendLine("replica_offline", response.log_lines);
   damaged.AppendLine("replica_not_eligible", response.log_lines);
   offline.AppendLine("partition_offline", response.log_lines);
   recovered.AppendLine("partition_recovered", response.log_lines);

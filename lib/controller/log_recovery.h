@@ -4,6 +4,9 @@
 // under its current broker epoch, the highest last epoch leads, then the highest end. Length alone would let
 // the uncommitted tail of a deposed leader win.
 //
+// A replica whose directory has failed is reported as offline. It loses its leadership and its place in the ISR and the
+// ELR, and its log counts as unknown.
+//
 // Reports aren't stored in the log. Brokers repeat them while a partition has no leader, so a new controller gets them
 // again.
 //
@@ -16,6 +19,7 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/status/statusor.h"
+#include "controller/config.h"
 #include "controller/draft.h"
 #include "controller/requests.h"
 #include "quorate/metadata.h"
@@ -49,7 +53,8 @@ class LogReports {
   absl::btree_map<PartitionId, std::vector<Report>> reports_;  // at most one for each replica
 };
 
-absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, LogReports& reports, Draft& draft);
+absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, const ControllerConfig& config,
+                                              LogReports& reports, Draft& draft);
 
 }  // namespace quorate::controller
 

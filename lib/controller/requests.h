@@ -90,12 +90,14 @@ struct ReplicaLog {
     return std::tie(a.last_epoch, a.end, a.intact_end) <=> std::tie(b.last_epoch, b.end, b.intact_end);
   }
 };
-// A broker describes its logs of partitions that have no leader, and gives up the eligibility of damaged ones.
+// A broker describes its logs of partitions that have no leader, gives up the eligibility of damaged ones, and gives
+// up every role of those in a failed directory.
 struct ReportLogsRequest {
   struct Partition {
     PartitionId id;
     int32_t leader_epoch = -1;  // of the partition, when the log was read
     ReplicaLog log = {};
+    bool offline = false;  // its directory has failed; `log` says nothing
   };
   NodeId broker = kNoNode;
   BrokerEpoch epoch = kNoBrokerEpoch;

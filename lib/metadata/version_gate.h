@@ -20,6 +20,8 @@ namespace quorate::metadata {
 
 // The first level with reassignments on request, replication throttles and cordoned brokers.
 inline constexpr int16_t kQuorateVersionReassignments = 4;
+// The controller accepts reports of replicas whose directory has failed.
+inline constexpr int16_t kQuorateVersionOfflineReplicas = 5;
 
 // OK when the cluster is at `level` of quorate.version or above; else UNSUPPORTED_VERSION, with a message that says
 // what to do. `what` begins the message: "changing configs".

@@ -16,6 +16,7 @@
 #include "groups/coordinator.h"
 #include "journal/journal.h"
 #include "kafka/handlers/backend.h"
+#include "metadata/version_gate.h"
 #include "net/descriptor_budget.h"
 #include "node/broker_probes.h"
 #include "node/cluster_faults.h"
@@ -125,8 +126,17 @@ void DataPlane::Fail(absl::Status why) {
   if (!failed_.exchange(true) && given_.on_disk_failed) given_.on_disk_failed(std::move(why));
 }
 
+// An older controller would leave the directory's idle replicas in their ISRs, where a reassignment could trust them.
+void DataPlane::OnDirectoryFailed(absl::Status why) {
+  const size_t failed = ++failed_directories_;
+  if (quorate_version_ < metadata::kQuorateVersionOfflineReplicas || failed == directories_.size()) {
+    return Fail(std::move(why));
+  }
+  if (const std::shared_ptr<LogReporter> reporter = log_reporter_.lock()) reporter->OnDirectoryFailed();
+}
+
 absl::Status DataPlane::OpenJournal() {
-  const auto fail = [this](absl::Status why) { Fail(std::move(why)); };
+  const auto fail = [this](absl::Status why) { OnDirectoryFailed(std::move(why)); };
   damage_ = std::make_shared<broker::DamageRelay>();
   const auto on_damage = [damage = damage_](journal::PartitionKey key) { damage->Report(key); };
   absl::StatusOr<RecordsDirectory> records = OpenRecords(
@@ -366,7 +376,10 @@ std::vector<kafka::LogDir> DataPlane::DescribeDirectories() const {
 }
 
 std::shared_ptr<LogReporter> DataPlane::MakeLogReporter(Executor* executor) {
-  return std::make_shared<LogReporter>(given_.options->id, given_.clock, executor, journal_.get(), given_.requests);
+  auto reporter =
+      std::make_shared<LogReporter>(given_.options->id, given_.clock, executor, journal_.get(), given_.requests);
+  log_reporter_ = reporter;
+  return reporter;
 }
 
 broker::ConsumerChannel* DataPlane::consumers() {
@@ -376,6 +389,7 @@ broker::ConsumerChannel* DataPlane::consumers() {
 
 void DataPlane::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) {
   if (replicas_ == nullptr) return;
+  quorate_version_ = image->quorate_version();
   journal_->SetQuorateVersion(image->quorate_version());
   replicas_->OnMetadata(image, delta);
   ListenIfCaughtUp(*image);

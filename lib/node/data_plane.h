@@ -57,8 +57,8 @@ struct DataPlaneDependencies {
   RpcClient* client = nullptr;  // how followers reach their leaders otherwise
   std::vector<FeatureRange> features;
   ClusterFaults* faults = nullptr;  // null outside a TestCluster
-  // The disk failed, or an invariant broke, and no record will be accepted until the next start. Called once, on any
-  // thread; must not block.
+  // The last disk failed, or an invariant broke, and no record will be accepted until the next start. Called once, on
+  // any thread; must not block.
   std::function<void(absl::Status)> on_disk_failed;
 };
 
@@ -114,6 +114,7 @@ class DataPlane {
 
   explicit DataPlane(DataPlaneDependencies dependencies);
   void Fail(absl::Status why);
+  void OnDirectoryFailed(absl::Status why);
   absl::Status OpenJournal();
   absl::Status StartThreads();
   broker::ReplicaChannel* MakeChannel();
@@ -135,6 +136,9 @@ class DataPlane {
   std::shared_ptr<broker::DamageRelay> damage_;
   const std::shared_ptr<broker::PeerContact> contact_ = std::make_shared<broker::PeerContact>();
   const std::shared_ptr<broker::BrokerMetrics> metrics_ = std::make_shared<broker::BrokerMetrics>();
+  std::weak_ptr<LogReporter> log_reporter_;  // set before the first metadata
+  std::atomic<int16_t> quorate_version_{0};
+  std::atomic<size_t> failed_directories_{0};
   std::unique_ptr<journal::Journal> journal_;
   std::unique_ptr<net::IoThreads> threads_;               // null: no port speaks Kafka's protocol
   std::shared_ptr<BrokerWatch> watch_;                    // null without sockets

@@ -15,6 +15,11 @@ bool NeedsLogReport(const metadata::PartitionState& partition, NodeId self) {
   return partition.replica_count() > 1 && partition.HasReplica(self);
 }
 
+bool HasRole(const PartitionInfo& partition, NodeId self) {
+  if (partition.replicas.size() == 1) return partition.leader == self;
+  return partition.InIsr(self) || std::find(partition.elr.begin(), partition.elr.end(), self) != partition.elr.end();
+}
+
 }  // namespace
 
 controller::ReplicaLog DescribeLog(const journal::PartitionState& state) {
@@ -46,7 +51,7 @@ void LogReporter::OnMetadata(const MetadataImagePtr& image, const MetadataDelta&
                  image->provenance().epoch != image_->provenance().epoch;
   image_ = image;
   if (delta.everything) {
-    watched_.clear();
+    watched_ = offline_;
     if (const metadata::Holdings* held = topics.holdings.Find(self_); held != nullptr) {
       held->replicates.ForEachFrom(0, [&](metadata::Slot slot) {
         if (NeedsLogReport(topics.partitions[slot], self_)) watched_.insert(topics.IdOf(topics.partitions[slot]));
@@ -56,9 +61,11 @@ void LogReporter::OnMetadata(const MetadataImagePtr& image, const MetadataDelta&
   }
   for (const MetadataDelta::Topic& deleted : delta.topics_deleted) {
     watched_.erase(watched_.lower_bound({deleted.id, 0}), watched_.upper_bound({deleted.id, INT32_MAX}));
+    offline_.erase(offline_.lower_bound({deleted.id, 0}), offline_.upper_bound({deleted.id, INT32_MAX}));
   }
   const metadata::TopicState* topic = nullptr;
   for (const PartitionId& id : delta.partitions) {
+    if (offline_.contains(id)) continue;
     if (topic == nullptr || topic->id != id.topic) {
       const std::optional<metadata::Slot> slot = topics.FindTopicSlot(id.topic);
       topic = slot.has_value() ? &topics.topics[*slot] : nullptr;
@@ -77,6 +84,24 @@ void LogReporter::OnMetadata(const MetadataImagePtr& image, const MetadataDelta&
 void LogReporter::SetBrokerEpoch(BrokerEpoch epoch) {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (std::exchange(epoch_, epoch) != epoch) ReportSoonLocked();
+}
+
+void LogReporter::OnDirectoryFailed() {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (!stopped_) executor_->Post([self = shared_from_this()] { self->WatchOfflineReplicas(); });
+}
+
+void LogReporter::WatchOfflineReplicas() {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (stopped_) return;
+  for (const journal::DirectoryState& directory : journal_->Directories()) {
+    if (directory.status.ok()) continue;
+    for (const journal::KnownPartition& known : directory.partitions) {
+      offline_.insert({TopicId(known.key.topic), known.key.partition});
+    }
+  }
+  watched_.insert(offline_.begin(), offline_.end());
+  ReportSoonLocked();
 }
 
 void LogReporter::Stop() {
@@ -111,7 +136,9 @@ void LogReporter::ReadBatchLocked(const PartitionId& from) {
     std::optional<PartitionInfo> partition = image_->FindPartition(at->topic, at->partition);
     if (!partition.has_value()) continue;
     const journal::PartitionKey key{at->topic.value(), at->partition};
-    if (journal_->Has(key)) {
+    if (offline_.contains(*at)) {
+      if (HasRole(*partition, self_)) batch_->request.partitions.push_back({*at, partition->leader_epoch, {}, true});
+    } else if (journal_->Has(key)) {
       ++batch_->unread;
       journal_->Open(
           key, [self = shared_from_this(), id = *at, partition = *std::move(partition)](

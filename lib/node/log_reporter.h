@@ -1,8 +1,8 @@
 // File: node/log_reporter.h
 //
 // Reports this broker's logs to the active controller (controller/log_recovery.h): those of partitions without a
-// leader, and damaged ones for which this broker is an eligible leader replica. The logs are described by the journal,
-// so no dormant partition is opened.
+// leader, damaged ones for which this broker is an eligible leader replica, and those of a failed directory. The logs
+// are described by the journal, so no dormant partition is opened.
 //
 // A round covers all such partitions, one request at a time. Rounds repeat with a backoff for as long as there are any,
 // because the controller keeps reports in memory only.
@@ -37,6 +37,7 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
 
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   void SetBrokerEpoch(BrokerEpoch epoch);
+  void OnDirectoryFailed();
   void Stop();
 
  private:
@@ -47,6 +48,7 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
     size_t unread = 0;  // logs that the journal has yet to describe
   };
 
+  void WatchOfflineReplicas();
   void ReportSoonLocked();
   void ScheduleRoundLocked(absl::Duration delay);
   void ReadBatchLocked(const PartitionId& from);
@@ -65,8 +67,10 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   std::mutex mutex_;  // guards all below
   MetadataImagePtr image_ = MetadataImage::Empty();
   BrokerEpoch epoch_ = kNoBrokerEpoch;
-  absl::btree_set<PartitionId> watched_;  // without a leader, or with this broker in the ELR
-  std::optional<Batch> batch_;            // set during a round
+  absl::btree_set<PartitionId> watched_;  // without a leader, with this broker in the ELR, or offline
+  // The replicas of failed directories. They stay watched, because the controller forgets them and may elect one again.
+  absl::btree_set<PartitionId> offline_;
+  std::optional<Batch> batch_;  // set during a round
   Backoff backoff_{absl::Milliseconds(100), absl::Seconds(8)};
   Executor::TimerId timer_ = Executor::kNoTimer;
   bool stopped_ = false;

@@ -1,7 +1,6 @@
 #include "node/records_directory.h"
 
 #include <algorithm>
-#include <atomic>
 #include <utility>
 
 #include "config/options_check.h"
@@ -38,12 +37,7 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
   journal.executors = environment.executors;
   journal.clock = environment.clock;
   journal.log_sink = environment.log_sink;
-  // The first failed directory halts the node. The controller doesn't know which replicas a directory holds, so idle
-  // ones would stay in their ISRs, and a reassignment could delete their last healthy copy.
-  journal.on_offline = [is_reported = std::make_shared<std::atomic<bool>>(false),
-                        on_offline = environment.on_offline](absl::Status cause) {
-    if (!is_reported->exchange(true) && on_offline != nullptr) on_offline(std::move(cause));
-  };
+  journal.on_offline = environment.on_offline;
   journal.on_damage = environment.on_damage;
   journal.flush_duration = environment.flush_duration;
 

@@ -33,8 +33,8 @@ struct RecordsEnvironment {
   ExecutorFactory* executors = nullptr;
   Clock* clock = nullptr;
   std::shared_ptr<LogSink> log_sink;
-  std::function<void(absl::Status)> on_offline = {};          // a directory has gone offline; once
-  std::function<void(journal::PartitionKey)> on_damage = {};  // as the journal's
+  std::function<void(absl::Status)> on_offline = {};          // as the journal's, once for each directory
+  std::function<void(journal::PartitionKey)> on_damage = {};  // likewise
   LatencyHistogram* flush_duration = nullptr;                 // likewise
 };
 

@@ -316,6 +316,7 @@ std::string EncodeLogReport(const controller::ReportLogsRequest& request) {
     to->set_last_epoch(partition.log.last_epoch);
     to->set_intact_end(partition.log.intact_end);
     to->set_end(partition.log.end);
+    to->set_offline(partition.offline);
   }
   return out.SerializeAsString();
 }
@@ -334,7 +335,8 @@ absl::StatusOr<controller::ReportLogsRequest> DecodeLogReport(absl::string_view 
     }
     request.partitions.push_back({{TopicId(UuidFromWire(from.topic_id())), from.partition()},
                                   from.leader_epoch(),
-                                  {from.last_epoch(), from.intact_end(), from.end()}});
+                                  {from.last_epoch(), from.intact_end(), from.end()},
+                                  from.offline()});
   }
   return request;
 }

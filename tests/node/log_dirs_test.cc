@@ -8,6 +8,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "metadata/version_gate.h"
 #include "node/records_fixture.h"
 #include "quorate/metadata_directory.h"
 #include "quorate/status.h"
@@ -109,51 +110,108 @@ TEST_CASE("a broker doesn't start on log.dirs that may hide or mix records") {
   CHECK(absl::StrContains(started.message(), expected));
 }
 
-TEST_CASE("partitions spread over log.dirs, and no replica of a failed directory stays in its ISR") {
-  constexpr int kSpread = 6;
-  RecordsCluster cluster(3);
-  NodeCluster::Member& victim = cluster.At(3);
-  DirectoryIdentity identity = victim.identity;
-  identity.directory_id = DirectoryId(Uuid(9, 901));
-  identity.initial_voters.reset();
-  REQUIRE(FormatDirectory(&victim.files, "/more", identity).ok());
-  victim.options.log_dirs = {"/data", "/more"};
-  cluster.StartAll();
-  REQUIRE(cluster.Await([&] { return cluster.Image(3)->quorate_version() == kQuorateVersionMax; }));
-  REQUIRE(cluster.Create(1, "orders", kSpread, 3).ok());
-  std::unique_ptr<Producer> producer = cluster.MakeProducer(1);
-  const auto send_all = [&](const std::string& value) {
-    for (int32_t p = 0; p < kSpread; ++p) {
-      REQUIRE(cluster.Send(*producer, {.topic = "orders", .partition = p, .value = value}).status() ==
-              absl::OkStatus());
+// Three nodes, of which node 3 has a second directory. Each partition of "orders" has one record.
+class SecondDirectory : public RecordsCluster {
+ public:
+  static constexpr int kPartitions = 6;
+
+  explicit SecondDirectory(int16_t level = kQuorateVersionMax) : RecordsCluster(3) {
+    DirectoryIdentity identity = At(3).identity;
+    identity.directory_id = DirectoryId(Uuid(9, 901));
+    identity.initial_voters.reset();
+    REQUIRE(FormatDirectory(&At(3).files, "/more", identity).ok());
+    At(3).options.log_dirs = {"/data", "/more"};
+    for (int id = 1; id <= 3; ++id) At(id).options.quorate_version_max = level;
+    StartAll();
+    REQUIRE(Await([&] { return Image(3)->quorate_version() == level; }));
+    producer_ = MakeProducer(1);
+  }
+
+  // Returns the partitions that the second directory holds.
+  std::vector<int32_t> Fill(int replicas) {
+    REQUIRE(Create(1, "orders", kPartitions, replicas).ok());
+    for (int32_t p = 0; p < kPartitions; ++p) REQUIRE(Write(p, "before") == absl::OkStatus());
+    executor().RunFor(absl::Seconds(12));
+    std::vector<int32_t> held;
+    for (int32_t p = 0; p < kPartitions; ++p) {
+      if (At(3).files.Exists(absl::StrCat("/more/orders-", p)).value()) held.push_back(p);
     }
-  };
-  const auto in_sync = [&](int32_t p) { return cluster.Partition(1, "orders", p)->InIsr(NodeId(3)); };
-  send_all("before");
-  cluster.executor().RunFor(absl::Seconds(12));
-  std::vector<bool> is_hit;
-  for (int p = 0; p < kSpread; ++p) is_hit.push_back(victim.files.Exists(absl::StrCat("/more/orders-", p)).value());
-  CHECK(std::count(is_hit.begin(), is_hit.end(), true) == kSpread / 2);
-
-  victim.files.SetHook([](const testing::FileCallInfo& call) {
-    return absl::StartsWith(call.path, "/more") ? MakeError(Reason::kStorage, Outcome::kUnknown, "Input/output error")
-                                                : absl::OkStatus();
-  });
-  const auto first_hit = static_cast<int32_t>(std::find(is_hit.begin(), is_hit.end(), true) - is_hit.begin());
-  REQUIRE(cluster.Send(*producer, {.topic = "orders", .partition = first_hit, .value = "during"}).ok());
-  REQUIRE(cluster.Await([&] { return !victim.fault.ok(); }));
-  for (int32_t p = 0; p < kSpread; ++p) {  // the idle ones, too
-    CHECK(cluster.Await([&] { return !in_sync(p); }));
-    if (p != first_hit) REQUIRE(cluster.Send(*producer, {.topic = "orders", .partition = p, .value = "during"}).ok());
+    return held;
   }
+  absl::Status Write(int32_t p, const std::string& value) {
+    return Send(*producer_, {.topic = "orders", .partition = p, .value = value}).status();
+  }
+  void Break(const std::string& directory) {
+    At(3).files.SetHook([directory](const testing::FileCallInfo& call) {
+      return absl::StartsWith(call.path, directory)
+                 ? MakeError(Reason::kStorage, Outcome::kUnknown, "Input/output error")
+                 : absl::OkStatus();
+    });
+  }
+  void RepairAndRestart() {
+    Crash(3);
+    At(3).files.SetHook(nullptr);
+    REQUIRE(Start(3) == absl::OkStatus());
+  }
+  PartitionInfo State(int32_t p) { return Partition(1, "orders", p).value(); }
+  std::vector<std::string> Values(int32_t p) { return ReadAll(*MakeConsumer(1), {"orders", p}); }
 
-  cluster.Crash(3);
-  victim.files.SetHook(nullptr);
-  REQUIRE(cluster.Start(3) == absl::OkStatus());
-  for (int32_t p = 0; p < kSpread; ++p) {
+ private:
+  std::unique_ptr<Producer> producer_;
+};
+
+TEST_CASE("partitions spread over log.dirs, and a failed directory takes only its replicas offline") {
+  const int16_t level = GENERATE(int16_t{4}, kQuorateVersionMax);
+  const bool halts = level < metadata::kQuorateVersionOfflineReplicas;
+  SecondDirectory cluster(level);
+  const std::vector<int32_t> held = cluster.Fill(3);
+  REQUIRE(held.size() == SecondDirectory::kPartitions / 2);
+  const auto in_sync = [&](int32_t p) { return cluster.State(p).InIsr(NodeId(3)); };
+
+  cluster.Break("/more");
+  REQUIRE(cluster.Write(held.front(), "during").ok());
+  for (const int32_t p : held) CHECK(cluster.Await([&] { return !in_sync(p); }));  // the idle ones, too
+  cluster.executor().RunFor(absl::Seconds(20));
+  CHECK(cluster.At(3).fault.ok() == !halts);
+  const Offset settled = cluster.Image(1)->provenance().end;
+  for (int32_t p = 0; p < SecondDirectory::kPartitions; ++p) {
+    CHECK(in_sync(p) == (!halts && std::count(held.begin(), held.end(), p) == 0));
+    if (p != held.front()) REQUIRE(cluster.Write(p, "during").ok());
+  }
+  cluster.executor().RunFor(absl::Seconds(20));
+  CHECK(cluster.Image(1)->provenance().end == settled);
+
+  cluster.RepairAndRestart();
+  for (int32_t p = 0; p < SecondDirectory::kPartitions; ++p) {
     CHECK(cluster.Await([&] { return in_sync(p); }));
-    CHECK(cluster.ReadAll(*cluster.MakeConsumer(1), {"orders", p}) == std::vector<std::string>{"before", "during"});
+    CHECK(cluster.Values(p) == std::vector<std::string>{"before", "during"});
   }
+}
+
+TEST_CASE("a sole replica in a failed directory has no leader until the directory is back") {
+  SecondDirectory cluster;
+  const std::vector<int32_t> held = cluster.Fill(1);
+  REQUIRE(held.size() == 1);
+  const int32_t p = held.front();
+  const auto is_offline = [&] { return cluster.State(p).leader == kNoNode; };
+  cluster.Break("/more");
+  const std::unique_ptr<Producer> doomed = cluster.MakeProducer(1);
+  doomed->Send({.topic = "orders", .partition = p, .value = "during"}, [](const auto& /*result*/) {});
+  REQUIRE(cluster.Await(is_offline));
+
+  // A broker's return makes the controller look for leaders again.
+  cluster.Crash(2);
+  REQUIRE(cluster.Start(2) == absl::OkStatus());
+  cluster.executor().RunFor(absl::Seconds(20));
+  CHECK(is_offline());
+  CHECK(cluster.At(3).fault == absl::OkStatus());
+  for (int32_t other = 0; other < SecondDirectory::kPartitions; ++other) {
+    if (other != p) CHECK(cluster.Write(other, "during") == absl::OkStatus());
+  }
+
+  cluster.RepairAndRestart();
+  REQUIRE(cluster.Await([&] { return !is_offline(); }));
+  CHECK(cluster.Values(p).at(0) == "before");
 }
 
 }  // namespace
