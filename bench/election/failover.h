@@ -27,7 +27,7 @@ struct FailoverOptions {
   Fault fault = Fault::kKill;
   int trials = 50;
   // Between the recovery from one trial and the next: half to one and a half of it. A leader that was just elected has
-  // no rhythm yet, and its followers wait longer than for one they know (raft/silence.h).
+  // no rhythm yet, and its followers wait longer than for one they know (raft/leader_watch.h).
   absl::Duration settle = absl::Seconds(1);
 };
 

@@ -20,7 +20,7 @@ struct QuorumTimeouts {
   absl::Duration request = absl::Milliseconds(600);               // controller.quorum.request.timeout.ms
   absl::Duration retry_backoff = absl::Milliseconds(20);          // controller.quorum.retry.backoff.ms
   // The silence after which a follower takes its leader for gone adapts to the leader's measured rhythm, between this
-  // and `fetch` (lib/raft/silence.h has the intuition). Equal to `fetch`: it doesn't adapt.
+  // and `fetch` (lib/raft/leader_watch.h has the intuition). Equal to `fetch`: it doesn't adapt.
   absl::Duration silence_min = absl::Milliseconds(150);  // quorate.quorum.silence.min.ms
   // A leader whose disk made no progress for so long resigns.
   absl::Duration disk_stall = absl::Milliseconds(600);  // quorate.quorum.disk.stall.ms

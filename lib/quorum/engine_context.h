@@ -12,15 +12,26 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
+#include "base/metrics.h"
 #include "quorate/quorum_node.h"
 #include "quorate/raft/core.h"
 #include "quorate/status.h"
 #include "quorum/commit_sink.h"
-#include "quorum/quorum_metrics.h"
 #include "quorum/snapshot_worker.h"
 #include "quorum/strand.h"
 
 namespace quorate::quorum {
+
+// The metrics of one quorum member: the engine records a few, and the rest come from its description.
+//
+// Thread-safe.
+struct QuorumMetrics {
+  LatencyHistogram commit_duration;
+  LatencyHistogram append_duration;
+  EventCounter leader_changes;
+
+  void Collect(const QuorumDescription& quorum, MetricsBuilder* out) const;
+};
 
 // The leader's endpoint for callers that want a single address.
 inline Endpoint DefaultEndpoint(const LeaderInfo& leader) {

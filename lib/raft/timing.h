@@ -56,7 +56,7 @@ class Timing {
   }
   // Without a word from the leader for so long, a follower takes it for gone.
   [[nodiscard]] absl::Duration Fetch() const { return t_.fetch; }
-  // ... or sooner: the bounds of the silence that it waits for are these and Fetch() (raft/silence.h).
+  // ... or sooner: the bounds of the silence that it waits for are these and Fetch() (raft/leader_watch.h).
   [[nodiscard]] absl::Duration SilenceMin() const {
     return std::clamp(t_.silence_min, absl::Milliseconds(1), t_.fetch);
   }

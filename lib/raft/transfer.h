@@ -9,7 +9,7 @@
 // the deadline passes first, nothing has changed and this node keeps leading.
 //
 // A successor has nearly caught up when it has the committed records, or meets the criterion for a new voter
-// (raft/catch_up.h). Until then proposals are accepted as usual, so that a successor that first loads a snapshot
+// (raft/running_change.h). Until then proposals are accepted as usual, so that a successor that first loads a snapshot
 // doesn't stop writes for that long. The log may be frozen for at most an election timeout, the cost of a failover
 // (thesis, 3.10).
 #ifndef QUORATE_RAFT_TRANSFER_H_
@@ -22,13 +22,40 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "quorate/types.h"
+#include "quorate/voter_change.h"
 #include "raft/candidacy.h"
-#include "raft/catch_up.h"
 #include "raft/core_state.h"
 #include "raft/roles.h"
-#include "raft/successors.h"
+#include "raft/running_change.h"
 
 namespace quorate::raft {
+
+// Ranks the successors of a leader that hands over: for a resignation, for a transfer on request, and for a leader that
+// only leads because no better replica could.
+//
+// The operator's priority decides between equally suitable replicas. How much of the log a successor needs depends on
+// how long the leader waits for it. A leader that leaves at once names those with the longest logs first, because a
+// replica that lacks records can't win. A transfer waits until its target has everything, so the log doesn't affect the
+// choice.
+//
+// Pure.
+
+struct Successor {
+  ReplicaKey key;
+  uint8_t priority = kPriorityDefault;  // kPriorityNever: not eligible
+  Offset durable_end = kNoOffset;
+  bool chosen = false;  // leadership is being transferred to it
+};
+
+enum class Handover {
+  kAtOnce,         // the successor campaigns with the log that it has
+  kOnceCommitted,  // the leader waits, but prefers one that has everything committed
+  kOnceCaughtUp,   // the leader waits for it
+};
+
+// The best first; of equals, the one that came first. `committed`: the leader's high watermark.
+std::vector<ReplicaKey> RankSuccessors(std::vector<Successor> successors, Handover handover, Offset committed);
 
 // A leadership transfer in progress. It outlives the leadership that it gives away, because the call completes when
 // another replica leads.

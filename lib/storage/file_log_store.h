@@ -7,7 +7,7 @@
 //
 // Only one group is in flight. Two would hide a write behind a sync, but an fdatasync flushes whatever of the file is
 // dirty, so the second could be on disk in part before the first is known to be: recovery's rule for what a
-// crash may tear (R-04, segment_scan.h) rests on there being one.
+// crash may tear (R-04, log_recovery.cc) rests on there being one.
 //
 // Callbacks run on the log's thread, in the order of the calls, reads included: a read that follows an append
 // waits for its sync. After the first error of a write or sync nothing touches the disk again (F-D08, F-D09): every

@@ -1,21 +1,137 @@
 #include "storage/file_snapshot_store.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <memory>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <utility>
 
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/string_view.h"
+#include "quorate/file_system.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "storage/layout.h"
 #include "storage/refusal.h"
-#include "storage/snapshot_file.h"
+#include "storage/snapshot_digest.h"
 #include "storage/snapshot_names.h"
 
 namespace quorate::storage {
+
+// A snapshot file under construction: what the writer of an own one and that of a received one have in common.
+//
+// The file is synced in steps while it grows, and never written beyond a step that isn't synced. For a received one
+// that says what is certain after a crash (file_snapshot_store.h). For both it keeps the heap of dirty pages small,
+// before which the log's next fdatasync would have to wait.
+class SnapshotFile {
+ public:
+  // `size` bytes are there, of which the whole steps below the last byte are synced.
+  SnapshotFile(std::string path, std::unique_ptr<File> file, uint64_t sync_bytes, uint64_t size);
+
+  [[nodiscard]] const std::string& path() const { return path_; }
+  [[nodiscard]] uint64_t size() const { return size_; }
+
+  // After an error of these, size() is what may be relied on, and nothing else may be done but CutBack.
+  absl::Status Append(absl::string_view bytes);
+  absl::Status Sync();
+  // Makes the file as long as size() says, as well as that goes.
+  void CutBack() { (void)file_->Truncate(size_); }
+
+  // Reads back up to `bytes_max` bytes that weren't read yet, for the digest. True: all were. Appending begins anew.
+  absl::StatusOr<bool> DigestSome(uint64_t bytes_max);
+  // Of all bytes, once DigestSome said so.
+  [[nodiscard]] uint64_t digest() const { return digest_.value(); }
+  // Gives the file its name, durably; it is synced. When the directory can't be synced, the name is taken away again,
+  // unless there was a file of that name before.
+  static absl::Status Publish(FileSystem* files, const std::string& directory, const std::string& from,
+                              const std::string& to);
+
+ private:
+  void ForgetDigest();
+
+  std::string path_;
+  std::unique_ptr<File> file_;
+  uint64_t sync_bytes_;
+  uint64_t size_;
+  uint64_t synced_;
+  SnapshotDigest digest_;  // of the first digested_ bytes, as they were read back
+  uint64_t digested_ = 0;
+};
+
+namespace {
+
+constexpr uint64_t kReadBackBytes = 1u << 20;
+
+}  // namespace
+
+SnapshotFile::SnapshotFile(std::string path, std::unique_ptr<File> file, uint64_t sync_bytes, uint64_t size)
+    : path_(std::move(path)),
+      file_(std::move(file)),
+      sync_bytes_(sync_bytes),
+      size_(size),
+      synced_(CertainBytes(size, sync_bytes)) {}
+
+absl::Status SnapshotFile::Append(absl::string_view bytes) {
+  ForgetDigest();
+  while (!bytes.empty()) {
+    if (size_ >= synced_ + sync_bytes_) {
+      if (absl::Status status = Sync(); !status.ok()) return status;
+    }
+    const absl::string_view piece = bytes.substr(0, synced_ + sync_bytes_ - size_);
+    if (absl::Status status = file_->WriteAt(size_, {piece}); !status.ok()) return status;
+    size_ += piece.size();
+    bytes.remove_prefix(piece.size());
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SnapshotFile::Sync() {
+  absl::Status status = file_->Sync();
+  if (!status.ok()) {
+    ForgetDigest();
+    size_ = synced_;  // nothing behind it can be trusted any more (F-D09)
+    return status;
+  }
+  // Only whole steps count: what the size says after a crash must not be more than what was synced before.
+  synced_ = size_ / sync_bytes_ * sync_bytes_;
+  return status;
+}
+
+void SnapshotFile::ForgetDigest() {
+  digest_ = SnapshotDigest();
+  digested_ = 0;
+}
+
+absl::StatusOr<bool> SnapshotFile::DigestSome(uint64_t bytes_max) {
+  std::string chunk;
+  for (uint64_t left = std::min(bytes_max, size_ - digested_); left > 0; left -= chunk.size()) {
+    const uint64_t wanted = std::min(kReadBackBytes, left);
+    if (absl::Status status = file_->ReadAt(digested_, wanted, &chunk); !status.ok()) return status;
+    if (chunk.size() != wanted) {
+      return CorruptionError(path_, absl::StrCat("the file ends at byte ", digested_ + chunk.size(), " though ", size_,
+                                                 " bytes were written"));
+    }
+    digest_.Add(chunk);
+    digested_ += wanted;
+  }
+  return digested_ == size_;
+}
+
+absl::Status SnapshotFile::Publish(FileSystem* files, const std::string& directory, const std::string& from,
+                                   const std::string& to) {
+  absl::StatusOr<bool> existed = files->Exists(to);
+  if (!existed.ok()) return existed.status();
+  if (absl::Status status = files->Rename(from, to); !status.ok()) return status;
+  absl::Status status = files->SyncDirectory(directory);
+  if (!status.ok() && !*existed) (void)files->Remove(to);
+  return status;
+}
 
 // The partial file, whoever looks at it. Its writer is the one with the present number; a later Receive or
 // RemovePartial takes it away from an earlier writer, whose owner may not have destroyed it yet.

@@ -5,7 +5,7 @@
 // acknowledged batch that has rotted, and a voter that forgets one can help to elect a leader without it; so that is
 // an error which names file, byte and offset, and nothing is changed. A bad frame at offset x is torn if and only
 // if x lies at or above every mark there is (the checkpoint, and synced_through of all valid frame headers before
-// and behind it) and x is in the last segment. See segment_scan.h for why the marks behind it decide what
+// and behind it) and x is in the last segment. See log_recovery.cc for why the marks behind it decide what
 // "a valid batch behind it" would only suggest: a group is torn in any order.
 //
 // Readable is not durable (rule R-06, fault F-D09). After an fsync that failed, the kernel shows bytes from memory that

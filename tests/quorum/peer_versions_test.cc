@@ -1,6 +1,5 @@
-#include "quorum/peer_versions.h"
-
 #include "quorate/status.h"
+#include "quorum/peer_links.h"
 #include "support/catch.h"
 
 namespace quorate::quorum {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "quorate/status.h"
-#include "quorum/pending_calls.h"
+#include "quorum/calls.h"
 #include "quorum/pending_reads.h"
 #include "support/catch.h"
 

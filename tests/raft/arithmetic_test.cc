@@ -5,7 +5,6 @@
 
 #include "base/xoshiro.h"
 #include "raft/epoch_index.h"
-#include "raft/log_tail.h"
 #include "raft/one_core.h"
 #include "raft/outbox.h"
 #include "raft/quorum.h"

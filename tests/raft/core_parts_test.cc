@@ -5,7 +5,7 @@
 #include "raft/one_core.h"
 #include "raft/peers.h"
 #include "raft/running_change.h"
-#include "raft/successors.h"
+#include "raft/transfer.h"
 #include "support/catch.h"
 
 namespace quorate::raft {

@@ -1,18 +1,17 @@
 // What the core's parts demand of their callers is checked at every call, in every build. Here each of these checks is
 // seen to fire: a node whose own code is wrong stops itself instead of going on with it.
-#include "raft/catch_up.h"
 #include "raft/disk_wait.h"
 #include "raft/leader_watch.h"
 #include "raft/one_core.h"
 #include "raft/outbox.h"
 #include "raft/progress.h"
-#include "raft/read_queue.h"
+#include "raft/reads.h"
 #include "raft/replica_log.h"
 #include "raft/running_change.h"
-#include "raft/send_budget.h"
 #include "raft/snapshot_download.h"
 #include "raft/snapshot_reads.h"
-#include "raft/successors.h"
+#include "raft/snapshots.h"
+#include "raft/transfer.h"
 #include "support/broken_invariant.h"
 #include "support/catch.h"
 

@@ -5,10 +5,10 @@
 #include "base/xoshiro.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "raft/catch_up.h"
 #include "raft/control_records.h"
 #include "raft/one_core.h"
 #include "raft/quorum.h"
+#include "raft/running_change.h"
 #include "support/catch.h"
 
 namespace quorate::raft {

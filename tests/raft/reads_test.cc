@@ -1,9 +1,10 @@
 // Linearizable reads: M-27 to M-29, and that every read gets one outcome (I-24).
+#include "raft/reads.h"
+
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "raft/core_cluster.h"
 #include "raft/one_core.h"
-#include "raft/read_queue.h"
 #include "support/catch.h"
 
 namespace quorate::raft {

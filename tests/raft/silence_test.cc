@@ -1,7 +1,6 @@
 // The silence detector alone: rhythms in, timeouts out.
-#include "raft/silence.h"
-
 #include "base/xoshiro.h"
+#include "raft/leader_watch.h"
 #include "support/catch.h"
 
 namespace quorate::raft {

@@ -7,9 +7,9 @@
 #include "base/xoshiro.h"
 #include "quorate/limits.h"
 #include "raft/one_core.h"
-#include "raft/send_budget.h"
 #include "raft/snapshot_download.h"
 #include "raft/snapshot_reads.h"
+#include "raft/snapshots.h"
 #include "support/catch.h"
 
 namespace quorate::raft {

@@ -1,6 +1,5 @@
 // When a high watermark waits for the next batch: the rule alone, and what followers make of it.
-#include "raft/watermark_pace.h"
-
+#include "raft/role_state.h"
 #include "raft/running_cluster.h"
 #include "support/catch.h"
 

@@ -9,7 +9,6 @@
 #include "testing/simulator/cluster.h"
 #include "testing/simulator/disk_rot.h"
 #include "testing/simulator/history.h"
-#include "testing/simulator/lost_files.h"
 #include "testing/simulator/machine.h"
 #include "testing/simulator/message_digest.h"
 #include "testing/simulator/plan.h"

@@ -288,7 +288,7 @@ class Core {
   virtual std::optional<Instant> snapshot_asked_at() const = 0;
   virtual LogPosition log_end() const = 0;
   virtual Offset durable_end() const = 0;
-  // Follower: for how long its leader may be silent at present (raft/silence.h); zero in every other role.
+  // Follower: for how long its leader may be silent at present (raft/leader_watch.h); zero in every other role.
   virtual absl::Duration silence_timeout() const = 0;
   // Since when the oldest append or vote waits for the disk; nullopt: none does.
   virtual std::optional<Instant> disk_waits_since() const = 0;

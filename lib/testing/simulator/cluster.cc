@@ -47,7 +47,7 @@ Cluster::Cluster(Scheduler* scheduler, const SimulationPlan& plan, Subject subje
   const auto count = static_cast<int>(config_.voters + config_.observers);
   SimNetwork::Hooks hooks;
   hooks.on_send = [this](int node, const Message& message) { return Sends(node, message); };
-  // The last place is for a node that isn't ours (stranger.h).
+  // The last place is for a node that isn't ours (quorum_faults.h).
   hooks.on_deliver = [this](int node, const Message& message) {
     if (node < size()) referee_->Delivers(node, message);
   };

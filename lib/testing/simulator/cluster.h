@@ -20,7 +20,6 @@
 #include "quorate/testing/simulator.h"
 #include "testing/sim_file_system.h"
 #include "testing/simulator/disk_rot.h"
-#include "testing/simulator/lost_files.h"
 #include "testing/simulator/machine.h"
 #include "testing/simulator/machine_watch.h"
 #include "testing/simulator/network.h"

@@ -5,9 +5,24 @@
 #define QUORATE_TESTING_SIMULATOR_ELECTION_CHECKS_H_
 
 #include "testing/simulator/evidence.h"
-#include "testing/simulator/leader_checks.h"
 
 namespace quorate::testing::simulator {
+
+// The invariant checks on leaders, and on the leaders that other replicas follow: I-01, I-12, I-16, I-26.
+class LeaderChecks {
+ public:
+  explicit LeaderChecks(Evidence& evidence) : evidence_(evidence) {}
+
+  void CheckLeading(Replica* replica, const raft::Core& core);
+  void NoteLoss(const ReplicaKey& key);
+  void Delivers(int node, const Message& message);
+  void CheckFenced(const Replica& leader, const Message& message);
+
+ private:
+  void CheckHeardMajority(Replica* replica);
+
+  Evidence& evidence_;
+};
 
 class ElectionChecks {
  public:

@@ -113,7 +113,7 @@ enum class FaultKind : uint8_t {
   kRemoveVoter,  // the node is no longer a voter; b: as above
   kFalseLeader,  // it is told, by another voter, that that one leads: two leaders in one epoch (F-N17)
   kReplaceDisk,  // its disk is replaced by an empty one: a new replica
-  // Plots: several blows that belong together (plots.h).
+  // Plots: several blows that belong together (nemesis.h).
   kBlackout,      // the node is cut off for a; then the power goes everywhere else, for b
   kForsake,       // the leader is cut off for a with b proposals, and the others go on and take snapshots
   kFalseHistory,  // it is told, in its leader's name, that its log parts from that one's below what is committed

@@ -6,7 +6,7 @@
 //
 // It believes nodes as little as it can. A log's contents it takes from the effects that the core asked for; what is
 // durable, from the completions of the store, and - sampled, and at every crash - from the disk itself, read back
-// without anything that wasn't synced (disk_audit.h). All checks are incremental: a step that changes nothing costs a
+// without anything that wasn't synced (run.cc). All checks are incremental: a step that changes nothing costs a
 // few comparisons.
 //
 // One thread.
@@ -30,7 +30,6 @@
 #include "testing/simulator/disk_checks.h"
 #include "testing/simulator/election_checks.h"
 #include "testing/simulator/evidence.h"
-#include "testing/simulator/leader_checks.h"
 #include "testing/simulator/membership_checks.h"
 
 namespace quorate::testing::simulator {

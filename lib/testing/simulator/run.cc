@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "quorate/testing/manual_executor.h"
 #include "testing/simulator/clients.h"
-#include "testing/simulator/disk_audit.h"
+#include "testing/simulator/cluster.h"
 #include "testing/simulator/hooks.h"
 #include "testing/simulator/judge.h"
 #include "testing/simulator/lasting_trouble.h"
@@ -14,6 +16,56 @@
 #include "testing/simulator/store_workload.h"
 
 namespace quorate::testing::simulator {
+
+// Reads back what really is on a disk: a copy of it, without anything that wasn't synced, is opened as after a power
+// failure, and must hold the log up to where the store said that it was durable, and the vote that it said was stored
+// (I-12, I-03; and with them I-08, which counts on what stores say). The node itself notices nothing.
+//
+// Sampled: a look costs as much as a restart.
+//
+// One thread.
+
+// Tells the referee what is missing. `node` is up.
+void AuditDisk(Cluster* cluster, int node);
+
+void AuditDisk(Cluster* cluster, int index) {
+  Cluster::Node& node = cluster->At(index);
+  if (!node.up || node.dying || node.process == nullptr || node.rot.has_value()) return;
+  const HooksPause pause;  // what is read here is no step of the library under test
+  Xoshiro random(node.life);
+  SimDisk disk = node.files.SaveDisk();
+  disk.Crash(Survival::kNone, &random);
+  SimFileSystem files(node.life);
+  files.LoadDisk(std::move(disk));
+  ManualClock clock;
+  ManualExecutor executor(&clock);
+  ManualExecutorFactory executors(&executor);
+  SimulatedStorage storage = cluster->StorageOf(index);
+  storage.files = &files;
+  storage.executors = &executors;
+  storage.clock = &clock;
+  absl::StatusOr<Stores> stores = cluster->subject().storage.open(storage);
+  if (!stores.ok()) {
+    return cluster->referee().Fail("I-12", absl::StrCat("what is synced on the disk of node ", index,
+                                                        " doesn't open: ", stores.status().message()));
+  }
+  absl::StatusOr<std::optional<ElectionState>> vote = stores->election_state->Load();
+  std::vector<Batch> batches;
+  absl::StatusOr<LogBounds> bounds = stores->log->Open([&batches](const Batch& batch) {
+    batches.push_back(batch);
+    return absl::OkStatus();
+  });
+  if (!vote.ok() || !bounds.ok()) {
+    return cluster->referee().Fail(
+        "I-12", absl::StrCat("what is synced on the disk of node ", index,
+                             " can't be read: ", vote.ok() ? bounds.status().message() : vote.status().message()));
+  }
+  cluster->referee().Audited(index, *vote, *bounds, batches);
+  stores->log.reset();
+  stores->election_state.reset();
+  stores->snapshots.reset();
+}
+
 namespace {
 
 // More tasks and timers on a machine where nothing happens are a leak (I-25).
