@@ -49,7 +49,7 @@ void Health::WatchLeaderless(const Leadership& before) {
   leaderless_.Holds(context_.Now(), say, news ? 1 : 0);
 }
 
-// Reports a write that takes longer than a leader is allowed. Whether that matters depends on the other nodes' disks.
+// Logs a write that has waited for longer than timeouts.disk_stall.
 void Health::WatchDisk() {
   const std::optional<Instant> since = context_.core->disk_waits_since();
   if (!since.has_value() && !slow_disk_.holds()) return;

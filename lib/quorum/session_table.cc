@@ -10,11 +10,11 @@
 namespace quorate::quorum {
 namespace {
 
-// The first byte of a snapshot record. A session is followed by its proposals.
+// Each snapshot record begins with one of these tags. The records of a session's proposals follow the session's record.
 constexpr uint8_t kSessionTag = 0;
 constexpr uint8_t kAppliedTag = 1;
 
-// Empty results take memory too.
+// Each result counts with the size of its string object, so that many empty results also reach the limit.
 size_t ResultBytesOf(const Proposed& response) {
   constexpr size_t kStringBytes = 32;
   size_t bytes = 0;
@@ -72,7 +72,7 @@ std::optional<absl::StatusOr<Proposed>> SessionTable::Admit(const ProposalId& id
 void SessionTable::Remember(const ProposalId& id, const Proposed& response) {
   const bool fits = ResultBytesOf(response) <= limits::kSessionResultBytesMax;
   Keep(&sessions_.at(id.session.offset), id.sequence, fits ? response : Proposed{response.base_offset, response.epoch});
-  // The session in use is the last to go, and its window is smaller than this limit.
+  // The current session never expires here: it is the newest, and one session alone stays below the limit.
   while (proposals_ > limits::kSessionProposalsMax && sessions_.size() > 1) ExpireOldest();
   while (result_bytes_ > limits::kSessionResultsBytesMax) DropResults(with_results_.begin()->second);
 }
@@ -98,7 +98,7 @@ void SessionTable::DropResults(Proposed* response) {
   response->results = std::vector<std::string>();
 }
 
-// UINT64_MAX forgets all.
+// Forgets the proposals with a lower sequence number, or all of them if `sequence` is UINT64_MAX.
 void SessionTable::ForgetBelow(Session* session, uint64_t sequence) {
   auto& applied = session->applied;
   while (!applied.empty() && (applied.begin()->first < sequence || sequence == UINT64_MAX)) {

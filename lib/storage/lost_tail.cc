@@ -20,8 +20,8 @@ constexpr size_t kRecordCountAt = 28;
 constexpr uint32_t kMagic = 0x31445251;  // "QRD1"
 constexpr size_t kFileBytes = 36;
 
-// `effect`: the change that a wrong byte causes in the CRC-32C. `cause`: the inverse, indexed by that change's top
-// byte.
+// CRC-32C's lookup table (`effect`) and its inverse (`cause`). The top byte of a table entry identifies the input byte,
+// so the CRC can be computed backwards.
 struct CrcTables {
   constexpr CrcTables() {
     for (uint32_t byte = 0; byte < 256; ++byte) {
@@ -36,12 +36,13 @@ struct CrcTables {
 };
 constexpr CrcTables kCrc;
 
-// In a longer batch, some byte explains any checksum mismatch by chance.
-constexpr size_t kBytesForAWrongByte = 64 << 10;
+// Above this size, a random checksum mismatch too often looks like one corrupt byte. Only a single flipped bit counts
+// there.
+constexpr size_t kByteRepairBytesMax = 64 << 10;
 
-// Whether the sector of this byte shows that it was written. If a batch reaches only a few bytes into a sector, the
-// loss of that sector looks like a corrupt byte.
-bool SectorIsThere(absl::string_view file, uint64_t begin, uint64_t end, uint64_t at) {
+// Returns true if the sector with the byte `at` holds enough of the batch to prove that the sector was written. An
+// unwritten sector with only a few of the batch's bytes would look like corruption.
+bool IsSectorWritten(absl::string_view file, uint64_t begin, uint64_t end, uint64_t at) {
   constexpr uint64_t kSectorBytes = 512;
   constexpr uint64_t kFewBytes = 8;
   const uint64_t sector = at / kSectorBytes * kSectorBytes;
@@ -50,8 +51,8 @@ bool SectorIsThere(absl::string_view file, uint64_t begin, uint64_t end, uint64_
   return part.size() >= kFewBytes && std::any_of(part.begin(), part.end(), [](char byte) { return byte != '\0'; });
 }
 
-// The batch at [begin, end) with its single corrupt byte repaired; nullopt if more than that is wrong.
-std::optional<std::string> Restored(absl::string_view file, uint64_t begin, uint64_t end) {
+// Returns the batch at [begin, end) with one corrupt byte repaired, or nullopt if it has more damage.
+std::optional<std::string> RepairOneByte(absl::string_view file, uint64_t begin, uint64_t end) {
   const absl::string_view batch = file.substr(begin, end - begin);
   std::string whole(batch);
   uint32_t difference = Crc32c(batch.substr(kCoveredFrom)) ^ ReadLittleEndian<uint32_t>(batch.data() + kSumAt);
@@ -63,8 +64,8 @@ std::optional<std::string> Restored(absl::string_view file, uint64_t begin, uint
     const uint8_t wrong = kCrc.cause[difference >> 24];
     const uint32_t rest = difference ^ kCrc.effect[wrong];
     if (rest == 0) {
-      const bool by_chance = batch.size() > kBytesForAWrongByte && std::popcount(wrong) > 1;
-      if (by_chance || !SectorIsThere(file, begin, end, begin + at)) return std::nullopt;
+      const bool by_chance = batch.size() > kByteRepairBytesMax && std::popcount(wrong) > 1;
+      if (by_chance || !IsSectorWritten(file, begin, end, begin + at)) return std::nullopt;
       whole[at] = static_cast<char>(whole[at] ^ wrong);
       return whole;
     }
@@ -73,8 +74,8 @@ std::optional<std::string> Restored(absl::string_view file, uint64_t begin, uint
   return std::nullopt;
 }
 
-// Counts the bits of a frame header that differ from those expected before `batch`. Its mark and checksum are ignored,
-// because nothing else determines them.
+// Counts the bits in which `header` differs from the frame header that `batch` should have. The header's durable mark
+// and checksum can't be predicted, so they don't count.
 int WrongBits(absl::string_view header, const Batch& batch, const ChainEnd& chain) {
   const auto wrong = [header](size_t at, auto right) {
     return std::popcount(ReadLittleEndian<decltype(right)>(header.data() + at) ^ right);
@@ -111,7 +112,7 @@ std::optional<LogPosition> FindLostBatch(const Bytes& contents, const FrameCodec
   }
   const bool fits = header->base_offset == chain.position.end && header->previous_crc == chain.crc &&
                     header->batch_bytes >= Batch::kHeaderBytes && header->batch_bytes <= file.size() - at;
-  const std::optional<std::string> batch = fits ? Restored(file, at, at + header->batch_bytes) : std::nullopt;
+  const std::optional<std::string> batch = fits ? RepairOneByte(file, at, at + header->batch_bytes) : std::nullopt;
   if (!batch.has_value()) return std::nullopt;
   return LogPosition{Epoch(ReadLittleEndian<int32_t>(batch->data() + kEpochAt)),
                      chain.position.end + ReadLittleEndian<uint32_t>(batch->data() + kRecordCountAt)};

@@ -16,7 +16,7 @@
 namespace quorate::client {
 namespace {
 
-// The broker that the resource describes; empty for a resource that any node can describe.
+// Returns the id of the broker that must be asked about the resource, or an empty text if any node will do.
 std::string BrokerOf(const ConfigResource& resource) {
   return resource.type == ConfigResource::Type::kBroker ? resource.name : "";
 }
@@ -63,7 +63,7 @@ Results<ResourceDescription> DescribeAtKafka(ClusterClient& cluster, const Serve
   return descriptions;
 }
 
-// Fills these elements of `all`, in as many requests as the size of the responses requires.
+// Describes the elements of `all` at `indexes`. It sends several requests, so that no response becomes too large.
 absl::Status DescribeSome(ClusterClient& cluster, const Route& route, const std::vector<size_t>& indexes,
                           std::vector<ResourceDescription>* all) {
   for (size_t begin = 0; begin < indexes.size(); begin += requests::kResourcesPerDescription) {
@@ -87,7 +87,7 @@ absl::Status DescribeSome(ClusterClient& cluster, const Route& route, const std:
   return absl::OkStatus();
 }
 
-// The route to a broker's own endpoints. It works from a controller's port, too, which has no Metadata.
+// Returns the route to a broker. The endpoints come from DescribeCluster, because a controller doesn't serve Metadata.
 absl::StatusOr<Route> RouteToBroker(const std::string& broker, const ClusterDescription& cluster) {
   for (const BrokerDescription& known : cluster.brokers) {
     if (absl::StrCat(known.id.value()) != broker) continue;
@@ -122,7 +122,7 @@ Results<ResourceResult> AlterAt(ClusterClient& cluster, const Server& server,
   return results;
 }
 
-// In Apache Kafka only a broker itself accepts a change of its configuration.
+// Sends each broker's changes to that broker, because Apache Kafka accepts them nowhere else.
 Results<ResourceResult> AlterEachAtKafka(ClusterClient& cluster, const Server& bootstrap,
                                          const std::vector<ResourceChange>& changes, bool validate_only) {
   const absl::StatusOr<std::map<NodeId, Server>> brokers = cluster.FetchBrokers(bootstrap);
