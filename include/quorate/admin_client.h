@@ -31,6 +31,7 @@
 #include "absl/time/time.h"
 #include "quorate/quorum_node.h"
 #include "quorate/record.h"
+#include "quorate/security.h"
 #include "quorate/status.h"
 #include "quorate/transport.h"
 #include "quorate/types.h"
@@ -350,6 +351,7 @@ struct AdminClientOptions {
   // If set, the calls from CreateTopics to UnregisterBroker go through it; the later ones need Kafka's protocol. If
   // null, those calls use gRPC only for a server that lacks their API: a QuorumAdmin, or a node of an earlier release.
   std::unique_ptr<RpcClient> rpc = {};
+  ClientSecurity security = {};  // it doesn't apply to `rpc`, so set only one of the two
 };
 
 class AdminClient {

@@ -6,7 +6,7 @@
 //   auto client = quorate::InspectionClient::Create({.servers = {{"", "localhost", 9092}}});
 //   auto disks = (*client)->DescribeLogDirs(std::nullopt);
 //
-// Calls block, at most for the options' timeout. Thread-safe. Connections are plaintext.
+// Calls block, at most for the options' timeout. Thread-safe.
 #ifndef QUORATE_INSPECTION_CLIENT_H_
 #define QUORATE_INSPECTION_CLIENT_H_
 
@@ -51,6 +51,7 @@ struct AssignedGroup {
 struct InspectionClientOptions {
   std::vector<Endpoint> servers = {};  // brokers, tried in turn
   absl::Duration timeout = absl::Seconds(15);
+  ClientSecurity security = {};
 };
 
 class InspectionClient {

@@ -71,9 +71,6 @@ inline constexpr int16_t kQuorateVersionMax = 4;
 inline constexpr int16_t kQuorateVersionElr = 3;
 inline constexpr int16_t kQuorateVersionTransactions = 4;
 
-// Kafka's codes for the security of a listener.
-enum class SecurityProtocol : int16_t { kPlaintext = 0, kSsl = 1, kSaslPlaintext = 2, kSaslSsl = 3 };
-
 struct BrokerEndpoint {
   Endpoint address;
   SecurityProtocol security = SecurityProtocol::kPlaintext;

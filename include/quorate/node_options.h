@@ -28,6 +28,7 @@
 #include "quorate/broker_options.h"
 #include "quorate/metadata.h"
 #include "quorate/quorum_types.h"
+#include "quorate/security.h"
 #include "quorate/types.h"
 #include "quorate/voter_change.h"
 
@@ -60,8 +61,8 @@ struct NodeOptions {
   std::vector<std::string> controller_listener_names = {};
   // inter.broker.listener.name; empty: the listener whose protocol is PLAINTEXT.
   std::string inter_broker_listener = {};
-  // listener.security.protocol.map; empty: each name that is a protocol's name is that protocol, and
-  // controller listeners are PLAINTEXT. Only PLAINTEXT is supported so far.
+  // listener.security.protocol.map; empty: a listener's entry in `security` decides, or else its name if that is a
+  // protocol's; other controller listeners are PLAINTEXT.
   std::vector<std::pair<std::string, SecurityProtocol>> security_protocols = {};
   // quorate.http.listener: "host:port" for /metrics, /health/live, /health/ready and the status page; empty: none.
   std::string http_listener = {};
@@ -120,6 +121,9 @@ struct NodeOptions {
   int connections_max = 0;
   int connections_per_address_max = 0;
 
+  // ---- Security (docs/manual/security.md) -------------------------------------------------------
+  NodeSecurity security = {};
+
   [[nodiscard]] const std::string& metadata_dir() const {
     return metadata_log_dir.empty() && !log_dirs.empty() ? log_dirs.front() : metadata_log_dir;
   }
@@ -136,7 +140,8 @@ absl::Status ValidateNodeOptions(const NodeOptions& options);
 // Reads Kafka's properties format (Java's: comments, continued lines, escapes). `overrides` are key-value pairs
 // that win over the text, as with `--override k=v`. An error lists every problem at once: line, key,
 // value, and what is allowed. So is a key that restricts access and wouldn't work. Other keys that are unknown or have
-// no effect are none: `warnings` gets a sentence for each. `file_name` is only for messages.
+// no effect are none: `warnings` gets a sentence for each. `file_name` is only for messages. It reads the files and
+// variables that config.providers name, and for SASL the JAAS file that the variable KAFKA_OPTS names.
 absl::StatusOr<NodeOptions> ParseServerProperties(absl::string_view text, const std::string& file_name,
                                                   const std::vector<std::pair<std::string, std::string>>& overrides,
                                                   std::vector<std::string>* warnings);

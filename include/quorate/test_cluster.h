@@ -48,6 +48,9 @@ struct TestClusterOptions {
   uint16_t first_port = 0;  // node 1's port for clients; the others take the next ones. 0: free ports
   // Keeps the nodes' data here, synced, for a later cluster with as many nodes. Empty: a temporary directory.
   std::string directory = {};
+  // The security of all listeners. With any but PLAINTEXT the cluster makes the certificates and the super user
+  // "admin", and enforces ACLs. They are kept in `directory`. See client_security() and client_properties().
+  SecurityProtocol security_protocol = SecurityProtocol::kPlaintext;
 };
 
 // The APIs whose requests can be made to fail. The numbers are Kafka's.
@@ -105,6 +108,15 @@ class TestCluster {
   virtual absl::Status Start(int id) = 0;
 
   // The methods below have defaults only so that older subclasses compile. Those that wait do so for start_timeout.
+
+  // The credentials of "admin", for an AdminClient.
+  [[nodiscard]] virtual ClientSecurity client_security() const { return {}; }
+  // The same as a file for Kafka's Java clients and tools, and for quorate's commands. Empty: the cluster is open.
+  [[nodiscard]] virtual std::string client_properties_file() const { return ""; }
+  // The same in librdkafka's keys, as for `kcat -F`.
+  [[nodiscard]] virtual std::string librdkafka_properties_file() const { return ""; }
+  // Returns the credentials of "User:" and `name`, who has no ACLs yet: a SCRAM login, or with SSL a certificate.
+  virtual absl::StatusOr<ClientSecurity> AddUser(const std::string& /*name*/) { return Unimplemented(); }
 
   // Shuts the node down gracefully: it hands its leaderships over first. No-op while the node is down.
   virtual absl::Status Stop(int /*id*/) { return Unimplemented(); }

@@ -147,6 +147,9 @@ struct LogPosition {
   friend constexpr auto operator<=>(const LogPosition&, const LogPosition&) = default;
 };
 
+// Kafka's codes for the security of a listener.
+enum class SecurityProtocol : int16_t { kPlaintext = 0, kSsl = 1, kSaslPlaintext = 2, kSaslSsl = 3 };
+
 // One address of a node. `listener` is Kafka's listener name ("CONTROLLER").
 struct Endpoint {
   std::string listener = {};

@@ -3,10 +3,12 @@
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "config/kafka_keys.h"
 #include "config/options_check.h"
+#include "config/providers.h"
 #include "quorate/status.h"
 
 namespace quorate::config {
@@ -36,6 +38,36 @@ void PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<
     it->second = std::move(property);
   }
   for (const auto& [key, value] : overrides) properties_[key] = Property{key, value, 0};
+  ResolveProviders();
+}
+
+void PropertiesReader::ResolveProviders() {
+  std::map<std::string, std::string> written;
+  for (const auto& [key, property] : properties_) written[key] = property.value;
+  for (auto& [key, property] : properties_) {
+    if (IsProviderKey(key)) used_keys_.insert(key);
+    if (IsProviderKey(key) || !absl::StrContains(property.value, "${")) continue;
+    absl::StatusOr<std::string> resolved = ResolveReferences(written, key);
+    if (resolved.ok()) {
+      unresolved_[key] = std::exchange(property.value, *std::move(resolved));
+    } else if (FindKey(Resource::kBroker, key) != nullptr || key == "super.users" || absl::StartsWith(key, "ssl.") ||
+               absl::StartsWith(key, "listener.name.")) {
+      // A plugin's key has no effect, so it may refer to a provider that only Java has.
+      Refuse(property, resolved.status().message());
+    }
+  }
+}
+
+std::string PropertiesReader::Assignment(const Property& property) const {
+  if (IsSecretKey(property.key)) return Shown(property.key);
+  const auto written = unresolved_.find(property.key);
+  return absl::StrCat(Shown(property.key), "=", Shown(written == unresolved_.end() ? property.value : written->second));
+}
+
+const Property* PropertiesReader::Use(const std::string& key) {
+  const Property* const property = Find(key);
+  if (property != nullptr) used_keys_.insert(key);
+  return property;
 }
 
 const Property* PropertiesReader::Find(const std::string& key) {
@@ -87,7 +119,7 @@ void PropertiesReader::List(const std::string& key, absl::FunctionRef<void(const
 
 void PropertiesReader::Refuse(const Property& property, absl::string_view what) {
   bad_keys_.insert(property.key);
-  AddProblem(property.line, absl::StrCat(Shown(property.key), "=", Shown(property.value), ": ", what));
+  AddProblem(property.line, absl::StrCat(Assignment(property), ": ", what));
 }
 
 void PropertiesReader::Refuse(const OptionProblem& problem) {
@@ -96,7 +128,7 @@ void PropertiesReader::Refuse(const OptionProblem& problem) {
     if (bad_keys_.count(key) > 0) return;
   }
   if (const Property* property = Find(problem.key)) {
-    AddProblem(property->line, absl::StrCat(problem.key, "=", Shown(property->value), ": ", problem.message));
+    AddProblem(property->line, absl::StrCat(Assignment(*property), ": ", problem.message));
   } else {
     AddProblem(0, absl::StrCat(problem.key, " (not set): ", problem.message));
   }
@@ -110,7 +142,7 @@ void PropertiesReader::Warn(const OptionProblem& problem) {
 void PropertiesReader::JudgeTheRest() {
   std::vector<const Property*> by_line;
   for (const auto& [key, property] : properties_) {
-    if (bad_keys_.count(key) == 0) by_line.push_back(&property);
+    if (bad_keys_.count(key) == 0 && !used_keys_.contains(key)) by_line.push_back(&property);
   }
   std::stable_sort(by_line.begin(), by_line.end(), [](auto* a, auto* b) { return a->line < b->line; });
   std::vector<const Property*> foreign;

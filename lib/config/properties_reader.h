@@ -32,11 +32,15 @@ class PropertiesReader {
   PropertiesReader(std::string file_name, std::vector<std::string>* warnings)
       : file_name_(std::move(file_name)), warnings_(warnings) {}
 
+  // It replaces the references to config providers, too.
   void Load(absl::string_view text, const std::vector<std::pair<std::string, std::string>>& overrides);
 
   [[nodiscard]] bool Has(const std::string& key) const { return properties_.count(key) > 0; }
   // Null: it isn't there.
   const Property* Find(const std::string& key);
+  // The same for a key that may be outside the table, such as one with a listener's prefix. JudgeTheRest skips it.
+  const Property* Use(const std::string& key);
+  [[nodiscard]] bool IsRefused(const std::string& key) const { return bad_keys_.contains(key); }
   // The values that were set for keys of the table.
   [[nodiscard]] Values Known() const;
 
@@ -58,6 +62,9 @@ class PropertiesReader {
   absl::Status Verdict();
 
  private:
+  void ResolveProviders();
+  // "key=value" for a message, without a secret.
+  [[nodiscard]] std::string Assignment(const Property& property) const;
   [[nodiscard]] std::string Place(int line) const;
   void AddProblem(int line, std::string text) { problems_.emplace_back(line, std::move(text)); }
   void Warn(int line, absl::string_view text);
@@ -67,6 +74,8 @@ class PropertiesReader {
   std::vector<std::string>* const warnings_;
   std::map<std::string, Property> properties_;
   std::set<std::string> bad_keys_;
+  std::set<std::string> used_keys_;
+  std::map<std::string, std::string> unresolved_;  // the values that have references, as they were written
   std::vector<std::pair<int, std::string>> problems_;
 };
 

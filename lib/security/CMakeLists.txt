@@ -1,4 +1,7 @@
 # security: principals, ACL matching, SASL exchanges and quota arithmetic. Nothing here does I/O.
+find_package(OpenSSL 3 REQUIRED)
 quorate_room(security
   SOURCES principal.cc
-  DEPENDS quorate::base)
+  COLD_SOURCES jaas.cc sasl.cc scram.cc
+  DEPENDS quorate::base
+  PRIVATE_DEPENDS OpenSSL::Crypto)

@@ -1,0 +1,71 @@
+// File: quorate/scram.h
+//
+// The users that log in with SCRAM (RFC 5802, KIP-554). The metadata keeps keys derived from their passwords, never a
+// password. AdminClient manages the users of a running cluster; FormatScramUsers gives a new cluster its first ones.
+//
+//   auto admin = quorate::ParseScramUser("SCRAM-SHA-512=[name=admin,password=secret]", quorate::SystemRandom());
+//   absl::Status stored = quorate::FormatScramUsers(files, options.metadata_dir(), {*admin});
+//
+// Any thread.
+#ifndef QUORATE_SCRAM_H_
+#define QUORATE_SCRAM_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+
+namespace quorate {
+
+class FileSystem;
+class Random;
+
+// The numbers are Kafka's.
+enum class ScramMechanism : int8_t { kSha256 = 1, kSha512 = 2 };
+
+inline constexpr int32_t kScramIterationsMin = 4096;
+inline constexpr int32_t kScramIterationsMax = 16384;
+
+constexpr bool IsKnown(ScramMechanism mechanism) {
+  return mechanism == ScramMechanism::kSha256 || mechanism == ScramMechanism::kSha512;
+}
+constexpr absl::string_view ScramMechanismName(ScramMechanism mechanism) {
+  if (!IsKnown(mechanism)) return "UNKNOWN";
+  return mechanism == ScramMechanism::kSha256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512";
+}
+// The size of the mechanism's hash, and so of its keys and of a salted password.
+constexpr size_t ScramKeyBytes(ScramMechanism mechanism) { return mechanism == ScramMechanism::kSha256 ? 32 : 64; }
+
+// A secret: it lets an attacker guess the password offline, and pose as the server. The texts are raw bytes.
+struct ScramCredential {
+  std::string salt = {};
+  std::string stored_key = {};
+  std::string server_key = {};
+  int32_t iterations = kScramIterationsMin;
+  friend bool operator==(const ScramCredential&, const ScramCredential&) = default;
+};
+
+struct ScramUser {
+  std::string name = {};
+  ScramMechanism mechanism = ScramMechanism::kSha256;
+  ScramCredential credential = {};
+  friend bool operator==(const ScramUser&, const ScramUser&) = default;
+};
+
+// Derives the credential from a UTF-8 password and a new salt.
+absl::StatusOr<ScramUser> MakeScramUser(std::string name, ScramMechanism mechanism, absl::string_view password,
+                                        Random* random, int32_t iterations = kScramIterationsMin);
+// The same from a value of `storage format --add-scram`. An error never quotes the password.
+absl::StatusOr<ScramUser> ParseScramUser(absl::string_view text, Random* random);
+
+// Stores a new cluster's first users in a node's metadata directory, which it creates if need be. Call it before
+// FormatDirectory. The first active controller writes its own ones to the metadata log, so give all controllers the
+// same. Until a node has caught up with the log, it checks logins against the users in its directory. Blocking.
+absl::Status FormatScramUsers(FileSystem* files, const std::string& path, const std::vector<ScramUser>& users);
+
+}  // namespace quorate
+
+#endif  // QUORATE_SCRAM_H_

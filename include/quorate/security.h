@@ -1,0 +1,104 @@
+// File: quorate/security.h
+//
+// How connections are encrypted and who logs in on them: TLS (quorate/tls.h), SASL, or both.
+//
+//   quorate::AdminClientOptions options;
+//   options.security.tls = …;
+//   options.security.sasl = {quorate::SaslMechanism::kScramSha512, "alice", password};
+//
+// Plain values and pure functions. Passwords appear in no log line and in no error.
+#ifndef QUORATE_SECURITY_H_
+#define QUORATE_SECURITY_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "quorate/scram.h"
+#include "quorate/tls.h"
+#include "quorate/types.h"
+
+namespace quorate {
+
+// The numbers of the SCRAM mechanisms are those of ScramMechanism.
+enum class SaslMechanism : int8_t { kPlain = 0, kScramSha256 = 1, kScramSha512 = 2 };
+
+absl::string_view ToString(SaslMechanism mechanism);    // "SCRAM-SHA-512"
+absl::string_view ToString(SecurityProtocol protocol);  // "SASL_SSL"
+std::optional<SaslMechanism> ParseSaslMechanism(absl::string_view name);
+
+// A client's login. Its principal is "User:" followed by the name.
+struct SaslOptions {
+  SaslMechanism mechanism = SaslMechanism::kScramSha512;  // sasl.mechanism
+  std::string username = {};                              // sasl.jaas.config
+  std::string password = {};
+  friend bool operator==(const SaslOptions&, const SaslOptions&) = default;
+};
+
+// The security of outgoing connections. With either field set, a client never falls back to a plain connection.
+struct ClientSecurity {
+  std::optional<TlsOptions> tls = {};
+  std::optional<SaslOptions> sasl = {};
+
+  [[nodiscard]] SecurityProtocol protocol() const;
+};
+
+// Reads the security keys of a Kafka client's properties: security.protocol, ssl.*, sasl.* and config.providers. It
+// ignores all other keys. The error names the key.
+absl::StatusOr<ClientSecurity> ParseClientSecurity(const std::map<std::string, std::string>& properties);
+
+// Reads the stores and files, and returns the same keys and certificates as unencrypted PEM texts, for a client library
+// that can't read JKS.
+absl::StatusOr<TlsOptions> WithPemTexts(const TlsOptions& options);
+
+// The logins that a listener accepts. The users of SCRAM are in the cluster's metadata.
+struct SaslServerOptions {
+  std::vector<SaslMechanism> mechanisms = {};                           // sasl.enabled.mechanisms
+  std::map<std::string, std::string, std::less<>> plain_accounts = {};  // passwords by user: user_NAME in JAAS
+  // connections.max.reauth.ms: a client must log in again within this time. Without an entry it never has to.
+  std::map<SaslMechanism, absl::Duration> session_lifetimes = {};
+};
+
+// The security of the listeners of one name: this node's own, and those of other nodes to which it connects.
+struct ListenerSecurity {
+  std::optional<TlsOptions> tls = {};          // for SSL and SASL_SSL
+  std::optional<SaslServerOptions> sasl = {};  // for SASL_PLAINTEXT and SASL_SSL
+  // This node's login at other nodes. With SASL, the inter-broker listener and the first controller listener need it.
+  std::optional<SaslOptions> login = {};
+
+  [[nodiscard]] SecurityProtocol protocol() const;
+  [[nodiscard]] ClientSecurity outgoing() const { return {tls, login}; }
+};
+
+struct NodeSecurity {
+  // By the listener's name, in upper case. A broker also has an entry for the controllers' listener.
+  std::map<std::string, ListenerSecurity, std::less<>> listeners = {};
+  absl::Duration login_timeout = absl::Seconds(10);             // quorate.sasl.login.timeout.ms
+  absl::Duration failed_login_delay = absl::Milliseconds(100);  // connection.failed.authentication.delay.ms
+  int32_t login_frame_bytes_max = 512 << 10;                    // sasl.server.max.receive.size
+
+  // An empty entry for a PLAINTEXT listener.
+  [[nodiscard]] const ListenerSecurity& Of(absl::string_view listener) const;
+};
+
+// ---- SCRAM (RFC 5802) ------------------------------------------------------------------------------------
+// `mechanism` is one of SCRAM's; with kPlain, keys come out empty and match no password.
+
+// A random text of 25 letters and digits, for a salt or a password. Empty if the system has no randomness.
+std::string RandomSecret();
+// PBKDF2, which takes milliseconds. As in Kafka, the password's UTF-8 bytes aren't normalised.
+std::string SaltPassword(SaslMechanism mechanism, absl::string_view password, absl::string_view salt,
+                         int32_t iterations);
+// Derives the two keys from the result of SaltPassword.
+ScramCredential MakeScramCredential(SaslMechanism mechanism, absl::string_view salted_password, std::string salt,
+                                    int32_t iterations);
+
+}  // namespace quorate
+
+#endif  // QUORATE_SECURITY_H_

@@ -1,0 +1,100 @@
+// File: quorate/tls.h
+//
+// The TLS settings of a listener or a client, and a small certificate authority for development and tests. The names in
+// comments are Kafka's keys.
+//
+//   quorate::TlsOptions tls;
+//   tls.certificate_file = "node.crt";
+//   tls.key_file = "node.key";
+//   tls.trust_store_file = "ca.crt";
+//   tls.client_auth = quorate::TlsClientAuth::kRequired;
+//
+// Files are read again when they change, and new connections use the new contents. The functions are thread-safe, and
+// are in quorate::net unless they say otherwise.
+#ifndef QUORATE_TLS_H_
+#define QUORATE_TLS_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+
+namespace quorate::net {
+class TlsContext;
+}  // namespace quorate::net
+
+namespace quorate {
+
+// Whether a listener asks clients for a certificate. A client without one is User:ANONYMOUS.
+enum class TlsClientAuth : uint8_t { kNone, kRequested, kRequired };
+
+struct TlsOptions {
+  // ---- This side's key and certificate chain. A listener needs them. Set one of the three forms. ----
+  // ssl.keystore.location, ssl.keystore.password: PEM, PKCS12 or JKS, told apart by content.
+  std::string key_store_file = {};
+  std::string key_store_password = {};
+  // Two PEM files.
+  std::string key_file = {};
+  std::string certificate_file = {};
+  // ssl.keystore.key, ssl.keystore.certificate.chain: PEM text, with or without its line breaks.
+  std::string key_pem = {};
+  std::string certificate_pem = {};
+  // ssl.key.password: for an encrypted key; empty: key_store_password.
+  std::string key_password = {};
+
+  // ---- The authorities that are trusted. With neither form, the system's are. ----
+  // ssl.truststore.location, ssl.truststore.password: PEM, PKCS12, JKS, or a directory of PEM files.
+  std::string trust_store_file = {};
+  std::string trust_store_password = {};
+  std::string trust_pem = {};  // ssl.truststore.certificates
+
+  TlsClientAuth client_auth = TlsClientAuth::kNone;  // ssl.client.auth
+  // ssl.principal.mapping.rules: "RULE:^CN=([^,]*).*$/$1/L,DEFAULT". Empty: the principal is "User:" and the subject.
+  std::string principal_mapping_rules = {};
+  // ssl.endpoint.identification.algorithm: a server's certificate must name the host that was dialled.
+  bool verify_host_name = true;
+  std::vector<std::string> protocols = {};      // ssl.enabled.protocols: "TLSv1.2", "TLSv1.3"; empty: both
+  std::vector<std::string> cipher_suites = {};  // ssl.cipher.suites, by IANA's or OpenSSL's names; empty: AEAD suites
+  // ssl.allow.dn.changes, ssl.allow.san.changes: a reload may change the subject, or drop alternative names.
+  bool allow_subject_changes = false;
+  bool allow_name_changes = false;
+
+  // Leave it null. A Node sets it in its own copy, so that all connections of a listener share one loaded context.
+  std::shared_ptr<net::TlsContext> context = {};
+};
+
+// Reads the files and keys as a connection would. The error names the cause, and never shows a secret.
+absl::Status ValidateTlsOptions(const TlsOptions& options);
+
+// Reads the ssl.* keys of a Kafka client's properties, in Java's or librdkafka's spelling, and ignores all others. It
+// opens no file. An ssl.* key that is unknown, or can't be honoured, is an error. In quorate::config.
+absl::StatusOr<TlsOptions> TlsOptionsFromClientProperties(const std::map<std::string, std::string>& properties);
+
+// ---- Certificates for development and tests ----------------------------------------------------------------------
+
+struct TlsCertificate {
+  std::string certificate_pem = {};
+  std::string key_pem = {};  // PKCS#8, P-256, not encrypted
+};
+
+struct CertificateRequest {
+  std::string subject = {};                         // "CN=alice,O=Example"; a text without '=' is the CN
+  std::vector<std::string> hosts = {};              // names and IP addresses, for a server
+  absl::Duration lifetime = absl::Hours(24 * 365);  // from now; negative: it has expired
+};
+
+// A self-signed authority.
+absl::StatusOr<TlsCertificate> MakeCertificateAuthority(const CertificateRequest& request);
+// A certificate for both servers and clients.
+absl::StatusOr<TlsCertificate> IssueCertificate(const TlsCertificate& authority, const CertificateRequest& request);
+// Options that present `own` and trust `authority`. With an empty `own` they are for a client without a certificate.
+TlsOptions TlsOptionsOf(const TlsCertificate& own, const TlsCertificate& authority);
+
+}  // namespace quorate
+
+#endif  // QUORATE_TLS_H_

@@ -1,0 +1,184 @@
+#include "config/providers.h"
+
+#include <fcntl.h>
+#include <regex.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+#include <optional>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "config/properties.h"
+#include "quorate/status.h"
+
+namespace quorate::config {
+namespace {
+
+constexpr size_t kSecretFileBytesMax = 1u << 20;
+constexpr absl::string_view kProviderPackage = "org.apache.kafka.common.config.provider.";
+
+absl::Status ProviderError(absl::string_view why) {
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, why);
+}
+
+class Provider {
+ public:
+  Provider(const std::map<std::string, std::string>& properties, absl::string_view alias)
+      : properties_(properties), prefix_(absl::StrCat("config.providers.", alias, ".")) {}
+
+  // `reference` is "PATH:KEY", or "NAME" for a variable.
+  [[nodiscard]] absl::StatusOr<std::string> Get(absl::string_view reference) const {
+    const std::string name(absl::StripPrefix(Setting("class").value_or(""), kProviderPackage));
+    if (name == "EnvVarConfigProvider") return FromEnvironment(std::string(absl::StripPrefix(reference, ":")));
+    if (name != "FileConfigProvider" && name != "DirectoryConfigProvider") {
+      return ProviderError(absl::StrCat("needs ", prefix_, "class to be ", kProviderPackage,
+                                        "FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider: other "
+                                        "Java classes can't be loaded"));
+    }
+    const std::pair<std::string, std::string> parts = absl::StrSplit(reference, absl::MaxSplits(':', 1));
+    const auto& [path, key] = parts;
+    if (path.empty() || key.empty()) return ProviderError("has a reference that isn't ${PROVIDER:PATH:KEY}");
+    if (!IsAllowed(path)) {
+      return ProviderError(absl::StrCat("refers to ", path, ", which isn't among ", prefix_, "param.allowed.paths"));
+    }
+    if (name == "FileConfigProvider") return FromProperties(path, key);
+    if (absl::StrContains(key, '/'))
+      return ProviderError(absl::StrCat("refers to a file that isn't directly in ", path));
+    return Read(absl::StrCat(path, "/", key));
+  }
+
+ private:
+  [[nodiscard]] std::optional<absl::string_view> Setting(absl::string_view name) const {
+    const auto found = properties_.find(absl::StrCat(prefix_, name));
+    if (found == properties_.end()) return std::nullopt;
+    return absl::StripAsciiWhitespace(found->second);
+  }
+
+  [[nodiscard]] bool IsAllowed(const std::string& path) const {
+    const absl::string_view allowed = Setting("param.allowed.paths").value_or("");
+    if (allowed.empty()) return true;
+    const std::string closed = path + "/";
+    if (absl::StrContains(closed, "/../")) return false;
+    const std::vector<absl::string_view> roots = absl::StrSplit(allowed, ',', absl::SkipWhitespace());
+    return std::any_of(roots.begin(), roots.end(), [&](absl::string_view root) {
+      return absl::StartsWith(closed, absl::StrCat(absl::StripSuffix(absl::StripAsciiWhitespace(root), "/"), "/"));
+    });
+  }
+
+  [[nodiscard]] absl::StatusOr<std::string> FromEnvironment(const std::string& name) const {
+    if (const std::optional<absl::string_view> pattern = Setting("param.allowlist.pattern"); pattern.has_value()) {
+      regex_t regex;
+      const bool compiled = regcomp(&regex, absl::StrCat("^(", *pattern, ")$").c_str(), REG_EXTENDED | REG_NOSUB) == 0;
+      const bool matches = compiled && regexec(&regex, name.c_str(), 0, nullptr, 0) == 0;
+      if (compiled) regfree(&regex);
+      if (!matches) {
+        return ProviderError(
+            absl::StrCat("refers to ", name, ", which doesn't match ", prefix_, "param.allowlist.pattern"));
+      }
+    }
+    const char* const value = std::getenv(name.c_str());
+    if (value == nullptr) return ProviderError(absl::StrCat("refers to the variable ", name, ", which isn't set"));
+    return std::string(value);
+  }
+
+  static absl::StatusOr<std::string> Read(const std::string& path) {
+    absl::StatusOr<std::string> text = ReadSecretFile(path);
+    if (!text.ok()) return ProviderError(absl::StrCat("refers to ", text.status().message()));
+    return text;
+  }
+
+  static absl::StatusOr<std::string> FromProperties(const std::string& path, const std::string& key) {
+    const absl::StatusOr<std::string> text = Read(path);
+    if (!text.ok()) return text.status();
+    const std::vector<Property> all = ParseProperties(*text).properties;
+    const auto last = std::find_if(all.rbegin(), all.rend(), [&](const Property& each) { return each.key == key; });
+    if (last == all.rend()) return ProviderError(absl::StrCat("refers to the key ", key, ", which ", path, " lacks"));
+    return last->value;
+  }
+
+  const std::map<std::string, std::string>& properties_;
+  const std::string prefix_;
+};
+
+bool HasProvider(const std::map<std::string, std::string>& properties, absl::string_view alias) {
+  const auto list = properties.find("config.providers");
+  if (list == properties.end()) return false;
+  const std::vector<absl::string_view> aliases = absl::StrSplit(list->second, ',', absl::SkipWhitespace());
+  return std::any_of(aliases.begin(), aliases.end(),
+                     [&](absl::string_view each) { return absl::StripAsciiWhitespace(each) == alias; });
+}
+
+}  // namespace
+
+bool IsSecretKey(absl::string_view key) {
+  const std::string lower = absl::AsciiStrToLower(key);
+  for (const absl::string_view part : {"password", "passphrase", "secret", "jaas", "keystore.key", "key.pem"}) {
+    if (absl::StrContains(lower, part)) return true;
+  }
+  return false;
+}
+
+bool IsProviderKey(absl::string_view key) {
+  return key == "config.providers" || absl::StartsWith(key, "config.providers.");
+}
+
+absl::StatusOr<std::string> ResolveReferences(const std::map<std::string, std::string>& properties,
+                                              const std::string& key) {
+  const auto found = properties.find(key);
+  absl::string_view rest = found == properties.end() ? absl::string_view() : absl::string_view(found->second);
+  std::string resolved;
+  for (size_t begin = rest.find("${"); begin != absl::string_view::npos; begin = rest.find("${")) {
+    const size_t end = rest.find('}', begin);
+    if (end == absl::string_view::npos) break;
+    const absl::string_view inner = rest.substr(begin + 2, end - begin - 2);
+    const std::pair<absl::string_view, absl::string_view> parts = absl::StrSplit(inner, absl::MaxSplits(':', 1));
+    const auto& [alias, reference] = parts;
+    if (!reference.empty() && HasProvider(properties, alias)) {
+      const absl::StatusOr<std::string> value = Provider(properties, alias).Get(reference);
+      if (!value.ok()) return value.status();
+      absl::StrAppend(&resolved, rest.substr(0, begin), *value);
+      if (resolved.size() > 4 * kSecretFileBytesMax) return ProviderError("is too long with its references replaced");
+    } else if (!reference.empty() && IsSecretKey(key) && (alias == "file" || alias == "env" || alias == "dir")) {
+      return ProviderError(absl::StrCat("refers to the provider '", alias, "', which config.providers doesn't list"));
+    } else {
+      absl::StrAppend(&resolved, rest.substr(0, end + 1));
+    }
+    rest.remove_prefix(end + 1);
+  }
+  return absl::StrCat(resolved, rest);
+}
+
+absl::StatusOr<std::string> ReadSecretFile(const std::string& path) {
+  const auto failed = [&](absl::string_view why) {
+    return ProviderError(absl::StrCat(path, ", which can't be read: ", why));
+  };
+  // Without O_NONBLOCK, opening a pipe would wait for its writer.
+  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  if (fd < 0) return failed(std::generic_category().message(errno));
+  struct stat info = {};
+  std::string problem = ::fstat(fd, &info) == 0 && S_ISREG(info.st_mode) ? "" : "it is no regular file";
+  std::string text;
+  while (problem.empty()) {
+    char buffer[4096];
+    const ssize_t size = ::read(fd, buffer, sizeof(buffer));
+    if (size == 0) break;
+    if (size > 0) text.append(buffer, static_cast<size_t>(size));
+    if (size < 0 && errno != EINTR) problem = std::generic_category().message(errno);
+    if (text.size() > kSecretFileBytesMax) problem = "it is larger than 1 MiB";
+  }
+  ::close(fd);
+  if (!problem.empty()) return failed(problem);
+  return text;
+}
+
+}  // namespace quorate::config

@@ -1,0 +1,38 @@
+// File: config/providers.h
+//
+// Kafka's config providers (KIP-297, KIP-887), which keep secrets out of a configuration file:
+//
+//   config.providers=file
+//   config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider
+//   ssl.keystore.password=${file:/run/secrets/kafka.properties:keystore}
+//
+// FileConfigProvider, DirectoryConfigProvider and EnvVarConfigProvider are built in. Errors never show a value.
+//
+// Any thread. The functions read files and the process's environment.
+#ifndef QUORATE_CONFIG_PROVIDERS_H_
+#define QUORATE_CONFIG_PROVIDERS_H_
+
+#include <map>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+
+namespace quorate::config {
+
+// Whether the key's value must not be shown, with or without a listener's prefix.
+[[nodiscard]] bool IsSecretKey(absl::string_view key);
+[[nodiscard]] bool IsProviderKey(absl::string_view key);
+
+// Replaces the references in the value of `key`, by the providers that `properties` configure. Kafka keeps a reference
+// that it can't resolve as text. Here that is an error, because the text would become a password that anybody can
+// guess.
+absl::StatusOr<std::string> ResolveReferences(const std::map<std::string, std::string>& properties,
+                                              const std::string& key);
+
+// Reads a regular file of at most 1 MiB.
+absl::StatusOr<std::string> ReadSecretFile(const std::string& path);
+
+}  // namespace quorate::config
+
+#endif  // QUORATE_CONFIG_PROVIDERS_H_

@@ -1,0 +1,37 @@
+// File: security/jaas.h
+//
+// Parses Java's login configuration: a value of sasl.jaas.config, or a file of named sections.
+//
+//   KafkaServer {
+//     org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="p" user_a="p";
+//   };
+//
+// An error names the line and what was expected there. It quotes nothing, because any word may be a password.
+//
+// Pure functions.
+#ifndef QUORATE_SECURITY_JAAS_H_
+#define QUORATE_SECURITY_JAAS_H_
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+
+namespace quorate::security {
+
+struct LoginModule {
+  std::string name = {};  // of the Java class
+  std::map<std::string, std::string> options = {};
+};
+
+using JaasSections = std::map<std::string, std::vector<LoginModule>>;
+
+// Exactly one module.
+absl::StatusOr<LoginModule> ParseJaasValue(absl::string_view text);
+absl::StatusOr<JaasSections> ParseJaasFile(absl::string_view text);
+
+}  // namespace quorate::security
+
+#endif  // QUORATE_SECURITY_JAAS_H_

@@ -1,0 +1,111 @@
+// File: security/sasl.h
+//
+// SASL's exchanges, bytes in and bytes out, for any protocol that carries them. The client speaks first, and the server
+// responds to each of its tokens. PLAIN takes one round, and SCRAM two.
+//
+//   std::unique_ptr<SaslClient> client = login->Begin(RandomSecret());
+//   absl::StatusOr<std::unique_ptr<SaslServer>> server = accounts->Begin(ToString(login->mechanism()), RandomSecret());
+//   absl::StatusOr<std::string> token = client->Step("");
+//   while (token.ok() && !client->done()) {
+//     token = (*server)->Step(*token);
+//     if (token.ok()) token = client->Step(*token);
+//   }
+//
+// A failed Step ends the exchange with SASL_AUTHENTICATION_FAILED. The server's message may be sent to the client: it
+// doesn't tell whether the user exists.
+//
+// SaslAccounts and SaslLogin are thread-safe, and must be owned by a shared_ptr. An exchange isn't thread-safe.
+#ifndef QUORATE_SECURITY_SASL_H_
+#define QUORATE_SECURITY_SASL_H_
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "base/mutex.h"
+#include "quorate/security.h"
+
+namespace quorate::security {
+
+// Whether the other side, or this one, refused a login. A retry with the same credentials is unlikely to succeed.
+[[nodiscard]] bool IsLoginFailure(const absl::Status& status);
+
+class SaslServer {
+ public:
+  virtual ~SaslServer() = default;
+  // Takes the client's next token, and returns the response. It takes microseconds.
+  virtual absl::StatusOr<std::string> Step(absl::string_view token) = 0;
+  // The client has proved its identity.
+  [[nodiscard]] virtual bool done() const = 0;
+  // The name that the client claims; empty before it has named one. It is proven only once done().
+  [[nodiscard]] virtual const std::string& user() const = 0;
+};
+
+class SaslClient {
+ public:
+  virtual ~SaslClient() = default;
+  // Takes the server's response, or "" at first, and returns the next token. Nothing is to be sent once done().
+  virtual absl::StatusOr<std::string> Step(absl::string_view response) = 0;
+  // The server has accepted the login and, with SCRAM, proved that it knows the user.
+  [[nodiscard]] virtual bool done() const = 0;
+};
+
+// Finds a user's credential. Thread-safe, and must not block.
+using ScramLookup = std::function<std::optional<ScramCredential>(SaslMechanism, absl::string_view user)>;
+
+// The users of one listener.
+class SaslAccounts : public std::enable_shared_from_this<SaslAccounts> {
+ public:
+  // `lookup` may be null. An unknown user gets a salt that is made up from its name and `salt_key`, which should be the
+  // same on all nodes and after a restart.
+  SaslAccounts(SaslServerOptions options, ScramLookup lookup, std::string salt_key);
+
+  // UNSUPPORTED_SASL_MECHANISM if the mechanism isn't enabled. `nonce` is a fresh RandomSecret().
+  [[nodiscard]] absl::StatusOr<std::unique_ptr<SaslServer>> Begin(absl::string_view mechanism, std::string nonce) const;
+  [[nodiscard]] std::vector<std::string> mechanism_names() const;
+  [[nodiscard]] const SaslServerOptions& options() const { return options_; }
+
+  // For an unknown user, a credential that no password matches.
+  [[nodiscard]] ScramCredential CredentialOf(SaslMechanism mechanism, absl::string_view user) const;
+
+ private:
+  const SaslServerOptions options_;
+  const ScramLookup lookup_;
+  const std::string salt_key_;
+};
+
+// A client's credentials. All its connections share one object, so that PBKDF2 runs once for each salt.
+class SaslLogin : public std::enable_shared_from_this<SaslLogin> {
+ public:
+  explicit SaslLogin(SaslOptions options) : options_(std::move(options)) {}
+
+  // `nonce` is a fresh RandomSecret().
+  [[nodiscard]] std::unique_ptr<SaslClient> Begin(std::string nonce) const;
+  [[nodiscard]] SaslMechanism mechanism() const { return options_.mechanism; }
+  [[nodiscard]] const std::string& username() const { return options_.username; }
+
+  [[nodiscard]] std::string SaltedPassword(absl::string_view salt, int32_t iterations) const;
+
+ private:
+  struct Salted {
+    std::string salt = {};
+    int32_t iterations = 0;
+    std::string password = {};
+  };
+
+  const SaslOptions options_;
+  mutable Mutex mutex_;
+  mutable std::vector<Salted> cache_ QUORATE_GUARDED_BY(mutex_);  // oldest first
+};
+
+// OK if the name and the password can be sent with that mechanism.
+absl::Status CheckSaslOptions(const SaslOptions& options);
+
+}  // namespace quorate::security
+
+#endif  // QUORATE_SECURITY_SASL_H_

@@ -1,0 +1,347 @@
+#include "security/scram.h"
+
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
+#include <openssl/rand.h>
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "quorate/kafka_errors.h"
+#include "quorate/status.h"
+
+namespace quorate::security {
+namespace {
+
+constexpr size_t kSecretLetters = 25;  // 129 bits, and as long as Kafka's salts
+constexpr size_t kScramMessageBytesMax = 64u << 10;
+// A server must not be able to make a client compute for long. This is well above what Kafka lets a user have.
+constexpr int32_t kClientIterationsMax = 4 * kScramIterationsMax;
+
+const unsigned char* UnsignedBytes(absl::string_view text) {
+  return reinterpret_cast<const unsigned char*>(text.empty() ? "" : text.data());
+}
+
+const EVP_MD* DigestOf(SaslMechanism mechanism) {
+  if (mechanism == SaslMechanism::kScramSha256) return EVP_sha256();
+  return mechanism == SaslMechanism::kScramSha512 ? EVP_sha512() : nullptr;
+}
+
+// This and ScramHmac return an empty text if OpenSSL fails.
+std::string ScramHash(const EVP_MD* digest, absl::string_view text) {
+  std::array<unsigned char, EVP_MAX_MD_SIZE> out = {};
+  unsigned int size = 0;
+  if (digest == nullptr || EVP_Digest(text.data(), text.size(), out.data(), &size, digest, nullptr) != 1) return "";
+  return {reinterpret_cast<const char*>(out.data()), size};
+}
+
+std::string ScramHmac(const EVP_MD* digest, absl::string_view key, absl::string_view text) {
+  std::array<unsigned char, EVP_MAX_MD_SIZE> out = {};
+  unsigned int size = 0;
+  if (digest == nullptr || HMAC(digest, UnsignedBytes(key), static_cast<int>(key.size()), UnsignedBytes(text),
+                                text.size(), out.data(), &size) == nullptr) {
+    return "";
+  }
+  return {reinterpret_cast<const char*>(out.data()), size};
+}
+
+std::string ExclusiveOr(std::string a, absl::string_view b) {
+  if (a.size() != b.size()) return "";
+  for (size_t i = 0; i < a.size(); ++i) a[i] = static_cast<char>(a[i] ^ b[i]);
+  return a;
+}
+
+// Each letter takes two bytes, so that the remainder's bias is negligible.
+std::string LettersFrom(absl::string_view bytes) {
+  constexpr absl::string_view kAlphabet = "0123456789abcdefghijklmnopqrstuvwxyz";
+  if (bytes.size() < 2 * kSecretLetters) return "";
+  const unsigned char* const data = UnsignedBytes(bytes);
+  std::string letters;
+  for (size_t i = 0; i < kSecretLetters; ++i) {
+    letters += kAlphabet[(size_t{data[2 * i]} * 256 + data[2 * i + 1]) % kAlphabet.size()];
+  }
+  return letters;
+}
+
+absl::Status ScramFailure(absl::string_view why) {
+  return MakeKafkaError(kafka_errors::kSaslAuthenticationFailed, why);
+}
+
+// Takes "name=value" and its comma from the front of a message.
+std::optional<absl::string_view> TakeAttribute(absl::string_view name, absl::string_view* message) {
+  if (!absl::StartsWith(*message, name)) return std::nullopt;
+  const size_t end = std::min(message->find(','), message->size());
+  const absl::string_view value = message->substr(name.size(), end - name.size());
+  message->remove_prefix(std::min(end + 1, message->size()));
+  return value;
+}
+
+std::optional<std::string> TakeBase64(absl::string_view name, absl::string_view* message) {
+  const std::optional<absl::string_view> text = TakeAttribute(name, message);
+  std::string bytes;
+  if (!text.has_value() || !absl::Base64Unescape(*text, &bytes)) return std::nullopt;
+  return bytes;
+}
+
+std::optional<std::string> UnescapeName(absl::string_view escaped) {
+  std::string name;
+  while (!escaped.empty()) {
+    if (absl::ConsumePrefix(&escaped, "=2C")) {
+      name += ',';
+    } else if (absl::ConsumePrefix(&escaped, "=3D")) {
+      name += '=';
+    } else if (escaped.front() == '=' || escaped.front() == '\0') {
+      return std::nullopt;
+    } else {
+      name += escaped.front();
+      escaped.remove_prefix(1);
+    }
+  }
+  return name;
+}
+
+bool IsNonce(absl::string_view text) {
+  return !text.empty() && std::all_of(text.begin(), text.end(), [](unsigned char c) { return absl::ascii_isgraph(c); });
+}
+
+class ScramServer final : public SaslServer {
+ public:
+  ScramServer(std::shared_ptr<const SaslAccounts> accounts, SaslMechanism mechanism, std::string nonce)
+      : accounts_(std::move(accounts)), mechanism_(mechanism), server_nonce_(std::move(nonce)) {}
+
+  absl::StatusOr<std::string> Step(absl::string_view token) override {
+    const State state = std::exchange(state_, State::kFailed);
+    if (token.size() > kScramMessageBytesMax) return Malformed();
+    if (state == State::kFirst) return OnFirst(token);
+    if (state == State::kFinal) return OnFinal(token);
+    return Malformed();
+  }
+  [[nodiscard]] bool done() const override { return state_ == State::kDone; }
+  [[nodiscard]] const std::string& user() const override { return user_; }
+
+ private:
+  enum class State : uint8_t { kFirst, kFinal, kDone, kFailed };
+
+  static absl::Status Malformed() { return ScramFailure("Authentication failed: Invalid SCRAM message"); }
+  [[nodiscard]] absl::Status WrongCredentials() const {
+    return ScramFailure(
+        absl::StrCat("Authentication failed during authentication due to invalid credentials with SASL mechanism ",
+                     ToString(mechanism_)));
+  }
+
+  absl::StatusOr<std::string> OnFirst(absl::string_view token) {
+    absl::string_view rest = token;
+    // "y": the client could bind the channel, and has seen that this server can't.
+    if (!absl::ConsumePrefix(&rest, "n,") && !absl::ConsumePrefix(&rest, "y,")) return Malformed();
+    const std::optional<absl::string_view> acts_as = TakeAttribute("a=", &rest);
+    if (!acts_as.has_value() && !absl::ConsumePrefix(&rest, ",")) return Malformed();
+    header_ = std::string(token.substr(0, token.size() - rest.size()));
+    const absl::string_view bare = rest;
+    const std::optional<absl::string_view> name = TakeAttribute("n=", &rest);
+    const std::optional<absl::string_view> nonce = TakeAttribute("r=", &rest);
+    if (!name.has_value() || name->empty() || !nonce.has_value() || !IsNonce(*nonce)) return Malformed();
+    std::optional<std::string> user = UnescapeName(*name);
+    if (!user.has_value()) return Malformed();
+    user_ = *std::move(user);
+    if (acts_as.has_value() && !acts_as->empty() && *acts_as != *name) {
+      return ScramFailure(
+          "Authentication failed: Client requested an authorization id that is different from username");
+    }
+    for (const absl::string_view extension : absl::StrSplit(rest, ',')) {
+      if (absl::EqualsIgnoreCase(extension, "tokenauth=true")) {
+        return ScramFailure("Authentication failed: delegation tokens aren't supported");
+      }
+    }
+    credential_ = accounts_->CredentialOf(mechanism_, user_);
+    client_nonce_ = std::string(*nonce);
+    std::string response = absl::StrCat("r=", client_nonce_, server_nonce_, ",s=", absl::Base64Escape(credential_.salt),
+                                        ",i=", credential_.iterations);
+    transcript_ = absl::StrCat(bare, ",", response, ",");
+    state_ = State::kFinal;
+    return response;
+  }
+
+  absl::StatusOr<std::string> OnFinal(absl::string_view token) {
+    const size_t proof_at = token.rfind(",p=");
+    if (proof_at == absl::string_view::npos) return Malformed();
+    absl::string_view rest = token.substr(0, proof_at);
+    absl::StrAppend(&transcript_, rest);
+    const std::optional<std::string> binding = TakeBase64("c=", &rest);
+    const std::optional<absl::string_view> nonce = TakeAttribute("r=", &rest);
+    rest = token.substr(proof_at + 1);
+    const std::optional<std::string> proof = TakeBase64("p=", &rest);
+    if (!binding.has_value() || !nonce.has_value() || !proof.has_value() || !rest.empty()) return Malformed();
+    // Kafka's Java client always claims the header "n,,".
+    if (*binding != header_ && (*binding != "n,," || header_.front() != 'n')) return Malformed();
+    // librdkafka before 2.6.1 repeats its own nonce. The proof covers the server's first message either way.
+    const std::string both = absl::StrCat(client_nonce_, server_nonce_);
+    if (*nonce != both && *nonce != absl::StrCat(client_nonce_, both)) return WrongCredentials();
+
+    const EVP_MD* const digest = DigestOf(mechanism_);
+    const std::string client_key = ExclusiveOr(*proof, ScramHmac(digest, credential_.stored_key, transcript_));
+    const bool matches = SecretsEqual(ScramHash(digest, client_key), credential_.stored_key);
+    if (!matches || client_key.empty() || credential_.stored_key.empty()) return WrongCredentials();
+    // The user may have been deleted, or have got another password, since the first message.
+    if (!SecretsEqual(accounts_->CredentialOf(mechanism_, user_).stored_key, credential_.stored_key)) {
+      return WrongCredentials();
+    }
+    state_ = State::kDone;
+    return absl::StrCat("v=", absl::Base64Escape(ScramHmac(digest, credential_.server_key, transcript_)));
+  }
+
+  const std::shared_ptr<const SaslAccounts> accounts_;
+  const SaslMechanism mechanism_;
+  const std::string server_nonce_;
+  State state_ = State::kFirst;
+  std::string header_;
+  std::string user_;
+  std::string client_nonce_;
+  ScramCredential credential_;
+  std::string transcript_;  // the RFC's AuthMessage
+};
+
+class ScramClient final : public SaslClient {
+ public:
+  ScramClient(std::shared_ptr<const SaslLogin> login, std::string nonce)
+      : login_(std::move(login)), nonce_(std::move(nonce)) {}
+
+  absl::StatusOr<std::string> Step(absl::string_view response) override {
+    const State state = std::exchange(state_, State::kFailed);
+    if (response.size() > kScramMessageBytesMax) return Malformed();
+    if (state == State::kStart) return Start();
+    if (state == State::kFirst) return OnFirst(response);
+    if (state == State::kFinal) return OnFinal(response);
+    return Malformed();
+  }
+  [[nodiscard]] bool done() const override { return state_ == State::kDone; }
+
+ private:
+  enum class State : uint8_t { kStart, kFirst, kFinal, kDone, kFailed };
+
+  static absl::Status Malformed() { return ScramFailure("the server's SCRAM message is malformed"); }
+
+  absl::StatusOr<std::string> Start() {
+    if (!IsNonce(nonce_)) return ScramFailure("the system has no randomness for a nonce");
+    transcript_ =
+        absl::StrCat("n=", absl::StrReplaceAll(login_->username(), {{"=", "=3D"}, {",", "=2C"}}), ",r=", nonce_);
+    state_ = State::kFirst;
+    return absl::StrCat("n,,", transcript_);
+  }
+
+  absl::StatusOr<std::string> OnFirst(absl::string_view response) {
+    absl::string_view rest = response;
+    const std::optional<absl::string_view> nonce = TakeAttribute("r=", &rest);
+    const std::optional<std::string> salt = TakeBase64("s=", &rest);
+    const std::optional<absl::string_view> count = TakeAttribute("i=", &rest);
+    int32_t iterations = 0;
+    if (!nonce.has_value() || !salt.has_value() || !count.has_value() || !absl::SimpleAtoi(*count, &iterations) ||
+        !IsNonce(*nonce) || nonce->size() <= nonce_.size() || !absl::StartsWith(*nonce, nonce_)) {
+      return Malformed();
+    }
+    if (iterations < kScramIterationsMin || iterations > kClientIterationsMax) {
+      return ScramFailure(absl::StrCat("the server asks for ", iterations, " iterations; ", kScramIterationsMin, " to ",
+                                       kClientIterationsMax, " are allowed"));
+    }
+    const std::string without_proof = absl::StrCat("c=biws,r=", *nonce);  // "n,," in base64
+    absl::StrAppend(&transcript_, ",", response, ",", without_proof);
+    const EVP_MD* const digest = DigestOf(login_->mechanism());
+    const std::string salted = login_->SaltedPassword(*salt, iterations);
+    const std::string client_key = ScramHmac(digest, salted, "Client Key");
+    const std::string proof = ExclusiveOr(client_key, ScramHmac(digest, ScramHash(digest, client_key), transcript_));
+    server_signature_ = ScramHmac(digest, ScramHmac(digest, salted, "Server Key"), transcript_);
+    if (salted.empty() || proof.empty() || server_signature_.empty()) return ScramFailure("OpenSSL failed");
+    state_ = State::kFinal;
+    return absl::StrCat(without_proof, ",p=", absl::Base64Escape(proof));
+  }
+
+  absl::StatusOr<std::string> OnFinal(absl::string_view response) {
+    const std::optional<std::string> signature = TakeBase64("v=", &response);
+    if (!signature.has_value() || !SecretsEqual(*signature, server_signature_)) {
+      return ScramFailure("the server didn't prove that it knows the user");
+    }
+    state_ = State::kDone;
+    return std::string();
+  }
+
+  const std::shared_ptr<const SaslLogin> login_;
+  const std::string nonce_;
+  State state_ = State::kStart;
+  std::string transcript_;
+  std::string server_signature_;
+};
+
+}  // namespace
+
+std::unique_ptr<SaslServer> NewScramServer(std::shared_ptr<const SaslAccounts> accounts, SaslMechanism mechanism,
+                                           std::string nonce) {
+  return std::make_unique<ScramServer>(std::move(accounts), mechanism, std::move(nonce));
+}
+
+std::unique_ptr<SaslClient> NewScramClient(std::shared_ptr<const SaslLogin> login, std::string nonce) {
+  return std::make_unique<ScramClient>(std::move(login), std::move(nonce));
+}
+
+size_t ScramKeyBytes(SaslMechanism mechanism) {
+  const EVP_MD* const digest = DigestOf(mechanism);
+  return digest == nullptr ? 0 : static_cast<size_t>(EVP_MD_get_size(digest));
+}
+
+std::string DeriveSalt(absl::string_view key, SaslMechanism mechanism, absl::string_view user) {
+  return LettersFrom(ScramHmac(EVP_sha512(), key, absl::StrCat(ToString(mechanism), ",", user)));
+}
+
+bool SecretsEqual(absl::string_view a, absl::string_view b) {
+  const std::string hash_a = ScramHash(EVP_sha256(), a);
+  const std::string hash_b = ScramHash(EVP_sha256(), b);
+  return !hash_a.empty() && hash_a.size() == hash_b.size() &&
+         CRYPTO_memcmp(hash_a.data(), hash_b.data(), hash_a.size()) == 0;
+}
+
+}  // namespace quorate::security
+
+namespace quorate {
+
+std::string RandomSecret() {
+  std::array<unsigned char, 2 * security::kSecretLetters> bytes = {};
+  if (RAND_bytes(bytes.data(), static_cast<int>(bytes.size())) != 1) return "";
+  return security::LettersFrom({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
+}
+
+std::string SaltPassword(SaslMechanism mechanism, absl::string_view password, absl::string_view salt,
+                         int32_t iterations) {
+  std::string salted(security::ScramKeyBytes(mechanism), '\0');
+  if (salted.empty() || iterations < 1 ||
+      PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), security::UnsignedBytes(salt),
+                        static_cast<int>(salt.size()), iterations, security::DigestOf(mechanism),
+                        static_cast<int>(salted.size()), reinterpret_cast<unsigned char*>(salted.data())) != 1) {
+    return "";
+  }
+  return salted;
+}
+
+ScramCredential MakeScramCredential(SaslMechanism mechanism, absl::string_view salted_password, std::string salt,
+                                    int32_t iterations) {
+  ScramCredential credential;
+  credential.salt = std::move(salt);
+  credential.iterations = iterations;
+  // Anybody could derive the keys of an empty salted password, which is what a failed SaltPassword returns.
+  if (salted_password.empty()) return credential;
+  const EVP_MD* const digest = security::DigestOf(mechanism);
+  credential.stored_key = security::ScramHash(digest, security::ScramHmac(digest, salted_password, "Client Key"));
+  credential.server_key = security::ScramHmac(digest, salted_password, "Server Key");
+  return credential;
+}
+
+}  // namespace quorate

@@ -1,0 +1,33 @@
+// File: security/scram.h
+//
+// SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677) as Kafka speaks them: without channel binding and SASLprep.
+// Callers reach the exchanges through security/sasl.h. The derivation of keys is in quorate/security.h.
+#ifndef QUORATE_SECURITY_SCRAM_H_
+#define QUORATE_SECURITY_SCRAM_H_
+
+#include <cstddef>
+#include <memory>
+#include <string>
+
+#include "absl/strings/string_view.h"
+#include "quorate/security.h"
+#include "security/sasl.h"
+
+namespace quorate::security {
+
+std::unique_ptr<SaslServer> NewScramServer(std::shared_ptr<const SaslAccounts> accounts, SaslMechanism mechanism,
+                                           std::string nonce);
+std::unique_ptr<SaslClient> NewScramClient(std::shared_ptr<const SaslLogin> login, std::string nonce);
+
+// The size of a salted password and of both keys; 0 for PLAIN.
+size_t ScramKeyBytes(SaslMechanism mechanism);
+
+// A salt that looks like a RandomSecret(), and depends only on the arguments.
+std::string DeriveSalt(absl::string_view key, SaslMechanism mechanism, absl::string_view user);
+
+// The time depends only on the lengths, and not on where the texts differ or on whether they are equally long.
+[[nodiscard]] bool SecretsEqual(absl::string_view a, absl::string_view b);
+
+}  // namespace quorate::security
+
+#endif  // QUORATE_SECURITY_SCRAM_H_
