@@ -29,8 +29,11 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "quorate/acl.h"
+#include "quorate/client_quota.h"
 #include "quorate/quorum_node.h"
 #include "quorate/record.h"
+#include "quorate/scram.h"
 #include "quorate/security.h"
 #include "quorate/status.h"
 #include "quorate/transport.h"
@@ -345,6 +348,24 @@ struct PartitionProducers {
   std::vector<ProducerDescription> producers = {};
 };
 
+struct DeletedAcls {
+  absl::Status status = {};  // of the filter
+  std::vector<AclBinding> acls = {};
+};
+
+struct ScramUserChange {
+  std::string name = {};
+  ScramMechanism mechanism = ScramMechanism::kSha512;
+  std::optional<std::string> password = {};  // nullopt deletes the credential
+  int32_t iterations = kScramIterationsMin;
+};
+
+struct ScramUserDescription {
+  std::string name = {};
+  absl::Status status = {};                           // RESOURCE_NOT_FOUND for an unknown user
+  std::map<ScramMechanism, int32_t> iterations = {};  // of each credential that the user has
+};
+
 struct AdminClientOptions {
   std::vector<Endpoint> servers = {};  // tried in turn
   absl::Duration timeout = absl::Seconds(30);
@@ -420,6 +441,36 @@ class AdminClient {
     return Unsupported();
   }
   virtual absl::StatusOr<std::vector<ReassignmentDescription>> ListReassignments() { return Unsupported(); }
+
+  // ---- ACLs, SCRAM users and client quotas, from quorate.version 5 on. Changes have a result for each argument.
+  // Without an authorizer, the calls about ACLs report SECURITY_DISABLED. Creating an ACL that exists is OK.
+  virtual absl::StatusOr<std::vector<absl::Status>> CreateAcls(const std::vector<AclBinding>& /*acls*/) {
+    return Unsupported();
+  }
+  virtual absl::StatusOr<std::vector<DeletedAcls>> DeleteAcls(const std::vector<AclFilter>& /*filters*/) {
+    return Unsupported();
+  }
+  virtual absl::StatusOr<std::vector<AclBinding>> DescribeAcls(const AclFilter& /*filter*/) {  // sorted
+    return Unsupported();
+  }
+  // DUPLICATE_RESOURCE for a user who has two changes. The server gets a salted password, with which an eavesdropper
+  // could log in: use TLS.
+  virtual absl::StatusOr<std::vector<absl::Status>> AlterScramUsers(const std::vector<ScramUserChange>& /*changes*/) {
+    return Unsupported();
+  }
+  // Sorted by name. No names: all users.
+  virtual absl::StatusOr<std::vector<ScramUserDescription>> DescribeScramUsers(
+      const std::vector<std::string>& /*names*/) {
+    return Unsupported();
+  }
+  virtual absl::StatusOr<std::vector<absl::Status>> AlterClientQuotas(const std::vector<ClientQuotaChange>& /*changes*/,
+                                                                      bool /*validate_only*/) {
+    return Unsupported();
+  }
+  // Sorted by entity.
+  virtual absl::StatusOr<std::vector<ClientQuota>> DescribeClientQuotas(const ClientQuotaFilter& /*filter*/) {
+    return Unsupported();
+  }
 
   // ---- Records. From here on the servers must be brokers, and results are in the order of the arguments.
   // The first offset whose record has `timestamp` (milliseconds since 1970) or a later one; -1 if no record is that

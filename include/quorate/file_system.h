@@ -85,6 +85,10 @@ class FileSystem {
   virtual absl::Status SyncAll(const std::string& directory) {
     return absl::UnimplementedError("no common sync for " + directory);
   }
+  // Like Open with kCreate, for a secret: only its owner may read the file.
+  virtual absl::StatusOr<std::unique_ptr<File>> CreatePrivate(const std::string& path) {
+    return Open(path, OpenMode::kCreate);
+  }
 };
 
 }  // namespace quorate

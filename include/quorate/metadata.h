@@ -38,6 +38,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/string_view.h"
+#include "quorate/acl.h"
+#include "quorate/client_quota.h"
 #include "quorate/types.h"
 
 namespace quorate {
@@ -64,12 +66,14 @@ inline constexpr int16_t kMetadataVersionMax = 25;
 //   2: leaders wake their followers, so a partition is dormant on all brokers until it is used
 //   3: eligible leader replicas, recovery from the longest log, replicas that are being added
 //   4: transactions
+//   5: ACLs, SCRAM users and client quotas
 inline constexpr absl::string_view kQuorateVersionFeature = "quorate.version";
 inline constexpr int16_t kQuorateVersionMin = 0;
-inline constexpr int16_t kQuorateVersionMax = 4;
+inline constexpr int16_t kQuorateVersionMax = 5;
 // The first level whose records, messages and disk formats release 0.2 can't read.
 inline constexpr int16_t kQuorateVersionElr = 3;
 inline constexpr int16_t kQuorateVersionTransactions = 4;
+inline constexpr int16_t kQuorateVersionSecurity = 5;
 
 struct BrokerEndpoint {
   Endpoint address;
@@ -228,6 +232,10 @@ class MetadataImage {
   // All producer ids below it were given to brokers (KIP-730).
   [[nodiscard]] int64_t NextProducerId() const;
 
+  // The ACLs and quotas that a filter selects. The callback returns false to stop. SCRAM credentials can't be read.
+  void ForEachAcl(const AclFilter& filter, absl::FunctionRef<bool(const AclBinding&)> visit) const;
+  void ForEachClientQuota(const ClientQuotaFilter& filter, absl::FunctionRef<bool(const ClientQuota&)> visit) const;
+
   // For the library's own rooms.
   [[nodiscard]] const metadata::ImageState& state() const { return *state_; }
 
@@ -260,10 +268,13 @@ struct MetadataDelta {
   std::vector<TopicId> topic_configs;
   std::vector<NodeId> broker_configs;
   bool producer_ids_changed = false;
+  bool acls_changed = false;
+  bool client_quotas_changed = false;
 
   [[nodiscard]] bool empty() const {
     return !everything && topics_created.empty() && topics_deleted.empty() && partitions.empty() && brokers.empty() &&
-           !features_changed && topic_configs.empty() && broker_configs.empty() && !producer_ids_changed;
+           !features_changed && topic_configs.empty() && broker_configs.empty() && !producer_ids_changed &&
+           !acls_changed && !client_quotas_changed;
   }
 };
 

@@ -28,6 +28,7 @@
 #include "quorate/broker_options.h"
 #include "quorate/metadata.h"
 #include "quorate/quorum_types.h"
+#include "quorate/scram.h"
 #include "quorate/security.h"
 #include "quorate/types.h"
 #include "quorate/voter_change.h"
@@ -41,6 +42,7 @@ struct NodeFormat {
   // The node founds a quorum as its only voter. Otherwise it is one of static_voters, or joins through
   // bootstrap_servers. Clear it once the quorum has grown, or a node that loses its disk founds a second cluster.
   bool standalone = false;
+  std::vector<ScramUser> scram_users = {};  // the cluster's first ones, as with FormatScramUsers
 };
 
 struct NodeOptions {

@@ -226,6 +226,13 @@ absl::StatusOr<std::unique_ptr<File>> PosixFileSystemAdapter::Open(const std::st
   return std::make_unique<PosixFile>(path, descriptor);
 }
 
+absl::StatusOr<std::unique_ptr<File>> PosixFileSystemAdapter::CreatePrivate(const std::string& path) {
+  const int descriptor =
+      RetryOnEintr([&] { return ::open(path.c_str(), O_CLOEXEC | O_RDWR | O_CREAT | O_EXCL, S_IRUSR | S_IWUSR); });
+  if (descriptor < 0) return ErrnoError("open", path, errno);
+  return std::make_unique<PosixFile>(path, descriptor);
+}
+
 absl::StatusOr<std::vector<std::string>> PosixFileSystemAdapter::List(const std::string& directory) {
   DIR* stream = ::opendir(directory.c_str());
   if (stream == nullptr) return ErrnoError("opendir", directory, errno);

@@ -44,6 +44,7 @@ class PosixFileSystemAdapter final : public FileSystem {
   absl::StatusOr<uint64_t> FreeBytes(const std::string& path) override;
   absl::StatusOr<uint64_t> TotalBytes(const std::string& path) override;
   absl::Status SyncAll(const std::string& directory) override;
+  absl::StatusOr<std::unique_ptr<File>> CreatePrivate(const std::string& path) override;
 
  private:
   // Opens a directory, at the price of the reserve if need be. Then `lock` is held, so that others wait their turn.

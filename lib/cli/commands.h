@@ -20,6 +20,7 @@ void AddHealthCommand(CLI::App* app, Context* context);              // health_c
 void AddStorageCommand(CLI::App* app, Context* context);             // storage_command.cc
 void AddMetadataQuorumCommand(CLI::App* app, Context* context);      // metadata_quorum_command.cc
 void AddConfigsCommand(CLI::App* app, Context* context);             // configs_command.cc
+void AddAclsCommand(CLI::App* app, Context* context);                // acls_command.cc
 void AddTopicsCommand(CLI::App* app, Context* context);              // topics_command.cc
 void AddBrokerApiVersionsCommand(CLI::App* app, Context* context);   // broker_api_versions_command.cc
 void AddBrokersCommand(CLI::App* app, Context* context);             // brokers_command.cc

@@ -51,7 +51,7 @@ constexpr Key kBrokerRows[] = {
     Int("quorate.quorum.apply.stall.ms", "30000", Bounds{0, kHour},
         "A leader hands over when applying one part of the log takes this long; 0: never."),
 
-    Int("quorate.version.max", "4", Bounds{kQuorateVersionMin, kQuorateVersionMax},
+    Int("quorate.version.max", "5", Bounds{kQuorateVersionMin, kQuorateVersionMax},
         "As active controller, this node raises the feature quorate.version no further."),
 
     // ---- Data ----

@@ -1,8 +1,8 @@
 // File: controller/admin_requests.h
 //
-// Admin requests about existing topics, configs and features, and the controller's responses. As in
+// Admin requests about existing topics, configs, features and security, and the controller's responses. As in
 // controller/requests.h these are Kafka's requests of the same names. AlterConfigs stands for IncrementalAlterConfigs,
-// too.
+// too, and AlterScramUsers for AlterUserScramCredentials.
 //
 // Plain values.
 #ifndef QUORATE_CONTROLLER_ADMIN_REQUESTS_H_
@@ -109,6 +109,44 @@ struct UpdateFeaturesRequest {
   bool validate_only = false;
 };
 struct UpdateFeaturesResponse {};  // all were updated; else none, and the status says why
+
+struct CreateAclsRequest {
+  std::vector<AclBinding> acls = {};
+};
+struct CreateAclsResponse {
+  std::vector<absl::Status> results = {};  // in request order
+};
+
+struct DeleteAclsRequest {
+  std::vector<AclFilter> filters = {};
+};
+struct DeleteAclsResponse {
+  struct Filter {
+    absl::Status status = {};
+    std::vector<AclBinding> deleted = {};  // a binding is listed for each filter that selects it
+  };
+  std::vector<Filter> filters = {};  // in request order
+};
+
+// The node that serves the client derives the keys, so the salted password goes no further.
+struct AlterScramUsersRequest {
+  std::vector<metadata::ScramCredentialRecord> changes = {};
+};
+struct AlterScramUsersResponse {
+  struct User {
+    std::string name = {};
+    absl::Status status = {};
+  };
+  std::vector<User> users = {};  // one for each name, in the order of their first changes
+};
+
+struct AlterClientQuotasRequest {
+  std::vector<ClientQuotaChange> changes = {};
+  bool validate_only = false;
+};
+struct AlterClientQuotasResponse {
+  std::vector<absl::Status> results = {};  // in request order
+};
 
 }  // namespace quorate::controller
 

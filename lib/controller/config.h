@@ -6,9 +6,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <vector>
 
 #include "absl/time/time.h"
+#include "quorate/limits.h"
 #include "quorate/metadata.h"
+#include "quorate/scram.h"
 #include "quorate/types.h"
 
 namespace quorate::controller {
@@ -28,7 +31,11 @@ struct ControllerConfig {
   int16_t bootstrap_metadata_version = kMetadataVersionMax;  // of a new cluster
   int16_t quorate_version_max = kQuorateVersionMax;          // quorate.version.max: it is raised no further
   size_t slice_records = 500;                                // of partitions, in one decision (controller/bounds.h)
-  NodeId self = kNoNode;  // node.id: a broker in the same process is no second witness
+  NodeId self = kNoNode;                        // node.id: a broker in the same process is no second witness
+  std::vector<ScramUser> bootstrap_users = {};  // of a new cluster: storage format --add-scram
+  size_t acls_max = limits::kAclsMax;
+  size_t scram_credentials_max = limits::kScramCredentialsMax;
+  size_t quota_entities_max = limits::kQuotaEntitiesMax;
 };
 
 }  // namespace quorate::controller

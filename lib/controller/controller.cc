@@ -18,6 +18,7 @@
 #include "controller/new_partitions.h"
 #include "controller/reassignments.h"
 #include "controller/registry.h"
+#include "controller/security.h"
 #include "controller/topics.h"
 #include "metadata/image_builder.h"
 #include "quorate/status.h"
@@ -116,6 +117,12 @@ absl::StatusOr<Decision<BootstrapResponse>> Controller::Bootstrap(const RequestC
       if (config_.quorate_version_max > 0) {
         draft.Add(metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), config_.quorate_version_max});
       }
+      // Only in the cluster's first batch, so that a user who is deleted later doesn't come back.
+      if (config_.quorate_version_max >= kQuorateVersionSecurity) {
+        for (const ScramUser& user : config_.bootstrap_users) {
+          draft.Add(metadata::ScramCredentialRecord{user.name, user.mechanism, user.credential});
+        }
+      }
       if (absl::Status status = draft.Settle(); !status.ok()) return status;
     }
     sweeper_.Decide(draft);
@@ -208,6 +215,30 @@ absl::StatusOr<Decision<UpdateFeaturesResponse>> Controller::UpdateFeatures(cons
                                                                             const RequestContext& ctx) {
   absl::StatusOr<Decision<UpdateFeaturesResponse>> decision =
       Make<UpdateFeaturesResponse>(ctx, [&](Draft& draft) { return controller::UpdateFeatures(request, draft); });
+  if (decision.ok() && request.validate_only) decision->records.clear();
+  return decision;
+}
+
+absl::StatusOr<Decision<CreateAclsResponse>> Controller::CreateAcls(const CreateAclsRequest& request,
+                                                                    const RequestContext& ctx) {
+  return Make<CreateAclsResponse>(ctx, [&](Draft& draft) { return controller::CreateAcls(request, config_, draft); });
+}
+
+absl::StatusOr<Decision<DeleteAclsResponse>> Controller::DeleteAcls(const DeleteAclsRequest& request,
+                                                                    const RequestContext& ctx) {
+  return Make<DeleteAclsResponse>(ctx, [&](Draft& draft) { return controller::DeleteAcls(request, draft); });
+}
+
+absl::StatusOr<Decision<AlterScramUsersResponse>> Controller::AlterScramUsers(const AlterScramUsersRequest& request,
+                                                                              const RequestContext& ctx) {
+  return Make<AlterScramUsersResponse>(
+      ctx, [&](Draft& draft) { return controller::AlterScramUsers(request, config_, draft); });
+}
+
+absl::StatusOr<Decision<AlterClientQuotasResponse>> Controller::AlterClientQuotas(
+    const AlterClientQuotasRequest& request, const RequestContext& ctx) {
+  absl::StatusOr<Decision<AlterClientQuotasResponse>> decision = Make<AlterClientQuotasResponse>(
+      ctx, [&](Draft& draft) { return controller::AlterClientQuotas(request, config_, draft); });
   if (decision.ok() && request.validate_only) decision->records.clear();
   return decision;
 }

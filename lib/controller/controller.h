@@ -108,6 +108,12 @@ class Controller {
                                                                           const RequestContext& ctx);
   absl::StatusOr<Decision<UpdateFeaturesResponse>> UpdateFeatures(const UpdateFeaturesRequest& request,
                                                                   const RequestContext& ctx);
+  absl::StatusOr<Decision<CreateAclsResponse>> CreateAcls(const CreateAclsRequest& request, const RequestContext& ctx);
+  absl::StatusOr<Decision<DeleteAclsResponse>> DeleteAcls(const DeleteAclsRequest& request, const RequestContext& ctx);
+  absl::StatusOr<Decision<AlterScramUsersResponse>> AlterScramUsers(const AlterScramUsersRequest& request,
+                                                                    const RequestContext& ctx);
+  absl::StatusOr<Decision<AlterClientQuotasResponse>> AlterClientQuotas(const AlterClientQuotasRequest& request,
+                                                                        const RequestContext& ctx);
   absl::StatusOr<Decision<BrokerGoneResponse>> BrokerGone(const BrokerGoneRequest& request, const RequestContext& ctx);
   absl::StatusOr<Decision<ReportLogsResponse>> ReportLogs(const ReportLogsRequest& request, const RequestContext& ctx);
 

@@ -27,7 +27,10 @@ enum class EntryKind : uint64_t {
   kPartition,
   kTopicConfig,
   kBrokerConfig,
-  kProducerIds
+  kProducerIds,
+  kAcl,
+  kClientQuota,
+  kScramCredential
 };
 
 // Hashes one entry, field by field. Each field is framed by its own length or width, so that

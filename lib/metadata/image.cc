@@ -128,6 +128,16 @@ const ConfigMap& MetadataImage::ClusterConfigs() const { return state_->configs(
 
 int64_t MetadataImage::NextProducerId() const { return state_->producer_ids().next(); }
 
+void MetadataImage::ForEachAcl(const AclFilter& filter, absl::FunctionRef<bool(const AclBinding&)> visit) const {
+  state_->acls().table()->ForEachMatching(filter, visit);
+}
+
+void MetadataImage::ForEachClientQuota(const ClientQuotaFilter& filter,
+                                       absl::FunctionRef<bool(const ClientQuota&)> visit) const {
+  state_->quotas().table()->ForEach(
+      [&](const ClientQuota& quota) { return !filter.Matches(quota.entity) || visit(quota); });
+}
+
 namespace {
 
 // Visits the partitions in `slots` that `wanted` picks; stops after `count` of them.

@@ -139,6 +139,21 @@ absl::Status CheckConfigs(const MetadataImage& image, Derived& derived) {
   return status;
 }
 
+void DeriveSecurityDigest(const MetadataImage& image, Derived& derived) {
+  image.ForEachAcl({}, [&](const AclBinding& acl) {
+    AddTo(derived.digest, HashAcl(acl));
+    return true;
+  });
+  image.ForEachClientQuota({}, [&](const ClientQuota& quota) {
+    for (const auto& [key, value] : quota.values) AddTo(derived.digest, HashQuota(quota.entity, key, value));
+    return true;
+  });
+  image.state().scram().table()->ForEach([&](const ScramUser& user) {
+    AddTo(derived.digest, HashScramUser(user));
+    return true;
+  });
+}
+
 }  // namespace
 
 absl::Status CheckImage(const MetadataImage& image, CheckMoment moment) {
@@ -150,6 +165,7 @@ absl::Status CheckImage(const MetadataImage& image, CheckMoment moment) {
   });
   if (absl::Status status = CheckConfigs(image, derived); !status.ok()) return status;
   AddTo(derived.digest, image.state().producer_ids().digest());
+  DeriveSecurityDigest(image, derived);
   size_t brokers = 0;
   image.ForEachBroker([&](const BrokerInfo& broker) {
     ++brokers;
@@ -213,6 +229,13 @@ absl::Status CheckConfigChanges(const MetadataImage& before, const MetadataImage
   }
   if (status.ok() && before.NextProducerId() != after.NextProducerId() && !delta.producer_ids_changed) {
     status = Broken("the delta leaves out the producer ids");
+  }
+  if (status.ok() && before.state().acls().digest() != after.state().acls().digest() && !delta.acls_changed) {
+    status = Broken("the delta leaves out the ACLs");
+  }
+  if (status.ok() && before.state().quotas().digest() != after.state().quotas().digest() &&
+      !delta.client_quotas_changed) {
+    status = Broken("the delta leaves out the quotas");
   }
   return status;
 }

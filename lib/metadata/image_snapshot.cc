@@ -16,6 +16,9 @@ namespace {
 bool IsState(const Record& record) {
   const auto* config = std::get_if<ConfigRecord>(&record);
   if (config != nullptr && !config->value) return false;  // it removes
+  if (const auto* acl = std::get_if<AclRecord>(&record)) return !acl->removed;
+  if (const auto* quota = std::get_if<ClientQuotaRecord>(&record)) return quota->value.has_value();
+  if (const auto* user = std::get_if<ScramCredentialRecord>(&record)) return user->credential.has_value();
   return std::visit([](const auto& r) { return ImageSections::kInSnapshots<std::remove_cvref_t<decltype(r)>>; },
                     record);
 }

@@ -17,6 +17,7 @@
 #include "metadata/features_section.h"
 #include "metadata/producer_ids_section.h"
 #include "metadata/section.h"
+#include "metadata/security_sections.h"
 #include "metadata/topics_section.h"
 #include "quorate/metadata.h"
 
@@ -35,7 +36,8 @@ struct SectionList {
 };
 
 // In the order in which snapshots have them: a reader must know the features first, and a topic before its configs.
-using ImageSections = SectionList<FeaturesSection, BrokersSection, TopicsSection, ConfigsSection, ProducerIdsSection>;
+using ImageSections = SectionList<FeaturesSection, BrokersSection, TopicsSection, ConfigsSection, ProducerIdsSection,
+                                  AclsSection, QuotasSection, ScramSection>;
 
 template <typename Variant>
 inline constexpr bool kEachRecordHasASection = false;
@@ -52,6 +54,9 @@ struct ImageState {
   [[nodiscard]] const TopicsSection& topics() const { return std::get<TopicsSection>(sections); }
   [[nodiscard]] const ConfigsSection& configs() const { return std::get<ConfigsSection>(sections); }
   [[nodiscard]] const ProducerIdsSection& producer_ids() const { return std::get<ProducerIdsSection>(sections); }
+  [[nodiscard]] const AclsSection& acls() const { return std::get<AclsSection>(sections); }
+  [[nodiscard]] const QuotasSection& quotas() const { return std::get<QuotasSection>(sections); }
+  [[nodiscard]] const ScramSection& scram() const { return std::get<ScramSection>(sections); }
 
   [[nodiscard]] MetadataDigest Digest() const {
     MetadataDigest sum;

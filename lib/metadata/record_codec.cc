@@ -1,5 +1,6 @@
 #include "metadata/record_codec.h"
 
+#include <cmath>
 #include <limits>
 #include <optional>
 #include <type_traits>
@@ -297,6 +298,100 @@ absl::StatusOr<Record> FromProto(const v1::ProducerIdsRecord& from) {
   return ProducerIdsRecord{NodeId(from.broker_id()), BrokerEpoch(from.broker_epoch()), from.next_producer_id()};
 }
 
+void ToProto(const AclRecord& record, v1::Record* out) {
+  v1::AclRecord* to = out->mutable_acl();
+  to->set_resource_type(static_cast<int32_t>(record.binding.resource_type));
+  to->set_resource_name(record.binding.resource_name);
+  to->set_pattern_type(static_cast<int32_t>(record.binding.pattern_type));
+  to->set_principal(record.binding.principal);
+  to->set_host(record.binding.host);
+  to->set_operation(static_cast<int32_t>(record.binding.operation));
+  to->set_permission(static_cast<int32_t>(record.binding.permission));
+  to->set_removed(record.removed);
+}
+
+template <typename Enum>
+bool TakeEnum(int32_t from, Enum first, Enum last, Enum* to) {
+  if (from < static_cast<int32_t>(first) || from > static_cast<int32_t>(last)) return false;
+  *to = static_cast<Enum>(from);
+  return true;
+}
+
+bool IsSecurityName(const std::string& name) { return !name.empty() && name.size() <= limits::kSecurityNameBytesMax; }
+
+absl::StatusOr<Record> FromProto(const v1::AclRecord& from) {
+  AclBinding acl{.resource_name = from.resource_name(), .principal = from.principal(), .host = from.host()};
+  if (!TakeEnum(from.resource_type(), AclResourceType::kTopic, AclResourceType::kUser, &acl.resource_type) ||
+      !TakeEnum(from.pattern_type(), AclPatternType::kLiteral, AclPatternType::kPrefixed, &acl.pattern_type) ||
+      !TakeEnum(from.operation(), AclOperation::kAll, AclOperation::kTwoPhaseCommit, &acl.operation) ||
+      !TakeEnum(from.permission(), AclPermission::kDeny, AclPermission::kAllow, &acl.permission)) {
+    return Malformed("an ACL with an unknown type, operation or permission");
+  }
+  if (!IsSecurityName(acl.resource_name) || !IsSecurityName(acl.principal) || !IsSecurityName(acl.host)) {
+    return Malformed("an ACL with an empty or overlong name");
+  }
+  return AclRecord{std::move(acl), from.removed()};
+}
+
+void ToProto(const ClientQuotaRecord& record, v1::Record* out) {
+  v1::ClientQuotaRecord* to = out->mutable_client_quota();
+  if (record.entity.user.present()) to->set_user(record.entity.user.name);
+  if (record.entity.client_id.present()) to->set_client_id(record.entity.client_id.name);
+  if (record.entity.ip.present()) to->set_ip(record.entity.ip.name);
+  to->set_key(record.key);
+  if (record.value) to->set_value(*record.value);
+}
+
+absl::StatusOr<Record> FromProto(const v1::ClientQuotaRecord& from) {
+  if (from.has_ip() == (from.has_user() || from.has_client_id())) return Malformed("a quota of no valid entity");
+  for (const std::string* name : {&from.user(), &from.client_id(), &from.ip()}) {
+    if (name->size() > limits::kSecurityNameBytesMax) return Malformed("a quota of an entity with an overlong name");
+  }
+  if (from.key().empty() || from.key().size() > limits::kConfigKeyBytesMax) {
+    return Malformed(absl::StrCat("a quota's key of ", from.key().size(), " bytes"));
+  }
+  if (from.has_value() && !(std::isfinite(from.value()) && from.value() > 0)) {
+    return Malformed(absl::StrCat("a quota of ", from.value()));
+  }
+  const auto part = [](bool present, const std::string& name) {
+    if (!present) return QuotaName();
+    return name.empty() ? QuotaName::Default() : QuotaName::Of(name);
+  };
+  ClientQuotaRecord record{{part(from.has_user(), from.user()), part(from.has_client_id(), from.client_id()),
+                            part(from.has_ip(), from.ip())},
+                           from.key()};
+  if (from.has_value()) record.value = from.value();
+  return record;
+}
+
+void ToProto(const ScramCredentialRecord& record, v1::Record* out) {
+  v1::ScramCredentialRecord* to = out->mutable_scram_credential();
+  to->set_name(record.name);
+  to->set_mechanism(static_cast<int32_t>(record.mechanism));
+  if (!record.credential) return;
+  to->mutable_credential()->set_salt(record.credential->salt);
+  to->mutable_credential()->set_stored_key(record.credential->stored_key);
+  to->mutable_credential()->set_server_key(record.credential->server_key);
+  to->mutable_credential()->set_iterations(record.credential->iterations);
+}
+
+absl::StatusOr<Record> FromProto(const v1::ScramCredentialRecord& from) {
+  ScramCredentialRecord record{from.name()};
+  if (!IsSecurityName(record.name)) return Malformed(absl::StrCat("a user name of ", record.name.size(), " bytes"));
+  if (!TakeEnum(from.mechanism(), ScramMechanism::kSha256, ScramMechanism::kSha512, &record.mechanism)) {
+    return Malformed(absl::StrCat("SCRAM mechanism ", from.mechanism(), ", where 1 or 2 is allowed"));
+  }
+  if (!from.has_credential()) return record;
+  const v1::ScramCredentialRecord::Credential& in = from.credential();
+  const size_t key_bytes = ScramKeyBytes(record.mechanism);
+  if (in.salt().empty() || in.salt().size() > limits::kScramSaltBytesMax || in.stored_key().size() != key_bytes ||
+      in.server_key().size() != key_bytes || in.iterations() <= 0) {
+    return Malformed("a SCRAM credential with an impossible salt, key or number of iterations");
+  }
+  record.credential = ScramCredential{in.salt(), in.stored_key(), in.server_key(), in.iterations()};
+  return record;
+}
+
 void ToProto(const NoOpRecord&, v1::Record* out) { out->mutable_no_op(); }
 
 absl::StatusOr<Record> FromProto(const v1::Record& from) {
@@ -323,6 +418,12 @@ absl::StatusOr<Record> FromProto(const v1::Record& from) {
       return FromProto(from.config());
     case v1::Record::kProducerIds:
       return FromProto(from.producer_ids());
+    case v1::Record::kAcl:
+      return FromProto(from.acl());
+    case v1::Record::kClientQuota:
+      return FromProto(from.client_quota());
+    case v1::Record::kScramCredential:
+      return FromProto(from.scram_credential());
     case v1::Record::VALUE_NOT_SET:
       break;
   }
@@ -336,7 +437,8 @@ absl::string_view RecordName(const Record& record) {
       "RegisterBrokerRecord",  "UnregisterBrokerRecord", "BrokerRegistrationChangeRecord",
       "TopicRecord",           "RemoveTopicRecord",      "PartitionRecord",
       "PartitionChangeRecord", "FeatureLevelRecord",     "NoOpRecord",
-      "ConfigRecord",          "ProducerIdsRecord"};
+      "ConfigRecord",          "ProducerIdsRecord",      "AclRecord",
+      "ClientQuotaRecord",     "ScramCredentialRecord"};
   static_assert(std::size(kNames) == std::variant_size_v<Record>);
   return kNames[record.index()];
 }

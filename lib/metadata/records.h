@@ -16,6 +16,7 @@
 
 #include "absl/strings/string_view.h"
 #include "quorate/metadata.h"
+#include "quorate/scram.h"
 
 namespace quorate::metadata {
 
@@ -126,6 +127,29 @@ struct ProducerIdsRecord {
   friend bool operator==(const ProducerIdsRecord&, const ProducerIdsRecord&) = default;
 };
 
+// Creates a binding that doesn't exist, or removes one that does.
+struct AclRecord {
+  AclBinding binding = {};
+  bool removed = false;
+  friend bool operator==(const AclRecord&, const AclRecord&) = default;
+};
+
+// An absent value removes the quota.
+struct ClientQuotaRecord {
+  ClientQuotaEntity entity = {};
+  std::string key = {};
+  std::optional<double> value = {};
+  friend bool operator==(const ClientQuotaRecord&, const ClientQuotaRecord&) = default;
+};
+
+// An absent credential removes the present one.
+struct ScramCredentialRecord {
+  std::string name = {};
+  ScramMechanism mechanism = ScramMechanism::kSha256;
+  std::optional<ScramCredential> credential = {};
+  friend bool operator==(const ScramCredentialRecord&, const ScramCredentialRecord&) = default;
+};
+
 // Moves the log without changing anything (KIP-835).
 struct NoOpRecord {
   friend bool operator==(const NoOpRecord&, const NoOpRecord&) = default;
@@ -133,7 +157,7 @@ struct NoOpRecord {
 
 using Record = std::variant<RegisterBrokerRecord, UnregisterBrokerRecord, BrokerRegistrationChangeRecord, TopicRecord,
                             RemoveTopicRecord, PartitionRecord, PartitionChangeRecord, FeatureLevelRecord, NoOpRecord,
-                            ConfigRecord, ProducerIdsRecord>;
+                            ConfigRecord, ProducerIdsRecord, AclRecord, ClientQuotaRecord, ScramCredentialRecord>;
 
 // "PartitionChangeRecord", for messages.
 absl::string_view RecordName(const Record& record);

@@ -1,7 +1,7 @@
 // File: metadata/section.h
 //
-// The contents of an image fall into sections: features, brokers, topics, configs, producer ids. A section keeps all
-// the logic for its records in one place:
+// The contents of an image fall into sections: features, brokers, topics, configs, producer ids, ACLs, quotas and
+// SCRAM credentials. A section keeps all the logic for its records in one place:
 //
 //   apply     Apply(record, image, changes) for each type in `Applied`; any other type is a compile error
 //   records   `Written`, the types that a snapshot holds of it, and a Cursor that returns them one by one

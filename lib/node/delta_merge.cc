@@ -51,6 +51,8 @@ void MergeDelta(MetadataDelta* into, const MetadataDelta& later) {
   into->topic_configs = Union(into->topic_configs, later.topic_configs);
   into->broker_configs = Union(into->broker_configs, later.broker_configs);
   into->producer_ids_changed |= later.producer_ids_changed;
+  into->acls_changed |= later.acls_changed;
+  into->client_quotas_changed |= later.client_quotas_changed;
   if (into->partitions.size() + into->topics_created.size() + into->topics_deleted.size() + into->topic_configs.size() >
       kMergedDeltaEntriesMax) {
     BecomeEverything(into);

@@ -138,6 +138,7 @@ absl::StatusOr<QuorumOptions> MakeQuorumOptions(const NodeOptions& options, cons
 absl::StatusOr<std::unique_ptr<Node>> Node::Create(NodeOptions options, NodeDependencies dependencies) {
   if (absl::Status bad = ValidateNodeOptions(options); !bad.ok()) return bad;
   FillDefaults(&dependencies);
+  const bool has_files = dependencies.directory == nullptr;
   if (dependencies.directory == nullptr) {
     const absl::StatusOr<std::string> found = FindMetadataDirectory(options, dependencies.files);
     if (!found.ok()) return found.status();
@@ -149,8 +150,17 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Create(NodeOptions options, NodeDepe
   if (absl::Status opened = OpenDirectory(options, &dependencies); !opened.ok()) return opened;
   absl::StatusOr<QuorumOptions> quorum = MakeQuorumOptions(options, dependencies.directory->identity());
   if (!quorum.ok()) return quorum.status();
-  return std::make_unique<NodeHandle>(
-      std::make_unique<node::NodeImpl>(std::move(options), std::move(dependencies), *std::move(quorum)));
+  absl::StatusOr<std::shared_ptr<node::ScramUsers>> users =
+      node::ScramUsers::Open(dependencies.files, has_files ? options.metadata_dir() : "", dependencies.log_sink);
+  if (!users.ok()) return users.status();
+  if (options.is_controller && !(*users)->formatted().empty() &&
+      options.quorate_version_max < kQuorateVersionSecurity) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     absl::StrCat(options.metadata_dir(), " was formatted with SCRAM users, which need level ",
+                                  kQuorateVersionSecurity, " of quorate.version: raise quorate.version.max"));
+  }
+  return std::make_unique<NodeHandle>(std::make_unique<node::NodeImpl>(std::move(options), std::move(dependencies),
+                                                                       *std::move(quorum), *std::move(users)));
 }
 
 }  // namespace quorate

@@ -25,8 +25,10 @@ constexpr absl::Duration kCatchUpMax = absl::Minutes(1);  // then it asks again 
 constexpr absl::Duration kCatchUpAgain = absl::Milliseconds(100);
 constexpr absl::Duration kCreateTopicMax = absl::Seconds(10);  // one that a producer in this process names
 
-controller::ControllerConfig MakeControllerConfig(const NodeOptions& options, const ClusterId& cluster_id) {
+controller::ControllerConfig MakeControllerConfig(const NodeOptions& options, const ClusterId& cluster_id,
+                                                  const ScramUsers& scram_users) {
   controller::ControllerConfig config;
+  config.bootstrap_users = scram_users.formatted();
   config.cluster_id = cluster_id;
   config.self = options.id;
   config.broker_session_timeout = options.broker_session_timeout;
@@ -55,16 +57,18 @@ absl::Status Done(const requests::Nothing&) { return absl::OkStatus(); }
 
 }  // namespace
 
-NodeImpl::NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOptions quorum)
+NodeImpl::NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOptions quorum,
+                   std::shared_ptr<ScramUsers> scram_users)
     : options_(std::move(options)),
       dependencies_(std::move(dependencies)),
       quorum_options_(std::move(quorum)),
       start_backoff_(std::min(dependencies_.directory->start_backoff(), options_.start_backoff_max)),
+      scram_users_(std::move(scram_users)),
       records_(options_.is_broker ? std::make_shared<RecordAccess>(PartsForRecords()) : nullptr),
       apply_(dependencies_.executors->MakeSerial("quorate-apply")),
       executor_(dependencies_.executors->MakeSerial("quorate-node")),
       hub_(apply_.get(), [this](absl::Status why) { HaltBecause(std::move(why)); }),
-      active_controller_(options_.id, MakeControllerConfig(options_, quorum_options_.cluster_id),
+      active_controller_(options_.id, MakeControllerConfig(options_, quorum_options_.cluster_id, *scram_users_),
                          options_.metadata_idle_interval, dependencies_.clock, dependencies_.random,
                          dependencies_.log_sink),
       applier_(&slot_,
@@ -293,6 +297,7 @@ void NodeImpl::OnImage(const MetadataImagePtr& image, MetadataDelta delta) {
   }
   if (broker_ != nullptr) broker_->OnMetadata(image, delta);
   hub_.Publish(image, std::move(delta));
+  if (scram_users_->BeginsPublishing(*image)) hub_.Add(scram_users_);
   if (image->provenance().epoch != noted_epoch_) {
     noted_epoch_ = image->provenance().epoch;
     status_.SetMetadataEpoch(noted_epoch_);

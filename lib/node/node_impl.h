@@ -27,6 +27,7 @@
 #include "node/node_ports.h"
 #include "node/publisher_hub.h"
 #include "node/record_access.h"
+#include "node/scram_users.h"
 #include "node/status_board.h"
 #include "quorate/node.h"
 #include "quorum/engine.h"
@@ -38,7 +39,8 @@ namespace quorate::node {
 class NodeImpl final : public Node {
  public:
   // Everything was checked; pointers in `dependencies` are non-null.
-  NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOptions quorum);
+  NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOptions quorum,
+           std::shared_ptr<ScramUsers> scram_users);
   ~NodeImpl() override;
 
   // Whether the calling thread is inside of the host's code that this node called.
@@ -109,6 +111,8 @@ class NodeImpl final : public Node {
   NodeDependencies dependencies_;
   const QuorumOptions quorum_options_;
   const absl::Duration start_backoff_;
+  // For logins: scram_users_->Find(*slot_.Load(), mechanism, name).
+  const std::shared_ptr<ScramUsers> scram_users_;
   const std::shared_ptr<RecordAccess> records_;  // null: no broker
 
   StatusBoard status_;

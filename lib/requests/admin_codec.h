@@ -135,6 +135,28 @@ absl::StatusOr<DescribeConfigsRequest> DecodeDescribeConfigs(absl::string_view b
 std::string EncodeConfigs(const DescribeConfigsResponse& response);
 absl::StatusOr<DescribeConfigsResponse> DecodeConfigs(absl::string_view bytes);
 
+// ---- ACLs, SCRAM users and client quotas -----------------------------------------------------------
+
+std::string EncodeCreateAcls(const controller::CreateAclsRequest& request);
+absl::StatusOr<controller::CreateAclsRequest> DecodeCreateAcls(absl::string_view bytes, bool* forwarded);
+std::string EncodeAclsCreated(const controller::CreateAclsResponse& response);
+absl::StatusOr<controller::CreateAclsResponse> DecodeAclsCreated(absl::string_view bytes);
+
+std::string EncodeDeleteAcls(const controller::DeleteAclsRequest& request);
+absl::StatusOr<controller::DeleteAclsRequest> DecodeDeleteAcls(absl::string_view bytes, bool* forwarded);
+std::string EncodeAclsDeleted(const controller::DeleteAclsResponse& response);
+absl::StatusOr<controller::DeleteAclsResponse> DecodeAclsDeleted(absl::string_view bytes);
+
+std::string EncodeAlterScramUsers(const controller::AlterScramUsersRequest& request);
+absl::StatusOr<controller::AlterScramUsersRequest> DecodeAlterScramUsers(absl::string_view bytes, bool* forwarded);
+std::string EncodeScramUsersAltered(const controller::AlterScramUsersResponse& response);
+absl::StatusOr<controller::AlterScramUsersResponse> DecodeScramUsersAltered(absl::string_view bytes);
+
+std::string EncodeAlterClientQuotas(const controller::AlterClientQuotasRequest& request);
+absl::StatusOr<controller::AlterClientQuotasRequest> DecodeAlterClientQuotas(absl::string_view bytes, bool* forwarded);
+std::string EncodeQuotasAltered(const controller::AlterClientQuotasResponse& response);
+absl::StatusOr<controller::AlterClientQuotasResponse> DecodeQuotasAltered(absl::string_view bytes);
+
 }  // namespace quorate::requests
 
 #endif  // QUORATE_REQUESTS_ADMIN_CODEC_H_

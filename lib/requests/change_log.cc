@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "base/utf8.h"
 #include "config/keys.h"
@@ -104,6 +106,55 @@ void ListChanges(const controller::AlterReassignmentsRequest& request,
   }
 }
 
+std::string LoggedAcl(const AclBinding& acl) {
+  return absl::StrCat("resource=", AclName(acl.resource_type), ":", AclName(acl.pattern_type),
+                      " name=", LoggedText(acl.resource_name), " for=", LoggedText(acl.principal),
+                      " host=", LoggedText(acl.host), " operation=", AclName(acl.operation),
+                      " permission=", AclName(acl.permission));
+}
+
+void ListChanges(const controller::CreateAclsRequest& request, const controller::CreateAclsResponse& response,
+                 Lines* lines) {
+  for (size_t i = 0; i < std::min(request.acls.size(), response.results.size()); ++i) {
+    if (response.results[i].ok()) lines->push_back("event=acl_created " + LoggedAcl(request.acls[i]));
+  }
+}
+
+void ListChanges(const controller::DeleteAclsRequest& /*request*/, const controller::DeleteAclsResponse& response,
+                 Lines* lines) {
+  for (const controller::DeleteAclsResponse::Filter& filter : response.filters) {
+    for (const AclBinding& acl : filter.deleted) lines->push_back("event=acl_deleted " + LoggedAcl(acl));
+  }
+}
+
+void ListChanges(const controller::AlterScramUsersRequest& request, const controller::AlterScramUsersResponse& response,
+                 Lines* lines) {
+  std::set<absl::string_view> altered;
+  for (const auto& [name, status] : response.users) {
+    if (status.ok()) altered.insert(name);
+  }
+  for (const metadata::ScramCredentialRecord& change : request.changes) {
+    if (!altered.contains(change.name)) continue;
+    lines->push_back(absl::StrCat("event=scram_credential_", change.credential.has_value() ? "set" : "deleted",
+                                  " user=", LoggedText(change.name),
+                                  " mechanism=", ScramMechanismName(change.mechanism)));
+  }
+}
+
+void ListChanges(const controller::AlterClientQuotasRequest& request,
+                 const controller::AlterClientQuotasResponse& response, Lines* lines) {
+  if (request.validate_only) return;
+  for (size_t i = 0; i < std::min(request.changes.size(), response.results.size()); ++i) {
+    if (!response.results[i].ok()) continue;
+    const std::string changes = absl::StrJoin(request.changes[i].values, " ", [](std::string* out, const auto& change) {
+      if (!change.second.has_value()) return absl::StrAppend(out, "-", change.first);
+      absl::StrAppendFormat(out, "%s=%.15g", change.first, *change.second);
+    });
+    lines->push_back(absl::StrCat("event=quota_changed entity=", LoggedText(request.changes[i].entity.ToString()),
+                                  " changes=", LoggedText(changes)));
+  }
+}
+
 void ListChanges(const AddControllerRequest& request, const Nothing& /*response*/, Lines* lines) {
   if (!request.dry_run) lines->push_back(absl::StrCat("event=controller_added voter=", request.voter.key.ToString()));
 }
@@ -127,10 +178,11 @@ ChangeLister FindListerAmong(const void* tag) {
 }
 
 ChangeLister FindLister(const void* tag) {
-  return FindListerAmong<controller::CreateTopicsRequest, controller::DeleteTopicsRequest,
-                         controller::CreatePartitionsRequest, controller::AlterConfigsRequest,
-                         controller::ElectLeadersRequest, controller::AlterReassignmentsRequest, AddControllerRequest,
-                         RemoveControllerRequest>(tag);
+  return FindListerAmong<
+      controller::CreateTopicsRequest, controller::DeleteTopicsRequest, controller::CreatePartitionsRequest,
+      controller::AlterConfigsRequest, controller::ElectLeadersRequest, controller::AlterReassignmentsRequest,
+      controller::CreateAclsRequest, controller::DeleteAclsRequest, controller::AlterScramUsersRequest,
+      controller::AlterClientQuotasRequest, AddControllerRequest, RemoveControllerRequest>(tag);
 }
 
 // ---- The controller's decisions ----

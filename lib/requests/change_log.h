@@ -18,7 +18,7 @@
 
 namespace quorate::requests {
 
-// Whether requests with this tag (TagOf) change topics, configurations or the quorum.
+// Whether requests with this tag (TagOf) change topics, configurations, security or the quorum.
 bool IsLoggedChange(const void* tag);
 // A line for each thing that such a request has changed, up to a limit. Each ends with the client.
 std::vector<std::string> DescribeAdminChanges(const void* tag, const void* request, const void* response,

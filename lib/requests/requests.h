@@ -85,6 +85,14 @@ struct ResponseTypeOf<controller::AlterReassignmentsRequest> : Is<controller::Al
 template <>
 struct ResponseTypeOf<controller::UpdateFeaturesRequest> : Is<controller::UpdateFeaturesResponse> {};
 template <>
+struct ResponseTypeOf<controller::CreateAclsRequest> : Is<controller::CreateAclsResponse> {};
+template <>
+struct ResponseTypeOf<controller::DeleteAclsRequest> : Is<controller::DeleteAclsResponse> {};
+template <>
+struct ResponseTypeOf<controller::AlterScramUsersRequest> : Is<controller::AlterScramUsersResponse> {};
+template <>
+struct ResponseTypeOf<controller::AlterClientQuotasRequest> : Is<controller::AlterClientQuotasResponse> {};
+template <>
 struct ResponseTypeOf<controller::UnregisterBrokerRequest> : Is<controller::UnregisterBrokerResponse> {};
 template <>
 struct ResponseTypeOf<controller::BrokerRegistrationRequest> : Is<controller::BrokerRegistrationResponse> {};

@@ -267,6 +267,42 @@ std::vector<Row> ConfigRows() {
   return rows;
 }
 
+// A client that was just given or denied a right must find it so at the same node.
+std::vector<Row> SecurityRows() {
+  using Create = controller::CreateAclsRequest;
+  using Delete = controller::DeleteAclsRequest;
+  using Users = controller::AlterScramUsersRequest;
+  using Quotas = controller::AlterClientQuotasRequest;
+  std::vector<Row> rows = {
+      Repeatable(ByController<Create>(
+          kCreateAcls, {&EncodeCreateAcls, &DecodeCreateAcls, &Alone<Create, &EncodeAclsCreated>, &DecodeAclsCreated},
+          &Controller::CreateAcls)),
+      // A retry wouldn't report what the first attempt deleted.
+      ByController<Delete>(
+          kDeleteAcls, {&EncodeDeleteAcls, &DecodeDeleteAcls, &Alone<Delete, &EncodeAclsDeleted>, &DecodeAclsDeleted},
+          &Controller::DeleteAcls),
+      Repeatable(ByController<Quotas>(kAlterClientQuotas,
+                                      {&EncodeAlterClientQuotas, &DecodeAlterClientQuotas,
+                                       &Alone<Quotas, &EncodeQuotasAltered>, &DecodeQuotasAltered},
+                                      &Controller::AlterClientQuotas)),
+      ByController<Users>(kAlterScramUsers,
+                          {&EncodeAlterScramUsers, &DecodeAlterScramUsers, &Alone<Users, &EncodeScramUsersAltered>,
+                           &DecodeScramUsersAltered},
+                          &Controller::AlterScramUsers),
+  };
+  // A second deletion would fail after a successful first one.
+  rows.back().repeatable = [](const void* request) {
+    return std::ranges::all_of(static_cast<const Users*>(request)->changes,
+                               [](const auto& change) { return change.credential.has_value(); });
+  };
+  for (Row& row : rows) {
+    row = Checked(std::move(row));
+    row.level = [](const void*) { return kQuorateVersionSecurity; };
+    row.awaits_image = true;
+  }
+  return rows;
+}
+
 // Not retried, because a second attempt would fail after a successful first one.
 Row UnregisterRow() {
   using Unregister = controller::UnregisterBrokerRequest;
@@ -341,7 +377,7 @@ std::vector<Row> QuorumRows() {
 
 std::vector<Row> AllRows() {
   std::vector<Row> all;
-  for (const std::vector<Row>& rows : {TopicRows(), ConfigRows(), BrokerRows(), QuorumRows()}) {
+  for (const std::vector<Row>& rows : {TopicRows(), ConfigRows(), SecurityRows(), BrokerRows(), QuorumRows()}) {
     all.insert(all.end(), rows.begin(), rows.end());
   }
   all.push_back(UnregisterRow());

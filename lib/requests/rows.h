@@ -54,6 +54,8 @@ struct Row {
   std::function<int16_t(const void* request)> level;
   // Whether the request is idempotent, and so may be retried after a lost response.
   std::function<bool(const void* request)> repeatable;
+  // The response waits until the image of the node that serves the client has the change.
+  bool awaits_image = false;
 
   std::function<std::string(const void* request)> encode;
   // Sets `forwarded` if another node has forwarded the request.

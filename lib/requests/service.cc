@@ -95,6 +95,13 @@ void Service::Dispatch(const Row& row, AnyRequest request, absl::Duration timeou
     Answer(row, std::move(request), timeout, std::move(reply));
     return;
   }
+  if (!client.forwarded && row.awaits_image) {
+    reply = [this, deadline = parts_.clock->Now() + timeout,
+             reply = std::move(reply)](absl::StatusOr<ControllerResponse> response) mutable {
+      if (!response.ok()) return std::move(reply)(std::move(response));
+      AwaitImage(deadline, *std::move(response), std::move(reply));
+    };
+  }
   if (!client.forwarded && IsLoggedChange(row.tag)) reply = Logged(row, request, client, std::move(reply));
   ControllerCall call;
   call.method = std::string(row.method);
@@ -105,6 +112,18 @@ void Service::Dispatch(const Row& row, AnyRequest request, absl::Duration timeou
   call.payload = [&row, request] { return row.encode(request.get()); };
   call.request = std::move(request);
   forwarder_->Send(std::move(call), std::move(reply));
+}
+
+void Service::AwaitImage(Instant deadline, ControllerResponse response, ControllerReply reply) {
+  ReadFresh(deadline - parts_.clock->Now(), [this, deadline, response = std::move(response), reply = std::move(reply)](
+                                                const absl::StatusOr<requests::FreshImage>& now) mutable {
+    if (now.ok() && !now->stale) return std::move(reply)(std::move(response));
+    if (now.ok() && deadline - parts_.clock->Now() > kFreshnessWaitMax) {
+      return AwaitImage(deadline, std::move(response), std::move(reply));
+    }
+    std::move(reply)(MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
+                               "the controller has decided the request, but this node may not have the change yet"));
+  });
 }
 
 void Service::Answer(const Row& row, AnyRequest request, absl::Duration timeout, ControllerReply reply) {

@@ -92,6 +92,8 @@ class Service final : public Requests {
   static CallContext ClientAt(std::string address);
   // Returns a reply that first logs what the request has changed.
   ControllerReply Logged(const Row& row, AnyRequest request, const CallContext& client, ControllerReply reply);
+  // Passes a committed change's response on once this node's image has the change.
+  void AwaitImage(Instant deadline, ControllerResponse response, ControllerReply reply);
   // From this node's image.
   void Answer(const Row& row, AnyRequest request, absl::Duration timeout, ControllerReply reply);
   // On the node that leads.

@@ -8,6 +8,7 @@
 //   *.checkpoint, *.part      snapshots (snapshot_names.h)                 docs/internals/formats/snapshot.md
 //   starts                    how the last starts ended                    start_ledger.h
 //   lost-tail                 where the log ended before it lost records   lost_tail.h
+//   scram-users               a copy of the SCRAM credentials, if any      node/scram_users.h
 //   .lock                     held while the directory is in use
 //   *.tmp                     files under construction: worthless after a crash, removed at the next start
 //   quorate-*                 not ours: records of partitions may lie in the same directory, and are in use already

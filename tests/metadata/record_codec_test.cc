@@ -1,5 +1,6 @@
 #include "metadata/record_codec.h"
 
+#include <cmath>
 #include <set>
 #include <string>
 #include <variant>
@@ -34,27 +35,36 @@ std::vector<Record> OneOfEach() {
   bare.rack = "";  // an empty rack isn't a missing one
   PartitionInfo info{Nodes({3, 0, 2}), Nodes({3, 2}), NodeId(3), 5, 9, LeaderRecoveryState::kRecovering};
   PartitionInfo leaderless{Nodes({1}), Nodes({1}), kNoNode, 0, 0};
-  return {RegisterBrokerRecord{broker},
-          RegisterBrokerRecord{bare},
-          UnregisterBrokerRecord{NodeId(3), BrokerEpoch(41)},
-          BrokerRegistrationChangeRecord{NodeId(3), BrokerEpoch(41), false, std::nullopt},
-          BrokerRegistrationChangeRecord{NodeId(0), BrokerEpoch(0), std::nullopt, true},
-          TopicRecord{topic, "email.send"},
-          RemoveTopicRecord{topic},
-          PartitionRecord{{topic, 0}, info},
-          PartitionRecord{{topic, 99999}, leaderless},
-          PartitionChangeRecord{{topic, 1}, Nodes({2}), kNoNode, std::nullopt, std::nullopt},
-          PartitionChangeRecord{
-              {topic, 1}, std::nullopt, NodeId(0), Nodes({0, 1, 2, 3, 4, 5}), LeaderRecoveryState::kRecovered},
-          PartitionChangeRecord{{topic, 2}, ReplicaList{}, std::nullopt, std::nullopt, std::nullopt},
-          FeatureLevelRecord{"metadata.version", 1},
-          NoOpRecord{},
-          ConfigRecord{{ConfigResourceType::kTopic, "email.send"}, "retention.ms", "1000"},
-          ConfigRecord{{ConfigResourceType::kTopic, "email.send"}, "cleanup.policy", ""},  // empty isn't removed
-          ConfigRecord{{ConfigResourceType::kBroker, "7"}, "log.cleaner.threads", std::nullopt},
-          ConfigRecord{{ConfigResourceType::kBroker, ""}, "log.retention.ms", "5"},
-          ProducerIdsRecord{NodeId(3), BrokerEpoch(41), 2000},
-          ProducerIdsRecord{kNoNode, kNoBrokerEpoch, 1}};
+  return {
+      RegisterBrokerRecord{broker},
+      RegisterBrokerRecord{bare},
+      UnregisterBrokerRecord{NodeId(3), BrokerEpoch(41)},
+      BrokerRegistrationChangeRecord{NodeId(3), BrokerEpoch(41), false, std::nullopt},
+      BrokerRegistrationChangeRecord{NodeId(0), BrokerEpoch(0), std::nullopt, true},
+      TopicRecord{topic, "email.send"},
+      RemoveTopicRecord{topic},
+      PartitionRecord{{topic, 0}, info},
+      PartitionRecord{{topic, 99999}, leaderless},
+      PartitionChangeRecord{{topic, 1}, Nodes({2}), kNoNode, std::nullopt, std::nullopt},
+      PartitionChangeRecord{
+          {topic, 1}, std::nullopt, NodeId(0), Nodes({0, 1, 2, 3, 4, 5}), LeaderRecoveryState::kRecovered},
+      PartitionChangeRecord{{topic, 2}, ReplicaList{}, std::nullopt, std::nullopt, std::nullopt},
+      FeatureLevelRecord{"metadata.version", 1},
+      NoOpRecord{},
+      ConfigRecord{{ConfigResourceType::kTopic, "email.send"}, "retention.ms", "1000"},
+      ConfigRecord{{ConfigResourceType::kTopic, "email.send"}, "cleanup.policy", ""},  // empty isn't removed
+      ConfigRecord{{ConfigResourceType::kBroker, "7"}, "log.cleaner.threads", std::nullopt},
+      ConfigRecord{{ConfigResourceType::kBroker, ""}, "log.retention.ms", "5"},
+      ProducerIdsRecord{NodeId(3), BrokerEpoch(41), 2000},
+      ProducerIdsRecord{kNoNode, kNoBrokerEpoch, 1},
+      AclRecord{{AclResourceType::kTopic, "email.", AclPatternType::kPrefixed, "User:a", "::1", AclOperation::kRead}},
+      AclRecord{{AclResourceType::kUser, "*", AclPatternType::kLiteral, "User:*", "*", AclOperation::kAll,
+                 AclPermission::kDeny},
+                true},
+      ClientQuotaRecord{{QuotaName::Of("a"), QuotaName::Default()}, "request_percentage", 12.5},
+      ClientQuotaRecord{{.ip = QuotaName::Of("::1")}, "connection_creation_rate"},
+      ScramCredentialRecord{"a", ScramMechanism::kSha512, {{"salt", std::string(64, 's'), std::string(64, 'v'), 8192}}},
+      ScramCredentialRecord{"a", ScramMechanism::kSha256}};
 }
 
 TEST_CASE("each record survives encoding, and has one encoding only") {
@@ -111,6 +121,12 @@ TEST_CASE("F-P12: golden bytes of frame version 1") {
        "0806"
        "1052"
        "18e807"},
+      {AclRecord{{AclResourceType::kTopic, "t", AclPatternType::kLiteral, "U:a", "*", AclOperation::kRead}, true},
+       "016215080212017418032203553a612a012a300338034001"},
+      {ClientQuotaRecord{{QuotaName::Of("a"), QuotaName::Default()}, "k", 2.0},
+       "016a110a0161120022016b290000000000000040"},
+      {ScramCredentialRecord{"a", ScramMechanism::kSha256, {{"s", std::string(32, 'D'), std::string(32, 'U'), 4096}}},
+       "0172510a016110011a4a0a01731220" + std::string(64, '4') + "1a20" + std::string(64, '5') + "208020"},
       {UnregisterBrokerRecord{NodeId(3), BrokerEpoch(41)}, "01120408031029"},
       {BrokerRegistrationChangeRecord{NodeId(3), BrokerEpoch(41), false, true}, "011a080803102918002001"},
       {PartitionRecord{{topic, 2}, PartitionInfo{Nodes({3, 1}), Nodes({1}), NodeId(1), 4, 9}},
@@ -208,6 +224,38 @@ TEST_CASE("F-X04: lists longer than their limit are refused") {
     CHECK_FALSE(DecodeRecord(EncodeRecord(record)).ok());
   }
   CHECK_FALSE(DecodeRecord(EncodeRecord(ProducerIdsRecord{NodeId(1), BrokerEpoch(1), 0})).ok());
+}
+
+TEST_CASE("ACLs, quotas and credentials that no controller writes are refused") {
+  const AclBinding acl{AclResourceType::kTopic, "t", AclPatternType::kLiteral, "User:a", "*", AclOperation::kRead};
+  const auto with = [&acl](auto member, auto value) {
+    AclRecord record{acl};
+    record.binding.*member = value;
+    return record;
+  };
+  const ClientQuotaEntity user{QuotaName::Of("a")};
+  const std::string key(32, 'k');
+  const Record refused[] = {
+      with(&AclBinding::resource_type, AclResourceType::kAny),
+      with(&AclBinding::pattern_type, AclPatternType::kMatch),
+      with(&AclBinding::operation, static_cast<AclOperation>(16)),
+      with(&AclBinding::permission, AclPermission::kAny),
+      with(&AclBinding::resource_name, ""),
+      with(&AclBinding::principal, std::string(limits::kSecurityNameBytesMax + 1, 'x')),
+      ClientQuotaRecord{{}, "k", 1},
+      ClientQuotaRecord{{.user = QuotaName::Default(), .ip = QuotaName::Default()}, "k", 1},
+      ClientQuotaRecord{user, "", 1},
+      ClientQuotaRecord{user, "k", 0},
+      ClientQuotaRecord{user, "k", std::nan("")},
+      ScramCredentialRecord{"", ScramMechanism::kSha256},
+      ScramCredentialRecord{"a", static_cast<ScramMechanism>(3)},
+      ScramCredentialRecord{"a", ScramMechanism::kSha512, {{"s", key, key, 4096}}},
+      ScramCredentialRecord{"a", ScramMechanism::kSha256, {{"", key, key, 4096}}},
+  };
+  for (const Record& record : refused) {
+    CAPTURE(&record - refused);
+    CHECK(ReasonOf(DecodeRecord(EncodeRecord(record)).status()) == Reason::kCorruption);
+  }
 }
 
 }  // namespace

@@ -28,6 +28,7 @@ struct FormatArgs {
   std::string initial_controllers;
   bool no_initial_controllers = false;
   WantedVersions versions = {};
+  std::vector<std::string> scram_users = {};  // --add-scram
 };
 
 int RunStorageFormat(const FormatArgs& args, const Context& context);

@@ -56,6 +56,16 @@ Results<ReassignmentResult> AlterReassignments(ClusterClient& cluster,
                                                bool allow_replication_factor_change);
 Results<ReassignmentDescription> ListReassignments(ClusterClient& cluster);
 
+// security.cc
+Results<absl::Status> CreateAcls(ClusterClient& cluster, const std::vector<AclBinding>& acls);
+Results<DeletedAcls> DeleteAcls(ClusterClient& cluster, const std::vector<AclFilter>& filters);
+Results<AclBinding> DescribeAcls(ClusterClient& cluster, const AclFilter& filter);
+Results<absl::Status> AlterScramUsers(ClusterClient& cluster, const std::vector<ScramUserChange>& changes);
+Results<ScramUserDescription> DescribeScramUsers(ClusterClient& cluster, const std::vector<std::string>& names);
+Results<absl::Status> AlterClientQuotas(ClusterClient& cluster, const std::vector<ClientQuotaChange>& changes,
+                                        bool validate_only);
+Results<ClientQuota> DescribeClientQuotas(ClusterClient& cluster, const ClientQuotaFilter& filter);
+
 // configs.cc
 Results<ResourceDescription> DescribeConfigs(ClusterClient& cluster, const std::vector<ConfigResource>& resources);
 Results<ResourceResult> AlterConfigs(ClusterClient& cluster, const std::vector<ResourceChange>& changes,

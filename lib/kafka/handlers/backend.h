@@ -88,6 +88,9 @@ void ServeFindCoordinator(const Backend& backend, ApiTable* table);
 void ServeDescribeLogDirs(const Backend& backend, ApiTable* table);
 void ServeAlterReassignments(const Backend& backend, ApiTable* table);
 void ServeListReassignments(const Backend& backend, ApiTable* table);
+void ServeAcls(const Backend& backend, ApiTable* table);          // DescribeAcls, CreateAcls and DeleteAcls
+void ServeScramUsers(const Backend& backend, ApiTable* table);    // Describe- and AlterUserScramCredentials
+void ServeClientQuotas(const Backend& backend, ApiTable* table);  // Describe- and AlterClientQuotas
 void ServeQuorateAdmin(const Backend& backend, ApiTable* table);
 void ServeDescribeQuorum(const Backend& backend, ApiTable* table);
 void ServeRaftVoters(const Backend& backend, ApiTable* table);  // AddRaftVoter and RemoveRaftVoter

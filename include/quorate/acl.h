@@ -1,0 +1,109 @@
+// File: quorate/acl.h
+//
+// Access control lists (ACLs), with Kafka's semantics and numbers. A binding allows or denies one operation on the
+// resources of one pattern, to one principal at some hosts. A filter selects bindings, to list or delete them.
+//
+//   AclBinding read{.resource_type = AclResourceType::kTopic, .resource_name = "orders.",
+//                   .pattern_type = AclPatternType::kPrefixed, .principal = "User:billing",
+//                   .operation = AclOperation::kRead};
+//   auto results = admin->CreateAcls({read});
+//
+// Values; any thread.
+#ifndef QUORATE_ACL_H_
+#define QUORATE_ACL_H_
+
+#include <compare>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/strings/string_view.h"
+
+namespace quorate {
+
+// kAny and kMatch occur only in filters. kUnknown is never valid.
+enum class AclResourceType : int8_t {
+  kUnknown = 0,
+  kAny = 1,
+  kTopic = 2,
+  kGroup = 3,
+  kCluster = 4,
+  kTransactionalId = 5,
+  kDelegationToken = 6,
+  kUser = 7,
+};
+
+enum class AclPatternType : int8_t {
+  kUnknown = 0,
+  kAny = 1,
+  kMatch = 2,  // every pattern that covers the resource of the filter's name
+  kLiteral = 3,
+  kPrefixed = 4,
+};
+
+enum class AclOperation : int8_t {
+  kUnknown = 0,
+  kAny = 1,
+  kAll = 2,
+  kRead = 3,
+  kWrite = 4,
+  kCreate = 5,
+  kDelete = 6,
+  kAlter = 7,
+  kDescribe = 8,
+  kClusterAction = 9,
+  kDescribeConfigs = 10,
+  kAlterConfigs = 11,
+  kIdempotentWrite = 12,
+  kCreateTokens = 13,
+  kDescribeTokens = 14,
+  kTwoPhaseCommit = 15,
+};
+
+enum class AclPermission : int8_t { kUnknown = 0, kAny = 1, kDeny = 2, kAllow = 3 };
+
+// As a literal name it covers every resource of its type; as a host, every address.
+inline constexpr absl::string_view kAclWildcard = "*";
+inline constexpr absl::string_view kAclWildcardPrincipal = "User:*";
+// The name of the one resource of type kCluster.
+inline constexpr absl::string_view kAclClusterName = "kafka-cluster";
+
+struct AclBinding {
+  AclResourceType resource_type = AclResourceType::kUnknown;
+  std::string resource_name = {};
+  AclPatternType pattern_type = AclPatternType::kLiteral;
+  std::string principal = {};  // "User:alice"
+  std::string host = "*";      // the wildcard, an IP address, or a range such as 10.0.0.0/8
+  AclOperation operation = AclOperation::kUnknown;
+  AclPermission permission = AclPermission::kAllow;
+
+  // Whether its pattern covers the resource of this name, given the same type.
+  [[nodiscard]] bool Covers(absl::string_view name) const;
+  friend auto operator<=>(const AclBinding&, const AclBinding&) = default;
+};
+
+// The default selects all bindings. Texts are compared exactly, so "User:*" selects only the bindings for "User:*".
+struct AclFilter {
+  AclResourceType resource_type = AclResourceType::kAny;
+  std::optional<std::string> resource_name = {};
+  AclPatternType pattern_type = AclPatternType::kAny;
+  std::optional<std::string> principal = {};
+  std::optional<std::string> host = {};
+  AclOperation operation = AclOperation::kAny;
+  AclPermission permission = AclPermission::kAny;
+
+  // The filter that selects this binding alone.
+  static AclFilter Of(const AclBinding& binding);
+  [[nodiscard]] bool Matches(const AclBinding& binding) const;
+  friend bool operator==(const AclFilter&, const AclFilter&) = default;
+};
+
+// Kafka's names, such as "TRANSACTIONAL_ID". A number that isn't listed above gives "UNKNOWN".
+absl::string_view AclName(AclResourceType type);
+absl::string_view AclName(AclPatternType type);
+absl::string_view AclName(AclOperation operation);
+absl::string_view AclName(AclPermission permission);
+
+}  // namespace quorate
+
+#endif  // QUORATE_ACL_H_

@@ -1,0 +1,86 @@
+// File: quorate/client_quota.h
+//
+// Quotas of users, client ids and IP addresses (KIP-546), as the metadata stores them.
+//
+//   ClientQuotaChange change{.entity = {.user = QuotaName::Of("alice")},
+//                            .values = {{"producer_byte_rate", 1 << 20}}};
+//   auto results = admin->AlterClientQuotas({change}, false);
+//
+// Values; any thread.
+#ifndef QUORATE_CLIENT_QUOTA_H_
+#define QUORATE_CLIENT_QUOTA_H_
+
+#include <compare>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/string_view.h"
+
+namespace quorate {
+
+// Keys of users and client ids. The byte rates are whole numbers.
+inline constexpr absl::string_view kProducerByteRate = "producer_byte_rate";
+inline constexpr absl::string_view kConsumerByteRate = "consumer_byte_rate";
+inline constexpr absl::string_view kRequestPercentage = "request_percentage";
+inline constexpr absl::string_view kControllerMutationRate = "controller_mutation_rate";
+// The key of IP addresses, a whole number.
+inline constexpr absl::string_view kConnectionCreationRate = "connection_creation_rate";
+
+// One part of an entity.
+struct QuotaName {
+  enum class Kind : uint8_t {
+    kAbsent = 0,   // the entity has no such part
+    kDefault = 1,  // stands for each name that has no quota of its own
+    kNamed = 2,
+    kAny = 3,  // only in a filter: the default or any name
+  };
+  Kind kind = Kind::kAbsent;
+  std::string name = {};  // empty unless kNamed
+
+  static QuotaName Of(std::string name) { return {Kind::kNamed, std::move(name)}; }
+  static QuotaName Default() { return {Kind::kDefault}; }
+  static QuotaName Any() { return {Kind::kAny}; }
+  [[nodiscard]] bool present() const { return kind != Kind::kAbsent; }
+  friend auto operator<=>(const QuotaName&, const QuotaName&) = default;
+};
+
+// A user, a client id, or both; or an IP address alone.
+struct ClientQuotaEntity {
+  QuotaName user = {};  // without "User:"
+  QuotaName client_id = {};
+  QuotaName ip = {};  // as the operator wrote it
+
+  // As Kafka's tools print it: "user-principal 'alice', the default client-id".
+  [[nodiscard]] std::string ToString() const;
+  friend auto operator<=>(const ClientQuotaEntity&, const ClientQuotaEntity&) = default;
+};
+
+// By key. Each value is positive and finite.
+using ClientQuotaValues = std::map<std::string, double, std::less<>>;
+
+struct ClientQuota {
+  ClientQuotaEntity entity = {};
+  ClientQuotaValues values = {};
+  friend bool operator==(const ClientQuota&, const ClientQuota&) = default;
+};
+
+struct ClientQuotaChange {
+  ClientQuotaEntity entity = {};
+  std::map<std::string, std::optional<double>> values = {};  // nullopt removes the key
+};
+
+// Selects the entities that have all the present parts of `entity`. The default selects all.
+struct ClientQuotaFilter {
+  ClientQuotaEntity entity = {};
+  bool strict = false;  // leaves out entities that have further parts
+
+  [[nodiscard]] bool Matches(const ClientQuotaEntity& candidate) const;
+};
+
+}  // namespace quorate
+
+#endif  // QUORATE_CLIENT_QUOTA_H_

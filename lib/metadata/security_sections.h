@@ -1,0 +1,208 @@
+// File: metadata/security_sections.h
+//
+// ACLs, client quotas and SCRAM credentials, from kQuorateVersionSecurity on. Each section holds one table behind a
+// counted reference, which a reader may keep without the image:
+//
+//   Ref<AclTable> acls = image.state().acls().table();  // never null
+//   if (acls.get() != cached.get()) cached = acls;      // while a Ref is held, its address changes only with the table
+//   acls->ForEachCovering(AclResourceType::kTopic, "orders", [&](const AclBinding& acl) { …; return true; });
+//
+// A change costs O(log n). The public MetadataImage has no accessor for credentials, and deltas don't mention them.
+//
+// Thread contract: section.h. A table's const methods from any thread.
+#ifndef QUORATE_METADATA_SECURITY_SECTIONS_H_
+#define QUORATE_METADATA_SECURITY_SECTIONS_H_
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "metadata/persistent_map.h"
+#include "metadata/records.h"
+#include "metadata/ref.h"
+#include "metadata/section.h"
+#include "quorate/acl.h"
+#include "quorate/client_quota.h"
+#include "quorate/metadata.h"
+#include "quorate/scram.h"
+
+namespace quorate::metadata {
+
+// ---- ACLs --------------------------------------------------------------------------------------------------
+
+// Sorted by resource type, pattern type, name, principal, host, operation and permission. A visitor returns false to
+// stop, and then the walk returns false. No lookup allocates.
+class AclTable : public RefCounted {
+ public:
+  using Visitor = absl::FunctionRef<bool(const AclBinding&)>;
+
+  [[nodiscard]] size_t size() const { return bindings_.size(); }
+  [[nodiscard]] bool Contains(const AclBinding& binding) const;
+
+  bool ForEach(Visitor visit) const;
+  // The bindings whose pattern covers this resource: its literal name, the wildcard, and its prefixes. With a
+  // `principal`, only those for exactly that one, at O(log n) for each pattern however many principals it has.
+  bool ForEachCovering(AclResourceType type, absl::string_view name, Visitor visit,
+                       std::optional<absl::string_view> principal = std::nullopt) const;
+  // A filter that names a resource costs what that resource has; others scan the bindings of their types.
+  bool ForEachMatching(const AclFilter& filter, Visitor visit) const;
+
+ private:
+  friend class AclsSection;
+  using Entry = std::shared_ptr<const AclBinding>;
+  using Key = std::tuple<AclResourceType, AclPatternType, absl::string_view, absl::string_view, absl::string_view,
+                         AclOperation, AclPermission>;
+  struct Less {
+    static Key KeyOf(const AclBinding& acl) {
+      return {acl.resource_type, acl.pattern_type, acl.resource_name, acl.principal,
+              acl.host,          acl.operation,    acl.permission};
+    }
+    static Key KeyOf(const Entry& entry) { return KeyOf(*entry); }
+    static const Key& KeyOf(const Key& key) { return key; }
+    template <typename A, typename B>
+    bool operator()(const A& a, const B& b) const {
+      return KeyOf(a) < KeyOf(b);
+    }
+  };
+
+  bool ForEachOfPattern(AclResourceType type, AclPatternType pattern, absl::string_view name,
+                        std::optional<absl::string_view> principal, Visitor visit) const;
+
+  PersistentMap<Entry, char, Less> bindings_;  // a set
+};
+
+class AclsSection {
+ public:
+  using Applied = RecordTypes<AclRecord>;
+  using Written = RecordTypes<AclRecord>;
+
+  struct Changes {
+    bool any = false;
+    void Describe(const ImageState& after, MetadataDelta* delta) const;
+  };
+
+  class Cursor {
+   public:
+    std::optional<Record> Next(const ImageState& image);
+
+   private:
+    const AclBinding* last_ = nullptr;  // in the image
+  };
+
+  absl::Status Apply(const AclRecord& record, const ImageState& image, Changes* changes);
+
+  [[nodiscard]] const Ref<AclTable>& table() const { return table_; }
+  [[nodiscard]] const MetadataDigest& digest() const { return digest_; }
+
+ private:
+  static const Ref<AclTable>& None();
+
+  Ref<AclTable> table_ = None();
+  MetadataDigest digest_;
+};
+
+// ---- Client quotas -----------------------------------------------------------------------------------------
+
+class QuotaTable : public RefCounted {
+ public:
+  [[nodiscard]] size_t size() const { return quotas_.size(); }  // entities
+  // Null for an entity without quotas. It lives as long as the table.
+  [[nodiscard]] const ClientQuotaValues* Find(const ClientQuotaEntity& entity) const;
+  // By entity, until `visit` returns false.
+  void ForEach(absl::FunctionRef<bool(const ClientQuota&)> visit) const;
+
+ private:
+  friend class QuotasSection;
+  PersistentMap<ClientQuotaEntity, std::shared_ptr<const ClientQuota>> quotas_;
+};
+
+class QuotasSection {
+ public:
+  using Applied = RecordTypes<ClientQuotaRecord>;
+  using Written = RecordTypes<ClientQuotaRecord>;
+
+  struct Changes {
+    bool any = false;
+    void Describe(const ImageState& after, MetadataDelta* delta) const;
+  };
+
+  class Cursor {
+   public:
+    std::optional<Record> Next(const ImageState& image);
+
+   private:
+    ClientQuotaEntity entity_;  // of the last record; initially below all
+    std::string key_;
+  };
+
+  absl::Status Apply(const ClientQuotaRecord& record, const ImageState& image, Changes* changes);
+
+  [[nodiscard]] const Ref<QuotaTable>& table() const { return table_; }
+  [[nodiscard]] const MetadataDigest& digest() const { return digest_; }
+
+ private:
+  static const Ref<QuotaTable>& None();
+
+  Ref<QuotaTable> table_ = None();
+  MetadataDigest digest_;
+};
+
+// ---- SCRAM credentials -------------------------------------------------------------------------------------
+
+class ScramTable : public RefCounted {
+ public:
+  [[nodiscard]] size_t size() const { return users_.size(); }  // a user counts once for each mechanism
+  // Null when absent. It lives as long as the table.
+  [[nodiscard]] const ScramCredential* Find(absl::string_view name, ScramMechanism mechanism) const;
+  // By name and mechanism, until `visit` returns false.
+  void ForEach(absl::FunctionRef<bool(const ScramUser&)> visit) const;
+
+ private:
+  friend class ScramSection;
+  using Key = std::pair<std::string, ScramMechanism>;
+  PersistentMap<Key, std::shared_ptr<const ScramUser>> users_;
+};
+
+class ScramSection {
+ public:
+  using Applied = RecordTypes<ScramCredentialRecord>;
+  using Written = RecordTypes<ScramCredentialRecord>;
+
+  struct Changes {
+    void Describe(const ImageState& /*after*/, MetadataDelta* /*delta*/) const {}
+  };
+
+  class Cursor {
+   public:
+    std::optional<Record> Next(const ImageState& image);
+
+   private:
+    std::pair<std::string, ScramMechanism> last_;  // initially below all
+  };
+
+  absl::Status Apply(const ScramCredentialRecord& record, const ImageState& image, Changes* changes);
+
+  [[nodiscard]] const Ref<ScramTable>& table() const { return table_; }
+  [[nodiscard]] const MetadataDigest& digest() const { return digest_; }
+
+ private:
+  static const Ref<ScramTable>& None();
+
+  Ref<ScramTable> table_ = None();
+  MetadataDigest digest_;
+};
+
+MetadataDigest HashAcl(const AclBinding& binding);
+MetadataDigest HashQuota(const ClientQuotaEntity& entity, absl::string_view key, double value);
+// Leaves the keys out: digests are public, and a hash of a key would let its reader test guessed passwords.
+MetadataDigest HashScramUser(const ScramUser& user);
+
+}  // namespace quorate::metadata
+
+#endif  // QUORATE_METADATA_SECURITY_SECTIONS_H_

@@ -1,0 +1,65 @@
+// File: node/scram_users.h
+//
+// The SCRAM credentials against which a node checks logins. They are in the metadata, but controllers must log in to
+// each other before any of it counts as committed. So a node keeps a copy in the file `scram-users` of its metadata
+// directory, and uses it until it has caught up with the log. `storage format --add-scram` writes the first copy. The
+// node replaces it whenever the users change, so a deleted user doesn't come back with a restart.
+//
+// A cluster that never had a SCRAM user has no such file. docs/internals/formats/records.md has its format.
+//
+// Find is thread-safe and doesn't block. The file is written on the publishers' thread, which merges bursts of changes.
+#ifndef QUORATE_NODE_SCRAM_USERS_H_
+#define QUORATE_NODE_SCRAM_USERS_H_
+
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "metadata/security_sections.h"
+#include "quorate/file_system.h"
+#include "quorate/log_sink.h"
+#include "quorate/metadata.h"
+#include "quorate/scram.h"
+
+namespace quorate::node {
+
+class ScramUsers final : public MetadataPublisher {
+ public:
+  // Blocking. With an empty `directory` nothing is stored. kCorruption names the file and the remedy.
+  static absl::StatusOr<std::shared_ptr<ScramUsers>> Open(FileSystem* files, std::string directory,
+                                                          std::shared_ptr<LogSink> log_sink);
+  ScramUsers(FileSystem* files, std::string directory, std::shared_ptr<LogSink> log_sink);
+
+  // `image` is the node's newest.
+  [[nodiscard]] std::optional<ScramCredential> Find(const MetadataImage& image, ScramMechanism mechanism,
+                                                    absl::string_view name) const;
+  // The users that the directory was formatted with; none once the node has seen the log.
+  [[nodiscard]] const std::vector<ScramUser>& formatted() const { return formatted_; }
+
+  // On the strand, for each new image. True once: it is to be added as a publisher now. A cluster without SCRAM users
+  // is spared the cost of one.
+  [[nodiscard]] bool BeginsPublishing(const MetadataImage& image);
+  // Publishers see only images that have caught up with the log.
+  void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) override;
+
+ private:
+  FileSystem* const files_;
+  const std::string directory_;
+  const std::shared_ptr<LogSink> log_sink_;
+  MetadataImagePtr stored_;  // the file's users at the start; null: there was no file
+  std::vector<ScramUser> formatted_;
+  std::atomic<bool> caught_up_{false};
+  bool is_publisher_ = false;  // the strand only
+
+  // The publishers' thread only.
+  metadata::Ref<metadata::ScramTable> written_;
+  bool is_failing_ = false;
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_NODE_SCRAM_USERS_H_
