@@ -21,7 +21,7 @@ SETUP_INSTALLED='' # not empty: setup_packages installed something
 SETUP_PACKAGES_build=(build-essential cmake ninja-build ccache pkg-config python3 libabsl-dev libgrpc++-dev libprotobuf-dev
   protobuf-compiler protobuf-compiler-grpc libisal-dev libcli11-dev libspdlog-dev nlohmann-json3-dev catch2 libbenchmark-dev
   libasio-dev zlib1g-dev libsnappy-dev liblz4-dev libzstd-dev libre2-dev librdkafka-dev libcpp-httplib-dev
-  prometheus-cpp-dev)
+  prometheus-cpp-dev libssl-dev)
 SETUP_PACKAGES_packaging=(dpkg-dev file)
 SETUP_PACKAGES_checks=(clang-format clang-tidy strace valgrind)
 SETUP_PACKAGES_clients=(kcat python3-confluent-kafka python3-yaml openjdk-17-jdk-headless maven)

@@ -229,10 +229,11 @@ void ConnectionImpl::Attempt() {
 }
 
 void ConnectionImpl::OnDialled(net::Dialled dialled) {
-  if (dialled.socket < 0) return OnAttemptFailed(dialled.status, dialled.refused);
+  if (!dialled.status.ok()) return OnAttemptFailed(dialled.status, dialled.refused);
   net::FrameStreamOptions options;
   options.frame_bytes_max = options_.response_bytes_max;
-  const std::shared_ptr<net::FrameStream> stream = net::FrameStream::Make(thread_, dialled.socket, options);
+  const std::shared_ptr<net::FrameStream> stream =
+      net::FrameStream::Make(thread_, std::move(dialled.connection), options);
   const std::lock_guard<std::mutex> lock(mutex_);
   dial_ = nullptr;
   stream_ = stream;

@@ -1,16 +1,13 @@
-# net: one listening port for several protocols, told apart by their first bytes; connection limits.
+# net: one listening port for several protocols, told apart by their first bytes; connection limits; TLS.
 quorate_room(net
-  SOURCES accept_loop.cc connection_registry.cc descriptor_budget.cc names.cc sniffer.cc sockets.cc
+  SOURCES accept_loop.cc connection_registry.cc descriptor_budget.cc names.cc sniffer.cc sockets.cc tls_session.cc
+  COLD_SOURCES certificates.cc jks.cc key_store.cc principal_mapper.cc tls_context.cc
   DEPENDS quorate::base quorate::system
-  PRIVATE_DEPENDS Threads::Threads)
+  PRIVATE_DEPENDS OpenSSL::SSL OpenSSL::Crypto PkgConfig::LIBRE2 Threads::Threads)
 
-# io: the threads that read and write connections, over Asio. Of its own, so that programs without Kafka's protocol need
-# no Asio.
-if(NOT QUORATE_NODE)
-  return()
-endif()
+# io: the threads that read and write connections, over Asio.
 quorate_room(io
-  SOURCES byte_budget.cc dial.cc frame_reader.cc frame_stream.cc io_threads.cc output_queue.cc
+  SOURCES byte_budget.cc dial.cc frame_reader.cc frame_stream.cc io_threads.cc output_queue.cc relay.cc
   DEPENDS quorate::net
   PRIVATE_DEPENDS Threads::Threads)
 target_include_directories(quorate_io SYSTEM PRIVATE ${QUORATE_ASIO_HEADERS})

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <chrono>
 #include <cstring>
@@ -17,6 +18,8 @@
 #include "net/descriptor_budget.h"
 #include "net/monotonic.h"
 #include "net/sockets.h"
+#include "net/tls_context.h"
+#include "net/tls_session.h"
 
 namespace quorate::net {
 namespace {
@@ -48,6 +51,9 @@ bool IsScarcity(int error) { return error == EMFILE || error == ENFILE || error 
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<AcceptLoop>> AcceptLoop::Create(AcceptLoopOptions options) {
+  if (options.tls != nullptr) {
+    if (absl::Status usable = options.tls->CheckServer(); !usable.ok()) return usable;
+  }
   absl::StatusOr<int> listen_fd = Bind(options.bind);
   if (!listen_fd.ok()) return listen_fd.status();
   absl::StatusOr<uint16_t> port = LocalPort(*listen_fd);
@@ -127,7 +133,7 @@ void AcceptLoop::Stop() {
 
 AcceptLoop::Counters AcceptLoop::counters() const {
   return {accepted_.load(),           handed_over_.load(),     refused_cap_.load(), refused_protocol_.load(),
-          handshake_timeouts_.load(), accept_failures_.load(), live_.load()};
+          handshake_timeouts_.load(), accept_failures_.load(), live_.load(),        failed_handshakes_.load()};
 }
 
 void AcceptLoop::Run() {
@@ -141,7 +147,9 @@ void AcceptLoop::PollOnce() {
   set.push_back({wakeup_.read, POLLIN, 0});
   // While descriptors are scarce the listening socket is left alone, or poll would return at once for ever.
   set.push_back({listening_ && now >= accept_again_ ? listen_fd_ : -1, POLLIN, 0});
-  for (const Pending& pending : pending_) set.push_back({pending.fd, POLLIN, 0});
+  for (const Pending& pending : pending_) {
+    set.push_back({pending.fd, static_cast<int16_t>(pending.wants_write ? POLLOUT : POLLIN), 0});
+  }
 
   const int timeout_ms =
       static_cast<int>(absl::ToInt64Milliseconds(absl::Ceil(PollTimeout(now), absl::Milliseconds(1))));
@@ -220,6 +228,7 @@ bool AcceptLoop::TakeSlot(Pending* pending) {
     ++overflow_;
     timeout = std::min(timeout, kOverflowTimeout);
   }
+  pending->silence_max = timeout;
   pending->deadline = MonotonicNow() + timeout;
   return true;
 }
@@ -281,34 +290,95 @@ void AcceptLoop::OnAcceptFailure(int error) {
 }
 
 bool AcceptLoop::Advance(Pending* pending) {
+  return pending->tls == nullptr ? AdvancePlain(pending) : AdvanceTls(pending);
+}
+
+bool AcceptLoop::AdvancePlain(Pending* pending) {
   char buffer[kSniffBytesMax];
-  while (pending->bytes.size() < kSniffBytesMax) {
+  do {
     const ssize_t n = ::recv(pending->fd, buffer, kSniffBytesMax - pending->bytes.size(), 0);
     if (n < 0 && errno == EINTR) continue;
     if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) return true;
-    if (n <= 0) {
-      ++handshake_timeouts_;
-      Close(pending);
-      return false;
-    }
+    if (n <= 0) return GiveUp(pending);
     pending->deadline = std::min(pending->deadline, MonotonicNow() + options_.handshake_timeout);
     pending->bytes.append(buffer, static_cast<size_t>(n));
-    switch (Sniff(pending->bytes)) {
-      case WireProtocol::kUndecided:
-        continue;
-      case WireProtocol::kHttp2:
-        return HandOver(pending);
-      case WireProtocol::kKafka:
-        return HandOverKafka(pending);
-      case WireProtocol::kHttp1:
-        return Refuse(pending, "http1", kHttp1Refusal);
-      case WireProtocol::kTls:
-        return Refuse(pending, "tls_on_plain_port", kTlsRefusal);
-      case WireProtocol::kUnknown:
-        return Refuse(pending, "unknown_protocol", "");
-    }
+  } while (pending->bytes.size() < kSniffBytesMax && Sniff(pending->bytes) == WireProtocol::kUndecided);
+  if (options_.tls == nullptr) return Dispatch(pending);
+  // A plain client gets no alert: Kafka's would take it for the length of a huge frame, and run out of memory.
+  return Sniff(pending->bytes) == WireProtocol::kTls ? BeginHandshake(pending)
+                                                     : Refuse(pending, "plain_on_tls_port", "");
+}
+
+bool AcceptLoop::BeginHandshake(Pending* pending) {
+  absl::StatusOr<std::shared_ptr<TlsSession>> session = options_.tls->NewServerSession(options_.on_http2 != nullptr);
+  if (!session.ok()) return FailHandshake(pending, session.status());
+  pending->tls = *std::move(session);
+  pending->tls->Unread(std::exchange(pending->bytes, ""));
+  return AdvanceTls(pending);
+}
+
+bool AcceptLoop::AdvanceTls(Pending* pending) {
+  if (!pending->secured) {
+    const absl::StatusOr<TlsSession::Step> step = pending->tls->Handshake(pending->fd);
+    if (!step.ok()) return FailHandshake(pending, step.status());
+    pending->wants_write = *step == TlsSession::Step::kWantsWrite;
+    if (*step != TlsSession::Step::kDone) return true;
+    pending->secured = true;
+    pending->deadline = MonotonicNow() + pending->silence_max;
+  }
+  std::array<char, TlsSession::kReadRoomMin> buffer;
+  const absl::StatusOr<TlsSession::Received> received = pending->tls->Read(pending->fd, absl::MakeSpan(buffer));
+  if (!received.ok()) return FailHandshake(pending, received.status());
+  if (received->ended) return GiveUp(pending);
+  if (received->bytes == 0) return true;
+  pending->deadline = std::min(pending->deadline, MonotonicNow() + options_.handshake_timeout);
+  pending->bytes.append(buffer.data(), received->bytes);
+  if (pending->bytes.size() < kSniffBytesMax && Sniff(pending->bytes) == WireProtocol::kUndecided) return true;
+  return Dispatch(pending);
+}
+
+bool AcceptLoop::FailHandshake(Pending* pending, const absl::Status& why) {
+  // A probe that hangs up after its handshake is no failure.
+  if (pending->secured && absl::IsUnavailable(why)) return GiveUp(pending);
+  ++failed_handshakes_;
+  // Clients choose their subjects, so only the text around a quoted one tells the kinds of failure apart.
+  const absl::string_view text = why.message();
+  const size_t quote = text.find(" '");
+  Log(quote == absl::string_view::npos ? std::string(text)
+                                       : absl::StrCat(text.substr(0, quote), text.substr(text.rfind('\''))),
+      absl::StrCat("event=tls_handshake_failed port=", port_, " peer=", pending->peer, " error=\"", text, "\""));
+  return BeginDraining(pending);
+}
+
+bool AcceptLoop::GiveUp(Pending* pending) {
+  ++handshake_timeouts_;
+  Close(pending);
+  return false;
+}
+
+bool AcceptLoop::Dispatch(Pending* pending) {
+  switch (Sniff(pending->bytes)) {
+    case WireProtocol::kHttp2:
+      return options_.on_http2 == nullptr ? Refuse(pending, "grpc_is_not_served_here", "") : HandOver(pending);
+    case WireProtocol::kKafka:
+      return HandOverKafka(pending);
+    case WireProtocol::kHttp1:
+      return Refuse(pending, "http1", kHttp1Refusal);
+    case WireProtocol::kTls:
+      if (!pending->secured) return Refuse(pending, "tls_on_plain_port", kTlsRefusal);
+      break;
+    case WireProtocol::kUndecided:
+    case WireProtocol::kUnknown:
+      break;
   }
   return Refuse(pending, "unknown_protocol", "");
+}
+
+Connection AcceptLoop::TakeConnection(Pending* pending) {
+  Connection connection{.fd = pending->fd, .first_bytes = std::move(pending->bytes), .peer = std::move(pending->peer)};
+  if (pending->tls != nullptr) connection.principal = pending->tls->principal();
+  connection.tls = std::move(pending->tls);
+  return connection;
 }
 
 bool AcceptLoop::HandOver(Pending* pending) {
@@ -317,7 +387,7 @@ bool AcceptLoop::HandOver(Pending* pending) {
     if (!Register(*pending)) return false;
   }
   ++handed_over_;
-  options_.on_http2({pending->fd, std::move(pending->bytes), std::move(pending->peer)});
+  options_.on_http2(TakeConnection(pending));
   return false;
 }
 
@@ -325,21 +395,31 @@ bool AcceptLoop::HandOverKafka(Pending* pending) {
   if (options_.kafka == nullptr) return Refuse(pending, "kafka_is_not_served_here", "");
   ++handed_over_;
   ReleaseSlot(pending);
-  options_.kafka->OnConnection({pending->fd, std::move(pending->bytes), std::move(pending->peer)});
+  options_.kafka->OnConnection(TakeConnection(pending));
   return false;
 }
 
 bool AcceptLoop::Refuse(Pending* pending, absl::string_view why, absl::string_view answer) {
   ++refused_protocol_;
+  // Bytes that came encrypted stay out of the log.
+  const std::string shown = absl::CHexEscape(pending->bytes.substr(0, pending->secured ? 0 : kShownBytesMax));
   Log(why, absl::StrCat("event=connection_refused port=", port_, " peer=", pending->peer, " reason=", why,
-                        " first_bytes=\"", absl::CHexEscape(pending->bytes.substr(0, kShownBytesMax)), "\""));
+                        " first_bytes=\"", shown, "\""));
+  if (pending->secured && !answer.empty()) answer = pending->tls->Encrypt({answer}).value_or("");
   // A fresh socket has room for this; if not, the caller gets no answer.
   if (answer.empty() || ::send(pending->fd, answer.data(), answer.size(), MSG_NOSIGNAL) < 0) {
     Close(pending);
     return false;
   }
-  // Closing with unread input sends a reset, which may overtake the answer. So half-close and read the rest.
+  if (pending->secured) pending->tls->SendCloseNotify(pending->fd);
+  return BeginDraining(pending);
+}
+
+// Closing with unread input sends a reset, which may overtake the answer. So half-close and read the rest.
+bool AcceptLoop::BeginDraining(Pending* pending) {
   ::shutdown(pending->fd, SHUT_WR);
+  pending->tls = nullptr;
+  pending->wants_write = false;
   pending->draining = true;
   pending->deadline = MonotonicNow() + kDrainTimeout;
   return Drain(pending);
@@ -369,6 +449,7 @@ void AcceptLoop::Tick(Instant now) {
   registry_.Sweep();
   live_ = registry_.size();
   if (reserve_fd_ < 0) TakeReserve();
+  if (options_.tls != nullptr) options_.tls->ReloadIfChanged();
   if (options_.on_tick != nullptr) options_.on_tick();
 }
 

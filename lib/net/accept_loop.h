@@ -13,6 +13,7 @@
 // yet; a connection that says nothing costs a descriptor, never a thread (F-X03). On a port that serves Kafka it counts
 // as a Kafka client, and may stay as long as an idle one. Over the clients' limit it gets a short time to show that it
 // is a peer or a tool.
+// TLS handshakes run on this thread too, so a flood of them takes one core at most, and no thread that serves records.
 // After the hand-over the loop has nothing to do with a connection any more but to count it
 // (lib/net/connection_registry.h).
 //
@@ -37,6 +38,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "base/platform.h"
+#include "net/connection.h"
 #include "net/connection_registry.h"
 #include "net/log_throttle.h"
 #include "net/sniffer.h"
@@ -46,12 +48,10 @@
 
 namespace quorate::net {
 
+class TlsContext;
+
 // A connection whose protocol is known. The receiver owns `fd` from now on.
-struct AcceptedConnection {
-  int fd = -1;
-  std::string first_bytes;  // already read from it
-  std::string peer;         // "127.0.0.1:54321", for logs
-};
+using AcceptedConnection = Connection;
 
 // Thread-safe: several ports may feed one.
 class ConnectionHandler {
@@ -75,7 +75,9 @@ struct AcceptLoopOptions {
   int connections_max = 0;
   int connections_per_address_max = 0;
   absl::Duration handshake_timeout;
-  // Takes connections that begin as HTTP/2.
+  // Null: the port is plain. Otherwise every connection begins with a handshake, and is sniffed inside it.
+  std::shared_ptr<TlsContext> tls;
+  // Takes connections that begin as HTTP/2. Null: they are refused.
   absl::AnyInvocable<void(AcceptedConnection)> on_http2;
   // Takes connections that begin as Kafka's protocol, and counts and limits them itself. Null: they are refused.
   std::shared_ptr<ConnectionHandler> kafka;
@@ -96,6 +98,7 @@ class AcceptLoop {
     uint64_t handshake_timeouts = 0;  // said too little for too long, or hung up before
     uint64_t accept_failures = 0;     // EMFILE and the like
     int64_t live = 0;                 // connections now, as of the last look
+    uint64_t failed_handshakes = 0;   // of TLS
   };
 
   // Binds, and refuses connections until Start: a port in use is found out early (kInUse).
@@ -127,6 +130,10 @@ class AcceptLoop {
     std::string host;
     std::string peer;
     std::string bytes;
+    std::shared_ptr<TlsSession> tls;  // set once the first bytes were those of a handshake
+    bool secured = false;             // the handshake is complete
+    bool wants_write = false;         // the handshake waits for the socket
+    absl::Duration silence_max;       // before the first byte, and again after the handshake
     Instant deadline;
     bool draining = false;  // answered; waits for the other side to close, so that the answer isn't lost
     size_t drained = 0;
@@ -150,11 +157,20 @@ class AcceptLoop {
   void DropOldestOverflow();
   // Each returns false when the connection is done with: closed or handed over.
   bool Advance(Pending* pending);
+  bool AdvancePlain(Pending* pending);
+  bool BeginHandshake(Pending* pending);
+  bool AdvanceTls(Pending* pending);
+  bool FailHandshake(Pending* pending, const absl::Status& why);
+  // Acts on the bytes so far.
+  bool Dispatch(Pending* pending);
+  bool GiveUp(Pending* pending);
+  bool BeginDraining(Pending* pending);
   bool Drain(Pending* pending);
   bool HandOver(Pending* pending);
   bool HandOverKafka(Pending* pending);
   // `answer`: what the caller understands. Empty: nothing.
   bool Refuse(Pending* pending, absl::string_view why, absl::string_view answer);
+  static Connection TakeConnection(Pending* pending);
   void Close(Pending* pending);
   void Tick(Instant now);
   void TakeReserve();
@@ -185,6 +201,7 @@ class AcceptLoop {
   std::atomic<uint64_t> handshake_timeouts_{0};
   std::atomic<uint64_t> accept_failures_{0};
   std::atomic<int64_t> live_{0};
+  std::atomic<uint64_t> failed_handshakes_{0};
 };
 
 }  // namespace quorate::net

@@ -18,6 +18,8 @@
 #include "net/io_thread_impl.h"
 #include "net/monotonic.h"
 #include "net/sockets.h"
+#include "net/tls_context.h"
+#include "net/tls_session.h"
 #include "quorate/status.h"
 
 namespace quorate::net {
@@ -31,12 +33,12 @@ constexpr absl::Duration kNameTimeout = absl::Milliseconds(250);
 // Runs on its I/O thread.
 class DialImpl final : public Dial, public std::enable_shared_from_this<DialImpl> {
  public:
-  DialImpl(IoThread* thread, Endpoint to, absl::Duration timeout, absl::AnyInvocable<void(Dialled) &&> done,
-           Names* names)
+  DialImpl(IoThread* thread, Endpoint to, DialOptions options, absl::AnyInvocable<void(Dialled) &&> done)
       : thread_(thread),
         to_(std::move(to)),
-        names_(names),
-        deadline_(MonotonicNow() + timeout),
+        options_(std::move(options)),
+        names_(options_.names),
+        deadline_(MonotonicNow() + options_.timeout),
         done_(std::move(done)) {}
 
   ~DialImpl() override { StopResolving(); }
@@ -53,13 +55,18 @@ class DialImpl final : public Dial, public std::enable_shared_from_this<DialImpl
   }
   void TryNext();
   void OnConnected(int attempt);
+  void BeginHandshake();
+  void Handshake(int attempt);
+  void Succeed();
   void Failed(int error);
+  void FailedWith(absl::string_view problem, bool refused);
   // The address of the current attempt.
   [[nodiscard]] std::string Address() const { return addresses_[next_ - 1].address().to_string(); }
   void End(int socket, absl::string_view problem);
 
   IoThread* const thread_;
   const Endpoint to_;
+  const DialOptions options_;
   Names* const names_;
   const Instant deadline_;
   absl::AnyInvocable<void(Dialled) &&> done_;  // null once it has run
@@ -70,9 +77,11 @@ class DialImpl final : public Dial, public std::enable_shared_from_this<DialImpl
   size_t next_ = 0;
   int attempt_ = 0;
   std::optional<asio::posix::stream_descriptor> socket_;  // of this attempt
+  std::shared_ptr<TlsSession> session_;                   // likewise
   Executor::TimerId timer_ = Executor::kNoTimer;
   std::string last_problem_ = "the name has no address";
   bool all_refused_ = true;
+  bool tls_failed_ = false;
 };
 
 void DialImpl::Begin() {
@@ -134,6 +143,7 @@ void DialImpl::TryNext() {
   timer_ = thread_->PostAt(MonotonicNow() + share, [self = shared_from_this(), attempt] {
     if (attempt != self->attempt_ || self->done_ == nullptr) return;
     self->names_->Doubt(self->to_.host, self->Address());
+    if (self->session_ != nullptr) return self->FailedWith("the TLS handshake got no response in time", false);
     self->Failed(ETIMEDOUT);
   });
   socket_->async_wait(asio::posix::stream_descriptor::wait_write,
@@ -159,15 +169,51 @@ void DialImpl::OnConnected(int attempt) {
   ::getsockopt(socket_->native_handle(), SOL_SOCKET, SO_ERROR, &problem, &size);
   if (problem == 0 && IsConnectedWithItself(socket_->native_handle())) problem = ECONNREFUSED;
   if (problem != 0) return Failed(problem);
+  if (options_.tls != nullptr) return BeginHandshake();
+  Succeed();
+}
+
+void DialImpl::BeginHandshake() {
+  all_refused_ = false;
+  auto session =
+      options_.tls->NewClientSession(options_.server_name.empty() ? to_.host : options_.server_name, options_.http2);
+  if (!session.ok()) {
+    tls_failed_ = absl::IsInvalidArgument(session.status());
+    return End(-1, session.status().message());
+  }
+  session_ = *std::move(session);
+  Handshake(attempt_);
+}
+
+void DialImpl::Handshake(int attempt) {
+  if (attempt != attempt_ || done_ == nullptr) return;
+  const absl::StatusOr<TlsSession::Step> step = session_->Handshake(socket_->native_handle());
+  if (!step.ok()) {
+    const std::string problem = absl::StrCat("the TLS handshake failed: ", step.status().message());
+    // Another address's refusal would hide this cause.
+    tls_failed_ = absl::IsUnauthenticated(step.status());
+    return tls_failed_ ? End(-1, problem) : FailedWith(problem, false);
+  }
+  if (*step == TlsSession::Step::kDone) return Succeed();
+  using Descriptor = asio::posix::stream_descriptor;
+  socket_->async_wait(*step == TlsSession::Step::kWantsRead ? Descriptor::wait_read : Descriptor::wait_write,
+                      [self = shared_from_this(), attempt](std::error_code) { self->Handshake(attempt); });
+}
+
+void DialImpl::Succeed() {
   if (const std::string address = Address(); address != to_.host) names_->Prefer(to_.host, address);
   End(socket_->release(), "");
 }
 
-void DialImpl::Failed(int error) {
+void DialImpl::Failed(int error) { FailedWith(std::strerror(error), error == ECONNREFUSED); }
+
+void DialImpl::FailedWith(absl::string_view problem, bool refused) {
   thread_->Cancel(timer_);
   socket_.reset();
-  last_problem_ = std::strerror(error);
-  all_refused_ = all_refused_ && error == ECONNREFUSED;
+  session_ = nullptr;
+  // An address that did respond says more than one that refused.
+  if (!refused || all_refused_ || options_.tls == nullptr) last_problem_ = std::string(problem);
+  all_refused_ = all_refused_ && refused;
   TryNext();
 }
 
@@ -180,8 +226,13 @@ void DialImpl::End(int socket, absl::string_view problem) {
   socket_.reset();
   StopResolving();
   Dialled result;
-  result.socket = socket;
-  if (socket < 0) {
+  if (socket >= 0) {
+    result.connection.fd = socket;
+    result.connection.peer = absl::StrCat(Address(), ":", to_.port);
+    if (session_ != nullptr) result.connection.principal = session_->principal();
+    result.connection.tls = std::move(session_);
+  } else {
+    result.tls_failed = tls_failed_;
     result.status = MakeError(Reason::kUnreachable, Outcome::kNotApplied,
                               absl::StrCat("can't connect to ", to_.Address(), ": ", problem));
     result.refused = all_refused_ && next_ > 0 && next_ == addresses_.size() && attempt_ > 0;
@@ -193,7 +244,15 @@ void DialImpl::End(int socket, absl::string_view problem) {
 
 std::shared_ptr<Dial> Dial::Start(IoThread* thread, const Endpoint& to, absl::Duration timeout,
                                   absl::AnyInvocable<void(Dialled) &&> done, Names* names) {
-  auto dial = std::make_shared<DialImpl>(thread, to, timeout, std::move(done), names);
+  DialOptions options;
+  options.timeout = timeout;
+  options.names = names;
+  return Start(thread, to, std::move(options), std::move(done));
+}
+
+std::shared_ptr<Dial> Dial::Start(IoThread* thread, const Endpoint& to, DialOptions options,
+                                  absl::AnyInvocable<void(Dialled) &&> done) {
+  auto dial = std::make_shared<DialImpl>(thread, to, std::move(options), std::move(done));
   thread->Post([dial] { dial->Begin(); });
   return dial;
 }

@@ -34,6 +34,9 @@ class FrameReader {
  public:
   explicit FrameReader(size_t frame_bytes_max) : frame_bytes_max_(frame_bytes_max) {}
 
+  // Applies to lengths that haven't been read yet.
+  void set_frame_bytes_max(size_t bytes) { frame_bytes_max_ = bytes; }
+
   // The buffer into which to read the rest of the current frame, or its next part. Empty between frames, and when
   // allocation has failed, which Next then reports.
   absl::Span<char> Space();
@@ -52,7 +55,7 @@ class FrameReader {
   bool Reserve(size_t capacity);  // false: there is no memory
   absl::StatusOr<bool> TakeLength(absl::string_view* bytes);
 
-  const size_t frame_bytes_max_;
+  size_t frame_bytes_max_;
   uint32_t length_ = 0;
   int length_bytes_ = 0;  // bytes of the length received so far; 0 between frames
   std::shared_ptr<char[]> buffer_;

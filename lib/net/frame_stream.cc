@@ -17,6 +17,7 @@
 #include "net/io_thread_impl.h"
 #include "net/monotonic.h"
 #include "net/output_queue.h"
+#include "net/tls_session.h"
 
 namespace quorate::net {
 namespace {
@@ -31,22 +32,30 @@ constexpr absl::Duration kHangUpPoll = absl::Milliseconds(5);
 
 class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
  public:
-  StreamImpl(IoThread* thread, int socket, FrameStreamOptions options)
-      : thread_(thread), io_(thread->impl()), options_(options), reader_(options.frame_bytes_max) {
+  StreamImpl(IoThread* thread, Connection connection, FrameStreamOptions options)
+      : thread_(thread),
+        io_(thread->impl()),
+        options_(options),
+        tls_(std::move(connection.tls)),
+        reader_(options.frame_bytes_max),
+        backlog_(std::move(connection.first_bytes)),
+        frame_bytes_max_(options.frame_bytes_max) {
     std::error_code error;
-    socket_.emplace(io_->context).assign(socket, error);
+    socket_.emplace(io_->context).assign(connection.fd, error);
     if (!error) return;
     // The kernel has no memory to watch it. Start reports that.
-    ::close(socket);
+    ::close(connection.fd);
     not_watched_ = absl::ResourceExhaustedError(absl::StrCat("epoll_ctl: ", error.message()));
   }
 
+  using FrameStream::Start;
   void Start(std::shared_ptr<FrameReceiver> receiver, std::string first_bytes) override {
     thread_->Post([self = Self(), receiver = std::move(receiver), first = std::move(first_bytes)]() mutable {
       self->Begin(std::move(receiver), std::move(first));
     });
   }
   void Send(std::vector<BufferSlice> slices) override;
+  void SetFrameBytesMax(size_t bytes) override { frame_bytes_max_ = bytes; }
   void Resume() override {
     PostUnlessClosed([self = Self()] { self->Continue(Stop::kReceiver); });
   }
@@ -84,6 +93,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   void ReadTurn();
   // True: read again now. False: the socket was empty, or the connection has closed.
   bool ReadOnce();
+  absl::StatusOr<TlsSession::Received> Receive(absl::Span<char> space);
   // Delivers the complete frames. False: reading must stop for now.
   bool Deliver();
   bool OutputBlocksInput();
@@ -108,6 +118,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   IoThread* const thread_;
   IoThread::Impl* const io_;
   const FrameStreamOptions options_;
+  const std::shared_ptr<TlsSession> tls_;  // null: plain
 
   // The I/O thread's alone.
   std::shared_ptr<FrameReceiver> receiver_;
@@ -124,6 +135,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   absl::Status not_watched_;
   std::optional<absl::Status> ended_early_;  // the cause of a close before there was a receiver to notify
 
+  std::atomic<size_t> frame_bytes_max_;
   std::atomic<int64_t> last_activity_{0};
   std::atomic<int64_t> last_write_{0};
 
@@ -152,7 +164,7 @@ void StreamImpl::Send(std::vector<BufferSlice> slices) {
 
 void StreamImpl::WriteLocked() {
   const uint64_t before = output_.bytes();
-  const absl::StatusOr<bool> all = output_.WriteTo(socket_->native_handle());
+  const absl::StatusOr<bool> all = output_.WriteTo(socket_->native_handle(), tls_.get());
   if (!all.ok()) {
     output_.Clear();
     charge_.Set(0);
@@ -269,6 +281,8 @@ void StreamImpl::Finish(absl::Status why) {
     const MutexLock lock(mutex_);
     if (closed_) return;
     closed_ = true;
+    // After dropped output it would land in the middle of a record, and the other side sees an error either way.
+    if (tls_ != nullptr && output_.bytes() == 0 && not_watched_.ok()) tls_->SendCloseNotify(socket_->native_handle());
     std::swap(unsent, output_);
     charge_.Set(0);
     std::error_code ignored;
@@ -298,7 +312,7 @@ void StreamImpl::Begin(std::shared_ptr<FrameReceiver> receiver, std::string firs
   if (!not_watched_.ok()) return Finish(not_watched_);
   last_activity_ = MonotonicNow().nanos();
   CheckIdle();
-  backlog_ = std::move(first_bytes);
+  backlog_ += first_bytes;
   rest_ = backlog_;
   if (Deliver()) WaitReadable();
 }
@@ -328,27 +342,31 @@ void StreamImpl::ReadTurn() {
   WaitReadable();
 }
 
+// Reads into `space`, and then into the thread's scratch memory.
+absl::StatusOr<TlsSession::Received> StreamImpl::Receive(absl::Span<char> space) {
+  const absl::Span<char> scratch(io_->scratch.get(), IoThread::Impl::kScratchBytes);
+  if (tls_ != nullptr) return tls_->Read(socket_->native_handle(), space, scratch);
+  const iovec parts[] = {{space.data(), space.size()}, {scratch.data(), scratch.size()}};
+  const ssize_t n = ::readv(socket_->native_handle(), parts, 2);
+  if (n >= 0) return TlsSession::Received{static_cast<size_t>(n), n == 0};
+  if (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR) return TlsSession::Received{};
+  return absl::UnavailableError(absl::StrCat("read: ", std::strerror(errno)));
+}
+
 bool StreamImpl::ReadOnce() {
   const absl::Span<char> space = reader_.Space();
-  const iovec parts[] = {{space.data(), space.size()}, {io_->scratch.get(), IoThread::Impl::kScratchBytes}};
-  const ssize_t n = ::readv(socket_->native_handle(), parts, 2);
-  if (n < 0 && errno == EINTR) return true;
-  if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) {
+  const absl::StatusOr<TlsSession::Received> received = Receive(space);
+  if (!received.ok() || received->ended) {
+    const bool is_cut = received.ok() && reader_.in_frame();
+    Finish(is_cut ? absl::UnavailableError("the other side closed in the middle of a frame") : received.status());
+    return false;
+  }
+  if (received->bytes == 0) {
     WaitReadable();
     return false;
   }
-  if (n <= 0) {
-    absl::Status why = absl::OkStatus();
-    if (n < 0) {
-      why = absl::UnavailableError(absl::StrCat("read: ", std::strerror(errno)));
-    } else if (reader_.in_frame()) {
-      why = absl::UnavailableError("the other side closed in the middle of a frame");
-    }
-    Finish(std::move(why));
-    return false;
-  }
   last_activity_ = MonotonicNow().nanos();
-  const auto arrived = static_cast<size_t>(n);
+  const size_t arrived = received->bytes;
   bytes_ += arrived;
   const size_t in_place = std::min(arrived, space.size());
   reader_.Fill(in_place);
@@ -359,6 +377,7 @@ bool StreamImpl::ReadOnce() {
 bool StreamImpl::Deliver() {
   while (true) {
     if (stopped_ != Stop::kNone || OutputBlocksInput()) return false;
+    reader_.set_frame_bytes_max(frame_bytes_max_.load(std::memory_order_relaxed));
     absl::StatusOr<std::optional<Frame>> frame = reader_.Next(&rest_);
     if (!frame.ok()) {
       Finish(frame.status());
@@ -439,7 +458,11 @@ void StreamImpl::CheckFrame(uint64_t frame, uint64_t bytes_before) {
 }  // namespace
 
 std::shared_ptr<FrameStream> FrameStream::Make(IoThread* thread, int socket, FrameStreamOptions options) {
-  return std::make_shared<StreamImpl>(thread, socket, options);
+  return Make(thread, Connection{.fd = socket}, options);
+}
+
+std::shared_ptr<FrameStream> FrameStream::Make(IoThread* thread, Connection connection, FrameStreamOptions options) {
+  return std::make_shared<StreamImpl>(thread, std::move(connection), options);
 }
 
 }  // namespace quorate::net

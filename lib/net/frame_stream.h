@@ -14,6 +14,7 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -21,6 +22,7 @@
 #include "base/buffer_slice.h"
 #include "base/response_budget.h"
 #include "net/byte_budget.h"
+#include "net/connection.h"
 #include "net/frame_reader.h"
 #include "net/io_threads.h"
 
@@ -44,20 +46,27 @@ class FrameReceiver {
   virtual ~FrameReceiver() = default;
   // On the I/O thread, one at a time. False: this frame is the last one until Resume.
   virtual bool OnFrame(Frame frame, BudgetShare share) = 0;
-  // On the I/O thread, once, as the last call. OK: the other side closed between two frames.
+  // On the I/O thread, once, as the last call. OK: the other side closed between two frames. Unauthenticated: it
+  // refused this side's certificate.
   virtual void OnClosed(absl::Status why) = 0;
 };
 
 class FrameStream : public std::enable_shared_from_this<FrameStream> {
  public:
-  // Owns `socket`, which is connected and non-blocking, from now on. Nothing happens before Start.
+  // Owns `connection` from now on, and delivers its first bytes first. Nothing happens before Start.
+  static std::shared_ptr<FrameStream> Make(IoThread* thread, Connection connection, FrameStreamOptions options);
+  // For a plain socket, which is connected and non-blocking.
   static std::shared_ptr<FrameStream> Make(IoThread* thread, int socket, FrameStreamOptions options);
   virtual ~FrameStream() = default;
 
-  // `first_bytes` were already read from the socket. The receiver is kept until OnClosed.
+  // `first_bytes` were already read from the socket, after the connection's own. The receiver is kept until OnClosed.
   virtual void Start(std::shared_ptr<FrameReceiver> receiver, std::string first_bytes) = 0;
+  void Start(std::shared_ptr<FrameReceiver> receiver) { Start(std::move(receiver), ""); }
   // Whole frames, length included. In the order of the calls. No-op once the connection is closed.
   virtual void Send(std::vector<BufferSlice> slices) = 0;
+  // Replaces `frame_bytes_max` from the next frame on, such as after a login. From any thread, but only from inside
+  // OnFrame, or between an OnFrame that returned false and Resume, is the next frame certainly affected.
+  virtual void SetFrameBytesMax(size_t bytes) = 0;
   // Resumes delivery after OnFrame returned false.
   virtual void Resume() = 0;
   // Closes at once; `why` reaches OnClosed. Unwritten output is dropped.

@@ -2,6 +2,7 @@
 
 #include <sys/socket.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -15,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
 #include "base/platform.h"
+#include "net/tls_session.h"
 
 namespace quorate::net {
 namespace {
@@ -22,10 +24,40 @@ namespace {
 constexpr size_t kSlicesPerCall = 64;
 // A file that the system can't send is read in parts of this size.
 constexpr uint64_t kReadBytes = 256u << 10;
+// One write's worth of TLS records. A stalled connection holds this much more.
+constexpr size_t kTlsBatchBytes = 8 * TlsSession::kRecordBytes;
 
 bool WouldBlock(int error) { return error == EAGAIN || error == EWOULDBLOCK; }
 
 absl::Status Broken(int error) { return absl::UnavailableError(absl::StrCat("write: ", std::strerror(error))); }
+
+absl::StatusOr<size_t> SendSome(int socket, absl::string_view bytes, bool more_follows) {
+  const int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (more_follows ? platform::MoreToSendFlag() : 0);
+  while (true) {
+    const ssize_t n = ::send(socket, bytes.data(), bytes.size(), flags);
+    if (n >= 0) return static_cast<size_t>(n);
+    if (WouldBlock(errno)) return 0;
+    if (errno != EINTR) return Broken(errno);
+  }
+}
+
+// Reads the first `size` bytes of a slice that lies in a file.
+absl::Status ReadStartOf(const BufferSlice& slice, size_t size, char* into) {
+  const int file = slice.file->descriptor();
+  size_t done = 0;
+  if (file < 0) {
+    std::string bytes;
+    if (absl::Status read = slice.file->ReadAt(slice.position, size, &bytes); !read.ok()) return read;
+    done = bytes.copy(into, size);
+  }
+  while (file >= 0 && done < size) {
+    const ssize_t n = ::pread(file, into + done, size - done, static_cast<off_t>(slice.position + done));
+    if (n == 0) break;
+    if (n > 0) done += static_cast<size_t>(n);
+    if (n < 0 && errno != EINTR) return absl::DataLossError(absl::StrCat("pread: ", std::strerror(errno)));
+  }
+  return done == size ? absl::OkStatus() : absl::DataLossError("a file ended before what was to be sent of it");
+}
 
 }  // namespace
 
@@ -39,8 +71,8 @@ void OutputQueue::Add(std::vector<BufferSlice> slices) {
   }
 }
 
-void OutputQueue::Detach() {
-  if (std::exchange(detached_, true)) return;
+bool OutputQueue::Detach() {
+  if (std::exchange(detached_, true)) return true;
   try {
     for (BufferSlice& slice : slices_) {
       if (slice.file != nullptr) continue;
@@ -51,15 +83,19 @@ void OutputQueue::Detach() {
   } catch (const std::bad_alloc&) {
     detached_ = false;
   }
+  return detached_;
 }
 
 void OutputQueue::Clear() {
   memory_bytes_ = 0;
   slices_.clear();
+  std::string().swap(encrypted_);
+  encrypted_written_ = 0;
   bytes_ = 0;
 }
 
-absl::StatusOr<bool> OutputQueue::WriteTo(int socket) {
+absl::StatusOr<bool> OutputQueue::WriteTo(int socket, TlsSession* tls) {
+  if (tls != nullptr) return WriteEncrypted(socket, tls);
   while (!slices_.empty()) {
     absl::StatusOr<uint64_t> written = slices_.front().file == nullptr ? WriteMemory(socket) : SendFile(socket);
     if (!written.ok()) return written.status();
@@ -115,6 +151,54 @@ absl::StatusOr<uint64_t> OutputQueue::SendFile(int socket) {
     if (WouldBlock(errno)) return 0;
     if (errno != EINTR) return Broken(errno);
   }
+}
+
+absl::StatusOr<bool> OutputQueue::WriteEncrypted(int socket, TlsSession* tls) {
+  if (!encrypted_.empty()) {
+    const absl::string_view rest = absl::string_view(encrypted_).substr(encrypted_written_);
+    const absl::StatusOr<size_t> written = SendSome(socket, rest, !slices_.empty());
+    if (!written.ok()) return written.status();
+    encrypted_written_ += *written;
+    if (*written < rest.size()) return false;
+    std::string().swap(encrypted_);
+    encrypted_written_ = 0;
+  }
+  try {
+    while (!slices_.empty()) {
+      const absl::StatusOr<absl::string_view> records = EncryptBatch(tls);
+      if (!records.ok()) return records.status();
+      const absl::StatusOr<size_t> written = SendSome(socket, *records, !slices_.empty());
+      if (!written.ok()) return written.status();
+      if (*written == records->size()) continue;
+      encrypted_ = std::string(records->substr(*written));
+      return false;
+    }
+  } catch (const std::bad_alloc&) {
+    return absl::ResourceExhaustedError("there is no memory for encrypted output");
+  }
+  return true;
+}
+
+absl::StatusOr<absl::string_view> OutputQueue::EncryptBatch(TlsSession* tls) {
+  thread_local std::vector<char> from_files;
+  std::array<absl::string_view, 4 * kSlicesPerCall> parts;
+  size_t count = 0;
+  size_t total = 0;
+  for (const BufferSlice& slice : slices_) {
+    if (count == parts.size() || total == kTlsBatchBytes) break;
+    const size_t size = std::min<uint64_t>(slice.size(), kTlsBatchBytes - total);
+    if (slice.file == nullptr) {
+      parts[count++] = slice.memory.substr(0, size);
+    } else {
+      from_files.resize(kTlsBatchBytes);
+      if (absl::Status read = ReadStartOf(slice, size, from_files.data() + total); !read.ok()) return read;
+      parts[count++] = {from_files.data() + total, size};
+    }
+    total += size;
+  }
+  absl::StatusOr<absl::string_view> records = tls->Encrypt({parts.data(), count});
+  Drop(total);
+  return records;
 }
 
 void OutputQueue::Drop(uint64_t written) {

@@ -1,7 +1,8 @@
 // File: net/output_queue.h
 //
 // A socket's unwritten output, as buffer slices. Slices in memory are written many per call; the kernel sends ranges of
-// files without passing them through this process.
+// files without passing them through this process. With TLS, both kinds are encrypted a batch of records at a time, and
+// only when the socket has taken the batch before.
 //
 // One thread at a time.
 #ifndef QUORATE_NET_OUTPUT_QUEUE_H_
@@ -10,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -17,31 +19,39 @@
 
 namespace quorate::net {
 
+class TlsSession;
+
 class OutputQueue {
  public:
   void Add(std::vector<BufferSlice> slices);
   // Writes what the socket takes without waiting. True when all is written; an error when the connection or a file is
   // broken, after which the queue is of no use.
-  absl::StatusOr<bool> WriteTo(int socket);
+  absl::StatusOr<bool> WriteTo(int socket, TlsSession* tls = nullptr);
 
-  [[nodiscard]] uint64_t bytes() const { return bytes_; }
+  // Includes the bytes that are encrypted and not yet written.
+  [[nodiscard]] uint64_t bytes() const { return bytes_ + encrypted_.size() - encrypted_written_; }
   // The part of bytes() that lies in memory.
-  [[nodiscard]] uint64_t memory_bytes() const { return memory_bytes_; }
+  [[nodiscard]] uint64_t memory_bytes() const { return memory_bytes_ + encrypted_.size(); }
   // Copies the slices that are in memory. A slice keeps its whole buffer alive; afterwards the queue holds no more than
-  // memory_bytes().
-  void Detach();
+  // memory_bytes(). False: there was no memory for the copies.
+  bool Detach();
   void Clear();
 
  private:
   // Each returns how many bytes went out; 0: the socket takes no more now.
   absl::StatusOr<uint64_t> WriteMemory(int socket);
   absl::StatusOr<uint64_t> SendFile(int socket);
+  absl::StatusOr<bool> WriteEncrypted(int socket, TlsSession* tls);
+  // Takes the next batch out of the slices.
+  absl::StatusOr<absl::string_view> EncryptBatch(TlsSession* tls);
   void Drop(uint64_t written);
 
   std::deque<BufferSlice> slices_;
   uint64_t bytes_ = 0;
   uint64_t memory_bytes_ = 0;
   bool detached_ = true;
+  std::string encrypted_;  // the end of a batch that the socket didn't take at once
+  size_t encrypted_written_ = 0;
 };
 
 }  // namespace quorate::net

@@ -1,5 +1,4 @@
 # security: principals, ACL matching, SASL exchanges and quota arithmetic. Nothing here does I/O.
-find_package(OpenSSL 3 REQUIRED)
 quorate_room(security
   SOURCES principal.cc
   COLD_SOURCES jaas.cc sasl.cc scram.cc

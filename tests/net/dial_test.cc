@@ -43,9 +43,9 @@ TEST_CASE("A name and an address are connected to", "[net]") {
   for (const std::string host : {"127.0.0.1", "localhost"}) {
     const Dialled dialled = Connect(threads->Next(), {"", host, port});
     INFO(dialled.status);
-    REQUIRE(dialled.socket >= 0);
-    CHECK(::send(dialled.socket, "x", 1, MSG_NOSIGNAL) == 1);
-    ::close(dialled.socket);
+    REQUIRE(dialled.connection.fd >= 0);
+    CHECK(::send(dialled.connection.fd, "x", 1, MSG_NOSIGNAL) == 1);
+    ::close(dialled.connection.fd);
   }
   ::close(listener);
 }
@@ -61,9 +61,9 @@ TEST_CASE("Who isn't there any more refuses", "[net]") {
   CHECK(ReasonOf(gone.status) == Reason::kUnreachable);
   CHECK(gone.status.message().find(address.Address()) != absl::string_view::npos);
   const Dialled given_up = Connect(threads->Next(), address, /*cancel=*/true);
-  CHECK(given_up.socket == -1);
+  CHECK(given_up.connection.fd == -1);
   const Dialled no_name = Connect(threads->Next(), {"", "no such host", 9092});
-  CHECK(no_name.socket == -1);
+  CHECK(no_name.connection.fd == -1);
   CHECK_FALSE(no_name.refused);
 }
 

@@ -1,0 +1,32 @@
+// File: net/jks.h
+//
+// Reads Java's key store format, JKS, which OpenSSL doesn't know. Its integrity check and its key protection are Sun's
+// own constructions over SHA-1.
+//
+// Pure functions; any thread. Errors are half a sentence, to follow the file's name.
+#ifndef QUORATE_NET_JKS_H_
+#define QUORATE_NET_JKS_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+
+namespace quorate::net {
+
+// Views into the store's bytes.
+struct JksEntry {
+  absl::string_view protected_key = {};              // empty for a trusted certificate
+  std::vector<absl::string_view> certificates = {};  // DER; a key's own comes first
+};
+
+bool IsJks(absl::string_view bytes);
+// As in Java, an empty password skips the integrity check.
+absl::StatusOr<std::vector<JksEntry>> ParseJks(absl::string_view bytes, absl::string_view password);
+// Returns the key as PKCS#8.
+absl::StatusOr<std::string> DecryptJksKey(absl::string_view protected_key, absl::string_view password);
+
+}  // namespace quorate::net
+
+#endif  // QUORATE_NET_JKS_H_

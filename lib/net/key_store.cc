@@ -1,0 +1,413 @@
+#include "net/key_store.h"
+
+#include <fcntl.h>
+#include <openssl/pem.h>
+#include <openssl/pkcs12.h>
+#include <openssl/provider.h>
+#include <openssl/x509v3.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <string>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
+#include "net/jks.h"
+
+namespace quorate::net {
+namespace {
+
+constexpr size_t kStoreBytesMax = 8u << 20;
+constexpr absl::string_view kPemBegin = "-----BEGIN ";
+constexpr absl::string_view kPemDashes = "-----";
+constexpr size_t kPemLineBytes = 64;
+
+struct StoreRequest {
+  std::string password = {};
+  bool wants_keys = false;
+  std::string key_password = {};
+};
+
+struct StoreContents {
+  std::vector<KeyPtr> keys;
+  std::vector<CertificatePtr> certificates;
+};
+
+absl::Status BadStore(absl::string_view problem) { return absl::InvalidArgumentError(problem); }
+
+// A path with a line break or PEM's dashes is a key that was given for a file's name.
+std::string ShownPath(absl::string_view path) {
+  if (absl::StrContains(path, kPemDashes)) return "(PEM text where a file's name belongs)";
+  return absl::Utf8SafeCHexEscape(path);
+}
+
+absl::Status About(absl::string_view what, const absl::Status& status) {
+  return status.ok() ? status : BadStore(absl::StrCat(what, " ", status.message()));
+}
+
+absl::StatusOr<std::string> ReadStoreFile(const std::string& path) {
+  // O_NONBLOCK keeps a named pipe from blocking.
+  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  if (fd < 0) return BadStore(absl::StrCat("can't be read: ", std::strerror(errno)));
+  std::string bytes;
+  char buffer[16 << 10];
+  ssize_t n = 0;
+  do {
+    n = ::read(fd, buffer, sizeof(buffer));
+    if (n > 0) bytes.append(buffer, static_cast<size_t>(n));
+  } while ((n > 0 || (n < 0 && errno == EINTR)) && bytes.size() <= kStoreBytesMax);
+  const int error = errno;
+  ::close(fd);
+  if (n < 0) return BadStore(absl::StrCat("can't be read: ", std::strerror(error)));
+  if (bytes.size() > kStoreBytesMax) return BadStore("is too large for a key store");
+  return bytes;
+}
+
+absl::Status AddDerCertificate(absl::string_view der, StoreContents* contents) {
+  const unsigned char* cursor = BytesOf(der);
+  CertificatePtr certificate(d2i_X509(nullptr, &cursor, static_cast<int>(der.size())));
+  if (certificate == nullptr) return BadStore("has a damaged certificate");
+  contents->certificates.push_back(std::move(certificate));
+  return absl::OkStatus();
+}
+
+absl::Status AddKey(const PKCS8_PRIV_KEY_INFO* info, StoreContents* contents) {
+  KeyPtr key(info == nullptr ? nullptr : EVP_PKCS82PKEY(info));
+  if (key == nullptr) return BadStore("has a key that is damaged, or of a type that OpenSSL doesn't know");
+  contents->keys.push_back(std::move(key));
+  return absl::OkStatus();
+}
+
+// Older tools encrypt with RC2 or DES, which only OpenSSL's legacy provider has. It is loaded apart, so that neither
+// TLS nor the application gets these ciphers.
+OSSL_LIB_CTX* LegacyAlgorithms() {
+  static OSSL_LIB_CTX* const library = [] {
+    OSSL_LIB_CTX* const made = OSSL_LIB_CTX_new();
+    if (made != nullptr && OSSL_PROVIDER_load(made, "default") != nullptr) OSSL_PROVIDER_load(made, "legacy");
+    return made;
+  }();
+  return library;
+}
+
+absl::Status WrongKeyPassword(const std::string& password) {
+  return BadStore(password.empty() ? "has an encrypted key: set ssl.key.password"
+                                   : "has a key whose password is another one: check ssl.key.password");
+}
+
+absl::Status AddEncryptedKey(const X509_SIG* encrypted, const std::string& password, StoreContents* contents) {
+  if (encrypted == nullptr) return BadStore("has a damaged key");
+  const auto size = static_cast<int>(password.size());
+  Owned<PKCS8_PRIV_KEY_INFO, PKCS8_PRIV_KEY_INFO_free> info(PKCS8_decrypt(encrypted, password.c_str(), size));
+  if (info == nullptr) info.reset(PKCS8_decrypt_ex(encrypted, password.c_str(), size, LegacyAlgorithms(), nullptr));
+  return info == nullptr ? WrongKeyPassword(password) : AddKey(info.get(), contents);
+}
+
+// ---- PEM -----------------------------------------------------------------------------------------------------
+
+// Removes white space, and the backslashes that a continued line or an environment variable leaves.
+std::string WithoutLineBreaks(absl::string_view body) {
+  std::string text = absl::StrReplaceAll(body, {{"\\n", ""}, {"\\r", ""}});
+  std::erase_if(text, [](char c) { return absl::ascii_isspace(c) || c == '\\'; });
+  return text;
+}
+
+// Restores the lines that OpenSSL expects, also the headers of a key with its traditional encryption.
+std::string CanonicalPem(absl::string_view label, absl::string_view body) {
+  std::string pem = absl::StrCat(kPemBegin, label, kPemDashes, "\n");
+  if (absl::ConsumePrefix(&body, "Proc-Type:4,ENCRYPTEDDEK-Info:")) {
+    const size_t iv_digits = absl::StartsWith(body, "DES") ? 16 : 32;
+    const absl::string_view cipher_and_iv = body.substr(0, body.find(',') + 1 + iv_digits);
+    absl::StrAppend(&pem, "Proc-Type: 4,ENCRYPTED\nDEK-Info: ", cipher_and_iv, "\n\n");
+    body.remove_prefix(cipher_and_iv.size());
+  }
+  for (size_t i = 0; i < body.size(); i += kPemLineBytes) absl::StrAppend(&pem, body.substr(i, kPemLineBytes), "\n");
+  return absl::StrCat(pem, "-----END ", label, kPemDashes, "\n");
+}
+
+// Without this callback OpenSSL would ask on the terminal.
+int GivePassword(char* into, int room, int, void* password) {
+  const std::string& text = *static_cast<const std::string*>(password);
+  if (text.empty() || text.size() > static_cast<size_t>(room)) return -1;
+  std::copy(text.begin(), text.end(), into);
+  return static_cast<int>(text.size());
+}
+
+absl::Status AddPemBlock(absl::string_view label, const std::string& body, const StoreRequest& request,
+                         StoreContents* contents) {
+  std::string der;
+  if (label == "CERTIFICATE" || label == "X509 CERTIFICATE") {
+    if (!absl::Base64Unescape(body, &der)) return BadStore("has a certificate that isn't valid base64");
+    return AddDerCertificate(der, contents);
+  }
+  if (!request.wants_keys || !absl::EndsWith(label, "PRIVATE KEY")) return absl::OkStatus();
+  if (label == "ENCRYPTED PRIVATE KEY") {
+    if (!absl::Base64Unescape(body, &der)) return BadStore("has a key that isn't valid base64");
+    const unsigned char* cursor = BytesOf(der);
+    const Owned<X509_SIG, X509_SIG_free> encrypted(d2i_X509_SIG(nullptr, &cursor, static_cast<int>(der.size())));
+    return AddEncryptedKey(encrypted.get(), request.key_password, contents);
+  }
+  if (label == "OPENSSH PRIVATE KEY") return BadStore("has an SSH key, which TLS can't use");
+  const std::string pem = CanonicalPem(label, body);
+  std::string password = request.key_password;
+  KeyPtr key(PEM_read_bio_PrivateKey(BioReading(pem).get(), nullptr, GivePassword, &password));
+  if (key == nullptr) {
+    return absl::StartsWith(body, "Proc-Type") ? WrongKeyPassword(password) : BadStore("has a damaged key");
+  }
+  contents->keys.push_back(std::move(key));
+  return absl::OkStatus();
+}
+
+absl::Status ReadPem(absl::string_view text, const StoreRequest& request, StoreContents* contents) {
+  for (size_t at = text.find(kPemBegin); at != absl::string_view::npos; at = text.find(kPemBegin)) {
+    text.remove_prefix(at + kPemBegin.size());
+    const absl::string_view label = text.substr(0, text.find(kPemDashes));
+    const size_t begin = label.size() + kPemDashes.size();
+    const size_t end = text.find(absl::StrCat("-----END ", label, kPemDashes), begin);
+    if (end == absl::string_view::npos) {
+      return BadStore(
+          "has a PEM block without its END line; in a properties file, continue each line with a backslash");
+    }
+    const std::string body = WithoutLineBreaks(text.substr(begin, end - begin));
+    if (absl::Status added = AddPemBlock(label, body, request, contents); !added.ok()) return added;
+    text.remove_prefix(end);
+  }
+  return absl::OkStatus();
+}
+
+// ---- JKS -----------------------------------------------------------------------------------------------------
+
+absl::Status AddJksKey(absl::string_view protected_key, const std::string& password, StoreContents* contents) {
+  absl::StatusOr<std::string> der = DecryptJksKey(protected_key, password);
+  if (!der.ok()) return der.status();
+  const unsigned char* cursor = BytesOf(*der);
+  const Owned<PKCS8_PRIV_KEY_INFO, PKCS8_PRIV_KEY_INFO_free> info(
+      d2i_PKCS8_PRIV_KEY_INFO(nullptr, &cursor, static_cast<int>(der->size())));
+  OPENSSL_cleanse(der->data(), der->size());
+  return AddKey(info.get(), contents);
+}
+
+absl::Status ReadJks(absl::string_view bytes, const StoreRequest& request, StoreContents* contents) {
+  const absl::StatusOr<std::vector<JksEntry>> entries = ParseJks(bytes, request.password);
+  if (!entries.ok()) return entries.status();
+  for (const JksEntry& entry : *entries) {
+    if (request.wants_keys && !entry.protected_key.empty()) {
+      if (absl::Status added = AddJksKey(entry.protected_key, request.key_password, contents); !added.ok())
+        return added;
+    }
+    for (const absl::string_view der : entry.certificates) {
+      if (absl::Status added = AddDerCertificate(der, contents); !added.ok()) return added;
+      // Java trusts a key's own certificate, but not the rest of its chain.
+      if (!request.wants_keys) break;
+    }
+  }
+  return absl::OkStatus();
+}
+
+// ---- PKCS12 --------------------------------------------------------------------------------------------------
+// PKCS12_parse can't take a separate password for the key, so these functions walk the structure.
+
+using Bags = STACK_OF(PKCS12_SAFEBAG);
+void FreeBags(Bags* bags) { sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free); }
+void FreeSafes(STACK_OF(PKCS7) * safes) { sk_PKCS7_pop_free(safes, PKCS7_free); }
+
+Bags* OpenSafe(PKCS7* safe, const char* password) {
+  if (PKCS7_type_is_data(safe)) return PKCS12_unpack_p7data(safe);
+  if (!PKCS7_type_is_encrypted(safe) || safe->d.encrypted == nullptr) return nullptr;
+  const PKCS7_ENC_CONTENT* const content = safe->d.encrypted->enc_data;
+  if (content == nullptr || content->enc_data == nullptr) return nullptr;
+  if (Bags* const bags = PKCS12_unpack_p7encdata(safe, password, -1)) return bags;
+  return static_cast<Bags*>(PKCS12_item_decrypt_d2i_ex(content->algorithm, ASN1_ITEM_rptr(PKCS12_SAFEBAGS), password,
+                                                       -1, content->enc_data, 1, LegacyAlgorithms(), nullptr));
+}
+
+// keytool marks the certificates that were imported as trusted with this attribute.
+bool IsMarkedTrusted(const PKCS12_SAFEBAG* bag) {
+  const Owned<ASN1_OBJECT, ASN1_OBJECT_free> mark(OBJ_txt2obj("2.16.840.1.113894.746875.1.1", /*no_name=*/1));
+  return mark != nullptr && X509at_get_attr_by_OBJ(PKCS12_SAFEBAG_get0_attrs(bag), mark.get(), -1) >= 0;
+}
+
+// `issuers` gets the certificates that only complete a key's chain.
+absl::Status AddBag(PKCS12_SAFEBAG* bag, const StoreRequest& request, StoreContents* contents,
+                    std::vector<CertificatePtr>* issuers, bool* has_marks) {
+  const int type = PKCS12_SAFEBAG_get_nid(bag);
+  if (type == NID_keyBag && request.wants_keys) return AddKey(PKCS12_SAFEBAG_get0_p8inf(bag), contents);
+  if (type == NID_pkcs8ShroudedKeyBag && request.wants_keys) {
+    return AddEncryptedKey(PKCS12_SAFEBAG_get0_pkcs8(bag), request.key_password, contents);
+  }
+  if (type != NID_certBag) return absl::OkStatus();
+  CertificatePtr certificate(PKCS12_SAFEBAG_get1_cert(bag));
+  if (certificate == nullptr) return BadStore("has a damaged certificate");
+  const bool is_marked = IsMarkedTrusted(bag);
+  *has_marks = *has_marks || is_marked;
+  const bool is_entry = is_marked || PKCS12_SAFEBAG_get0_attr(bag, NID_localKeyID) != nullptr;
+  (is_entry ? contents->certificates : *issuers).push_back(std::move(certificate));
+  return absl::OkStatus();
+}
+
+absl::Status ReadPkcs12(PKCS12* store, const StoreRequest& request, StoreContents* contents) {
+  const char* password = request.password.c_str();
+  const auto locked = [&] {
+    return BadStore(request.password.empty() ? "is a PKCS12 file that needs the store's password"
+                                             : "doesn't open: the store's password is wrong, or the file is damaged");
+  };
+  if (PKCS12_mac_present(store) == 1 && PKCS12_verify_mac(store, password, -1) != 1) {
+    // The format tells an empty password from none.
+    if (!request.password.empty() || PKCS12_verify_mac(store, nullptr, 0) != 1) return locked();
+    password = nullptr;
+  }
+  const Owned<STACK_OF(PKCS7), FreeSafes> safes(PKCS12_unpack_authsafes(store));
+  if (safes == nullptr) return BadStore("is a damaged PKCS12 file");
+  std::vector<CertificatePtr> issuers;
+  bool has_marks = false;
+  for (int i = 0; i < sk_PKCS7_num(safes.get()); ++i) {
+    const Owned<Bags, FreeBags> bags(OpenSafe(sk_PKCS7_value(safes.get(), i), password));
+    if (bags == nullptr) {
+      if (PKCS12_mac_present(store) != 1) return locked();
+      return BadStore("is a PKCS12 file with an encryption that this OpenSSL lacks");
+    }
+    for (int j = 0; j < sk_PKCS12_SAFEBAG_num(bags.get()); ++j) {
+      absl::Status added = AddBag(sk_PKCS12_SAFEBAG_value(bags.get(), j), request, contents, &issuers, &has_marks);
+      if (!added.ok()) return added;
+    }
+  }
+  // A store with keytool's marks is trusted as far as Java trusts it. OpenSSL's tool sets none.
+  if (has_marks && !request.wants_keys) return absl::OkStatus();
+  for (CertificatePtr& issuer : issuers) contents->certificates.push_back(std::move(issuer));
+  return absl::OkStatus();
+}
+
+// ---- Any format ----------------------------------------------------------------------------------------------
+
+absl::Status ReadStore(absl::string_view bytes, const StoreRequest& request, StoreContents* contents) {
+  if (absl::StripAsciiWhitespace(bytes).empty()) return BadStore("is empty");
+  if (IsJks(bytes)) return ReadJks(bytes, request, contents);
+  const unsigned char* cursor = BytesOf(bytes);
+  const Owned<PKCS12, PKCS12_free> store(d2i_PKCS12(nullptr, &cursor, static_cast<int>(bytes.size())));
+  if (store != nullptr) return ReadPkcs12(store.get(), request, contents);
+  if (absl::StrContains(bytes, kPemBegin)) return ReadPem(bytes, request, contents);
+  if (AddDerCertificate(bytes, contents).ok()) return absl::OkStatus();
+  if (absl::StartsWith(bytes, "\xce\xce\xce\xce"))
+    return BadStore("is a JCEKS file: convert it to PKCS12 with keytool");
+  if (absl::StartsWith(bytes, "\xff\xfe") || absl::StartsWith(bytes, "\xfe\xff")) {
+    return BadStore("is in UTF-16: save it as ASCII");
+  }
+  // These are "-----" and JKS's first bytes in base64, as a Kubernetes secret shows them.
+  if (absl::StartsWith(bytes, "LS0tLS") || absl::StartsWith(bytes, "/u3+7Q"))
+    return BadStore("is still base64: decode it");
+  return BadStore("is neither PEM, PKCS12 nor JKS, or is cut short");
+}
+
+absl::Status ReadFileStore(absl::string_view role, const std::string& path, const StoreRequest& request,
+                           StoreContents* contents) {
+  absl::StatusOr<std::string> bytes = ReadStoreFile(path);
+  const absl::Status read = bytes.ok() ? ReadStore(*bytes, request, contents) : bytes.status();
+  if (bytes.ok()) OPENSSL_cleanse(bytes->data(), bytes->size());
+  return About(absl::StrCat(role, " ", ShownPath(path)), read);
+}
+
+// Such a directory also holds other files, which are skipped.
+void ReadTrustDirectory(const std::string& path, StoreContents* contents) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(path, error), end; !error && at != end; at.increment(error)) {
+    const absl::StatusOr<std::string> text = ReadStoreFile(at->path().string());
+    if (text.ok()) ReadPem(*text, {}, contents).IgnoreError();
+  }
+}
+
+// Moves the certificate of `key`, and then each one's issuer, out of `certificates`.
+std::vector<CertificatePtr> TakeChain(const EVP_PKEY* key, std::vector<CertificatePtr>* certificates) {
+  std::vector<CertificatePtr> chain;
+  while (chain.empty() || X509_self_signed(chain.back().get(), /*verify_signature=*/0) != 1) {
+    const auto next = std::find_if(certificates->begin(), certificates->end(), [&](const CertificatePtr& each) {
+      return chain.empty() ? X509_check_private_key(each.get(), key) == 1
+                           : X509_check_issued(each.get(), chain.back().get()) == X509_V_OK;
+    });
+    if (next == certificates->end()) break;
+    chain.push_back(std::move(*next));
+    certificates->erase(next);
+  }
+  return chain;
+}
+
+// Returns the source's name, for errors; empty if the options name no key.
+absl::StatusOr<std::string> ReadOwnStore(const TlsOptions& options, StoreContents* contents) {
+  const StoreRequest request{options.key_store_password, true,
+                             options.key_password.empty() ? options.key_store_password : options.key_password};
+  const bool has_key = !options.key_file.empty() || !options.key_pem.empty();
+  const bool has_certificate = !options.certificate_file.empty() || !options.certificate_pem.empty();
+  if ((!options.key_store_file.empty() && (has_key || has_certificate)) ||
+      (!options.key_file.empty() && !options.key_pem.empty()) ||
+      (!options.certificate_file.empty() && !options.certificate_pem.empty())) {
+    return BadStore("the key or its certificate is given twice: set a key store, or PEM files, or PEM text");
+  }
+  absl::Status read;
+  std::string name;
+  const auto from_file = [&](absl::string_view role, const std::string& path) {
+    if (path.empty() || !read.ok()) return;
+    read = ReadFileStore(role, path, request, contents);
+    absl::StrAppend(&name, name.empty() ? "" : " with ", role, " ", ShownPath(path));
+  };
+  const auto from_text = [&](absl::string_view role, const std::string& text) {
+    if (text.empty() || !read.ok()) return;
+    read = About(role, ReadStore(text, request, contents));
+    absl::StrAppend(&name, name.empty() ? "" : " with ", role);
+  };
+  from_file("the key store", options.key_store_file);
+  from_file("the key file", options.key_file);
+  from_text("ssl.keystore.key", options.key_pem);
+  from_file("the certificate file", options.certificate_file);
+  from_text("ssl.keystore.certificate.chain", options.certificate_pem);
+  if (!read.ok()) return read;
+  return name;
+}
+
+}  // namespace
+
+absl::StatusOr<KeyAndChain> LoadKeyAndChain(const TlsOptions& options) {
+  const ClearsOpenSslErrors clears;
+  StoreContents contents;
+  const absl::StatusOr<std::string> name = ReadOwnStore(options, &contents);
+  if (!name.ok()) return name.status();
+  if (name->empty()) return KeyAndChain{};
+  if (contents.keys.empty()) return BadStore(absl::StrCat(*name, " has no private key"));
+  if (contents.certificates.empty()) return BadStore(absl::StrCat(*name, " has no certificate"));
+  for (KeyPtr& key : contents.keys) {
+    std::vector<CertificatePtr> chain = TakeChain(key.get(), &contents.certificates);
+    if (!chain.empty()) return KeyAndChain{std::move(key), std::move(chain)};
+  }
+  return BadStore(absl::StrCat(*name, " has no certificate that belongs to its key"));
+}
+
+absl::StatusOr<std::vector<CertificatePtr>> LoadTrusted(const TlsOptions& options) {
+  const ClearsOpenSslErrors clears;
+  const std::string& path = options.trust_store_file;
+  if (path.empty() && options.trust_pem.empty()) return std::vector<CertificatePtr>();
+  if (!path.empty() && !options.trust_pem.empty()) {
+    return BadStore("the trusted certificates are given twice: set a trust store, or PEM text");
+  }
+  const std::string name = path.empty() ? "ssl.truststore.certificates" : "the trust store " + ShownPath(path);
+  StoreContents contents;
+  absl::Status read;
+  std::error_code ignored;
+  if (path.empty()) {
+    read = About(name, ReadStore(options.trust_pem, {}, &contents));
+  } else if (std::filesystem::is_directory(path, ignored)) {
+    ReadTrustDirectory(path, &contents);
+  } else {
+    read = ReadFileStore("the trust store", path, {options.trust_store_password, false, ""}, &contents);
+  }
+  if (!read.ok()) return read;
+  if (contents.certificates.empty()) return BadStore(absl::StrCat(name, " has no certificate"));
+  return std::move(contents.certificates);
+}
+
+}  // namespace quorate::net

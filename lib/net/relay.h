@@ -1,0 +1,42 @@
+// File: net/relay.h
+//
+// Copies bytes both ways between a connection, which may have TLS, and a plain local socket. Through it a library that
+// wants a descriptor of its own, as gRPC does, gets quorate's TLS and limits.
+//
+// A side isn't read while the other hasn't taken its last bytes, so a relay holds one read's worth in each direction.
+// It closes both sockets when either side closes, or takes nothing for 30 s.
+//
+// Thread-safe. Close every relay before its thread is destroyed.
+#ifndef QUORATE_NET_RELAY_H_
+#define QUORATE_NET_RELAY_H_
+
+#include <memory>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "net/connection.h"
+#include "net/io_threads.h"
+
+namespace quorate::net {
+
+// Both run on the I/O thread, and may be null.
+struct RelayCallbacks {
+  // Sees the connection's bytes before they are passed on. An error closes the relay.
+  absl::AnyInvocable<absl::Status(absl::string_view bytes)> inspect = {};
+  // Runs once, before the local socket is closed. OK: a side closed.
+  absl::AnyInvocable<void(const absl::Status& why)&&> on_closed = {};
+};
+
+class Relay {
+ public:
+  // Owns both sockets, which are non-blocking.
+  static std::shared_ptr<Relay> Start(IoThread* thread, Connection connection, int local, RelayCallbacks callbacks);
+  virtual ~Relay() = default;
+  // Closes soon. Bytes that the local side has written, and that the connection takes at once, are still sent.
+  virtual void Close() = 0;
+};
+
+}  // namespace quorate::net
+
+#endif  // QUORATE_NET_RELAY_H_

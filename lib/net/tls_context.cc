@@ -1,0 +1,431 @@
+#include "net/tls_context.h"
+
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <ctime>
+#include <set>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
+#include "absl/time/clock.h"
+#include "net/key_store.h"
+#include "net/monotonic.h"
+#include "net/names.h"
+#include "net/openssl.h"
+#include "net/principal_mapper.h"
+#include "net/tls_session.h"
+#include "quorate/status.h"
+
+namespace quorate::net {
+namespace {
+
+constexpr absl::Duration kFileCheckInterval = absl::Seconds(1);
+// Unchanged files may load later: a certificate becomes valid, or a descriptor becomes free.
+constexpr absl::Duration kReloadBackoff = absl::Seconds(30);
+// A longer list of authorities isn't sent to clients, because it would swell every handshake.
+constexpr size_t kNamedAuthoritiesMax = 32;
+
+// AES-128 comes first because it is the fastest.
+constexpr char kDefaultSuites13[] = "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
+constexpr char kDefaultSuites12[] = "ECDHE+AESGCM+AES128:ECDHE+AESGCM:ECDHE+CHACHA20";
+constexpr absl::string_view kAlpnHttp2 = "\x02h2";
+
+absl::Status BadTlsOptions(absl::string_view problem) {
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, problem);
+}
+
+absl::Time TimeOf(const ASN1_TIME* time) {
+  std::tm parts{};
+  return ASN1_TIME_to_tm(time, &parts) == 1 ? absl::FromTM(parts, absl::UTCTimeZone()) : absl::InfinitePast();
+}
+
+std::string DayOf(absl::Time time) { return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone()); }
+
+// Each name in DER.
+std::set<std::string> AlternativeNamesOf(const X509* certificate) {
+  const Owned<GENERAL_NAMES, GENERAL_NAMES_free> names(
+      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
+  std::set<std::string> result;
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    unsigned char* der = nullptr;
+    const int size = i2d_GENERAL_NAME(sk_GENERAL_NAME_value(names.get(), i), &der);
+    if (size > 0) result.emplace(der, der + size);
+    OPENSSL_free(der);
+  }
+  return result;
+}
+
+// Changes whenever one of the files does, also if a link is pointed elsewhere, as Kubernetes does it.
+std::string StampOf(const TlsOptions& options) {
+  std::string stamp;
+  for (const std::string* path :
+       {&options.key_store_file, &options.key_file, &options.certificate_file, &options.trust_store_file}) {
+    struct stat file = {};
+    if (path->empty() || ::stat(path->c_str(), &file) != 0) continue;
+    absl::StrAppend(&stamp, file.st_ino, " ", file.st_size, " ", file.st_ctim.tv_sec, ".", file.st_ctim.tv_nsec, ";");
+  }
+  return stamp;
+}
+
+struct Versions {
+  bool tls12 = true;
+  bool tls13 = true;
+};
+
+absl::StatusOr<Versions> ParseProtocols(const std::vector<std::string>& protocols) {
+  if (protocols.empty()) return Versions{};
+  Versions versions{false, false};
+  for (const std::string& name : protocols) {
+    if (absl::EqualsIgnoreCase(name, "TLSv1.2")) {
+      versions.tls12 = true;
+    } else if (absl::EqualsIgnoreCase(name, "TLSv1.3")) {
+      versions.tls13 = true;
+    } else if (name != "TLSv1.1" && name != "TLSv1" && name != "SSLv3" && name != "SSLv2Hello") {
+      // Old files still list those four, which Java disables too.
+      return BadTlsOptions(
+          absl::StrCat("ssl.enabled.protocols has '", ShownSubject(name), "': allowed are TLSv1.2 and TLSv1.3"));
+    }
+  }
+  if (!versions.tls12 && !versions.tls13) return BadTlsOptions("ssl.enabled.protocols has neither TLSv1.2 nor TLSv1.3");
+  return versions;
+}
+
+// As in Java, a version for which the list has no suite is switched off.
+absl::Status SetSuites(SSL_CTX* context, const std::vector<std::string>& suites, Versions* versions) {
+  std::vector<std::string> suites12;
+  std::vector<std::string> suites13;
+  for (const std::string& suite : suites) {
+    if (suite == "TLS_EMPTY_RENEGOTIATION_INFO_SCSV") continue;
+    const bool is_iana = absl::StartsWith(suite, "TLS_");
+    const bool is_13 = is_iana && !absl::StrContains(suite, "_WITH_");
+    const std::string name = is_iana ? OPENSSL_cipher_name(suite.c_str()) : suite;
+    const bool is_operator = name.find_first_of("!-+@") == 0;
+    if (is_iana ? name == "(NONE)" : !is_operator && SSL_CTX_set_cipher_list(context, name.c_str()) != 1) {
+      return BadTlsOptions(
+          absl::StrCat("ssl.cipher.suites has '", ShownSubject(suite), "', which OpenSSL doesn't have"));
+    }
+    (is_13 ? suites13 : suites12).push_back(name);
+  }
+  if (suites.empty()) {
+    suites12 = {kDefaultSuites12};
+    suites13 = {kDefaultSuites13};
+  }
+  const std::string list12 = absl::StrCat(absl::StrJoin(suites12, ":"), ":!aNULL:!eNULL");
+  versions->tls12 = versions->tls12 && SSL_CTX_set_cipher_list(context, list12.c_str()) == 1;
+  versions->tls13 = versions->tls13 && !suites13.empty() &&
+                    SSL_CTX_set_ciphersuites(context, absl::StrJoin(suites13, ":").c_str()) == 1;
+  if (versions->tls12 || versions->tls13) return absl::OkStatus();
+  return BadTlsOptions("ssl.cipher.suites has no suite that encrypts, authenticates and fits ssl.enabled.protocols");
+}
+
+// A client that offers other protocols gets none, and not a failure.
+int SelectHttp2(SSL*, const unsigned char** selected, unsigned char* size, const unsigned char* offered,
+                unsigned int offered_size, void*) {
+  absl::string_view rest(reinterpret_cast<const char*>(offered), offered_size);
+  while (!rest.empty() && !absl::StartsWith(rest, kAlpnHttp2)) {
+    rest.remove_prefix(std::min<size_t>(rest.size(), 1 + static_cast<uint8_t>(rest.front())));
+  }
+  if (rest.empty()) return SSL_TLSEXT_ERR_NOACK;
+  *selected = BytesOf(kAlpnHttp2) + 1;
+  *size = static_cast<unsigned char>(kAlpnHttp2.size() - 1);
+  return SSL_TLSEXT_ERR_OK;
+}
+
+// The index under which a session notes that it serves HTTP/2.
+int Http2Index() {
+  static const int index = SSL_get_ex_new_index(0, nullptr, nullptr, nullptr, nullptr);
+  return index;
+}
+
+absl::Status SetProtocol(SSL_CTX* context, const TlsOptions& options) {
+  absl::StatusOr<Versions> versions = ParseProtocols(options.protocols);
+  if (!versions.ok()) return versions.status();
+  if (absl::Status set = SetSuites(context, options.cipher_suites, &*versions); !set.ok()) return set;
+  if (SSL_CTX_set_min_proto_version(context, versions->tls12 ? TLS1_2_VERSION : TLS1_3_VERSION) != 1 ||
+      SSL_CTX_set_max_proto_version(context, versions->tls13 ? TLS1_3_VERSION : TLS1_2_VERSION) != 1) {
+    return BadTlsOptions(absl::StrCat("OpenSSL refuses ssl.enabled.protocols: ", TakeOpenSslError()));
+  }
+  // Without resumption, every connection is checked against the trust store of its time.
+  SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_NO_TICKET |
+                                   SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
+  SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_num_tickets(context, 0);
+  SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+  SSL_CTX_set_dh_auto(context, 1);
+  SSL_CTX_set_alpn_select_cb(
+      context,
+      [](SSL* ssl, const unsigned char** selected, unsigned char* size, const unsigned char* offered,
+         unsigned int offered_size, void* argument) {
+        if (SSL_get_ex_data(ssl, Http2Index()) == nullptr) return SSL_TLSEXT_ERR_NOACK;
+        return SelectHttp2(ssl, selected, size, offered, offered_size, argument);
+      },
+      nullptr);
+  return absl::OkStatus();
+}
+
+absl::Status SetKey(SSL_CTX* context, const KeyAndChain& own) {
+  ERR_clear_error();
+  bool ok = SSL_CTX_use_certificate(context, own.chain.front().get()) == 1 &&
+            SSL_CTX_use_PrivateKey(context, own.key.get()) == 1;
+  for (size_t i = 1; ok && i < own.chain.size(); ++i) ok = SSL_CTX_add1_chain_cert(context, own.chain[i].get()) == 1;
+  if (ok) return absl::OkStatus();
+  return BadTlsOptions(absl::StrCat("OpenSSL refuses the certificate '", ShownSubject(SubjectOf(own.chain[0].get())),
+                                    "' or its chain: ", TakeOpenSslError()));
+}
+
+absl::Status SetTrust(SSL_CTX* context, const std::vector<CertificatePtr>& trusted) {
+  ERR_clear_error();
+  X509_STORE* const store = SSL_CTX_get_cert_store(context);
+  // As in Java, a trusted certificate needn't be a root.
+  bool ok = trusted.empty() ? SSL_CTX_set_default_verify_paths(context) == 1
+                            : X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN) == 1;
+  for (const CertificatePtr& certificate : trusted) {
+    ok = ok && X509_STORE_add_cert(store, certificate.get()) == 1;
+    if (trusted.size() <= kNamedAuthoritiesMax) ok = ok && SSL_CTX_add_client_CA(context, certificate.get()) == 1;
+  }
+  return ok ? absl::OkStatus() : BadTlsOptions(absl::StrCat("OpenSSL refuses the trust store: ", TakeOpenSslError()));
+}
+
+TlsContext::Expiry ExpiryOf(const X509* certificate, bool is_trust_store) {
+  return {is_trust_store, SubjectOf(certificate), TimeOf(X509_get0_notAfter(certificate))};
+}
+
+// Whether `next` may replace `previous` while the process runs. Null: there is no key.
+absl::Status CheckRenewal(const X509* previous, const X509* next, const TlsOptions& options) {
+  if (next == nullptr) return previous == nullptr ? absl::OkStatus() : BadTlsOptions("the new settings have no key");
+  if (previous != nullptr && X509_cmp(previous, next) == 0) return absl::OkStatus();
+  const std::string what = absl::StrCat("the new certificate '", ShownSubject(SubjectOf(next)), "' ");
+  if (const absl::Time end = TimeOf(X509_get0_notAfter(next)); end < absl::Now()) {
+    return BadTlsOptions(absl::StrCat(what, "expired at ", DayOf(end)));
+  }
+  if (const absl::Time begin = TimeOf(X509_get0_notBefore(next)); begin > absl::Now()) {
+    return BadTlsOptions(absl::StrCat(what, "isn't valid before ", DayOf(begin)));
+  }
+  if (previous == nullptr) return absl::OkStatus();
+  if (!options.allow_subject_changes && SubjectOf(previous) != SubjectOf(next)) {
+    return BadTlsOptions(absl::StrCat(what, "has another subject than '", ShownSubject(SubjectOf(previous)),
+                                      "': restart, or set ssl.allow.dn.changes"));
+  }
+  const std::set<std::string> before = AlternativeNamesOf(previous);
+  const std::set<std::string> after = AlternativeNamesOf(next);
+  if (!options.allow_name_changes && !std::includes(after.begin(), after.end(), before.begin(), before.end())) {
+    return BadTlsOptions(absl::StrCat(what, "lacks a host name of the old one: restart, or set ssl.allow.san.changes"));
+  }
+  return absl::OkStatus();
+}
+
+bool SetHost(SSL* ssl, absl::string_view dialled, bool verify) {
+  // A link-local address is followed by its interface, and a name perhaps by the root's dot.
+  const std::string host(absl::StripSuffix(dialled.substr(0, dialled.find('%')), "."));
+  if (Names::IsAddress(host)) return !verify || X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host.c_str()) == 1;
+  // OpenSSL takes an empty name as "don't check", and a leading dot as "any subdomain".
+  if (host.empty() || host.front() == '.' || SSL_set_tlsext_host_name(ssl, host.c_str()) != 1) return false;
+  SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+  return !verify || SSL_set1_host(ssl, host.c_str()) == 1;
+}
+
+}  // namespace
+
+struct TlsContext::Loaded {
+  Owned<SSL_CTX, SSL_CTX_free> context;
+  CertificatePtr certificate;  // null: there is no key
+  std::shared_ptr<const PrincipalMapper> mapper;
+  TlsClientAuth client_auth = TlsClientAuth::kNone;
+  bool verify_host_name = true;
+  std::vector<Expiry> expiries;
+};
+
+TlsContext::TlsContext(TlsOptions options, std::shared_ptr<LogSink> log_sink)
+    : log_sink_(log_sink == nullptr ? NullLogSink() : std::move(log_sink)),
+      stamp_(StampOf(options)),
+      options_(std::move(options)),
+      loaded_(Load(options_, nullptr)),
+      next_check_(MonotonicNow() + kFileCheckInterval) {}
+
+absl::StatusOr<std::shared_ptr<TlsContext>> TlsContext::Create(const TlsOptions& options,
+                                                               std::shared_ptr<LogSink> log_sink) {
+  std::shared_ptr<TlsContext> context = Of(options, std::move(log_sink));
+  if (absl::Status loaded = context->status(); !loaded.ok()) return loaded;
+  return context;
+}
+
+std::shared_ptr<TlsContext> TlsContext::Of(const std::optional<TlsOptions>& options,
+                                           std::shared_ptr<LogSink> log_sink) {
+  if (!options.has_value()) return nullptr;
+  if (options->context != nullptr) return options->context;
+  return std::shared_ptr<TlsContext>(new TlsContext(*options, std::move(log_sink)));
+}
+
+absl::StatusOr<std::shared_ptr<const TlsContext::Loaded>> TlsContext::Load(const TlsOptions& options,
+                                                                           const Loaded* previous) {
+  const ClearsOpenSslErrors clears;
+  auto loaded = std::make_shared<Loaded>();
+  loaded->client_auth = options.client_auth;
+  loaded->verify_host_name = options.verify_host_name;
+  auto mapper = PrincipalMapper::Parse(options.principal_mapping_rules);
+  if (!mapper.ok()) return BadTlsOptions(mapper.status().message());
+  loaded->mapper = *std::move(mapper);
+  absl::StatusOr<KeyAndChain> own = LoadKeyAndChain(options);
+  if (!own.ok()) return BadTlsOptions(own.status().message());
+  const absl::StatusOr<std::vector<CertificatePtr>> trusted = LoadTrusted(options);
+  if (!trusted.ok()) return BadTlsOptions(trusted.status().message());
+
+  loaded->context.reset(SSL_CTX_new(TLS_method()));
+  SSL_CTX* const context = loaded->context.get();
+  if (context == nullptr) return BadTlsOptions(absl::StrCat("OpenSSL can't start: ", TakeOpenSslError()));
+  absl::Status set = SetProtocol(context, options);
+  if (set.ok() && own->key != nullptr) set = SetKey(context, *own);
+  if (set.ok()) set = SetTrust(context, *trusted);
+  if (set.ok() && previous != nullptr) {
+    set = CheckRenewal(previous->certificate.get(), own->chain.empty() ? nullptr : own->chain[0].get(), options);
+  }
+  if (!set.ok()) return set;
+
+  const auto ends_earlier = [](const CertificatePtr& a, const CertificatePtr& b) {
+    return TimeOf(X509_get0_notAfter(a.get())) < TimeOf(X509_get0_notAfter(b.get()));
+  };
+  if (own->key != nullptr) {
+    loaded->expiries.push_back(
+        ExpiryOf(std::min_element(own->chain.begin(), own->chain.end(), ends_earlier)->get(), false));
+    loaded->certificate = std::move(own->chain.front());
+  }
+  if (!trusted->empty()) {
+    loaded->expiries.push_back(ExpiryOf(std::max_element(trusted->begin(), trusted->end(), ends_earlier)->get(), true));
+  }
+  return std::shared_ptr<const Loaded>(std::move(loaded));
+}
+
+absl::StatusOr<std::shared_ptr<const TlsContext::Loaded>> TlsContext::Current() const {
+  const MutexLock lock(mutex_);
+  return loaded_;
+}
+
+absl::Status TlsContext::status() const { return Current().status(); }
+
+absl::Status TlsContext::CheckServer() const {
+  const auto loaded = Current();
+  if (!loaded.ok() || (*loaded)->certificate != nullptr) return loaded.status();
+  return BadTlsOptions("a TLS listener needs a key and a certificate: set ssl.keystore.location");
+}
+
+TlsOptions TlsContext::options() const {
+  const MutexLock lock(mutex_);
+  return options_;
+}
+
+std::vector<TlsContext::Expiry> TlsContext::Expiries() const {
+  const auto loaded = Current();
+  return loaded.ok() ? (*loaded)->expiries : std::vector<Expiry>();
+}
+
+// ---- Sessions ------------------------------------------------------------------------------------------------
+
+absl::StatusOr<std::shared_ptr<TlsSession>> TlsContext::NewServerSession(bool http2) {
+  ReloadIfChanged();
+  const auto loaded = Current();
+  if (!loaded.ok()) return loaded.status();
+  const ClearsOpenSslErrors clears;
+  SSL* const ssl = SSL_new((*loaded)->context.get());
+  if (ssl == nullptr) return absl::ResourceExhaustedError("there is no memory for a TLS session");
+  SSL_set_accept_state(ssl);
+  int mode = SSL_VERIFY_NONE;
+  if ((*loaded)->client_auth != TlsClientAuth::kNone) mode = SSL_VERIFY_PEER;
+  if ((*loaded)->client_auth == TlsClientAuth::kRequired) mode |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+  SSL_set_verify(ssl, mode, nullptr);
+  // OpenSSL refuses a client that asks for resumption unless this is set.
+  SSL_set_session_id_context(ssl, BytesOf("q"), 1);
+  if (http2) SSL_set_ex_data(ssl, Http2Index(), ssl);
+  return TlsSession::Make(ssl, (*loaded)->mapper);
+}
+
+absl::StatusOr<std::shared_ptr<TlsSession>> TlsContext::NewClientSession(const std::string& host, bool http2) {
+  ReloadIfChanged();
+  const auto loaded = Current();
+  if (!loaded.ok()) return loaded.status();
+  const ClearsOpenSslErrors clears;
+  Owned<SSL, SSL_free> ssl(SSL_new((*loaded)->context.get()));
+  if (ssl == nullptr) return absl::ResourceExhaustedError("there is no memory for a TLS session");
+  SSL_set_connect_state(ssl.get());
+  SSL_set_verify(ssl.get(), SSL_VERIFY_PEER, nullptr);
+  if (!SetHost(ssl.get(), host, (*loaded)->verify_host_name)) {
+    return BadTlsOptions(absl::StrCat("'", ShownSubject(host), "' is no host name that a certificate could have"));
+  }
+  if (http2) SSL_set_alpn_protos(ssl.get(), BytesOf(kAlpnHttp2), kAlpnHttp2.size());
+  return TlsSession::Make(ssl.release(), (*loaded)->mapper);
+}
+
+// ---- Reloading -----------------------------------------------------------------------------------------------
+
+absl::Status TlsContext::CheckReload(const TlsOptions& options) const {
+  const auto previous = Current();
+  return Load(options, previous.ok() ? previous->get() : nullptr).status();
+}
+
+absl::Status TlsContext::Reload(const TlsOptions& options) {
+  const MutexLock lock(reload_mutex_);
+  return ReloadLocked(options);
+}
+
+absl::Status TlsContext::ReloadLocked(const TlsOptions& options) {
+  // The stamp comes first, so that a change during the load is noticed later.
+  std::string stamp = StampOf(options);
+  const auto previous = Current();
+  const auto loaded = Load(options, previous.ok() ? previous->get() : nullptr);
+  if (!loaded.ok()) return loaded.status();
+  stamp_ = std::move(stamp);
+  last_problem_.clear();
+  retry_at_ = Instant::Infinite();
+  {
+    const MutexLock lock(mutex_);
+    options_ = options;
+    options_.context = nullptr;
+    loaded_ = loaded;
+  }
+  if (!log_sink_->Enabled(LogLevel::kInfo)) return absl::OkStatus();
+  std::string line = "event=tls_reloaded";
+  if ((*loaded)->certificate != nullptr) {
+    absl::StrAppend(&line, " subject=\"", ShownSubject(SubjectOf((*loaded)->certificate.get())),
+                    "\" expires=", DayOf((*loaded)->expiries.front().time));
+  }
+  log_sink_->Write(LogLevel::kInfo, "net", line);
+  return absl::OkStatus();
+}
+
+void TlsContext::ReloadIfChanged() {
+  const Instant now = MonotonicNow();
+  {
+    const MutexLock lock(mutex_);
+    if (now < next_check_) return;
+    next_check_ = now + kFileCheckInterval;
+  }
+  // A session doesn't wait for another thread's reload.
+  if (!reload_mutex_.TryLock()) return;
+  const TlsOptions current = options();
+  if (std::string stamp = StampOf(current); stamp != stamp_ || now >= retry_at_) {
+    stamp_ = std::move(stamp);
+    if (const absl::Status reloaded = ReloadLocked(current); !reloaded.ok()) {
+      retry_at_ = now + kReloadBackoff;
+      const std::string problem(reloaded.message());
+      if (std::exchange(last_problem_, problem) != problem && log_sink_->Enabled(LogLevel::kWarning)) {
+        log_sink_->Write(LogLevel::kWarning, "net",
+                         absl::StrCat("event=tls_reload_failed kept=previous error=\"", problem, "\""));
+      }
+    }
+  }
+  reload_mutex_.Unlock();
+}
+
+}  // namespace quorate::net
+
+namespace quorate {
+
+absl::Status ValidateTlsOptions(const TlsOptions& options) { return net::TlsContext::Create(options).status(); }
+
+}  // namespace quorate

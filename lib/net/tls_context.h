@@ -1,0 +1,86 @@
+// File: net/tls_context.h
+//
+// The loaded keys, certificates and settings of one TlsOptions, for both accepted and dialled connections. A reload
+// replaces all of them at once or none, and open connections keep those with which they began.
+//
+// Thread-safe.
+#ifndef QUORATE_NET_TLS_CONTEXT_H_
+#define QUORATE_NET_TLS_CONTEXT_H_
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "base/mutex.h"
+#include "quorate/environment.h"
+#include "quorate/log_sink.h"
+#include "quorate/tls.h"
+
+namespace quorate::net {
+
+class TlsSession;
+
+class TlsContext {
+ public:
+  // Returns `options.context` if that is set. kInvalidArgument names the cause. Reloads are reported to `log_sink`.
+  static absl::StatusOr<std::shared_ptr<TlsContext>> Create(const TlsOptions& options,
+                                                            std::shared_ptr<LogSink> log_sink = nullptr);
+  // For callers that can't fail: null for nullopt, and never otherwise. If the options don't load, status() and every
+  // connection fail with the cause until the files are corrected.
+  static std::shared_ptr<TlsContext> Of(const std::optional<TlsOptions>& options,
+                                        std::shared_ptr<LogSink> log_sink = nullptr);
+
+  [[nodiscard]] absl::Status status() const;
+  // Also an error if there is no key, without which a listener can't work.
+  [[nodiscard]] absl::Status CheckServer() const;
+
+  // `http2`: the session offers, or accepts, "h2" by ALPN. `host` is the name or address that was dialled.
+  absl::StatusOr<std::shared_ptr<TlsSession>> NewServerSession(bool http2);
+  absl::StatusOr<std::shared_ptr<TlsSession>> NewClientSession(const std::string& host, bool http2);
+
+  // Loads `options`, which may be the current ones. After an error nothing has changed. A certificate that has expired
+  // is an error, and so is one with another subject or fewer names unless the options allow it.
+  absl::Status Reload(const TlsOptions& options);
+  // The result that Reload would have.
+  [[nodiscard]] absl::Status CheckReload(const TlsOptions& options) const;
+  // Reloads if a file has changed. It looks at the files at most once a second, and new sessions call it too.
+  void ReloadIfChanged();
+  [[nodiscard]] TlsOptions options() const;
+
+  struct Expiry {
+    bool is_trust_store = false;
+    std::string subject = {};
+    absl::Time time = {};
+  };
+  // The certificate of the own chain that expires first, and the trusted one that expires last, where they exist.
+  [[nodiscard]] std::vector<Expiry> Expiries() const;
+
+ private:
+  struct Loaded;
+
+  TlsContext(TlsOptions options, std::shared_ptr<LogSink> log_sink);
+  static absl::StatusOr<std::shared_ptr<const Loaded>> Load(const TlsOptions& options, const Loaded* previous);
+  [[nodiscard]] absl::StatusOr<std::shared_ptr<const Loaded>> Current() const;
+  absl::Status ReloadLocked(const TlsOptions& options) QUORATE_REQUIRES(reload_mutex_);
+
+  const std::shared_ptr<LogSink> log_sink_;
+
+  // Held while files are read, so that sessions needn't wait for that. Taken before mutex_.
+  Mutex reload_mutex_;
+  std::string stamp_ QUORATE_GUARDED_BY(reload_mutex_);  // of the files, at the last attempt
+  std::string last_problem_ QUORATE_GUARDED_BY(reload_mutex_);
+  Instant retry_at_ QUORATE_GUARDED_BY(reload_mutex_) = Instant::Infinite();
+
+  mutable Mutex mutex_;
+  TlsOptions options_ QUORATE_GUARDED_BY(mutex_);
+  absl::StatusOr<std::shared_ptr<const Loaded>> loaded_ QUORATE_GUARDED_BY(mutex_);
+  Instant next_check_ QUORATE_GUARDED_BY(mutex_);
+};
+
+}  // namespace quorate::net
+
+#endif  // QUORATE_NET_TLS_CONTEXT_H_

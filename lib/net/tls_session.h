@@ -1,0 +1,92 @@
+// File: net/tls_session.h
+//
+// The TLS state of one connection, over a non-blocking socket that the caller owns.
+//
+// After the handshake OpenSSL makes no system call. Read fetches many records with one call and decrypts all of them,
+// so the session hides no input, and a caller may wait for the socket as if it were plain. Encrypt returns many records
+// for one write. An idle session holds no buffer.
+//
+// Handshake runs on one thread at a time. Afterwards one thread may read while another encrypts.
+#ifndef QUORATE_NET_TLS_SESSION_H_
+#define QUORATE_NET_TLS_SESSION_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/types/span.h"
+#include "base/mutex.h"
+#include "net/connection.h"
+
+struct ssl_st;
+
+namespace quorate::net {
+
+class PrincipalMapper;
+
+// Errors are Unauthenticated if TLS itself failed, and Unavailable if the connection broke.
+class TlsSession {
+ public:
+  static constexpr size_t kRecordBytes = 16u << 10;
+  static constexpr size_t kReadRoomMin = 2 * kRecordBytes;
+
+  // For TlsContext. Owns `ssl`, also after an error.
+  static absl::StatusOr<std::shared_ptr<TlsSession>> Make(ssl_st* ssl, std::shared_ptr<const PrincipalMapper> mapper);
+  ~TlsSession();
+  TlsSession(const TlsSession&) = delete;
+  TlsSession& operator=(const TlsSession&) = delete;
+
+  // Gives a server the start of the client's hello, which was read for sniffing. Before Handshake.
+  void Unread(std::string bytes);
+  enum class Step : uint8_t { kDone, kWantsRead, kWantsWrite };
+  // Continues as far as the socket allows. It reads a bounded number of bytes, and none beyond the handshake.
+  absl::StatusOr<Step> Handshake(int socket);
+  // After the handshake: see Connection::principal.
+  [[nodiscard]] const std::string& principal() const { return principal_; }
+
+  struct Received {
+    size_t bytes = 0;    // 0 without `ended`: wait until the socket is readable
+    bool ended = false;  // the other side has closed; never together with bytes
+  };
+  // Fills `first`, then `second`. Together they have at least kReadRoomMin bytes.
+  absl::StatusOr<Received> Read(int socket, absl::Span<char> first, absl::Span<char> second = {});
+
+  // Joins `parts` into full records. The result is valid until this thread's next call, for any session. The caller
+  // must write all of it, in the order of the calls.
+  absl::StatusOr<absl::string_view> Encrypt(absl::Span<const absl::string_view> parts);
+  // Tries once to tell the other side that the output is complete. Only if all encrypted bytes were written.
+  void SendCloseNotify(int socket);
+
+ private:
+  friend struct TlsCallbacks;
+
+  TlsSession(ssl_st* ssl, std::shared_ptr<const PrincipalMapper> mapper);
+  absl::Status Identify() QUORATE_REQUIRES(mutex_);
+  absl::Status Fail(bool in_handshake) QUORATE_REQUIRES(mutex_);
+  absl::StatusOr<size_t> Decrypt(absl::Span<char> first, absl::Span<char> second) QUORATE_REQUIRES(mutex_);
+  bool WriteRecords(absl::string_view plain) QUORATE_REQUIRES(mutex_);
+
+  const std::shared_ptr<const PrincipalMapper> mapper_;
+  std::string principal_ = kAnonymousPrincipal;
+  bool ended_ = false;  // the reader's alone
+
+  Mutex mutex_;
+  ssl_st* const ssl_ QUORATE_PT_GUARDED_BY(mutex_);
+  absl::Status failure_ QUORATE_GUARDED_BY(mutex_);
+  // OpenSSL's callbacks use the rest, inside calls that hold the lock.
+  int handshake_socket_ = -1;  // set inside Handshake
+  size_t handshake_bytes_ = 0;
+  int socket_error_ = 0;  // an errno; -1: the end of the input
+  std::string unread_;
+  absl::string_view input_;
+  std::string* output_ = nullptr;
+  std::string control_;  // records that arose while reading, and precede the next output
+  std::string certificate_problem_;
+};
+
+}  // namespace quorate::net
+
+#endif  // QUORATE_NET_TLS_SESSION_H_
