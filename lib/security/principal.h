@@ -6,6 +6,9 @@
 #ifndef QUORATE_SECURITY_PRINCIPAL_H_
 #define QUORATE_SECURITY_PRINCIPAL_H_
 
+#include <array>
+#include <cstdint>
+#include <optional>
 #include <string>
 
 #include "absl/strings/string_view.h"
@@ -23,6 +26,20 @@ absl::string_view NameOf(absl::string_view principal);
 // The host of an address in any form that a transport reports: "10.0.0.1:9092", "[::1]:9092", "::1", or gRPC's
 // "ipv4:10.0.0.1:9092" and "ipv6:[::1]:9092".
 absl::string_view HostOf(absl::string_view address);
+
+// An IPv4 address is held as its IPv4-mapped IPv6 address, which is how a dual-stack port reports it.
+using IpAddress = std::array<uint8_t, 16>;
+// Nullopt for anything but an address; names aren't resolved.
+std::optional<IpAddress> ParseIpAddress(absl::string_view host);
+
+// One address, or a range such as 10.0.0.0/8.
+struct IpRange {
+  IpAddress first = {};
+  int bits = 128;
+
+  static std::optional<IpRange> Parse(absl::string_view text);
+  [[nodiscard]] bool Contains(const IpAddress& address) const;
+};
 
 }  // namespace quorate::security
 

@@ -1,0 +1,206 @@
+#include "security/authorizer.h"
+
+#include <mutex>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/utf8.h"
+#include "quorate/kafka_errors.h"
+#include "quorate/status.h"
+
+namespace quorate::security {
+
+// Writes a line for each refusal. Within a period a line appears once, and both a principal's lines and all lines are
+// limited, so that one client can neither flood the log nor crowd the others out. The next line counts those left out.
+class AuditLog {
+ public:
+  AuditLog(Clock* clock, std::shared_ptr<LogSink> sink)
+      : clock_(clock), sink_(sink == nullptr ? NullLogSink() : std::move(sink)) {}
+
+  void OnRefusal(absl::string_view principal, absl::string_view host, AclOperation operation, Resource resource,
+                 absl::string_view api) {
+    refusals_.Add();
+    if (!sink_->Enabled(LogLevel::kWarning)) return;
+    const auto quoted = [](absl::string_view text) { return QuotedText(text.substr(0, kTextBytesMax)); };
+    const std::string who = quoted(principal);
+    std::string line = absl::StrCat("event=access_denied principal=", who, " host=", quoted(host),
+                                    " operation=", AclName(operation), " resource=", AclName(resource.type),
+                                    " name=", quoted(resource.name), " api=", api);
+    const std::optional<uint64_t> omitted = Admit(who, line);
+    if (!omitted.has_value()) return;
+    if (*omitted > 0) absl::StrAppend(&line, " omitted=", *omitted);
+    sink_->Write(LogLevel::kWarning, "audit", line);
+  }
+  [[nodiscard]] uint64_t refusals() const { return refusals_.value(); }
+
+ private:
+  static constexpr absl::Duration kPeriod = absl::Seconds(10);
+  static constexpr size_t kLinesMax = 200;
+  static constexpr int kLinesOfPrincipalMax = 50;
+  static constexpr size_t kTextBytesMax = 300;
+
+  // Returns the number of lines left out since the last one; nullopt: this one is left out, too.
+  std::optional<uint64_t> Admit(const std::string& principal, const std::string& line) {
+    const Instant now = clock_->Now();
+    const MutexLock lock(mutex_);
+    if (lines_.empty() || now >= period_end_) {
+      period_end_ = now + kPeriod;
+      lines_.clear();
+      counts_.clear();
+    }
+    if (lines_.size() < kLinesMax && counts_[principal] < kLinesOfPrincipalMax && lines_.insert(line).second) {
+      ++counts_[principal];
+      return std::exchange(omitted_, 0);
+    }
+    ++omitted_;
+    return std::nullopt;
+  }
+
+  Clock* const clock_;
+  const std::shared_ptr<LogSink> sink_;
+  EventCounter refusals_;
+  Mutex mutex_;
+  Instant period_end_ QUORATE_GUARDED_BY(mutex_);
+  absl::flat_hash_set<std::string> lines_ QUORATE_GUARDED_BY(mutex_);
+  absl::flat_hash_map<std::string, int> counts_ QUORATE_GUARDED_BY(mutex_);
+  uint64_t omitted_ QUORATE_GUARDED_BY(mutex_) = 0;
+};
+
+struct AclsInForce {
+  AclSource source;
+  uint64_t version = 0;
+  bool is_ready = false;
+  bool allows_uncovered = false;
+  std::shared_ptr<AuditLog> audit;
+  mutable std::once_flag indexed;
+  mutable std::optional<AclIndex> lazy_index;
+
+  [[nodiscard]] const AclIndex& index() const {
+    std::call_once(indexed, [this] { lazy_index.emplace(source); });
+    return *lazy_index;
+  }
+};
+
+absl::Status AuthorizationError(AclResourceType type) {
+  switch (type) {
+    case AclResourceType::kTopic:
+      return MakeKafkaError(kafka_errors::kTopicAuthorizationFailed, "Topic authorization failed.");
+    case AclResourceType::kGroup:
+      return MakeKafkaError(kafka_errors::kGroupAuthorizationFailed, "Group authorization failed.");
+    case AclResourceType::kTransactionalId:
+      return MakeKafkaError(kafka_errors::kTransactionalIdAuthorizationFailed,
+                            "Transactional Id authorization failed.");
+    default:
+      return MakeKafkaError(kafka_errors::kClusterAuthorizationFailed, "Cluster authorization failed.");
+  }
+}
+
+// ---- Access --------------------------------------------------------------------------------------------------
+
+absl::Status Access::readiness() const {
+  if (is_unrestricted() || acls_->is_ready) return absl::OkStatus();
+  return MakeError(Reason::kNoLeader, Outcome::kNotApplied,
+                   absl::StrCat("this node hasn't loaded the ACLs yet, and ", QuotedText(principal_),
+                                " isn't among its super.users"));
+}
+
+Operations Access::OperationsOn(Resource resource) const {
+  if (is_unrestricted()) return kEveryOperation;
+  if (!acls_->is_ready) return 0;
+  return acls_->index().Find(principal_, host_, resource).value_or(acls_->allows_uncovered ? kEveryOperation : 0);
+}
+
+bool Access::AllowsOnSome(AclOperation operation, AclResourceType type) const {
+  // Only a wildcard covers the empty name, so this finds the resources that no ACL covers.
+  if (Allows(operation, {type, ""})) return true;
+  return acls_->is_ready && acls_->index().AllowsOnSome(principal_, host_, operation, type);
+}
+
+bool Access::Demand(AclOperation operation, Resource resource) const {
+  if (Allows(operation, resource)) return true;
+  if (!is_quiet_) acls_->audit->OnRefusal(principal_, host_, operation, resource, api_);
+  return false;
+}
+
+absl::Status Access::Check(AclOperation operation, Resource resource) const {
+  if (absl::Status early = readiness(); !early.ok()) return early;
+  return Demand(operation, resource) ? absl::OkStatus() : AuthorizationError(resource.type);
+}
+
+Access Access::Quiet() const {
+  Access quiet = *this;
+  quiet.is_quiet_ = true;
+  return quiet;
+}
+
+std::shared_ptr<const TopicFilter> Access::FilterFor(AclOperation operation) const {
+  if (is_unrestricted()) return nullptr;
+  return std::make_shared<const TopicFilter>(TopicFilter{
+      [self = *this, operation](absl::string_view topic) { return self.Demand(operation, Resource::Topic(topic)); },
+      acls_->version});
+}
+
+// ---- Authorizer ----------------------------------------------------------------------------------------------
+
+std::shared_ptr<Authorizer> Authorizer::Make(const AuthorizerOptions& options, Clock* clock,
+                                             std::shared_ptr<LogSink> log_sink) {
+  return options.enabled ? std::make_shared<Authorizer>(options, clock, std::move(log_sink)) : nullptr;
+}
+
+Authorizer::Authorizer(const AuthorizerOptions& options, Clock* clock, std::shared_ptr<LogSink> log_sink)
+    : super_users_(options.super_users.begin(), options.super_users.end()),
+      allows_uncovered_(options.allow_everyone_if_no_acl_found),
+      audit_(std::make_shared<AuditLog>(clock, std::move(log_sink))) {
+  SetAcls(nullptr);
+}
+
+void Authorizer::SetAcls(AclSource source) {
+  std::shared_ptr<const AclsInForce> former;  // destroyed without the lock
+  const MutexLock lock(mutex_);
+  former = acls_;
+  source_ = std::move(source);
+  PublishLocked();
+}
+
+void Authorizer::SetReady() {
+  const MutexLock lock(mutex_);
+  if (!std::exchange(is_ready_, true)) PublishLocked();
+}
+
+void Authorizer::PublishLocked() {
+  auto next = std::make_shared<AclsInForce>();
+  next->source = source_;
+  next->version = ++version_;
+  next->is_ready = is_ready_;
+  next->allows_uncovered = allows_uncovered_;
+  next->audit = audit_;
+  acls_ = std::move(next);
+}
+
+Access Authorizer::AccessOf(const CallContext& context, absl::string_view api) const {
+  return context.as_node ? Access::Unrestricted() : AccessOf(context.principal, context.client_address, api);
+}
+
+Access Authorizer::AccessOf(absl::string_view principal, absl::string_view address, absl::string_view api) const {
+  if (principal.empty()) principal = kAnonymous;
+  Access access;
+  if (super_users_.contains(principal)) return access;
+  access.principal_ = std::string(principal);
+  access.host_ = std::string(HostOf(address));
+  access.api_ = api;
+  const MutexLock lock(mutex_);
+  access.acls_ = acls_;
+  return access;
+}
+
+absl::Status Authorizer::CheckCluster(absl::string_view principal, absl::string_view address, AclOperation operation,
+                                      absl::string_view api) const {
+  return AccessOf(principal, address, api).Check(operation, Resource::Cluster());
+}
+
+void Authorizer::CollectMetrics(MetricsBuilder* out) const {
+  out->Counter("quorate_access_denied_total", "Operations that the authorizer refused.", audit_->refusals());
+}
+
+}  // namespace quorate::security

@@ -1,0 +1,115 @@
+// File: security/authorizer.h
+//
+// A node's authorizer: the super users, the ACLs in force and the audit log. Each request takes an Access from it:
+//
+//   const Access access = authorizer->AccessOf(context, "Fetch");
+//   if (!access.Demand(AclOperation::kRead, Resource::Topic(name))) …   // refused, and logged
+//
+// The rules that say which API needs which right are in kafka/access_rules.cc and requests/access_rules.cc.
+//
+// Thread-safe.
+#ifndef QUORATE_SECURITY_AUTHORIZER_H_
+#define QUORATE_SECURITY_AUTHORIZER_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "absl/container/flat_hash_set.h"
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "base/call_context.h"
+#include "base/metrics.h"
+#include "base/mutex.h"
+#include "quorate/acl.h"
+#include "quorate/environment.h"
+#include "quorate/log_sink.h"
+#include "security/acl_index.h"
+
+namespace quorate::security {
+
+class AuditLog;
+struct AclsInForce;
+
+// Kafka's error for a refusal on this type of resource, with Kafka's message.
+absl::Status AuthorizationError(AclResourceType type);
+
+// The rights of one client under the ACLs of one moment. It may outlive its authorizer.
+class Access {
+ public:
+  static Access Unrestricted() { return {}; }
+
+  // The client is a super user or the node itself, or there is no authorizer.
+  [[nodiscard]] bool is_unrestricted() const { return acls_ == nullptr; }
+  // A retriable error while the node hasn't applied the committed log. Nothing is allowed then.
+  [[nodiscard]] absl::Status readiness() const;
+
+  // For filters and alternatives, which Kafka doesn't log either.
+  [[nodiscard]] bool Allows(AclOperation operation, Resource resource) const {
+    return (OperationsOn(resource) & BitOf(operation)) != 0;
+  }
+  [[nodiscard]] bool AllowsOnSome(AclOperation operation, AclResourceType type) const;
+  [[nodiscard]] Operations OperationsOn(Resource resource) const;
+  // Both log a refusal.
+  [[nodiscard]] bool Demand(AclOperation operation, Resource resource) const;
+  [[nodiscard]] absl::Status Check(AclOperation operation, Resource resource) const;
+
+  // A copy that logs nothing.
+  [[nodiscard]] Access Quiet() const;
+  // Selects the topics on which the operation is allowed. Null if the client is unrestricted.
+  [[nodiscard]] std::shared_ptr<const TopicFilter> FilterFor(AclOperation operation) const;
+
+ private:
+  friend class Authorizer;
+  Access() = default;
+
+  std::shared_ptr<const AclsInForce> acls_;
+  std::string principal_;
+  std::string host_;
+  absl::string_view api_;
+  bool is_quiet_ = false;
+};
+
+class Authorizer {
+ public:
+  // Null unless the options enable it. `clock` outlives it and every Access.
+  static std::shared_ptr<Authorizer> Make(const AuthorizerOptions& options, Clock* clock,
+                                          std::shared_ptr<LogSink> log_sink);
+  Authorizer(const AuthorizerOptions& options, Clock* clock, std::shared_ptr<LogSink> log_sink);
+
+  // Takes constant time: the first request that needs the index builds it.
+  void SetAcls(AclSource source);
+  // The node has applied all that was committed at its start. Until then only super users pass (Q41).
+  void SetReady();
+
+  // `api` names the request in the audit log, and is a constant.
+  [[nodiscard]] Access AccessOf(const CallContext& context, absl::string_view api) const;
+  // For a connection without a context, such as a peer's, which needs kClusterAction.
+  [[nodiscard]] absl::Status CheckCluster(absl::string_view principal, absl::string_view address,
+                                          AclOperation operation, absl::string_view api) const;
+
+  void CollectMetrics(MetricsBuilder* out) const;
+
+ private:
+  [[nodiscard]] Access AccessOf(absl::string_view principal, absl::string_view address, absl::string_view api) const;
+  void PublishLocked() QUORATE_REQUIRES(mutex_);
+
+  const absl::flat_hash_set<std::string> super_users_;
+  const bool allows_uncovered_;
+  const std::shared_ptr<AuditLog> audit_;
+
+  mutable Mutex mutex_;
+  AclSource source_ QUORATE_GUARDED_BY(mutex_);
+  bool is_ready_ QUORATE_GUARDED_BY(mutex_) = false;
+  uint64_t version_ QUORATE_GUARDED_BY(mutex_) = 0;
+  std::shared_ptr<const AclsInForce> acls_ QUORATE_GUARDED_BY(mutex_);
+};
+
+// The same for an authorizer that may be null.
+inline Access AccessOf(const Authorizer* authorizer, const CallContext& context, absl::string_view api) {
+  return authorizer == nullptr ? Access::Unrestricted() : authorizer->AccessOf(context, api);
+}
+
+}  // namespace quorate::security
+
+#endif  // QUORATE_SECURITY_AUTHORIZER_H_

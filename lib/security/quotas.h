@@ -1,0 +1,120 @@
+// File: security/quotas.h
+//
+// A node's budgets under the client quotas, with Kafka's lookup order and arithmetic (Q45 to Q48). Each function
+// returns how long the client has to wait. A kind for which no quota is set costs one atomic load.
+//
+// Thread-safe.
+#ifndef QUORATE_SECURITY_QUOTAS_H_
+#define QUORATE_SECURITY_QUOTAS_H_
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <tuple>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "base/call_context.h"
+#include "base/metrics.h"
+#include "base/mutex.h"
+#include "quorate/client_quota.h"
+#include "quorate/environment.h"
+#include "security/principal.h"
+
+namespace quorate::security {
+
+// Visits a set of quotas. They stay in place, unchanged, as long as the function exists.
+using QuotaSource = std::function<void(absl::FunctionRef<void(const ClientQuota&)> visit)>;
+
+// The units are bytes, bytes, hundredths of a second, partitions and connections.
+enum class QuotaKind : uint8_t { kProduce, kFetch, kRequestTime, kMutations, kConnections };
+
+class Quotas {
+ public:
+  // Beyond this number of budgets in use, further clients share one for each kind and limit.
+  static constexpr size_t kBudgetsMax = 50'000;
+
+  // `connection_rate_max`: max.connection.creation.rate, or nullopt.
+  Quotas(Clock* clock, std::optional<double> connection_rate_max);
+
+  void SetQuotas(QuotaSource source);
+  [[nodiscard]] bool Has(QuotaKind kind) const {
+    return (kinds_.load(std::memory_order_relaxed) >> static_cast<int>(kind) & 1) != 0;
+  }
+
+  // For kProduce and kRequestTime. An amount of 0 only asks.
+  absl::Duration Record(QuotaKind kind, const CallContext& client, double amount);
+
+  // The most that one Fetch can return within the client's quota; nullopt: it has none.
+  [[nodiscard]] std::optional<double> FetchBytesMax(const CallContext& client);
+  struct FetchVerdict {
+    absl::Duration wait = absl::ZeroDuration();
+    bool may_send = true;  // false: nothing was counted, and the response must be empty
+  };
+  FetchVerdict RecordFetch(const CallContext& client, uint64_t bytes);
+
+  // Counts the partitions unless the budget is already overdrawn. So a result above zero means that nothing was counted.
+  absl::Duration TakeMutations(const CallContext& client, double partitions);
+  // Returns a part of what TakeMutations took. The result is the time until the budget is no longer overdrawn.
+  absl::Duration ReturnMutations(const CallContext& client, double partitions);
+
+  // False: the address is over its quota, and the connection wasn't counted.
+  bool AdmitFrom(absl::string_view address);
+  // Counts a connection against max.connection.creation.rate. Nullopt: too many are waiting, and it wasn't counted.
+  std::optional<absl::Duration> DelayOfConnection();
+
+  void CollectMetrics(MetricsBuilder* out) const;
+  [[nodiscard]] size_t budget_count() const;
+
+ private:
+  static constexpr size_t kKinds = 5;
+  static constexpr int64_t kSamples = 11;  // of one second each
+
+  // Bytes, time and connections are summed over a sliding window. Mutations are a debt that shrinks at their rate.
+  struct Budget {
+    Instant origin = {};  // of the samples' seconds; for a debt, of its last update
+    int64_t second = 0;  // of the newest sample
+    std::array<double, kSamples> samples = {};
+    double debt = 0;
+    Instant idle_at = {};  // from then on it equals a new budget
+
+    // Returns the wait that the window's sum causes.
+    absl::Duration Add(Instant now, double amount, double limit);
+    [[nodiscard]] double Sum() const;
+    // Returns the wait until the debt is within the burst.
+    absl::Duration Owe(Instant now, double amount, double limit);
+  };
+  struct Found {
+    Budget* budget = nullptr;  // null: the client has no such quota
+    double limit = 0;
+  };
+  using Entity = std::tuple<QuotaName::Kind, absl::string_view, QuotaName::Kind, absl::string_view>;
+
+  Found FindLocked(QuotaKind kind, const CallContext& client, Instant now) QUORATE_REQUIRES(mutex_);
+  Found BudgetLocked(QuotaKind kind, size_t key, double limit, Instant now) QUORATE_REQUIRES(mutex_);
+  absl::Duration Counted(QuotaKind kind, absl::Duration wait);
+
+  Clock* const clock_;
+  const std::optional<double> connection_rate_max_;
+  std::atomic<uint32_t> kinds_{0};
+  std::array<EventCounter, kKinds> throttled_;
+
+  mutable Mutex mutex_;
+  QuotaSource source_ QUORATE_GUARDED_BY(mutex_);  // owns the names in `limits_`
+  std::array<absl::flat_hash_map<Entity, double>, kKinds> limits_ QUORATE_GUARDED_BY(mutex_);
+  std::map<IpAddress, double> address_limits_ QUORATE_GUARDED_BY(mutex_);
+  std::optional<double> default_address_limit_ QUORATE_GUARDED_BY(mutex_);
+  // By a hash of the names, because a client id may have 32 KiB.
+  absl::flat_hash_map<size_t, Budget> budgets_ QUORATE_GUARDED_BY(mutex_);
+  Instant next_sweep_ QUORATE_GUARDED_BY(mutex_);
+  Budget connections_ QUORATE_GUARDED_BY(mutex_);
+};
+
+}  // namespace quorate::security
+
+#endif  // QUORATE_SECURITY_QUOTAS_H_
