@@ -6,11 +6,26 @@
 #ifndef QUORATE_BASE_CALL_CONTEXT_H_
 #define QUORATE_BASE_CALL_CONTEXT_H_
 
+#include <cstdint>
+#include <functional>
+#include <memory>
 #include <string>
 
+#include "absl/strings/string_view.h"
 #include "quorate/environment.h"
 
 namespace quorate {
+
+// The topics that a client may use, for requests whose topics only the handler finds out: listings, fetch sessions and
+// regular expressions. Thread-safe.
+struct TopicFilter {
+  std::function<bool(absl::string_view topic)> allows = {};
+  uint64_t version = 0;  // changes with the ACLs
+};
+// A null filter allows every topic.
+inline bool Allows(const std::shared_ptr<const TopicFilter>& filter, absl::string_view topic) {
+  return filter == nullptr || filter->allows(topic);
+}
 
 struct CallContext {
   Instant deadline = Instant::Infinite();    // a later response is useless
@@ -19,7 +34,10 @@ struct CallContext {
   std::string client_address;                // "127.0.0.1:54321", for logs and the hosts of ACLs
   std::string principal = "User:ANONYMOUS";  // on whose behalf
   bool forwarded = false;                    // another node forwarded it: decide here or refuse
-  bool as_node = false;  // the node itself or its application calls, with every right; never set from the wire
+  bool as_node = false;  // the node itself or its application calls, with every right; no client can set it
+  bool on_controller_listener = false;
+  bool waits_for_quota = false;  // the client doesn't know THROTTLING_QUOTA_EXCEEDED, so its request waits instead
+  std::shared_ptr<const TopicFilter> topic_filter = {};  // set by the API's access rule
 };
 
 }  // namespace quorate

@@ -8,9 +8,11 @@
 #define QUORATE_GROUPS_REQUESTS_H_
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <variant>
 
+#include "base/call_context.h"
 #include "wire/errors.h"
 #include "wire/messages/consumer_groups.h"
 #include "wire/messages/group_offsets.h"
@@ -48,6 +50,7 @@ struct Caller {
   int16_t version = 0;  // of the request
   std::string client_id;
   std::string host;  // "/127.0.0.1", as Kafka writes it
+  std::shared_ptr<const TopicFilter> topic_filter = {};  // for the regular expressions of its group
 };
 
 // The group that a request is about, which determines the partition of __consumer_offsets. Here OffsetFetch,

@@ -15,6 +15,8 @@
 // absl::AnyInvocable<void(Response) &&> without an allocation. A Reply that is destroyed unused closes the connection,
 // so that no client waits for ever.
 //
+// Each request passes the table's Guard first. An API without a rule in access_rules.cc can't be served.
+//
 // Threads: a table is filled before its server starts, and only read afterwards. Handlers must be thread-safe: those of
 // several connections run at once.
 #ifndef QUORATE_KAFKA_HANDLERS_H_
@@ -31,11 +33,14 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
+#include "absl/time/time.h"
 #include "base/buffer_slice.h"
 #include "base/call_context.h"
+#include "kafka/guard.h"
 #include "quorate/status.h"
 #include "wire/api.h"
 #include "wire/codec.h"
+#include "wire/errors.h"
 #include "wire/frame.h"
 
 namespace quorate::kafka {
@@ -62,7 +67,20 @@ class Exchange {
   virtual void RespondWithNothing() = 0;
   virtual void Close(absl::string_view why) = 0;
 
+  // Makes the connection begin no request for this long.
+  virtual void Mute(absl::Duration /*time*/) {}
+
+  // Mutes the connection, and tells the client in ThrottleTimeMs. Before the response is encoded.
+  void Throttle(absl::Duration time) {
+    if (time <= throttle) return;
+    throttle = time;
+    Mute(time);
+  }
+
   Call call;  // doesn't change once the handler runs
+  absl::Duration throttle = absl::ZeroDuration();
+  // The guard's changes to the handler's response, such as the items that it refused. They get a Response*.
+  std::vector<absl::AnyInvocable<void(void*)>> amendments;
 };
 
 // Completes one request. Call exactly one of operator(), Nothing and Close, once.
@@ -82,21 +100,36 @@ class Reply {
   // Encodes the response, and writes it as soon as the responses to earlier requests are written.
   void operator()(Response response) && {
     const std::shared_ptr<Exchange> exchange = std::move(exchange_);
+    Amend(exchange.get(), &response);
     exchange->Respond(wire::EncodeResponseFrame(exchange->call.header, response));
   }
   // The same for a request that may have failed as a whole. quorate's admin client gets `outcome` itself, too.
   void operator()(Response response, const absl::Status& outcome) && {
     const std::shared_ptr<Exchange> exchange = std::move(exchange_);
+    if (KafkaErrorOf(outcome) == wire::kThrottlingQuotaExceeded) exchange->Throttle(DetailOf(outcome)->retry_after);
+    Amend(exchange.get(), &response);
     const bool wants_status = !outcome.ok() && exchange->call.context.client_id == wire::kAdminClientId;
     exchange->Respond(
         wire::EncodeResponseFrame(exchange->call.header, response, wants_status ? EncodeStatus(outcome) : ""));
   }
   // Completes a request whose client expects no response: Produce with acks=0 (K-P1).
-  void Nothing() && { std::exchange(exchange_, nullptr)->RespondWithNothing(); }
+  void Nothing() && {
+    const std::shared_ptr<Exchange> exchange = std::move(exchange_);
+    exchange->amendments.empty() ? exchange->RespondWithNothing() : exchange->Close("a part of it was refused");
+  }
   // Closes the connection after the responses to earlier requests. `why` is for the log.
   void Close(absl::string_view why) && { std::exchange(exchange_, nullptr)->Close(why); }
 
  private:
+  static void Amend(Exchange* exchange, Response* response) {
+    for (auto& amend : exchange->amendments) amend(response);
+    if constexpr (requires { response->throttle_time_ms; }) {
+      if (exchange->throttle > absl::ZeroDuration()) {
+        response->throttle_time_ms = static_cast<int32_t>(absl::ToInt64Milliseconds(exchange->throttle));
+      }
+    }
+  }
+
   std::shared_ptr<Exchange> exchange_;
 };
 
@@ -125,16 +158,22 @@ class ApiTable {
     [[nodiscard]] bool Serves(int16_t version) const { return api->Serves(version) && version <= newest(); }
   };
 
+  ApiTable() = default;  // without an authorizer or quotas
+  explicit ApiTable(GuardParts parts) : guard_(std::make_shared<const Guard>(std::move(parts))) {}
+
   // `handler`: void(const Call&, Request, Reply<Response>), const and thread-safe.
   template <typename Request, typename Response, typename Handler>
   void Serve(ServeOptions options, Handler handler) {
     static_assert(Request::kKey == Response::kKey);
+    const AccessRule rule = FindAccessRule(Request::kKey);
+    if (rule == nullptr) return;
     Row row{&wire::ApiOf(Request::kKey), options, nullptr};
-    row.handle = [handler = std::move(handler)](const std::shared_ptr<Exchange>& exchange) {
+    row.handle = [guard = guard_, rule, handler = std::move(handler)](const std::shared_ptr<Exchange>& exchange) {
       const Call& call = exchange->call;
+      const Guard::Stopwatch stopwatch(*guard, call);
       absl::StatusOr<Request> request = wire::Decode<Request>(call.body, call.version(), call.frame);
       if (!request.ok()) return request.status();
-      handler(call, *std::move(request), Reply<Response>(exchange));
+      if (guard->Admit(rule, exchange, &*request)) handler(call, *std::move(request), Reply<Response>(exchange));
       return absl::OkStatus();
     };
     rows_.insert_or_assign(Request::kKey, std::move(row));
@@ -151,6 +190,7 @@ class ApiTable {
   std::map<wire::ApiKey, Row>& mutable_rows() { return rows_; }
 
  private:
+  std::shared_ptr<const Guard> guard_ = std::make_shared<const Guard>(GuardParts());
   std::map<wire::ApiKey, Row> rows_;
 };
 

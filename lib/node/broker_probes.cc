@@ -149,6 +149,7 @@ void BrokerProbes::SendReport(const BrokerInfo& broker, BrokerEpoch own_epoch) {
   request.epoch = broker.epoch;
   request.silent = true;
   CallContext context;
+  context.as_node = true;
   context.deadline = parts_.clock->Now() + kSilenceReportTimeout;
   parts_.requests->Call(
       request, context,

@@ -73,6 +73,7 @@ void BrokerWatch::OnGone(NodeId broker) {
 void BrokerWatch::Report(controller::BrokerGoneRequest request, Instant refused_at, int repeats) {
   request.ago = clock_->Now() - refused_at;
   CallContext context;
+  context.as_node = true;
   context.deadline = refused_at + session_timeout_;
   requests_->Call(request, context,
                   [weak = weak_from_this(), request, refused_at,

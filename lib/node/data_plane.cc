@@ -76,6 +76,7 @@ class DataPlane::ProducerIds final : public broker::ProducerIdSource {
   void NextBlock(NodeId broker, BrokerEpoch epoch, absl::Duration timeout,
                  broker::ChannelDone<broker::ProducerIdBlock> done) override {
     CallContext context;
+    context.as_node = true;
     context.deadline = clock_->Now() + timeout;
     requests_->Call(controller::AllocateProducerIdsRequest{broker, epoch}, context,
                     [done = std::move(done)](absl::StatusOr<controller::AllocateProducerIdsResponse> response) mutable {

@@ -175,6 +175,7 @@ void LogReporter::Send() {
   lock.unlock();
   if (request.partitions.empty()) return OnSent(true);
   CallContext context;
+  context.as_node = true;
   context.deadline = clock_->Now() + kReportTimeout;
   requests_->Call(std::move(request), context,
                   [self = shared_from_this()](const absl::StatusOr<controller::ReportLogsResponse>& response) {

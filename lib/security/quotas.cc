@@ -16,7 +16,7 @@ constexpr absl::string_view kQuotaKeys[] = {kProducerByteRate, kConsumerByteRate
 constexpr absl::Duration kThrottleMax = absl::Milliseconds(INT32_MAX);  // the range of ThrottleTimeMs
 // As in Kafka. A long pause of the process looks like request time, and must not silence a client for long.
 constexpr absl::Duration kRequestThrottleMax = absl::Seconds(1);
-constexpr absl::Duration kConnectionDelayMax = absl::Seconds(10);
+constexpr absl::Duration kConnectionDelayMax = absl::Seconds(5);  // within the time for a login
 constexpr absl::Duration kSweepInterval = absl::Seconds(10);
 
 absl::Duration WaitOf(double seconds) {

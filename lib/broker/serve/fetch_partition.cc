@@ -179,6 +179,11 @@ void FetchPartition::Read(OwnerPtr owner, Budget budget) {
           partition::Replica& replica, partition::Effects* out) { self->ReadHere(owner, budget, replica, out); });
 }
 
+void FetchPartition::Refuse(wire::ErrorCode error) {
+  Release();
+  result_ = Failure(requested_.partition, error);
+}
+
 void FetchPartition::Release() {
   StopWaiting();
   place_.reset();

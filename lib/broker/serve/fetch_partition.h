@@ -58,6 +58,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   bool Resolve(PartitionTable& table);
   // After Resolve: fills the result. If the parameters say so, it waits at the partition for further records.
   void Read(OwnerPtr owner, Budget budget);
+  // Instead of Resolve and Read.
+  void Refuse(wire::ErrorCode error);
   void StopWaiting();
   // Drops the Partition, which may be closed, so that the next read looks it up again.
   void Release();

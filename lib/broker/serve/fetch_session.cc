@@ -86,7 +86,9 @@ void FetchSession::Begin(Call call) {
   params_.client_rack = std::move(request.rack_id);
   // Reread every partition. Other parameters make the registered waits wrong, and a request that can't wait must see
   // records that were just acknowledged, whose wake-up is still queued.
-  if (visibility_changed || !may_wait) {
+  const uint64_t acls_version = request_->readable == nullptr ? 0 : request_->readable->version;
+  const bool acls_changed = std::exchange(acls_version_, acls_version) != acls_version;
+  if (visibility_changed || acls_changed || !may_wait) {
     for (const auto& [key, entry] : entries_) Queue(entry);
   }
   UpdatePartitions(&request);
@@ -131,7 +133,7 @@ void FetchSession::Turn() {
     // An underflow would leave a budget that allows no more reads.
     QUORATE_INVARIANT(response_bytes_ >= entry->bytes(), "entry=", entry->bytes(), " of=", response_bytes_);
     DropResult(entry.get());
-    if (entry->Resolve(*table_)) {
+    if (Authorize(entry.get()) && entry->Resolve(*table_)) {
       Read(entry);
     } else if (entry->result().error_code == wire::kNotLeaderOrFollower) {
       urgent_ = true;
@@ -254,6 +256,20 @@ FetchSession::EntryPtr FetchSession::TakeFromQueue() {
 
 ResponseBudget* FetchSession::response_budget() const {
   return params_.follower == kNoNode ? charge_.budget().get() : nullptr;
+}
+
+bool FetchSession::Authorize(FetchPartition* entry) {
+  if (request_->readable == nullptr) return true;
+  wire::ErrorCode error = wire::kTopicAuthorizationFailed;
+  if (request_->version < kFetchVersionWithTopicIds) {
+    if (request_->readable->allows(entry->topic())) return true;
+  } else if (const MetadataImagePtr image = table_->image(); const auto topic = image->FindTopic(entry->topic_id())) {
+    if (request_->readable->allows(topic->name)) return true;
+  } else {
+    error = wire::kUnknownTopicId;
+  }
+  entry->Refuse(error);
+  return false;
 }
 
 void FetchSession::Read(const EntryPtr& entry) {

@@ -43,6 +43,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
     int16_t version = 0;
     wire::FetchRequest request;
     std::string listener;
+    std::shared_ptr<const TopicFilter> readable;
     Instant deadline;          // of the wait
     int32_t session_id = 0;    // for the response; 0: the session ends with this request
     bool incremental = false;  // request and response hold only changes
@@ -93,6 +94,8 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   // Null if the queue is empty, or the response is full.
   EntryPtr TakeFromQueue();
   [[nodiscard]] Budget Left() const;
+  // False: the client may not read the partition, and the result has the error.
+  bool Authorize(FetchPartition* entry);
   void Read(const EntryPtr& entry);
   void OnRead(const EntryPtr& entry);
   void DropResult(FetchPartition* entry);
@@ -127,6 +130,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   bool urgent_ = false;            // the response must go out at once
   EntryPtr reading_;               // the partition being read, or null
   bool closed_ = false;
+  uint64_t acls_version_ = 0;  // of the last request
   uint64_t number_ = 0;                       // of the current request
   std::shared_ptr<FetchSession> keep_alive_;  // set while a request is parked
   Executor::TimerId timer_ = Executor::kNoTimer;

@@ -36,6 +36,7 @@ void FetchSessionCache::Fetch(const CallContext& context, int16_t version, wire:
   FetchSession::Call call;
   call.version = version;
   call.listener = context.listener;
+  call.readable = context.topic_filter;
   const absl::Duration wait = std::min(absl::Milliseconds(std::max(request.max_wait_ms, 0)), kWaitMax);
   call.deadline = std::min(context.deadline, now + wait);
   const NodeId follower = FollowerOf(version, request);
@@ -51,15 +52,15 @@ void FetchSessionCache::Fetch(const CallContext& context, int16_t version, wire:
     if (epoch > 0) {
       call.incremental = true;
       call.session_id = request.session_id;
-      error = Continue(version, request, &session);
+      error = Continue(context.principal, version, request, &session);
     } else {
       const auto old = version < kFetchVersionWithSessions ? sessions_.end() : sessions_.find(request.session_id);
-      if (old != sessions_.end()) {
+      if (old != sessions_.end() && old->second.principal == context.principal) {
         closed = std::move(old->second.session);
         sessions_.erase(old);
       }
       if (epoch == 0) {
-        call.session_id = Begin(version >= kFetchVersionWithTopicIds, follower, CountPartitions(request), &session);
+        call.session_id = Begin(context.principal, version >= kFetchVersionWithTopicIds, follower, CountPartitions(request), &session);
       }
     }
     evicted = std::move(evicted_);
@@ -77,10 +78,10 @@ void FetchSessionCache::Fetch(const CallContext& context, int16_t version, wire:
   session->Handle(std::move(call));
 }
 
-wire::ErrorCode FetchSessionCache::Continue(int16_t version, const wire::FetchRequest& request,
+wire::ErrorCode FetchSessionCache::Continue(const std::string& principal, int16_t version, const wire::FetchRequest& request,
                                             std::shared_ptr<FetchSession>* session) {
   const auto found = sessions_.find(request.session_id);
-  if (found == sessions_.end()) return wire::kFetchSessionIdNotFound;
+  if (found == sessions_.end() || found->second.principal != principal) return wire::kFetchSessionIdNotFound;
   Entry& entry = found->second;
   if (entry.by_id != (version >= kFetchVersionWithTopicIds)) return wire::kFetchSessionTopicIdError;
   if (entry.next_epoch != request.session_epoch) return wire::kInvalidFetchSessionEpoch;
@@ -92,7 +93,7 @@ wire::ErrorCode FetchSessionCache::Continue(int16_t version, const wire::FetchRe
   return wire::kNone;
 }
 
-int32_t FetchSessionCache::Begin(bool by_id, NodeId follower, size_t partitions,
+int32_t FetchSessionCache::Begin(const std::string& principal, bool by_id, NodeId follower, size_t partitions,
                                  std::shared_ptr<FetchSession>* session) {
   if (follower != kNoNode) EvictSessionOf(follower);
   if (stopped_ || partitions == 0 || partitions > kSessionPartitionsMax) return 0;
@@ -100,7 +101,7 @@ int32_t FetchSessionCache::Begin(bool by_id, NodeId follower, size_t partitions,
   int32_t id = 0;
   while (id == 0 || sessions_.contains(id)) id = static_cast<int32_t>(random_->Next() & INT32_MAX);
   *session = MakeSession(id);
-  sessions_[id] = {*session, 1, by_id, follower, context_->clock->Now()};
+  sessions_[id] = {*session, 1, by_id, follower, context_->clock->Now(), principal};
   return id;
 }
 

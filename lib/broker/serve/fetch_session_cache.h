@@ -1,7 +1,7 @@
 // File: broker/serve/fetch_session_cache.h
 //
 // This broker's cache of fetch sessions (KIP-227). A client that reads many partitions names them once, and then only
-// the changes. A session belongs to no connection. The cache is bounded; a client that gets no session sends full
+// the changes. A session belongs to a principal, not to a connection. The cache is bounded; a client that gets no session sends full
 // fetches, which always works.
 //
 // Thread-safe. Sessions are called without the lock held.
@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 
 #include "absl/container/btree_map.h"
 #include "base/mutex.h"
@@ -35,14 +36,15 @@ class FetchSessionCache : public std::enable_shared_from_this<FetchSessionCache>
     bool by_id = false;         // its partitions are named by topic id
     NodeId follower = kNoNode;  // followers are the last to lose theirs
     Instant last_used;
+    std::string principal;  // no other one can use or close the session
   };
 
   // ---- With mutex_ held ----
   // Finds the session of an incremental request, or returns the error.
-  wire::ErrorCode Continue(int16_t version, const wire::FetchRequest& request, std::shared_ptr<FetchSession>* session)
+  wire::ErrorCode Continue(const std::string& principal, int16_t version, const wire::FetchRequest& request, std::shared_ptr<FetchSession>* session)
       QUORATE_REQUIRES(mutex_);
   // Returns the new session's id, or 0 if the cache is full.
-  int32_t Begin(bool by_id, NodeId follower, size_t partitions, std::shared_ptr<FetchSession>* session)
+  int32_t Begin(const std::string& principal, bool by_id, NodeId follower, size_t partitions, std::shared_ptr<FetchSession>* session)
       QUORATE_REQUIRES(mutex_);
   void EvictSessionOf(NodeId follower) QUORATE_REQUIRES(mutex_);
   bool EvictFor(bool follower, size_t partitions) QUORATE_REQUIRES(mutex_);

@@ -80,6 +80,7 @@ void ConsumerGroup::Handle(Event* event, const Caller& caller, uint64_t token, c
           [&](const wire::ConsumerGroupHeartbeatRequest& r) {
             std::optional<wire::ConsumerGroupHeartbeatResponse> refused = RefuseHeartbeat(caller, r);
             if (refused.has_value()) return event->Respond(token, *std::move(refused));
+            topics_.SetFilter(caller.topic_filter);
             if (!r.member_id.empty()) {
               return event->Respond(token, HandleHeartbeat(members_, epochs_, event, caller, r), true);
             }

@@ -175,9 +175,11 @@ void ConsumerTopics::Search(Event* event, const std::string& text, Regex* regex)
   if (!regex->search->Continue()) return alarm_->WakeAt(event->now.time);
   const std::unique_ptr<TopicSearch> search = std::move(regex->search);
   next_check_ = std::max(next_check_, event->now.time + kDelayPerSlice * search->slices());
-  if (regex->known && regex->value.topics == search->found()) return;
+  std::vector<std::string> found = search->found();
+  std::erase_if(found, [this](const std::string& topic) { return !Allows(filter_, topic); });
+  if (regex->known && regex->value.topics == found) return;
   regex->known = true;
-  regex->value = {.topics = search->found(),
+  regex->value = {.topics = std::move(found),
                   .metadata_offset = search->image()->provenance().end.value(),
                   .resolved_ms = event->now.wall_ms};
   const std::string value = EncodeRegex(regex->value);

@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -69,6 +70,8 @@ class ConsumerTopics {
   void Count(const MemberValue& info);
   void Start(Instant now);
 
+  // Regular expressions match only the topics that the member who sent the last heartbeat may see, as in Kafka.
+  void SetFilter(std::shared_ptr<const TopicFilter> filter) { filter_ = std::move(filter); }
   void Subscribe(Event* event, const MemberValue& info);
   void Unsubscribe(Event* event, const MemberValue& info);
   // Whether the topics no longer have this hash. The check is rate-limited.
@@ -103,6 +106,7 @@ class ConsumerTopics {
   Alarm* const alarm_;
   std::map<std::string, int32_t, std::less<>> topics_;  // topic name → how many members subscribe to it
   std::map<std::string, Regex> regexes_;
+  std::shared_ptr<const TopicFilter> filter_;
   Instant next_check_;                            // the earliest time for the next check of the topics
   std::optional<MetadataProvenance> checked_at_;  // the image of the last check
 };

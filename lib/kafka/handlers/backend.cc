@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
+#include "kafka/handlers/listener_view.h"
 
 namespace quorate::kafka {
 
@@ -12,18 +13,35 @@ namespace {
 // Clients retry when a topic doesn't exist yet. Most topics are created within milliseconds, so a short wait pays off.
 constexpr int32_t kCreationWaitMaxMs = 500;
 
+// KIP-599.
+bool PredatesQuotaError(const Call& call) {
+  switch (call.header.api->key) {
+    case wire::ApiKey::kCreateTopics:
+      return call.version() < 6;
+    case wire::ApiKey::kDeleteTopics:
+      return call.version() < 5;
+    case wire::ApiKey::kCreatePartitions:
+      return call.version() < 3;
+    default:
+      return false;
+  }
+}
+
 }  // namespace
 
 CallContext WithTimeout(const Backend& backend, const Call& call, int32_t timeout_ms) {
   CallContext context = call.context;
   const absl::Duration timeout = absl::Milliseconds(std::max(timeout_ms, 0));
   context.deadline = std::min(context.deadline, backend.clock->Now() + timeout);
+  context.waits_for_quota = PredatesQuotaError(call);
   return context;
 }
 
 void CreateTopicsAndThen(const Backend& backend, const Call& call, controller::CreateTopicsRequest creation,
                          absl::AnyInvocable<void(const MetadataImage& image) &&> then) {
-  const CallContext context = WithTimeout(backend, call, kCreationWaitMaxMs);
+  CallContext context = WithTimeout(backend, call, kCreationWaitMaxMs);
+  // An internal topic is the broker's own, whichever client needs it first (Q34).
+  context.as_node = creation.topics.size() == 1 && IsInternalTopic(creation.topics.front().name);
   requests::Requests* const requests = backend.requests;
   requests->Call(std::move(creation), context,
                  [requests, context,

@@ -22,14 +22,15 @@ constexpr int32_t kPartitionsPerPageMax = 2000;  // Kafka's max.request.partitio
 // Collects topics by name until a page is full.
 class Page {
  public:
-  Page(const MetadataImage& image, absl::string_view listener, const Request& request)
-      : image_(image), view_(image, listener), cursor_(request.cursor) {
+  Page(const MetadataImage& image, const CallContext& context, const Request& request)
+      : image_(image), context_(context), view_(image, context.listener), cursor_(request.cursor) {
     // At least one, whatever the client requests; otherwise it would never reach the end (K-M10).
     left_ = std::clamp(request.response_partition_limit, 1, kPartitionsPerPageMax);
   }
 
   // False once the page is full. `listed`: the client named the topic, and gets an error if it doesn't exist.
   bool Add(absl::string_view name, bool listed) {
+    if (!Allows(context_.topic_filter, name)) return !listed || Hide(name);
     if (left_ == 0) return Continue(name, 0);
     const std::optional<TopicInfo> topic = image_.FindTopic(name);
     Response::Topic shown;
@@ -55,6 +56,12 @@ class Page {
   Response Take() { return std::move(response_); }
 
  private:
+  bool Hide(absl::string_view name) {
+    response_.topics.emplace_back().name = std::string(name);
+    response_.topics.back().error_code = wire::kTopicAuthorizationFailed;
+    return true;
+  }
+
   bool Continue(absl::string_view name, int32_t partition) {
     response_.next_cursor = Response::Cursor{std::string(name), partition};
     return false;
@@ -77,6 +84,7 @@ class Page {
   }
 
   const MetadataImage& image_;
+  const CallContext& context_;
   const ListenerView view_;
   const std::optional<Request::Cursor>& cursor_;
   int32_t left_ = 0;
@@ -100,14 +108,14 @@ Response Refuse(const std::vector<std::string>& names) {
   return response;
 }
 
-Response MakeResponse(const MetadataImage& image, absl::string_view listener, const Request& request) {
+Response MakeResponse(const MetadataImage& image, const CallContext& context, const Request& request) {
   std::vector<std::string> names;
   for (const Request::TopicRequest& topic : request.topics) names.push_back(topic.name);
   std::sort(names.begin(), names.end());
   names.erase(std::unique(names.begin(), names.end()), names.end());
   if (IsBadCursor(request, names)) return Refuse(names);
 
-  Page page(image, listener, request);
+  Page page(image, context, request);
   const std::string first = request.cursor.has_value() ? request.cursor->topic_name : "";
   if (names.empty()) {
     image.ForEachTopicFrom(first, [&](const TopicInfo& topic) { return page.Add(topic.name, false); });
@@ -123,7 +131,7 @@ Response MakeResponse(const MetadataImage& image, absl::string_view listener, co
 
 void ServeDescribeTopicPartitions(const Backend& backend, ApiTable* table) {
   table->Serve<Request, Response>({}, [backend](const Call& call, const Request& request, Reply<Response> reply) {
-    std::move(reply)(MakeResponse(*backend.requests->Image(), call.context.listener, request));
+    std::move(reply)(MakeResponse(*backend.requests->Image(), call.context, request));
   });
 }
 

@@ -30,7 +30,7 @@ inline groups::Caller CallerOf(const Call& call) {
   host = host.substr(0, host.rfind(':'));
   absl::ConsumePrefix(&host, "[");
   absl::ConsumeSuffix(&host, "]");
-  return {call.version(), call.context.client_id, absl::StrCat("/", host)};
+  return {call.version(), call.context.client_id, absl::StrCat("/", host), call.context.topic_filter};
 }
 
 // Sends the request to the coordinator of the group that it names.

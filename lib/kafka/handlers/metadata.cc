@@ -52,7 +52,8 @@ MetadataResponse::Topic ShowTopic(const MetadataImage& image, const ListenerView
 
 // Describes a requested topic, or gives the error that prevents it (K-M2).
 MetadataResponse::Topic ShowRequested(const MetadataImage& image, const ListenerView& view,
-                                      const MetadataRequest::Topic& requested, int16_t version) {
+                                      const MetadataRequest::Topic& requested, const Call& call) {
+  const int16_t version = call.version();
   const bool by_id = !requested.name.has_value();
   const std::optional<TopicInfo> topic =
       by_id ? image.FindTopic(TopicId(requested.topic_id)) : image.FindTopic(*requested.name);
@@ -61,6 +62,9 @@ MetadataResponse::Topic ShowRequested(const MetadataImage& image, const Listener
   missing.topic_id = by_id ? requested.topic_id : Uuid();
   if (by_id && (requested.topic_id.is_zero() || version < kVersionWithTopicIds)) {
     missing.error_code = wire::kInvalidRequest;
+  } else if (by_id ? topic.has_value() && !Allows(call.context.topic_filter, topic->name)
+                   : !Allows(call.context.topic_filter, *requested.name)) {
+    missing.error_code = wire::kTopicAuthorizationFailed;
   } else if (topic.has_value()) {
     return ShowTopic(image, view, *topic, version);
   } else if (by_id) {
@@ -93,12 +97,14 @@ MetadataResponse MakeResponse(const Backend& backend, const MetadataImage& image
 
   if (IsForAllTopics(request, call.version())) {
     image.ForEachTopic([&](const TopicInfo& topic) {
-      response.topics.push_back(ShowTopic(image, view, topic, call.version()));
+      if (Allows(call.context.topic_filter, topic.name)) {
+        response.topics.push_back(ShowTopic(image, view, topic, call.version()));
+      }
       return true;
     });
   } else {
     for (const MetadataRequest::Topic& requested : *request.topics) {
-      response.topics.push_back(ShowRequested(image, view, requested, call.version()));
+      response.topics.push_back(ShowRequested(image, view, requested, call));
     }
   }
   if (request.include_topic_authorized_operations) {
@@ -163,6 +169,7 @@ void ServeMetadata(const Backend& backend, ApiTable* table) {
         const MetadataImagePtr image = backend.requests->Image();
         DropRepeated(&request);
         std::vector<std::string> missing = TopicsToCreate(backend, *image, request);
+        std::erase_if(missing, [&](const std::string& name) { return !Allows(call.context.topic_filter, name); });
         absl::flat_hash_set<std::string> excess = TakeExcess(backend, *image, &missing);
         if (missing.empty())
           return std::move(reply)(RefuseExcess(MakeResponse(backend, *image, call, request), excess));

@@ -33,8 +33,9 @@ void ServeQuorateAdmin(const Backend& backend, ApiTable* table) {
         if (std::count(std::begin(kCarriedMethods), std::end(kCarriedMethods), request.method) == 0) {
           return respond(MakeKafkaError(wire::kInvalidRequest, "QuorateAdmin doesn't carry this method"));
         }
-        backend.requests->CallEncoded(request.method, request.payload, WithTimeout(backend, call, request.timeout_ms),
-                                      std::move(respond));
+        CallContext context = WithTimeout(backend, call, request.timeout_ms);
+        context.on_controller_listener = call.listener == kControllerListeners;
+        backend.requests->CallEncoded(request.method, request.payload, context, std::move(respond));
       });
 }
 

@@ -1,0 +1,428 @@
+// The right that each Kafka API needs. The table is at the end; the rules that need more than a line come before it.
+// Checks run in Kafka's order, and before anything is said about existence. No rule runs for a super user.
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_set.h"
+#include "kafka/handlers/config_resources.h"
+#include "kafka/ruling.h"
+#include "transactions/requests.h"
+#include "wire/messages/acls.h"
+#include "wire/messages/client_quotas.h"
+#include "wire/messages/cluster.h"
+#include "wire/messages/init_producer_id.h"
+#include "wire/messages/metadata.h"
+#include "wire/messages/quorate.h"
+#include "wire/messages/quorum.h"
+#include "wire/messages/replicas.h"
+
+#define QUORATE_RULING(Api) Ruling<wire::Api##Request, wire::Api##Response>
+
+namespace quorate::kafka {
+namespace rules {
+namespace {
+
+using enum AclOperation;
+using security::Access;
+using security::Resource;
+
+// A handler fills a requested AuthorizedOperations field with all operations of the resource's type.
+void Narrow(const Access& access, Resource resource, int32_t* operations) {
+  if (*operations != INT32_MIN) *operations &= static_cast<int32_t>(access.OperationsOn(resource) & INT32_MAX);
+}
+
+void NarrowForCluster(const Access& access, int32_t* operations) {
+  if (*operations != INT32_MIN && !access.Allows(kDescribe, Resource::Cluster())) *operations = 0;
+  Narrow(access, Resource::Cluster(), operations);
+}
+
+template <typename Topic>
+void NarrowForTopics(const Access& access, std::vector<Topic>* topics) {
+  for (Topic& topic : *topics) {
+    if (topic.name.has_value()) Narrow(access, Resource::Topic(*topic.name), &topic.topic_authorized_operations);
+  }
+}
+
+// ---- Records -------------------------------------------------------------------------------------------------
+
+void Produce(QUORATE_RULING(Produce) & r) {
+  if (r.request.transactional_id.has_value()) r.Need(kWrite, Resource::TransactionalId(*r.request.transactional_id));
+  r.EachTopic(kWrite, &wire::ProduceRequest::topic_data, &wire::ProduceResponse::responses);
+}
+
+// A session remembers partitions that the request doesn't name, so it applies the filter before each read.
+void Fetch(QUORATE_RULING(Fetch) & r) {
+  if (!IsFromFollower(r.request)) {
+    r.call.context.topic_filter = r.access.FilterFor(kRead);
+  } else if (!r.access.Demand(kClusterAction, Resource::Cluster())) {
+    r.Respond(r.Refusal(r.request, wire::kTopicAuthorizationFailed));
+  }
+}
+
+// A replica's id reveals the log's end, and counts as a sign of life of that broker.
+void ListOffsets(QUORATE_RULING(ListOffsets) & r) {
+  if (r.request.replica_id >= 0 && r.HasOnCluster(kClusterAction)) return;
+  r.request.replica_id = std::min(r.request.replica_id, -1);
+  r.EachTopic(kDescribe, &wire::ListOffsetsRequest::topics, &wire::ListOffsetsResponse::topics);
+}
+
+void OffsetForLeaderEpoch(QUORATE_RULING(OffsetForLeaderEpoch) & r) {
+  if (r.HasOnCluster(kClusterAction)) return;
+  r.EachTopic(kDescribe, &wire::OffsetForLeaderEpochRequest::topics, &wire::OffsetForLeaderEpochResponse::topics);
+}
+
+// ---- Topics and configurations -------------------------------------------------------------------------------
+
+// The requested topics that would be auto-created, if the client were allowed to.
+absl::flat_hash_set<std::string> Uncreatable(QUORATE_RULING(Metadata) & r) {
+  absl::flat_hash_set<std::string> names;
+  if (!r.parts.auto_create_topics || !r.request.allow_auto_topic_creation || r.HasOnCluster(kCreate)) return names;
+  for (const wire::MetadataRequest::Topic& topic : *r.request.topics) {
+    if (!topic.name.has_value() || r.image().FindTopic(*topic.name).has_value()) continue;
+    const Resource resource = Resource::Topic(*topic.name);
+    if (r.access.Allows(kDescribe, resource) && !r.access.Demand(kCreate, resource)) names.insert(*topic.name);
+  }
+  return names;
+}
+
+void Metadata(QUORATE_RULING(Metadata) & r) {
+  if (!r.request.topics.has_value() || r.request.topics->empty()) {
+    r.call.context.topic_filter = r.access.Quiet().FilterFor(kDescribe);
+  } else {
+    r.call.context.topic_filter = std::make_shared<const TopicFilter>(
+        TopicFilter{[access = r.access, uncreatable = Uncreatable(r)](absl::string_view topic) {
+          return !uncreatable.contains(topic) && access.Demand(kDescribe, Resource::Topic(topic));
+        }});
+  }
+  r.Amend([access = r.access](wire::MetadataResponse& response) {
+    NarrowForCluster(access, &response.cluster_authorized_operations);
+    NarrowForTopics(access, &response.topics);
+  });
+}
+
+void DescribeTopicPartitions(QUORATE_RULING(DescribeTopicPartitions) & r) {
+  r.call.context.topic_filter = (r.request.topics.empty() ? r.access.Quiet() : r.access).FilterFor(kDescribe);
+  r.Amend([access = r.access](auto& response) { NarrowForTopics(access, &response.topics); });
+}
+
+void DescribeCluster(QUORATE_RULING(DescribeCluster) & r) {
+  if (r.call.listener == kControllerListeners) r.Need(kAlter);
+  r.Amend([access = r.access](auto& response) { NarrowForCluster(access, &response.cluster_authorized_operations); });
+}
+
+// The request's row decides on the creation. The response shows the new topic's configuration, too.
+void CreateTopics(QUORATE_RULING(CreateTopics) & r) {
+  r.Amend([access = r.access](wire::CreateTopicsResponse& response) {
+    for (wire::CreateTopicsResponse::CreatableTopicResult& topic : response.topics) {
+      if (topic.error_code != wire::kNone || access.Allows(kDescribeConfigs, Resource::Topic(topic.name))) continue;
+      topic.topic_config_error_code = wire::kTopicAuthorizationFailed;
+      topic.num_partitions = topic.replication_factor = -1;
+      topic.configs.emplace();
+    }
+  });
+}
+
+template <typename Item>
+Resource ResourceOfConfig(const Item& item) {
+  if (item.resource_type == kTopicResource) return Resource::Topic(item.resource_name);
+  return item.resource_type == kGroupResource ? Resource::Group(item.resource_name) : Resource::Cluster();
+}
+
+void DescribeConfigs(QUORATE_RULING(DescribeConfigs) & r) {
+  r.Each(&wire::DescribeConfigsRequest::resources, &wire::DescribeConfigsResponse::results,
+         [&](const auto& item) { return r.Judge(kDescribeConfigs, ResourceOfConfig(item)); });
+}
+
+// Topics and brokers are left to the request's row. The handler sends no other type there.
+template <typename Request, typename Response>
+void AlterConfigs(Ruling<Request, Response>& r) {
+  r.Each(&Request::resources, &Response::responses, [&](const auto& item) {
+    const bool has_row = item.resource_type == kTopicResource || item.resource_type == kBrokerResource;
+    return has_row ? wire::kNone : r.Judge(kAlterConfigs, ResourceOfConfig(item));
+  });
+}
+
+// ---- Groups --------------------------------------------------------------------------------------------------
+
+void FindCoordinator(QUORATE_RULING(FindCoordinator) & r) {
+  constexpr int16_t kVersionWithKeyList = 4;
+  const auto judge = [&](const std::string& key) {
+    if (r.request.key_type == 0) return r.Judge(kDescribe, Resource::Group(key));
+    if (r.request.key_type == 1) return r.Judge(kDescribe, Resource::TransactionalId(key));
+    return r.Judge(kClusterAction, Resource::Cluster());
+  };
+  if (r.call.version() >= kVersionWithKeyList) {
+    r.Each(&wire::FindCoordinatorRequest::coordinator_keys, &wire::FindCoordinatorResponse::coordinators, judge);
+  } else if (const wire::ErrorCode error = judge(r.request.key); error != wire::kNone) {
+    r.Respond(r.Refusal(r.request, error));
+  }
+}
+
+void ConsumerGroupHeartbeat(QUORATE_RULING(ConsumerGroupHeartbeat) & r) {
+  r.Need(kRead, Resource::Group(r.request.group_id));
+  if (r.request.subscribed_topic_names.has_value()) {
+    for (const std::string& topic : *r.request.subscribed_topic_names) r.Need(kDescribe, Resource::Topic(topic));
+  }
+  r.call.context.topic_filter = r.access.Quiet().FilterFor(kDescribe);
+}
+
+// Drops the hidden topics of a listing, and blanks those that the client named.
+template <typename Topic>
+void HideOffsets(const Access& access, const MetadataImage& image, bool is_listing, std::vector<Topic>* topics) {
+  const auto judge = [&](const Topic& topic) {
+    absl::string_view name = topic.name;
+    if constexpr (requires { topic.topic_id; }) {
+      if (!topic.topic_id.is_zero()) {
+        const std::optional<TopicInfo> found = image.FindTopic(TopicId(topic.topic_id));
+        if (found.has_value()) name = found->name;
+        if (name.empty()) return wire::kUnknownTopicId;
+      }
+    }
+    const bool allows = (is_listing ? access.Quiet() : access).Demand(kDescribe, Resource::Topic(name));
+    return allows ? wire::kNone : wire::kTopicAuthorizationFailed;
+  };
+  if (is_listing) std::erase_if(*topics, [&](const Topic& topic) { return judge(topic) != wire::kNone; });
+  for (Topic& topic : *topics) {
+    const wire::ErrorCode error = is_listing ? wire::kNone : judge(topic);
+    if (error == wire::kNone) continue;
+    for (auto& partition : topic.partitions) partition = {partition.partition_index, -1, -1, "", error};
+  }
+}
+
+void OffsetFetch(QUORATE_RULING(OffsetFetch) & r) {
+  constexpr int16_t kVersionWithGroupList = 8;
+  if (r.call.version() < kVersionWithGroupList) {
+    r.Need(kDescribe, Resource::Group(r.request.group_id));
+  } else {
+    r.Each(&wire::OffsetFetchRequest::groups, &wire::OffsetFetchResponse::groups,
+           [&](const auto& group) { return r.Judge(kDescribe, Resource::Group(group.group_id)); });
+  }
+  std::vector<bool> listings;  // in the order of the response's groups; the refused ones follow, and have no topics
+  for (const auto& group : r.request.groups) listings.push_back(!group.topics.has_value());
+  r.Amend([access = r.access, image = r.parts.image, listings,
+           is_listing = !r.request.topics.has_value()](wire::OffsetFetchResponse& response) {
+    const MetadataImagePtr now = image();
+    HideOffsets(access, *now, is_listing, &response.topics);
+    for (size_t i = 0; i < response.groups.size(); ++i) {
+      HideOffsets(access, *now, i >= listings.size() || listings[i], &response.groups[i].topics);
+    }
+  });
+}
+
+void DescribeGroups(QUORATE_RULING(DescribeGroups) & r) {
+  r.EachName(kDescribe, AclResourceType::kGroup, &wire::DescribeGroupsRequest::groups,
+             &wire::DescribeGroupsResponse::groups);
+  r.Amend([access = r.access](wire::DescribeGroupsResponse& response) {
+    for (auto& group : response.groups) Narrow(access, Resource::Group(group.group_id), &group.authorized_operations);
+  });
+}
+
+bool HasHiddenTopic(const Access& access, const wire::ConsumerGroupDescribeResponse::DescribedGroup& group) {
+  for (const auto& member : group.members) {
+    for (const auto* assignment : {&member.assignment, &member.target_assignment}) {
+      for (const auto& topic : assignment->topic_partitions) {
+        if (!access.Demand(kDescribe, Resource::Topic(topic.topic_name))) return true;
+      }
+    }
+  }
+  return false;
+}
+
+void ConsumerGroupDescribe(QUORATE_RULING(ConsumerGroupDescribe) & r) {
+  r.EachName(kDescribe, AclResourceType::kGroup, &wire::ConsumerGroupDescribeRequest::group_ids,
+             &wire::ConsumerGroupDescribeResponse::groups);
+  r.Amend([access = r.access](wire::ConsumerGroupDescribeResponse& response) {
+    for (auto& group : response.groups) {
+      Narrow(access, Resource::Group(group.group_id), &group.authorized_operations);
+      if (!HasHiddenTopic(access, group)) continue;
+      wire::ConsumerGroupDescribeResponse::DescribedGroup hidden;
+      hidden.group_id = group.group_id;
+      hidden.error_code = wire::kTopicAuthorizationFailed;
+      hidden.error_message = "The group has described topic(s) that the client is not authorized to describe.";
+      group = std::move(hidden);
+    }
+  });
+}
+
+void ListGroups(QUORATE_RULING(ListGroups) & r) {
+  if (r.HasOnCluster(kDescribe)) return;
+  r.Amend([access = r.access](wire::ListGroupsResponse& response) {
+    std::erase_if(response.groups,
+                  [&](const auto& group) { return !access.Allows(kDescribe, Resource::Group(group.group_id)); });
+  });
+}
+
+// ---- Transactions --------------------------------------------------------------------------------------------
+
+void InitProducerId(QUORATE_RULING(InitProducerId) & r) {
+  if (r.request.transactional_id.has_value()) {
+    r.Need(kWrite, Resource::TransactionalId(*r.request.transactional_id));
+  } else if (!r.access.AllowsOnSome(kWrite, AclResourceType::kTopic)) {
+    r.Need(kIdempotentWrite);
+  }
+}
+
+// Partitions are added all or none.
+void AddPartitionsToTxn(QUORATE_RULING(AddPartitionsToTxn) & r) {
+  if (r.call.version() >= transactions::kAddVersionOfBrokers) {
+    r.Need(kClusterAction);
+    return;
+  }
+  if (r.Need(kWrite, Resource::TransactionalId(r.request.v3_and_below_transactional_id)).has_responded()) return;
+  wire::AddPartitionsToTxnResponse refusal = r.Refusal(r.request, wire::kOperationNotAttempted);
+  bool is_refused = false;
+  for (auto& topic : refusal.results_by_topic_v3_and_below) {
+    if (r.JudgeTopic(kWrite, topic) == wire::kNone) continue;
+    is_refused = true;
+    for (auto& partition : topic.results_by_partition) partition.partition_error_code = wire::kTopicAuthorizationFailed;
+  }
+  if (is_refused) r.Respond(std::move(refusal));
+}
+
+void DescribeTransactions(QUORATE_RULING(DescribeTransactions) & r) {
+  r.EachName(kDescribe, AclResourceType::kTransactionalId, &wire::DescribeTransactionsRequest::transactional_ids,
+             &wire::DescribeTransactionsResponse::transaction_states);
+  r.Amend([access = r.access](wire::DescribeTransactionsResponse& response) {
+    for (auto& state : response.transaction_states) {
+      std::erase_if(state.topics,
+                    [&](const auto& topic) { return !access.Allows(kDescribe, Resource::Topic(topic.topic)); });
+    }
+  });
+}
+
+void ListTransactions(QUORATE_RULING(ListTransactions) & r) {
+  r.Amend([access = r.access](wire::ListTransactionsResponse& response) {
+    std::erase_if(response.transaction_states, [&](const auto& state) {
+      return !access.Allows(kDescribe, Resource::TransactionalId(state.transactional_id));
+    });
+  });
+}
+
+// ---- The table -----------------------------------------------------------------------------------------------
+
+struct Rule {
+  wire::ApiKey key;
+  AccessRule apply;
+};
+
+template <typename Typed, typename Steps>
+constexpr Rule MakeRule(Steps /*steps*/) {
+  return {Typed::Request::kKey,
+          [](const GuardParts& parts, const Access& access, const std::shared_ptr<Exchange>& exchange, void* request) {
+            // Every client retries after a closed connection, and many APIs have no retriable error.
+            if (const absl::Status early = access.readiness(); !early.ok()) {
+              exchange->Close(early.message());
+              return false;
+            }
+            Typed ruling(AnyRuling(parts, access, exchange), static_cast<typename Typed::Request*>(request));
+            Steps()(ruling);
+            return !ruling.has_responded();
+          }};
+}
+
+bool Pass(const GuardParts&, const Access&, const std::shared_ptr<Exchange>&, void*) { return true; }
+
+// In the steps, `r` is the ruling, and Q and A are the types of request and response. Need without a resource means
+// the cluster.
+#define QUORATE_RULE(Api, ...)                                \
+  MakeRule<QUORATE_RULING(Api)>([](QUORATE_RULING(Api) & r) { \
+    using Q [[maybe_unused]] = wire::Api##Request;            \
+    using A [[maybe_unused]] = wire::Api##Response;           \
+    __VA_ARGS__;                                              \
+  })
+#define QUORATE_GROUP Resource::Group(r.request.group_id)
+#define QUORATE_TRANSACTIONAL_ID Resource::TransactionalId(r.request.transactional_id)
+
+// The API needs no right.
+constexpr Rule Open(wire::ApiKey key) { return {key, &Pass}; }
+// The handler only passes the request to its row, whose rule is in requests/access_rules.cc.
+constexpr Rule ByRow(wire::ApiKey key) { return {key, &Pass}; }
+
+// clang-format off
+constexpr Rule kRules[] = {
+    Open(wire::ApiKey::kSaslHandshake),
+    Open(wire::ApiKey::kSaslAuthenticate),
+
+    QUORATE_RULE(Produce, Produce(r)),
+    QUORATE_RULE(Fetch, Fetch(r)),
+    QUORATE_RULE(ListOffsets, ListOffsets(r)),
+    QUORATE_RULE(OffsetForLeaderEpoch, OffsetForLeaderEpoch(r)),
+    QUORATE_RULE(DeleteRecords, r.EachTopic(kDelete, &Q::topics, &A::topics)),
+    QUORATE_RULE(DescribeProducers, r.EachTopic(kRead, &Q::topics, &A::topics)),
+
+    QUORATE_RULE(Metadata, Metadata(r)),
+    QUORATE_RULE(DescribeTopicPartitions, DescribeTopicPartitions(r)),
+    QUORATE_RULE(CreateTopics, CreateTopics(r)),
+    ByRow(wire::ApiKey::kDeleteTopics),
+    ByRow(wire::ApiKey::kCreatePartitions),
+    QUORATE_RULE(DescribeConfigs, DescribeConfigs(r)),
+    QUORATE_RULE(AlterConfigs, AlterConfigs(r)),
+    QUORATE_RULE(IncrementalAlterConfigs, AlterConfigs(r)),
+    QUORATE_RULE(ListConfigResources, r.Need(kDescribeConfigs)),
+
+    QUORATE_RULE(FindCoordinator, FindCoordinator(r)),
+    QUORATE_RULE(JoinGroup, r.Need(kRead, QUORATE_GROUP)),
+    QUORATE_RULE(SyncGroup, r.Need(kRead, QUORATE_GROUP)),
+    QUORATE_RULE(Heartbeat, r.Need(kRead, QUORATE_GROUP)),
+    QUORATE_RULE(LeaveGroup, r.Need(kRead, QUORATE_GROUP)),
+    QUORATE_RULE(ConsumerGroupHeartbeat, ConsumerGroupHeartbeat(r)),
+    QUORATE_RULE(OffsetCommit, r.Need(kRead, QUORATE_GROUP).EachTopic(kRead, &Q::topics, &A::topics)),
+    QUORATE_RULE(OffsetFetch, OffsetFetch(r)),
+    QUORATE_RULE(OffsetDelete, r.Need(kDelete, QUORATE_GROUP).EachTopic(kRead, &Q::topics, &A::topics)),
+    QUORATE_RULE(DescribeGroups, DescribeGroups(r)),
+    QUORATE_RULE(ConsumerGroupDescribe, ConsumerGroupDescribe(r)),
+    QUORATE_RULE(ListGroups, ListGroups(r)),
+    QUORATE_RULE(DeleteGroups, r.EachName(kDelete, AclResourceType::kGroup, &Q::groups_names, &A::results)),
+
+    QUORATE_RULE(InitProducerId, InitProducerId(r)),
+    QUORATE_RULE(AddPartitionsToTxn, AddPartitionsToTxn(r)),
+    QUORATE_RULE(AddOffsetsToTxn, r.Need(kWrite, QUORATE_TRANSACTIONAL_ID).Need(kRead, QUORATE_GROUP)),
+    QUORATE_RULE(TxnOffsetCommit, r.Need(kWrite, QUORATE_TRANSACTIONAL_ID).Need(kRead, QUORATE_GROUP)
+                                   .EachTopic(kRead, &Q::topics, &A::topics)),
+    QUORATE_RULE(EndTxn, r.Need(kWrite, QUORATE_TRANSACTIONAL_ID)),
+    QUORATE_RULE(WriteTxnMarkers, if (!r.HasOnCluster(kAlter)) r.Need(kClusterAction)),
+    QUORATE_RULE(DescribeTransactions, DescribeTransactions(r)),
+    QUORATE_RULE(ListTransactions, ListTransactions(r)),
+
+    QUORATE_RULE(DescribeCluster, DescribeCluster(r)),
+    QUORATE_RULE(DescribeLogDirs, r.Need(kDescribe)),
+    QUORATE_RULE(ListPartitionReassignments, r.Need(kDescribe)),
+    QUORATE_RULE(DescribeAcls, r.Need(kDescribe)),
+    QUORATE_RULE(DescribeUserScramCredentials, r.Need(kDescribe)),
+    QUORATE_RULE(DescribeClientQuotas, r.Need(kDescribeConfigs)),
+    ByRow(wire::ApiKey::kCreateAcls),
+    ByRow(wire::ApiKey::kDeleteAcls),
+    ByRow(wire::ApiKey::kAlterUserScramCredentials),
+    ByRow(wire::ApiKey::kAlterClientQuotas),
+    ByRow(wire::ApiKey::kAlterPartitionReassignments),
+    ByRow(wire::ApiKey::kElectLeaders),
+    ByRow(wire::ApiKey::kUpdateFeatures),
+    ByRow(wire::ApiKey::kUnregisterBroker),
+    ByRow(wire::ApiKey::kDescribeQuorum),
+    ByRow(wire::ApiKey::kAddRaftVoter),
+    ByRow(wire::ApiKey::kRemoveRaftVoter),
+    ByRow(wire::ApiKey::kQuorateAdmin),
+};
+// clang-format on
+
+#undef QUORATE_TRANSACTIONAL_ID
+#undef QUORATE_GROUP
+#undef QUORATE_RULE
+#undef QUORATE_RULING
+
+}  // namespace
+}  // namespace rules
+
+AccessRule FindAccessRule(wire::ApiKey key) {
+  for (const rules::Rule& rule : rules::kRules) {
+    if (rule.key == key) return rule.apply;
+  }
+  return nullptr;
+}
+
+}  // namespace quorate::kafka

@@ -1,0 +1,105 @@
+#include "kafka/guard.h"
+
+#include <algorithm>
+#include <cstdint>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/strip.h"
+#include "broker/replicas.h"
+#include "kafka/handlers.h"
+#include "security/authorizer.h"
+#include "security/quotas.h"
+#include "wire/messages/fetch.h"
+
+namespace quorate::kafka {
+namespace {
+
+using security::QuotaKind;
+
+// A node's followers, coordinators and in-process clients all use its id.
+bool HasClientIdOfNode(const Call& call) {
+  absl::string_view id = call.context.client_id;
+  absl::ConsumePrefix(&id, "consumer-in-");
+  int32_t node = 0;
+  return absl::ConsumePrefix(&id, kBrokerClientId) && absl::SimpleAtoi(id, &node);
+}
+
+uint64_t RecordBytesOf(const wire::FetchResponse& response) {
+  uint64_t bytes = 0;
+  for (const auto& topic : response.responses) {
+    for (const auto& partition : topic.partitions) bytes += partition.records.size();
+  }
+  return bytes;
+}
+
+}  // namespace
+
+bool IsFromFollower(const wire::FetchRequest& request) {
+  return request.replica_id >= 0 || request.replica_state.replica_id >= 0;
+}
+
+bool Guard::Admit(AccessRule rule, const std::shared_ptr<Exchange>& exchange, void* request) const {
+  if (parts_.quotas != nullptr) ApplyQuotas(exchange.get(), request);
+  if (parts_.authorizer == nullptr) return true;
+  const security::Access access = parts_.authorizer->AccessOf(exchange->call.context, exchange->call.header.api->name);
+  return access.is_unrestricted() || rule(parts_, access, exchange, request);
+}
+
+void Guard::ApplyQuotas(Exchange* exchange, void* request) const {
+  security::Quotas& quotas = *parts_.quotas;
+  const Call& call = exchange->call;
+  const wire::ApiKey key = call.header.api->key;
+  auto* const fetch = key == wire::ApiKey::kFetch ? static_cast<wire::FetchRequest*>(request) : nullptr;
+  const bool limits_produce = key == wire::ApiKey::kProduce && quotas.Has(QuotaKind::kProduce);
+  const bool limits_fetch = fetch != nullptr && quotas.Has(QuotaKind::kFetch);
+  if (!limits_produce && !limits_fetch && !quotas.Has(QuotaKind::kRequestTime)) return;
+  if (IsExempt(call, fetch != nullptr && IsFromFollower(*fetch))) return;
+  exchange->Throttle(quotas.Record(QuotaKind::kRequestTime, call.context, 0));
+  if (limits_produce) {
+    exchange->Throttle(quotas.Record(QuotaKind::kProduce, call.context, static_cast<double>(call.body.size())));
+  }
+  if (limits_fetch) LimitFetch(exchange, fetch);
+}
+
+void Guard::LimitFetch(Exchange* exchange, wire::FetchRequest* request) const {
+  const std::optional<double> bytes_max = parts_.quotas->FetchBytesMax(exchange->call.context);
+  if (!bytes_max.has_value()) return;
+  if (*bytes_max < request->max_bytes) request->max_bytes = static_cast<int32_t>(*bytes_max);
+  exchange->amendments.emplace_back([quotas = parts_.quotas, replicas = parts_.replicas, exchange,
+                                     is_full = request->session_epoch <= 0](void* untyped) {
+    auto& response = *static_cast<wire::FetchResponse*>(untyped);
+    const security::Quotas::FetchVerdict verdict = quotas->RecordFetch(exchange->call.context, RecordBytesOf(response));
+    exchange->Throttle(verdict.wait);
+    if (verdict.may_send) return;
+    // A session sends the same records again, as after a lost response.
+    response.responses.clear();
+    if (!is_full || response.session_id == 0) return;
+    // Clients take no session from an empty full response, so it would stay in the cache unused.
+    wire::FetchRequest close;
+    close.session_id = std::exchange(response.session_id, 0);
+    replicas->Fetch(exchange->call.context, exchange->call.version(), std::move(close),
+                    [](const wire::FetchResponse&) {});
+  });
+}
+
+// Throttling a broker would take it out of ISRs, or have it fenced.
+bool Guard::IsExempt(const Call& call, bool claims) const {
+  if (!claims && !HasClientIdOfNode(call)) return false;
+  return security::AccessOf(parts_.authorizer.get(), call.context, "")
+      .Allows(AclOperation::kClusterAction, security::Resource::Cluster());
+}
+
+Guard::Stopwatch::Stopwatch(const Guard& guard, const Call& call) : guard_(guard), call_(call) {
+  const GuardParts& parts = guard.parts_;
+  if (parts.quotas != nullptr && parts.quotas->Has(QuotaKind::kRequestTime) && !guard.IsExempt(call, false)) {
+    began_ = parts.clock->Now();
+  }
+}
+
+Guard::Stopwatch::~Stopwatch() {
+  if (!began_.has_value()) return;
+  const double percent = 100 * absl::ToDoubleSeconds(guard_.parts_.clock->Now() - *began_);
+  if (percent > 0) guard_.parts_.quotas->Record(QuotaKind::kRequestTime, call_.context, percent);
+}
+
+}  // namespace quorate::kafka

@@ -1,0 +1,87 @@
+// File: kafka/guard.h
+//
+// Stands between a decoded request and its handler: it applies the client's quotas, then the API's access rule. Without
+// an authorizer and without quotas it costs a few loads.
+//
+// Thread-safe.
+#ifndef QUORATE_KAFKA_GUARD_H_
+#define QUORATE_KAFKA_GUARD_H_
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "quorate/environment.h"
+#include "quorate/metadata.h"
+#include "wire/api.h"
+
+namespace quorate::broker {
+class Replicas;
+}  // namespace quorate::broker
+namespace quorate::security {
+class Access;
+class Authorizer;
+class Quotas;
+}  // namespace quorate::security
+namespace quorate::wire {
+struct FetchRequest;
+}  // namespace quorate::wire
+
+namespace quorate::kafka {
+
+struct Call;
+class Exchange;
+
+// Pointers outlive the table.
+struct GuardParts {
+  std::shared_ptr<security::Authorizer> authorizer = {};  // null: everything is allowed
+  std::shared_ptr<security::Quotas> quotas = {};          // null: nobody is throttled
+  std::function<MetadataImagePtr()> image = {};
+  Clock* clock = nullptr;
+  broker::Replicas* replicas = nullptr;  // null: this node serves no Fetch
+  bool auto_create_topics = true;
+};
+
+// Takes what the client may not do out of `request`, and amends the response to report it. False: it has responded.
+using AccessRule = bool (*)(const GuardParts& parts, const security::Access& access,
+                            const std::shared_ptr<Exchange>& exchange, void* request);
+// Null if access_rules.cc has none.
+AccessRule FindAccessRule(wire::ApiKey key);
+
+// Whether the request names a follower, in either field.
+bool IsFromFollower(const wire::FetchRequest& request);
+
+class Guard {
+ public:
+  explicit Guard(GuardParts parts) : parts_(std::move(parts)) {}
+
+  // `request` has the type of the call's API. False: the exchange is complete, and no handler may run.
+  bool Admit(AccessRule rule, const std::shared_ptr<Exchange>& exchange, void* request) const;
+
+  // Counts its lifetime against the client's request_percentage.
+  class Stopwatch {
+   public:
+    Stopwatch(const Guard& guard, const Call& call);
+    ~Stopwatch();
+    Stopwatch(const Stopwatch&) = delete;
+    Stopwatch& operator=(const Stopwatch&) = delete;
+
+   private:
+    const Guard& guard_;
+    const Call& call_;
+    std::optional<Instant> began_;
+  };
+
+ private:
+  void ApplyQuotas(Exchange* exchange, void* request) const;
+  void LimitFetch(Exchange* exchange, wire::FetchRequest* request) const;
+  // `claims`: the request itself says that it comes from a broker.
+  [[nodiscard]] bool IsExempt(const Call& call, bool claims) const;
+
+  const GuardParts parts_;
+};
+
+}  // namespace quorate::kafka
+
+#endif  // QUORATE_KAFKA_GUARD_H_
