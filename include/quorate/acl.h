@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/strings/string_view.h"
 
@@ -103,6 +104,14 @@ absl::string_view AclName(AclResourceType type);
 absl::string_view AclName(AclPatternType type);
 absl::string_view AclName(AclOperation operation);
 absl::string_view AclName(AclPermission permission);
+
+// A node's authorizer. Every node of a cluster needs the same options, and must itself be a super user.
+struct AuthorizerOptions {
+  bool enabled = false;                       // authorizer.class.name
+  std::vector<std::string> super_users = {};  // super.users: principals to which no ACL applies
+  // allow.everyone.if.no.acl.found: opens the resources that no ACL covers, whichever principal it is for.
+  bool allow_everyone_if_no_acl_found = false;
+};
 
 }  // namespace quorate
 

@@ -84,10 +84,15 @@ class NodeNetwork {
   virtual std::unique_ptr<RpcClient> MakeRpcClient() = 0;
   // This machine's name, for listeners that are advertised without a host.
   virtual std::string HostName() = 0;
+  // Whether its servers set RpcRequest::principal, and its transport admits only the cluster's nodes. A node with an
+  // authorizer starts only on such a network, or on quorate's own sockets.
+  virtual bool SuppliesPrincipals() { return false; }
 };
 std::shared_ptr<NodeNetwork> NewGrpcNodeNetwork(std::shared_ptr<LogSink> log_sink);
 // `network` outlives it. Ports must be given: there is no "any free one".
 std::shared_ptr<NodeNetwork> NewInProcessNodeNetwork(InProcessNetwork* network);
+// The same for nodes with an authorizer. Their calls come from `principal`.
+std::shared_ptr<NodeNetwork> NewInProcessNodeNetwork(InProcessNetwork* network, std::string principal);
 
 // What the node runs on; each may be left out. Pointers outlive the node.
 struct NodeDependencies {

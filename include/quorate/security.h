@@ -20,6 +20,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "quorate/acl.h"
 #include "quorate/scram.h"
 #include "quorate/tls.h"
 #include "quorate/types.h"
@@ -79,6 +80,7 @@ struct ListenerSecurity {
 struct NodeSecurity {
   // By the listener's name, in upper case. A broker also has an entry for the controllers' listener.
   std::map<std::string, ListenerSecurity, std::less<>> listeners = {};
+  AuthorizerOptions authorizer = {};
   absl::Duration login_timeout = absl::Seconds(10);             // quorate.sasl.login.timeout.ms
   absl::Duration failed_login_delay = absl::Milliseconds(100);  // connection.failed.authentication.delay.ms
   int32_t login_frame_bytes_max = 512 << 10;                    // sasl.server.max.receive.size

@@ -38,6 +38,8 @@ class InProcessNetwork {
   // A server under `self`'s address, and a client that reaches all of them.
   virtual std::unique_ptr<RpcServer> MakeRpcServer(const Endpoint& self) = 0;
   virtual std::unique_ptr<RpcClient> MakeRpcClient() = 0;
+  // A client whose calls have this RpcRequest::principal.
+  virtual std::unique_ptr<RpcClient> MakeRpcClientAs(const std::string& /*principal*/) { return MakeRpcClient(); }
 
   // Faults for tests: cuts or restores what goes from one address to another. A cut breaks the connections that
   // `from` opened to `to`; one that `to` opened stays, but what `from` answers on it is lost (a one-way

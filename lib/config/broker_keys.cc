@@ -26,6 +26,11 @@ constexpr Key kBrokerRows[] = {
          "Selects the inter-broker listener by its security protocol."),
     Int("max.connections", "2147483647", AtLeast(0), "Kafka clients in all; at most half of the descriptor limit."),
     Int("max.connections.per.ip", kNone, AtLeast(0), "Kafka clients from one address; if unset, half of all."),
+    Int("max.connection.creation.rate", "2147483647", AtLeast(1), "New connections of Kafka clients per second."),
+    Text("authorizer.class.name", "", kAnything, "Kafka's StandardAuthorizer turns on the ACLs."),
+    Number(KeyType::kPassword, "super.users", kNone, kAny,
+           "Principals to which no ACL applies, separated by semicolons."),
+    Boolean("allow.everyone.if.no.acl.found", "false", "Opens the resources that no ACL covers."),
     Text("quorate.http.listener", kNone, kAnything, "Serves metrics, health and the status page on host:port."),
 
     // ---- The quorum ----

@@ -45,7 +45,7 @@ constexpr IdleKeys kIdleKeys[] = {
      "group.streams.max.assignment.interval.ms group.streams.max.standby.replicas group.streams.max.warmup.replicas "
      "group.streams.min.assignment.interval.ms group.streams.num.standby.replicas group.streams.num.warmup.replicas "
      "log.cleaner.io.buffer.size log.cleaner.threads log.flush.offset.checkpoint.interval.ms "
-     "log.flush.start.offset.checkpoint.interval.ms max.connection.creation.rate "
+     "log.flush.start.offset.checkpoint.interval.ms "
      "remote.log.metadata.custom.metadata.max.bytes"},
     {KeyType::kInt, Bounds{0, 500}, "share.coordinator.snapshot.update.records.per.snapshot"},
     {KeyType::kInt, Bounds{0, 3600}, "sasl.oauthbearer.assertion.claim.nbf.seconds"},

@@ -4,7 +4,9 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/utf8.h"
@@ -79,6 +81,7 @@ class Checker {
     CheckFormat();
     CheckNumbers();
     CheckProperties();
+    CheckAuthorizer();
     return std::move(problems_);
   }
 
@@ -96,6 +99,22 @@ class Checker {
     if (options_.rack.size() > limits::kRackNameBytesMax) {
       Problem("broker.rack", {}, "has ", options_.rack.size(), " bytes: at most ", limits::kRackNameBytesMax,
               " are allowed");
+    }
+  }
+
+  void CheckAuthorizer() {
+    const AuthorizerOptions& authorizer = options_.security.authorizer;
+    const auto named = options_.properties.find("authorizer.class.name");
+    if (!authorizer.enabled && named != options_.properties.end() &&
+        !absl::StripAsciiWhitespace(named->second).empty()) {
+      Problem("authorizer.class.name", {}, "has no effect among the properties: set security.authorizer.enabled");
+    }
+    for (const std::string& user : authorizer.super_users) {
+      // A distinguished name has commas, too, but no second type.
+      if (!absl::StrContains(user, ':') || absl::StrContains(user, ",User:")) {
+        Problem("super.users", {}, "must list principals such as User:admin, separated by semicolons");
+        return;
+      }
     }
   }
 

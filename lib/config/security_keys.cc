@@ -21,18 +21,17 @@ struct Restriction {
 };
 
 constexpr Restriction kUnenforced[] = {
-    {"authorizer.class.name", "", "there is no authorizer, so every client could do everything"},
     {"create.topic.policy.class.name", "", "Java classes can't be loaded, so every topic could be created"},
     {"alter.config.policy.class.name", "", "Java classes can't be loaded, so every change would be allowed"},
     {"principal.builder.class", "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
      "Java classes can't be loaded, so every client would be anonymous"},
-    {"client.quota.callback.class", "", "there are no quotas, so no client would be throttled"},
+    {"client.quota.callback.class", "", "Java classes can't be loaded, so only the quotas in the metadata would apply"},
     {"max.connections.per.ip.overrides", "", "max.connections.per.ip would apply to every address"},
-    {"max.connection.creation.rate", "2147483647", "the rate of new connections would be unlimited"},
 };
 
 // Restrictions that work. A misspelt one leaves its default in effect.
 constexpr absl::string_view kEnforced =
+    "authorizer.class.name max.connection.creation.rate "
     "listeners listener.security.protocol.map security.inter.broker.protocol max.connections max.connections.per.ip "
     "delete.topic.enable";
 
@@ -77,6 +76,9 @@ std::string ObjectionTo(const Restriction& restriction, absl::string_view value)
 std::string SecurityObjection(absl::string_view key, absl::string_view value) {
   value = absl::StripAsciiWhitespace(value);
   const absl::string_view name = WithoutListener(key);
+  if (name != key && (name == "max.connection.creation.rate" || name == "authorizer.class.name")) {
+    return ObjectionTo({name, "", "the key works only for all listeners together"}, value);
+  }
   std::vector<absl::string_view> guarded = absl::StrSplit(kTlsAndSaslKeys, ' ');
   for (const absl::string_view enforced : absl::StrSplit(kEnforced, ' ')) guarded.push_back(enforced);
   for (const Restriction& restriction : kUnenforced) {

@@ -175,6 +175,23 @@ absl::Status RefuseZooKeeperFile(PropertiesReader& reader, const std::string& fi
   return status;
 }
 
+void ReadAuthorizer(PropertiesReader& reader, AuthorizerOptions& options) {
+  constexpr absl::string_view kStandard = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+  std::string name;
+  reader.Text("authorizer.class.name", &name);
+  options.enabled = !name.empty();
+  if (options.enabled && name != kStandard) {
+    reader.Refuse(*reader.Find("authorizer.class.name"),
+                  absl::StrCat("must be ", kStandard, ": Java classes can't be loaded"));
+  }
+  if (const Property* property = reader.Find("super.users")) {
+    for (const absl::string_view user : absl::StrSplit(property->value, ';', absl::SkipWhitespace())) {
+      options.super_users.emplace_back(absl::StripAsciiWhitespace(user));
+    }
+  }
+  reader.Into({"allow.everyone.if.no.acl.found", &options.allow_everyone_if_no_acl_found});
+}
+
 // All keys that are one plain value each.
 void ReadFields(PropertiesReader& reader, NodeOptions& options) {
   for (const Field& field : FieldsOf(options)) reader.Into(field);
@@ -205,6 +222,7 @@ absl::StatusOr<NodeOptions> ParseServerProperties(absl::string_view text, const 
   config::ReadQuorum(reader, options);
   config::ReadData(reader, options);
   config::ReadFields(reader, options);
+  config::ReadAuthorizer(reader, options.security.authorizer);
   config::WarnOfShellSyntax(reader, options);
   options.properties = reader.Known();
   for (const config::OptionProblem& problem : config::CheckOptions(options)) reader.Refuse(problem);

@@ -49,7 +49,7 @@ using Response = std::variant<wire::JoinGroupResponse, wire::SyncGroupResponse, 
 struct Caller {
   int16_t version = 0;  // of the request
   std::string client_id;
-  std::string host;  // "/127.0.0.1", as Kafka writes it
+  std::string host;                                      // "/127.0.0.1", as Kafka writes it
   std::shared_ptr<const TopicFilter> topic_filter = {};  // for the regular expressions of its group
 };
 

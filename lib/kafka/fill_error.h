@@ -61,7 +61,8 @@ inline void FillError(const wire::FetchRequest& request, wire::ErrorCode error, 
   }
 }
 
-inline void FillError(const wire::ListOffsetsRequest& request, wire::ErrorCode error, wire::ListOffsetsResponse* response) {
+inline void FillError(const wire::ListOffsetsRequest& request, wire::ErrorCode error,
+                      wire::ListOffsetsResponse* response) {
   for (const auto& topic : request.topics) {
     response->topics.push_back({topic.name, {}});
     for (const auto& each : topic.partitions)
@@ -70,7 +71,7 @@ inline void FillError(const wire::ListOffsetsRequest& request, wire::ErrorCode e
 }
 
 inline void FillError(const wire::OffsetForLeaderEpochRequest& request, wire::ErrorCode error,
-               wire::OffsetForLeaderEpochResponse* response) {
+                      wire::OffsetForLeaderEpochResponse* response) {
   for (const auto& topic : request.topics) {
     response->topics.push_back({topic.topic, {}});
     for (const auto& each : topic.partitions) response->topics.back().partitions.push_back({error, each.partition});
@@ -78,7 +79,7 @@ inline void FillError(const wire::OffsetForLeaderEpochRequest& request, wire::Er
 }
 
 inline void FillError(const wire::FindCoordinatorRequest& request, wire::ErrorCode error,
-               wire::FindCoordinatorResponse* response) {
+                      wire::FindCoordinatorResponse* response) {
   response->error_code = error;
   response->node_id = response->port = -1;
   for (const std::string& key : request.coordinator_keys)
@@ -87,7 +88,7 @@ inline void FillError(const wire::FindCoordinatorRequest& request, wire::ErrorCo
 
 // Only brokers send the later versions.
 inline void FillError(const wire::AddPartitionsToTxnRequest& request, wire::ErrorCode error,
-               wire::AddPartitionsToTxnResponse* response) {
+                      wire::AddPartitionsToTxnResponse* response) {
   response->error_code = error;
   for (const auto& topic : request.v3_and_below_topics) {
     auto& result = response->results_by_topic_v3_and_below.emplace_back();
@@ -97,7 +98,7 @@ inline void FillError(const wire::AddPartitionsToTxnRequest& request, wire::Erro
 }
 
 inline void FillError(const wire::TxnOffsetCommitRequest& request, wire::ErrorCode error,
-               wire::TxnOffsetCommitResponse* response) {
+                      wire::TxnOffsetCommitResponse* response) {
   for (const auto& topic : request.topics) {
     response->topics.push_back({topic.name, topic.topic_id, {}});
     for (const auto& each : topic.partitions)
@@ -105,14 +106,16 @@ inline void FillError(const wire::TxnOffsetCommitRequest& request, wire::ErrorCo
   }
 }
 
-inline void FillError(const wire::CreateTopicsRequest& request, wire::ErrorCode error, wire::CreateTopicsResponse* response) {
+inline void FillError(const wire::CreateTopicsRequest& request, wire::ErrorCode error,
+                      wire::CreateTopicsResponse* response) {
   for (const auto& topic : request.topics) {
     response->topics.emplace_back().name = topic.name;
     response->topics.back().error_code = error;
   }
 }
 
-inline void FillError(const wire::DeleteTopicsRequest& request, wire::ErrorCode error, wire::DeleteTopicsResponse* response) {
+inline void FillError(const wire::DeleteTopicsRequest& request, wire::ErrorCode error,
+                      wire::DeleteTopicsResponse* response) {
   for (const auto& topic : request.topics) response->responses.push_back({topic.name, topic.topic_id, error, {}});
   for (const std::string& name : request.topic_names) response->responses.push_back({name, {}, error, {}});
 }
@@ -131,7 +134,8 @@ inline void FillError(const wire::OffsetDeleteRequest& request, wire::ErrorCode 
                       wire::OffsetDeleteResponse* response) {
   for (const auto& topic : request.topics) {
     response->topics.push_back({topic.name, {}});
-    for (const auto& each : topic.partitions) response->topics.back().partitions.push_back({each.partition_index, error});
+    for (const auto& each : topic.partitions)
+      response->topics.back().partitions.push_back({each.partition_index, error});
   }
 }
 
@@ -151,7 +155,8 @@ inline void FillError(const wire::DescribeProducersRequest& request, wire::Error
                       wire::DescribeProducersResponse* response) {
   for (const auto& topic : request.topics) {
     response->topics.push_back({topic.name, {}});
-    for (const int32_t index : topic.partition_indexes) response->topics.back().partitions.push_back({index, error, {}, {}});
+    for (const int32_t index : topic.partition_indexes)
+      response->topics.back().partitions.push_back({index, error, {}, {}});
   }
 }
 
@@ -165,17 +170,20 @@ inline void FillError(const wire::DescribeTransactionsRequest& request, wire::Er
 
 inline void FillError(const wire::DescribeConfigsRequest& request, wire::ErrorCode error,
                       wire::DescribeConfigsResponse* response) {
-  for (const auto& each : request.resources) response->results.push_back({error, {}, each.resource_type, each.resource_name, {}});
+  for (const auto& each : request.resources)
+    response->results.push_back({error, {}, each.resource_type, each.resource_name, {}});
 }
 
 inline void FillError(const wire::AlterConfigsRequest& request, wire::ErrorCode error,
                       wire::AlterConfigsResponse* response) {
-  for (const auto& each : request.resources) response->responses.push_back({error, {}, each.resource_type, each.resource_name});
+  for (const auto& each : request.resources)
+    response->responses.push_back({error, {}, each.resource_type, each.resource_name});
 }
 
 inline void FillError(const wire::IncrementalAlterConfigsRequest& request, wire::ErrorCode error,
                       wire::IncrementalAlterConfigsResponse* response) {
-  for (const auto& each : request.resources) response->responses.push_back({error, {}, each.resource_type, each.resource_name});
+  for (const auto& each : request.resources)
+    response->responses.push_back({error, {}, each.resource_type, each.resource_name});
 }
 
 inline void FillError(const wire::DescribeUserScramCredentialsRequest& request, wire::ErrorCode error,

@@ -27,7 +27,7 @@ bool HasClientIdOfNode(const Call& call) {
 uint64_t RecordBytesOf(const wire::FetchResponse& response) {
   uint64_t bytes = 0;
   for (const auto& topic : response.responses) {
-    for (const auto& partition : topic.partitions) bytes += partition.records.size();
+    for (const auto& partition : topic.partitions) bytes += SizeOf(partition.records);
   }
   return bytes;
 }

@@ -95,7 +95,8 @@ class Ruling : public AnyRuling {
   // Refuses the whole request unless the operation is allowed.
   Ruling& Need(AclOperation operation, security::Resource resource = security::Resource::Cluster()) {
     if (has_responded_) return *this;
-    if (const wire::ErrorCode error = Judge(operation, resource); error != wire::kNone) Respond(Refusal(request, error));
+    if (const wire::ErrorCode error = Judge(operation, resource); error != wire::kNone)
+      Respond(Refusal(request, error));
     return *this;
   }
 
@@ -121,7 +122,8 @@ class Ruling : public AnyRuling {
     return *this;
   }
   template <typename Item, typename Result>
-  Ruling& EachTopic(AclOperation operation, std::vector<Item> Request::*topics, std::vector<Result> Response::*results) {
+  Ruling& EachTopic(AclOperation operation, std::vector<Item> Request::*topics,
+                    std::vector<Result> Response::*results) {
     return Each(topics, results, [this, operation](const Item& topic) { return this->JudgeTopic(operation, topic); });
   }
   // For a list of the names of groups or transactional ids.

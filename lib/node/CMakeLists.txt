@@ -8,7 +8,7 @@ quorate_room(node
           status_board.cc stored_metadata.cc test_cluster.cc topic_settings.cc
           cluster_faults.cc error_responses.cc leader_mover.cc
           log_dirs.cc log_reporter.cc
-          broker_probes.cc
+          access_control.cc broker_probes.cc
           first_format.cc scram_users.cc
           cluster_survey.cc monitor.cc
   DEPENDS quorate::broker quorate::client quorate::config quorate::controller quorate::groups quorate::grpc quorate::journal

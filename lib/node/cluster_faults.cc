@@ -129,6 +129,7 @@ class ClusterFaults::FaultyNetwork final : public NodeNetwork {
     return std::make_unique<FaultyRpcClient>(faults_, self_, inner_->MakeRpcClient());
   }
   std::string HostName() override { return inner_->HostName(); }
+  bool SuppliesPrincipals() override { return inner_->SuppliesPrincipals(); }
 
  private:
   ClusterFaults* const faults_;
@@ -179,6 +180,7 @@ class ClusterFaults::FaultyExchange final : public kafka::Exchange {
     failure_.lose_response ? inner_->Close("the test has lost its response") : inner_->RespondWithNothing();
   }
   void Close(absl::string_view why) override { inner_->Close(why); }
+  void Mute(absl::Duration time) override { inner_->Mute(time); }
 
  private:
   ClusterFaults* const faults_;

@@ -238,7 +238,7 @@ void DataPlane::MakeReplicas() {
 absl::Status DataPlane::Serve(NodeListener* listener, const std::string& name, bool is_controller) {
   if (!listener->SupportsKafka()) {
     if (replicas_ == nullptr || is_controller) return absl::OkStatus();
-    ServeReplicas(listener->server(), replicas_.get());
+    ServeReplicas(listener->server(), replicas_.get(), given_.access->authorizer());
     if (rpc_table_ == nullptr) rpc_table_ = std::make_shared<const kafka::ApiTable>(MakeTable());
     ServeKafkaCalls(listener->server(), rpc_table_, name, given_.clock, [this] { return stopped_.load(); });
     return absl::OkStatus();
@@ -268,7 +268,12 @@ kafka::ApiTable DataPlane::MakeTable() const {
   if (journal_ != nullptr) {
     backend.log_dirs = [this] { return DescribeDirectories(); };
   }
-  kafka::ApiTable table;
+  kafka::ApiTable table({.authorizer = given_.access->authorizer(),
+                         .quotas = given_.access->quotas(),
+                         .image = [requests = given_.requests] { return requests->Image(); },
+                         .clock = given_.clock,
+                         .replicas = replicas_.get(),
+                         .auto_create_topics = options.broker.auto_create_topics});
   kafka::ServeBrokerApis(backend, &table);
   if (given_.faults != nullptr) given_.faults->Install(options.id, &table);
   return table;
@@ -425,6 +430,7 @@ void DataPlane::Listen() {
 }
 
 void DataPlane::OnInService() {
+  given_.access->OnCaughtUp();  // it has applied its own registration
   Listen();
   if (server_ != nullptr) server_->Open();
 }

@@ -32,6 +32,7 @@
 #include "kafka/replica_client.h"
 #include "kafka/server.h"
 #include "net/io_threads.h"
+#include "node/access_control.h"
 #include "node/broker_watch.h"
 #include "node/log_dirs.h"
 #include "node/log_reporter.h"
@@ -52,6 +53,7 @@ struct DataPlaneDependencies {
   ExecutorFactory* executors = nullptr;
   std::shared_ptr<LogSink> log_sink;
   requests::Requests* requests = nullptr;
+  AccessControl* access = nullptr;
   broker::ControllerChannel* controller = nullptr;
   bool has_sockets = false;     // there is a port that can speak Kafka's protocol
   RpcClient* client = nullptr;  // how followers reach their leaders otherwise

@@ -89,7 +89,8 @@ class InProcessNodeListener final : public NodeListener {
 
 class InProcessNodeNetwork final : public NodeNetwork {
  public:
-  explicit InProcessNodeNetwork(InProcessNetwork* network) : network_(network) {}
+  InProcessNodeNetwork(InProcessNetwork* network, std::string principal)
+      : network_(network), principal_(std::move(principal)) {}
 
   absl::StatusOr<std::unique_ptr<NodeListener>> Listen(const Endpoint& bind, const NodeOptions&) override {
     if (network_ == nullptr) return NullArgument("the in-process network");
@@ -104,11 +105,13 @@ class InProcessNodeNetwork final : public NodeNetwork {
     return network_->MakeTransport(self);
   }
 
-  std::unique_ptr<RpcClient> MakeRpcClient() override { return network_->MakeRpcClient(); }
+  std::unique_ptr<RpcClient> MakeRpcClient() override { return network_->MakeRpcClientAs(principal_); }
   std::string HostName() override { return "localhost"; }
+  bool SuppliesPrincipals() override { return !principal_.empty(); }
 
  private:
   InProcessNetwork* const network_;
+  const std::string principal_;
 };
 
 }  // namespace
@@ -118,7 +121,11 @@ std::shared_ptr<NodeNetwork> NewGrpcNodeNetwork(std::shared_ptr<LogSink> log_sin
 }
 
 std::shared_ptr<NodeNetwork> NewInProcessNodeNetwork(InProcessNetwork* network) {
-  return std::make_shared<InProcessNodeNetwork>(network);
+  return NewInProcessNodeNetwork(network, "");
+}
+
+std::shared_ptr<NodeNetwork> NewInProcessNodeNetwork(InProcessNetwork* network, std::string principal) {
+  return std::make_shared<InProcessNodeNetwork>(network, std::move(principal));
 }
 
 }  // namespace quorate

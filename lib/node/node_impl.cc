@@ -115,6 +115,10 @@ absl::Status NodeImpl::StartParts() {
   // First, so that /health/live responds during a long recovery.
   const auto supports_kafka = [](const BoundListener& bound) { return bound.listener->SupportsKafka(); };
   const bool has_sockets = std::any_of(ports->listeners.begin(), ports->listeners.end(), supports_kafka);
+  if (access_.authorizer() != nullptr && !has_sockets && !dependencies_.network->SuppliesPrincipals()) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "an authorizer needs a network that tells who is calling (NodeNetwork::SuppliesPrincipals)");
+  }
   if (absl::Status watched = monitor_.Start(has_sockets); !watched.ok()) return watched;
   rpc_client_ = dependencies_.network->MakeRpcClient();
   requests::ServiceParts parts;
@@ -129,6 +133,8 @@ absl::Status NodeImpl::StartParts() {
   parts.leadership = [this] { return hub_.leadership(); };
   parts.file = config::FileValues(options_);
   parts.log_sink = dependencies_.log_sink;
+  parts.authorizer = access_.authorizer();
+  parts.quotas = access_.quotas();
   auto requests = std::make_shared<requests::Service>(std::move(parts));
   {
     const std::lock_guard<std::mutex> lock(life_);  // calls may come before the node is started
@@ -193,6 +199,7 @@ absl::Status NodeImpl::OpenDataPlane() {
   parts.executors = dependencies_.executors;
   parts.log_sink = dependencies_.log_sink;
   parts.requests = requests_.get();
+  parts.access = &access_;
   parts.controller = channel_.get();
   parts.client = rpc_client_.get();
   parts.faults = dependencies_.faults;
@@ -256,6 +263,7 @@ Monitor::Sources NodeImpl::SourcesForMonitor() {
     UseEngine([&](quorum::Engine& engine) {
       engine.CollectMetrics(out);
       data_->CollectMetrics(out);
+      access_.CollectMetrics(out);
     });
   };
   return sources;
@@ -278,7 +286,7 @@ void NodeImpl::MakeBroker() {
 absl::Status NodeImpl::Serve() {
   for (BoundListener& bound : ports_.listeners) {
     const bool is_controller = options_.IsControllerListener(bound.bound.listener);
-    requests_->ServeAdmin(bound.listener->server());
+    requests_->ServeAdmin(bound.listener->server(), is_controller);
     if (is_controller) requests_->ServeBrokers(bound.listener->server());
     const std::string& name = bound.bound.listener;
     if (absl::Status served = data_->Serve(bound.listener.get(), name, is_controller); !served.ok()) return served;
@@ -290,6 +298,7 @@ absl::Status NodeImpl::Serve() {
 
 void NodeImpl::OnImage(const MetadataImagePtr& image, MetadataDelta delta) {
   engine_->versions().Require(image->quorate_version());
+  access_.OnImage(*image, delta);
   if (delta.everything) {
     active_controller_.OnLoaded(image);
   } else {
@@ -307,6 +316,7 @@ void NodeImpl::OnImage(const MetadataImagePtr& image, MetadataDelta delta) {
 // Publishers are shown the present: all that was committed when this node came back, or later.
 void NodeImpl::AwaitPresent() {
   engine_->ReadBarrier(kCatchUpMax, [this](const absl::StatusOr<Offset>& reached) {
+    if (reached.ok()) access_.OnCaughtUp();
     if (reached.ok()) return hub_.Open();
     if (engine_->fault().ok()) engine_->ScheduleOnStrand(engine_->Now() + kCatchUpAgain, [this] { AwaitPresent(); });
   });
@@ -314,6 +324,7 @@ void NodeImpl::AwaitPresent() {
 
 void NodeImpl::OnLeadership(const Leadership& leadership) {
   if (leadership.leader != kNoNode && !leadership.is_self && !std::exchange(awaits_present_, true)) AwaitPresent();
+  if (leadership.is_self) access_.OnCaughtUp();
   active_controller_.OnLeadership(leadership, slot_.Load());
   const bool active = active_controller_.active();
   requests_->OnLeadership(leadership, active);

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "node/access_control.h"
 #include "node/broker_role.h"
 #include "node/data_plane.h"
 #include "node/forwarding_channel.h"
@@ -115,6 +116,7 @@ class NodeImpl final : public Node {
   const std::shared_ptr<ScramUsers> scram_users_;
   const std::shared_ptr<RecordAccess> records_;  // null: no broker
 
+  AccessControl access_{options_, dependencies_.clock, dependencies_.log_sink};
   StatusBoard status_;
   ImageSlot slot_;
   std::unique_ptr<Executor> apply_;  // before what they run

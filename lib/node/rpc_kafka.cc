@@ -52,6 +52,7 @@ void ServeKafkaCalls(RpcServer* server, std::shared_ptr<const kafka::ApiTable> t
     call.context.deadline = clock->Now() + request.timeout;
     call.context.listener = listener;
     call.context.client_address = std::move(request.peer);
+    if (!request.principal.empty()) call.context.principal = std::move(request.principal);
     call.context.client_id = decoded->header.client_id.value_or("");
     call.header = std::move(decoded->header);
     call.frame = frame;

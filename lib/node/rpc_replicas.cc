@@ -47,6 +47,28 @@ absl::StatusOr<std::string> ToBytes(const Message& message, int16_t version) {
   return ReadSlices(out.Finish());
 }
 
+// Registers methods that only nodes may call.
+class ForNodes final : public RpcServer {
+ public:
+  ForNodes(RpcServer* server, std::shared_ptr<security::Authorizer> authorizer)
+      : server_(server), authorizer_(std::move(authorizer)) {}
+
+  void Handle(std::string method, RpcHandler handler) override {
+    server_->Handle(std::move(method), [authorizer = authorizer_, handler = std::move(handler)](
+                                           RpcRequest call, RpcReply reply) mutable {
+      const absl::Status allowed =
+          authorizer == nullptr
+              ? absl::OkStatus()
+              : authorizer->CheckCluster(call.principal, call.peer, AclOperation::kClusterAction, "Replicas");
+      allowed.ok() ? handler(std::move(call), std::move(reply)) : std::move(reply)(allowed);
+    });
+  }
+
+ private:
+  RpcServer* const server_;
+  const std::shared_ptr<security::Authorizer> authorizer_;
+};
+
 // `serve` handles a decoded request.
 template <typename Request, typename Response, typename Serve>
 void Handle(RpcServer* server, const char* method, int16_t version, Serve serve) {
@@ -200,8 +222,10 @@ void RpcReplicaChannel::Produce(NodeId leader, std::shared_ptr<const wire::Produ
   Send(leader, kProduceVersion, *request, timeout, std::move(done));
 }
 
-void ServeReplicas(RpcServer* server, broker::Replicas* replicas) {
-  server->Handle(kProduce, [replicas](RpcRequest call, RpcReply reply) {
+void ServeReplicas(RpcServer* server, broker::Replicas* replicas,
+                   const std::shared_ptr<security::Authorizer>& authorizer) {
+  ForNodes guarded(server, authorizer);
+  guarded.Handle(kProduce, [replicas](RpcRequest call, RpcReply reply) {
     // The records are stored in place, so the frame must stay alive.
     const auto frame = std::make_shared<const std::string>(std::move(call.payload));
     absl::StatusOr<wire::ProduceRequest> request = wire::Decode<wire::ProduceRequest>(*frame, kProduceVersion, frame);
@@ -212,12 +236,12 @@ void ServeReplicas(RpcServer* server, broker::Replicas* replicas) {
                       });
   });
   Handle<wire::FetchRequest, wire::FetchResponse>(
-      server, kFetch, kFetchVersion, [replicas](wire::FetchRequest request, auto result) {
+      &guarded, kFetch, kFetchVersion, [replicas](wire::FetchRequest request, auto result) {
         request.max_bytes = std::min(request.max_bytes, kRpcFetchBytesMax);
         replicas->Fetch({}, kFetchVersion, std::move(request), std::move(result));
       });
   Handle<wire::ListOffsetsRequest, wire::ListOffsetsResponse>(
-      server, kListOffsets, kListOffsetsVersion, [replicas](wire::ListOffsetsRequest request, auto result) {
+      &guarded, kListOffsets, kListOffsetsVersion, [replicas](wire::ListOffsetsRequest request, auto result) {
         replicas->ListOffsets({}, kListOffsetsVersion, std::move(request), std::move(result));
       });
 }

@@ -22,6 +22,7 @@
 #include "broker/replication/replica_channel.h"
 #include "quorate/metadata.h"
 #include "quorate/transport.h"
+#include "security/authorizer.h"
 
 namespace quorate::node {
 
@@ -87,7 +88,9 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
 absl::StatusOr<std::string> ReadSlices(const std::vector<BufferSlice>& slices);
 
 // Serves the three methods that nodes of release 0.2.0 call instead of kKafkaCall. `replicas` outlives the server.
-void ServeReplicas(RpcServer* server, broker::Replicas* replicas);
+// With an authorizer they need CLUSTER_ACTION.
+void ServeReplicas(RpcServer* server, broker::Replicas* replicas,
+                   const std::shared_ptr<security::Authorizer>& authorizer = nullptr);
 
 }  // namespace quorate::node
 

@@ -90,7 +90,8 @@ absl::StatusOr<controller::AlterReassignmentsResponse> DecodeReassigned(absl::st
 std::string EncodeFeaturesUpdated(const controller::UpdateFeaturesResponse& response);
 absl::StatusOr<controller::UpdateFeaturesResponse> DecodeFeaturesUpdated(absl::string_view bytes);
 
-std::string EncodeTopicNames(const MetadataImage& image, const ListTopicsCall& call, bool stale);
+std::string EncodeTopicNames(const MetadataImage& image, const ListTopicsCall& call, bool stale,
+                             const std::shared_ptr<const TopicFilter>& visible = nullptr);
 struct TopicNamesPage : TopicList {
   std::string continue_after;  // empty: complete
 };
@@ -98,7 +99,8 @@ absl::StatusOr<TopicNamesPage> DecodeTopicNames(absl::string_view bytes);
 
 // Encodes as many topics as fit into one response. `shared`: non-default values that apply to topics without their own.
 std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& call, bool stale,
-                         const config::Values& shared = {});
+                         const config::Values& shared = {}, const std::shared_ptr<const TopicFilter>& visible = nullptr,
+                         const std::shared_ptr<const TopicFilter>& with_configs = nullptr);
 struct TopicsPage {
   std::vector<TopicDescription> topics;
   std::string continue_after;  // empty: complete

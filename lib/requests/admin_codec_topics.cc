@@ -13,6 +13,7 @@
 #include "requests/admin_codec.h"
 #include "requests/admin_wire.h"
 #include "requests/strict_parse.h"
+#include "security/authorizer.h"
 
 namespace quorate::requests {
 namespace {
@@ -37,12 +38,14 @@ absl::StatusOr<ListTopicsCall> DecodeListTopics(absl::string_view bytes) {
   return ListTopicsCall{in.in_pages(), in.after()};
 }
 
-std::string EncodeTopicNames(const MetadataImage& image, const ListTopicsCall& call, bool stale) {
+std::string EncodeTopicNames(const MetadataImage& image, const ListTopicsCall& call, bool stale,
+                             const std::shared_ptr<const TopicFilter>& visible) {
   v1::ListTopicsResponse out;
   out.set_stale(stale);
   size_t bytes = 0;
   image.ForEachTopicFrom(call.after, [&](const TopicInfo& topic) {
     if (!call.after.empty() && topic.name == call.after) return true;
+    if (!Allows(visible, topic.name)) return true;
     if (call.in_pages && bytes >= kNameBytesPerResponse) {
       out.set_continue_after(out.names(out.names_size() - 1));
       return false;
@@ -131,7 +134,8 @@ void ToWire(const MetadataImage& image, const TopicInfo& topic, bool with_elr, v
 }  // namespace
 
 std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& call, bool stale,
-                         const config::Values& shared) {
+                         const config::Values& shared, const std::shared_ptr<const TopicFilter>& visible,
+                         const std::shared_ptr<const TopicFilter>& with_configs) {
   v1::DescribeTopicsResponse out;
   out.set_stale(stale);
   out.set_has_elr(call.with_elr && image.quorate_version() >= kQuorateVersionElr);
@@ -143,12 +147,14 @@ std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& c
   const auto add = [&](const TopicInfo& topic) {
     v1::TopicState* to = out.add_topics();
     ToWire(image, topic, out.has_elr(), to);
-    const size_t config_bytes = ConfigsToWire(image.TopicConfigs(topic.id), shared, to);
+    const size_t config_bytes =
+        Allows(with_configs, topic.name) ? ConfigsToWire(image.TopicConfigs(topic.id), shared, to) : 0;
     partitions += static_cast<size_t>(topic.partition_count) + config_bytes / kPartitionBytes + 1;
   };
   if (!call.names.has_value()) {
     image.ForEachTopicFrom(call.after, [&](const TopicInfo& topic) {
       if (!call.after.empty() && topic.name == call.after) return true;
+      if (!Allows(visible, topic.name)) return true;
       if (!has_room(topic)) {
         out.set_continue_after(out.topics(out.topics_size() - 1).name());
         return false;
@@ -165,6 +171,12 @@ std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& c
     if (last != call.names->end()) begin = last + 1;
   }
   for (auto name = begin; name != call.names->end(); ++name) {
+    if (!Allows(visible, *name)) {
+      v1::TopicState* hidden = out.add_topics();
+      hidden->set_name(*name);
+      ToWire(security::AuthorizationError(AclResourceType::kTopic), hidden->mutable_error());
+      continue;
+    }
     const std::optional<TopicInfo> topic = image.FindTopic(*name);
     if (topic.has_value() && !has_room(*topic)) {
       out.set_continue_after(*(name - 1));

@@ -1,9 +1,12 @@
 #include "requests/broker_codec.h"
 
+#include <google/protobuf/io/coded_stream.h>
+
 #include <cstdint>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/v1/broker.pb.h"
@@ -391,6 +394,39 @@ absl::StatusOr<controller::BrokerGoneResponse> DecodeBrokerFenced(absl::string_v
   v1::BrokerGoneResponse in;
   if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   return controller::BrokerGoneResponse{in.fenced()};
+}
+
+// ---- Envelopes -----------------------------------------------------------------------------------------------
+
+std::string EncodeEnvelope(const CallContext& client) {
+  v1::Envelope out;
+  out.mutable_client()->set_principal(client.principal);
+  out.mutable_client()->set_address(client.client_address);
+  out.mutable_client()->set_client_id(client.client_id);
+  out.mutable_client()->set_is_node(client.as_node);
+  return out.SerializeAsString();
+}
+
+absl::StatusOr<std::optional<CallContext>> TakeEnvelope(absl::string_view* bytes) {
+  constexpr absl::string_view kTagOfClient = "\xfa\x7f";
+  if (!absl::ConsumePrefix(bytes, kTagOfClient)) return std::optional<CallContext>();
+  google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(bytes->data()),
+                                               static_cast<int>(std::min<size_t>(bytes->size(), INT32_MAX)));
+  uint32_t length = 0;
+  const bool has_length = input.ReadVarint32(&length);
+  bytes->remove_prefix(static_cast<size_t>(input.CurrentPosition()));
+  if (!has_length || length > bytes->size()) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "the request's envelope ends early");
+  }
+  v1::Envelope::Client in;
+  if (absl::Status parsed = ParseStrictly(bytes->substr(0, length), &in); !parsed.ok()) return parsed;
+  bytes->remove_prefix(length);
+  CallContext client;
+  client.principal = in.principal();
+  client.client_address = in.address();
+  client.client_id = in.client_id();
+  client.as_node = in.is_node();
+  return std::optional<CallContext>(std::move(client));
 }
 
 }  // namespace quorate::requests

@@ -9,10 +9,12 @@
 #ifndef QUORATE_REQUESTS_BROKER_CODEC_H_
 #define QUORATE_REQUESTS_BROKER_CODEC_H_
 
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "base/call_context.h"
 #include "controller/requests.h"
 
 namespace quorate::requests {
@@ -46,6 +48,11 @@ std::string EncodeLogReport(const controller::ReportLogsRequest& request);
 absl::StatusOr<controller::ReportLogsRequest> DecodeLogReport(absl::string_view bytes);
 std::string EncodeLogsReported(const controller::ReportLogsResponse& response);
 absl::StatusOr<controller::ReportLogsResponse> DecodeLogsReported(absl::string_view bytes);
+
+// The bytes that precede a forwarded request.
+std::string EncodeEnvelope(const CallContext& client);
+// Takes them off `bytes`. Nullopt: the request has no envelope.
+absl::StatusOr<std::optional<CallContext>> TakeEnvelope(absl::string_view* bytes);
 
 }  // namespace quorate::requests
 

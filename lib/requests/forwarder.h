@@ -11,8 +11,7 @@
 // treated as if its connection had broken.
 //
 // A request travels at most one hop: it is marked when it is passed on, and who gets a marked one decides or refuses
-// (KRaft's brokers wrap such requests in an Envelope, KIP-590; a mark is enough here, as there is
-// no principal to carry yet). Two nodes that take each other for the leader thus can't play ping-pong.
+// (the service adds the client's identity). Two nodes that take each other for the leader thus can't play ping-pong.
 //
 // Threads: every method from any thread. Answers come on any thread, never with a lock held. `executor` runs
 // retries and deadlines.
@@ -31,6 +30,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "base/call_context.h"
 #include "quorate/environment.h"
 #include "quorate/state_machine.h"
 #include "quorate/status.h"
@@ -43,9 +43,10 @@ struct ControllerCall {
   std::shared_ptr<const void> request;   // the struct, for the handler on this node
   std::function<std::string()> payload;  // the same in bytes, for another node
   absl::Duration timeout;
-  bool here_or_nowhere = false;  // don't pass it on: it came from a node that did
-  bool mark = false;             // tell the receiver not to pass it on (admin requests)
-  bool idempotent = false;       // may be sent again although the first may have arrived
+  bool here_or_nowhere = false;                    // don't pass it on: it came from a node that did
+  bool mark = false;                               // tell the receiver not to pass it on (admin requests)
+  bool idempotent = false;                         // may be sent again although the first may have arrived
+  std::shared_ptr<const CallContext> client = {};  // for the handler on this node
 };
 
 // The struct if the answer was made on this node, else its bytes as they came.

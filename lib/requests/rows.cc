@@ -391,14 +391,19 @@ using FromImage = absl::StatusOr<std::function<std::string(const ImageView&)>>;
 FromImage ListTopics(absl::string_view bytes) {
   absl::StatusOr<ListTopicsCall> call = DecodeListTopics(bytes);
   if (!call.ok()) return call.status();
-  return [call = *std::move(call)](const ImageView& view) { return EncodeTopicNames(view.image, call, view.stale); };
+  return [call = *std::move(call)](const ImageView& view) {
+    return EncodeTopicNames(view.image, call, view.stale, view.access.Quiet().FilterFor(AclOperation::kDescribe));
+  };
 }
 
 FromImage DescribeTopics(absl::string_view bytes) {
   absl::StatusOr<DescribeTopicsCall> call = DecodeDescribeTopics(bytes);
   if (!call.ok()) return call.status();
   return [call = *std::move(call)](const ImageView& view) {
-    return EncodeTopics(view.image, call, view.stale, SharedTopicConfigs(view.image, view.self, view.file));
+    const security::Access quiet = view.access.Quiet();
+    return EncodeTopics(view.image, call, view.stale, SharedTopicConfigs(view.image, view.self, view.file),
+                        (call.names.has_value() ? view.access : quiet).FilterFor(AclOperation::kDescribe),
+                        quiet.FilterFor(AclOperation::kDescribeConfigs));
   };
 }
 

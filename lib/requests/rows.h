@@ -21,6 +21,7 @@
 #include "quorum/engine.h"
 #include "requests/active_controller.h"
 #include "requests/requests.h"
+#include "security/authorizer.h"
 
 namespace quorate::requests {
 
@@ -40,7 +41,8 @@ struct ImageView {
   NodeId controller;  // as far as this node knows
   bool stale = false;
   NodeId self;
-  const config::Values& file;  // this node's static configuration, with broker keys
+  const config::Values& file;      // this node's static configuration, with broker keys
+  const security::Access& access;  // the client's; an ImageRow filters its response by it
 };
 
 struct Row {

@@ -4,7 +4,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "metadata/version_gate.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/status.h"
+#include "requests/access_rules.h"
+#include "requests/broker_codec.h"
 #include "requests/change_log.h"
 
 namespace quorate::requests {
@@ -30,6 +33,20 @@ absl::Status WhyNot(const absl::Status& read, const MetadataImage& image) {
   if (image.provenance().end > Offset(0)) return absl::OkStatus();
   return MakeError(Reason::kNoLeader, Outcome::kNotApplied,
                    absl::StrCat("this node knows nothing of the cluster yet: ", read.message()));
+}
+
+absl::string_view NameOfMethod(absl::string_view method) { return method.substr(method.rfind('/') + 1); }
+
+Verdict ApplyRule(absl::string_view method, const Petition& petition) {
+  if (petition.access.is_unrestricted()) return {};
+  if (absl::Status early = petition.access.readiness(); !early.ok()) return {std::move(early)};
+  const Rule rule = FindRule(method);
+  return rule == nullptr ? Verdict{security::AuthorizationError(AclResourceType::kCluster)} : rule(petition);
+}
+
+absl::Status RefuseForwarded(absl::string_view why) {
+  return MakeKafkaError(kafka_errors::kClusterAuthorizationFailed,
+                        absl::StrCat("a forwarded request is refused: ", why));
 }
 
 }  // namespace
@@ -59,10 +76,15 @@ void Service::Send(const void* tag, AnyRequest request, const CallContext& conte
            });
 }
 
-CallContext Service::ClientAt(std::string address) {
+CallContext Service::InProcessClient() {
   CallContext client;
-  client.client_address = std::move(address);
+  client.client_address = "in-process";
+  client.as_node = true;
   return client;
+}
+
+security::Access Service::AccessOf(const CallContext& client, absl::string_view method) const {
+  return security::AccessOf(parts_.authorizer.get(), client, NameOfMethod(method));
 }
 
 ControllerReply Service::Logged(const Row& row, AnyRequest request, const CallContext& client, ControllerReply reply) {
@@ -80,12 +102,43 @@ ControllerReply Service::Logged(const Row& row, AnyRequest request, const CallCo
 
 void Service::Dispatch(const Row& row, AnyRequest request, absl::Duration timeout, const CallContext& client,
                        ControllerReply reply) {
+  if (parts_.authorizer == nullptr) return Execute(row, std::move(request), timeout, client, std::move(reply));
+  const security::Access access = AccessOf(client, row.method).Quiet();
+  const Verdict verdict = ApplyRule(row.method, {access, *Image(), request.get(), client.on_controller_listener});
+  if (verdict.allows_all()) return Execute(row, std::move(request), timeout, client, std::move(reply));
+  if (client.forwarded) return Authorize(row, std::move(request), timeout, client, std::move(reply));
+  // The client may have been given the right a moment ago, through another node.
+  ReadFresh(timeout, [this, &row, request = std::move(request), deadline = parts_.clock->Now() + timeout, client,
+                      reply = std::move(reply)](const absl::StatusOr<requests::FreshImage>& now) mutable {
+    if (!now.ok()) return std::move(reply)(now.status());
+    Authorize(row, std::move(request), deadline - parts_.clock->Now(), client, std::move(reply));
+  });
+}
+
+void Service::Authorize(const Row& row, AnyRequest request, absl::Duration timeout, const CallContext& client,
+                        ControllerReply reply) {
+  Verdict verdict =
+      ApplyRule(row.method, {AccessOf(client, row.method), *Image(), request.get(), client.on_controller_listener});
+  if (!verdict.refusal.ok()) return std::move(reply)(std::move(verdict.refusal));
+  if (verdict.merge == nullptr) return Execute(row, std::move(request), timeout, client, std::move(reply));
+  if (verdict.rest == nullptr) return std::move(reply)(ControllerResponse{verdict.merge(nullptr), ""});
+  Execute(row, std::move(verdict.rest), timeout, client,
+          [&row, merge = std::move(verdict.merge),
+           reply = std::move(reply)](absl::StatusOr<ControllerResponse> response) mutable {
+            absl::StatusOr<AnyResponse> value = Value(row, std::move(response));
+            if (!value.ok()) return std::move(reply)(value.status());
+            std::move(reply)(ControllerResponse{merge(*std::move(value)), ""});
+          });
+}
+
+void Service::Execute(const Row& row, AnyRequest request, absl::Duration timeout, const CallContext& client,
+                      ControllerReply reply) {
   if (absl::Status bad = row.check(request.get()); !bad.ok()) {
     std::move(reply)(std::move(bad));
     return;
   }
   if (const int16_t level = row.level(request.get()); level > 0) {
-    const absl::string_view name = row.method.substr(row.method.rfind('/') + 1);
+    const absl::string_view name = NameOfMethod(row.method);
     if (absl::Status early = metadata::RequireQuorateVersion(*Image(), level, name); !early.ok()) {
       std::move(reply)(std::move(early));
       return;
@@ -109,9 +162,32 @@ void Service::Dispatch(const Row& row, AnyRequest request, absl::Duration timeou
   call.here_or_nowhere = client.forwarded;
   call.mark = !row.of_brokers;
   call.idempotent = row.repeatable(request.get());
-  call.payload = [&row, request] { return row.encode(request.get()); };
+  if (!row.of_brokers) call.client = std::make_shared<const CallContext>(client);
+  call.payload = [this, &row, request, client = call.client] {
+    // A controller of an earlier release refuses the envelope, and so can't run the request with this node's rights.
+    const bool wraps =
+        client != nullptr && (parts_.authorizer != nullptr || Image()->quorate_version() >= kQuorateVersionSecurity);
+    return wraps ? EncodeEnvelope(*client) + row.encode(request.get()) : row.encode(request.get());
+  };
   call.request = std::move(request);
+  if (client.waits_for_quota) return SendWithinQuota(std::move(call), std::move(reply));
   forwarder_->Send(std::move(call), std::move(reply));
+}
+
+void Service::SendWithinQuota(ControllerCall call, ControllerReply reply) {
+  const Instant deadline = parts_.clock->Now() + call.timeout;
+  forwarder_->Send(
+      call, [this, call, deadline, reply = std::move(reply)](absl::StatusOr<ControllerResponse> response) mutable {
+        if (KafkaErrorOf(response.status()) != kafka_errors::kThrottlingQuotaExceeded) {
+          return std::move(reply)(std::move(response));
+        }
+        const Instant again = parts_.clock->Now() + DetailOf(response.status())->retry_after;
+        if (again >= deadline) return std::move(reply)(std::move(response));
+        call.timeout = deadline - again;
+        parts_.executor->PostAt(again, [this, call = std::move(call), reply = std::move(reply)]() mutable {
+          SendWithinQuota(std::move(call), std::move(reply));
+        });
+      });
 }
 
 void Service::AwaitImage(Instant deadline, ControllerResponse response, ControllerReply reply) {
@@ -130,27 +206,53 @@ void Service::Answer(const Row& row, AnyRequest request, absl::Duration timeout,
   ReadFresh(timeout, [this, &row, request = std::move(request),
                       reply = std::move(reply)](absl::StatusOr<requests::FreshImage> now) mutable {
     if (now.ok()) {
-      std::move(reply)(ControllerResponse{row.serve(View(*now), request.get()), ""});
+      std::move(reply)(ControllerResponse{row.serve(View(*now, security::Access::Unrestricted()), request.get()), ""});
     } else {
       std::move(reply)(now.status());
     }
   });
 }
 
-ImageView Service::View(const requests::FreshImage& now) const {
-  return {*now.image, parts_.cluster_id, leadership().leader, now.stale, parts_.self, parts_.file};
+ImageView Service::View(const requests::FreshImage& now, const security::Access& access) const {
+  return {*now.image, parts_.cluster_id, leadership().leader, now.stale, parts_.self, parts_.file, access};
 }
 
 void Service::Decide(ControllerCall call, ControllerReply reply) {
   const Row& row = *FindMethod(call.method);
-  row.decide({parts_.controller, engine_}, call.request, call.timeout,
-             [reply = std::move(reply)](absl::StatusOr<AnyResponse> response) mutable {
-               if (response.ok()) {
-                 std::move(reply)(ControllerResponse{*std::move(response), ""});
-               } else {
-                 std::move(reply)(response.status());
-               }
-             });
+  Done<AnyResponse> done = [reply = std::move(reply)](absl::StatusOr<AnyResponse> response) mutable {
+    if (response.ok()) {
+      std::move(reply)(ControllerResponse{*std::move(response), ""});
+    } else {
+      std::move(reply)(response.status());
+    }
+  };
+  if (absl::Status over = ChargeMutations(row, call, &done); !over.ok()) return std::move(done)(std::move(over));
+  row.decide({parts_.controller, engine_}, call.request, call.timeout, std::move(done));
+}
+
+// The request that overdraws the budget passes, and the next one has to wait (Q48).
+absl::Status Service::ChargeMutations(const Row& row, const ControllerCall& call, Done<AnyResponse>* done) {
+  if (parts_.quotas == nullptr || !parts_.quotas->Has(security::QuotaKind::kMutations)) return absl::OkStatus();
+  if (call.client == nullptr || call.client->as_node) return absl::OkStatus();
+  MetadataImagePtr image = Image();
+  const double taken = CountMutations(row, call.request.get(), nullptr, *image, parts_.file);
+  if (taken == 0) return absl::OkStatus();
+  if (const absl::Duration wait = parts_.quotas->TakeMutations(*call.client, taken); wait > absl::ZeroDuration()) {
+    // The debt may be that of an invalid request in flight, which is about to be returned.
+    const StatusDetail detail{.reason = Reason::kRefused,
+                              .outcome = Outcome::kNotApplied,
+                              .retry_after = std::min(wait, absl::Minutes(1)),
+                              .kafka_error = kafka_errors::kThrottlingQuotaExceeded};
+    return MakeError(detail, "The throttling quota has been exceeded.");
+  }
+  *done = [this, &row, call, image = std::move(image), taken,
+           done = std::move(*done)](absl::StatusOr<AnyResponse> response) mutable {
+    const double used =
+        response.ok() ? CountMutations(row, call.request.get(), response->get(), *image, parts_.file) : 0;
+    parts_.quotas->ReturnMutations(*call.client, taken - used);
+    std::move(done)(std::move(response));
+  };
+  return absl::OkStatus();
 }
 
 absl::StatusOr<AnyResponse> Service::Value(const Row& row, absl::StatusOr<ControllerResponse> response) {
@@ -161,27 +263,29 @@ absl::StatusOr<AnyResponse> Service::Value(const Row& row, absl::StatusOr<Contro
 
 // ---- Ports -------------------------------------------------------------------------------------------------
 
-void Service::ServeAdmin(RpcServer* server) {
+template <typename AnyRow>
+void Service::Serve(RpcServer* server, const AnyRow& row, bool is_controller_listener) {
+  if (FindRule(row.method) == nullptr) return;
+  server->Handle(std::string(row.method), [this, &row, is_controller_listener](RpcRequest request, RpcReply reply) {
+    CallContext caller;
+    caller.client_address = std::move(request.peer);
+    if (!request.principal.empty()) caller.principal = std::move(request.principal);
+    caller.on_controller_listener = is_controller_listener;
+    HandleEncoded(row, request.payload, request.timeout, std::move(caller), std::move(reply));
+  });
+}
+
+void Service::ServeAdmin(RpcServer* server, bool is_controller_listener) {
   for (const Row& row : Rows()) {
-    if (!row.of_brokers) Serve(server, row);
+    if (!row.of_brokers) Serve(server, row, is_controller_listener);
   }
-  for (const ImageRow& row : ImageRows()) {
-    server->Handle(std::string(row.method), [this, &row](RpcRequest request, RpcReply reply) {
-      HandleEncoded(row, request.payload, request.timeout, std::move(reply));
-    });
-  }
+  for (const ImageRow& row : ImageRows()) Serve(server, row, is_controller_listener);
 }
 
 void Service::ServeBrokers(RpcServer* server) {
   for (const Row& row : Rows()) {
-    if (row.of_brokers) Serve(server, row);
+    if (row.of_brokers) Serve(server, row, /*is_controller_listener=*/true);
   }
-}
-
-void Service::Serve(RpcServer* server, const Row& row) {
-  server->Handle(std::string(row.method), [this, &row](RpcRequest request, RpcReply reply) {
-    HandleEncoded(row, request.payload, request.timeout, ClientAt("grpc"), std::move(reply));
-  });
 }
 
 void Service::CallEncoded(absl::string_view method, absl::string_view request, const CallContext& context,
@@ -189,36 +293,56 @@ void Service::CallEncoded(absl::string_view method, absl::string_view request, c
   const absl::Duration timeout =
       context.deadline == Instant::Infinite() ? kTimeoutDefault : context.deadline - parts_.clock->Now();
   for (const ImageRow& row : ImageRows()) {
-    if (row.method == method) return HandleEncoded(row, request, timeout, std::move(done));
+    if (row.method == method) return HandleEncoded(row, request, timeout, context, std::move(done));
   }
   const Row* const row = FindMethod(method);
   if (row == nullptr || row->of_brokers) return std::move(done)(absl::UnimplementedError("there is no such method"));
   HandleEncoded(*row, request, timeout, context, std::move(done));
 }
 
-void Service::HandleEncoded(const ImageRow& row, absl::string_view bytes, absl::Duration timeout, RpcReply reply) {
+void Service::HandleEncoded(const ImageRow& row, absl::string_view bytes, absl::Duration timeout,
+                            const CallContext& client, RpcReply reply) {
   auto write = row.read(bytes);
   if (!write.ok()) {
     std::move(reply)(write.status());
     return;
   }
-  ReadFresh(timeout, [this, write = *std::move(write),
+  ReadFresh(timeout, [this, &row, client, write = *std::move(write),
                       reply = std::move(reply)](absl::StatusOr<requests::FreshImage> now) mutable {
-    if (now.ok()) {
-      std::move(reply)(write(View(*now)));
-    } else {
-      std::move(reply)(now.status());
-    }
+    if (!now.ok()) return std::move(reply)(now.status());
+    const security::Access access = AccessOf(client, row.method);
+    const Verdict verdict = ApplyRule(row.method, {access, *now->image, nullptr, client.on_controller_listener});
+    if (!verdict.allows_all()) return std::move(reply)(verdict.refusal);
+    std::move(reply)(write(View(*now, access)));
   });
+}
+
+absl::Status Service::Unwrap(const Row& row, absl::string_view* bytes, CallContext* caller) const {
+  absl::StatusOr<std::optional<CallContext>> client = TakeEnvelope(bytes);
+  if (!client.ok() || !client->has_value()) return client.status();
+  const absl::Status trusted =
+      AccessOf(*caller, row.method).Check(AclOperation::kClusterAction, security::Resource::Cluster());
+  if (KafkaErrorOf(trusted) != 0) return RefuseForwarded("its sender lacks CLUSTER_ACTION");
+  if (!trusted.ok()) return trusted;
+  if (!caller->on_controller_listener) return RefuseForwarded("this is no controller listener");
+  *caller = **std::move(client);
+  caller->forwarded = true;
+  return absl::OkStatus();
 }
 
 void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Duration timeout, CallContext client,
                             RpcReply reply) {
+  if (absl::Status refusal = Unwrap(row, &bytes, &client); !refusal.ok()) return std::move(reply)(std::move(refusal));
   bool forwarded = false;
   absl::StatusOr<AnyRequest> request = row.decode(bytes, &forwarded);
   if (!request.ok()) {
     std::move(reply)(request.status());
     return;
+  }
+  // An earlier release forwards anybody's request under its own login.
+  if (forwarded && !client.forwarded && parts_.authorizer != nullptr) {
+    return std::move(reply)(
+        RefuseForwarded("it doesn't name its client; the node that forwarded it needs the authorizer"));
   }
   auto responded = [&row, request = *request,
                     reply = std::move(reply)](absl::StatusOr<ControllerResponse> response) mutable {
@@ -231,7 +355,7 @@ void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Durat
     }
   };
   // Brokers look for the active controller themselves.
-  client.forwarded = forwarded || row.of_brokers;
+  client.forwarded |= forwarded || row.of_brokers;
   Dispatch(row, *std::move(request), WithoutWayBack(timeout), client, std::move(responded));
 }
 

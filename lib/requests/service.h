@@ -2,8 +2,8 @@
 //
 // The single path of all requests, from a gRPC port, Kafka's protocol, this node's broker or the application.
 //
-//   bytes or struct -> row (rows.h) -> forwarder -> local:  the decider     -> response as a struct
-//                                                -> remote: bytes over RPC  -> response in bytes
+//   bytes or struct -> row (rows.h) -> access_rules.h -> forwarder -> local:  the decider    -> response as a struct
+//                                                                  -> remote: bytes over RPC -> response in bytes
 //
 // The receiving node serves metadata reads itself, once it has caught up with everything that was committed when the
 // request arrived (thesis 6.4). So a client that creates a topic through one node finds it through another. Kafka's
@@ -25,6 +25,8 @@
 #include "requests/forwarder.h"
 #include "requests/requests.h"
 #include "requests/rows.h"
+#include "security/authorizer.h"
+#include "security/quotas.h"
 
 namespace quorate::requests {
 
@@ -42,6 +44,8 @@ struct ServiceParts {
   std::function<Leadership()> leadership;
   config::Values file;  // this node's static configuration, with broker keys
   std::shared_ptr<LogSink> log_sink = NullLogSink();
+  std::shared_ptr<security::Authorizer> authorizer = {};  // null: everything is allowed
+  std::shared_ptr<security::Quotas> quotas = {};
 };
 
 class Service final : public Requests {
@@ -51,7 +55,7 @@ class Service final : public Requests {
   // Before the engine starts.
   void Attach(quorum::Engine* engine) { engine_ = engine; }
   // Register the methods of a port: the admin service on every port, and the brokers' requests on controller ports.
-  void ServeAdmin(RpcServer* server);
+  void ServeAdmin(RpcServer* server, bool is_controller_listener);
   void ServeBrokers(RpcServer* server);
 
   // `active_here`: this node's controller takes requests.
@@ -66,11 +70,11 @@ class Service final : public Requests {
   void CallEncoded(absl::string_view method, absl::string_view request, const CallContext& context,
                    Done<std::string> done) override;
 
-  // Like Call, with a timeout instead of a context.
+  // Like Call, with the node's own rights, and a timeout instead of a context.
   template <typename Request>
   void CallWithin(absl::Duration timeout, Request request, Done<ResponseTo<Request>> done) {
     const Row& row = *FindRow(TagOf<Request>());
-    Dispatch(row, std::make_shared<const Request>(std::move(request)), timeout, ClientAt("in-process"),
+    Dispatch(row, std::make_shared<const Request>(std::move(request)), timeout, InProcessClient(),
              [&row, done = std::move(done)](absl::StatusOr<ControllerResponse> response) mutable {
                absl::StatusOr<AnyResponse> value = Value(row, std::move(response));
                if (value.ok()) {
@@ -83,13 +87,25 @@ class Service final : public Requests {
 
  private:
   void Send(const void* tag, AnyRequest request, const CallContext& context, Done<AnyResponse> done) override;
-  void Serve(RpcServer* server, const Row& row);
+  template <typename AnyRow>
+  void Serve(RpcServer* server, const AnyRow& row, bool is_controller_listener);
   void HandleEncoded(const Row& row, absl::string_view bytes, absl::Duration timeout, CallContext client,
                      RpcReply reply);
-  void HandleEncoded(const ImageRow& row, absl::string_view bytes, absl::Duration timeout, RpcReply reply);
+  void HandleEncoded(const ImageRow& row, absl::string_view bytes, absl::Duration timeout, const CallContext& client,
+                     RpcReply reply);
   void Dispatch(const Row& row, AnyRequest request, absl::Duration timeout, const CallContext& client,
                 ControllerReply reply);
-  static CallContext ClientAt(std::string address);
+  // Applies the row's rule, and executes what it allows.
+  void Authorize(const Row& row, AnyRequest request, absl::Duration timeout, const CallContext& client,
+                 ControllerReply reply);
+  void Execute(const Row& row, AnyRequest request, absl::Duration timeout, const CallContext& client,
+               ControllerReply reply);
+  // Sends the call again when the client's quota allows it, for a client that doesn't know the error.
+  void SendWithinQuota(ControllerCall call, ControllerReply reply);
+  // Replaces the sender of a forwarded request with the client in its envelope.
+  absl::Status Unwrap(const Row& row, absl::string_view* bytes, CallContext* caller) const;
+  [[nodiscard]] security::Access AccessOf(const CallContext& client, absl::string_view method) const;
+  static CallContext InProcessClient();
   // Returns a reply that first logs what the request has changed.
   ControllerReply Logged(const Row& row, AnyRequest request, const CallContext& client, ControllerReply reply);
   // Passes a committed change's response on once this node's image has the change.
@@ -98,7 +114,9 @@ class Service final : public Requests {
   void Answer(const Row& row, AnyRequest request, absl::Duration timeout, ControllerReply reply);
   // On the node that leads.
   void Decide(ControllerCall call, ControllerReply reply);
-  [[nodiscard]] ImageView View(const requests::FreshImage& now) const;
+  // Counts the call against controller_mutation_rate, and makes `done` return the share of the items that fail.
+  absl::Status ChargeMutations(const Row& row, const ControllerCall& call, Done<AnyResponse>* done);
+  [[nodiscard]] ImageView View(const requests::FreshImage& now, const security::Access& access) const;
   void ReadFresh(absl::Duration timeout, Done<requests::FreshImage> done);
   static absl::StatusOr<AnyResponse> Value(const Row& row, absl::StatusOr<ControllerResponse> response);
 

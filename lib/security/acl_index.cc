@@ -109,7 +109,7 @@ bool AclIndex::AllowsOnSome(absl::string_view principal, absl::string_view host,
   const OfType& patterns = types_[static_cast<size_t>(type)];
   return allows(kOtherName) ||
          std::any_of(patterns.literal.begin(), patterns.literal.end(),
-                             [&](const auto& entry) { return concerns(entry.second) && allows(entry.first); }) ||
+                     [&](const auto& entry) { return concerns(entry.second) && allows(entry.first); }) ||
          std::any_of(patterns.prefixed.begin(), patterns.prefixed.end(), [&](const auto& entry) {
            return concerns(entry.second) && allows(absl::StrCat(entry.first, kOtherName));
          });

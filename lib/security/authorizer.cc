@@ -24,9 +24,9 @@ class AuditLog {
     if (!sink_->Enabled(LogLevel::kWarning)) return;
     const auto quoted = [](absl::string_view text) { return QuotedText(text.substr(0, kTextBytesMax)); };
     const std::string who = quoted(principal);
-    std::string line = absl::StrCat("event=access_denied principal=", who, " host=", quoted(host),
-                                    " operation=", AclName(operation), " resource=", AclName(resource.type),
-                                    " name=", quoted(resource.name), " api=", api);
+    std::string line =
+        absl::StrCat("event=access_denied principal=", who, " host=", quoted(host), " operation=", AclName(operation),
+                     " resource=", AclName(resource.type), " name=", quoted(resource.name), " api=", api);
     const std::optional<uint64_t> omitted = Admit(who, line);
     if (!omitted.has_value()) return;
     if (*omitted > 0) absl::StrAppend(&line, " omitted=", *omitted);

@@ -58,7 +58,8 @@ class Quotas {
   };
   FetchVerdict RecordFetch(const CallContext& client, uint64_t bytes);
 
-  // Counts the partitions unless the budget is already overdrawn. So a result above zero means that nothing was counted.
+  // Counts the partitions unless the budget is already overdrawn. So a result above zero means that nothing was
+  // counted.
   absl::Duration TakeMutations(const CallContext& client, double partitions);
   // Returns a part of what TakeMutations took. The result is the time until the budget is no longer overdrawn.
   absl::Duration ReturnMutations(const CallContext& client, double partitions);
@@ -78,7 +79,7 @@ class Quotas {
   // Bytes, time and connections are summed over a sliding window. Mutations are a debt that shrinks at their rate.
   struct Budget {
     Instant origin = {};  // of the samples' seconds; for a debt, of its last update
-    int64_t second = 0;  // of the newest sample
+    int64_t second = 0;   // of the newest sample
     std::array<double, kSamples> samples = {};
     double debt = 0;
     Instant idle_at = {};  // from then on it equals a new budget

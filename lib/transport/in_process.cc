@@ -313,6 +313,9 @@ class InProcessNetworkImpl final : public InProcessNetwork {
     return transport::InProcessCalls::MakeServer(calls_, self);
   }
   std::unique_ptr<RpcClient> MakeRpcClient() override { return transport::InProcessCalls::MakeClient(calls_); }
+  std::unique_ptr<RpcClient> MakeRpcClientAs(const std::string& principal) override {
+    return transport::InProcessCalls::MakeClient(calls_, principal);
+  }
   void SetLink(const std::string& from_address, const std::string& to_address, bool up) override {
     if (from_address.empty()) {
       calls_->SetLink(to_address, up);

@@ -28,15 +28,18 @@ class InProcessCalls::Server final : public RpcServer {
 
 class InProcessCalls::Client final : public RpcClient {
  public:
-  explicit Client(std::shared_ptr<InProcessCalls> calls) : calls_(std::move(calls)) {}
+  Client(std::shared_ptr<InProcessCalls> calls, std::string principal)
+      : calls_(std::move(calls)), principal_(std::move(principal)) {}
   ~Client() override { calls_->FailCallsOf(this); }
   void Call(const Endpoint& to, absl::string_view method, std::string payload, absl::Duration timeout,
             absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done) override {
     calls_->Call(this, to, method, std::move(payload), timeout, std::move(done));
   }
+  [[nodiscard]] const std::string& principal() const { return principal_; }
 
  private:
   const std::shared_ptr<InProcessCalls> calls_;
+  const std::string principal_;
 };
 
 // A handler that loses its reply must not leave the caller waiting for the deadline without a word.
@@ -66,8 +69,8 @@ std::unique_ptr<RpcServer> InProcessCalls::MakeServer(std::shared_ptr<InProcessC
   return std::make_unique<Server>(std::move(calls), self);
 }
 
-std::unique_ptr<RpcClient> InProcessCalls::MakeClient(std::shared_ptr<InProcessCalls> calls) {
-  return std::make_unique<Client>(std::move(calls));
+std::unique_ptr<RpcClient> InProcessCalls::MakeClient(std::shared_ptr<InProcessCalls> calls, std::string principal) {
+  return std::make_unique<Client>(std::move(calls), std::move(principal));
 }
 
 void InProcessCalls::SetLink(const std::string& to, bool up) {
@@ -96,7 +99,7 @@ void InProcessCalls::AddHandler(const std::shared_ptr<Handlers>& handlers, std::
   handlers->methods[std::move(method)] = std::make_shared<RpcHandler>(std::move(handler));
 }
 
-void InProcessCalls::Call(const void* client, const Endpoint& to, absl::string_view method, std::string payload,
+void InProcessCalls::Call(const Client* client, const Endpoint& to, absl::string_view method, std::string payload,
                           absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done) {
   uint64_t id = 0;
   const Instant deadline = clock_->Now() + timeout;
@@ -106,6 +109,7 @@ void InProcessCalls::Call(const void* client, const Endpoint& to, absl::string_v
     Pending& call = calls_[id];
     call.done = std::move(done);
     call.client = client;
+    call.principal = client->principal();
     call.timer = executor_->PostAt(deadline, [self = shared_from_this(), id, address = to.Address(), timeout] {
       self->Complete(id,
                      MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
@@ -120,9 +124,11 @@ void InProcessCalls::Serve(uint64_t id, const std::string& address, const std::s
                            Instant deadline) {
   std::shared_ptr<RpcHandler> handler;
   absl::Status refusal;
+  std::string principal;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (!calls_.contains(id)) return;
+    principal = calls_.at(id).principal;
     auto server = servers_.find(address);
     if (server == servers_.end() || cut_.contains(address)) {
       refusal = MakeError(Reason::kUnreachable, Outcome::kNotApplied,
@@ -134,7 +140,7 @@ void InProcessCalls::Serve(uint64_t id, const std::string& address, const std::s
     }
   }
   if (handler == nullptr) return Complete(id, refusal);
-  RpcRequest request{method, std::move(payload), deadline - clock_->Now(), "in-process"};
+  RpcRequest request{method, std::move(payload), deadline - clock_->Now(), "in-process", std::move(principal)};
   auto reply = std::make_unique<Reply>(shared_from_this(), id);
   (*handler)(std::move(request), [reply = std::move(reply)](absl::StatusOr<std::string> result) mutable {
     reply->Send(std::move(result));

@@ -28,7 +28,7 @@ class InProcessCalls : public std::enable_shared_from_this<InProcessCalls> {
   InProcessCalls(Executor* executor, Clock* clock) : executor_(executor), clock_(clock) {}
 
   static std::unique_ptr<RpcServer> MakeServer(std::shared_ptr<InProcessCalls> calls, const Endpoint& self);
-  static std::unique_ptr<RpcClient> MakeClient(std::shared_ptr<InProcessCalls> calls);
+  static std::unique_ptr<RpcClient> MakeClient(std::shared_ptr<InProcessCalls> calls, std::string principal = {});
 
   // Cuts or restores the way of all clients to an address.
   void SetLink(const std::string& to, bool up);
@@ -45,13 +45,14 @@ class InProcessCalls : public std::enable_shared_from_this<InProcessCalls> {
     absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done;
     Executor::TimerId timer = Executor::kNoTimer;
     const void* client = nullptr;
+    std::string principal;
   };
 
   void AddServer(const std::string& address, const std::shared_ptr<Handlers>& handlers);
   void RemoveServer(const std::string& address, const std::shared_ptr<Handlers>& handlers);
   void AddHandler(const std::shared_ptr<Handlers>& handlers, std::string method, RpcHandler handler);
 
-  void Call(const void* client, const Endpoint& to, absl::string_view method, std::string payload,
+  void Call(const Client* client, const Endpoint& to, absl::string_view method, std::string payload,
             absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done);
   void Serve(uint64_t id, const std::string& address, const std::string& method, std::string payload, Instant deadline);
   // Takes the call's continuation, if nobody did before, and runs it.

@@ -130,7 +130,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   bool urgent_ = false;            // the response must go out at once
   EntryPtr reading_;               // the partition being read, or null
   bool closed_ = false;
-  uint64_t acls_version_ = 0;  // of the last request
+  uint64_t acls_version_ = 0;                 // of the last request
   uint64_t number_ = 0;                       // of the current request
   std::shared_ptr<FetchSession> keep_alive_;  // set while a request is parked
   Executor::TimerId timer_ = Executor::kNoTimer;

@@ -60,7 +60,8 @@ void FetchSessionCache::Fetch(const CallContext& context, int16_t version, wire:
         sessions_.erase(old);
       }
       if (epoch == 0) {
-        call.session_id = Begin(context.principal, version >= kFetchVersionWithTopicIds, follower, CountPartitions(request), &session);
+        call.session_id = Begin(context.principal, version >= kFetchVersionWithTopicIds, follower,
+                                CountPartitions(request), &session);
       }
     }
     evicted = std::move(evicted_);
@@ -78,8 +79,8 @@ void FetchSessionCache::Fetch(const CallContext& context, int16_t version, wire:
   session->Handle(std::move(call));
 }
 
-wire::ErrorCode FetchSessionCache::Continue(const std::string& principal, int16_t version, const wire::FetchRequest& request,
-                                            std::shared_ptr<FetchSession>* session) {
+wire::ErrorCode FetchSessionCache::Continue(const std::string& principal, int16_t version,
+                                            const wire::FetchRequest& request, std::shared_ptr<FetchSession>* session) {
   const auto found = sessions_.find(request.session_id);
   if (found == sessions_.end() || found->second.principal != principal) return wire::kFetchSessionIdNotFound;
   Entry& entry = found->second;

@@ -1,8 +1,8 @@
 // File: broker/serve/fetch_session_cache.h
 //
 // This broker's cache of fetch sessions (KIP-227). A client that reads many partitions names them once, and then only
-// the changes. A session belongs to a principal, not to a connection. The cache is bounded; a client that gets no session sends full
-// fetches, which always works.
+// the changes. A session belongs to a principal, not to a connection. The cache is bounded; a client that gets no
+// session sends full fetches, which always works.
 //
 // Thread-safe. Sessions are called without the lock held.
 #ifndef QUORATE_BROKER_SERVE_FETCH_SESSION_CACHE_H_
@@ -41,11 +41,11 @@ class FetchSessionCache : public std::enable_shared_from_this<FetchSessionCache>
 
   // ---- With mutex_ held ----
   // Finds the session of an incremental request, or returns the error.
-  wire::ErrorCode Continue(const std::string& principal, int16_t version, const wire::FetchRequest& request, std::shared_ptr<FetchSession>* session)
-      QUORATE_REQUIRES(mutex_);
+  wire::ErrorCode Continue(const std::string& principal, int16_t version, const wire::FetchRequest& request,
+                           std::shared_ptr<FetchSession>* session) QUORATE_REQUIRES(mutex_);
   // Returns the new session's id, or 0 if the cache is full.
-  int32_t Begin(const std::string& principal, bool by_id, NodeId follower, size_t partitions, std::shared_ptr<FetchSession>* session)
-      QUORATE_REQUIRES(mutex_);
+  int32_t Begin(const std::string& principal, bool by_id, NodeId follower, size_t partitions,
+                std::shared_ptr<FetchSession>* session) QUORATE_REQUIRES(mutex_);
   void EvictSessionOf(NodeId follower) QUORATE_REQUIRES(mutex_);
   bool EvictFor(bool follower, size_t partitions) QUORATE_REQUIRES(mutex_);
 

@@ -1,0 +1,41 @@
+// File: node/access_control.h
+//
+// A node's authorizer and quotas, kept current with its metadata.
+//
+// Thread-safe, but OnImage is called by one thread at a time.
+#ifndef QUORATE_NODE_ACCESS_CONTROL_H_
+#define QUORATE_NODE_ACCESS_CONTROL_H_
+
+#include <memory>
+
+#include "base/metrics.h"
+#include "quorate/metadata.h"
+#include "quorate/node_options.h"
+#include "quorate/transport.h"
+#include "security/authorizer.h"
+#include "security/quotas.h"
+
+namespace quorate::node {
+
+class AccessControl {
+ public:
+  AccessControl(const NodeOptions& options, Clock* clock, std::shared_ptr<LogSink> log_sink);
+
+  void OnImage(const MetadataImage& image, const MetadataDelta& delta);
+  // The image has all that was committed when the node started.
+  void OnCaughtUp();
+  void CollectMetrics(MetricsBuilder* out) const;
+
+  // Admits peers that have CLUSTER_ACTION. Null without an authorizer.
+  [[nodiscard]] PeerAuthorizer peer_authorizer() const;
+  [[nodiscard]] const std::shared_ptr<security::Authorizer>& authorizer() const { return authorizer_; }  // may be null
+  [[nodiscard]] const std::shared_ptr<security::Quotas>& quotas() const { return quotas_; }
+
+ private:
+  const std::shared_ptr<security::Authorizer> authorizer_;
+  const std::shared_ptr<security::Quotas> quotas_;
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_NODE_ACCESS_CONTROL_H_
