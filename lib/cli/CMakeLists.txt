@@ -26,14 +26,14 @@ endif()
 set_property(GLOBAL PROPERTY QUORATE_KAFKA_TOOLS
   kafka-broker-api-versions kafka-cluster kafka-configs kafka-leader-election kafka-log-dirs kafka-metadata-quorum
   kafka-consumer-groups kafka-delete-records kafka-get-offsets kafka-reassign-partitions kafka-server-start kafka-storage kafka-topics
-  kafka-transactions ${kafka_client_tools})
+  kafka-acls kafka-transactions ${kafka_client_tools})
 
 add_library(quorate_cli STATIC
   program.cc program_name.cc
   admin/broker_api_versions_command.cc admin/brokers_command.cc admin/cluster_command.cc admin/configs_command.cc
   admin/configs_text.cc admin/leader_election_command.cc admin/log_dirs_command.cc admin/metadata_quorum_command.cc
   admin/quorum_change.cc admin/quorum_text.cc admin/topics_command.cc admin/topics_text.cc
-  admin/transactions_command.cc
+  admin/transactions_command.cc admin/acls_command.cc admin/client_configs.cc
   admin/reassign_partitions_command.cc admin/reassignments.cc admin/replica_moves.cc admin/replica_planner.cc
   common/client_properties.cc common/connection.cc common/context.cc common/output.cc
   common/partitions.cc common/signals.cc common/text_input.cc

@@ -26,16 +26,14 @@ struct MissingOptions {
 // error.
 constexpr MissingOptions kMissingOptions[] = {
     {"quorate topics", "--delete-config --partition-size-limit-per-response --topic-id"},
-    {"quorate configs",
-     "--broker-logger --client --client-defaults --client-metrics --group --ip --ip-defaults --user --user-defaults"},
+    {"quorate configs", "--broker-logger --client-metrics --group"},
     {"quorate consumer-groups", "--type --validate-regex"},
     {"quorate console-consumer", "--enable-systest-events"},
     {"quorate reassign-partitions", "--replica-alter-log-dirs-throttle"},
-    {"quorate storage format", "--add-scram"},
 };
 
 constexpr absl::string_view kMissingTools =
-    "acls client-metrics consumer-perf-test delegation-tokens dump-log e2e-latency features groups "
+    "client-metrics consumer-perf-test delegation-tokens dump-log e2e-latency features groups "
     "metadata-shell producer-perf-test replica-verification share-groups streams-application-reset "
     "streams-groups verifiable-consumer verifiable-producer";
 
@@ -133,6 +131,7 @@ int RunProgram(const std::vector<std::string>& args, Context* context) {
   AddStorageCommand(&app, context);
   AddTopicsCommand(&app, context);
   AddConfigsCommand(&app, context);
+  AddAclsCommand(&app, context);
   AddMetadataQuorumCommand(&app, context);
   AddBrokersCommand(&app, context);
   AddBrokerApiVersionsCommand(&app, context);

@@ -19,6 +19,7 @@ constexpr Tool kTools[] = {
     {"kafka-consumer-groups", "consumer-groups"},
     {"kafka-delete-records", "delete-records"},
     {"kafka-get-offsets", "get-offsets"},
+    {"kafka-acls", "acls"},
     {"kafka-broker-api-versions", "broker-api-versions"},
     {"kafka-cluster", "cluster"},
     {"kafka-configs", "configs"},

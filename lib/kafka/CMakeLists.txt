@@ -14,4 +14,5 @@ quorate_room(kafka
           handlers/find_coordinator.cc handlers/list_config_resources.cc handlers/list_reassignments.cc
           handlers/quorate_admin.cc handlers/raft_voters.cc handlers/unregister_broker.cc handlers/update_features.cc
           handlers/alter_reassignments.cc
+          handlers/acls.cc handlers/client_quotas.cc handlers/scram_credentials.cc
   DEPENDS quorate::broker quorate::client quorate::config quorate::io quorate::requests quorate::system quorate::wire)

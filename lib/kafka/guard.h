@@ -56,6 +56,8 @@ class Guard {
  public:
   explicit Guard(GuardParts parts) : parts_(std::move(parts)) {}
 
+  [[nodiscard]] bool has_authorizer() const { return parts_.authorizer != nullptr; }
+
   // `request` has the type of the call's API. False: the exchange is complete, and no handler may run.
   bool Admit(AccessRule rule, const std::shared_ptr<Exchange>& exchange, void* request) const;
 

@@ -184,6 +184,7 @@ class ApiTable {
     const auto row = rows_.find(key);
     return row == rows_.end() || (row->second.options.listeners & listener) == 0 ? nullptr : &row->second;
   }
+  [[nodiscard]] bool has_authorizer() const { return guard_->has_authorizer(); }
   // By ascending key.
   [[nodiscard]] const std::map<wire::ApiKey, Row>& rows() const { return rows_; }
   // For a caller that wraps the handlers.

@@ -1,4 +1,4 @@
-// quorate configs: kafka-configs.sh. Shows and changes the settings of topics and brokers.
+// quorate configs: kafka-configs.sh. Shows and changes the settings of topics, brokers and clients.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>
@@ -7,10 +7,11 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "cli/admin/client_configs.h"
 #include "cli/admin/configs_text.h"
 #include "cli/commands.h"
-#include "cli/common/checks.h"
 #include "cli/common/connection.h"
 #include "cli/common/output.h"
 #include "quorate/kafka_errors.h"
@@ -28,7 +29,53 @@ struct ConfigsArgs {
   std::optional<std::string> name, topic, broker;
   bool entity_default = false, broker_defaults = false;
   std::string add, add_file, remove;
+  // Users, clients and ips, in the order of the arguments. Without a name: all of the type.
+  std::vector<std::pair<std::string, QuotaName>> clients;
 };
+
+// The entity options as they were typed. --entity-type may come twice, for a user and a client.
+struct EntityOptions {
+  std::vector<std::string> types, names;
+  std::optional<std::string> user, client, ip;
+  bool user_defaults = false, client_defaults = false, ip_defaults = false;
+};
+
+// Pairs each --entity-type with an --entity-name or --entity-default, by their order. Returns a misuse, or nothing.
+std::string ResolveEntities(const CLI::App& command, const EntityOptions& typed, ConfigsArgs* args) {
+  std::vector<QuotaName> names;
+  auto name = typed.names.begin();
+  for (const CLI::Option* option : command.parse_order()) {
+    if (option->get_name() == "--entity-default") names.push_back(QuotaName::Default());
+    if (option->get_name() == "--entity-name" && name != typed.names.end()) names.push_back(QuotaName::Of(*name++));
+  }
+  if (typed.types.empty() && !names.empty()) return "--entity-name and --entity-default go with --entity-type only";
+  if (names.size() > typed.types.size()) return "each --entity-type has one --entity-name or --entity-default";
+  names.resize(typed.types.size(), QuotaName::Any());
+  for (size_t i = 0; i < names.size(); ++i) {
+    const std::string type = absl::AsciiStrToLower(typed.types[i]);
+    if (type == "users" || type == "clients" || type == "ips") {
+      args->clients.emplace_back(type, names[i]);
+      continue;
+    }
+    if (type != "topics" && type != "brokers") {
+      return absl::StrCat("--entity-type: '", typed.types[i], "' isn't one of topics, brokers, users, clients, ips");
+    }
+    if (args->type) return "only users and clients may be named together";
+    args->type = type == "topics" ? ConfigResource::Type::kTopic : ConfigResource::Type::kBroker;
+    args->entity_default = names[i].kind == QuotaName::Kind::kDefault;
+    if (names[i].kind == QuotaName::Kind::kNamed) args->name = names[i].name;
+  }
+  if (typed.client) args->clients.emplace_back("clients", QuotaName::Of(*typed.client));
+  if (typed.user) args->clients.emplace_back("users", QuotaName::Of(*typed.user));
+  if (typed.ip) args->clients.emplace_back("ips", QuotaName::Of(*typed.ip));
+  if (typed.client_defaults) args->clients.emplace_back("clients", QuotaName::Default());
+  if (typed.user_defaults) args->clients.emplace_back("users", QuotaName::Default());
+  if (typed.ip_defaults) args->clients.emplace_back("ips", QuotaName::Default());
+  const auto& all = args->clients;
+  const bool is_pair =
+      all.size() == 2 && all[0].first != all[1].first && all[0].first != "ips" && all[1].first != "ips";
+  return all.size() < 2 || is_pair ? "" : "only users and clients may be named together, each once";
+}
 
 int FailConfigs(const Context& context, const absl::Status& status) {
   const std::string remedy = RemedyFor(status);
@@ -41,13 +88,10 @@ int FailConfigs(const Context& context, const absl::Status& status) {
 // Describes a conflict between the arguments; empty if there is none.
 std::string Misuse(const ConfigsArgs& args) {
   if (args.describe == args.alter) return "Command must include exactly one action: --describe or --alter";
-  const int types = (args.type ? 1 : 0) + (args.topic ? 1 : 0) + (args.broker ? 1 : 0) + (args.broker_defaults ? 1 : 0);
-  if (types == 0) return "say whose settings are meant: --topic NAME, --broker ID or --broker-defaults";
-  if (types > 1) return "--entity-type, --topic, --broker and --broker-defaults exclude each other";
-  if (!args.type && (args.name || args.entity_default)) {
-    return "--entity-name and --entity-default go with --entity-type only";
-  }
-  if (args.name && args.entity_default) return "--entity-name and --entity-default exclude each other";
+  const int types = (args.type ? 1 : 0) + (args.topic ? 1 : 0) + (args.broker ? 1 : 0) +
+                    (args.broker_defaults ? 1 : 0) + (args.clients.empty() ? 0 : 1);
+  if (types == 0) return "say whose settings are meant: --topic NAME, --broker ID, --broker-defaults or --user NAME";
+  if (types > 1) return "only users and clients may be named together";
   if (args.entity_default && args.type == ConfigResource::Type::kTopic) {
     return "topics have no settings that all share; those of --broker-defaults are for topics without their own, too";
   }
@@ -56,7 +100,9 @@ std::string Misuse(const ConfigsArgs& args) {
   if (args.alter && !changes) return "with --alter, say what: --add-config, --add-config-file or --delete-config";
   if (args.alter && args.all) return "--all goes with --describe only";
   if (!args.add.empty() && !args.add_file.empty()) return "--add-config and --add-config-file exclude each other";
-  if (args.alter && args.type && !args.name && !args.entity_default) {
+  const auto is_unnamed = [](const auto& client) { return client.second.kind == QuotaName::Kind::kAny; };
+  if (args.alter &&
+      ((args.type && !args.name && !args.entity_default) || std::ranges::any_of(args.clients, is_unnamed))) {
     return "with --alter, say whose: --entity-name NAME or --entity-default";
   }
   return "";
@@ -156,46 +202,80 @@ int Alter(const ConfigsArgs& args, AdminClient& admin, const Context& context) {
   return kExitOk;
 }
 
-int RunConfigs(const ConfigsArgs& args, const Context& context) {
-  if (std::string misuse = Misuse(args); !misuse.empty()) return Fail(context, misuse, "See quorate configs --help");
+int RunClientConfigs(const ConfigsArgs& args, AdminClient& admin, const Context& context) {
+  ClientQuotaEntity entity;
+  for (const auto& [type, name] : args.clients) {
+    (type == "users" ? entity.user : type == "clients" ? entity.client_id : entity.ip) = name;
+  }
+  if (args.describe) {
+    const absl::Status status = DescribeClientConfigs(admin, entity, args.format, *context.out);
+    return status.ok() ? kExitOk : FailConfigs(context, status);
+  }
+  const auto changes = ParseClientConfigChanges(context, entity, args.add, args.add_file, args.remove);
+  const absl::Status status = changes.ok() ? AlterClientConfigs(admin, entity, *changes) : changes.status();
+  if (!status.ok()) return FailConfigs(context, status);
+  const auto& [type, name] = args.clients.front();
+  if (args.format == OutputFormat::kJson) {
+    *context.out << "{}\n";
+  } else if (name.kind == QuotaName::Kind::kDefault) {
+    *context.out << "Completed updating default config for " << type << " in the cluster.\n";
+  } else {
+    *context.out << "Completed updating config for " << type.substr(0, type.size() - 1) << ' ' << ShownText(name.name)
+                 << ".\n";
+  }
+  return kExitOk;
+}
+
+int RunConfigs(const CLI::App& command, const EntityOptions& entities, ConfigsArgs args, const Context& context) {
+  std::string misuse = ResolveEntities(command, entities, &args);
+  if (misuse.empty()) misuse = Misuse(args);
+  if (!misuse.empty()) return Fail(context, misuse, "See quorate configs --help");
   auto admin = Connect(context, args.connection);
   if (!admin.ok()) return Fail(context, admin.status());
+  if (!args.clients.empty()) return RunClientConfigs(args, **admin, context);
   return args.describe ? Describe(args, **admin, context) : Alter(args, **admin, context);
 }
 
-void AddEntityOptions(CLI::App* command, ConfigsArgs* args) {
+void AddEntityOptions(CLI::App* command, ConfigsArgs* args, EntityOptions* entities) {
   command->add_option("--topic", args->topic, "Whose settings: a topic's")->type_name("NAME");
   command->add_option("--broker", args->broker, "One broker's")->type_name("ID");
   command->add_flag("--broker-defaults", args->broker_defaults,
                     "What all brokers go by that have no setting of their own");
-  AddChoice<std::optional<ConfigResource::Type>>(
-      command, "--entity-type", &args->type,
-      {{"topics", ConfigResource::Type::kTopic}, {"brokers", ConfigResource::Type::kBroker}},
-      "The same in two words: topics or brokers")
-      ->type_name("TYPE");
-  command->add_option("--entity-name", args->name, "And which; with --describe, all when it isn't given")
-      ->type_name("NAME");
-  command->add_flag("--entity-default", args->entity_default, "Or --broker-defaults");
+  command->add_option("--user", entities->user, "A user's quotas and SCRAM credentials")->type_name("NAME");
+  command->add_option("--client", entities->client, "A client id's quotas; may go with a user")->type_name("ID");
+  command->add_option("--ip", entities->ip, "An IP address's connection rate")->type_name("ADDRESS");
+  command->add_flag("--user-defaults", entities->user_defaults, "The quotas of each user who has none");
+  command->add_flag("--client-defaults", entities->client_defaults, "The same for client ids");
+  command->add_flag("--ip-defaults", entities->ip_defaults, "The same for IP addresses");
+  command->add_option("--entity-type", entities->types, "The same in two words: topics, brokers, users, clients or ips")
+      ->type_name("TYPE")
+      ->allow_extra_args(false);
+  command->add_option("--entity-name", entities->names, "And which; with --describe, all when it isn't given")
+      ->type_name("NAME")
+      ->allow_extra_args(false);
+  command->add_flag("--entity-default", "Or the defaults of that type");
 }
 
 }  // namespace
 
 void AddConfigsCommand(CLI::App* app, Context* context) {
   CLI::App* command =
-      app->add_subcommand("configs", "Show and change settings of topics and brokers (kafka-configs.sh)");
+      app->add_subcommand("configs", "Show and change settings, quotas and SCRAM users (kafka-configs.sh)");
   auto args = std::make_shared<ConfigsArgs>();
   AddConnectionOptions(command, &args->connection);
   AddOutputOption(command, &args->format);
   command->add_flag("--describe", args->describe, "Show what was set");
   command->add_flag("--all", args->all, "With --describe: also defaults, and what the broker's file says");
   command->add_flag("--alter", args->alter, "Change settings");
-  AddEntityOptions(command, args.get());
+  auto entities = std::make_shared<EntityOptions>();
+  AddEntityOptions(command, args.get(), entities.get());
   command->add_option("--add-config", args->add, "With --alter: what is to be set; [a,b] for a value with commas")
       ->type_name("KEY=VALUE,...");
   command->add_option("--add-config-file", args->add_file, "The same from a file, a line for each")->type_name("FILE");
   command->add_option("--delete-config", args->remove, "With --alter: what shall have its default again")
       ->type_name("KEY,...");
-  command->callback([args, context] { context->exit_code = RunConfigs(*args, *context); });
+  command->callback(
+      [command, entities, args, context] { context->exit_code = RunConfigs(*command, *entities, *args, *context); });
 }
 
 }  // namespace quorate::cli

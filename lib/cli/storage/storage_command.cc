@@ -87,6 +87,9 @@ void AddFormat(CLI::App* storage, Context* context) {
   command->add_option("-f,--feature", args->versions.features, "The level of a feature; once for each")
       ->type_name("FEATURE=LEVEL")
       ->allow_extra_args(false);
+  command->add_option("-S,--add-scram", args->scram_users, "A first user of a new cluster; the same on all controllers")
+      ->type_name("SCRAM-SHA-512=[name=NAME,password=PASSWORD]")
+      ->allow_extra_args(false);
   command->callback([args, context] { context->exit_code = RunStorageFormat(*args, *context); });
 }
 

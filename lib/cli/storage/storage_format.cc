@@ -8,6 +8,7 @@
 #include "cli/storage/controller_endpoints.h"
 #include "cli/storage/initial_controllers.h"
 #include "quorate/cluster_name.h"
+#include "quorate/scram.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
@@ -104,6 +105,25 @@ absl::Status SkipFormatted(const FormatArgs& args, const Context& context, std::
   return absl::OkStatus();
 }
 
+// Stores the users of --add-scram, unless the metadata directory is formatted: then its cluster may have deleted them.
+absl::Status AddScramUsers(const FormatArgs& args, const NodeOptions& options, const Context& context,
+                           const std::vector<DirectoryPlan>& plans) {
+  std::vector<ScramUser> users;
+  for (const std::string& text : args.scram_users) {
+    absl::StatusOr<ScramUser> user = ParseScramUser(text, context.random);
+    if (!user.ok()) return Bad(absl::StrCat("--add-scram number ", users.size() + 1, ": ", user.status().message()));
+    users.push_back(*std::move(user));
+  }
+  if (!plans.empty() && plans.front().path == options.metadata_dir()) {
+    return FormatScramUsers(context.files, options.metadata_dir(), users);
+  }
+  if (!users.empty()) {
+    Warn(context,
+         "--add-scram has no effect on a formatted directory; quorate configs adds users to a running cluster");
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<NodeOptions> ReadNodeOptions(const Context& context, const std::string& path,
@@ -156,6 +176,7 @@ int RunStorageFormat(const FormatArgs& args, const Context& context) {
   const bool dynamic = args.standalone || args.no_initial_controllers || !args.initial_controllers.empty();
   if (absl::Status bad = CheckWantedVersions(args.versions, dynamic, context); !bad.ok()) return Fail(context, bad);
   if (absl::Status skipped = SkipFormatted(args, context, &*plans); !skipped.ok()) return Fail(context, skipped);
+  if (absl::Status added = AddScramUsers(args, *options, context, *plans); !added.ok()) return Fail(context, added);
   if (plans->empty()) {
     *context.out << "All of the log directories are already formatted.\n";
     return kExitOk;

@@ -106,6 +106,27 @@ class KafkaAdminClient final : public AdminClient {
     return status;
   }
 
+  // ---- ACLs, SCRAM users and client quotas ----
+  Results<absl::Status> CreateAcls(const std::vector<AclBinding>& acls) override {
+    return client::CreateAcls(cluster_, acls);
+  }
+  Results<DeletedAcls> DeleteAcls(const std::vector<AclFilter>& filters) override {
+    return client::DeleteAcls(cluster_, filters);
+  }
+  Results<AclBinding> DescribeAcls(const AclFilter& filter) override { return client::DescribeAcls(cluster_, filter); }
+  Results<absl::Status> AlterScramUsers(const std::vector<ScramUserChange>& changes) override {
+    return client::AlterScramUsers(cluster_, changes);
+  }
+  Results<ScramUserDescription> DescribeScramUsers(const std::vector<std::string>& names) override {
+    return client::DescribeScramUsers(cluster_, names);
+  }
+  Results<absl::Status> AlterClientQuotas(const std::vector<ClientQuotaChange>& changes, bool validate_only) override {
+    return client::AlterClientQuotas(cluster_, changes, validate_only);
+  }
+  Results<ClientQuota> DescribeClientQuotas(const ClientQuotaFilter& filter) override {
+    return client::DescribeClientQuotas(cluster_, filter);
+  }
+
   // ---- Records and groups ----
   Results<PartitionOffset> ListOffsets(const std::vector<TopicPartition>& partitions, int64_t timestamp) override {
     return client::ListOffsets(cluster_, partitions, timestamp);

@@ -94,6 +94,9 @@ void ServeBrokerApis(const Backend& backend, ApiTable* table) {
   ServeFindCoordinator(backend, table);
   ServeAlterReassignments(backend, table);
   ServeListReassignments(backend, table);
+  ServeAcls(backend, table);
+  ServeScramUsers(backend, table);
+  ServeClientQuotas(backend, table);
   ServeDescribeQuorum(backend, table);
   ServeRaftVoters(backend, table);
   ServeQuorateAdmin(backend, table);

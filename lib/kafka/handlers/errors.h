@@ -22,6 +22,13 @@ wire::ErrorCode ErrorCodeOf(const absl::Status& status);
 // None for OK.
 std::optional<std::string> ErrorMessageOf(const absl::Status& status);
 
+// Sets both in a response, or in a part of one.
+template <typename Part>
+void PutError(const absl::Status& status, Part* part) {
+  part->error_code = ErrorCodeOf(status);
+  part->error_message = ErrorMessageOf(status);
+}
+
 }  // namespace quorate::kafka
 
 #endif  // QUORATE_KAFKA_HANDLERS_ERRORS_H_

@@ -1,0 +1,40 @@
+// The part of `quorate configs` for users, clients and ips: their quotas, and the users' SCRAM credentials.
+#ifndef QUORATE_CLI_ADMIN_CLIENT_CONFIGS_H_
+#define QUORATE_CLI_ADMIN_CLIENT_CONFIGS_H_
+
+#include <map>
+#include <optional>
+#include <ostream>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "cli/common/context.h"
+#include "cli/common/output.h"
+#include "quorate/admin_client.h"
+
+namespace quorate::cli {
+
+// A change is of one kind or the other.
+struct ClientConfigChanges {
+  std::map<std::string, std::optional<double>> quotas = {};
+  std::vector<ScramUserChange> credentials = {};
+};
+
+// `add`, `add_file` and `remove` are the values of --add-config, --add-config-file and --delete-config. No error quotes
+// a password.
+absl::StatusOr<ClientConfigChanges> ParseClientConfigChanges(const Context& context, const ClientQuotaEntity& entity,
+                                                             const std::string& add, const std::string& add_file,
+                                                             const std::string& remove);
+absl::Status AlterClientConfigs(AdminClient& admin, const ClientQuotaEntity& entity,
+                                const ClientConfigChanges& changes);
+// A part of `entity` may be QuotaName::Any().
+absl::Status DescribeClientConfigs(AdminClient& admin, const ClientQuotaEntity& entity, OutputFormat format,
+                                   std::ostream& out);
+
+// As Java prints a positive double: "1024.0", "1.048576E7".
+std::string JavaDoubleText(double value);
+
+}  // namespace quorate::cli
+
+#endif  // QUORATE_CLI_ADMIN_CLIENT_CONFIGS_H_

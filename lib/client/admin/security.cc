@@ -1,0 +1,165 @@
+// AdminClient's calls about ACLs, SCRAM users and client quotas.
+#include "quorate/security.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "client/admin/calls.h"
+#include "client/errors.h"
+#include "client/security_wire.h"
+#include "wire/messages/acls.h"
+#include "wire/messages/client_quotas.h"
+#include "wire/messages/sasl.h"
+
+namespace quorate::client {
+
+Results<absl::Status> CreateAcls(ClusterClient& cluster, const std::vector<AclBinding>& acls) {
+  wire::CreateAclsRequest request;
+  for (const AclBinding& acl : acls) {
+    auto& creation = request.creations.emplace_back();
+    creation.resource_type = static_cast<int8_t>(acl.resource_type);
+    creation.resource_name = acl.resource_name;
+    creation.resource_pattern_type = static_cast<int8_t>(acl.pattern_type);
+    PutAclEntry(acl, &creation);
+  }
+  const auto response = cluster.Send<wire::CreateAclsResponse>(request, Route::Controller(), Effect::kIdempotent);
+  if (!response.ok()) return response.status();
+  if (response->results.size() != acls.size()) return MismatchedResponse();
+  std::vector<absl::Status> results;
+  for (const auto& result : response->results) results.push_back(StatusOf(result));
+  return results;
+}
+
+Results<DeletedAcls> DeleteAcls(ClusterClient& cluster, const std::vector<AclFilter>& filters) {
+  wire::DeleteAclsRequest request;
+  for (const AclFilter& filter : filters) {
+    request.filters.push_back(WireAclFilter<wire::DeleteAclsRequest::DeleteAclsFilter>(filter));
+  }
+  const auto response = cluster.Send<wire::DeleteAclsResponse>(request, Route::Controller(), Effect::kOnce);
+  if (!response.ok()) return response.status();
+  if (response->filter_results.size() != filters.size()) return MismatchedResponse();
+  std::vector<DeletedAcls> results;
+  for (const auto& filter : response->filter_results) {
+    results.push_back({StatusOf(filter)});
+    for (const auto& acl : filter.matching_acls) {
+      results.back().status.Update(StatusOf(acl));
+      if (acl.error_code == wire::kNone) results.back().acls.push_back(AclOf(acl, acl.pattern_type, acl));
+    }
+  }
+  return results;
+}
+
+Results<AclBinding> DescribeAcls(ClusterClient& cluster, const AclFilter& filter) {
+  const auto response = cluster.Send<wire::DescribeAclsResponse>(WireAclFilter<wire::DescribeAclsRequest>(filter),
+                                                                 Route::AnyNode(), Effect::kNone);
+  if (!response.ok()) return response.status();
+  std::vector<AclBinding> acls;
+  for (const auto& resource : response->resources) {
+    for (const auto& entry : resource.acls) acls.push_back(AclOf(resource, resource.pattern_type, entry));
+  }
+  std::sort(acls.begin(), acls.end());
+  return acls;
+}
+
+Results<absl::Status> AlterScramUsers(ClusterClient& cluster, const std::vector<ScramUserChange>& changes) {
+  wire::AlterUserScramCredentialsRequest request;
+  for (const auto& [name, mechanism, password, iterations] : changes) {
+    if (!password.has_value()) {
+      request.deletions.push_back({name, static_cast<int8_t>(mechanism)});
+      continue;
+    }
+    if (password->empty()) return MakeKafkaError(wire::kUnacceptableCredential, "Password must not be empty");
+    const std::string salt = RandomSecret();
+    // The server refuses the others, and a huge number of iterations would take hours.
+    const bool is_valid = IsKnown(mechanism) && iterations >= kScramIterationsMin && iterations <= kScramIterationsMax;
+    request.upsertions.push_back(
+        {name, static_cast<int8_t>(mechanism), iterations, salt,
+         is_valid ? SaltPassword(static_cast<SaslMechanism>(mechanism), *password, salt, iterations) : ""});
+  }
+  const auto response = cluster.Send<wire::AlterUserScramCredentialsResponse>(
+      request, Route::Controller(), request.deletions.empty() ? Effect::kIdempotent : Effect::kOnce);
+  if (!response.ok()) return response.status();
+  std::map<std::string, absl::Status> by_name;
+  for (const auto& result : response->results) by_name[result.user] = StatusOf(result);
+  std::vector<absl::Status> results;
+  for (const ScramUserChange& change : changes) {
+    if (!by_name.contains(change.name)) return MismatchedResponse();
+    results.push_back(by_name[change.name]);
+  }
+  return results;
+}
+
+Results<ScramUserDescription> DescribeScramUsers(ClusterClient& cluster, const std::vector<std::string>& names) {
+  wire::DescribeUserScramCredentialsRequest request;
+  if (!names.empty()) request.users.emplace();
+  for (const std::string& name : std::set(names.begin(), names.end())) request.users->push_back({name});
+  const auto response =
+      cluster.Send<wire::DescribeUserScramCredentialsResponse>(request, Route::AnyNode(), Effect::kNone);
+  if (!response.ok()) return response.status();
+  std::vector<ScramUserDescription> users;
+  for (const auto& result : response->results) {
+    users.push_back({result.user, StatusOf(result)});
+    for (const auto& info : result.credential_infos) {
+      users.back().iterations[static_cast<ScramMechanism>(info.mechanism)] = info.iterations;
+    }
+  }
+  std::ranges::sort(users, {}, &ScramUserDescription::name);
+  return users;
+}
+
+Results<absl::Status> AlterClientQuotas(ClusterClient& cluster, const std::vector<ClientQuotaChange>& changes,
+                                        bool validate_only) {
+  wire::AlterClientQuotasRequest request;
+  request.validate_only = validate_only;
+  for (const ClientQuotaChange& change : changes) {
+    auto& entry = request.entries.emplace_back();
+    PutQuotaEntity(change.entity, &entry.entity);
+    for (const auto& [key, value] : change.values) entry.ops.push_back({key, value.value_or(0), !value.has_value()});
+  }
+  const auto response = cluster.Send<wire::AlterClientQuotasResponse>(
+      request, Route::Controller(), validate_only ? Effect::kNone : Effect::kIdempotent);
+  if (!response.ok()) return response.status();
+  // Kafka responds in any order.
+  std::map<ClientQuotaEntity, absl::Status> by_entity;
+  for (const auto& entry : response->entries) {
+    const absl::StatusOr<ClientQuotaEntity> entity = QuotaEntityOf(entry.entity);
+    if (entity.ok()) by_entity[*entity] = StatusOf(entry);
+  }
+  std::vector<absl::Status> results;
+  for (const auto& entry : request.entries) {
+    const auto found = by_entity.find(*QuotaEntityOf(entry.entity));
+    if (found == by_entity.end()) return MismatchedResponse();
+    results.push_back(found->second);
+  }
+  return results;
+}
+
+Results<ClientQuota> DescribeClientQuotas(ClusterClient& cluster, const ClientQuotaFilter& filter) {
+  wire::DescribeClientQuotasRequest request;
+  request.strict = filter.strict;
+  for (const auto& [type, member] : kQuotaEntityTypes) {
+    const QuotaName& part = filter.entity.*member;
+    if (part.kind == QuotaName::Kind::kNamed) {
+      request.components.push_back({std::string(type), kMatchName, part.name});
+    } else if (part.present()) {
+      request.components.push_back(
+          {std::string(type), part.kind == QuotaName::Kind::kDefault ? kMatchDefault : kMatchAny, std::nullopt});
+    }
+  }
+  const auto response = cluster.Send<wire::DescribeClientQuotasResponse>(request, Route::AnyNode(), Effect::kNone);
+  if (!response.ok()) return response.status();
+  std::vector<ClientQuota> quotas;
+  if (!response->entries.has_value()) return quotas;
+  for (const auto& entry : *response->entries) {
+    const absl::StatusOr<ClientQuotaEntity> entity = QuotaEntityOf(entry.entity);
+    if (!entity.ok()) return MalformedResponse(entity.status().message());
+    quotas.push_back({*entity});
+    for (const auto& value : entry.values) quotas.back().values[value.key] = value.value;
+  }
+  std::ranges::sort(quotas, {}, &ClientQuota::entity);
+  return quotas;
+}
+
+}  // namespace quorate::client

@@ -1,0 +1,123 @@
+// DescribeClientQuotas and AlterClientQuotas (KIP-546).
+#include "wire/messages/client_quotas.h"
+
+#include <cstddef>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/utf8.h"
+#include "client/security_wire.h"
+#include "kafka/handlers/backend.h"
+#include "kafka/handlers/errors.h"
+#include "quorate/status.h"
+
+namespace quorate::kafka {
+namespace {
+
+absl::StatusOr<ClientQuotaFilter> ToQuotaFilter(const wire::DescribeClientQuotasRequest& request) {
+  const auto invalid = [](absl::string_view why) { return MakeKafkaError(wire::kInvalidRequest, why); };
+  ClientQuotaFilter filter{.strict = request.strict};
+  for (const auto& [type, match_type, match] : request.components) {
+    if (type.empty()) return invalid("Invalid empty entity type.");
+    QuotaName* const part = client::FindQuotaName(type, &filter.entity);
+    if (part == nullptr) {
+      return MakeKafkaError(wire::kUnsupportedVersion, "Unsupported entity type " + ReadableText(type.substr(0, 100)));
+    }
+    if (part->present())
+      return invalid(absl::StrCat("Entity type ", type, " cannot appear more than once in the filter."));
+    if (match_type < client::kMatchName || match_type > client::kMatchAny) {
+      return invalid(absl::StrCat("Unknown match type ", match_type));
+    }
+    if (match.has_value() != (match_type == client::kMatchName)) {
+      return invalid("A filter has a match string with MATCH_TYPE_EXACT, and none with the other match types.");
+    }
+    *part = match_type == client::kMatchDefault ? QuotaName::Default() : QuotaName::Any();
+    if (match.has_value()) *part = QuotaName::Of(*match);
+  }
+  if (filter.entity.ip.present() && request.components.size() > 1) {
+    return invalid("An IP filter component should not be used with a user or clientId filter component.");
+  }
+  return filter;
+}
+
+void RespondWithQuotas(const absl::StatusOr<requests::FreshImage>& fresh, const ClientQuotaFilter& filter,
+                       Reply<wire::DescribeClientQuotasResponse> reply) {
+  wire::DescribeClientQuotasResponse response;
+  if (!fresh.ok()) {
+    PutError(fresh.status(), &response);
+    response.entries.reset();
+    return std::move(reply)(std::move(response), fresh.status());
+  }
+  fresh->image->ForEachClientQuota(filter, [&](const ClientQuota& quota) {
+    auto& entry = response.entries->emplace_back();
+    client::PutQuotaEntity(quota.entity, &entry.entity);
+    for (const auto& [key, value] : quota.values) entry.values.push_back({key, value});
+    return true;
+  });
+  std::move(reply)(std::move(response));
+}
+
+absl::StatusOr<ClientQuotaChange> ToQuotaChange(const wire::AlterClientQuotasRequest::EntryData& entry) {
+  absl::StatusOr<ClientQuotaEntity> entity = client::QuotaEntityOf(entry.entity);
+  if (!entity.ok()) return entity.status();
+  ClientQuotaChange change{*std::move(entity)};
+  for (const auto& op : entry.ops) {
+    if (!change.values.emplace(op.key, op.remove ? std::nullopt : std::optional(op.value)).second) {
+      return MakeKafkaError(wire::kInvalidRequest, "Duplicate quota key " + ReadableText(op.key.substr(0, 100)));
+    }
+  }
+  return change;
+}
+
+// Results are in request order. Malformed entries are refused here; the rest go to the controller.
+void AlterQuotas(requests::Requests* requests, const Call& call, const wire::AlterClientQuotasRequest& request,
+                 Reply<wire::AlterClientQuotasResponse> reply) {
+  controller::AlterClientQuotasRequest to{.validate_only = request.validate_only};
+  wire::AlterClientQuotasResponse response;
+  std::vector<size_t> places;  // of the forwarded entries, in the response
+  for (const auto& entry : request.entries) {
+    auto& result = response.entries.emplace_back();
+    for (const auto& part : entry.entity) result.entity.push_back({part.entity_type, part.entity_name});
+    absl::StatusOr<ClientQuotaChange> change = ToQuotaChange(entry);
+    PutError(change.status(), &result);
+    if (!change.ok()) continue;
+    places.push_back(response.entries.size() - 1);
+    to.changes.push_back(*std::move(change));
+  }
+  if (places.empty()) return std::move(reply)(std::move(response));
+  requests->Call(std::move(to), call.context,
+                 [response = std::move(response), places = std::move(places),
+                  reply = std::move(reply)](absl::StatusOr<controller::AlterClientQuotasResponse> altered) mutable {
+                   if (altered.ok() && altered->results.size() != places.size()) {
+                     altered = MakeKafkaError(wire::kUnknownServerError, "The controller's response doesn't match");
+                   }
+                   for (size_t i = 0; i < places.size(); ++i) {
+                     PutError(altered.ok() ? altered->results[i] : altered.status(), &response.entries[places[i]]);
+                   }
+                   std::move(reply)(std::move(response), altered.status());
+                 });
+}
+
+}  // namespace
+
+void ServeClientQuotas(const Backend& backend, ApiTable* table) {
+  requests::Requests* const requests = backend.requests;
+  table->Serve<wire::DescribeClientQuotasRequest, wire::DescribeClientQuotasResponse>(
+      {.listeners = kAllListeners}, [requests](const Call& call, const wire::DescribeClientQuotasRequest& request,
+                                               Reply<wire::DescribeClientQuotasResponse> reply) {
+        const absl::StatusOr<ClientQuotaFilter> filter = ToQuotaFilter(request);
+        if (!filter.ok()) return RespondWithQuotas(filter.status(), {}, std::move(reply));
+        requests->FreshImage(call.context, [filter = *filter, reply = std::move(reply)](
+                                               const absl::StatusOr<requests::FreshImage>& fresh) mutable {
+          RespondWithQuotas(fresh, filter, std::move(reply));
+        });
+      });
+  table->Serve<wire::AlterClientQuotasRequest, wire::AlterClientQuotasResponse>(
+      {.listeners = kAllListeners}, [requests](const Call& call, const wire::AlterClientQuotasRequest& request,
+                                               Reply<wire::AlterClientQuotasResponse> reply) {
+        AlterQuotas(requests, call, request, std::move(reply));
+      });
+}
+
+}  // namespace quorate::kafka
