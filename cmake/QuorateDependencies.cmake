@@ -1,7 +1,7 @@
 # Finds the libraries that quorate links, for its own build and for the installed package alike.
 #
-# There are three levels, each with the one before it: `core` (raft, quorum, testing), `grpc` (grpc, service) and `node`
-# (the rest). A target that the application has already defined is used as it is. Nothing is made global.
+# There are four levels, each with the one before it: `core` (raft, quorum, testing), `tcp` (tcp, member), `grpc` (grpc,
+# service) and `node` (the rest). A target that the application has already defined is used as it is. Nothing is made global.
 
 # Defines PkgConfig::NAME through pkg-config or, where there is no .pc file, from the library and a header. A last
 # argument OR_HEADER_ONLY accepts the header alone.
@@ -45,7 +45,7 @@ function(quorate_find_dependencies level result)
     endif()
     find_package(Threads REQUIRED)
     quorate_find_library(ISAL libisal isal isa-l/crc.h)
-  elseif(level STREQUAL "grpc")
+  elseif(level STREQUAL "tcp")
     if(NOT TARGET OpenSSL::SSL)
       find_package(OpenSSL 3 QUIET)
     endif()
@@ -60,12 +60,14 @@ function(quorate_find_dependencies level result)
     if(NOT TARGET protobuf::libprotobuf)
       find_package(Protobuf MODULE QUIET)
     endif()
-    if(TARGET protobuf::libprotobuf AND NOT TARGET gRPC::grpc++)
-      find_package(gRPC CONFIG QUIET)
-    endif()
     if(NOT TARGET protobuf::libprotobuf)
       list(APPEND missing Protobuf)
-    elseif(NOT TARGET gRPC::grpc++)
+    endif()
+  elseif(level STREQUAL "grpc")
+    if(NOT TARGET gRPC::grpc++)
+      find_package(gRPC CONFIG QUIET)
+    endif()
+    if(NOT TARGET gRPC::grpc++)
       list(APPEND missing gRPC)
     endif()
   else()

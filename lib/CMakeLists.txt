@@ -1,6 +1,6 @@
 # Rooms, from the ground up. A room links only rooms above it in this list (docs/internals/architecture.md).
 set(rooms base raft storage)
-if(QUORATE_GRPC)
+if(QUORATE_TCP)
   list(APPEND rooms security net)
 endif()
 list(APPEND rooms transport quorum service testing)

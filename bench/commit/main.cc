@@ -34,6 +34,7 @@ struct Flags {
   int64_t keys = 1000;
   int connections = 4;
   std::string storage = "file";
+  std::string peers = "tcp";
   std::string directory = BenchFolder();
   std::string out;
   bool quick = false;
@@ -200,6 +201,7 @@ void AddNotes(const Flags& flags, Results* results) {
   results->notes.push_back(flags.storage == "memory"
                                ? "three processes on loopback, logs in memory: nothing survives, nothing is synced"
                                : "three processes on loopback, each acknowledgement after an fdatasync on a majority");
+  results->notes.push_back(flags.peers == "tcp" ? "the members talk over TCP" : "the members talk over gRPC");
   results->notes.push_back(
       "in_process: each caller is a thread of the leader's process that waits; in_process_async: two threads keep as "
       "many "
@@ -257,6 +259,7 @@ int Main(int argc, char** argv) {
   parser.Add("--connections", &flags.connections, "of the clients together").Range(1, 1000);
   parser.Add("--seconds", &flags.seconds, "for each cell; default 5");
   parser.Add("--storage", &flags.storage, "file or memory").OneOf({"file", "memory"});
+  parser.Add("--peers", &flags.peers, "the transport between the members: tcp or grpc").OneOf({"tcp", "grpc"});
   parser.Add("--directory", &flags.directory, "where data goes; a folder is made in it and removed again");
   parser.Add("--out", &flags.out, "folder for JSON and pictures");
   parser.Add("--quick", &flags.quick, "a fraction of a second for each cell, and fewer of them");
@@ -271,6 +274,7 @@ int Main(int argc, char** argv) {
   settings.program.assign(path, static_cast<size_t>(std::max<ssize_t>(length, 0)));
   settings.directory = flags.directory;
   if (flags.storage == "memory") settings.node_flags.push_back("--memory-storage");
+  if (flags.peers == "grpc") settings.node_flags.push_back("--grpc-peers");
   Results results;
   results.benchmark = "commit";
   results.title = "Commits: latency, throughput and cost";

@@ -167,7 +167,9 @@ int Main(int argc, char** argv) {
   Flags flags;
   testing::FlagParser parser(
       "The same failovers, transfers, commits and starts on etcd, ZooKeeper, C raft and quorate, in turn.");
-  parser.Add("--only", &flags.only, "of etcd, zookeeper, craft, quorate, quorate_unary, quorate_stream; with commas")
+  parser
+      .Add("--only", &flags.only,
+           "of etcd, zookeeper, craft, quorate, quorate_grpc_peers, quorate_unary, quorate_stream; with commas")
       .WithCommas();
   parser.Add("--quick", &flags.quick, "few trials, in under ten minutes");
   parser.Add("--out", &flags.out, "write compare.json, compare.md and SVGs into this folder");

@@ -124,6 +124,18 @@ class QuorateSystem : public RegisterSystem {
   ClusterId cluster_id_;
 };
 
+class QuorateGrpcPeersSystem final : public QuorateSystem {
+ public:
+  using QuorateSystem::QuorateSystem;
+
+ protected:
+  std::vector<std::string> CommandLine(int node) const override {
+    std::vector<std::string> command = QuorateSystem::CommandLine(node);
+    command.push_back("--grpc-peers");
+    return command;
+  }
+};
+
 class QuorateGrpcSystem final : public QuorateSystem {
  public:
   QuorateGrpcSystem(std::string program, ProposalMode mode, std::string folder, std::vector<int> ports, Tuning tuning)
@@ -170,6 +182,18 @@ Contender QuorateContender(const std::string& programs) {
     return std::make_unique<QuorateSystem>(program, std::move(folder), std::move(ports), tuning);
   };
   return quorate;
+}
+
+Contender QuorateGrpcPeersContender(const std::string& programs) {
+  Contender grpc = QuorateContender(programs);
+  grpc.name = "quorate_grpc_peers";
+  grpc.title = "quorate, gRPC between peers";
+  grpc.commits_only = true;
+  const std::string program = FirstExisting({programs + "/bench/host/register_host"});
+  grpc.make = [program](std::string folder, std::vector<int> ports, Tuning tuning) -> std::unique_ptr<System> {
+    return std::make_unique<QuorateGrpcPeersSystem>(program, std::move(folder), std::move(ports), tuning);
+  };
+  return grpc;
 }
 
 Contender QuorateGrpcContender(const std::string& programs, ProposalMode mode) {

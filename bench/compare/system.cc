@@ -144,6 +144,7 @@ std::vector<Contender> AllContenders(const std::string& programs) {
           ZooKeeperContender(),
           CRaftContender(programs),
           QuorateContender(programs),
+          QuorateGrpcPeersContender(programs),
           QuorateGrpcContender(programs, ProposalMode::kUnary),
           QuorateGrpcContender(programs, ProposalMode::kStream)};
 }

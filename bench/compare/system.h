@@ -107,6 +107,8 @@ Contender EtcdContender();
 Contender ZooKeeperContender();
 Contender CRaftContender(const std::string& programs);
 Contender QuorateContender(const std::string& programs);
+// The same host, with gRPC instead of TCP between its members.
+Contender QuorateGrpcPeersContender(const std::string& programs);
 // The same host, through quorate's own service and client library.
 Contender QuorateGrpcContender(const std::string& programs, ProposalMode mode);
 

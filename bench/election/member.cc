@@ -103,6 +103,7 @@ absl::StatusOr<QuorumDependencies> Member::Dependencies() {
   GrpcTransportOptions grpc;
   grpc.listener = listener_.get();
   grpc.log_sink = log_sink_;
+  grpc.prefer_tcp = true;
   auto network = std::make_unique<CuttableTransport>(NewGrpcTransport(std::move(grpc)));
   network_ = network.get();
 

@@ -154,6 +154,7 @@ absl::Status Host::Open(const HostOptions& options, std::function<void(absl::Sta
   GrpcTransportOptions transport;
   transport.listener = listener_.get();
   transport.log_sink = log_sink_;
+  transport.prefer_tcp = !options.grpc_peers;
   dependencies.transport = NewGrpcTransport(std::move(transport));
   dependencies.state_machine = &registers_;
   dependencies.log_sink = log_sink_;

@@ -1,4 +1,4 @@
-// A quorum member as a host would embed it, with files, fsync and gRPC between peers, and named registers as its state:
+// A quorum member as a host would embed it, with files, fsync and TCP between peers, and named registers as its state:
 // what register_host is around, and what benchmarks put their callers into.
 //
 // Threads: Start, Stop and the destructor are the owner's. The node and the registers say theirs.

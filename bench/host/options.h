@@ -22,6 +22,7 @@ struct HostOptions {
   uint64_t segment_bytes = 0;
   size_t tail_cache_bytes = 0;
   bool memory_storage = false;  // the log is in memory only, nothing survives; the directory is still needed
+  bool grpc_peers = false;      // peers talk over gRPC instead of TCP
   SnapshotPolicy snapshots;
   QuorumTimeouts timeouts;
   absl::Duration request_timeout;

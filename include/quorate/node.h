@@ -55,6 +55,7 @@ namespace quorate {
 namespace node {
 class ClusterFaults;
 class RecordAccess;
+struct NetworkContext;
 }  // namespace node
 
 // One port of a node. Calls to Handle come before Start.
@@ -69,9 +70,11 @@ class NodeListener {
   virtual bool ServeKafka(std::shared_ptr<net::ConnectionHandler> /*handler*/) { return false; }
   // Whether ServeKafka would accept a handler. Before ServeKafka. The default offers it none.
   virtual bool SupportsKafka() { return ServeKafka(nullptr); }
+  // For the node's own use, before Start; a wrapper passes it on. False: it doesn't enforce the listener's security.
+  virtual bool Attach(const std::string& /*name*/, node::NetworkContext* /*context*/) { return false; }
 };
 
-// Where a node's ports and connections come from. The default is gRPC over TCP; tests and simulations put
+// Where a node's ports and connections come from. The default is real sockets; tests and simulations put
 // whole nodes on an InProcessNetwork. Thread-safe.
 class NodeNetwork {
  public:
@@ -81,13 +84,17 @@ class NodeNetwork {
   // The transport of quorum messages. `listener`: where peers reach this node, under the address `self`;
   // null for a node that only calls out. Made before the listener starts; destroyed before it.
   virtual std::unique_ptr<Transport> MakeTransport(NodeListener* listener, const Endpoint& self) = 0;
-  virtual std::unique_ptr<RpcClient> MakeRpcClient() = 0;
+  virtual std::unique_ptr<RpcClient> MakeRpcClient() = 0;  // null: the system has no thread or descriptor for it
   // This machine's name, for listeners that are advertised without a host.
   virtual std::string HostName() = 0;
   // Whether its servers set RpcRequest::principal, and its transport admits only the cluster's nodes. A node with an
   // authorizer starts only on such a network, or on quorate's own sockets.
   virtual bool SuppliesPrincipals() { return false; }
+  // For the node's own use, after Attach: this network with the node's settings for outgoing connections. A wrapper
+  // wraps its inner network's. Null: it has no such settings, and the node starts only without security.
+  virtual std::shared_ptr<NodeNetwork> ForNode(const node::NetworkContext& /*context*/) { return nullptr; }
 };
+// Real sockets. Nodes talk over quorate's TCP protocol or over gRPC (NodeOptions::peer_tcp); a port serves both.
 std::shared_ptr<NodeNetwork> NewGrpcNodeNetwork(std::shared_ptr<LogSink> log_sink);
 // `network` outlives it. Ports must be given: there is no "any free one".
 std::shared_ptr<NodeNetwork> NewInProcessNodeNetwork(InProcessNetwork* network);

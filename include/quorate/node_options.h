@@ -81,6 +81,8 @@ struct NodeOptions {
   bool auto_join = false;
   // quorate.leader.priority: how much this controller wants to lead, 0 (never) to 10 (quorate/voter_change.h).
   uint8_t leader_priority = kPriorityDefault;
+  // quorate.peer.tcp.enable: nodes talk over quorate's TCP protocol where both have it; false: only over gRPC.
+  bool peer_tcp = true;
 
   // ---- Data -------------------------------------------------------------------------------------
   std::vector<std::string> log_dirs = {};       // log.dirs, log.dir

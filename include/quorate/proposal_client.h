@@ -33,6 +33,7 @@
 #include "absl/time/time.h"
 #include "quorate/environment.h"
 #include "quorate/quorum_node.h"
+#include "quorate/tls.h"
 #include "quorate/types.h"
 
 namespace quorate {
@@ -59,6 +60,7 @@ struct ProposalClientOptions {
   // applies at most once. The outcome stays unknown only if the deadline passes, or the session expires between two
   // attempts.
   bool exactly_once = false;
+  std::optional<TlsOptions> tls = {};  // nullopt: plain connections
 };
 
 struct ProposeOptions {

@@ -25,6 +25,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -35,9 +36,21 @@
 #include "quorate/log_sink.h"
 #include "quorate/quorum_node.h"
 #include "quorate/status.h"
+#include "quorate/tls.h"
 #include "quorate/transport_adapters.h"
 
 namespace quorate {
+
+// A request on which ProposalServiceOptions::authorize decides.
+struct ProposalAccess {
+  enum class Operation : uint8_t {
+    kPropose,
+    kRead,
+    kForward,  // to pass on proposals in their proposers' names; allow it only to the members
+  };
+  Operation operation = Operation::kPropose;
+  absl::string_view principal = {};  // from the certificate: "User:CN=alice"; without one, "User:ANONYMOUS"
+};
 
 struct ProposalServiceOptions {
   // Both outlive the service. The listener must not have been started.
@@ -59,6 +72,11 @@ struct ProposalServiceOptions {
   Clock* clock = nullptr;                  // null: SystemClock()
   ExecutorFactory* executors = nullptr;    // null: ThreadExecutorFactory(). One, "quorate-serve": deadlines, clean-up
   std::shared_ptr<LogSink> log_sink = {};  // null: NullLogSink()
+  // For the connection on which proposals are forwarded to the leader. nullopt: the listener's.
+  std::optional<TlsOptions> tls = {};
+  // False refuses the request with CLUSTER_AUTHORIZATION_FAILED. A forwarded proposal is judged by its proposer's
+  // principal on both members. Called from several threads; it must not block. Null: everything is allowed.
+  std::function<bool(const ProposalAccess& access)> authorize = {};
 };
 
 class ProposalService {

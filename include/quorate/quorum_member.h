@@ -14,7 +14,7 @@
 // An application that needs other stores, transports or executors assembles the parts itself
 // (docs/manual/embedding-a-quorum.md).
 //
-// Link quorate::service. Thread-safe.
+// Link quorate::service, or only quorate::member for OpenTcp. Thread-safe.
 #ifndef QUORATE_QUORUM_MEMBER_H_
 #define QUORATE_QUORUM_MEMBER_H_
 
@@ -29,6 +29,7 @@
 #include "quorate/log_sink.h"
 #include "quorate/quorum_node.h"
 #include "quorate/storage_adapters.h"
+#include "quorate/tls.h"
 #include "quorate/transport_adapters.h"
 
 namespace quorate {
@@ -38,6 +39,7 @@ struct QuorumMemberOptions {
   // The identity with which to format an unformatted directory. Only for experiments: a member that lost its disk must
   // not return under its old identity. nullopt: Open fails with kNotFormatted.
   std::optional<DirectoryIdentity> format_if_empty = {};
+  // Members talk over TCP, and over gRPC to those of an earlier release. Without `listener.serve_tcp`, only over gRPC.
   GrpcListenerOptions listener = {};
   // cluster_id and self come from the directory. So do initial_voters, if they are empty here.
   QuorumOptions quorum = {};
@@ -47,12 +49,19 @@ struct QuorumMemberOptions {
   std::function<absl::Status(QuorumNode* node, GrpcListener* listener)> attach = {};
   absl::AnyInvocable<void(absl::Status)> on_fault = {};  // QuorumDependencies::on_fault
   std::shared_ptr<LogSink> log_sink = {};                // for all parts that have no sink of their own
+  // As `attach`, for RPC methods alone; OpenTcp takes only this one.
+  std::function<absl::Status(QuorumNode* node, RpcServer* server)> attach_rpc = {};
+  // For the port and for the connections to other members. Set client_auth, or every client is User:ANONYMOUS.
+  std::optional<TlsOptions> tls = {};
+  PeerAuthorizer authorize_peer = {};  // null: every peer that reaches the port
 };
 
 class QuorumMember {
  public:
   // Blocks while the log is recovered. On failure it returns the failing part's error, and leaves nothing open.
   static absl::StatusOr<std::unique_ptr<QuorumMember>> Open(QuorumMemberOptions options);
+  // The same without gRPC: the port serves no ProposalService, and members of an earlier release can't take part.
+  static absl::StatusOr<std::unique_ptr<QuorumMember>> OpenTcp(QuorumMemberOptions options);
   virtual ~QuorumMember() = default;  // = Shutdown(0)
 
   [[nodiscard]] virtual QuorumNode* node() = 0;

@@ -1,12 +1,13 @@
 // File: quorate/transport_adapters.h
 //
-// The transports that quorate brings: in process, and over gRPC. No gRPC type shows here; only the
-// gRPC part needs quorate::grpc to be linked.
+// The transports that quorate brings: in process, over its own TCP protocol (link quorate::tcp), and over gRPC (link
+// quorate::grpc). No gRPC type shows here.
 #ifndef QUORATE_TRANSPORT_ADAPTERS_H_
 #define QUORATE_TRANSPORT_ADAPTERS_H_
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -14,11 +15,16 @@
 #include "quorate/environment.h"
 #include "quorate/limits.h"
 #include "quorate/log_sink.h"
+#include "quorate/tls.h"
 #include "quorate/transport.h"
 
 namespace quorate::net {
 class ConnectionHandler;  // lib/net/accept_loop.h
 }  // namespace quorate::net
+
+namespace quorate::transport {
+class TcpServer;  // lib/transport/tcp_server.h
+}  // namespace quorate::transport
 
 namespace quorate {
 
@@ -56,7 +62,7 @@ class InProcessNetwork {
   [[nodiscard]] virtual Counters counters() const = 0;
 };
 
-// ---- gRPC ------------------------------------------------------------------------------------------
+// ---- Over sockets ----------------------------------------------------------------------------------
 
 struct GrpcListenerOptions {
   Endpoint bind = {};  // port 0: any free one
@@ -65,14 +71,18 @@ struct GrpcListenerOptions {
   absl::Duration handshake_timeout = absl::Seconds(10);
   absl::Duration call_timeout_max = absl::Seconds(60);
   std::shared_ptr<LogSink> log_sink = {};  // null: NullLogSink()
+  std::optional<TlsOptions> tls = {};      // nullopt: the port is plain
+  bool serve_tcp = true;                   // false: a GrpcListener serves only gRPC
 };
+using TcpListenerOptions = GrpcListenerOptions;
 
 // A port with an accept loop of our own behind it: it survives running out of descriptors, and will tell
-// protocols apart by their first bytes. Serves RPC methods and, if a transport was made for it, peers.
-class GrpcListener : public RpcServer {
+// protocols apart by their first bytes. Serves RPC methods and, if a transport was made for it, peers. Handlers run on
+// the thread that read the request, and must not block.
+class TcpListener : public RpcServer {
  public:
   // Binds at once, so that a port in use is found out before anything else starts (kInUse).
-  static absl::StatusOr<std::unique_ptr<GrpcListener>> Create(GrpcListenerOptions options);
+  static absl::StatusOr<std::unique_ptr<TcpListener>> Create(TcpListenerOptions options);
   // Accepts from now on. Once.
   virtual absl::Status Start() = 0;
   [[nodiscard]] virtual uint16_t port() const = 0;  // the real one
@@ -81,7 +91,7 @@ class GrpcListener : public RpcServer {
 
   struct Counters {
     uint64_t accepted = 0;
-    uint64_t served = 0;              // spoke HTTP/2
+    uint64_t served = 0;              // spoke a protocol that the port serves
     uint64_t refused_cap = 0;         // over a cap
     uint64_t refused_protocol = 0;    // garbage, HTTP/1, TLS to a plain port
     uint64_t handshake_timeouts = 0;  // said nothing for too long, or hung up before
@@ -92,6 +102,14 @@ class GrpcListener : public RpcServer {
 
   // Connections that begin as Kafka's protocol go to `handler`. Before Start. False: this listener serves no Kafka.
   virtual bool ServeKafka(std::shared_ptr<net::ConnectionHandler> /*handler*/) { return false; }
+  // For quorate's own use. Never null on a listener from Create.
+  virtual transport::TcpServer* tcp_server() { return nullptr; }
+};
+
+// A port that serves its methods and peers over gRPC as well.
+class GrpcListener : public TcpListener {
+ public:
+  static absl::StatusOr<std::unique_ptr<GrpcListener>> Create(GrpcListenerOptions options);
 };
 
 struct GrpcTransportOptions {
@@ -103,6 +121,9 @@ struct GrpcTransportOptions {
   absl::Duration connect_timeout = absl::Seconds(2);
   std::shared_ptr<LogSink> log_sink = {};  // null: NullLogSink()
   PeerAuthorizer authorize_peer = {};      // null: every peer that reaches the listener
+  std::optional<TlsOptions> tls = {};      // for outgoing connections; nullopt: the listener's
+  // Dials by the TCP protocol, which needs less time and CPU, and by gRPC only a peer that declines it.
+  bool prefer_tcp = false;
 };
 class GrpcTransport : public Transport {
  public:
@@ -122,14 +143,32 @@ class GrpcTransport : public Transport {
 };
 std::unique_ptr<GrpcTransport> NewGrpcTransport(GrpcTransportOptions options);
 
+// As GrpcTransportOptions.
+struct TcpTransportOptions {
+  TcpListener* listener = nullptr;
+  absl::Duration reconnect_backoff_min = absl::Milliseconds(10);
+  absl::Duration reconnect_backoff_max = absl::Milliseconds(500);
+  absl::Duration connect_timeout = absl::Seconds(2);
+  std::shared_ptr<LogSink> log_sink = {};
+  PeerAuthorizer authorize_peer = {};
+  std::optional<TlsOptions> tls = {};
+};
+using TcpTransport = GrpcTransport;  // it has the same counters
+// It dials only by the TCP protocol, which releases before 0.3 lack.
+std::unique_ptr<TcpTransport> NewTcpTransport(TcpTransportOptions options);
+
 struct GrpcRpcClientOptions {
   absl::Duration connect_timeout = absl::Seconds(2);
   absl::Duration call_timeout_max = absl::Seconds(60);  // longer ones are cut to this
   size_t channels_max = 64;                             // the least recently used one is closed for a new one
+  std::optional<TlsOptions> tls = {};                   // nullopt: plain connections
 };
 // Keeps one connection per address. A call that can't connect fails at once; the next one tries anew. Destroying
 // the client cancels its calls and waits for their continuations, so don't do it inside of one.
 std::unique_ptr<RpcClient> NewGrpcRpcClient(GrpcRpcClientOptions options = {});
+// The same over the TCP protocol. It fails if the TLS options don't load, or the system has no thread to give.
+using TcpRpcClientOptions = GrpcRpcClientOptions;
+absl::StatusOr<std::unique_ptr<RpcClient>> NewTcpRpcClient(const TcpRpcClientOptions& options = {});
 
 }  // namespace quorate
 

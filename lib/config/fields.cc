@@ -76,6 +76,7 @@ std::vector<Field> FieldsOf(NodeOptions& options) {
       {"controller.quorum.request.timeout.ms", &options.timeouts.request},
       {"controller.quorum.retry.backoff.ms", &options.timeouts.retry_backoff},
       {"controller.quorum.auto.join.enable", &options.auto_join},
+      {"quorate.peer.tcp.enable", &options.peer_tcp},
       {"quorate.leader.priority", &options.leader_priority},
       {"quorate.quorum.silence.min.ms", &options.timeouts.silence_min},
       {"quorate.quorum.disk.stall.ms", &options.timeouts.disk_stall},

@@ -359,7 +359,11 @@ bool AcceptLoop::GiveUp(Pending* pending) {
 bool AcceptLoop::Dispatch(Pending* pending) {
   switch (Sniff(pending->bytes)) {
     case WireProtocol::kHttp2:
-      return options_.on_http2 == nullptr ? Refuse(pending, "grpc_is_not_served_here", "") : HandOver(pending);
+      if (options_.on_http2 == nullptr) return Refuse(pending, "grpc_is_not_served_here", "");
+      return HandOver(pending, options_.on_http2);
+    case WireProtocol::kTcp:
+      if (options_.on_tcp == nullptr) break;
+      return HandOver(pending, options_.on_tcp);
     case WireProtocol::kKafka:
       return HandOverKafka(pending);
     case WireProtocol::kHttp1:
@@ -381,13 +385,13 @@ Connection AcceptLoop::TakeConnection(Pending* pending) {
   return connection;
 }
 
-bool AcceptLoop::HandOver(Pending* pending) {
+bool AcceptLoop::HandOver(Pending* pending, absl::AnyInvocable<void(AcceptedConnection)>& consumer) {
   if (pending->slot != Slot::kRegistry) {
     ReleaseSlot(pending);
     if (!Register(*pending)) return false;
   }
   ++handed_over_;
-  options_.on_http2(TakeConnection(pending));
+  consumer(TakeConnection(pending));
   return false;
 }
 

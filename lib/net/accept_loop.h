@@ -79,6 +79,8 @@ struct AcceptLoopOptions {
   std::shared_ptr<TlsContext> tls;
   // Takes connections that begin as HTTP/2. Null: they are refused.
   absl::AnyInvocable<void(AcceptedConnection)> on_http2;
+  // The same for quorate's TCP protocol.
+  absl::AnyInvocable<void(AcceptedConnection)> on_tcp;
   // Takes connections that begin as Kafka's protocol, and counts and limits them itself. Null: they are refused.
   std::shared_ptr<ConnectionHandler> kafka;
   // Called about once a second on the loop's thread, for housekeeping of the protocols behind it.
@@ -110,6 +112,8 @@ class AcceptLoop {
   absl::Status Start();
   // Before Start.
   void ServeKafka(std::shared_ptr<ConnectionHandler> handler) { options_.kafka = std::move(handler); }
+  // Before Start.
+  void RefuseHttp2() { options_.on_http2 = nullptr; }
   // Closes the port and all connections that weren't handed over; no callback runs after it returned. Idempotent.
   void Stop();
 
@@ -166,7 +170,7 @@ class AcceptLoop {
   bool GiveUp(Pending* pending);
   bool BeginDraining(Pending* pending);
   bool Drain(Pending* pending);
-  bool HandOver(Pending* pending);
+  bool HandOver(Pending* pending, absl::AnyInvocable<void(AcceptedConnection)>& consumer);
   bool HandOverKafka(Pending* pending);
   // `answer`: what the caller understands. Empty: nothing.
   bool Refuse(Pending* pending, absl::string_view why, absl::string_view answer);

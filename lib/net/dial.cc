@@ -110,7 +110,8 @@ void DialImpl::Begin() {
 }
 
 void DialImpl::OnResolved(const absl::StatusOr<Names::Addresses>& response) {
-  if (done_ == nullptr || !std::exchange(requesting_, false)) return;
+  if (done_ == nullptr || !requesting_) return;
+  StopResolving();  // a lookup that ends later must not post to the thread, which may be gone
   thread_->Cancel(timer_);
   if (!response.ok() && remembered_.empty()) return End(-1, response.status().message());
   for (const std::string& text : response.ok() ? *response : remembered_) {

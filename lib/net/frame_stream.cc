@@ -65,6 +65,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
     const MutexLock lock(mutex_);
     return output_.bytes();
   }
+  uint64_t received_bytes() const override { return bytes_.load(std::memory_order_relaxed); }
   void SetResponseBudget(std::shared_ptr<ResponseBudget> budget) override {
     const MutexLock lock(mutex_);
     charge_.MoveTo(std::move(budget));
@@ -128,7 +129,6 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   std::string backlog_;
   Stop stopped_ = Stop::kNone;
   uint64_t frames_ = 0;
-  uint64_t bytes_ = 0;
   Executor::TimerId idle_timer_ = Executor::kNoTimer;
   Executor::TimerId frame_timer_ = Executor::kNoTimer;
   Executor::TimerId output_timer_ = Executor::kNoTimer;  // set while this is a holder of the response budget
@@ -136,6 +136,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   std::optional<absl::Status> ended_early_;  // the cause of a close before there was a receiver to notify
 
   std::atomic<size_t> frame_bytes_max_;
+  std::atomic<uint64_t> bytes_{0};
   std::atomic<int64_t> last_activity_{0};
   std::atomic<int64_t> last_write_{0};
 
@@ -367,7 +368,7 @@ bool StreamImpl::ReadOnce() {
   }
   last_activity_ = MonotonicNow().nanos();
   const size_t arrived = received->bytes;
-  bytes_ += arrived;
+  bytes_.fetch_add(arrived, std::memory_order_relaxed);
   const size_t in_place = std::min(arrived, space.size());
   reader_.Fill(in_place);
   rest_ = absl::string_view(io_->scratch.get(), arrived - in_place);
@@ -441,7 +442,7 @@ void StreamImpl::CheckIdle() {
 void StreamImpl::WatchFrame() {
   if (frame_timer_ != Executor::kNoTimer) return;
   frame_timer_ = thread_->PostAt(MonotonicNow() + options_.frame_period,
-                                 [weak = weak_from_this(), frame = frames_, bytes = bytes_] {
+                                 [weak = weak_from_this(), frame = frames_, bytes = received_bytes()] {
                                    if (const auto self = weak.lock())
                                      static_cast<StreamImpl*>(self.get())->CheckFrame(frame, bytes);
                                  });
@@ -450,7 +451,7 @@ void StreamImpl::WatchFrame() {
 void StreamImpl::CheckFrame(uint64_t frame, uint64_t bytes_before) {
   frame_timer_ = Executor::kNoTimer;
   if (!reader_.in_frame()) return;
-  const bool stuck = frame == frames_ && bytes_ - bytes_before < kFrameBytesPerPeriod;
+  const bool stuck = frame == frames_ && received_bytes() - bytes_before < kFrameBytesPerPeriod;
   if (stuck && stopped_ == Stop::kNone) return Finish(absl::AbortedError("a frame began and never ended"));
   WatchFrame();
 }

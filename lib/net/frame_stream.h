@@ -80,6 +80,8 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
 
   // The bytes passed to Send that aren't written yet.
   [[nodiscard]] virtual uint64_t unsent_bytes() const = 0;
+  // The bytes read so far, including those of a partial frame.
+  [[nodiscard]] virtual uint64_t received_bytes() const = 0;
 };
 
 }  // namespace quorate::net

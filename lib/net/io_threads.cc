@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <asio/post.hpp>
+#include <system_error>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "base/threads.h"
 #include "net/io_thread_impl.h"
 #include "net/monotonic.h"
@@ -48,9 +50,14 @@ void IoThread::Impl::RunDueTimers() {
 
 // ---- One thread ----------------------------------------------------------------------------------------------
 
-absl::StatusOr<std::unique_ptr<IoThread>> IoThread::Start() {
-  auto impl = std::make_unique<Impl>();
-  absl::StatusOr<std::thread> thread = TryStartThread("quorate-io", [impl = impl.get()] { impl->context.run(); });
+absl::StatusOr<std::unique_ptr<IoThread>> IoThread::Start(absl::string_view name) {
+  std::unique_ptr<Impl> impl;
+  try {
+    impl = std::make_unique<Impl>();
+  } catch (const std::system_error& error) {
+    return absl::ResourceExhaustedError(absl::StrCat("can't start the thread ", name, ": ", error.what()));
+  }
+  absl::StatusOr<std::thread> thread = TryStartThread(name, [impl = impl.get()] { impl->context.run(); });
   if (!thread.ok()) return thread.status();
   impl->thread = *std::move(thread);
   return std::unique_ptr<IoThread>(new IoThread(std::move(impl)));

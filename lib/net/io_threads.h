@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
 #include "quorate/environment.h"
 
 namespace quorate::net {
@@ -23,7 +24,8 @@ class IoThread final : public Executor {
  public:
   struct Impl;  // lib/net/io_thread_impl.h: Asio stays inside this module
 
-  static absl::StatusOr<std::unique_ptr<IoThread>> Start();
+  // ResourceExhausted if the system has no thread or descriptor for it.
+  static absl::StatusOr<std::unique_ptr<IoThread>> Start(absl::string_view name = "quorate-io");
   // Runs the posted tasks, drops the timers, and joins the thread.
   ~IoThread() override;
 

@@ -38,6 +38,9 @@ WireProtocol Sniff(absl::string_view first_bytes) {
   if (AgreesSoFar(first_bytes, kHttp2Preface)) {
     return first_bytes.size() >= kHttp2Preface.size() ? WireProtocol::kHttp2 : WireProtocol::kUndecided;
   }
+  if (AgreesSoFar(first_bytes, kTcpPreamble)) {
+    return first_bytes.size() > kTcpPreamble.size() ? WireProtocol::kTcp : WireProtocol::kUndecided;
+  }
   for (const absl::string_view method : kHttp1Methods) {
     if (!AgreesSoFar(first_bytes, method)) continue;
     return first_bytes.size() >= method.size() ? WireProtocol::kHttp1 : WireProtocol::kUndecided;
@@ -61,6 +64,8 @@ absl::string_view ToString(WireProtocol protocol) {
       return "http2";
     case WireProtocol::kKafka:
       return "kafka";
+    case WireProtocol::kTcp:
+      return "tcp";
     case WireProtocol::kHttp1:
       return "http1";
     case WireProtocol::kTls:

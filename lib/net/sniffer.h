@@ -21,6 +21,7 @@ enum class WireProtocol : uint8_t {
   kUndecided,  // what is there fits more than one protocol: read on
   kHttp2,      // the client preface of HTTP/2 (RFC 9113, section 3.4): gRPC
   kKafka,      // a request of Kafka's protocol
+  kTcp,        // the preamble of quorate's own protocol between nodes (lib/transport/tcp_frames.h)
   kHttp1,      // a request line of HTTP/1: a browser or curl on the wrong port
   kTls,        // a TLS ClientHello
   kUnknown,    // nothing that we speak
@@ -28,6 +29,10 @@ enum class WireProtocol : uint8_t {
 
 // No more than this is ever needed to decide.
 inline constexpr size_t kSniffBytesMax = 24;
+
+// One more byte completes the preamble. Its first byte makes releases without this protocol close the connection at
+// once.
+inline constexpr absl::string_view kTcpPreamble = "\x89QUORUM";
 
 WireProtocol Sniff(absl::string_view first_bytes);
 absl::string_view ToString(WireProtocol protocol);

@@ -96,6 +96,7 @@ class ClusterFaults::FaultyListener final : public NodeListener, public RpcServe
     return inner_->ServeKafka(std::move(handler));
   }
   bool SupportsKafka() override { return inner_->SupportsKafka(); }
+  bool Attach(const std::string& name, NetworkContext* context) override { return inner_->Attach(name, context); }
   void Handle(std::string method, RpcHandler handler) override {
     inner_->server()->Handle(std::move(method), [faults = faults_, self = self_, handler = std::move(handler)](
                                                     RpcRequest request, RpcReply reply) mutable {
@@ -126,10 +127,15 @@ class ClusterFaults::FaultyNetwork final : public NodeNetwork {
     return std::make_unique<FaultyTransport>(faults_, self_, inner_->MakeTransport(inner, self));
   }
   std::unique_ptr<RpcClient> MakeRpcClient() override {
-    return std::make_unique<FaultyRpcClient>(faults_, self_, inner_->MakeRpcClient());
+    std::unique_ptr<RpcClient> inner = inner_->MakeRpcClient();
+    return inner == nullptr ? nullptr : std::make_unique<FaultyRpcClient>(faults_, self_, std::move(inner));
   }
   std::string HostName() override { return inner_->HostName(); }
   bool SuppliesPrincipals() override { return inner_->SuppliesPrincipals(); }
+  std::shared_ptr<NodeNetwork> ForNode(const NetworkContext& context) override {
+    std::shared_ptr<NodeNetwork> inner = inner_->ForNode(context);
+    return inner == nullptr ? nullptr : faults_->Wrap(self_, std::move(inner));
+  }
 
  private:
   ClusterFaults* const faults_;

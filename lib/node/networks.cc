@@ -1,13 +1,20 @@
-// The two networks that nodes come with: gRPC over TCP, and the in-process one.
+// The two networks that nodes come with: real sockets, and the in-process one.
 #include <unistd.h>
 
 #include <algorithm>
+#include <map>
+#include <optional>
 #include <utility>
+#include <vector>
 
 #include "base/null_argument.h"
 #include "net/descriptor_budget.h"
+#include "net/tls_context.h"
+#include "node/network_context.h"
 #include "quorate/node.h"
 #include "quorate/status.h"
+#include "transport/tcp_listener.h"
+#include "transport/tcp_rpc_client.h"
 
 namespace quorate {
 namespace {
@@ -25,6 +32,19 @@ class GrpcNodeListener final : public NodeListener {
   bool ServeKafka(std::shared_ptr<net::ConnectionHandler> handler) override {
     return listener_->ServeKafka(std::move(handler));
   }
+  bool Attach(const std::string& name, node::NetworkContext* context) override {
+    transport::TcpServer& server = *listener_->tcp_server();
+    const NodeOptions& options = *context->options;
+    const ListenerSecurity& security = options.security.Of(name);
+    // Nodes call only controllers, so a clients' port has one way in less.
+    if (!options.peer_tcp || !options.IsControllerListener(name)) server.Disable();
+    if (options.IsControllerListener(name)) context->doors.push_back(server.door());
+    if (const auto accounts = context->accounts.find(name); accounts != context->accounts.end()) {
+      server.RequireLogin({accounts->second, options.security.login_timeout, options.security.failed_login_delay});
+    }
+    return security.tls.has_value() == (server.tls() != nullptr) &&
+           security.sasl.has_value() == server.requires_login();
+  }
 
   GrpcListener* listener() { return listener_.get(); }
 
@@ -32,7 +52,7 @@ class GrpcNodeListener final : public NodeListener {
   const std::unique_ptr<GrpcListener> listener_;
 };
 
-class GrpcNodeNetwork final : public NodeNetwork {
+class GrpcNodeNetwork : public NodeNetwork {
  public:
   explicit GrpcNodeNetwork(std::shared_ptr<LogSink> log_sink) : log_sink_(std::move(log_sink)) {}
 
@@ -48,6 +68,7 @@ class GrpcNodeNetwork final : public NodeNetwork {
       listener.connections_per_address_max =
           std::min(options.connections_per_address_max, listener.connections_per_address_max);
     }
+    listener.tls = options.security.Of(bind.listener).tls;
     listener.log_sink = log_sink_;
     absl::StatusOr<std::unique_ptr<GrpcListener>> made = GrpcListener::Create(std::move(listener));
     if (!made.ok()) return made.status();
@@ -69,9 +90,96 @@ class GrpcNodeNetwork final : public NodeNetwork {
     return name;
   }
 
- private:
+  std::shared_ptr<NodeNetwork> ForNode(const node::NetworkContext& context) override;
+
+ protected:
   const std::shared_ptr<LogSink> log_sink_;
 };
+
+// One value for each of a node's controller listeners. An endpoint of another name gets the first one's, so that no
+// address in the log or in a hint can make the node call with less security than it is configured for.
+template <typename T>
+class ByControllerListener {
+ public:
+  void Add(const std::string& name, T value) { values_.emplace_back(name, std::move(value)); }
+  [[nodiscard]] const T& Of(const Endpoint& to) const {
+    for (const auto& [name, value] : values_) {
+      if (name == to.listener) return value;
+    }
+    return values_.front().second;
+  }
+  [[nodiscard]] const std::vector<std::pair<std::string, T>>& all() const { return values_; }
+
+ private:
+  std::vector<std::pair<std::string, T>> values_;
+};
+
+class ControllerRpcClient final : public RpcClient {
+ public:
+  explicit ControllerRpcClient(ByControllerListener<std::unique_ptr<RpcClient>> clients)
+      : clients_(std::move(clients)) {}
+  void Call(const Endpoint& to, absl::string_view method, std::string payload, absl::Duration timeout,
+            absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done) override {
+    clients_.Of(to)->Call(to, method, std::move(payload), timeout, std::move(done));
+  }
+
+ private:
+  const ByControllerListener<std::unique_ptr<RpcClient>> clients_;
+};
+
+// Real sockets with one node's settings.
+class ConfiguredNodeNetwork final : public GrpcNodeNetwork {
+ public:
+  ConfiguredNodeNetwork(std::shared_ptr<LogSink> log_sink, const node::NetworkContext& context)
+      : GrpcNodeNetwork(std::move(log_sink)),
+        use_tcp_(!context.accounts.empty() && context.options->peer_tcp),
+        authorize_peer_(context.authorize_peer),
+        doors_(context.doors) {
+    for (const std::string& name : context.options->controller_listener_names) {
+      const ListenerSecurity& security = context.options->security.Of(name);
+      transport::DialSecurity dial{.tls = net::TlsContext::Of(security.tls, log_sink_)};
+      if (security.login.has_value()) dial.login = std::make_shared<security::SaslLogin>(*security.login);
+      security_.Add(name, std::move(dial));
+    }
+  }
+
+  std::unique_ptr<Transport> MakeTransport(NodeListener* /*listener*/, const Endpoint& /*self*/) override {
+    const transport::SecurityOf security_of = [security = security_](const Endpoint& to) { return security.Of(to); };
+    transport::PeerTransportParts parts;
+    parts.options =
+        transport::HubOptionsOf(TcpTransportOptions{.log_sink = log_sink_, .authorize_peer = authorize_peer_});
+    for (const auto& [name, dial] : security_.all()) {
+      if (dial.tls != nullptr) parts.options.problem.Update(dial.tls->status());
+    }
+    parts.doors = doors_;
+    parts.opener = transport::NewGrpcStreamOpener(security_of);
+    if (use_tcp_) parts.fallback = std::exchange(parts.opener, transport::NewTcpStreamOpener(security_of));
+    return transport::NewPeerTransport(std::move(parts));
+  }
+
+  std::unique_ptr<RpcClient> MakeRpcClient() override {
+    ByControllerListener<std::unique_ptr<RpcClient>> clients;
+    for (const auto& [name, dial] : security_.all()) {
+      GrpcRpcClientOptions options;
+      if (dial.tls != nullptr) options.tls.emplace().context = dial.tls;
+      absl::StatusOr<std::unique_ptr<RpcClient>> client = NewGrpcRpcClient(options);
+      if (use_tcp_) client = transport::NewTcpRpcClient(options, dial, *std::move(client));
+      if (!client.ok()) return nullptr;
+      clients.Add(name, *std::move(client));
+    }
+    return std::make_unique<ControllerRpcClient>(std::move(clients));
+  }
+
+ private:
+  const bool use_tcp_;
+  const PeerAuthorizer authorize_peer_;
+  const std::vector<std::shared_ptr<transport::PeerDoor>> doors_;
+  ByControllerListener<transport::DialSecurity> security_;
+};
+
+std::shared_ptr<NodeNetwork> GrpcNodeNetwork::ForNode(const node::NetworkContext& context) {
+  return std::make_shared<ConfiguredNodeNetwork>(log_sink_, context);
+}
 
 class InProcessNodeListener final : public NodeListener {
  public:

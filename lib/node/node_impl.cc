@@ -115,12 +115,12 @@ absl::Status NodeImpl::StartParts() {
   // First, so that /health/live responds during a long recovery.
   const auto supports_kafka = [](const BoundListener& bound) { return bound.listener->SupportsKafka(); };
   const bool has_sockets = std::any_of(ports->listeners.begin(), ports->listeners.end(), supports_kafka);
-  if (access_.authorizer() != nullptr && !has_sockets && !dependencies_.network->SuppliesPrincipals()) {
-    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                     "an authorizer needs a network that tells who is calling (NodeNetwork::SuppliesPrincipals)");
-  }
   if (absl::Status watched = monitor_.Start(has_sockets); !watched.ok()) return watched;
-  rpc_client_ = dependencies_.network->MakeRpcClient();
+  NetworkContext context{.options = &options_, .authorize_peer = access_.peer_authorizer()};
+  absl::StatusOr<std::shared_ptr<NodeNetwork>> network = ports->Configure(std::move(context), dependencies_.network);
+  if (!network.ok()) return network.status();
+  rpc_client_ = (*network)->MakeRpcClient();
+  if (rpc_client_ == nullptr) return absl::ResourceExhaustedError("no thread or descriptor is left for the RPC client");
   requests::ServiceParts parts;
   parts.self = options_.id;
   parts.cluster_id = quorum_options_.cluster_id;
@@ -143,7 +143,7 @@ absl::Status NodeImpl::StartParts() {
   }
   channel_ = std::make_unique<ForwardingChannel>(requests_.get());
   if (absl::Status opened = OpenDataPlane(); !opened.ok()) return opened;
-  MakeEngine();
+  MakeEngine(network->get());
   if (options_.is_broker) MakeBroker();
   if (absl::Status served = Serve(); !served.ok()) return served;
   {
@@ -160,14 +160,14 @@ absl::Status NodeImpl::StartParts() {
   return absl::OkStatus();
 }
 
-void NodeImpl::MakeEngine() {
+void NodeImpl::MakeEngine(NodeNetwork* network) {
   QuorumOptions options = quorum_options_;
   if (options_.is_controller) options.advertised_endpoints = ports_.ControllerEndpoints(options_);
   QuorumDependencies quorum;
   quorum.log = dependencies_.directory->MakeLogStore();
   quorum.election_state = dependencies_.directory->MakeElectionStateStore();
   quorum.snapshots = dependencies_.directory->MakeSnapshotStore();
-  quorum.transport = ports_.MakeTransport(options_, dependencies_.network.get());
+  quorum.transport = ports_.MakeTransport(options_, network);
   quorum.clock = dependencies_.clock;
   quorum.random = dependencies_.random;
   quorum.executors = dependencies_.executors;

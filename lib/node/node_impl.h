@@ -82,7 +82,7 @@ class NodeImpl final : public Node {
  private:
   // ---- Start
   absl::Status StartParts();
-  void MakeEngine();
+  void MakeEngine(NodeNetwork* network);
   absl::Status OpenDataPlane();
   void MakeBroker();
   absl::Status Serve();

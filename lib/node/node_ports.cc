@@ -3,8 +3,10 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "base/voter_check.h"
 #include "config/listener_security.h"
+#include "quorate/status.h"
 
 namespace quorate::node {
 namespace {
@@ -33,6 +35,25 @@ absl::StatusOr<NodePorts> NodePorts::Bind(const NodeOptions& options, NodeNetwor
     ports.advertised.push_back(std::move(reported));
   }
   return ports;
+}
+
+absl::StatusOr<std::shared_ptr<NodeNetwork>> NodePorts::Configure(NetworkContext context,
+                                                                  std::shared_ptr<NodeNetwork> network) {
+  const NodeOptions& options = *context.options;
+  bool attached = true;
+  for (BoundListener& bound : listeners) attached &= bound.listener->Attach(bound.bound.listener, &context);
+  if (std::shared_ptr<NodeNetwork> own = attached ? network->ForNode(context) : nullptr; own != nullptr) return own;
+  for (const auto& [name, security] : options.security.listeners) {
+    if (security.protocol() == SecurityProtocol::kPlaintext) continue;
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     absl::StrCat("this node's network can't secure the listener ", name,
+                                  ": use NewGrpcNodeNetwork, or a wrapper of it that passes Attach and ForNode on"));
+  }
+  if (context.authorize_peer != nullptr && !network->SuppliesPrincipals()) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "an authorizer needs a network that tells who is calling (NodeNetwork::SuppliesPrincipals)");
+  }
+  return network;
 }
 
 std::unique_ptr<Transport> NodePorts::MakeTransport(const NodeOptions& options, NodeNetwork* network) const {

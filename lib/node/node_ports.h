@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "node/network_context.h"
 #include "quorate/node.h"
 
 namespace quorate::node {
@@ -23,7 +24,12 @@ struct NodePorts {
   // Binds every port before anything else starts, so that a port in use fails without side effects.
   static absl::StatusOr<NodePorts> Bind(const NodeOptions& options, NodeNetwork* network);
 
-  // The quorum uses the first controller listener. A node without one only makes outgoing connections.
+  // Gives the ports their logins, and returns the network for the node's outgoing connections. It fails if the options
+  // restrict access, and the network couldn't enforce that.
+  absl::StatusOr<std::shared_ptr<NodeNetwork>> Configure(NetworkContext context, std::shared_ptr<NodeNetwork> network);
+
+  // The quorum uses the first controller listener; on real sockets, all of them. A node without one only makes outgoing
+  // connections.
   [[nodiscard]] std::unique_ptr<Transport> MakeTransport(const NodeOptions& options, NodeNetwork* network) const;
   // Where other members reach this one, the quorum's own listener first.
   [[nodiscard]] std::vector<Endpoint> ControllerEndpoints(const NodeOptions& options) const;

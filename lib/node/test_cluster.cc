@@ -144,6 +144,9 @@ class HeldPorts final : public NodeNetwork {
   }
   std::unique_ptr<RpcClient> MakeRpcClient() override { return network_->MakeRpcClient(); }
   std::string HostName() override { return network_->HostName(); }
+  std::shared_ptr<NodeNetwork> ForNode(const node::NetworkContext& context) override {
+    return network_->ForNode(context);
+  }
 
  private:
   const std::shared_ptr<NodeNetwork> network_;

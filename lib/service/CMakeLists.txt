@@ -1,6 +1,11 @@
+# member: a quorum node with its directory and its port.
+if(QUORATE_TCP)
+  quorate_room(member SOURCES quorum_member.cc DEPENDS quorate::tcp quorate::quorum)
+endif()
+
 # service: proposals and reads from outside of the quorum's processes, over gRPC: the server's and the client's end.
 if(QUORATE_GRPC)
   quorate_room(service
-    SOURCES proposal_client.cc proposal_codec.cc proposal_link.cc proposal_service.cc quorum_member.cc service_core.cc service_session.cc
-    DEPENDS quorate::grpc quorate::quorum)
+    SOURCES grpc_member.cc proposal_client.cc proposal_codec.cc proposal_link.cc proposal_service.cc service_core.cc service_session.cc
+    DEPENDS quorate::grpc quorate::member)
 endif()

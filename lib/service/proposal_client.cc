@@ -23,6 +23,7 @@
 #include "base/retry.h"
 #include "base/same_address.h"
 #include "base/voter_check.h"
+#include "net/tls_context.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
@@ -90,6 +91,7 @@ class ProposalClientImpl final : public ProposalClient {
         target_(options_.servers.front()) {
     GrpcRpcClientOptions rpc;
     rpc.connect_timeout = options_.connect_timeout;
+    rpc.tls = options_.tls;
     if (options_.mode == ProposalMode::kUnary) rpc_ = NewGrpcRpcClient(rpc);
   }
   ~ProposalClientImpl() override { Close(); }
@@ -563,6 +565,11 @@ absl::StatusOr<std::unique_ptr<ProposalClient>> ProposalClient::Create(ProposalC
   }
   if (!problem.empty()) return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, problem);
   if (absl::Status bad = service::CheckGroup(options.group); !bad.ok()) return bad;
+  if (options.tls.has_value()) {
+    absl::StatusOr<std::shared_ptr<net::TlsContext>> tls = net::TlsContext::Create(*options.tls);
+    if (!tls.ok()) return tls.status();
+    options.tls->context = *std::move(tls);
+  }
   if (options.clock == nullptr) options.clock = SystemClock();
   if (options.executors == nullptr) options.executors = ThreadExecutorFactory();
   return std::make_unique<ProposalClientImpl>(std::move(options));

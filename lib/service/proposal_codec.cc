@@ -27,11 +27,11 @@ absl::Status TooMany(absl::string_view what) {
 
 // The fields that StreamProposal and ProposeRequest share, at their numbers.
 struct ProposalFields {
-  uint32_t id, records, timeout, epoch, no_forwarding;
+  uint32_t id, records, timeout, epoch, no_forwarding, proposer;
 };
 constexpr uint32_t kAbsent = UINT32_MAX;
-constexpr ProposalFields kStreamFields{V(1), B(2), V(3), V(4), kAbsent};
-constexpr ProposalFields kUnaryFields{kAbsent, B(1), V(2), V(3), V(4)};
+constexpr ProposalFields kStreamFields{V(1), B(2), V(3), V(4), kAbsent, B(6)};
+constexpr ProposalFields kUnaryFields{kAbsent, B(1), V(2), V(3), V(4), kAbsent};
 
 constexpr uint32_t kProposalIdField = 5;  // in both
 
@@ -83,6 +83,8 @@ bool ParseProposal(absl::string_view bytes, const ProposalFields& fields, Stream
       proposal.expected_epoch = Epoch(static_cast<int32_t>(in.TakeVarint(INT32_MAX)));
     } else if (key == B(kProposalIdField)) {
       if (!ParseProposalId(in.TakeBytes(), &proposal.proposal_id.emplace())) in.Fail();
+    } else if (key == fields.proposer) {
+      proposal.proposer = in.TakeBytes();
     } else if (key == fields.no_forwarding) {
       out->no_forwarding = in.TakeVarint(1) == 1;
     } else {
@@ -245,14 +247,16 @@ absl::Status DecodeRead(absl::string_view bytes, WireRead* out) {
 
 void AppendStreamProposal(const WireProposal& proposal, absl::Span<const absl::string_view> records, std::string* out) {
   const std::string proposal_id = ProposalIdField(proposal.proposal_id);
+  const size_t proposer = proposal.proposer.empty() ? 0 : BytesFieldSize(proposal.proposer.size());
   const size_t size = VarintFieldSize(proposal.id) + RepeatedSize(records) + VarintFieldSize(proposal.timeout_ms) +
-                      EpochFieldSize(proposal.expected_epoch) + proposal_id.size();
+                      EpochFieldSize(proposal.expected_epoch) + proposal_id.size() + proposer;
   AppendBytesPrefix(1, size, out);
   AppendVarintField(1, proposal.id, out);
   for (const absl::string_view record : records) AppendBytesField(2, record, out);
   AppendVarintField(3, proposal.timeout_ms, out);
   AppendEpochField(4, proposal.expected_epoch, out);
   out->append(proposal_id);
+  if (proposer > 0) AppendBytesField(6, proposal.proposer, out);
 }
 
 void AppendStreamRead(const WireRead& read, std::string* out) {

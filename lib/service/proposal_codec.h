@@ -37,6 +37,7 @@ struct WireProposal {
   uint32_t timeout_ms = 0;
   std::optional<Epoch> expected_epoch;
   std::optional<ProposalId> proposal_id = {};
+  absl::string_view proposer = {};  // of a forwarded one; only on streams
 };
 
 struct WireRead {

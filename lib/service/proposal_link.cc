@@ -52,7 +52,7 @@ std::shared_ptr<ProposalLink> ProposalLink::Open(transport::ByteStreamClient* cl
 
 bool ProposalLink::Propose(absl::Span<const std::string> records, uint32_t timeout_ms,
                            std::optional<Epoch> expected_epoch, const std::optional<ProposalId>& proposal_id,
-                           ProposedDone* done) {
+                           ProposedDone* done, absl::string_view proposer) {
   const std::vector<absl::string_view> views(records.begin(), records.end());
   std::unique_lock<std::mutex> lock(mutex_);
   if (down_ || retiring_) return false;
@@ -61,7 +61,8 @@ bool ProposalLink::Propose(absl::Span<const std::string> records, uint32_t timeo
   proposal.timeout_ms = timeout_ms;
   proposal.expected_epoch = expected_epoch;
   proposal.proposal_id = proposal_id;
-  std::string* const out = queue_.Open(kFramingBytes + BytesOf(records));
+  proposal.proposer = proposer;
+  std::string* const out = queue_.Open(kFramingBytes + BytesOf(records) + proposer.size());
   if (no_forwarding_ && out->empty()) AppendNoForwarding(out);
   AppendStreamProposal(proposal, views, out);
   queue_.Appended(proposal.id);

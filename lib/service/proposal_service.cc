@@ -5,11 +5,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "net/tls_context.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "service/proposal_codec.h"
 #include "service/service_core.h"
 #include "service/service_session.h"
+#include "transport/tcp_listener.h"
 
 namespace quorate {
 namespace {
@@ -35,6 +37,7 @@ void HandlePropose(ServiceCore& core, const RpcRequest& request, RpcReply reply)
   submission.expected_epoch = proposal.expected_epoch;
   submission.proposal_id = proposal.proposal_id;
   submission.may_forward = !decoded.no_forwarding;
+  submission.caller = request.principal;
   core.Submit(std::move(submission), [reply = std::move(reply)](absl::StatusOr<Proposed> result) mutable {
     result.ok() ? std::move(reply)(service::EncodeProposed(*result)) : std::move(reply)(result.status());
   });
@@ -46,7 +49,7 @@ void HandleRead(ServiceCore& core, const RpcRequest& request, RpcReply reply) {
     core.tally.refused.fetch_add(1, std::memory_order_relaxed);
     return std::move(reply)(bad);
   }
-  core.Read(std::string(read.query), Shorter(request.timeout, read.timeout_ms),
+  core.Read(std::string(read.query), Shorter(request.timeout, read.timeout_ms), request.principal,
             [reply = std::move(reply)](absl::StatusOr<ReadAnswer> result) mutable {
               result.ok() ? std::move(reply)(service::EncodeAnswer(result->offset, result->answer))
                           : std::move(reply)(result.status());
@@ -98,6 +101,10 @@ absl::StatusOr<std::unique_ptr<ProposalService>> ProposalService::Create(Proposa
   if (options.clock == nullptr) options.clock = SystemClock();
   if (options.executors == nullptr) options.executors = ThreadExecutorFactory();
   if (options.log_sink == nullptr) options.log_sink = NullLogSink();
+  if (const auto tls = transport::OutgoingTls(options.tls, options.listener, options.log_sink); tls != nullptr) {
+    if (absl::Status bad = tls->status(); !bad.ok()) return bad;
+    options.tls.emplace().context = tls;
+  }
   return std::make_unique<ProposalServiceImpl>(std::move(options));
 }
 

@@ -4,6 +4,7 @@
 
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "service/member_impl.h"
 
 namespace quorate {
 namespace {
@@ -12,17 +13,18 @@ class QuorumMemberImpl final : public QuorumMember {
  public:
   ~QuorumMemberImpl() override { Shutdown(absl::ZeroDuration()).IgnoreError(); }
 
-  absl::Status Open(QuorumMemberOptions options) {
+  absl::Status Open(QuorumMemberOptions options, const service::MemberNetwork& network) {
     if (options.storage.log_sink == nullptr) options.storage.log_sink = options.log_sink;
     if (options.listener.log_sink == nullptr) options.listener.log_sink = options.log_sink;
+    if (options.tls.has_value()) options.listener.tls = std::move(options.tls);
     if (absl::Status opened = OpenDirectory(&options); !opened.ok()) return opened;
     // Takes the port before anything runs, so that a second process changes nothing.
-    absl::StatusOr<std::unique_ptr<GrpcListener>> listener = GrpcListener::Create(std::move(options.listener));
+    absl::StatusOr<std::unique_ptr<TcpListener>> listener = network.listen(std::move(options.listener));
     if (!listener.ok()) return listener.status();
     listener_ = *std::move(listener);
-    if (absl::Status made = MakeNode(&options); !made.ok()) return made;
-    if (options.attach != nullptr) {
-      if (absl::Status attached = options.attach(node_.get(), listener_.get()); !attached.ok()) return attached;
+    if (absl::Status made = MakeNode(&options, network); !made.ok()) return made;
+    if (options.attach_rpc != nullptr) {
+      if (absl::Status attached = options.attach_rpc(node_.get(), listener_.get()); !attached.ok()) return attached;
     }
     if (absl::Status started = node_->Start(); !started.ok()) return started;
     return listener_->Start();
@@ -62,15 +64,16 @@ class QuorumMemberImpl final : public QuorumMember {
     return absl::OkStatus();
   }
 
-  absl::Status MakeNode(QuorumMemberOptions* options) {
+  absl::Status MakeNode(QuorumMemberOptions* options, const service::MemberNetwork& network) {
     QuorumDependencies dependencies;
     dependencies.log = directory_->MakeLogStore();
     dependencies.election_state = directory_->MakeElectionStateStore();
     dependencies.snapshots = directory_->MakeSnapshotStore();
-    GrpcTransportOptions transport;
+    TcpTransportOptions transport;
     transport.listener = listener_.get();
     transport.log_sink = options->log_sink;
-    dependencies.transport = NewGrpcTransport(std::move(transport));
+    transport.authorize_peer = std::move(options->authorize_peer);
+    dependencies.transport = network.make_transport(std::move(transport));
     dependencies.state_machine = options->state_machine;
     dependencies.on_fault = std::move(options->on_fault);
     dependencies.log_sink = options->log_sink;
@@ -83,16 +86,25 @@ class QuorumMemberImpl final : public QuorumMember {
 
   // In dependency order.
   std::unique_ptr<DataDirectory> directory_;
-  std::unique_ptr<GrpcListener> listener_;
+  std::unique_ptr<TcpListener> listener_;
   std::unique_ptr<QuorumNode> node_;
 };
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<QuorumMember>> QuorumMember::Open(QuorumMemberOptions options) {
+absl::StatusOr<std::unique_ptr<QuorumMember>> service::OpenMember(QuorumMemberOptions options,
+                                                                  const MemberNetwork& network) {
   auto member = std::make_unique<QuorumMemberImpl>();
-  if (absl::Status opened = member->Open(std::move(options)); !opened.ok()) return opened;
+  if (absl::Status opened = member->Open(std::move(options), network); !opened.ok()) return opened;
   return std::unique_ptr<QuorumMember>(std::move(member));
+}
+
+absl::StatusOr<std::unique_ptr<QuorumMember>> QuorumMember::OpenTcp(QuorumMemberOptions options) {
+  if (options.attach != nullptr) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "attach needs a port with gRPC: call QuorumMember::Open, or set attach_rpc");
+  }
+  return service::OpenMember(std::move(options), {&TcpListener::Create, &NewTcpTransport});
 }
 
 }  // namespace quorate

@@ -3,9 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "security/principal.h"
 #include "service/service_session.h"
 
 namespace quorate::service {
@@ -128,6 +131,26 @@ absl::Status ServiceCore::Translate(const absl::Status& status) const {
   return MakeError(*detail, status.message());
 }
 
+absl::Status ServiceCore::Authorize(ProposalAccess::Operation operation, absl::string_view principal) {
+  if (options_.authorize == nullptr) return absl::OkStatus();
+  if (!gate_.Enter()) return ShuttingDown(Outcome::kNotApplied);
+  bool allowed = false;
+  try {
+    allowed = options_.authorize({operation, principal});
+  } catch (...) {
+    allowed = false;
+  }
+  gate_.Leave();
+  if (allowed) return absl::OkStatus();
+  using Operation = ProposalAccess::Operation;
+  const char* const verb = operation == Operation::kPropose ? "propose"
+                           : operation == Operation::kRead  ? "read"
+                                                            : "forward proposals";
+  constexpr size_t kPrincipalShownMax = 256;
+  return MakeKafkaError(kafka_errors::kClusterAuthorizationFailed,
+                        absl::StrCat(absl::CHexEscape(principal.substr(0, kPrincipalShownMax)), " may not ", verb));
+}
+
 // ---- Proposals -------------------------------------------------------------------------------------
 
 void ServiceCore::Submit(Submission submission, ProposedDone done) {
@@ -135,7 +158,14 @@ void ServiceCore::Submit(Submission submission, ProposedDone done) {
   submission.timeout = std::min(submission.timeout, kTimeoutMax);
   std::optional<Leadership> other;
   const bool may_forward = submission.may_forward && options_.forwarding;
-  const absl::StatusOr<uint64_t> id = Admit(&call, may_forward ? &other : nullptr);
+  const absl::string_view caller = submission.caller.empty() ? security::kAnonymous : submission.caller;
+  const bool is_forwarded = !submission.proposer.empty();
+  absl::Status allowed = is_forwarded ? Authorize(ProposalAccess::Operation::kForward, caller) : absl::OkStatus();
+  if (allowed.ok())
+    allowed = Authorize(ProposalAccess::Operation::kPropose, is_forwarded ? submission.proposer : caller);
+  // Without a callback nothing has checked the caller's claim, so the leader judges the caller itself.
+  const absl::string_view proposer = is_forwarded && options_.authorize != nullptr ? submission.proposer : caller;
+  const absl::StatusOr<uint64_t> id = allowed.ok() ? Admit(&call, may_forward ? &other : nullptr) : allowed;
   if (!id.ok()) {
     tally.refused.fetch_add(call.proposals, std::memory_order_relaxed);
     std::move(call.proposed)(id.status());
@@ -143,21 +173,24 @@ void ServiceCore::Submit(Submission submission, ProposedDone done) {
   }
   tally.proposals.fetch_add(submission.proposals, std::memory_order_relaxed);
   if (other.has_value() && submission.proposal_id.has_value() && submission.proposal_id->opens_session()) {
-    return OpenSessionAtLeader(*id, std::move(submission), *other);
+    return OpenSessionAtLeader(*id, std::move(submission), std::string(proposer), *other);
   }
-  other.has_value() ? Forward(*id, std::move(submission), *other) : ProposeHere(*id, std::move(submission));
+  other.has_value() ? Forward(*id, std::move(submission), proposer, *other) : ProposeHere(*id, std::move(submission));
 }
 
 // A leader of an earlier release would end the stream that all forwarded proposals share. This node knows its leader's
 // release, so it gets the first say.
-void ServiceCore::OpenSessionAtLeader(uint64_t id, Submission submission, const Leadership& leadership) {
+void ServiceCore::OpenSessionAtLeader(uint64_t id, Submission submission, std::string proposer,
+                                      const Leadership& leadership) {
   if (!gate_.Enter()) return Finish(id, ShuttingDown(Outcome::kNotApplied));
   Proposal proposal{.records = submission.records, .timeout = submission.timeout, .id = submission.proposal_id};
-  options_.node->Propose(std::move(proposal), [self = shared_from_this(), id, submission = std::move(submission),
-                                               leadership](absl::StatusOr<Proposed> result) mutable {
-    if (ReasonOf(result.status()) != Reason::kNotLeader) return self->Finish(id, std::move(result));
-    self->Forward(id, std::move(submission), leadership);
-  });
+  options_.node->Propose(std::move(proposal),
+                         [self = shared_from_this(), id, submission = std::move(submission),
+                          proposer = std::move(proposer), leadership](absl::StatusOr<Proposed> result) mutable {
+                           if (ReasonOf(result.status()) != Reason::kNotLeader)
+                             return self->Finish(id, std::move(result));
+                           self->Forward(id, std::move(submission), proposer, leadership);
+                         });
   gate_.Leave();
 }
 
@@ -174,7 +207,8 @@ void ServiceCore::ProposeHere(uint64_t id, Submission submission) {
   gate_.Leave();
 }
 
-void ServiceCore::Forward(uint64_t id, Submission submission, const Leadership& leadership) {
+void ServiceCore::Forward(uint64_t id, Submission submission, absl::string_view proposer,
+                          const Leadership& leadership) {
   const LeaderHint hint{leadership.leader, leadership.epoch, leadership.endpoint};
   const Endpoint leader = ServiceOf(hint);
   const std::shared_ptr<ProposalLink> link = leader.host.empty() ? nullptr : LinkTo(leader);
@@ -183,8 +217,10 @@ void ServiceCore::Forward(uint64_t id, Submission submission, const Leadership& 
   ProposedDone done = [self = shared_from_this(), id](absl::StatusOr<Proposed> result) {
     self->Finish(id, std::move(result));
   };
+  // On a plain connection this member is anonymous itself, and the leader may be of an earlier release.
+  if (!options_.tls.has_value()) proposer = {};
   if (link != nullptr && link->Propose(submission.records, Millis(submission.timeout), submission.expected_epoch,
-                                       submission.proposal_id, &done)) {
+                                       submission.proposal_id, &done, proposer)) {
     return;
   }
   StatusDetail detail;
@@ -260,10 +296,13 @@ void ServiceCore::Expire() {
 
 // ---- Reads -----------------------------------------------------------------------------------------
 
-void ServiceCore::Read(std::string query, absl::Duration timeout, AnswerDone done) {
+void ServiceCore::Read(std::string query, absl::Duration timeout, absl::string_view caller, AnswerDone done) {
   Call call{1, query.size(), std::nullopt, nullptr, std::move(done)};
+  const absl::Status allowed =
+      Authorize(ProposalAccess::Operation::kRead, caller.empty() ? security::kAnonymous : caller);
   absl::StatusOr<uint64_t> id =
-      query.empty() || options_.query
+      !allowed.ok() ? allowed
+      : query.empty() || options_.query
           ? Admit(&call, nullptr)
           : MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                       "this node's host answers no queries; an empty query is a barrier, and is answered");

@@ -39,6 +39,9 @@ struct Submission {
   std::optional<Epoch> expected_epoch;
   std::optional<ProposalId> proposal_id = {};
   bool may_forward = true;
+  // Both are read only during Submit. `proposer` is the principal in whose name the caller forwards, or empty.
+  absl::string_view caller = {};
+  absl::string_view proposer = {};
 };
 
 class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
@@ -49,7 +52,7 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
 
   // Both answer exactly once, perhaps before they return.
   void Submit(Submission submission, ProposedDone done);
-  void Read(std::string query, absl::Duration timeout, AnswerDone done);
+  void Read(std::string query, absl::Duration timeout, absl::string_view caller, AnswerDone done);
   [[nodiscard]] const std::string& group() const { return options_.group; }
   void Stop(absl::Duration grace);
 
@@ -84,9 +87,11 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   void Abandon(uint64_t id);
   void AnswerQuery(uint64_t id, std::string query, absl::StatusOr<Offset> barrier);
 
+  absl::Status Authorize(ProposalAccess::Operation operation, absl::string_view principal);
+
   void ProposeHere(uint64_t id, Submission submission);
-  void OpenSessionAtLeader(uint64_t id, Submission submission, const Leadership& leadership);
-  void Forward(uint64_t id, Submission submission, const Leadership& leadership);
+  void OpenSessionAtLeader(uint64_t id, Submission submission, std::string proposer, const Leadership& leadership);
+  void Forward(uint64_t id, Submission submission, absl::string_view proposer, const Leadership& leadership);
   // Ends a call by its deadline whose end isn't the node's to keep: a leader that it was passed on to may hang, and so
   // may the host's state machine, which a query waits for.
   void Watch(uint64_t id, absl::Duration timeout);
@@ -104,7 +109,7 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
 
   const ProposalServiceOptions options_;
   const NodeId self_;
-  Gate gate_;  // around every use of the node and the host's query
+  Gate gate_;  // around every use of the node and the host's callbacks
   uint64_t watch_ = 0;
   std::unique_ptr<Executor> executor_;
   LinkCounters link_counters_;

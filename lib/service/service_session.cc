@@ -61,7 +61,7 @@ void ServiceSession::OnMessage(absl::string_view message) {
 void ServiceSession::SubmitAll() {
   for (size_t next = 0; next < request_.proposals.size();) next = SubmitFrom(next);
   for (const WireRead& read : request_.reads) {
-    core_->Read(std::string(read.query), TimeoutOf(read.timeout_ms),
+    core_->Read(std::string(read.query), TimeoutOf(read.timeout_ms), principal_,
                 [self = shared_from_this(), id = read.id, bytes = read.query.size()](
                     absl::StatusOr<ReadAnswer> result) { self->AnswerRead(id, bytes, std::move(result)); });
   }
@@ -77,7 +77,8 @@ size_t ServiceSession::SubmitFrom(size_t first) {
     // One without records is refused by itself, and one with an id has a fate of its own.
     const bool fits = proposal.timeout_ms == head.timeout_ms && proposal.expected_epoch == head.expected_epoch &&
                       group.bytes + proposal.bytes <= kGroupBytesMax && head.record_count > 0 &&
-                      proposal.record_count > 0 && !head.proposal_id.has_value() && !proposal.proposal_id.has_value();
+                      proposal.record_count > 0 && !head.proposal_id.has_value() && !proposal.proposal_id.has_value() &&
+                      proposal.proposer == head.proposer;
     if (next > first && !fits) break;
     const auto records = request_.RecordsOf(proposal);
     for (const absl::string_view record : records) submission.records.emplace_back(record);
@@ -90,6 +91,8 @@ size_t ServiceSession::SubmitFrom(size_t first) {
   submission.expected_epoch = head.expected_epoch;
   submission.proposal_id = head.proposal_id;
   submission.may_forward = !request_.no_forwarding;
+  submission.caller = principal_;
+  submission.proposer = head.proposer;
   core_->Submit(std::move(submission),
                 [self = shared_from_this(), group = std::move(group)](absl::StatusOr<Proposed> result) {
                   self->Answer(group, std::move(result));

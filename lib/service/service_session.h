@@ -31,7 +31,7 @@ class ServiceCore;
 class ServiceSession final : public transport::ByteStreamHandler, public std::enable_shared_from_this<ServiceSession> {
  public:
   ServiceSession(std::shared_ptr<ServiceCore> core, transport::ByteStream* stream)
-      : core_(std::move(core)), stream_(stream) {}
+      : core_(std::move(core)), stream_(stream), principal_(stream->principal()) {}
 
   // Ends the stream with `status` once everything that is under way is answered and written.
   void Close(const absl::Status& status);
@@ -78,7 +78,8 @@ class ServiceSession final : public transport::ByteStreamHandler, public std::en
 
   const std::shared_ptr<ServiceCore> core_;
   transport::ByteStream* const stream_;  // until ended_
-  StreamRequest request_;                // the reader's
+  const std::string principal_;
+  StreamRequest request_;  // the reader's
 
   std::mutex mutex_;
   MessageQueue queue_;         // guarded by mutex_

@@ -38,6 +38,8 @@ class ByteStream {
   // Server: says that this was all, with an OK or an error; not while a message is being written. Must be called once,
   // also when the client is gone, and nothing else after it. Client: the same as Cancel.
   virtual void End(const absl::Status& status) = 0;
+  // Server: as RpcRequest::principal.
+  [[nodiscard]] virtual std::string principal() const { return {}; }
 
  protected:
   ~ByteStream() = default;

@@ -12,13 +12,13 @@
 #include "absl/strings/str_cat.h"
 #include "base/threads.h"
 #include "net/monotonic.h"
-#include "net/sockets.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "transport/grpc_byte_stream.h"
 #include "transport/grpc_bytes.h"
 #include "transport/grpc_peer_stream.h"
 #include "transport/grpc_settings.h"
+#include "transport/tcp_listener.h"
 
 namespace quorate {
 
@@ -63,18 +63,15 @@ GrpcListenerImpl::GrpcListenerImpl(GrpcListenerOptions options) : options_(std::
 GrpcListenerImpl::~GrpcListenerImpl() { Stop(absl::ZeroDuration()); }
 
 absl::Status GrpcListenerImpl::Bind() {
-  net::AcceptLoopOptions loop;
-  loop.bind = options_.bind;
-  loop.connections_max = net::CapByDescriptors(options_.connections_max);
-  loop.connections_per_address_max = options_.connections_per_address_max;
-  loop.handshake_timeout = options_.handshake_timeout;
+  absl::StatusOr<net::AcceptLoopOptions> port = PortOptions(options_, &tcp_);
+  if (!port.ok()) return port.status();
+  net::AcceptLoopOptions loop = *std::move(port);
   loop.on_http2 = [this](net::AcceptedConnection connection) { HandOver(std::move(connection)); };
   loop.on_tick = [this] {
     const Instant now = net::MonotonicNow();
     watch_.EndOverdue(now);
-    door_->EndOverdue(now);
+    tcp_.Tick(now);
   };
-  loop.log_sink = options_.log_sink;
   absl::StatusOr<std::unique_ptr<net::AcceptLoop>> created = net::AcceptLoop::Create(std::move(loop));
   if (!created.ok()) return created.status();
   loop_ = *std::move(created);
@@ -83,7 +80,8 @@ absl::Status GrpcListenerImpl::Bind() {
 
 void GrpcListenerImpl::Handle(std::string method, RpcHandler handler) {
   if (!handler) return;  // the method stays unimplemented
-  handlers_[std::move(method)] = std::make_unique<RpcHandler>(std::move(handler));
+  handlers_[method] = std::make_unique<RpcHandler>(std::move(handler));
+  tcp_.Handle(method, handlers_[method].get());
 }
 
 void GrpcListenerImpl::HandleStream(std::string method, ByteStreamFactory factory) {
@@ -136,6 +134,7 @@ absl::Status GrpcListenerImpl::Start() {
   server_ = builder.BuildAndStart();
   if (server_ == nullptr) return absl::InternalError("gRPC refused to build the server; its own log says why");
   started_ = true;
+  if (tcp_.requires_login()) loop_->RefuseHttp2();
   return loop_->Start();
 }
 
@@ -158,24 +157,22 @@ void GrpcListenerImpl::Stop(absl::Duration grace) {
   }
   if (loop_ != nullptr) loop_->Stop();
   refusing_.store(true);
+  grace = std::clamp(grace, absl::ZeroDuration(), absl::Hours(1));
+  const Instant deadline = net::MonotonicNow() + grace;
+  // It ends the peer streams of both protocols; waiting for them would only use up the grace.
+  tcp_.BeginStop();
   if (running) {
-    // Peer streams never end by themselves; waiting for them would only use up the grace.
     const SignalsBlocked blocked;
-    door_->Close();
-    server_->Shutdown(std::chrono::system_clock::now() +
-                      absl::ToChronoNanoseconds(std::clamp(grace, absl::ZeroDuration(), absl::Hours(1))));
+    server_->Shutdown(std::chrono::system_clock::now() + absl::ToChronoNanoseconds(grace));
     server_->Wait();
   }
+  tcp_.AwaitStop(deadline);
   const std::lock_guard<std::mutex> lock(mutex_);
   stopped_ = true;
   stop_ended_.notify_all();
 }
 
-GrpcListener::Counters GrpcListenerImpl::counters() const {
-  const net::AcceptLoop::Counters c = loop_->counters();
-  return {c.accepted,           c.handed_over,     c.refused_cap, c.refused_protocol,
-          c.handshake_timeouts, c.accept_failures, c.live};
-}
+GrpcListener::Counters GrpcListenerImpl::counters() const { return CountersOf(*loop_); }
 
 grpc::ServerGenericBidiReactor* GrpcListenerImpl::CreateReactor(grpc::GenericCallbackServerContext* context) {
   if (refusing_.load()) {

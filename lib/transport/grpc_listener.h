@@ -23,6 +23,7 @@
 #include "quorate/transport_adapters.h"
 #include "transport/byte_stream.h"
 #include "transport/peer_door.h"
+#include "transport/tcp_server.h"
 #include "transport/unary_call.h"
 
 namespace quorate::transport {
@@ -39,12 +40,11 @@ class GrpcListenerImpl final : public GrpcListener, private grpc::CallbackGeneri
   void Stop(absl::Duration grace) override;
   [[nodiscard]] Counters counters() const override;
   bool ServeKafka(std::shared_ptr<net::ConnectionHandler> handler) override;
+  TcpServer* tcp_server() override { return &tcp_; }
 
   // Before Start.
   void HandleStream(std::string method, ByteStreamFactory factory);
   [[nodiscard]] bool HandlesStream(const std::string& method) const { return streams_.contains(method); }
-  // Routes the peers that connect here.
-  [[nodiscard]] const std::shared_ptr<PeerDoor>& door() const { return door_; }
 
  private:
   class UnaryMethods;
@@ -60,7 +60,8 @@ class GrpcListenerImpl final : public GrpcListener, private grpc::CallbackGeneri
   // Immutable after Start; calls hold views into the keys.
   absl::flat_hash_map<std::string, std::unique_ptr<RpcHandler>> handlers_;
   absl::flat_hash_map<std::string, ByteStreamFactory> streams_;
-  const std::shared_ptr<PeerDoor> door_ = std::make_shared<PeerDoor>();
+  TcpServer tcp_{options_};
+  const std::shared_ptr<PeerDoor> door_ = tcp_.door();
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;
   std::unique_ptr<UnaryMethods> methods_;  // outlives server_
   std::unique_ptr<grpc::Server> server_;

@@ -52,7 +52,8 @@ SendResult Enqueue(const PeerFrame& frame, Queue* queue, bool* write) {
 class GrpcOutboundStream final : public OutboundStream,
                                  private grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer> {
  public:
-  using OutboundStream::OutboundStream;
+  GrpcOutboundStream(std::shared_ptr<PeerHub> hub, DialTarget target, std::shared_ptr<net::TlsContext> tls)
+      : OutboundStream(std::move(hub), std::move(target)), tls_(std::move(tls)) {}
 
   void Start(absl::Duration connect_timeout) override {
     channel_ = NewChannel({endpoint().listener, address(), endpoint().port}, PeerChannelLimits(connect_timeout));
@@ -99,6 +100,7 @@ class GrpcOutboundStream final : public OutboundStream,
     if (next == Queue::Next::kFinish) RemoveHold();
   }
 
+  const std::shared_ptr<net::TlsContext> tls_;  // null: plain
   std::shared_ptr<grpc::Channel> channel_;
   grpc::ClientContext context_;
   grpc::ByteBuffer incoming_;
@@ -171,10 +173,16 @@ class GrpcInboundStream final : public InboundStream, public grpc::ServerGeneric
 
 class GrpcStreamOpener final : public StreamOpener {
  public:
+  explicit GrpcStreamOpener(SecurityOf security_of) : security_of_(std::move(security_of)) {}
+
   absl::Status Start() override { return absl::OkStatus(); }
   std::shared_ptr<OutboundStream> Make(std::shared_ptr<PeerHub> hub, DialTarget target) override {
-    return std::make_shared<GrpcOutboundStream>(std::move(hub), std::move(target));
+    std::shared_ptr<net::TlsContext> tls = security_of_(target.endpoint).tls;
+    return std::make_shared<GrpcOutboundStream>(std::move(hub), std::move(target), std::move(tls));
   }
+
+ private:
+  const SecurityOf security_of_;
 };
 
 }  // namespace
@@ -187,6 +195,8 @@ grpc::ServerGenericBidiReactor* ServeGrpcPeer(const std::shared_ptr<PeerDoor>& d
   return stream.get();
 }
 
-std::unique_ptr<StreamOpener> NewGrpcStreamOpener() { return std::make_unique<GrpcStreamOpener>(); }
+std::unique_ptr<StreamOpener> NewGrpcStreamOpener(SecurityOf security_of) {
+  return std::make_unique<GrpcStreamOpener>(std::move(security_of));
+}
 
 }  // namespace quorate::transport

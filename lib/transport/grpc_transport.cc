@@ -3,17 +3,16 @@
 #include <utility>
 
 #include "quorate/transport_adapters.h"
-#include "transport/grpc_listener.h"
 #include "transport/stream_openers.h"
+#include "transport/tcp_listener.h"
 
 namespace quorate {
 
 std::unique_ptr<GrpcTransport> NewGrpcTransport(GrpcTransportOptions options) {
-  transport::PeerTransportParts parts;
-  parts.options = transport::HubOptionsOf(options);
-  // GrpcListener::Create is the only maker of listeners, so this is what it is.
-  if (options.listener != nullptr) parts.doors = {static_cast<transport::GrpcListenerImpl*>(options.listener)->door()};
-  parts.opener = transport::NewGrpcStreamOpener();
+  transport::PeerTransportParts parts = transport::PartsOf(transport::HubOptionsOf(options), options.listener);
+  const transport::SecurityOf security_of = transport::DialWith(options.tls, options.listener, &parts);
+  parts.opener = transport::NewGrpcStreamOpener(security_of);
+  if (options.prefer_tcp) parts.fallback = std::exchange(parts.opener, transport::NewTcpStreamOpener(security_of));
   return transport::NewPeerTransport(std::move(parts));
 }
 

@@ -36,6 +36,7 @@ absl::Status PeerHub::Start(const TransportIdentity& identity, PeerHandler* hand
   if (started_) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "the transport was started before");
   }
+  if (!context_.options.problem.ok()) return context_.options.problem;
   for (StreamOpener* opener : {opener_, fallback_}) {
     if (opener == nullptr) continue;
     if (absl::Status started = opener->Start(); !started.ok()) return started;

@@ -4,16 +4,30 @@
 #ifndef QUORATE_LIB_TRANSPORT_STREAM_OPENERS_H_
 #define QUORATE_LIB_TRANSPORT_STREAM_OPENERS_H_
 
+#include <functional>
 #include <memory>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "net/names.h"
+#include "quorate/tls.h"
 #include "quorate/transport_adapters.h"
 #include "transport/hub_context.h"
 #include "transport/peer_stream.h"
 
+namespace quorate::security {
+class SaslLogin;
+}  // namespace quorate::security
+
 namespace quorate::transport {
+
+// The TLS context and the SASL login of outgoing connections. Each may be null.
+struct DialSecurity {
+  std::shared_ptr<net::TlsContext> tls = {};
+  std::shared_ptr<const security::SaslLogin> login = {};
+};
+// Thread-safe, and doesn't block.
+using SecurityOf = std::function<DialSecurity(const Endpoint& to)>;
 
 class StreamOpener {
  public:
@@ -25,8 +39,10 @@ class StreamOpener {
   virtual std::shared_ptr<OutboundStream> Make(std::shared_ptr<PeerHub> hub, DialTarget target) = 0;
 };
 
+// Its streams share one thread, "quorate-peer".
+std::unique_ptr<StreamOpener> NewTcpStreamOpener(SecurityOf security_of);
 // In quorate::grpc.
-std::unique_ptr<StreamOpener> NewGrpcStreamOpener();
+std::unique_ptr<StreamOpener> NewGrpcStreamOpener(SecurityOf security_of);
 
 struct PeerTransportParts {
   HubOptions options = {};

@@ -73,7 +73,7 @@ install_quorate() {
   [[ $linked == quorum ]] || grpc=ON
   ! has aarch64 || tests=ON
   step "configuring quorate" cmake -S "$root" -B "$work/quorate" "${common[@]}" -DCMAKE_BUILD_TYPE=None \
-    -DQUORATE_GRPC=$grpc -DQUORATE_BUILD_TESTS=$tests -DQUORATE_BUILD_PROGRAM=OFF -DQUORATE_BUILD_EXAMPLES=OFF \
+    -DQUORATE_GRPC=$grpc -DQUORATE_TCP=$grpc -DQUORATE_BUILD_TESTS=$tests -DQUORATE_BUILD_PROGRAM=OFF -DQUORATE_BUILD_EXAMPLES=OFF \
     -DQUORATE_BUILD_BENCH=OFF -DQUORATE_WERROR=OFF -DCMAKE_INSTALL_LIBDIR=lib -DCMAKE_INSTALL_RPATH_USE_LINK_PATH=ON
   step "building quorate" cmake --build "$work/quorate" --target lib/all -- -k 0
   step "installing quorate" cmake --install "$work/quorate" --prefix "$work/prefix"

@@ -52,7 +52,9 @@ struct Caller {
     options.connect_timeout = connect_timeout;
     options.log_sink = log;
     hub = transport::NewPeerTransport(
-        {.options = transport::HubOptionsOf(options), .opener = transport::NewGrpcStreamOpener(), .names = names});
+        {.options = transport::HubOptionsOf(options),
+         .opener = transport::NewGrpcStreamOpener([](const Endpoint&) { return transport::DialSecurity(); }),
+         .names = names});
     identity = Identity(id);
     REQUIRE(hub->Start(identity, &sink).ok());
   }

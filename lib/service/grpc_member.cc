@@ -1,0 +1,35 @@
+// QuorumMember::Open: the member whose port also speaks gRPC. It has its own file, so that OpenTcp links none.
+#include <utility>
+
+#include "quorate/quorum_member.h"
+#include "service/member_impl.h"
+
+namespace quorate {
+
+absl::StatusOr<std::unique_ptr<QuorumMember>> QuorumMember::Open(QuorumMemberOptions options) {
+  GrpcListener* listener = nullptr;
+  const bool use_tcp = options.listener.serve_tcp;
+  service::MemberNetwork network;
+  network.listen = [&listener](GrpcListenerOptions wanted) -> absl::StatusOr<std::unique_ptr<TcpListener>> {
+    absl::StatusOr<std::unique_ptr<GrpcListener>> made = GrpcListener::Create(std::move(wanted));
+    if (!made.ok()) return made.status();
+    listener = made->get();
+    return std::unique_ptr<TcpListener>(*std::move(made));
+  };
+  network.make_transport = [&listener, use_tcp](TcpTransportOptions wanted) {
+    GrpcTransportOptions transport;
+    transport.listener = listener;
+    transport.log_sink = std::move(wanted.log_sink);
+    transport.authorize_peer = std::move(wanted.authorize_peer);
+    transport.prefer_tcp = use_tcp;
+    return NewGrpcTransport(std::move(transport));
+  };
+  options.attach_rpc = [&listener, attach = std::move(options.attach), attach_rpc = std::move(options.attach_rpc)](
+                           QuorumNode* node, RpcServer* server) {
+    const absl::Status attached = attach == nullptr ? absl::OkStatus() : attach(node, listener);
+    return !attached.ok() || attach_rpc == nullptr ? attached : attach_rpc(node, server);
+  };
+  return service::OpenMember(std::move(options), network);
+}
+
+}  // namespace quorate

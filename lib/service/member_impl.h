@@ -1,0 +1,25 @@
+// File: service/member_impl.h
+//
+// Opens a QuorumMember on a listener and a transport of the caller's choice, so that this part links no gRPC.
+#ifndef QUORATE_SERVICE_MEMBER_IMPL_H_
+#define QUORATE_SERVICE_MEMBER_IMPL_H_
+
+#include <functional>
+#include <memory>
+
+#include "absl/status/statusor.h"
+#include "quorate/quorum_member.h"
+
+namespace quorate::service {
+
+struct MemberNetwork {
+  std::function<absl::StatusOr<std::unique_ptr<TcpListener>>(TcpListenerOptions)> listen = {};
+  std::function<std::unique_ptr<Transport>(TcpTransportOptions)> make_transport = {};
+};
+
+// It ignores `options.attach`.
+absl::StatusOr<std::unique_ptr<QuorumMember>> OpenMember(QuorumMemberOptions options, const MemberNetwork& network);
+
+}  // namespace quorate::service
+
+#endif  // QUORATE_SERVICE_MEMBER_IMPL_H_

@@ -1,0 +1,101 @@
+// File: transport/tcp_client.h
+//
+// One outgoing connection of the TCP protocol (tcp_frames.h): it dials, does the TLS handshake, logs in, renews the
+// login, and checks that the server is alive. It never reconnects.
+//
+// The user is called on the I/O thread, which must exist for every call of Start and Close.
+#ifndef QUORATE_LIB_TRANSPORT_TCP_CLIENT_H_
+#define QUORATE_LIB_TRANSPORT_TCP_CLIENT_H_
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "net/dial.h"
+#include "net/frame_stream.h"
+#include "quorate/types.h"
+#include "security/sasl.h"
+#include "transport/stream_openers.h"
+#include "transport/tcp_frames.h"
+
+namespace quorate::transport {
+
+class TcpClient final : public net::FrameReceiver, public std::enable_shared_from_this<TcpClient> {
+ public:
+  struct Target {
+    Endpoint endpoint = {};
+    std::string address = {};  // the one of the host's addresses to dial; empty: each in turn
+    TcpPurpose purpose = TcpPurpose::kPeer;
+    DialSecurity security = {};
+  };
+  enum class Cause : uint8_t {
+    kBroken,    // no connection, a timeout, or a connection that ended
+    kDeclined,  // the server closed, or spoke another protocol, instead of responding to the preamble
+    kRejected,  // the TLS handshake or the login failed: the server is there, and an operator has to act
+    kRefused,   // the server ended an accepted connection with an error, which is the status
+  };
+  class User {
+   public:
+    virtual void OnReady() = 0;
+    // False: the frame is unexpected, and the connection ends.
+    virtual bool OnFrame(FrameType type, net::Frame body) = 0;
+    // Once, as the last call. Except with kRefused, `why` is kUnreachable, and is kNotApplied before OnReady.
+    virtual void OnEnd(Cause cause, absl::Status why) = 0;
+
+   protected:
+    ~User() = default;
+  };
+
+  // `user` lives until its OnEnd.
+  TcpClient(net::IoThread* thread, Target target, User* user)
+      : thread_(thread), target_(std::move(target)), user_(user) {}
+
+  // Once. `timeout` covers everything up to OnReady.
+  void Start(absl::Duration timeout);
+  // From any thread, also before Start.
+  void Close(std::string why);
+  // After OnReady, from any thread.
+  [[nodiscard]] net::FrameStream& stream() const { return *stream_; }
+
+ private:
+  bool OnFrame(net::Frame frame, net::BudgetShare share) override;
+  void OnClosed(absl::Status why) override;
+
+  void Begin(absl::Duration timeout);
+  void OnDialled(net::Dialled dialled);
+  // `frame` gets kOpen appended.
+  void SendOpen(WireFrame frame);
+  bool Handle(FrameType type, net::Frame body);
+  bool OnLoginToken(absl::string_view token);
+  bool OnAccept(absl::string_view body);
+  void OnRefusal(const absl::Status& why);
+  void CheckLiveness();
+  // Begins to close. The first cause is reported.
+  void Fail(Cause cause, absl::Status why);
+  void Fail(Cause cause, absl::string_view why);
+  void End();
+
+  net::IoThread* const thread_;
+  const Target target_;
+  User* const user_;
+  std::shared_ptr<net::FrameStream> stream_;  // set once
+
+  // The I/O thread's alone.
+  std::shared_ptr<net::Dial> dial_;
+  std::unique_ptr<security::SaslClient> login_;  // during a login
+  bool opening_ = false;                         // kOpen awaits its kAccept
+  bool heard_ = false;                           // the server has shown that it speaks this protocol
+  bool ready_ = false;
+  uint64_t received_bytes_ = 0;  // at the last check
+  int silent_checks_ = 0;
+  int checks_since_ping_ = 0;
+  Executor::TimerId timer_ = Executor::kNoTimer;  // the deadline until ready_, then the next check
+  Executor::TimerId login_timer_ = Executor::kNoTimer;
+  Cause cause_ = Cause::kBroken;
+  absl::Status why_;  // not OK once it is closing
+};
+
+}  // namespace quorate::transport
+
+#endif  // QUORATE_LIB_TRANSPORT_TCP_CLIENT_H_

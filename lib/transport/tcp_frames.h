@@ -1,0 +1,112 @@
+// File: transport/tcp_frames.h
+//
+// The frames of quorate's own protocol between nodes. After the preamble (lib/net/sniffer.h), each has a big-endian
+// length of four bytes, a type byte, and a body whose numbers are little-endian.
+//
+//   type       from    body
+//   kOpen      client  u8 newest version, u8 length and name of the SASL mechanism (empty: none), its first token
+//   kLogin     both    a further SASL token
+//   kAccept    server  u8 version, u32 ms until the client must have sent kOpen again (0: never), the last token
+//   kRefusal   server  a status (EncodeStatus); the server then closes
+//   kPing      client  nothing
+//   kPong      server  nothing
+//   kMessage   both    a hello, and from then on peer messages (peer_codec.h)
+//   kRequest   client  u64 id, u32 timeout in ms, u16 length and name of the method, the payload
+//   kResponse  server  u64 id, the payload
+//   kError     server  u64 id, a status
+//
+// The client sends nothing but kOpen and kLogin before the first kAccept. A decoded body points into its input.
+//
+// Pure functions; any thread.
+#ifndef QUORATE_LIB_TRANSPORT_TCP_FRAMES_H_
+#define QUORATE_LIB_TRANSPORT_TCP_FRAMES_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "base/buffer_slice.h"
+#include "quorate/limits.h"
+#include "transport/peer_codec.h"
+
+namespace quorate::transport {
+
+inline constexpr uint8_t kTcpProtocolVersion = 1;
+
+// The preamble's last byte. It lets the server choose a thread before it reads a frame.
+enum class TcpPurpose : char { kPeer = 'P', kCalls = 'C' };
+
+enum class FrameType : uint8_t {
+  kOpen = 1,
+  kLogin,
+  kAccept,
+  kRefusal,
+  kPing,
+  kPong,
+  kMessage,
+  kRequest,
+  kResponse,
+  kError
+};
+
+inline constexpr size_t kMethodBytesMax = 1024;
+// Until the login, and a peer's hello, are accepted.
+inline constexpr size_t kEarlyFrameBytesMax = 16u << 10;
+constexpr size_t FrameBytesMax(TcpPurpose purpose) {
+  constexpr size_t kHeaderBytesMax = 16;
+  return kHeaderBytesMax +
+         (purpose == TcpPurpose::kPeer ? limits::kPeerMessageBytesMax : limits::kRpcMessageBytesMax + kMethodBytesMax);
+}
+
+using WireFrame = std::vector<BufferSlice>;
+
+struct OpenBody {
+  uint8_t version = kTcpProtocolVersion;
+  absl::string_view mechanism = {};
+  absl::string_view token = {};
+};
+struct AcceptBody {
+  uint8_t version = kTcpProtocolVersion;
+  absl::Duration session_lifetime = absl::InfiniteDuration();
+  absl::string_view token = {};
+};
+struct RequestBody {
+  uint64_t id = 0;
+  absl::Duration timeout = {};
+  absl::string_view method = {};
+  absl::string_view payload = {};
+};
+struct ResponseBody {
+  uint64_t id = 0;
+  absl::StatusOr<std::string> result = std::string();
+};
+
+WireFrame Preamble(TcpPurpose purpose);
+WireFrame EncodeFrame(FrameType type, absl::string_view body = {});
+WireFrame EncodeOpen(const OpenBody& open);
+WireFrame EncodeAccept(const AcceptBody& accept);
+WireFrame EncodeRefusal(const absl::Status& why);
+// Large batches and payloads are shared, not copied.
+WireFrame EncodePeerFrame(PeerFrame frame);
+WireFrame EncodeRequest(uint64_t id, absl::Duration timeout, absl::string_view method, std::string payload);
+WireFrame EncodeResponse(uint64_t id, absl::StatusOr<std::string> result);
+
+// Removes the type from the front of `frame`. All decoders return nullopt for malformed input.
+std::optional<FrameType> TakeFrameType(absl::string_view* frame);
+std::optional<OpenBody> DecodeOpen(absl::string_view body);
+std::optional<AcceptBody> DecodeAccept(absl::string_view body);
+std::optional<RequestBody> DecodeRequest(absl::string_view body);
+std::optional<ResponseBody> DecodeResponse(FrameType type, absl::string_view body);
+// Never OK.
+absl::Status DecodeError(absl::string_view body);
+
+// The error for a frame that the protocol doesn't allow at this point.
+absl::Status UnexpectedFrame();
+
+}  // namespace quorate::transport
+
+#endif  // QUORATE_LIB_TRANSPORT_TCP_FRAMES_H_

@@ -1,0 +1,33 @@
+// File: transport/tcp_listener.h
+//
+// The steps that listeners and transports with and without gRPC share when they are made from the public options.
+#ifndef QUORATE_LIB_TRANSPORT_TCP_LISTENER_H_
+#define QUORATE_LIB_TRANSPORT_TCP_LISTENER_H_
+
+#include <memory>
+#include <optional>
+
+#include "absl/status/statusor.h"
+#include "net/accept_loop.h"
+#include "quorate/tls.h"
+#include "quorate/transport_adapters.h"
+#include "transport/stream_openers.h"
+#include "transport/tcp_server.h"
+
+namespace quorate::transport {
+
+// An accept loop that feeds `server`. Its on_tick must call the server's Tick.
+absl::StatusOr<net::AcceptLoopOptions> PortOptions(const TcpListenerOptions& options, TcpServer* server);
+TcpListener::Counters CountersOf(const net::AcceptLoop& loop);
+
+// `listener` may be null in the next three. The parts still lack their openers.
+PeerTransportParts PartsOf(HubOptions options, TcpListener* listener);
+// Without `tls`, the listener's context, so that a member whose port has TLS never dials without it.
+std::shared_ptr<net::TlsContext> OutgoingTls(const std::optional<TlsOptions>& tls, TcpListener* listener,
+                                             std::shared_ptr<LogSink> log_sink);
+// OutgoingTls for every endpoint. If the options don't load, the transport that is made of `parts` doesn't start.
+SecurityOf DialWith(const std::optional<TlsOptions>& tls, TcpListener* listener, PeerTransportParts* parts);
+
+}  // namespace quorate::transport
+
+#endif  // QUORATE_LIB_TRANSPORT_TCP_LISTENER_H_

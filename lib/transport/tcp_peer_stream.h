@@ -1,0 +1,37 @@
+// File: transport/tcp_peer_stream.h
+//
+// Peer streams (peer_stream.h) on TCP connections. The sender writes with one system call, and the I/O thread that
+// reads a message runs the handler. A received frame is copied once at most, and its batches share its buffer.
+#ifndef QUORATE_LIB_TRANSPORT_TCP_PEER_STREAM_H_
+#define QUORATE_LIB_TRANSPORT_TCP_PEER_STREAM_H_
+
+#include <atomic>
+#include <memory>
+#include <string>
+
+#include "net/frame_stream.h"
+#include "transport/peer_stream.h"
+
+namespace quorate::transport {
+
+// The server's end, on a connection whose login is complete.
+class TcpInboundStream final : public InboundStream {
+ public:
+  TcpInboundStream(std::shared_ptr<PeerDoor> door, std::shared_ptr<net::FrameStream> stream, std::string address,
+                   std::string principal);
+
+  void Cancel() override;
+  // The next two on the I/O thread. An error is the refusal with which the connection must end.
+  absl::Status OnMessage(net::Frame body);
+  void OnClosed();
+
+ private:
+  SendResult Write(PeerFrame frame) override;
+
+  const std::shared_ptr<net::FrameStream> stream_;
+  std::atomic<bool> closed_{false};
+};
+
+}  // namespace quorate::transport
+
+#endif  // QUORATE_LIB_TRANSPORT_TCP_PEER_STREAM_H_

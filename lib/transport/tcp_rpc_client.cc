@@ -1,0 +1,303 @@
+#include "transport/tcp_rpc_client.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/mutex.h"
+#include "net/monotonic.h"
+#include "quorate/limits.h"
+#include "quorate/status.h"
+#include "transport/tcp_client.h"
+
+namespace quorate::transport {
+namespace {
+
+constexpr size_t kClientCallsMax = 65536;
+constexpr size_t kClientBytesMax = 16 * limits::kRpcMessageBytesMax;
+constexpr absl::Duration kFallbackPeriod = absl::Minutes(1);
+// The wire has 32 bits for milliseconds.
+constexpr absl::Duration kWireTimeoutMax = absl::Hours(24 * 48);
+
+absl::Status ClientGone(Outcome outcome) {
+  return MakeError(Reason::kShuttingDown, outcome, "the RPC client is being destroyed");
+}
+
+class TcpRpcClient final : public RpcClient {
+ public:
+  TcpRpcClient(const TcpRpcClientOptions& options, DialSecurity security, std::unique_ptr<RpcClient> fallback,
+               std::unique_ptr<net::IoThread> thread)
+      : connect_timeout_(options.connect_timeout),
+        timeout_max_(std::clamp(options.call_timeout_max, absl::Milliseconds(1), kWireTimeoutMax)),
+        channels_max_(options.channels_max),
+        security_(std::move(security)),
+        fallback_(std::move(fallback)),
+        thread_(std::move(thread)) {}
+  ~TcpRpcClient() override;
+
+  void Call(const Endpoint& to, absl::string_view method, std::string payload, absl::Duration timeout,
+            absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done) override;
+
+ private:
+  struct Request {
+    Endpoint to = {};
+    std::string method = {};
+    std::string payload = {};  // until it is sent
+    size_t bytes = 0;          // that count against kClientBytesMax
+    Instant deadline = {};
+    absl::AnyInvocable<void(absl::StatusOr<std::string>)&&> done = {};
+    Executor::TimerId timer = Executor::kNoTimer;
+  };
+  class Channel;
+
+  // Counts the request until Finish.
+  absl::Status Admit(Request* request);
+  void Finish(Request request, absl::StatusOr<std::string> result);
+
+  // On the thread.
+  void Dispatch(Request request);
+  void CallFallback(Request request);
+  void CloseIdlestChannel();
+  void Stop();
+  void NoteIfStopped();
+
+  const absl::Duration connect_timeout_;
+  const absl::Duration timeout_max_;
+  const size_t channels_max_;
+  const DialSecurity security_;
+
+  // The thread's alone.
+  std::unique_ptr<RpcClient> fallback_;
+  bool stopping_ = false;
+  std::map<std::string, Channel*> by_address_;                   // those that take new calls
+  std::map<const Channel*, std::unique_ptr<Channel>> channels_;  // until their connections have ended
+  std::map<std::string, Instant> declined_until_;                // by address
+
+  Mutex mutex_;
+  CondVar changed_;
+  size_t calls_ QUORATE_GUARDED_BY(mutex_) = 0;
+  size_t bytes_ QUORATE_GUARDED_BY(mutex_) = 0;
+  bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;  // no channel is left, and the fallback gets no further call
+
+  const std::unique_ptr<net::IoThread> thread_;  // the last member: it is joined first
+};
+
+// One connection and its calls. They are sent once the server has accepted it, and before that are certainly not
+// applied.
+class TcpRpcClient::Channel final : private TcpClient::User {
+ public:
+  Channel(TcpRpcClient* owner, const Endpoint& to)
+      : owner_(*owner),
+        address_(to.Address()),
+        client_(std::make_shared<TcpClient>(owner_.thread_.get(),
+                                            TcpClient::Target{to, "", TcpPurpose::kCalls, owner_.security_},
+                                            static_cast<TcpClient::User*>(this))) {
+    client_->Start(owner_.connect_timeout_);
+  }
+
+  void Add(Request request) {
+    // Calls that have timed out may still be waiting there.
+    if (ready_ && client_->stream().unsent_bytes() > kClientBytesMax) {
+      return owner_.Finish(std::move(request), MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                                                         absl::StrCat(address_, " doesn't read its requests")));
+    }
+    const uint64_t id = ++last_id_;
+    last_used_ = net::MonotonicNow();
+    request.timer = owner_.thread_->PostAt(request.deadline, [this, id] { OnDeadline(id); });
+    Request& added = calls_.emplace(id, std::move(request)).first->second;
+    if (ready_) Send(id, &added);
+  }
+  void Close() {
+    Retire();
+    client_->Close("the caller closed it");
+  }
+  [[nodiscard]] bool is_idle() const { return calls_.empty(); }
+  [[nodiscard]] Instant last_used() const { return last_used_; }
+
+ private:
+  void Retire() {
+    if (!std::exchange(retired_, true)) owner_.by_address_.erase(address_);
+  }
+  void Send(uint64_t id, Request* request) {
+    const absl::Duration left = request->deadline - net::MonotonicNow();
+    client_->stream().Send(EncodeRequest(id, left, request->method, std::move(request->payload)));
+  }
+  std::optional<Request> Take(uint64_t id) {
+    auto node = calls_.extract(id);
+    if (node.empty()) return std::nullopt;
+    owner_.thread_->Cancel(node.mapped().timer);
+    return std::move(node.mapped());
+  }
+
+  void OnDeadline(uint64_t id) {
+    std::optional<Request> request = Take(id);
+    if (!request.has_value()) return;
+    absl::Status late = MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
+                                  absl::StrCat("no answer from ", address_, " to ", request->method, " in time"));
+    owner_.Finish(*std::move(request), std::move(late));
+  }
+
+  void OnReady() override {
+    ready_ = true;
+    for (auto& [id, request] : calls_) Send(id, &request);
+  }
+
+  bool OnFrame(FrameType type, net::Frame body) override {
+    std::optional<ResponseBody> response = DecodeResponse(type, body.bytes);
+    if (!response.has_value()) return false;
+    std::optional<Request> request = Take(response->id);
+    if (!request.has_value()) return true;  // it has timed out
+    if (const absl::Status error = response->result.status(); !error.ok() && !DetailOf(error).has_value()) {
+      response->result =
+          absl::Status(error.code(), absl::StrCat(address_, " refused ", request->method, ": ", error.message()));
+    }
+    owner_.Finish(*std::move(request), std::move(response->result));
+    return true;
+  }
+
+  void OnEnd(TcpClient::Cause cause, absl::Status why) override {
+    Retire();
+    const bool falls_back = cause == TcpClient::Cause::kDeclined && !owner_.stopping_ && owner_.fallback_ != nullptr;
+    if (falls_back) {
+      const Instant now = net::MonotonicNow();
+      std::erase_if(owner_.declined_until_, [now](const auto& entry) { return entry.second <= now; });
+      owner_.declined_until_[address_] = now + kFallbackPeriod;
+    } else if (owner_.stopping_) {
+      why = ClientGone(ready_ ? Outcome::kUnknown : Outcome::kNotApplied);
+    } else if (cause == TcpClient::Cause::kRefused) {
+      why = MakeError(Reason::kUnreachable, Outcome::kUnknown,
+                      absl::StrCat(address_, " ended the connection: ", why.message()));
+    }
+    for (auto& [id, request] : calls_) {
+      owner_.thread_->Cancel(request.timer);
+      falls_back ? owner_.CallFallback(std::move(request)) : owner_.Finish(std::move(request), why);
+    }
+    TcpRpcClient& owner = owner_;
+    owner.channels_.erase(this);
+    owner.NoteIfStopped();
+  }
+
+  TcpRpcClient& owner_;
+  const std::string address_;
+  const std::shared_ptr<TcpClient> client_;
+  bool ready_ = false;
+  bool retired_ = false;
+  uint64_t last_id_ = 0;
+  Instant last_used_;
+  std::map<uint64_t, Request> calls_;
+};
+
+TcpRpcClient::~TcpRpcClient() {
+  thread_->Post([this] { Stop(); });
+  RelockableLock lock(mutex_);
+  while (!stopped_) changed_.Wait(mutex_);
+  lock.Unlock();
+  fallback_ = nullptr;  // ends its calls
+  lock.Lock();
+  while (calls_ > 0) changed_.Wait(mutex_);
+}
+
+void TcpRpcClient::Call(const Endpoint& to, absl::string_view method, std::string payload, absl::Duration timeout,
+                        absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done) {
+  Request request{.to = to, .method = std::string(method), .payload = std::move(payload), .done = std::move(done)};
+  request.deadline = net::MonotonicNow() + std::clamp(timeout, absl::Milliseconds(1), timeout_max_);
+  absl::Status refusal = Admit(&request);
+  if (!refusal.ok()) std::string().swap(request.payload);
+  thread_->Post([this, request = std::move(request), refusal = std::move(refusal)]() mutable {
+    refusal.ok() ? Dispatch(std::move(request)) : Finish(std::move(request), refusal);
+  });
+}
+
+absl::Status TcpRpcClient::Admit(Request* request) {
+  const size_t bytes = request->payload.size();
+  const MutexLock lock(mutex_);
+  ++calls_;
+  if (bytes > limits::kRpcMessageBytesMax || request->method.size() > kMethodBytesMax) {
+    return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
+                     absl::StrCat("the request has ", bytes, " bytes, and its method's name ", request->method.size(),
+                                  "; at most ", limits::kRpcMessageBytesMax, " and ", kMethodBytesMax, " are allowed"));
+  }
+  if (calls_ > kClientCallsMax || bytes_ + bytes > kClientBytesMax) {
+    return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                     absl::StrCat(calls_ - 1, " calls with ", bytes_, " bytes are in flight (limits: ", kClientCallsMax,
+                                  " and ", kClientBytesMax, ")"));
+  }
+  bytes_ += request->bytes = bytes;
+  return absl::OkStatus();
+}
+
+void TcpRpcClient::Finish(Request request, absl::StatusOr<std::string> result) {
+  if (request.done) std::move(request.done)(std::move(result));
+  request.done = nullptr;
+  const MutexLock lock(mutex_);
+  bytes_ -= request.bytes;
+  if (--calls_ == 0) changed_.NotifyAll();
+}
+
+void TcpRpcClient::Dispatch(Request request) {
+  if (stopping_) return Finish(std::move(request), ClientGone(Outcome::kNotApplied));
+  const std::string address = request.to.Address();
+  if (const auto declined = declined_until_.find(address); declined != declined_until_.end()) {
+    if (net::MonotonicNow() < declined->second) return CallFallback(std::move(request));
+    declined_until_.erase(declined);
+  }
+  auto found = by_address_.find(address);
+  if (found == by_address_.end()) {
+    if (by_address_.size() >= channels_max_) CloseIdlestChannel();
+    auto channel = std::make_unique<Channel>(this, request.to);
+    found = by_address_.emplace(address, channel.get()).first;
+    channels_.emplace(found->second, std::move(channel));
+  }
+  found->second->Add(std::move(request));
+}
+
+void TcpRpcClient::CallFallback(Request request) {
+  const Endpoint to = request.to;
+  const std::string method = request.method;
+  std::string payload = std::move(request.payload);
+  const absl::Duration left = std::max(request.deadline - net::MonotonicNow(), absl::Milliseconds(1));
+  fallback_->Call(to, method, std::move(payload), left,
+                  [this, request = std::move(request)](absl::StatusOr<std::string> result) mutable {
+                    // The server may be restarting as a newer release.
+                    if (ReasonOf(result.status()) == Reason::kUnreachable) {
+                      thread_->Post([this, address = request.to.Address()] { declined_until_.erase(address); });
+                    }
+                    Finish(std::move(request), std::move(result));
+                  });
+}
+
+void TcpRpcClient::CloseIdlestChannel() {
+  Channel* idlest = nullptr;
+  for (const auto& [address, channel] : by_address_) {
+    if (channel->is_idle() && (idlest == nullptr || channel->last_used() < idlest->last_used())) idlest = channel;
+  }
+  if (idlest != nullptr) idlest->Close();
+}
+
+void TcpRpcClient::Stop() {
+  stopping_ = true;
+  for (const auto& [raw, channel] : channels_) channel->Close();
+  NoteIfStopped();
+}
+
+void TcpRpcClient::NoteIfStopped() {
+  if (!stopping_ || !channels_.empty()) return;
+  const MutexLock lock(mutex_);
+  stopped_ = true;
+  changed_.NotifyAll();
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<RpcClient>> NewTcpRpcClient(const TcpRpcClientOptions& options, DialSecurity security,
+                                                           std::unique_ptr<RpcClient> fallback) {
+  absl::StatusOr<std::unique_ptr<net::IoThread>> thread = net::IoThread::Start("quorate-rpc");
+  if (!thread.ok()) return thread.status();
+  if (security.login != nullptr) fallback = nullptr;  // gRPC has no SASL
+  return std::make_unique<TcpRpcClient>(options, std::move(security), std::move(fallback), *std::move(thread));
+}
+
+}  // namespace quorate::transport

@@ -1,0 +1,24 @@
+// File: transport/tcp_rpc_client.h
+//
+// The RpcClient over the TCP protocol: one connection for each address, on which calls are matched by id. Its state and
+// all continuations are on one thread, "quorate-rpc".
+#ifndef QUORATE_LIB_TRANSPORT_TCP_RPC_CLIENT_H_
+#define QUORATE_LIB_TRANSPORT_TCP_RPC_CLIENT_H_
+
+#include <memory>
+
+#include "absl/status/statusor.h"
+#include "quorate/transport_adapters.h"
+#include "transport/stream_openers.h"
+
+namespace quorate::transport {
+
+// `security` replaces the options' TLS. `fallback` may be null, and must be as secure. It takes the calls to a server
+// that declines the protocol, which has then received none of them. TCP is tried again when the fallback loses its
+// connection, and after a minute.
+absl::StatusOr<std::unique_ptr<RpcClient>> NewTcpRpcClient(const TcpRpcClientOptions& options, DialSecurity security,
+                                                           std::unique_ptr<RpcClient> fallback);
+
+}  // namespace quorate::transport
+
+#endif  // QUORATE_LIB_TRANSPORT_TCP_RPC_CLIENT_H_

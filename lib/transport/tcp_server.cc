@@ -1,0 +1,309 @@
+#include "transport/tcp_server.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "net/frame_stream.h"
+#include "net/monotonic.h"
+#include "net/sniffer.h"
+#include "net/tls_context.h"
+#include "quorate/kafka_errors.h"
+#include "quorate/status.h"
+#include "security/principal.h"
+#include "transport/tcp_frames.h"
+#include "transport/tcp_peer_stream.h"
+
+namespace quorate::transport {
+namespace {
+
+// A client pings at least every 5 s.
+constexpr int kSilentTicksUntilClose = 15;
+constexpr size_t kLoggedUserBytesMax = 64;
+constexpr uint64_t kLoginBacklogBytesMax = 2 * limits::kPeerSendQueueBytesMax;
+
+absl::Status LoginFailed(absl::string_view why) { return MakeKafkaError(kafka_errors::kSaslAuthenticationFailed, why); }
+
+}  // namespace
+
+class TcpServer::Session final : public net::FrameReceiver, public std::enable_shared_from_this<Session> {
+ public:
+  Session(TcpServer* server, Lane* lane, TcpPurpose purpose, TcpServedCalls::Caller caller)
+      : server_(*server),
+        lane_(*lane),
+        purpose_(purpose),
+        caller_(std::move(caller)),
+        deadline_((net::MonotonicNow() + server_.login_.timeout).nanos()) {}
+
+  // From the accept loop's thread.
+  void Tick(Instant now);
+  [[nodiscard]] net::FrameStream& stream() const { return *caller_.stream; }
+  [[nodiscard]] bool carries_calls() const { return purpose_ == TcpPurpose::kCalls && accepted_.load(); }
+
+ private:
+  bool OnFrame(net::Frame frame, net::BudgetShare share) override;
+  void OnClosed(absl::Status why) override;
+
+  // An error ends the connection.
+  absl::Status Handle(FrameType type, net::Frame body, net::BudgetShare share);
+  absl::Status OnOpen(absl::string_view body);
+  absl::Status OnLoginToken(absl::string_view token);
+  absl::Status Accept(absl::string_view token, absl::Duration lifetime);
+  absl::Status RefuseLogin(absl::string_view user, const absl::Status& why);
+  [[nodiscard]] absl::Duration SessionLifetime() const;
+  void Refuse(const absl::Status& why);
+
+  TcpServer& server_;
+  Lane& lane_;
+  const TcpPurpose purpose_;
+  TcpServedCalls::Caller caller_;  // only its principal changes, on the I/O thread
+  std::atomic<int64_t> deadline_;  // for the next login
+  std::atomic<bool> accepted_{false};
+  std::atomic<bool> got_frame_{false};  // since the last tick
+
+  // The I/O thread's alone.
+  std::unique_ptr<security::SaslServer> exchange_;  // during a login
+  SaslMechanism mechanism_ = SaslMechanism::kPlain;
+  absl::Duration refusal_delay_;
+  std::shared_ptr<TcpInboundStream> peer_;
+
+  // Tick's alone.
+  uint64_t received_bytes_ = 0;
+  uint64_t unsent_bytes_ = 0;
+  int silent_ticks_ = 0;
+};
+
+bool TcpServer::Session::OnFrame(net::Frame frame, net::BudgetShare share) {
+  got_frame_.store(true, std::memory_order_relaxed);
+  lane_.in_handler.store(true, std::memory_order_relaxed);
+  const std::optional<FrameType> type = TakeFrameType(&frame.bytes);
+  const absl::Status status = type.has_value() ? Handle(*type, std::move(frame), std::move(share)) : UnexpectedFrame();
+  lane_.in_handler.store(false, std::memory_order_relaxed);
+  if (!status.ok()) Refuse(status);
+  return status.ok();
+}
+
+absl::Status TcpServer::Session::Handle(FrameType type, net::Frame body, net::BudgetShare share) {
+  if (type == FrameType::kMessage && peer_ != nullptr) return peer_->OnMessage(std::move(body));
+  if (type == FrameType::kRequest && carries_calls()) {
+    const std::optional<RequestBody> request = DecodeRequest(body.bytes);
+    if (!request.has_value()) return UnexpectedFrame();
+    server_.calls_->Begin(caller_, *request, std::move(share));
+    return absl::OkStatus();
+  }
+  if (type == FrameType::kPing && accepted_.load()) {
+    if (stream().unsent_bytes() == 0) stream().Send(EncodeFrame(FrameType::kPong));
+    return absl::OkStatus();
+  }
+  // Logins stay small, and their responses can't pile up, also after the first one.
+  if (body.bytes.size() > kEarlyFrameBytesMax || stream().unsent_bytes() > kLoginBacklogBytesMax)
+    return UnexpectedFrame();
+  if (type == FrameType::kOpen && exchange_ == nullptr) return OnOpen(body.bytes);
+  if (type == FrameType::kLogin && exchange_ != nullptr) return OnLoginToken(body.bytes);
+  return UnexpectedFrame();
+}
+
+// ---- The login -------------------------------------------------------------------------------------
+
+absl::Status TcpServer::Session::OnOpen(absl::string_view body) {
+  const std::optional<OpenBody> open = DecodeOpen(body);
+  if (!open.has_value()) return UnexpectedFrame();
+  if (!server_.requires_login()) {
+    if (accepted_.load()) return UnexpectedFrame();
+    if (!open->mechanism.empty()) return RefuseLogin("", LoginFailed("this listener has no SASL"));
+    return Accept("", absl::InfiniteDuration());
+  }
+  if (open->mechanism.empty()) return RefuseLogin("", LoginFailed("this listener requires a SASL login"));
+  auto exchange = server_.login_.accounts->Begin(open->mechanism, RandomSecret());
+  if (!exchange.ok()) return RefuseLogin("", exchange.status());
+  exchange_ = *std::move(exchange);
+  mechanism_ = ParseSaslMechanism(open->mechanism).value_or(mechanism_);
+  return OnLoginToken(open->token);
+}
+
+absl::Status TcpServer::Session::OnLoginToken(absl::string_view token) {
+  const absl::StatusOr<std::string> response = exchange_->Step(token);
+  if (!response.ok()) return RefuseLogin(exchange_->user(), response.status());
+  if (!exchange_->done()) {
+    stream().Send(EncodeFrame(FrameType::kLogin, *response));
+    return absl::OkStatus();
+  }
+  std::string principal = security::UserPrincipal(exchange_->user());
+  if (accepted_.load() && principal != caller_.principal) {
+    return RefuseLogin(exchange_->user(), LoginFailed("a connection can't change its principal"));
+  }
+  caller_.principal = std::move(principal);
+  exchange_ = nullptr;
+  return Accept(*response, SessionLifetime());
+}
+
+absl::Duration TcpServer::Session::SessionLifetime() const {
+  const auto& lifetimes = server_.login_.accounts->options().session_lifetimes;
+  const auto found = lifetimes.find(mechanism_);
+  if (found == lifetimes.end() || found->second <= absl::ZeroDuration()) return absl::InfiniteDuration();
+  return std::min(found->second, absl::Milliseconds(UINT32_MAX));
+}
+
+absl::Status TcpServer::Session::Accept(absl::string_view token, absl::Duration lifetime) {
+  if (!accepted_.load() && purpose_ == TcpPurpose::kPeer) {
+    auto peer = std::make_shared<TcpInboundStream>(server_.door_, caller_.stream, caller_.address, caller_.principal);
+    if (!server_.door_->Enter(peer)) {
+      return MakeError(Reason::kShuttingDown, Outcome::kNotApplied,
+                       "this port takes no more peers now: it stops, or too many wait");
+    }
+    peer_ = std::move(peer);
+  }
+  if (purpose_ == TcpPurpose::kCalls) stream().SetFrameBytesMax(FrameBytesMax(purpose_));
+  deadline_ = lifetime == absl::InfiniteDuration() ? INT64_MAX : (net::MonotonicNow() + lifetime).nanos();
+  stream().Send(EncodeAccept({kTcpProtocolVersion, lifetime, token}));
+  accepted_ = true;  // only now, so that no heartbeat overtakes kAccept
+  return absl::OkStatus();
+}
+
+absl::Status TcpServer::Session::RefuseLogin(absl::string_view user, const absl::Status& why) {
+  server_.Log("login_failed", caller_.address,
+              user.empty() ? std::string(why.message())
+                           : absl::StrCat("as ", user.substr(0, kLoggedUserBytesMax), ": ", why.message()));
+  refusal_delay_ = server_.login_.failure_delay;
+  return why;
+}
+
+// ---- Liveness and the end --------------------------------------------------------------------------
+
+void TcpServer::Session::Tick(Instant now) {
+  const bool accepted = accepted_.load();
+  const bool is_held_up = lane_.in_handler.load(std::memory_order_relaxed) ||
+                          (purpose_ == TcpPurpose::kCalls && !server_.calls_->budget()->HasRoom());
+  if (now.nanos() >= deadline_.load()) return stream().Close(absl::DeadlineExceededError("no login in time"));
+  if (!accepted) return;
+  const uint64_t received = stream().received_bytes();
+  const uint64_t unsent = stream().unsent_bytes();
+  const bool has_received = std::exchange(received_bytes_, received) != received;
+  const bool has_sent = unsent < std::exchange(unsent_bytes_, unsent);
+  silent_ticks_ = has_received || has_sent || is_held_up ? 0 : silent_ticks_ + 1;
+  if (silent_ticks_ >= kSilentTicksUntilClose)
+    return stream().Close(absl::DeadlineExceededError("the client is silent"));
+  // The client's ping may be waiting behind a long handler or a large frame. This node is alive all the same.
+  const bool got_frame = got_frame_.exchange(false, std::memory_order_relaxed);
+  if (unsent == 0 && (is_held_up || (has_received && !got_frame))) stream().Send(EncodeFrame(FrameType::kPong));
+}
+
+void TcpServer::Session::Refuse(const absl::Status& why) {
+  const auto respond = [stream = caller_.stream, why] {
+    stream->Send(EncodeRefusal(why));
+    stream->CloseWhenSent(why);
+  };
+  if (refusal_delay_ <= absl::ZeroDuration()) return respond();
+  lane_.thread->PostAt(net::MonotonicNow() + refusal_delay_, respond);
+}
+
+void TcpServer::Session::OnClosed(absl::Status /*why*/) {
+  if (peer_ != nullptr) std::exchange(peer_, nullptr)->OnClosed();
+  server_.calls_->OnClosed(caller_.stream.get());
+  server_.Remove(this);
+}
+
+// ---- The server ------------------------------------------------------------------------------------
+
+TcpServer::TcpServer(const TcpListenerOptions& options)
+    : log_sink_(options.log_sink == nullptr ? NullLogSink() : options.log_sink),
+      tls_(net::TlsContext::Of(options.tls, log_sink_)),
+      calls_(std::make_shared<TcpServedCalls>(options.call_timeout_max)),
+      login_{.timeout = options.handshake_timeout},
+      enabled_(options.serve_tcp) {}
+
+TcpServer::~TcpServer() {
+  BeginStop();
+  AwaitStop(net::MonotonicNow());
+}
+
+void TcpServer::OnConnection(net::Connection connection) {
+  const auto purpose = static_cast<TcpPurpose>(connection.first_bytes[net::kTcpPreamble.size()]);
+  connection.first_bytes.erase(0, net::kTcpPreamble.size() + 1);
+  if (!enabled_ || (purpose != TcpPurpose::kPeer && purpose != TcpPurpose::kCalls)) {
+    ::close(connection.fd);
+    return;
+  }
+  const bool is_peer = purpose == TcpPurpose::kPeer;
+  Lane& lane = is_peer ? peer_lane_ : call_lane_;
+  if (lane.thread == nullptr) {
+    auto thread = net::IoThread::Start(is_peer ? "quorate-peer" : "quorate-rpc");
+    if (!thread.ok()) {
+      ::close(connection.fd);
+      return Log("connection_refused", connection.peer, thread.status().message());
+    }
+    lane.thread = *std::move(thread);
+  }
+  net::FrameStreamOptions options;
+  options.frame_bytes_max = kEarlyFrameBytesMax;
+  options.waits_for_output = !is_peer;
+  options.budget = is_peer ? nullptr : calls_->budget();
+  TcpServedCalls::Caller caller{.address = connection.peer, .principal = connection.principal};
+  caller.stream = net::FrameStream::Make(lane.thread.get(), std::move(connection), options);
+  const auto session = std::make_shared<Session>(this, &lane, purpose, std::move(caller));
+  {
+    const MutexLock lock(mutex_);
+    sessions_.emplace(session.get(), session);
+  }
+  session->stream().Start(session, "");
+}
+
+void TcpServer::Tick(Instant now) {
+  door_->EndOverdue(now);
+  calls_->EndOverdue(now);
+  for (const auto& session : Sessions()) session->Tick(now);
+}
+
+void TcpServer::BeginStop() {
+  calls_->RefuseNewCalls();
+  door_->Close();
+  for (const auto& session : Sessions()) {
+    if (!session->carries_calls()) session->stream().Close(absl::CancelledError("this node is stopping"));
+  }
+}
+
+void TcpServer::AwaitStop(Instant deadline) {
+  const absl::Status why = absl::CancelledError("this node is stopping");
+  calls_->AwaitIdle(deadline);
+  if (net::MonotonicNow() < deadline) {
+    for (const auto& session : Sessions()) session->stream().CloseWhenSent(why);
+    AwaitNoSessions(deadline);
+  }
+  for (const auto& session : Sessions()) session->stream().Close(why);
+  AwaitNoSessions(Instant::Infinite());
+  peer_lane_.thread = nullptr;
+  call_lane_.thread = nullptr;
+}
+
+std::vector<std::shared_ptr<TcpServer::Session>> TcpServer::Sessions() {
+  std::vector<std::shared_ptr<Session>> all;
+  const MutexLock lock(mutex_);
+  all.reserve(sessions_.size());
+  for (const auto& [raw, session] : sessions_) all.push_back(session);
+  return all;
+}
+
+void TcpServer::AwaitNoSessions(Instant deadline) {
+  const MutexLock lock(mutex_);
+  for (Instant now = net::MonotonicNow(); now < deadline && !sessions_.empty(); now = net::MonotonicNow()) {
+    none_left_.WaitFor(mutex_, deadline - now);
+  }
+}
+
+void TcpServer::Remove(const Session* session) {
+  const MutexLock lock(mutex_);
+  sessions_.erase(session);  // its stream still holds it
+  if (sessions_.empty()) none_left_.NotifyAll();
+}
+
+void TcpServer::Log(const std::string& kind, absl::string_view address, absl::string_view reason) {
+  if (!log_sink_->Enabled(LogLevel::kWarning) || !throttle_.Allow(kind, net::MonotonicNow())) return;
+  log_sink_->Write(LogLevel::kWarning, "transport",
+                   absl::StrCat("event=", kind, " peer=", address, " reason=\"", absl::CHexEscape(reason), "\""));
+}
+
+}  // namespace quorate::transport

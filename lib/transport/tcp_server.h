@@ -1,0 +1,88 @@
+// File: transport/tcp_server.h
+//
+// Serves the connections of one port that speak the TCP protocol (tcp_frames.h): the login, liveness, and then either a
+// peer stream or calls. Each of the two purposes has its own thread, which starts with its first connection, so that a
+// slow call doesn't delay a commit.
+//
+// The port's accept loop calls OnConnection and Tick. It is stopped before BeginStop, and starts after the setters.
+#ifndef QUORATE_LIB_TRANSPORT_TCP_SERVER_H_
+#define QUORATE_LIB_TRANSPORT_TCP_SERVER_H_
+
+#include <atomic>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "net/connection.h"
+#include "net/io_threads.h"
+#include "net/log_throttle.h"
+#include "quorate/transport_adapters.h"
+#include "security/sasl.h"
+#include "transport/peer_door.h"
+#include "transport/tcp_served_calls.h"
+
+namespace quorate::transport {
+
+class TcpServer {
+ public:
+  struct Login {
+    std::shared_ptr<const security::SaslAccounts> accounts = {};  // null: the port has no SASL
+    absl::Duration timeout = {};
+    absl::Duration failure_delay = {};
+  };
+
+  explicit TcpServer(const TcpListenerOptions& options);
+  ~TcpServer();
+
+  // `handler` lives until AwaitStop has returned.
+  void Handle(std::string method, RpcHandler* handler) { calls_->Handle(std::move(method), handler); }
+  // The port then serves no gRPC, which has no login.
+  void RequireLogin(Login login) { login_ = std::move(login); }
+  // Connections are closed at once, as by a release without this protocol.
+  void Disable() { enabled_ = false; }
+  [[nodiscard]] bool requires_login() const { return login_.accounts != nullptr; }
+  // Null on a plain port.
+  [[nodiscard]] const std::shared_ptr<net::TlsContext>& tls() const { return tls_; }
+  // Routes the port's peers, of whichever protocol.
+  [[nodiscard]] const std::shared_ptr<PeerDoor>& door() const { return door_; }
+
+  void OnConnection(net::Connection connection);
+  // About once a second.
+  void Tick(Instant now);
+  // Refuses new calls, and ends all peer streams, which would never end by themselves.
+  void BeginStop();
+  // Waits for the calls in flight until `deadline`, then closes all connections. No handler runs afterwards.
+  void AwaitStop(Instant deadline);
+
+ private:
+  class Session;
+  struct Lane {
+    std::unique_ptr<net::IoThread> thread;
+    std::atomic<bool> in_handler{false};
+  };
+
+  std::vector<std::shared_ptr<Session>> Sessions();
+  void AwaitNoSessions(Instant deadline);
+  void Remove(const Session* session);
+  void Log(const std::string& kind, absl::string_view address, absl::string_view reason);
+
+  const std::shared_ptr<LogSink> log_sink_;
+  const std::shared_ptr<net::TlsContext> tls_;
+  const std::shared_ptr<PeerDoor> door_ = std::make_shared<PeerDoor>();
+  const std::shared_ptr<TcpServedCalls> calls_;
+  Login login_;
+  bool enabled_;
+  net::LogThrottle throttle_{absl::Seconds(10)};
+  Lane peer_lane_;
+  Lane call_lane_;
+
+  Mutex mutex_;
+  CondVar none_left_;
+  std::map<const Session*, std::shared_ptr<Session>> sessions_ QUORATE_GUARDED_BY(mutex_);
+};
+
+}  // namespace quorate::transport
+
+#endif  // QUORATE_LIB_TRANSPORT_TCP_SERVER_H_

@@ -1,0 +1,28 @@
+// One frame of the TCP protocol between nodes, without its length. A body that decodes encodes to the same bytes.
+#include <string>
+
+#include "fuzz/fuzz.h"
+#include "transport/tcp_frames.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  namespace transport = quorate::transport;
+  using quorate::fuzz::Promise;
+  absl::string_view body = quorate::fuzz::AsText(data, size);
+  const auto type = transport::TakeFrameType(&body);
+  if (!type.has_value()) return 0;
+  const auto is_same = [body](const transport::WireFrame& frame) {
+    std::string bytes;
+    for (const quorate::BufferSlice& slice : frame) bytes += std::string(slice.memory);
+    return bytes.substr(5) == body;
+  };
+  if (const auto open = transport::DecodeOpen(body)) Promise(is_same(EncodeOpen(*open)), "kOpen is kept");
+  if (const auto accept = transport::DecodeAccept(body)) Promise(is_same(EncodeAccept(*accept)), "kAccept is kept");
+  if (const auto call = transport::DecodeRequest(body); call.has_value() && call->timeout > absl::ZeroDuration()) {
+    Promise(is_same(transport::EncodeRequest(call->id, call->timeout, call->method, std::string(call->payload))),
+            "kRequest is kept");
+  }
+  if (const auto response = transport::DecodeResponse(*type, body)) {
+    Promise(response->result.ok() == (*type == transport::FrameType::kResponse), "an error stays an error");
+  }
+  return 0;
+}

@@ -1,0 +1,498 @@
+// The TCP protocol: peers and calls, plain, with TLS and with a login, and beside ports that speak only gRPC.
+#include <atomic>
+#include <future>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "net/tls_context.h"
+#include "quorate/kafka_errors.h"
+#include "quorate/limits.h"
+#include "quorate/security.h"
+#include "quorate/testing/transport_conformance.h"
+#include "quorate/tls.h"
+#include "quorate/transport_adapters.h"
+#include "support/catch.h"
+#include "transport/grpc_node.h"
+#include "transport/tcp_frames.h"
+#include "transport/tcp_listener.h"
+#include "transport/tcp_rpc_client.h"
+
+namespace quorate::tcp_test {
+namespace {
+
+using testing::MemoryLog;
+using testing::RawClient;
+using testing::WaitFor;
+using transport::DialSecurity;
+using transport_test::Identity;
+using transport_test::Request;
+using transport_test::Sink;
+using Result = absl::StatusOr<std::string>;
+
+const TlsCertificate& Authority() {
+  static const TlsCertificate authority = *MakeCertificateAuthority({.subject = "authority"});
+  return authority;
+}
+
+TlsOptions TlsOf(const std::string& name, const std::string& host = "127.0.0.1") {
+  TlsOptions tls = TlsOptionsOf(*IssueCertificate(Authority(), {.subject = name, .hosts = {host}}), Authority());
+  tls.client_auth = TlsClientAuth::kRequired;
+  return tls;
+}
+
+DialSecurity LoginOf(SaslMechanism mechanism, const std::string& password = "secret") {
+  return {.login = std::make_shared<security::SaslLogin>(SaslOptions{mechanism, "alice", password})};
+}
+
+enum class Speaks { kTcp, kGrpc, kBoth };
+
+struct PortSettings {
+  Speaks speaks = Speaks::kTcp;
+  uint16_t port = 0;
+  std::optional<TlsOptions> tls = {};
+  bool sasl = false;
+  absl::Duration session_lifetime = {};
+};
+
+// A port with a few methods, not yet started. With SASL it knows alice.
+struct Port {
+  explicit Port(const PortSettings& settings = {}) {
+    TcpListenerOptions options;
+    options.bind = {"CONTROLLER", "127.0.0.1", settings.port};
+    options.log_sink = log;
+    options.tls = settings.tls;
+    options.serve_tcp = settings.speaks != Speaks::kGrpc;
+    if (settings.speaks == Speaks::kTcp) {
+      listener = *TcpListener::Create(options);
+    } else {
+      listener = *GrpcListener::Create(options);
+    }
+    if (settings.sasl) RequireLogin(settings.session_lifetime);
+    listener->Handle("/t/Echo", [](RpcRequest call, RpcReply reply) { std::move(reply)(std::move(call.payload)); });
+    listener->Handle("/t/Who", [](RpcRequest call, RpcReply reply) { std::move(reply)(call.principal); });
+    // gRPC's addresses begin with their family.
+    listener->Handle("/t/Way", [](RpcRequest call, RpcReply reply) {
+      std::move(reply)(absl::StartsWith(call.peer, "127.") ? "tcp" : "grpc");
+    });
+    listener->Handle("/t/Timeout", [](RpcRequest call, RpcReply reply) {
+      std::move(reply)(absl::StrCat(absl::ToInt64Seconds(call.timeout)));
+    });
+    listener->Handle("/t/Refuse", [](RpcRequest, RpcReply reply) { std::move(reply)(Refusal()); });
+    listener->Handle("/t/Drop", [](RpcRequest, RpcReply) {});
+    listener->Handle("/t/Big", [](RpcRequest, RpcReply reply) {
+      std::move(reply)(std::string(limits::kRpcMessageBytesMax + 1, 'x'));
+    });
+    listener->Handle("/t/Park", [this](RpcRequest, RpcReply reply) {
+      const std::lock_guard<std::mutex> lock(mutex);
+      parked.push_back(std::move(reply));
+    });
+  }
+  ~Port() { listener->Stop(absl::ZeroDuration()); }
+
+  static absl::Status Refusal() {
+    return MakeError({.reason = Reason::kNotLeader,
+                      .outcome = Outcome::kNotApplied,
+                      .leader = LeaderHint{NodeId(3), Epoch(7), {"CONTROLLER", "node3", 9093}}},
+                     "node 3 leads");
+  }
+  void RequireLogin(absl::Duration lifetime) {
+    constexpr SaslMechanism kScram = SaslMechanism::kScramSha256;
+    const ScramCredential credential =
+        MakeScramCredential(kScram, SaltPassword(kScram, "secret", "salt", 4096), "salt", 4096);
+    const SaslServerOptions accounts{{SaslMechanism::kPlain, kScram}, {{"alice", "secret"}}, {{kScram, lifetime}}};
+    const auto lookup = [this, credential](SaslMechanism, absl::string_view) {
+      ++lookups;
+      return user_exists ? std::make_optional(credential) : std::nullopt;
+    };
+    listener->tcp_server()->RequireLogin(
+        {std::make_shared<security::SaslAccounts>(accounts, lookup, "key"), absl::Seconds(60), absl::Milliseconds(1)});
+  }
+  void Start() { REQUIRE(listener->Start().ok()); }
+  [[nodiscard]] Endpoint endpoint() const { return {"CONTROLLER", "127.0.0.1", listener->port()}; }
+  RpcReply AwaitParked() {
+    std::unique_lock<std::mutex> lock(mutex, std::defer_lock);
+    REQUIRE(WaitFor([&] {
+      const std::lock_guard<std::mutex> look(mutex);
+      return !parked.empty();
+    }));
+    lock.lock();
+    return std::move(parked.back());
+  }
+
+  std::shared_ptr<MemoryLog> log = std::make_shared<MemoryLog>();
+  std::atomic<bool> user_exists{true};
+  std::atomic<int> lookups{0};
+  std::mutex mutex;
+  std::vector<RpcReply> parked;
+  std::unique_ptr<TcpListener> listener;
+};
+
+// A started port and transport. It falls back to gRPC if its port has that.
+struct Peer {
+  explicit Peer(int32_t id, const PortSettings& settings = {}, DialSecurity security = {},
+                PeerAuthorizer authorize = nullptr, uint64_t cluster = 500)
+      : identity(Identity(id, cluster)), port(settings) {
+    if (security.tls == nullptr) security.tls = port.listener->tcp_server()->tls();
+    const transport::SecurityOf security_of = [security](const Endpoint&) { return security; };
+    transport::PeerTransportParts parts = transport::PartsOf(
+        transport::HubOptionsOf(TcpTransportOptions{.log_sink = port.log, .authorize_peer = std::move(authorize)}),
+        port.listener.get());
+    if (settings.speaks != Speaks::kGrpc) parts.opener = transport::NewTcpStreamOpener(security_of);
+    if (settings.speaks != Speaks::kTcp) {
+      (parts.opener == nullptr ? parts.opener : parts.fallback) = transport::NewGrpcStreamOpener(security_of);
+    }
+    transport = transport::NewPeerTransport(std::move(parts));
+    REQUIRE(transport->Start(identity, &sink).ok());
+    port.Start();
+  }
+  ~Peer() { transport->Stop(); }
+  void Dial(const Peer& other) const { transport->SetPeer(other.identity.self.id, other.port.endpoint()); }
+  bool CameByTcp() { return absl::StartsWith(sink.Introductions().back().address, "127."); }
+
+  TransportIdentity identity;
+  Sink sink;
+  Port port;
+  std::unique_ptr<TcpTransport> transport;
+};
+
+std::future<Result> Begin(RpcClient& client, const Endpoint& to, absl::string_view method, std::string payload = "",
+                          absl::Duration timeout = absl::Seconds(50)) {
+  std::promise<Result> promise;
+  std::future<Result> future = promise.get_future();
+  client.Call(to, method, std::move(payload), timeout,
+              [promise = std::move(promise)](Result result) mutable { promise.set_value(std::move(result)); });
+  return future;
+}
+
+std::unique_ptr<RpcClient> ClientOf(DialSecurity security = {}, bool falls_back = false) {
+  TcpRpcClientOptions options;
+  options.connect_timeout = absl::Seconds(50);
+  if (security.tls != nullptr) options.tls.emplace().context = security.tls;
+  return *transport::NewTcpRpcClient(options, std::move(security), falls_back ? NewGrpcRpcClient(options) : nullptr);
+}
+
+// The response, or the error's message.
+std::string Text(RpcClient& client, const Endpoint& to, absl::string_view method) {
+  const Result result = Begin(client, to, method).get();
+  return result.ok() ? *result : std::string(result.status().message());
+}
+
+std::string Flat(const transport::WireFrame& frame) {
+  std::string bytes;
+  for (const BufferSlice& slice : frame) absl::StrAppend(&bytes, slice.memory);
+  return bytes;
+}
+
+// ---- Peers -----------------------------------------------------------------------------------------
+
+class TcpHost final : public testing::TransportHost {
+ public:
+  explicit TcpHost(std::optional<TlsOptions> tls) : tls_(std::move(tls)) { BringUp(); }
+  ~TcpHost() override { TakeDown(); }
+  [[nodiscard]] Endpoint endpoint() const override { return {"CONTROLLER", "127.0.0.1", number_}; }
+  Transport* transport() override { return transport_.get(); }
+  void TakeDown() override {
+    transport_.reset();
+    port_.reset();
+  }
+  void BringUp() override {
+    port_.emplace(PortSettings{.port = number_, .tls = tls_});
+    number_ = port_->listener->port();
+    transport_ = NewTcpTransport({.listener = port_->listener.get()});
+    port_->Start();
+  }
+
+ private:
+  const std::optional<TlsOptions> tls_;
+  uint16_t number_ = 0;
+  std::optional<Port> port_;
+  std::unique_ptr<Transport> transport_;
+};
+
+struct TcpHarness final : testing::TransportHarness {
+  std::unique_ptr<testing::TransportHost> MakeHost() override { return std::make_unique<TcpHost>(tls); }
+  bool WaitFor(absl::FunctionRef<bool()> condition) override { return testing::WaitFor(condition); }
+  std::optional<TlsOptions> tls;
+};
+
+TEST_CASE("the TCP transport conforms", "[transport][tcp]") {
+  for (const bool tls : {false, true}) {
+    for (const testing::TransportCheck& check : testing::TransportConformanceChecks()) {
+      TcpHarness harness;
+      if (tls) harness.tls = TlsOf("node");
+      const absl::Status status = check.run(&harness);
+      INFO(check.name << (tls ? ", with TLS: " : ": ") << status.ToString());
+      CHECK(status.ok());
+    }
+  }
+}
+
+TEST_CASE("a frame holds the codec's bytes, whether its batches are copied or shared", "[transport][tcp]") {
+  const TransportIdentity from = Identity(1), to = Identity(2);
+  for (const Message& message : testing::SampleMessages(from, to)) {
+    transport::PeerFrame frame;
+    REQUIRE(transport::EncodeMessage(message, {from, to}, &frame).ok());
+    for (const size_t bytes : {size_t{10}, size_t{5000}, size_t{600}, size_t{20}}) {
+      frame.batches.push_back(*Batch::Make({Offset(1), Epoch(1)}, {std::string(bytes, 'v')}));
+    }
+    const std::string wire = Flat(transport::EncodePeerFrame(frame));
+    CHECK(wire.substr(5) == transport::Flatten(frame));
+    CHECK((static_cast<size_t>(static_cast<uint8_t>(wire[2])) << 8 | static_cast<uint8_t>(wire[3])) == wire.size() - 4);
+  }
+}
+
+TEST_CASE("a peer without TCP is reached over gRPC, and over TCP once it has it", "[transport][tcp]") {
+  const std::optional<TlsOptions> tls = GENERATE(false, true) ? std::make_optional(TlsOf("node")) : std::nullopt;
+  Peer a(1, {.speaks = Speaks::kBoth, .tls = tls});
+  const auto client = ClientOf({.tls = net::TlsContext::Of(tls)}, /*falls_back=*/true);
+  std::optional<Peer> b;
+  b.emplace(2, PortSettings{.speaks = Speaks::kGrpc, .tls = tls});
+  const Endpoint endpoint = b->port.endpoint();
+  a.Dial(*b);
+  REQUIRE(WaitFor([&] { return a.sink.connects == 1; }));
+  CHECK(a.sink.disconnects == 0);
+  CHECK_FALSE(b->CameByTcp());
+  CHECK(Text(*client, endpoint, "/t/Way") == "grpc");
+  b->Dial(a);
+  CHECK(WaitFor([&] { return b->sink.connects == 1; }));
+
+  // A call in flight tells the client of the restart.
+  std::future<Result> lost = Begin(*client, endpoint, "/t/Park");
+  const RpcReply parked = b->port.AwaitParked();
+  b.reset();
+  CHECK_FALSE(lost.get().ok());
+  CHECK(ReasonOf(Begin(*client, endpoint, "/t/Way").get().status()) == Reason::kUnreachable);
+  b.emplace(2, PortSettings{.speaks = Speaks::kBoth, .port = endpoint.port, .tls = tls});
+  REQUIRE(WaitFor([&] { return a.sink.connects == 2; }));
+  CHECK(b->CameByTcp());
+  CHECK(Text(*client, endpoint, "/t/Way") == "tcp");
+}
+
+TEST_CASE("a TCP peer's refusal reaches the other side", "[transport][tcp]") {
+  Peer a(1, {}, {}, nullptr, 501);
+  Peer b(2);
+  a.Dial(b);
+  REQUIRE(WaitFor([&] { return a.port.log->Count("INCONSISTENT_CLUSTER_ID") == 1; }));
+  CHECK(a.sink.connects == 0);
+}
+
+TEST_CASE("F-N13: a TCP peer that doesn't read is cut off", "[transport][tcp]") {
+  Peer a(1);
+  std::atomic<bool> release{false};
+  Peer b(2);
+  b.sink.on_message = [&](Message) { WaitFor([&] { return release.load(); }, std::chrono::seconds(120)); };
+  a.Dial(b);
+  REQUIRE(WaitFor([&] { return a.sink.connects == 1; }));
+  Message big = Request(a.identity, b.identity, 1);
+  big.body = BeginEpochRequest{Epoch(1), std::vector<Endpoint>(limits::kEndpointsMax, {"C", std::string(250, 'h'), 1})};
+  const size_t enough = 3 * limits::kPeerSendQueueBytesMax / (limits::kEndpointsMax * 250);
+  for (size_t i = 0; i < enough && a.transport->counters().cut_slow_readers == 0; ++i) a.transport->Send(big);
+  CHECK(a.transport->counters().cut_slow_readers >= 1);
+  CHECK(WaitFor([&] { return a.sink.disconnects >= 1; }));
+  release.store(true);
+  CHECK(WaitFor([&] { return a.sink.connects >= 2; }));
+}
+
+TEST_CASE("W4: a peer without rights learns nothing, and one that loses them is cut off", "[transport][tcp]") {
+  const Speaks speaks = GENERATE(Speaks::kTcp, Speaks::kGrpc);
+  std::atomic<bool> allowed{true};
+  Peer guarded(2, {.speaks = speaks, .tls = TlsOf("node-2")}, {}, [&](const PeerIntroduction& peer) {
+    return allowed && peer.principal == "User:CN=node-1" ? absl::OkStatus() : absl::PermissionDeniedError("no ACL");
+  });
+  Peer stranger(3, {.speaks = speaks, .tls = TlsOf("stranger")}, {}, nullptr, 501);
+  stranger.Dial(guarded);
+  REQUIRE(WaitFor([&] { return stranger.port.log->Count("User:CN=stranger may not be a peer") == 1; }));
+  CHECK(stranger.port.log->Count("CLUSTER_ID") == 0);
+  CHECK(stranger.port.log->Count("no ACL") == 0);
+  CHECK(guarded.port.log->Count("no ACL") >= 1);
+  CHECK(guarded.sink.Introductions().empty());
+
+  Peer member(1, {.speaks = speaks, .tls = TlsOf("node-1")});
+  member.Dial(guarded);
+  REQUIRE(WaitFor([&] { return member.sink.connects == 1; }));
+  CHECK(guarded.sink.Introductions().back().principal == "User:CN=node-1");
+  const int disconnects = member.sink.disconnects;
+  allowed = false;
+  CHECK(WaitFor([&] { return member.sink.disconnects > disconnects; }));
+}
+
+TEST_CASE("a peer logs in, renews its login, and is cut off when its user is gone", "[transport][tcp]") {
+  Peer a(1, {}, LoginOf(SaslMechanism::kScramSha256));
+  Peer b(2, {.sasl = true, .session_lifetime = absl::Seconds(1)});
+  a.Dial(b);
+  REQUIRE(WaitFor([&] { return a.sink.connects >= 1; }));
+  CHECK(b.sink.Introductions().back().principal == "User:alice");
+  REQUIRE(WaitFor([&] { return b.port.lookups >= 2; }));
+  b.port.user_exists = false;
+  CHECK(WaitFor([&] { return a.sink.disconnects >= 1 && b.port.log->Count("event=login_failed") >= 1; }));
+}
+
+// ---- Calls -----------------------------------------------------------------------------------------
+
+TEST_CASE("calls over TCP", "[transport][tcp]") {
+  Port port;
+  port.Start();
+  const auto client = *NewTcpRpcClient({.connect_timeout = absl::Seconds(50)});
+  const auto call = [&](absl::string_view method, std::string payload = "") {
+    return Begin(*client, port.endpoint(), method, std::move(payload)).get();
+  };
+  CHECK(call("/t/Echo") == Result(""));
+  const std::string big(limits::kRpcMessageBytesMax, 'b');
+  CHECK((call("/t/Echo", big) == Result(big)));
+  CHECK(call("/t/Who") == Result("User:ANONYMOUS"));
+  CHECK(call("/t/Refuse").status() == Port::Refusal());
+  CHECK(absl::IsUnimplemented(call("/t/Nothing").status()));
+  CHECK(absl::IsInternal(call("/t/Drop").status()));
+  CHECK(ReasonOf(call("/t/Big").status()) == Reason::kTooLarge);
+  const absl::Status too_large = call("/t/Echo", big + "b").status();
+  CHECK(ReasonOf(too_large) == Reason::kTooLarge);
+  CHECK(OutcomeOf(too_large) == Outcome::kNotApplied);
+  CHECK(std::stoi(*Begin(*client, port.endpoint(), "/t/Timeout", "", absl::Hours(5)).get()) <= 60);
+
+  const absl::Status late = Begin(*client, port.endpoint(), "/t/Park", "", absl::Milliseconds(20)).get().status();
+  CHECK(ReasonOf(late) == Reason::kDeadlineExceeded);
+  CHECK(OutcomeOf(late) == Outcome::kUnknown);
+  port.AwaitParked()("late");
+  CHECK(call("/t/Echo", "x") == Result("x"));
+}
+
+TEST_CASE("a TCP call ends once when either side goes away", "[transport][tcp]") {
+  auto port = std::make_unique<Port>();
+  port->Start();
+  const Endpoint to = port->endpoint();
+  auto client = ClientOf();
+  std::future<Result> result = Begin(*client, to, "/t/Park");
+  RpcReply reply = port->AwaitParked();
+  SECTION("the server") {
+    port.reset();
+    const absl::Status lost = result.get().status();
+    CHECK(ReasonOf(lost) == Reason::kUnreachable);
+    CHECK(OutcomeOf(lost) == Outcome::kUnknown);
+    std::move(reply)("too late");
+    const absl::Status refused = Begin(*client, to, "/t/Echo").get().status();
+    CHECK(OutcomeOf(refused) == Outcome::kNotApplied);
+    CHECK(refused.message() == absl::StrCat("can't connect to ", to.Address(), ": Connection refused"));
+  }
+  SECTION("the server, with a grace") {
+    std::thread stopper([&] { port->listener->Stop(absl::Seconds(60)); });
+    CHECK(WaitFor([&] { return ReasonOf(Begin(*client, to, "/t/Echo").get().status()) == Reason::kShuttingDown; }));
+    std::move(reply)("in time");
+    stopper.join();
+    CHECK(result.get() == Result("in time"));
+  }
+  SECTION("the client") {
+    client.reset();
+    CHECK(result.wait_for(std::chrono::seconds(0)) == std::future_status::ready);
+    CHECK(OutcomeOf(result.get().status()) == Outcome::kUnknown);
+  }
+}
+
+TEST_CASE("every TCP call is answered once, from many threads, while both sides stop", "[transport][tcp]") {
+  auto port = std::make_unique<Port>();
+  port->Start();
+  const Endpoint to = port->endpoint();
+  auto client = ClientOf({}, /*falls_back=*/true);
+  std::atomic<int> answered{0};
+  std::vector<std::thread> threads;
+  for (int t = 0; t < 3; ++t) {
+    threads.emplace_back([&] {
+      for (int i = 0; i < 200; ++i) {
+        client->Call(to, i % 8 == 0 ? "/t/Park" : "/t/Echo", "x", absl::Seconds(50),
+                     [&](const Result&) { ++answered; });
+      }
+    });
+  }
+  CHECK(WaitFor([&] { return answered > 0; }));
+  port.reset();
+  for (std::thread& thread : threads) thread.join();
+  client.reset();
+  CHECK(answered == 600);
+}
+
+TEST_CASE("a secured port serves only callers that prove who they are", "[transport][tcp]") {
+  const auto refused = [](Port& port, DialSecurity security, absl::string_view cause) {
+    const absl::Status status = Begin(*ClientOf(std::move(security), true), port.endpoint(), "/t/Who").get().status();
+    INFO(status.ToString());
+    CHECK(ReasonOf(status) == Reason::kUnreachable);
+    CHECK(absl::StrContains(status.message(), cause));
+    CHECK_FALSE(absl::StrContains(status.message(), "refused"));
+  };
+  SECTION("SASL") {
+    Port port({.speaks = Speaks::kBoth, .sasl = true});
+    port.Start();
+    for (const SaslMechanism mechanism : {SaslMechanism::kPlain, SaslMechanism::kScramSha256}) {
+      CHECK(Text(*ClientOf(LoginOf(mechanism)), port.endpoint(), "/t/Who") == "User:alice");
+      refused(port, LoginOf(mechanism, "guessed"), "Authentication failed");
+    }
+    refused(port, LoginOf(SaslMechanism::kScramSha512), "mechanism");
+    refused(port, {}, "requires a SASL login");
+    CHECK_FALSE(Begin(*NewGrpcRpcClient(), port.endpoint(), "/t/Who").get().ok());
+    CHECK(port.log->Count("guessed") == 0);
+
+    RawClient impatient(port.listener->port());
+    REQUIRE(impatient.Write(Flat(transport::Preamble(transport::TcpPurpose::kCalls)) +
+                            Flat(transport::EncodeRequest(1, absl::Seconds(5), "/t/Echo", "echoed"))));
+    const std::string response = impatient.ReadToEnd(60'000);
+    CHECK_FALSE(absl::StrContains(response, "echoed"));
+    CHECK_FALSE(absl::StrContains(response, "<timeout>"));
+    RawClient large(port.listener->port());
+    REQUIRE(large.Write(Flat(transport::Preamble(transport::TcpPurpose::kCalls)) + std::string("\0\x01\0\0", 4)));
+    CHECK(large.ReadToEnd(20'000).empty());
+  }
+  SECTION("TLS") {
+    Port port({.speaks = Speaks::kBoth, .tls = TlsOf("server")});
+    port.Start();
+    CHECK(Text(*ClientOf({.tls = net::TlsContext::Of(TlsOf("bob"))}), port.endpoint(), "/t/Who") == "User:CN=bob");
+    refused(port, {}, "");
+    CHECK_FALSE(Begin(*ClientOf({.tls = net::TlsContext::Of(TlsOptionsOf({}, Authority()))}), port.endpoint(), "/t/Who")
+                    .get()
+                    .ok());
+    Port misnamed({.tls = TlsOf("server", "elsewhere.example")});
+    misnamed.Start();
+    refused(misnamed, {.tls = net::TlsContext::Of(TlsOf("bob"))}, "");
+  }
+  SECTION("a secured caller never falls back to a plain port") {
+    for (const Speaks speaks : {Speaks::kGrpc, Speaks::kBoth}) {
+      Port port({.speaks = speaks});
+      port.Start();
+      refused(port, LoginOf(SaslMechanism::kPlain), "");
+      refused(port, {.tls = net::TlsContext::Of(TlsOf("bob"))}, "");
+      Peer a(1, {.speaks = Speaks::kBoth}, LoginOf(SaslMechanism::kPlain));
+      Peer b(2, {.speaks = speaks});
+      a.Dial(b);
+      REQUIRE(WaitFor([&] { return a.sink.disconnects == 1; }));
+      CHECK(b.sink.Introductions().empty());
+    }
+  }
+}
+
+TEST_CASE("a TCP server that falls silent is given up", "[transport][tcp]") {
+  const int listening = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  socklen_t length = sizeof(address);
+  REQUIRE(::bind(listening, reinterpret_cast<const sockaddr*>(&address), length) == 0);
+  REQUIRE(::listen(listening, 1) == 0);
+  REQUIRE(::getsockname(listening, reinterpret_cast<sockaddr*>(&address), &length) == 0);
+  const auto client = ClientOf();
+  std::future<Result> result = Begin(*client, {"CONTROLLER", "127.0.0.1", ntohs(address.sin_port)}, "/t/Echo");
+  const int silent = ::accept(listening, nullptr, nullptr);
+  const std::string accept = Flat(transport::EncodeAccept({}));
+  REQUIRE(::send(silent, accept.data(), accept.size(), MSG_NOSIGNAL) > 0);
+  const absl::Status status = result.get().status();
+  CHECK(absl::StrContains(status.message(), "keepalive"));
+  CHECK(OutcomeOf(status) == Outcome::kUnknown);
+  ::close(silent);
+  ::close(listening);
+}
+
+}  // namespace
+}  // namespace quorate::tcp_test
