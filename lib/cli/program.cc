@@ -28,6 +28,7 @@ constexpr MissingOptions kMissingOptions[] = {
     {"quorate topics", "--delete-config --partition-size-limit-per-response --topic-id"},
     {"quorate configs", "--broker-logger --client-metrics --group"},
     {"quorate consumer-groups", "--type --validate-regex"},
+    {"quorate transactions find-hanging", "--broker-id"},
     {"quorate console-consumer", "--enable-systest-events"},
     {"quorate reassign-partitions", "--replica-alter-log-dirs-throttle"},
 };
@@ -100,10 +101,12 @@ int FailUsage(const Context& context, const CLI::App& app, const CLI::ParseError
   const bool flag = !unknown.empty() && unknown.front().rfind('-', 0) == 0;
   std::string message = error.what();
   if (flag) {
-    const bool is_kafkas = IsMissingKafkaOption(path, unknown.front().substr(0, unknown.front().find('=')));
+    const std::string option = unknown.front().substr(0, unknown.front().find('='));
+    const bool is_kafkas = IsMissingKafkaOption(path, option);
     message =
         absl::StrCat("'", unknown.front(), is_kafkas ? "' of Kafka's tool isn't here yet" : "' isn't an option of ",
                      is_kafkas ? "" : path);
+    if (command->get_option_no_throw(option) != nullptr) message = absl::StrCat("'", option, "' belongs after ", path);
   } else if (command == &app && !unknown.empty() && IsMissingKafkaTool(unknown.front())) {
     message = absl::StrCat("Kafka's kafka-", unknown.front(), " isn't here yet");
   } else if (!below.empty() && (error.get_name() == "RequiredError" || error.get_name() == "ExtrasError")) {

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "config/kafka_keys.h"
 #include "config/keys.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
@@ -215,6 +216,9 @@ absl::Status CheckBrokerConfigs(const Values& values, bool for_all) {
   std::vector<absl::string_view> single;
   for (const auto& [name, value] : values) {
     const Key* key = FindKey(Resource::kBroker, name);
+    if (key == nullptr && FindIdleKey(name) != nullptr) {
+      return InvalidRequest(absl::StrCat(name, " has no effect in quorate, so it can't be set at run time"));
+    }
     if (key == nullptr) {
       const absl::string_view nearest = NearestKey(Resource::kBroker, name);
       return InvalidRequest(absl::StrCat("Unknown broker config name: ", name.substr(0, kShownBytesMax),

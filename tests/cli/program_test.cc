@@ -139,6 +139,8 @@ TEST_CASE("What Kafka's tools take is taken: one dash, the version of every tool
   CHECK(Run(&cluster, {"quorate", "topics", "-bootstrap-server", "a:1", "-list", "-output=json"}).exit_code == 0);
   CHECK(cluster.calls == 1);
   CHECK(Run(&cluster, {"kafka-metadata-quorum.sh", "-bootstrap-server", "a:1", "describe", "-status"}).exit_code == 0);
+  CHECK_THAT(Run(&cluster, {"quorate", "cluster", "--bootstrap-server", "a:1", "list-endpoints"}).err,
+             Contains("'--bootstrap-server' belongs after quorate cluster list-endpoints"));
   CHECK_THAT(Run(&cluster, {"quorate", "topics", "-lst"}).err, Contains("isn't an option of quorate topics"));
   for (const char* tool : {"storage", "metadata-quorum", "topics", "server"}) {
     CHECK_THAT(Run(&cluster, {"quorate", tool, "--version"}).out, Contains("quorate 0."));

@@ -157,6 +157,8 @@ TEST_CASE("What a running broker can't change is refused, in Kafka's words") {
         "Invalid value x for configuration log.retention.ms: Not a number of type LONG");
   CHECK(CheckBrokerConfigs({{"log.retention.m", "5"}}, true).message() ==
         "Unknown broker config name: log.retention.m; did you mean log.retention.ms");
+  CHECK(CheckBrokerConfigs({{"num.io.threads", "9"}}, true).message() ==
+        "num.io.threads has no effect in quorate, so it can't be set at run time");
 }
 
 TEST_CASE("Secrets are never shown, nor what might be one") {
