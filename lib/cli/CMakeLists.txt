@@ -39,7 +39,7 @@ add_library(quorate_cli STATIC
   common/partitions.cc common/signals.cc common/text_input.cc
   groups/consumer_groups_command.cc groups/group_reset.cc groups/groups_text.cc groups/offset_reset.cc
   records/delete_records_command.cc records/get_offsets_command.cc
-  server/dev_command.cc server/health_command.cc server/server_command.cc server/spdlog_sink.cc
+  server/dev_command.cc server/health_command.cc server/image_security.cc server/server_command.cc server/spdlog_sink.cc
   server/summarizing_log.cc server/systemd.cc server/variables.cc
   storage/controller_endpoints.cc storage/initial_controllers.cc storage/release_versions.cc
   storage/storage_command.cc storage/storage_format.cc storage/storage_info.cc

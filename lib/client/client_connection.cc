@@ -11,9 +11,12 @@
 #include "absl/strings/str_cat.h"
 #include "base/backoff.h"
 #include "base/invariant.h"
+#include "client/client_login.h"
 #include "net/dial.h"
 #include "net/frame_stream.h"
 #include "net/monotonic.h"
+#include "net/tls_context.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 #include "wire/messages/api_versions.h"
 #include "wire/messages/quorate.h"
@@ -30,9 +33,18 @@ constexpr absl::Duration kShortLifetime = absl::Milliseconds(100);
 // Every broker from Kafka 2.4 on knows it.
 constexpr int16_t kApiVersionsVersion = 3;
 constexpr absl::string_view kHandshakeFailureUrl = "quorate.dev/handshake-failure";
+constexpr absl::string_view kTlsFailureUrl = "quorate.dev/tls-failure";
+// The share of a SASL session's lifetime after which the next call renews it.
+constexpr double kSessionUsedMax = 0.8;
 
 absl::Status Unreachable(Outcome outcome, absl::string_view why) {
   return MakeError(Reason::kUnreachable, outcome, why);
+}
+
+absl::Status TlsFailure(absl::string_view why) {
+  absl::Status status = Unreachable(Outcome::kNotApplied, why);
+  status.SetPayload(kTlsFailureUrl, absl::Cord());
+  return status;
 }
 
 class ConnectionImpl final : public ClientConnection,
@@ -68,9 +80,13 @@ class ConnectionImpl final : public ClientConnection,
   void Attempt();
   void OnDialled(net::Dialled dialled);
   void OnAttemptFailed(const absl::Status& why, bool refused);
-  bool OnApiVersions(absl::string_view frame);
+  bool OnSetupResponse(absl::string_view frame);
   void CheckDeadlines();
 
+  absl::Status OnApiVersionsLocked(absl::string_view frame);
+  absl::Status OnLoginResponseLocked(absl::string_view frame);
+  void BeginLoginLocked();
+  void AwaitSetupResponseLocked();
   void ConnectLocked();
   void BackOffLocked();
   // Sends the call. On an error the caller must fail `back`, without the lock.
@@ -91,13 +107,16 @@ class ConnectionImpl final : public ClientConnection,
   Calls in_flight_;                  // in the order of their responses
   int32_t last_correlation_id_ = 0;
   Backoff backoff_;
+  std::unique_ptr<ClientLogin> login_;  // while one is under way; calls wait for its end
+  Instant login_due_ = Instant::Infinite();
+  absl::Status login_failure_;  // the reason why stream_ is closing
   Instant stands_since_;
   bool lost_ = false;  // an established connection broke, and the cause isn't known yet
   Instant lost_at_;
   bool gone_ = false;  // the last attempt was refused
   Instant next_attempt_;
   Executor::TimerId attempt_timer_ = Executor::kNoTimer;
-  Instant response_due_ = Instant::Infinite();  // to ApiVersions
+  Instant response_due_ = Instant::Infinite();  // to ApiVersions, or to a request of the login
   Instant check_at_ = Instant::Infinite();
   Executor::TimerId check_timer_ = Executor::kNoTimer;
   std::condition_variable closed_;  // signalled when dial_ or stream_ becomes null
@@ -117,9 +136,10 @@ void ConnectionImpl::Call(ClientCall call) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     WatchLocked(pending.deadline);
+    if (!stopped_ && !login_due_.is_infinite() && net::MonotonicNow() >= login_due_) BeginLoginLocked();
     if (stopped_) {
       problem = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node is stopping");
-    } else if (state_ == State::kReady) {
+    } else if (state_ == State::kReady && login_ == nullptr) {
       problem = SendLocked(std::move(pending), &pending);
     } else if (waiting_.size() >= kWaitingCallsMax) {
       problem = MakeError(Reason::kOverloaded, Outcome::kNotApplied, "too many calls wait for a connection");
@@ -155,7 +175,8 @@ bool ConnectionImpl::OnFrame(net::Frame frame, net::BudgetShare) {
   absl::StatusOr<wire::ResponseFrame> response = absl::InternalError("");
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    if (state_ == State::kReady) {
+    // The responses of a repeated login follow those of the calls that were in flight when it began.
+    if (state_ == State::kReady && (login_ == nullptr || !in_flight_.empty())) {
       if (!in_flight_.empty()) {
         const Pending& first = in_flight_.front();
         response = wire::DecodeResponseFrame(frame.bytes, *first.call.api, first.version);
@@ -167,9 +188,10 @@ bool ConnectionImpl::OnFrame(net::Frame frame, net::BudgetShare) {
       }
       responded = std::move(in_flight_.front());
       in_flight_.pop_front();
+      if (login_ != nullptr) AwaitSetupResponseLocked();
     }
   }
-  if (responded.call.api == nullptr) return OnApiVersions(frame.bytes);
+  if (responded.call.api == nullptr) return OnSetupResponse(frame.bytes);
   if (!response->status.empty()) {
     absl::Status failed = DecodeStatus(response->status);
     if (!failed.ok()) {
@@ -224,11 +246,12 @@ void ConnectionImpl::Attempt() {
     return OnAttemptFailed(Unreachable(Outcome::kNotApplied, "no address of that broker is known"), false);
   const std::lock_guard<std::mutex> lock(mutex_);
   if (stopped_) return;
-  dial_ = net::Dial::Start(thread_, *endpoint, options_.connect_timeout,
+  dial_ = net::Dial::Start(thread_, *endpoint, {.timeout = options_.connect_timeout, .tls = options_.credentials.tls},
                            [self = shared_from_this()](net::Dialled dialled) { self->OnDialled(std::move(dialled)); });
 }
 
 void ConnectionImpl::OnDialled(net::Dialled dialled) {
+  if (dialled.tls_failed) return OnAttemptFailed(TlsFailure(dialled.status.message()), false);
   if (!dialled.status.ok()) return OnAttemptFailed(dialled.status, dialled.refused);
   net::FrameStreamOptions options;
   options.frame_bytes_max = options_.response_bytes_max;
@@ -245,26 +268,66 @@ void ConnectionImpl::OnDialled(net::Dialled dialled) {
   request.client_software_name = std::string(wire::kQuorateSoftwareName);
   request.client_software_version = "1";
   stream->Send(wire::EncodeRequestFrame(header, request));
+  AwaitSetupResponseLocked();
+}
+
+void ConnectionImpl::AwaitSetupResponseLocked() {
+  if (!in_flight_.empty()) return;
   response_due_ = net::MonotonicNow() + options_.connect_timeout;
   WatchLocked(response_due_);
 }
 
-bool ConnectionImpl::OnApiVersions(absl::string_view frame) {
+void ConnectionImpl::BeginLoginLocked() {
+  login_due_ = Instant::Infinite();
+  login_ = std::make_unique<ClientLogin>(options_.credentials.login, options_.client_id,
+                                         ranges_[static_cast<int16_t>(wire::ApiKey::kSaslAuthenticate)].max);
+  stream_->Send(login_->Start());
+  AwaitSetupResponseLocked();
+}
+
+absl::Status ConnectionImpl::OnLoginResponseLocked(absl::string_view frame) {
+  absl::StatusOr<std::vector<BufferSlice>> next = login_->OnResponse(frame);
+  if (!next.ok()) return next.status();
+  if (next->empty()) {
+    const absl::Duration lifetime = std::exchange(login_, nullptr)->session_lifetime();
+    if (lifetime > absl::ZeroDuration()) login_due_ = net::MonotonicNow() + lifetime * kSessionUsedMax;
+  } else {
+    stream_->Send(*std::move(next));
+    AwaitSetupResponseLocked();
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ConnectionImpl::OnApiVersionsLocked(absl::string_view frame) {
   const wire::Api& api = wire::ApiOf(wire::ApiKey::kApiVersions);
   absl::StatusOr<wire::ApiVersionsResponse> reply = wire::ApiVersionsResponse();
   const absl::StatusOr<wire::ResponseFrame> response = wire::DecodeResponseFrame(frame, api, kApiVersionsVersion);
   if (response.ok()) reply = wire::Decode<wire::ApiVersionsResponse>(response->body, kApiVersionsVersion);
+  if (!response.ok() || !reply.ok() || reply->error_code != wire::kNone) {
+    return absl::DataLossError("what answers there isn't a Kafka broker");
+  }
+  for (const auto& range : reply->api_keys) ranges_[range.api_key] = {range.min_version, range.max_version};
+  if (options_.credentials.login == nullptr) return absl::OkStatus();
+  if (!ranges_.contains(static_cast<int16_t>(wire::ApiKey::kSaslAuthenticate))) {
+    return MakeKafkaError(kafka_errors::kIllegalSaslState, "the server doesn't offer SASL; check security.protocol");
+  }
+  BeginLoginLocked();
+  return absl::OkStatus();
+}
+
+bool ConnectionImpl::OnSetupResponse(absl::string_view frame) {
   Calls refused;
   std::vector<absl::Status> problems;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    if (!response.ok() || !reply.ok() || reply->error_code != wire::kNone) {
-      stream_->Close(absl::DataLossError("what answers there isn't a Kafka broker"));
+    const absl::Status status = login_ == nullptr ? OnApiVersionsLocked(frame) : OnLoginResponseLocked(frame);
+    if (!status.ok()) {
+      if (security::IsLoginFailure(status)) login_failure_ = status;
+      stream_->Close(status);
       return false;
     }
-    for (const auto& range : reply->api_keys) ranges_[range.api_key] = {range.min_version, range.max_version};
-    state_ = State::kReady;
-    stands_since_ = net::MonotonicNow();
+    if (login_ != nullptr) return true;
+    if (std::exchange(state_, State::kReady) != State::kReady) stands_since_ = net::MonotonicNow();
     response_due_ = Instant::Infinite();
     lost_ = false;
     gone_ = false;
@@ -306,10 +369,14 @@ void ConnectionImpl::OnAttemptFailed(const absl::Status& why, bool refused) {
 void ConnectionImpl::OnClosed(absl::Status why) {
   Calls in_flight;
   bool stood = false;
+  absl::Status login_failure;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     stream_ = nullptr;
     response_due_ = Instant::Infinite();
+    login_ = nullptr;
+    login_due_ = Instant::Infinite();
+    login_failure = std::exchange(login_failure_, absl::OkStatus());
     ranges_.clear();
     in_flight.swap(in_flight_);
     stood = state_ == State::kReady;
@@ -330,6 +397,8 @@ void ConnectionImpl::OnClosed(absl::Status why) {
   const std::string text =
       absl::StrCat("the connection broke: ", why.ok() ? "the other side closed it" : why.message());
   if (!stood) {
+    if (!login_failure.ok()) return OnAttemptFailed(login_failure, false);
+    if (absl::IsUnauthenticated(why)) return OnAttemptFailed(TlsFailure(why.message()), false);
     absl::Status failed = Unreachable(Outcome::kNotApplied, absl::StrCat("during Kafka's handshake ", text));
     failed.SetPayload(kHandshakeFailureUrl, absl::Cord());
     return OnAttemptFailed(failed, false);
@@ -404,6 +473,15 @@ void ConnectionImpl::Stop() {
 }  // namespace
 
 bool IsHandshakeFailure(const absl::Status& status) { return status.GetPayload(kHandshakeFailureUrl).has_value(); }
+
+bool IsSecurityFailure(const absl::Status& status) {
+  return security::IsLoginFailure(status) || status.GetPayload(kTlsFailureUrl).has_value();
+}
+
+Credentials Credentials::Of(const ClientSecurity& security) {
+  return {net::TlsContext::Of(security.tls),
+          security.sasl.has_value() ? std::make_shared<security::SaslLogin>(*security.sasl) : nullptr};
+}
 
 std::shared_ptr<ClientConnection> ClientConnection::Make(net::IoThread* thread, ClientConnectionOptions options) {
   return std::make_shared<ConnectionImpl>(thread, std::move(options));

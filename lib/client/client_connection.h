@@ -1,7 +1,7 @@
 // File: client/client_connection.h
 //
-// An outgoing connection to another broker. It connects at the first call, negotiates API versions, and then pipelines
-// calls. Responses arrive in the order of the calls.
+// An outgoing connection to another broker. It connects at the first call, negotiates API versions, logs in, and then
+// pipelines calls. Responses arrive in the order of the calls. It logs in again before its SASL session expires.
 //
 // A broken connection fails all its calls and reconnects at once. If the reconnect is refused, the broker no longer
 // listens, and `on_gone` runs. Later attempts use a growing backoff; calls wait for them until their own deadlines. A
@@ -25,16 +25,27 @@
 #include "base/buffer_slice.h"
 #include "net/frame_reader.h"
 #include "net/io_threads.h"
+#include "quorate/security.h"
 #include "quorate/types.h"
+#include "security/sasl.h"
 #include "wire/frame.h"
 
 namespace quorate::client {
+
+// A loaded ClientSecurity, which all connections of a client share.
+struct Credentials {
+  static Credentials Of(const ClientSecurity& security);
+
+  std::shared_ptr<net::TlsContext> tls = {};              // null: none
+  std::shared_ptr<const security::SaslLogin> login = {};  // likewise
+};
 
 struct ClientConnectionOptions {
   // Returns the broker's current endpoint, or nullopt if it is unknown. Thread-safe; called before each attempt.
   std::function<std::optional<Endpoint>()> locate;
   std::function<void()> on_gone;  // may be null
   std::string client_id;
+  Credentials credentials = {};
   absl::Duration connect_timeout = absl::Seconds(2);
   absl::Duration backoff_min = absl::Milliseconds(10);
   absl::Duration backoff_max = absl::Milliseconds(500);
@@ -60,6 +71,8 @@ struct ClientCall {
 
 // Whether a call failed because the peer accepted the connection, but didn't respond to ApiVersions as a Kafka server.
 [[nodiscard]] bool IsHandshakeFailure(const absl::Status& status);
+// Whether a call failed because either side refused the other's certificate or login. A retry won't help.
+[[nodiscard]] bool IsSecurityFailure(const absl::Status& status);
 
 class ClientConnection {
  public:

@@ -32,6 +32,7 @@ constexpr int8_t kControllerEndpoints = 2;  // EndpointType of DescribeCluster
 
 bool MayRepeat(const absl::Status& error, Effect effect) {
   using enum RetryCondition;
+  if (IsSecurityFailure(error)) return false;
   if (ReasonOf(error) == Reason::kRefused) {
     // Brokers and coordinators return these codes before they act.
     const int16_t code = KafkaErrorOf(error);
@@ -118,13 +119,22 @@ absl::Status ClusterClient::Check(const AdminClientOptions& options) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      "an admin client's timeout must be positive and finite");
   }
+  const ClientSecurity& security = options.security;
+  if (options.rpc != nullptr && security.protocol() != SecurityProtocol::kPlaintext) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "an admin client's `security` doesn't apply to its `rpc`: set only one of them");
+  }
+  if (security.sasl.has_value()) {
+    if (absl::Status bad = security::CheckSaslOptions(*security.sasl); !bad.ok()) return bad;
+  }
+  if (security.tls.has_value()) return ValidateTlsOptions(*security.tls);
   return absl::OkStatus();
 }
 
 ClusterClient::ClusterClient(AdminClientOptions options)
     : servers_(std::move(options.servers)),
       timeout_(options.timeout),
-      connections_(std::move(options.rpc), std::min(kConnectTimeoutMax, timeout_ / 2)) {}
+      connections_(std::move(options.rpc), std::min(kConnectTimeoutMax, timeout_ / 2), options.security) {}
 
 // ---- Retries -------------------------------------------------------------------------------------------
 
@@ -145,6 +155,12 @@ absl::Status ClusterClient::Retry(const Route& route, Effect effect, const Deadl
       if (server.ok() && NeedsBroker(route) && !server->is_broker) {
         errors[i] = Explain(endpoints[i], MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                                                     "this is a controller's port, and the request needs a broker"));
+        ++unsuitable;
+        continue;
+      }
+      // Another server may yet accept the certificate or the login, but none is asked twice.
+      if (IsSecurityFailure(server.status())) {
+        errors[i] = WithContext(endpoints[i].Address(), server.status());
         ++unsuitable;
         continue;
       }

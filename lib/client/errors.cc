@@ -87,7 +87,11 @@ absl::Status WithOutcome(const absl::Status& status, Outcome outcome) {
   std::optional<StatusDetail> detail = DetailOf(status);
   if (!detail.has_value()) return status;
   detail->outcome = outcome;
-  return MakeError(*detail, status.message());
+  absl::Status result = MakeError(*detail, status.message());
+  status.ForEachPayload([&](absl::string_view url, const absl::Cord& payload) {
+    if (!result.GetPayload(url).has_value()) result.SetPayload(url, payload);
+  });
+  return result;
 }
 
 absl::Status MalformedResponse(absl::string_view problem) {

@@ -39,8 +39,12 @@ struct MethodCall {
 
 }  // namespace
 
-ServerConnections::ServerConnections(std::unique_ptr<RpcClient> rpc, absl::Duration connect_timeout)
-    : has_application_rpc_(rpc != nullptr), connect_timeout_(connect_timeout), rpc_(std::move(rpc)) {}
+ServerConnections::ServerConnections(std::unique_ptr<RpcClient> rpc, absl::Duration connect_timeout,
+                                     const ClientSecurity& security)
+    : has_application_rpc_(rpc != nullptr),
+      connect_timeout_(connect_timeout),
+      credentials_(Credentials::Of(security)),
+      rpc_(std::move(rpc)) {}
 
 ServerConnections::~ServerConnections() {
   std::vector<std::shared_ptr<ClientConnection>> connections;
@@ -84,7 +88,7 @@ absl::StatusOr<Server> ServerConnections::Probe(const Endpoint& endpoint, Instan
     server->is_quorate = std::any_of(apis->supported_features.begin(), apis->supported_features.end(),
                                      [](const auto& feature) { return feature.name == kQuorateVersionFeature; });
     server->has_quorate_admin = server->is_quorate && offers(wire::ApiKey::kQuorateAdmin);
-  } else if (IsHandshakeFailure(apis.status()) && accepts_rpc) {
+  } else if (IsHandshakeFailure(apis.status()) && accepts_rpc && credentials_.login == nullptr) {
     server = ProbeRpc(*server, apis.status());
   } else {
     server = apis.status();
@@ -133,6 +137,7 @@ absl::StatusOr<std::shared_ptr<ClientConnection>> ServerConnections::TakeConnect
   options.locate = [endpoint] { return endpoint; };
   options.client_id = std::string(wire::kAdminClientId);
   options.connect_timeout = connect_timeout_;
+  options.credentials = credentials_;
   options.backoff_max = kReconnectBackoffMax;
   return all_.emplace_back(ClientConnection::Make(thread_.get(), std::move(options)));
 }
@@ -179,6 +184,10 @@ RpcClient* ServerConnections::Rpc() {
 
 void ServerConnections::StartMethod(const Server& server, const char* method, const std::string& payload,
                                     MethodDone done) {
+  if (!server.has_quorate_admin && credentials_.login != nullptr) {
+    return std::move(done)(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
+                                     "this server takes the call only over gRPC, which has no SASL login"));
+  }
   if (!server.has_quorate_admin)
     return Rpc()->Call(server.endpoint, method, payload, TimeLeft(server), std::move(done));
   // The server itself leaves time for the way back.

@@ -1,7 +1,8 @@
 // File: client/server_connections.h
 //
 // The admin client's connections, and single attempts on them. Probe finds out what a server speaks: Kafka's protocol,
-// with or without quorate's own API, or only gRPC. Only a server that lacks the API is ever called over gRPC.
+// with or without quorate's own API, or only gRPC. Only a server that lacks the API is ever called over gRPC: with the
+// same TLS, and never in place of a SASL login.
 //
 // A server handles one request of a connection at a time, so each concurrent call takes a connection of its own.
 //
@@ -55,7 +56,7 @@ class ServerConnections {
   using OnProgress = std::function<void(const PendingVoterChange&)>;
 
   // `rpc` is the application's, or null.
-  ServerConnections(std::unique_ptr<RpcClient> rpc, absl::Duration connect_timeout);
+  ServerConnections(std::unique_ptr<RpcClient> rpc, absl::Duration connect_timeout, const ClientSecurity& security);
   ~ServerConnections();
 
   // Connects if necessary. The result is cached until the server can't be reached. Without `accepts_rpc` it insists on
@@ -101,6 +102,7 @@ class ServerConnections {
 
   const bool has_application_rpc_;
   const absl::Duration connect_timeout_;
+  const Credentials credentials_;
 
   Mutex mutex_;
   std::map<std::string, Server> probed_ QUORATE_GUARDED_BY(mutex_);  // by address

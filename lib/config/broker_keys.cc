@@ -33,6 +33,17 @@ constexpr Key kBrokerRows[] = {
     Boolean("allow.everyone.if.no.acl.found", "false", "Opens the resources that no ACL covers."),
     Text("quorate.http.listener", kNone, kAnything, "Serves metrics, health and the status page on host:port."),
 
+    // ---- SASL ----
+    List("sasl.enabled.mechanisms", kNone, kAnything, "Any of PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512."),
+    Text("sasl.mechanism.inter.broker.protocol", kNone, kAnything, "This node's mechanism towards brokers."),
+    Text("sasl.mechanism.controller.protocol", kNone, kAnything, "This node's mechanism towards controllers."),
+    Idle(Number(KeyType::kPassword, "sasl.jaas.config", kNone, kAny, "A mechanism's accounts and login."),
+         "a node needs listener.name.NAME.MECHANISM. before it"),
+    Long("connections.max.reauth.ms", "0", kAny, "A client must log in again within this time; 0: never."),
+    Int("connection.failed.authentication.delay.ms", "100", AtLeast(0), "The delay before a login is refused."),
+    Int("sasl.server.max.receive.size", "524288", AtLeast(1), "The largest request before the login."),
+    Int("quorate.sasl.login.timeout.ms", "10000", AtLeast(1), "How long a client has to log in."),
+
     // ---- The quorum ----
     List("controller.quorum.voters", kNone, kAnything, "A static quorum: id@host:port for each controller."),
     List("controller.quorum.bootstrap.servers", kNone, kAnything, "The controllers to contact first: host:port."),

@@ -70,6 +70,9 @@ std::vector<Field> FieldsOf(NodeOptions& options) {
   std::vector<Field> fields = {
       {"broker.rack", &options.rack},
       {"quorate.http.listener", &options.http_listener},
+      {"connection.failed.authentication.delay.ms", &options.security.failed_login_delay},
+      {"sasl.server.max.receive.size", &options.security.login_frame_bytes_max},
+      {"quorate.sasl.login.timeout.ms", &options.security.login_timeout},
       {"controller.quorum.election.timeout.ms", &options.timeouts.election},
       {"controller.quorum.fetch.timeout.ms", &options.timeouts.fetch},
       {"controller.quorum.election.backoff.max.ms", &options.timeouts.election_backoff_max},

@@ -32,12 +32,12 @@ constexpr IdleKeys kIdleKeys[] = {
      "fetch.purgatory.purge.interval.requests num.replica.alter.log.dirs.threads offsets.topic.compression.codec "
      "producer.purgatory.purge.interval.requests replica.socket.receive.buffer.bytes replica.socket.timeout.ms "
      "request.timeout.ms sasl.login.connect.timeout.ms sasl.login.read.timeout.ms "
-     "sasl.oauthbearer.clock.skew.seconds sasl.server.max.receive.size "
+     "sasl.oauthbearer.clock.skew.seconds "
      "share.coordinator.state.topic.compression.codec share.fetch.purgatory.purge.interval.requests "
      "socket.receive.buffer.bytes socket.send.buffer.bytes"},
     {KeyType::kInt, AtLeast(-1), "group.coordinator.append.linger.ms share.coordinator.append.linger.ms"},
     {KeyType::kInt, AtLeast(0),
-     "add.partitions.to.txn.retry.backoff.max.ms connection.failed.authentication.delay.ms "
+     "add.partitions.to.txn.retry.backoff.max.ms "
      "controller.quorum.append.linger.ms group.consumer.max.assignment.interval.ms "
      "group.consumer.min.assignment.interval.ms group.share.assignment.interval.ms "
      "group.share.max.assignment.interval.ms group.share.min.assignment.interval.ms "
@@ -91,7 +91,7 @@ constexpr IdleKeys kIdleKeys[] = {
     {KeyType::kInt, AtLeast(524288),
      "group.coordinator.cached.buffer.max.bytes share.coordinator.cached.buffer.max.bytes"},
     {KeyType::kLong, kAny,
-     "connections.max.reauth.ms log.cleaner.dedupe.buffer.size metadata.log.segment.ms metadata.max.retention.bytes "
+     "log.cleaner.dedupe.buffer.size metadata.log.segment.ms metadata.max.retention.bytes "
      "metadata.max.retention.ms queued.max.request.bytes replica.high.watermark.checkpoint.interval.ms "
      "sasl.kerberos.min.time.before.relogin sasl.login.retry.backoff.max.ms sasl.login.retry.backoff.ms "
      "sasl.oauthbearer.jwks.endpoint.refresh.ms sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms "

@@ -24,7 +24,7 @@ constexpr Remark kRemarks[] = {
     {"metadata.log.segment.ms", "has no effect: segments end by size only"},
     {"zookeeper.", "belongs to ZooKeeper, which quorate does without"},
     {"ssl.", "has no effect: this version speaks only PLAINTEXT"},
-    {"sasl.", "has no effect: this version speaks only PLAINTEXT"},
+    {"sasl.", "has no effect on a node's PLAIN and SCRAM logins"},
     {"num.", "has no effect: quorate has no such threads"},
 };
 

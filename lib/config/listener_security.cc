@@ -1,5 +1,6 @@
 #include "config/listener_security.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -14,13 +15,6 @@ constexpr std::pair<absl::string_view, SecurityProtocol> kProtocols[] = {
 };
 
 }  // namespace
-
-absl::string_view ProtocolName(SecurityProtocol protocol) {
-  for (const auto& [name, value] : kProtocols) {
-    if (value == protocol) return name;
-  }
-  return "an unknown protocol";
-}
 
 bool ParseProtocol(absl::string_view name, SecurityProtocol* protocol) {
   for (const auto& [known, value] : kProtocols) {
@@ -42,8 +36,18 @@ bool FindSecurityProtocol(const NodeOptions& options, const std::string& listene
   // As in Kafka: a map that was given replaces the default one as a whole.
   if (!options.security_protocols.empty()) return false;
   if (ParseProtocol(listener, protocol)) return true;
-  *protocol = SecurityProtocol::kPlaintext;
-  return options.IsControllerListener(listener);
+  *protocol = options.security.Of(listener).protocol();
+  return options.IsControllerListener(listener) || options.security.listeners.contains(listener);
+}
+
+std::vector<std::string> UsedListeners(const NodeOptions& options) {
+  std::vector<std::string> used;
+  const auto add = [&used](const std::string& name) {
+    if (std::find(used.begin(), used.end(), name) == used.end()) used.push_back(name);
+  };
+  for (const Endpoint& endpoint : options.listeners) add(endpoint.listener);
+  for (const std::string& name : options.controller_listener_names) add(name);
+  return used;
 }
 
 std::string InterBrokerListener(const NodeOptions& options) {

@@ -8,16 +8,20 @@
 #define QUORATE_CONFIG_LISTENER_SECURITY_H_
 
 #include <string>
+#include <vector>
 
 #include "absl/strings/string_view.h"
 #include "quorate/node_options.h"
 
 namespace quorate::config {
 
-// The protocol of a listener: by the map, else by its name, else PLAINTEXT for a controller's. False: it has none.
+// The protocol of a listener: by the map, else by its name, else by NodeOptions::security, else PLAINTEXT for a
+// controller's. False: it has none.
 bool FindSecurityProtocol(const NodeOptions& options, const std::string& listener, SecurityProtocol* protocol);
-absl::string_view ProtocolName(SecurityProtocol protocol);
 bool ParseProtocol(absl::string_view name, SecurityProtocol* protocol);
+
+// The names of the node's own listeners, and of the controllers' ones.
+std::vector<std::string> UsedListeners(const NodeOptions& options);
 
 // The listener that brokers reach each other through; empty when there is none.
 std::string InterBrokerListener(const NodeOptions& options);

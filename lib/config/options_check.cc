@@ -15,6 +15,7 @@
 #include "config/fields.h"
 #include "config/keys.h"
 #include "config/listener_security.h"
+#include "config/sasl_keys.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 
@@ -38,6 +39,7 @@ NodeOptions SingleNodeOptions(std::string directory, uint16_t port) {
 
 absl::Status ValidateNodeOptions(const NodeOptions& options) {
   std::vector<config::OptionProblem> problems = config::CheckOptions(options);
+  for (config::OptionProblem& problem : config::CheckLogins(options)) problems.push_back(std::move(problem));
   if (problems.empty()) return absl::OkStatus();
   std::vector<std::string> lines;
   for (const config::OptionProblem& problem : problems)
@@ -228,21 +230,14 @@ class Checker {
     for (const auto& [name, protocol] : options_.security_protocols) {
       if (!seen.insert(name).second) Problem("listener.security.protocol.map", {}, "names ", name, " twice");
     }
-    std::vector<std::string> used;
-    for (const Endpoint& endpoint : options_.listeners) used.push_back(endpoint.listener);
-    for (const std::string& name : options_.controller_listener_names) {
-      if (std::find(used.begin(), used.end(), name) == used.end()) used.push_back(name);
-    }
-    for (const std::string& name : used) {
+    for (const std::string& name : UsedListeners(options_)) {
       SecurityProtocol protocol;
       if (!FindSecurityProtocol(options_, name, &protocol)) {
         Problem("listener.security.protocol.map", {"listeners", "controller.listener.names"},
                 "has no entry for the listener ", name, ": add ", name, ":PLAINTEXT");
-      } else if (protocol != SecurityProtocol::kPlaintext) {
-        Problem("listener.security.protocol.map", {"listeners", "controller.listener.names"}, "makes ", name,
-                " a listener of ", ProtocolName(protocol), ": this version of quorate speaks only PLAINTEXT");
       }
     }
+    for (OptionProblem& problem : CheckListenerSecurity(options_)) problems_.push_back(std::move(problem));
   }
 
   void CheckInterBroker() {

@@ -33,7 +33,7 @@ constexpr Restriction kUnenforced[] = {
 constexpr absl::string_view kEnforced =
     "authorizer.class.name max.connection.creation.rate "
     "listeners listener.security.protocol.map security.inter.broker.protocol max.connections max.connections.per.ip "
-    "delete.topic.enable";
+    "delete.topic.enable connections.max.reauth.ms";
 
 // Kafka's keys for TLS and SASL whose values are texts; idle_keys.cc has the others. The clients' keys are included,
 // because tools read a node's file too.

@@ -2,7 +2,7 @@
 //
 // Finds the keys that must stop the start, because the node would otherwise admit more than its file says. These are
 // restrictions that quorate doesn't enforce, and misspelt keys of restrictions. Correct `ssl.*` and `sasl.*` keys pass:
-// they concern only listeners of those protocols, which are refused themselves.
+// the readers of a listener's TLS and SASL judge them.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_CONFIG_SECURITY_KEYS_H_

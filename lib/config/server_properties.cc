@@ -15,6 +15,7 @@
 #include "config/listener_security.h"
 #include "config/options_check.h"
 #include "config/properties_reader.h"
+#include "config/sasl_keys.h"
 #include "quorate/node_options.h"
 #include "quorate/status.h"
 
@@ -79,9 +80,10 @@ void ReadListeners(PropertiesReader& reader, NodeOptions& options) {
     SecurityProtocol protocol;
     if (!options.inter_broker_listener.empty()) {
       reader.Refuse(*property, "must not be set together with inter.broker.listener.name; keep that one");
-    } else if (!ParseProtocol(absl::AsciiStrToUpper(absl::StripAsciiWhitespace(property->value)), &protocol) ||
-               protocol != SecurityProtocol::kPlaintext) {
-      reader.Refuse(*property, "must be PLAINTEXT: this version of quorate speaks nothing else");
+    } else if (!ParseProtocol(absl::AsciiStrToUpper(absl::StripAsciiWhitespace(property->value)), &protocol)) {
+      reader.Refuse(*property, "must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
+    } else if (protocol != SecurityProtocol::kPlaintext) {
+      options.inter_broker_listener = std::string(ToString(protocol));  // as in Kafka, the listener has that name
     }
   }
   if (const Property* property = reader.Find("control.plane.listener.name")) {
@@ -219,6 +221,7 @@ absl::StatusOr<NodeOptions> ParseServerProperties(absl::string_view text, const 
   NodeOptions options;
   config::ReadIdentity(reader, options);
   config::ReadListeners(reader, options);
+  config::ReadSasl(reader, options);
   config::ReadQuorum(reader, options);
   config::ReadData(reader, options);
   config::ReadFields(reader, options);

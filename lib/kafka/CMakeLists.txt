@@ -7,7 +7,7 @@ quorate_room(kafka
           handlers/list_offsets.cc handlers/listener_view.cc handlers/metadata.cc handlers/offset_commit.cc
           handlers/offset_delete.cc handlers/offset_fetch.cc handlers/offset_for_leader_epoch.cc handlers/produce.cc
           handlers/sync_group.cc handlers/transactions.cc access_rules.cc guard.cc
-  COLD_SOURCES api_versions.cc handlers/alter_configs.cc handlers/backend.cc
+  COLD_SOURCES api_versions.cc login.cc handlers/alter_configs.cc handlers/backend.cc
           handlers/create_partitions.cc handlers/create_topics.cc handlers/delete_topics.cc
           handlers/describe_cluster.cc handlers/describe_configs.cc handlers/describe_log_dirs.cc
           handlers/describe_quorum.cc handlers/describe_topic_partitions.cc handlers/elect_leaders.cc

@@ -16,6 +16,11 @@ namespace {
 constexpr size_t kPipelinedRequestsMax = 32;
 constexpr size_t kPipelinedBytesMax = 32u << 20;
 
+std::unique_ptr<Login> NewLogin(const ServerOptions& options, const std::string& listener) {
+  const auto accounts = options.accounts.find(listener);
+  return accounts == options.accounts.end() ? nullptr : std::make_unique<Login>(accounts->second);
+}
+
 }  // namespace
 
 // A request in flight. Any thread may complete it.
@@ -27,10 +32,13 @@ class Connection::Request final : public Exchange {
   void Respond(std::vector<BufferSlice> frame) override { Finish(End::kResponse, std::move(frame), ""); }
   void RespondWithNothing() override { Finish(End::kNothing, {}, ""); }
   void Close(absl::string_view why) override { Finish(End::kClose, {}, why); }
+  void RespondAndClose(std::vector<BufferSlice> frame, absl::string_view why) {
+    Finish(End::kClose, std::move(frame), why);
+  }
 
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
-  const ApiTable::Row* row = nullptr;  // null: ApiVersions
+  const ApiTable::Row* row = nullptr;  // null: ApiVersions, or a bare SASL token
   ApiMetrics* metrics = nullptr;       // null: its header is malformed
   Instant arrived;
 
@@ -57,13 +65,26 @@ class Connection::Request final : public Exchange {
 
 // ---- Lifecycle -----------------------------------------------------------------------------------------------
 
-void Connection::Start(std::shared_ptr<net::FrameStream> stream, std::string first_bytes, Events events) {
+Connection::Connection(std::shared_ptr<ServerState> state, Where where, net::IoThread* thread)
+    : state_(std::move(state)),
+      where_(std::move(where)),
+      thread_(thread),
+      login_(NewLogin(state_->options, where_.listener)) {}
+
+void Connection::Start(std::shared_ptr<net::FrameStream> stream, Events events) {
   events_ = std::move(events);
   {
     const MutexLock lock(mutex_);
     stream_ = stream;
   }
-  stream->Start(shared_from_this(), std::move(first_bytes));
+  if (login_ != nullptr) {
+    // On the I/O thread, which cancels the timer, and before the stream delivers its first frame.
+    thread_->Post([self = shared_from_this()] {
+      self->login_timer_ = self->thread_->PostAt(net::MonotonicNow() + self->state_->options.login_timeout,
+                                                 [self] { self->OnLoginTimeout(); });
+    });
+  }
+  stream->Start(shared_from_this(), "");
 }
 
 void Connection::Finish() {
@@ -88,7 +109,8 @@ void Connection::OnClosed(absl::Status why) {
     held.swap(held_);
     stream_ = nullptr;
   }
-  // Invalid lengths, frames that never complete, and frames that exceed the memory budget.
+  thread_->Cancel(std::exchange(login_timer_, Executor::kNoTimer));
+  // Invalid lengths, frames and logins that never complete, and frames that exceed the memory budget.
   if (absl::IsInvalidArgument(why) || absl::IsAborted(why) || absl::IsResourceExhausted(why)) {
     ++state_->refused_requests;
     Log(nullptr, why.message());
@@ -109,8 +131,18 @@ void Connection::Log(const wire::RequestHeader* header, absl::string_view why) {
 // ---- Requests ------------------------------------------------------------------------------------------------
 
 bool Connection::OnFrame(net::Frame frame, net::BudgetShare share) {
-  absl::StatusOr<wire::RequestFrame> decoded = wire::DecodeRequestFrame(frame.bytes);
   const auto request = std::make_shared<Request>(shared_from_this(), std::move(share));
+  if (login_ != nullptr && login_->expects_bare_token()) {
+    {
+      const MutexLock lock(mutex_);
+      if (finishing_) return false;
+      BeginLocked(request);
+    }
+    request->call.context = {.listener = where_.listener, .client_id = login_client_id_, .client_address = where_.peer};
+    CompleteLoginStep(request, login_->OnBareToken(frame.bytes, state_->options.clock->Now()));
+    return true;
+  }
+  absl::StatusOr<wire::RequestFrame> decoded = wire::DecodeRequestFrame(frame.bytes);
   if (decoded.ok()) {
     Call& call = request->call;
     call.header = std::move(decoded->header);
@@ -120,17 +152,14 @@ bool Connection::OnFrame(net::Frame frame, net::BudgetShare share) {
     call.context.deadline = request->arrived + state_->options.call_timeout;
     call.context.listener = where_.listener;
     call.context.client_address = where_.peer;
+    if (login_ == nullptr) call.context.principal = where_.principal;
     if (call.header.client_id.has_value()) call.context.client_id = *std::exchange(call.header.client_id, std::nullopt);
     request->metrics = state_->metrics.Of(*call.header.api, absl::StartsWith(call.context.client_id, kBrokerClientId));
     request->metrics->request_bytes.Add(frame.bytes.size());
     call.listener = where_.kind;
     request->row = state_->table.Find(call.header.api->key, where_.kind);
   }
-  if (events_.on_identified != nullptr &&
-      !std::exchange(events_.on_identified, nullptr)(request->call.context.client_id)) {
-    CloseNow();
-    return false;
-  }
+  if (login_ == nullptr && !Identify(request->call.context)) return false;
   {
     const MutexLock lock(mutex_);
     if (finishing_) return false;
@@ -154,12 +183,24 @@ bool Connection::OnFrame(net::Frame frame, net::BudgetShare share) {
   return decoded.ok();
 }
 
+bool Connection::Identify(const CallContext& context) {
+  if (events_.on_identified == nullptr) return true;
+  const bool may_be_node = state_->options.may_be_node == nullptr || state_->options.may_be_node(context);
+  {
+    const MutexLock lock(mutex_);
+    may_be_node_ = may_be_node;
+  }
+  if (std::exchange(events_.on_identified, nullptr)(context.client_id, may_be_node)) return true;
+  CloseNow();
+  return false;
+}
+
 bool Connection::MayBeginLocked(const Request& request) const {
   if (in_flight_.empty()) return true;
   if (request.row == nullptr || request.row != in_flight_.back()->row) return false;
   const bool pipelined =
-      request.row->options.pipelined ||
-      (request.row->options.pipelined_for_brokers && absl::StartsWith(request.call.context.client_id, kBrokerClientId));
+      request.row->options.pipelined || (request.row->options.pipelined_for_brokers && may_be_node_ &&
+                                         absl::StartsWith(request.call.context.client_id, kBrokerClientId));
   return pipelined && in_flight_.size() < kPipelinedRequestsMax &&
          in_flight_bytes_ + request.bytes() <= kPipelinedBytesMax;
 }
@@ -182,7 +223,14 @@ void Connection::Run(const std::shared_ptr<Request>& request) {
 
 void Connection::Handle(const std::shared_ptr<Request>& request) {
   ++state_->requests;
-  const Call& call = request->call;
+  Call& call = request->call;
+  if (login_ != nullptr) {
+    if (std::optional<Login::Step> step = login_->OnRequest(call, request->arrived); step.has_value()) {
+      login_client_id_ = call.context.client_id;
+      return CompleteLoginStep(request, *std::move(step));
+    }
+    call.context.principal = login_->principal();
+  }
   if (call.header.api->key == wire::ApiKey::kApiVersions) return HandleApiVersions(request);
   if (request->row == nullptr || !request->row->Serves(call.version()))
     return request->Close("not served by this listener");
@@ -216,6 +264,41 @@ void Connection::RunHeld() {
   stream->Resume();
 }
 
+// ---- SASL ----------------------------------------------------------------------------------------------------
+
+void Connection::CompleteLoginStep(const std::shared_ptr<Request>& request, Login::Step step) {
+  if (step.result == Login::Result::kContinues) return request->Respond(std::move(step.response));
+  if (step.result == Login::Result::kSucceeded) {
+    ++state_->logins;
+    thread_->Cancel(std::exchange(login_timer_, Executor::kNoTimer));
+    request->call.context.principal = login_->principal();
+    if (!Identify(request->call.context)) return request->RespondWithNothing();
+  }
+  std::shared_ptr<net::FrameStream> stream;
+  {
+    const MutexLock lock(mutex_);
+    stream = stream_;
+    // No further request may begin, so that a connection gets a single guess.
+    if (step.result != Login::Result::kSucceeded) finishing_ = true;
+  }
+  if (step.result == Login::Result::kSucceeded) {
+    if (stream != nullptr) stream->SetFrameBytesMax(state_->options.request_bytes_max);
+    return request->Respond(std::move(step.response));
+  }
+  if (step.result == Login::Result::kViolation) return request->RespondAndClose(std::move(step.response), step.why);
+  ++state_->failed_logins;
+  thread_->PostAt(net::MonotonicNow() + state_->options.failed_login_delay,
+                  [request, step = std::move(step)]() mutable {
+                    request->RespondAndClose(std::move(step.response), absl::StrCat("a login failed: ", step.why));
+                  });
+}
+
+void Connection::OnLoginTimeout() {
+  login_timer_ = Executor::kNoTimer;
+  const MutexLock lock(mutex_);
+  if (!closed_) stream_->Close(absl::AbortedError("the client didn't log in in time (quorate.sasl.login.timeout.ms)"));
+}
+
 // ---- Responses -----------------------------------------------------------------------------------------------
 
 bool Connection::Complete(Request* request, End how, std::vector<BufferSlice> frame, absl::string_view reason) {
@@ -242,15 +325,15 @@ void Connection::OnEnded() {
       in_flight_.pop_front();
       QUORATE_INVARIANT(in_flight_bytes_ >= request->bytes(), "bytes=", request->bytes(), " of=", in_flight_bytes_);
       in_flight_bytes_ -= request->bytes();
-      if (request->end == End::kClose) {
-        finishing_ = true;
-        refused = std::move(request);
-        break;
-      }
       if (responses.empty()) {
         responses = std::move(request->response);
       } else {
         std::move(request->response.begin(), request->response.end(), std::back_inserter(responses));
+      }
+      if (request->end == End::kClose) {
+        finishing_ = true;
+        refused = std::move(request);
+        break;
       }
       ended.push_back(std::move(request));
     }

@@ -21,6 +21,7 @@
 
 #include "base/mutex.h"
 #include "kafka/handlers.h"
+#include "kafka/login.h"
 #include "kafka/request_metrics.h"
 #include "kafka/server.h"
 #include "net/frame_stream.h"
@@ -39,6 +40,8 @@ struct ServerState {
   net::LogThrottle throttle{absl::Seconds(10)};
   std::atomic<uint64_t> requests{0};
   std::atomic<uint64_t> refused_requests{0};
+  std::atomic<uint64_t> logins{0};
+  std::atomic<uint64_t> failed_logins{0};
   RequestMetrics metrics;
 };
 
@@ -47,26 +50,27 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   struct Where {
     std::string listener;
     Listeners kind;
-    std::string peer;  // "127.0.0.1:54321"
+    std::string peer;       // "127.0.0.1:54321"
+    std::string principal;  // of its certificate; a SASL login takes its place
   };
-  Connection(std::shared_ptr<ServerState> state, Where where, net::IoThread* thread)
-      : state_(std::move(state)), where_(std::move(where)), thread_(thread) {}
+  Connection(std::shared_ptr<ServerState> state, Where where, net::IoThread* thread);
 
   // Both run at most once, on the I/O thread.
   struct Events {
-    // The first request has arrived. False: the connection is over a limit, and is closed without a response.
-    std::function<bool(const std::string& client_id)> on_identified;
+    // The first request has arrived or, with SASL, the login has succeeded. False: the connection is over a limit, and
+    // is closed without a response.
+    std::function<bool(const std::string& client_id, bool may_be_node)> on_identified;
     // The connection is closed, and no other event follows.
     std::function<void()> on_closed;
   };
-  void Start(std::shared_ptr<net::FrameStream> stream, std::string first_bytes, Events events);
+  void Start(std::shared_ptr<net::FrameStream> stream, Events events);
   // Accepts no more requests, and closes once those in flight have their responses.
   void Finish();
   void CloseNow();
 
  private:
   class Request;
-  enum class End : uint8_t { kNone, kResponse, kNothing, kClose };
+  enum class End : uint8_t { kNone, kResponse, kNothing, kClose };  // kClose may have a last response
 
   bool OnFrame(net::Frame frame, net::BudgetShare share) override;
   void OnClosed(absl::Status why) override;
@@ -76,6 +80,10 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   void Handle(const std::shared_ptr<Request>& request);
   void RunHeld();
   void HandleApiVersions(const std::shared_ptr<Request>& request);
+  void CompleteLoginStep(const std::shared_ptr<Request>& request, Login::Step step);
+  // False: the connection is closing.
+  bool Identify(const CallContext& context);
+  void OnLoginTimeout();
 
   [[nodiscard]] bool MayBeginLocked(const Request& request) const QUORATE_REQUIRES(mutex_);
   void BeginLocked(const std::shared_ptr<Request>& request) QUORATE_REQUIRES(mutex_);
@@ -88,13 +96,18 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   const std::shared_ptr<ServerState> state_;
   const Where where_;
   net::IoThread* const thread_;
+  // Only the I/O thread uses these.
   Events events_;
+  const std::unique_ptr<Login> login_;  // null: the listener has no SASL
+  Executor::TimerId login_timer_ = Executor::kNoTimer;
+  std::string login_client_id_;  // of the handshake, since bare tokens have none
 
   Mutex mutex_;
   std::shared_ptr<net::FrameStream> stream_ QUORATE_GUARDED_BY(mutex_);
   std::deque<std::shared_ptr<Request>> in_flight_ QUORATE_GUARDED_BY(mutex_);  // in arrival order
   size_t in_flight_bytes_ QUORATE_GUARDED_BY(mutex_) = 0;
   std::shared_ptr<Request> held_ QUORATE_GUARDED_BY(mutex_);  // may not begin yet; reading pauses until it does
+  bool may_be_node_ QUORATE_GUARDED_BY(mutex_) = false;
   bool finishing_ QUORATE_GUARDED_BY(mutex_) = false;
   bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
 };

@@ -140,7 +140,7 @@ struct ServeOptions {
   // The next request of this API may begin before this one completes. The handler still sees a connection's requests in
   // order. Without this flag a connection has one request in flight at a time (K-B4).
   bool pipelined = false;
-  bool pipelined_for_brokers = false;  // the same, only for clients whose id begins with kBrokerClientId
+  bool pipelined_for_brokers = false;  // the same, only for other brokers
 };
 
 // The client id that brokers use with each other, followed by the broker's id.

@@ -41,7 +41,8 @@ constexpr int kParkedMax = 64;
 
 class ClientImpl final : public ReplicaClient {
  public:
-  ClientImpl(net::IoThreads* threads, ReplicaClientOptions options) : threads_(threads), options_(std::move(options)) {}
+  ClientImpl(net::IoThreads* threads, ReplicaClientOptions options)
+      : threads_(threads), options_(std::move(options)), credentials_(client::Credentials::Of(options_.security)) {}
   ~ClientImpl() override { Stop(); }
 
   void Fetch(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
@@ -147,6 +148,7 @@ class ClientImpl final : public ReplicaClient {
 
   net::IoThreads* const threads_;
   const ReplicaClientOptions options_;
+  const client::Credentials credentials_;
 
   Mutex mutex_;
   std::map<Key, std::shared_ptr<ClientConnection>> connections_ QUORATE_GUARDED_BY(mutex_);
@@ -174,6 +176,7 @@ std::shared_ptr<ClientConnection> ClientImpl::ConnectionTo(Key key) {
   options.client_id =
       absl::StrCat(key.second >= Lane::kFirstRead ? "consumer-in-" : "", kBrokerClientId, options_.self.value());
   options.connect_timeout = options_.connect_timeout;
+  options.credentials = credentials_;
   options.locate = [this, broker = key.first] { return Locate(broker); };
   if (key.second == Lane::kFetch && options_.on_broker_gone != nullptr)
     options.on_gone = [this, broker = key.first] { options_.on_broker_gone(broker); };

@@ -22,6 +22,7 @@
 #include "broker/replication/replica_channel.h"
 #include "net/io_threads.h"
 #include "quorate/metadata.h"
+#include "quorate/security.h"
 #include "quorate/types.h"
 
 namespace quorate::kafka {
@@ -34,6 +35,7 @@ struct ReplicaClientOptions {
   // must not block; may call Watch. May be null.
   std::function<void(NodeId)> on_broker_gone;
   absl::Duration connect_timeout = absl::Seconds(2);
+  ClientSecurity security = {};
 };
 
 class ReplicaClient : public broker::ReplicaChannel, public broker::ConsumerChannel {

@@ -85,7 +85,8 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
 
  private:
   // The limit against which a connection counts. If the client limit is reached, a new connection is kUnidentified
-  // until its first request shows whether it belongs to the cluster. kNone: it was refused, and is closing.
+  // until its first request, or its login, shows whether it belongs to the cluster. kNone: it was refused, and is
+  // closing.
   enum class Slot : uint8_t { kNone, kClient, kCluster, kUnidentified };
   struct Entry {
     std::shared_ptr<Connection> connection;
@@ -212,8 +213,8 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
   }
   const std::string address = accepted.peer.substr(0, accepted.peer.rfind(':'));
   net::IoThread* const thread = threads_->Next();
-  const auto connection =
-      std::make_shared<Connection>(state_, Connection::Where{listener, kind, accepted.peer}, thread);
+  const auto connection = std::make_shared<Connection>(
+      state_, Connection::Where{listener, kind, accepted.peer, accepted.principal}, thread);
   const MutexLock lock(mutex_);
   if (stopping_) {
     ::close(accepted.fd);
@@ -235,23 +236,27 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
   }
   net::FrameStreamOptions options;
   options.frame_bytes_max = state_->options.request_bytes_max;
+  if (state_->options.accounts.contains(listener)) {
+    options.frame_bytes_max = std::min(options.frame_bytes_max, state_->options.login_frame_bytes_max);
+  }
   options.idle_max = state_->options.idle_max;
   options.frame_period = state_->options.frame_period;
   options.waits_for_output = true;
   options.budget = &state_->budget;
   options.stall_timeout = state_->options.stall_timeout;
-  std::shared_ptr<net::FrameStream> stream = net::FrameStream::Make(thread, accepted.fd, options);
+  std::shared_ptr<net::FrameStream> stream = net::FrameStream::Make(thread, std::move(accepted), options);
   // The server stays until all its connections are closed.
   Connection::Events events;
-  events.on_identified = [this, raw = connection.get(), stream = stream.get(), kind](const std::string& client_id) {
-    const bool is_broker = IsBroker(client_id);
-    const Slot slot = Identify(raw, is_broker || kind == kControllerListeners);
+  events.on_identified = [this, raw = connection.get(), stream = stream.get(), kind](const std::string& client_id,
+                                                                                     bool may_be_node) {
+    const bool is_broker = may_be_node && IsBroker(client_id);
+    const Slot slot = Identify(raw, is_broker || (may_be_node && kind == kControllerListeners));
     // A follower is never evicted for the sake of consumers. Its fetch size bounds its connection's memory.
     if (!is_broker || slot != Slot::kCluster) stream->SetResponseBudget(state_->options.response_budget);
     return slot != Slot::kNone;
   };
   events.on_closed = [this, raw = connection.get()] { Forget(raw); };
-  connection->Start(std::move(stream), std::move(accepted.first_bytes), std::move(events));
+  connection->Start(std::move(stream), std::move(events));
 }
 
 bool ServerImpl::IsBroker(absl::string_view client_id) const {
@@ -334,6 +339,8 @@ void ServerImpl::CollectMetrics(MetricsBuilder* out) const {
   out->Gauge("quorate_connections", "Open connections of Kafka's protocol.", now.live);
   out->Counter("quorate_connections_refused_total", "Connections over a limit.", now.refused_connections);
   out->Counter("quorate_requests_refused_total", "Requests that closed their connection.", now.refused_requests);
+  out->Counter("quorate_logins_total", "Successful SASL logins.", state_->logins.load());
+  out->Counter("quorate_logins_failed_total", "SASL logins that were refused.", state_->failed_logins.load());
   state_->metrics.Collect(out);
 }
 

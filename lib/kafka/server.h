@@ -19,7 +19,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <limits>
+#include <map>
 #include <memory>
 #include <string>
 
@@ -33,6 +35,7 @@
 #include "net/io_threads.h"
 #include "quorate/environment.h"
 #include "quorate/log_sink.h"
+#include "security/sasl.h"
 
 namespace quorate::kafka {
 
@@ -56,6 +59,14 @@ struct ServerOptions {
   // Broker ports refuse connections until Listen, and serve them from Open on. Otherwise a broker that has no metadata
   // yet would tell clients that their topics don't exist.
   bool waits_for_open = false;
+  // By listener; those without an entry have no SASL.
+  std::map<std::string, std::shared_ptr<const security::SaslAccounts>> accounts = {};
+  absl::Duration login_timeout = absl::Seconds(10);
+  absl::Duration failed_login_delay = absl::Milliseconds(100);
+  size_t login_frame_bytes_max = 512u << 10;
+  // Whether a connection's listener and principal may be another node's. Only then does a broker's client id, or a
+  // controller listener, earn it pipelined fetches and a place beyond the clients' limits. Null: always.
+  std::function<bool(const CallContext&)> may_be_node = {};
   Clock* clock = nullptr;             // null: SystemClock()
   std::shared_ptr<LogSink> log_sink;  // null: NullLogSink()
 };

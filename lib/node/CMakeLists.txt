@@ -5,9 +5,9 @@ quorate_room(node
           publisher_hub.cc record_access.cc rpc_kafka.cc rpc_replicas.cc
   COLD_SOURCES broker_role.cc broker_watch.cc forwarding_channel.cc
           networks.cc node.cc node_impl.cc node_ports.cc partition_import.cc records_directory.cc
-          status_board.cc stored_metadata.cc test_cluster.cc topic_settings.cc
+          status_board.cc stored_metadata.cc test_cluster.cc test_security.cc topic_settings.cc
           cluster_faults.cc error_responses.cc leader_mover.cc
-          log_dirs.cc log_reporter.cc
+          log_dirs.cc log_reporter.cc logins.cc
           access_control.cc broker_probes.cc
           first_format.cc scram_users.cc
           cluster_survey.cc monitor.cc

@@ -170,6 +170,7 @@ broker::ReplicaChannel* DataPlane::MakeChannel() {
   }
   kafka::ReplicaClientOptions client;
   client.self = given_.options->id;
+  client.security = given_.options->security.Of(listener).outgoing();
   client.listener = std::move(listener);
   client.image = image;
   watch_ = BrokerWatch::Make(given_.options->id, given_.options->broker_session_timeout, given_.clock, given_.requests);
@@ -295,7 +296,19 @@ void DataPlane::MakeServer() {
   server.log_sink = given_.log_sink;
   server.response_budget = response_budget_;
   server.waits_for_open = true;
+  server.accounts = given_.accounts;
+  server.login_timeout = options.security.login_timeout;
+  server.failed_login_delay = options.security.failed_login_delay;
+  server.login_frame_bytes_max = static_cast<size_t>(options.security.login_frame_bytes_max);
+  server.may_be_node = [this](const CallContext& context) { return MayBeNode(context); };
   server_ = kafka::Server::Make(threads_.get(), MakeTable(), std::move(server));
+}
+
+// Without an authorizer, the users of a secured listener are equal, so only the nodes' own listeners count.
+bool DataPlane::MayBeNode(const CallContext& context) const {
+  const NodeOptions& options = *given_.options;
+  return options.security.Of(context.listener).protocol() == SecurityProtocol::kPlaintext ||
+         options.IsControllerListener(context.listener) || context.listener == config::InterBrokerListener(options);
 }
 
 http::DiskFacts DataPlane::DescribeDisk(const std::string& path) const {

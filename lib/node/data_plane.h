@@ -36,6 +36,7 @@
 #include "node/broker_watch.h"
 #include "node/log_dirs.h"
 #include "node/log_reporter.h"
+#include "node/logins.h"
 #include "node/rpc_replicas.h"
 #include "quorate/node.h"
 #include "requests/requests.h"
@@ -58,6 +59,7 @@ struct DataPlaneDependencies {
   bool has_sockets = false;     // there is a port that can speak Kafka's protocol
   RpcClient* client = nullptr;  // how followers reach their leaders otherwise
   std::vector<FeatureRange> features;
+  AccountsByListener accounts;
   ClusterFaults* faults = nullptr;  // null outside a TestCluster
   // The last disk failed, or an invariant broke, and no record will be accepted until the next start. Called once, on
   // any thread; must not block.
@@ -123,6 +125,7 @@ class DataPlane {
   void MakeReplicas();
   [[nodiscard]] kafka::ApiTable MakeTable() const;
   void MakeServer();
+  [[nodiscard]] bool MayBeNode(const CallContext& context) const;
   void ListenIfCaughtUp(const MetadataImage& image);
   void Listen();
   [[nodiscard]] std::vector<kafka::LogDir> DescribeDirectories() const;

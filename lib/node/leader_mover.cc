@@ -25,10 +25,12 @@ absl::Status StatusOfResult(const Result& result) {
 
 }  // namespace
 
-LeaderMover::LeaderMover(std::unique_ptr<net::IoThread> thread, const Endpoint& broker) : thread_(std::move(thread)) {
+LeaderMover::LeaderMover(std::unique_ptr<net::IoThread> thread, const Endpoint& broker, const ClientSecurity& security)
+    : thread_(std::move(thread)) {
   client::ClientConnectionOptions options;
   options.locate = [broker] { return std::optional<Endpoint>(broker); };
   options.client_id = kTestClusterClientId;
+  options.credentials = client::Credentials::Of(security);
   connection_ = client::ClientConnection::Make(thread_.get(), std::move(options));
 }
 

@@ -23,7 +23,7 @@ class LeaderMover {
   // The numbers are FindCoordinator's.
   enum class KeyType : int8_t { kGroup = 0, kTransaction = 1 };
 
-  LeaderMover(std::unique_ptr<net::IoThread> thread, const Endpoint& broker);
+  LeaderMover(std::unique_ptr<net::IoThread> thread, const Endpoint& broker, const ClientSecurity& security);
   ~LeaderMover() { connection_->Stop(); }
 
   // Takes the next step towards `leader` leading the partition, whose present state is `info`.

@@ -222,6 +222,7 @@ void Monitor::Survey() {
     AdminClientOptions options;
     options.servers = admin_servers_;
     options.timeout = kSurveyTimeout;
+    options.security = options_.security.Of(config::InterBrokerListener(options_)).outgoing();
     absl::StatusOr<std::unique_ptr<AdminClient>> admin = AdminClient::Create(std::move(options));
     admin_ = admin.ok() ? *std::move(admin) : nullptr;
   }

@@ -112,11 +112,16 @@ absl::Status NodeImpl::Start() {
 absl::Status NodeImpl::StartParts() {
   absl::StatusOr<NodePorts> ports = NodePorts::Bind(options_, dependencies_.network.get());
   if (!ports.ok()) return ports.status();
+  accounts_ =
+      MakeAccounts(options_, quorum_options_.cluster_id, [this](SaslMechanism mechanism, absl::string_view user) {
+        return scram_users_->Find(*slot_.Load(), static_cast<ScramMechanism>(mechanism), user);
+      });
   // First, so that /health/live responds during a long recovery.
   const auto supports_kafka = [](const BoundListener& bound) { return bound.listener->SupportsKafka(); };
   const bool has_sockets = std::any_of(ports->listeners.begin(), ports->listeners.end(), supports_kafka);
   if (absl::Status watched = monitor_.Start(has_sockets); !watched.ok()) return watched;
-  NetworkContext context{.options = &options_, .authorize_peer = access_.peer_authorizer()};
+  if (has_sockets) WarnOfOpenListeners(options_, *dependencies_.log_sink);
+  NetworkContext context{.options = &options_, .accounts = accounts_, .authorize_peer = access_.peer_authorizer()};
   absl::StatusOr<std::shared_ptr<NodeNetwork>> network = ports->Configure(std::move(context), dependencies_.network);
   if (!network.ok()) return network.status();
   rpc_client_ = (*network)->MakeRpcClient();
@@ -203,6 +208,7 @@ absl::Status NodeImpl::OpenDataPlane() {
   parts.controller = channel_.get();
   parts.client = rpc_client_.get();
   parts.faults = dependencies_.faults;
+  parts.accounts = accounts_;
   parts.features = SupportedFeatures();
   parts.on_disk_failed = [this](const absl::Status& why) { OnDiskFailed(why); };
   for (const BoundListener& bound : ports_.listeners) parts.has_sockets |= bound.listener->SupportsKafka();

@@ -112,8 +112,8 @@ class NodeImpl final : public Node {
   NodeDependencies dependencies_;
   const QuorumOptions quorum_options_;
   const absl::Duration start_backoff_;
-  // For logins: scram_users_->Find(*slot_.Load(), mechanism, name).
   const std::shared_ptr<ScramUsers> scram_users_;
+  AccountsByListener accounts_;                  // set before any port is served
   const std::shared_ptr<RecordAccess> records_;  // null: no broker
 
   AccessControl access_{options_, dependencies_.clock, dependencies_.log_sink};

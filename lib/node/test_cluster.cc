@@ -17,6 +17,7 @@
 #include "broker/coordinator/group_coordinators.h"
 #include "node/cluster_faults.h"
 #include "node/leader_mover.h"
+#include "node/test_security.h"
 #include "quorate/cluster_name.h"
 #include "quorate/file_system.h"
 #include "quorate/status.h"
@@ -86,7 +87,6 @@ absl::StatusOr<std::unique_ptr<File>> UnsyncedFiles::Open(const std::string& pat
 }
 
 constexpr char kHost[] = "127.0.0.1";
-constexpr char kClients[] = "PLAINTEXT";
 constexpr char kControllers[] = "CONTROLLER";
 constexpr char kTransactionStateTopic[] = "__transaction_state";
 constexpr absl::Duration kConditionCheckInterval = absl::Milliseconds(5);
@@ -137,7 +137,9 @@ class HeldPorts final : public NodeNetwork {
     if (found == held_.end()) return network_->Listen(bind, options);
     std::unique_ptr<NodeListener> listener = std::move(found->second);
     held_.erase(found);
-    return listener;
+    if (options.security.Of(bind.listener).protocol() == SecurityProtocol::kPlaintext) return listener;
+    listener.reset();  // it was bound without the node's security
+    return network_->Listen(bind, options);
   }
   std::unique_ptr<Transport> MakeTransport(NodeListener* listener, const Endpoint& self) override {
     return network_->MakeTransport(listener, self);
@@ -257,6 +259,16 @@ class Cluster final : public TestCluster {
   absl::Status CreateTopic(NewTopic topic) override;
   void Kill(int id) override;
   absl::Status Start(int id) override;
+  [[nodiscard]] ClientSecurity client_security() const override {
+    return security_.has_value() ? security_->admin() : ClientSecurity();
+  }
+  [[nodiscard]] std::string client_properties_file() const override {
+    return security_.has_value() ? security_->client_file() : "";
+  }
+  [[nodiscard]] std::string librdkafka_properties_file() const override {
+    return security_.has_value() ? security_->librdkafka_file() : "";
+  }
+  absl::StatusOr<ClientSecurity> AddUser(const std::string& name) override;
   absl::Status Stop(int id) override;
   absl::Status WipeDisk(int id) override;
   absl::Status Isolate(int id) override { return SetIsolated(id, true); }
@@ -303,6 +315,7 @@ class Cluster final : public TestCluster {
   UnsyncedFiles files_;
   std::string directory_;
   std::string bootstrap_servers_;
+  std::optional<node::TestSecurity> security_;
   node::ClusterFaults faults_;
   std::vector<Member> members_;
   std::mutex mutex_;
@@ -319,6 +332,13 @@ absl::Status Cluster::Prepare() {
     if (!name.ok()) return name.status();
     kept_cluster = *name;
   }
+  if (given_.security_protocol != SecurityProtocol::kPlaintext) {
+    absl::StatusOr<node::TestSecurity> security =
+        node::TestSecurity::Open(given_.security_protocol, directory_ + "/security");
+    if (!security.ok()) return security.status();
+    security_ = *std::move(security);
+  }
+  const std::string clients(ToString(given_.security_protocol));
   const ClusterId cluster(DrawUuid());
   std::vector<Voter> voters;
   for (int id = 1; id <= given_.nodes; ++id) {
@@ -329,13 +349,14 @@ absl::Status Cluster::Prepare() {
     options.is_broker = options.is_controller = true;
     options.controller_listener_names = {kControllers};
     options.log_dirs = {absl::StrCat(directory_, "/", id)};
-    for (const char* listener : {kClients, kControllers}) {
+    for (const char* listener : {clients.c_str(), kControllers}) {
       const bool is_chosen = given_.first_port != 0 && options.listeners.empty();
       const absl::StatusOr<uint16_t> port =
           member.network->Hold(listener, static_cast<uint16_t>(is_chosen ? given_.first_port + id - 1 : 0));
       if (!port.ok()) return port.status();
       options.listeners.push_back({listener, kHost, *port});
     }
+    if (security_.has_value()) security_->Apply(&options);
     voters.push_back({{options.id, DirectoryId(DrawUuid())}, {options.listeners[1]}});
     absl::StrAppend(&bootstrap_servers_, id > 1 ? "," : "", options.listeners[0].Address());
   }
@@ -545,7 +566,7 @@ absl::StatusOr<std::unique_ptr<node::LeaderMover>> Cluster::MakeMover(int id) {
   if (faults_.IsIsolated(NodeId(id))) return BadNode(id, "is isolated");
   absl::StatusOr<std::unique_ptr<net::IoThread>> thread = net::IoThread::Start();
   if (!thread.ok()) return thread.status();
-  return std::make_unique<node::LeaderMover>(*std::move(thread), MemberOf(id).options.listeners[0]);
+  return std::make_unique<node::LeaderMover>(*std::move(thread), MemberOf(id).options.listeners[0], client_security());
 }
 
 absl::Status Cluster::MoveLeader(const TopicPartition& partition, int id) {
@@ -586,6 +607,35 @@ absl::Status Cluster::MoveCoordinator(node::LeaderMover::KeyType type, const std
   });
   if (!created.ok()) return created;
   return MoveLeader({topic, wire::CoordinatorPartition(key, partitions)}, id);
+}
+
+absl::StatusOr<ClientSecurity> Cluster::AddUser(const std::string& name) {
+  if (!security_.has_value()) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "only a secured cluster has users");
+  }
+  absl::StatusOr<ClientSecurity> user = security_->NewUser(name);
+  if (!user.ok() || !user->sasl.has_value()) return user;
+  const auto client_of = [&](NodeId id, const ClientSecurity& security) {
+    return AdminClient::Create({.servers = {MemberOf(id.value()).options.listeners[0]},
+                                .timeout = std::min(given_.start_timeout, absl::Hours(24)),
+                                .security = security});
+  };
+  const ReachableImages reachable = Reachable();
+  if (reachable.empty()) return MakeError(Reason::kNoLeader, Outcome::kNotApplied, "all nodes are down or isolated");
+  const auto admin = client_of(reachable.begin()->first, security_->admin());
+  if (!admin.ok()) return admin.status();
+  const auto results = (*admin)->AlterScramUsers({{.name = name, .password = user->sasl->password}});
+  if (!results.ok() || !results->front().ok()) return results.ok() ? results->front() : results.status();
+  const absl::Status known = Await([&]() -> std::string {
+    for (const auto& [id, image] : reachable) {
+      const auto client = client_of(id, *user);
+      const absl::Status status = client.ok() ? (*client)->DescribeCluster().status() : client.status();
+      if (!status.ok()) return std::string(status.message());
+    }
+    return "";
+  });
+  if (!known.ok()) return known;
+  return user;
 }
 
 absl::Status Cluster::CreateTopic(NewTopic topic) {

@@ -124,12 +124,21 @@ TEST_CASE("Properties of the Java client mean the same here", "[cli]") {
   CHECK(translated("max.request.size", "2000000") == "message.max.bytes=2000000;");
   CHECK(translated("buffer.memory", "33554433") == "queue.buffering.max.kbytes=32769;");
   CHECK(translated("value.serializer", "org.apache.kafka.common.serialization.StringSerializer").empty());
-  CHECK(translated("ssl.truststore.location", "/ca.pem") == "ssl.ca.location=/ca.pem;");
-  CHECK_THAT(translated("ssl.truststore.location", "/ca.JKS"), Contains("PEM"));
-  CHECK(translated("sasl.jaas.config",
-                   "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"al;ice\" "
-                   "password=\"a\\\"b\";") == "sasl.username=al;ice;sasl.password=a\"b;");
-  CHECK_THAT(translated("sasl.jaas.config", "com.sun.Krb5LoginModule required;"), Contains("PlainLoginModule"));
+
+  const auto secured = [](const std::string& text) {
+    const auto settings = SecuritySettings(ParseClientProperties(text, "f"));
+    if (!settings.ok()) return std::string(settings.status().message());
+    std::string all;
+    for (const KafkaSetting& setting : *settings) all += setting.key + "=" + setting.value + ";";
+    return all;
+  };
+  const std::string sasl = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=";
+  CHECK(secured(sasl + "org.apache.kafka.common.security.plain.PlainLoginModule required username='al;ice' "
+                       "password=\"\\u00e4\\ud83d\\ude00\";") ==
+        "sasl.mechanism=PLAIN;sasl.username=al;ice;sasl.password=ä😀;");
+  CHECK_THAT(secured(sasl + "com.sun.Krb5LoginModule required;"), Contains("PlainLoginModule"));
+  CHECK_THAT(secured("security.protocol=SSL\nssl.truststore.location=/missing.jks"), Contains("/missing.jks"));
+  CHECK(secured("security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER\nssl.ca.location=/ca.pem").empty());
 }
 
 TEST_CASE("Partitions are named in Kafka's ways", "[cli]") {

@@ -5,14 +5,41 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cli/server/image_security.h"
 #include "cli/server/summarizing_log.h"
 #include "cli/server/variables.h"
+#include "quorate/system.h"
 #include "support/catch.h"
 
 namespace quorate::cli {
 namespace {
 
 using PropertyMap = std::map<std::string, std::string>;
+
+TEST_CASE("The images' variables for secrets become keys and accounts", "[cli]") {
+  PropertyMap properties = ReadKafkaVariables({{"KAFKA_SSL_KEYSTORE_FILENAME", "node.jks"},
+                                               {"KAFKA_CLIENT_USERS", "alice,bob"},
+                                               {"KAFKA_CLIENT_PASSWORDS", "a,b"},
+                                               {"KAFKA_CONTROLLER_USER", "controller"},
+                                               {"KAFKA_CONTROLLER_PASSWORD", "c, d"}})
+                               .properties;
+  const absl::StatusOr<ImageUsers> users = TranslateImageSecurity(PosixFileSystem(), &properties);
+  REQUIRE(users.ok());
+  CHECK(properties == PropertyMap{{"sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"},
+                                  {"ssl.keystore.location", "/etc/kafka/secrets/node.jks"}});
+  NodeOptions options = SingleNodeOptions("/data");
+  options.security.listeners["CLIENT"].sasl.emplace();
+  options.security.listeners["CONTROLLER"] = {.sasl = SaslServerOptions(), .login = SaslOptions{SaslMechanism::kPlain}};
+  AddImageUsers(*users, &options);
+  using Accounts = decltype(SaslServerOptions::plain_accounts);
+  CHECK(options.security.Of("CLIENT").sasl->plain_accounts == Accounts{{"alice", "a"}, {"bob", "b"}});
+  CHECK(options.security.Of("CONTROLLER").sasl->plain_accounts == Accounts{{"controller", "c, d"}});
+  CHECK(options.security.Of("CONTROLLER").login == SaslOptions{SaslMechanism::kPlain, "controller", "c, d"});
+
+  properties = {{"client.users", "alice"}};
+  CHECK(TranslateImageSecurity(PosixFileSystem(), &properties).status().message() ==
+        "KAFKA_CLIENT_PASSWORDS must have one password for each user of KAFKA_CLIENT_USERS");
+}
 
 TEST_CASE("Variables become keys, except those of the JVM and of Kubernetes", "[cli]") {
   const KafkaVariables variables = ReadKafkaVariables({{"KAFKA_BROKER_RACK", "apache"},

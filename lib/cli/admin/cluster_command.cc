@@ -43,7 +43,7 @@ int PrintId(const ClusterArgs& args, const Context& context) {
   if (!cluster.ok()) return Fail(context, cluster.status());
   const absl::StatusOr<AdminClientOptions> connection = ResolveConnection(context, args.connection);
   if (!connection.ok()) return Fail(context, connection.status());
-  const std::string id = ClusterText(connection->servers, cluster->cluster_id);
+  const std::string id = ClusterText(connection->servers, connection->security, cluster->cluster_id);
   if (args.format == OutputFormat::kJson) {
     *context.out << Json{{"clusterId", id}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
   } else {

@@ -36,7 +36,8 @@ int RunDescribe(const QuorumArgs& args, const Context& context) {
   if (args.status) {
     const absl::StatusOr<AdminClientOptions> connection = ResolveConnection(context, args.connection);
     if (!connection.ok()) return Fail(context, connection.status());
-    PrintQuorumStatus(*context.out, args.format, *quorum, ClusterText(connection->servers, quorum->cluster_id));
+    PrintQuorumStatus(*context.out, args.format, *quorum,
+                      ClusterText(connection->servers, connection->security, quorum->cluster_id));
   } else {
     PrintReplication(*context.out, args.format, *quorum, args.human_readable ? std::optional(now) : std::nullopt);
   }

@@ -1,8 +1,11 @@
 #include "cli/common/client_properties.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
@@ -27,10 +30,27 @@ absl::string_view SkipBlanks(absl::string_view text) {
   return first == absl::string_view::npos ? absl::string_view() : text.substr(first);
 }
 
+// Takes the \uXXXX escapes at the front of `text`, and returns their characters.
+std::string TakeUnicode(absl::string_view* text) {
+  constexpr size_t kEscapeBytes = 6;
+  const auto is_digit = [](unsigned char c) { return absl::ascii_isxdigit(c); };
+  std::string utf16 = "\xFE\xFF";
+  while (text->size() >= kEscapeBytes && absl::StartsWith(*text, "\\u") &&
+         std::all_of(text->begin() + 2, text->begin() + kEscapeBytes, is_digit)) {
+    utf16 += absl::HexStringToBytes(text->substr(2, 4));
+    text->remove_prefix(kEscapeBytes);
+  }
+  return utf16.size() == 2 ? "" : DecodeText(utf16);
+}
+
 // Takes the text up to one of `ends`, or all of it, and replaces its escapes. `text` keeps the rest.
 std::string TakeUnescaped(absl::string_view ends, absl::string_view* text) {
   std::string taken;
   while (!text->empty() && ends.find(text->front()) == absl::string_view::npos) {
+    if (const std::string characters = TakeUnicode(text); !characters.empty()) {
+      taken += characters;
+      continue;
+    }
     char c = text->front();
     text->remove_prefix(1);
     if (c == '\\' && !text->empty()) {

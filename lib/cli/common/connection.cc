@@ -2,12 +2,13 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "cli/common/checks.h"
@@ -23,11 +24,13 @@ namespace {
 
 constexpr int64_t kTimeoutMsMax = 24 * 3600 * int64_t{1000};
 
-// Of a Kafka client's configuration, what can matter here: the time limit, and a security that we don't have.
-absl::Status ApplyCommandConfig(const Context& context, const std::string& path, ConnectionArgs* args) {
+// Applies the time limit of a Kafka client's configuration, and adds all its properties to `all`.
+absl::Status ApplyCommandConfig(const Context& context, const std::string& path, ConnectionArgs* args,
+                                std::map<std::string, std::string>* all) {
   absl::StatusOr<std::vector<ClientProperty>> properties = ReadClientProperties(context.files, path);
   if (!properties.ok()) return properties.status();
   for (const auto& [key, value, where] : *properties) {
+    (*all)[key] = value;
     if (key == "default.api.timeout.ms") {
       int64_t millis = 0;
       if (!absl::SimpleAtoi(value, &millis) || millis < 1 || millis > kTimeoutMsMax) {
@@ -35,8 +38,6 @@ absl::Status ApplyCommandConfig(const Context& context, const std::string& path,
                                 kTimeoutMsMax, " is allowed"));
       }
       if (!args->timeout_given) args->timeout_ms = millis;
-    } else if (key == "security.protocol" && !absl::EqualsIgnoreCase(value, "PLAINTEXT")) {
-      return Bad(absl::StrCat(where, ": ", key, " is '", value, "'; only PLAINTEXT is supported"));
     }
   }
   return absl::OkStatus();
@@ -60,7 +61,7 @@ void AddConnectionOptions(CLI::App* command, ConnectionArgs* args) {
       ->type_name("HOST:PORT,...");
   command
       ->add_option("--command-config", args->command_config,
-                   "Properties of a Kafka client; default.api.timeout.ms is used")
+                   "Properties of a Kafka client: its security, and default.api.timeout.ms")
       ->type_name("FILE");
   command
       ->add_option_function<int64_t>(
@@ -126,9 +127,13 @@ absl::StatusOr<AdminClientOptions> ResolveConnection(const Context& context, con
     return Bad("--bootstrap-server and --bootstrap-controller exclude each other; give one of them");
   }
   if (!args.command_config.empty()) args.more_configs.push_back(args.command_config);
+  std::map<std::string, std::string> properties;
   for (const std::string& path : args.more_configs) {
-    if (absl::Status applied = ApplyCommandConfig(context, path, &args); !applied.ok()) return applied;
+    if (absl::Status applied = ApplyCommandConfig(context, path, &args, &properties); !applied.ok()) return applied;
   }
+  absl::StatusOr<ClientSecurity> security = ParseClientSecurity(properties);
+  if (!security.ok())
+    return Bad(absl::StrCat(absl::StrJoin(args.more_configs, ", "), ": ", security.status().message()));
   const bool broker = !args.bootstrap_server.empty();
   absl::StatusOr<std::vector<Endpoint>> servers =
       broker ? ParseEndpointList(args.bootstrap_server, "--bootstrap-server")
@@ -137,6 +142,7 @@ absl::StatusOr<AdminClientOptions> ResolveConnection(const Context& context, con
   AdminClientOptions options;
   options.servers = *std::move(servers);
   options.timeout = absl::Milliseconds(args.timeout_ms);
+  options.security = *std::move(security);
   return options;
 }
 
@@ -146,11 +152,11 @@ absl::StatusOr<std::unique_ptr<AdminClient>> Connect(const Context& context, con
   return context.make_admin(*std::move(options));
 }
 
-std::string ClusterText(const std::vector<Endpoint>& servers, const ClusterId& id) {
+std::string ClusterText(const std::vector<Endpoint>& servers, const ClientSecurity& security, const ClusterId& id) {
   constexpr absl::Duration kTimeout = absl::Seconds(2);  // short, because the name is only for display
   if (!IsMadeFromText(id)) return id.ToString();
   const absl::StatusOr<std::unique_ptr<AdminClient>> admin =
-      AdminClient::Create({.servers = servers, .timeout = kTimeout});
+      AdminClient::Create({.servers = servers, .timeout = kTimeout, .security = security});
   const absl::StatusOr<std::string> name = admin.ok() ? (*admin)->ClusterName() : admin.status();
   const absl::StatusOr<ClusterId> named = name.ok() ? ParseClusterId(*name) : name.status();
   return named.ok() && *named == id ? *name : id.ToString();

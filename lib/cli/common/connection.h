@@ -33,7 +33,7 @@ void AddConnectionOptions(CLI::App* command, ConnectionArgs* args);
 // The same for a command that needs brokers. It has no --bootstrap-controller.
 void AddBrokerOptions(CLI::App* command, ConnectionArgs* args);
 
-// Checks the arguments and reads --command-config: whom to ask, and for how long.
+// Checks the arguments and reads --command-config: whom to ask, as whom, and for how long.
 absl::StatusOr<AdminClientOptions> ResolveConnection(const Context& context, const ConnectionArgs& args);
 // The same, and makes the client. Nothing is sent yet.
 absl::StatusOr<std::unique_ptr<AdminClient>> Connect(const Context& context, const ConnectionArgs& args);
@@ -43,7 +43,7 @@ void WarnIfStale(const Context& context, bool stale);
 
 // The cluster id as the operator typed it. It queries the servers only for an id that was derived from a text, and
 // returns the id itself if none responds.
-std::string ClusterText(const std::vector<Endpoint>& servers, const ClusterId& id);
+std::string ClusterText(const std::vector<Endpoint>& servers, const ClientSecurity& security, const ClusterId& id);
 
 // "host:port,PLAINTEXT://[::1]:9092". The error names the entry that is wrong and what is expected.
 absl::StatusOr<std::vector<Endpoint>> ParseEndpointList(const std::string& text, const std::string& option);

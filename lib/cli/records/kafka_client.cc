@@ -67,6 +67,9 @@ absl::StatusOr<std::vector<KafkaSetting>> SettingsOf(const Context& context, con
     if (!known.ok()) return known.status();
     settings.insert(settings.end(), known->begin(), known->end());
   }
+  const absl::StatusOr<std::vector<KafkaSetting>> security = SecuritySettings(*properties);
+  if (!security.ok()) return security.status();
+  settings.insert(settings.end(), security->begin(), security->end());
   return settings;
 }
 
@@ -201,11 +204,21 @@ void KafkaClient::OnLog(const rd_kafka_t* client, int, const char* facility, con
   absl::string_view line = text;  // "localhost:1/bootstrap: Connect to ipv4#… failed: Connection refused (after 0ms …"
   constexpr absl::string_view kFailed = "failed: ";
   const size_t failed = line.find(kFailed);
-  if (failed != absl::string_view::npos) line.remove_prefix(failed + kFailed.size());
+  size_t refusal = absl::string_view::npos;
+  for (const char* sign : {"SASL authentication error", "SASL PLAIN mechanism", "SASL SCRAM-SHA-", "certificate"}) {
+    refusal = std::min(refusal, line.find(sign));
+  }
+  if (refusal != absl::string_view::npos) {
+    line.remove_prefix(std::min(refusal, line.find(": ") + 2));
+  } else if (failed != absl::string_view::npos) {
+    line.remove_prefix(failed + kFailed.size());
+  }
   line = line.substr(0, line.find(" (after "));
   auto* self = static_cast<KafkaClient*>(rd_kafka_opaque(client));
   const std::lock_guard<std::mutex> lock(self->mutex_);
+  if (self->refused_ && refusal == absl::string_view::npos) return;
   self->trouble_ = std::string(line);
+  self->refused_ = refusal != absl::string_view::npos;
 }
 
 absl::Status KafkaClient::Unreachable() const {
@@ -238,6 +251,7 @@ absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> KafkaClient::Metadata(const s
       given_up = false;
       return RdOwned<const rd_kafka_metadata_t>(metadata);
     }
+    if (refused_) return Unreachable();
     if (!reported && left > part) Warn(context_, absl::StrCat(Unreachable().message(), "; trying again"));
     rd_kafka_poll(client_, kBackoffMs);  // an error may come at once
   }

@@ -14,6 +14,7 @@
 
 #include <librdkafka/rdkafka.h>
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -120,7 +121,8 @@ class KafkaClient {
   std::string servers_;
   rd_kafka_t* client_ = nullptr;
   mutable std::mutex mutex_;
-  std::string trouble_;  // the latest connection error
+  std::string trouble_;                // the latest connection error
+  std::atomic<bool> refused_ = false;  // a login or a certificate was refused, so waiting is of no use
 };
 
 // How long a command tries to reach a cluster by default.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <cstdio>
 #include <map>
 #include <optional>
 
@@ -11,6 +12,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "quorate/security.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
@@ -24,15 +26,12 @@ const std::map<std::string, std::string>& Renamed() {
       {"fetch.max.wait.ms", "fetch.wait.max.ms"},
       {"send.buffer.bytes", "socket.send.buffer.bytes"},
       {"receive.buffer.bytes", "socket.receive.buffer.bytes"},
-      {"ssl.truststore.certificates", "ssl.ca.pem"},
-      {"ssl.keystore.certificate.chain", "ssl.certificate.pem"},
-      {"ssl.keystore.key", "ssl.key.pem"},
   };
   return *renamed;
 }
 
 // Properties that only tune the Java client, that its console tools override, or that the commands apply themselves.
-constexpr std::array<absl::string_view, 26> kOfJava = {
+constexpr std::array<absl::string_view, 25> kOfJava = {
     "key.serializer",
     "value.serializer",
     "key.deserializer",
@@ -55,7 +54,6 @@ constexpr std::array<absl::string_view, 26> kOfJava = {
     "max.poll.records",
     "default.api.timeout.ms",
     "max.block.ms",
-    "ssl.truststore.password",
     "ssl.protocol",
     "ssl.enabled.protocols",
     "socket.connection.setup.timeout.max.ms",
@@ -66,52 +64,36 @@ absl::Status BadProperty(const ClientProperty& property, absl::string_view why) 
                    absl::StrCat(property.where, ": ", property.key, " ", why));
 }
 
-// `name="value"` or `name=value` in the options of a login module.
-std::optional<std::string> LoginOption(absl::string_view text, absl::string_view name) {
-  const std::string wanted = absl::StrCat(name, "=");
-  size_t at = text.find(wanted);
-  while (at != absl::string_view::npos && at > 0 && !absl::ascii_isspace(text[at - 1])) {
-    at = text.find(wanted, at + 1);
-  }
-  if (at == absl::string_view::npos) return std::nullopt;
-  text.remove_prefix(at + wanted.size());
-  const bool quoted = absl::ConsumePrefix(&text, "\"");
-  std::string value;
-  for (; !text.empty(); text.remove_prefix(1)) {
-    if (quoted ? text.front() == '"' : text.front() == ';' || absl::ascii_isspace(text.front())) break;
-    if (quoted && text.front() == '\\' && text.size() > 1) text.remove_prefix(1);
-    value.push_back(text.front());
-  }
-  return value;
+// The keys whose values librdkafka can't take as they are. SecuritySettings translates them together.
+bool IsJavaSecurityKey(absl::string_view key) {
+  return absl::StartsWith(key, "ssl.keystore.") || absl::StartsWith(key, "ssl.truststore.") ||
+         key == "sasl.jaas.config" || absl::StartsWith(key, "config.providers");
 }
 
-absl::StatusOr<std::vector<KafkaSetting>> FromLogin(const ClientProperty& property) {
-  const bool plain = absl::StrContains(property.value, "PlainLoginModule");
-  const bool scram = absl::StrContains(property.value, "ScramLoginModule");
-  const std::optional<std::string> user = LoginOption(property.value, "username");
-  const std::optional<std::string> password = LoginOption(property.value, "password");
-  if (!(plain || scram) || !user || !password) {
-    return BadProperty(property,
-                       "must be that of PlainLoginModule or ScramLoginModule, with username=\"…\" and password=\"…\"; "
-                       "sasl.username and sasl.password will do as well");
+// librdkafka 2.0 takes only the first certificate of a text, but a whole chain from a file. The file has no name, and
+// stays open until the process ends.
+absl::StatusOr<std::string> ChainFile(const std::string& pem) {
+  std::FILE* const file = std::tmpfile();
+  if (file != nullptr && std::fputs(pem.c_str(), file) >= 0 && std::fseek(file, 0, SEEK_SET) == 0) {
+    return absl::StrCat("/dev/fd/", ::fileno(file));
   }
-  return std::vector<KafkaSetting>{{"sasl.username", *user, property.where},
-                                   {"sasl.password", *password, property.where}};
+  if (file != nullptr) std::fclose(file);
+  return MakeError(Reason::kStorage, Outcome::kNotApplied, "a temporary file for the certificates can't be written");
 }
 
-absl::StatusOr<std::vector<KafkaSetting>> FromStore(const ClientProperty& property) {
-  const std::string lower = absl::AsciiStrToLower(property.value);
-  if (absl::EndsWith(lower, ".jks")) {
-    return BadProperty(property,
-                       "is a Java key store; name a PEM file instead, which keytool and openssl can make of it");
+absl::Status AddTlsSettings(const TlsOptions& given, std::vector<KafkaSetting>* settings) {
+  const absl::StatusOr<TlsOptions> tls = WithPemTexts(given);
+  if (!tls.ok()) return tls.status();
+  if (!tls->trust_pem.empty()) settings->push_back({"ssl.ca.pem", tls->trust_pem, "ssl.truststore"});
+  if (tls->key_pem.empty()) return absl::OkStatus();
+  settings->push_back({"ssl.key.pem", tls->key_pem, "ssl.keystore"});
+  if (tls->certificate_pem.find("-----BEGIN") == tls->certificate_pem.rfind("-----BEGIN")) {
+    settings->push_back({"ssl.certificate.pem", tls->certificate_pem, "ssl.keystore"});
+    return absl::OkStatus();
   }
-  const bool trust = property.key == "ssl.truststore.location";
-  const bool pkcs12 = absl::EndsWith(lower, ".p12") || absl::EndsWith(lower, ".pfx");
-  if (trust && pkcs12) return BadProperty(property, "must be a PEM file with the certificates to be trusted");
-  if (trust) return std::vector<KafkaSetting>{{"ssl.ca.location", property.value, property.where}};
-  if (pkcs12) return std::vector<KafkaSetting>{{"ssl.keystore.location", property.value, property.where}};
-  return std::vector<KafkaSetting>{{"ssl.certificate.location", property.value, property.where},
-                                   {"ssl.key.location", property.value, property.where}};
+  const absl::StatusOr<std::string> file = ChainFile(tls->certificate_pem);
+  if (file.ok()) settings->push_back({"ssl.certificate.location", *file, "ssl.keystore"});
+  return file.status();
 }
 
 }  // namespace
@@ -127,10 +109,7 @@ absl::StatusOr<std::vector<KafkaSetting>> ToLibrdkafka(const ClientProperty& pro
   // librdkafka 2.0 has only the classic protocol, and doesn't know the key.
   if (key == "group.protocol" && absl::EqualsIgnoreCase(property.value, "classic")) return std::vector<KafkaSetting>{};
   if (std::find(kOfJava.begin(), kOfJava.end(), key) != kOfJava.end()) return std::vector<KafkaSetting>{};
-  // The file itself shows whether it is PEM.
-  if (key == "ssl.truststore.type" || key == "ssl.keystore.type") return std::vector<KafkaSetting>{};
-  if (key == "ssl.truststore.location" || key == "ssl.keystore.location") return FromStore(property);
-  if (key == "sasl.jaas.config") return FromLogin(property);
+  if (IsJavaSecurityKey(key)) return std::vector<KafkaSetting>{};
   KafkaSetting setting{key, property.value, property.where};
   if (key == "buffer.memory") {
     int64_t bytes = 0;
@@ -155,6 +134,33 @@ absl::StatusOr<std::vector<KafkaSetting>> ToLibrdkafka(const ClientProperty& pro
     setting.key = renamed->second;
   }
   return std::vector<KafkaSetting>{std::move(setting)};
+}
+
+absl::StatusOr<std::vector<KafkaSetting>> SecuritySettings(const std::vector<ClientProperty>& properties) {
+  std::map<std::string, std::string> all;
+  for (const auto& [key, value, where] : properties) {
+    // librdkafka reads its own ssl.* keys.
+    if (!absl::StartsWith(key, "ssl.") || key == "ssl.key.password" || IsJavaSecurityKey(key)) all[key] = value;
+  }
+  // Only librdkafka has the other mechanisms.
+  std::string& protocol = all.emplace("security.protocol", "PLAINTEXT").first->second;
+  const std::string mechanism =
+      absl::AsciiStrToUpper(all[all.contains("sasl.mechanism") ? "sasl.mechanism" : "sasl.mechanisms"]);
+  if (!all.contains("sasl.jaas.config") && (mechanism == "GSSAPI" || mechanism == "OAUTHBEARER")) {
+    protocol = std::string(absl::StripPrefix(absl::AsciiStrToUpper(protocol), "SASL_"));
+  }
+  const absl::StatusOr<ClientSecurity> security = ParseClientSecurity(all);
+  if (!security.ok()) return security.status();
+  std::vector<KafkaSetting> settings;
+  if (const std::optional<SaslOptions>& sasl = security->sasl; sasl.has_value()) {
+    settings = {{"sasl.mechanism", std::string(ToString(sasl->mechanism)), "sasl.mechanism"},
+                {"sasl.username", sasl->username, "sasl.jaas.config"},
+                {"sasl.password", sasl->password, "sasl.jaas.config"}};
+  }
+  if (security->tls.has_value()) {
+    if (absl::Status added = AddTlsSettings(*security->tls, &settings); !added.ok()) return added;
+  }
+  return settings;
 }
 
 }  // namespace quorate::cli

@@ -7,7 +7,7 @@
 //
 // Other keys are passed on unchanged: most are the same in both clients, and librdkafka's own keys work, too.
 //
-// Pure functions.
+// SecuritySettings reads files; the rest is pure.
 #ifndef QUORATE_CLI_RECORDS_KAFKA_SETTINGS_H_
 #define QUORATE_CLI_RECORDS_KAFKA_SETTINGS_H_
 
@@ -27,6 +27,10 @@ struct KafkaSetting {
 
 // None for a property that only concerns Java. The error says what the value must be.
 absl::StatusOr<std::vector<KafkaSetting>> ToLibrdkafka(const ClientProperty& property);
+
+// The login and the key stores, which follow from several properties together. `properties` has the lowest precedence
+// first, and the result overrides those of ToLibrdkafka.
+absl::StatusOr<std::vector<KafkaSetting>> SecuritySettings(const std::vector<ClientProperty>& properties);
 
 }  // namespace quorate::cli
 

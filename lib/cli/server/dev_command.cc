@@ -25,6 +25,7 @@ struct DevArgs {
   int port = 9092;
   int http_port = 0;
   std::string directory;
+  bool secure = false;
   bool verbose = false;
 };
 
@@ -53,8 +54,13 @@ void PrintWelcome(const DevArgs& args, TestCluster& cluster, std::ostream& out) 
       << "  bootstrap servers  " << servers << "\n"
       << "  status page        http://" << cluster.node(1)->http_endpoint().value_or(Endpoint()).Address() << "/\n"
       << "  data               " << (args.directory.empty() ? "temporary; --dir keeps it" : ShownText(args.directory))
-      << "\n"
-      << std::flush;
+      << "\n";
+  if (args.secure) {
+    out << "  security           SASL_SSL with ACLs; these files log in as the super user admin\n"
+        << "  --command-config   " << ShownText(cluster.client_properties_file()) << "\n"
+        << "  kcat -F            " << ShownText(cluster.librdkafka_properties_file()) << "\n";
+  }
+  out << std::flush;
 }
 
 absl::Status FirstFault(const DevArgs& args, TestCluster& cluster) {
@@ -75,6 +81,7 @@ int RunDev(const DevArgs& args, const Context& context) {
   options.first_port = static_cast<uint16_t>(args.port);
   options.directory = args.directory;
   options.log_sink = log;
+  if (args.secure) options.security_protocol = SecurityProtocol::kSaslSsl;
   options.configure = [&args](NodeOptions& node) {
     if (node.id == NodeId(1)) node.http_listener = absl::StrCat("127.0.0.1:", args.http_port);
     node.controlled_shutdown = false;  // no node stays to take over
@@ -118,6 +125,7 @@ void AddDevCommand(CLI::App* app, Context* context) {
   command->add_option("--dir", args->directory, "Keep the data in this directory [temporary]")
       ->type_name("DIRECTORY")
       ->check([](const std::string& path) { return path.empty() ? "the path is empty" : ""; });
+  command->add_flag("--secure", args->secure, "Use TLS, SASL and ACLs; makes a CA, a user and client properties");
   command->add_flag("--verbose", args->verbose, "Log more than warnings");
   command->callback([args, context] { context->exit_code = RunDev(*args, *context); });
 }

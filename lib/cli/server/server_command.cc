@@ -20,6 +20,7 @@
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
 #include "cli/common/signals.h"
+#include "cli/server/image_security.h"
 #include "cli/server/spdlog_sink.h"
 #include "cli/server/summarizing_log.h"
 #include "cli/server/systemd.h"
@@ -130,6 +131,7 @@ class Server {
                      ") from ", args_.source(), ", data in ", data));
     is_broker_ = options.is_broker;
     others_ = OtherControllers(options);
+    controller_security_ = options.security.Of(options.controller_listener_names.front()).outgoing();
     for (const Voter& voter : options.static_voters) static_voters_.push_back(ShownVoter(voter.key, voter.endpoints));
     std::sort(static_voters_.begin(), static_voters_.end());
     NodeDependencies dependencies;
@@ -218,14 +220,15 @@ class Server {
       AdminClientOptions options;
       options.servers = {other};
       options.timeout = kInquiryTimeout;
+      options.security = controller_security_;
       absl::StatusOr<std::unique_ptr<AdminClient>> admin = context_.make_admin(std::move(options));
       if (!admin.ok()) continue;
       absl::StatusOr<QuorumDescription> quorum = (*admin)->DescribeQuorum();
       if (!quorum.ok() || quorum->cluster_id.is_zero() || quorum->cluster_id == ours) continue;
-      return MakeError(
-          Reason::kWrongCluster, Outcome::kNotApplied,
-          absl::StrCat("this node's data directory belongs to cluster ", cluster_, ", and the controller at ",
-                       other.Address(), " to cluster ", ClusterText({other}, quorum->cluster_id)));
+      return MakeError(Reason::kWrongCluster, Outcome::kNotApplied,
+                       absl::StrCat("this node's data directory belongs to cluster ", cluster_,
+                                    ", and the controller at ", other.Address(), " to cluster ",
+                                    ClusterText({other}, controller_security_, quorum->cluster_id)));
     }
     return absl::OkStatus();
   }
@@ -308,6 +311,7 @@ class Server {
   std::unique_ptr<Node> node_;
   bool is_broker_ = false;
   std::vector<Endpoint> others_;
+  ClientSecurity controller_security_;
   std::string cluster_;  // as people write its id
   std::vector<std::string> static_voters_;
   bool stopping_ = false;
@@ -346,7 +350,8 @@ bool NamesOnlyItself(const NodeOptions& options) {
 
 // A container's node formats its own directories, as in the image apache/kafka. A directory that has been used keeps
 // its cluster's id; it is an error only if CLUSTER_ID names another one.
-absl::Status PrepareFormat(const KafkaVariables& variables, const Context& context, NodeOptions* options) {
+absl::Status PrepareFormat(const KafkaVariables& variables, const ImageUsers& users, const Context& context,
+                           NodeOptions* options) {
   const absl::StatusOr<std::string> existing = ReadClusterName(context.files, options->metadata_dir());
   const std::string cluster = variables.cluster_id.empty() ? existing.value_or(kImageClusterId) : variables.cluster_id;
   if (const absl::StatusOr<ClusterId> id = ParseClusterId(cluster); !id.ok()) {
@@ -356,6 +361,11 @@ absl::Status PrepareFormat(const KafkaVariables& variables, const Context& conte
   const bool is_dynamic_controller = options->is_controller && options->static_voters.empty();
   const bool is_standalone = is_dynamic_controller && NamesOnlyItself(*options);
   options->format_if_empty = NodeFormat{.cluster_id = cluster, .standalone = is_standalone};
+  if (!existing.ok()) {
+    absl::StatusOr<std::vector<ScramUser>> scram = ScramUsersOf(users, context.random);
+    if (!scram.ok()) return scram.status();
+    options->format_if_empty->scram_users = *std::move(scram);
+  }
   if (existing.ok() || !is_dynamic_controller) return absl::OkStatus();
   if (variables.initial_controllers.empty()) {
     if (is_standalone || options->auto_join) return absl::OkStatus();
@@ -370,6 +380,9 @@ absl::Status PrepareFormat(const KafkaVariables& variables, const Context& conte
   format.initial_controllers = variables.initial_controllers;
   const absl::StatusOr<std::vector<DirectoryPlan>> plans = PlanFormat(format, *options, context.random);
   if (!plans.ok()) return plans.status();
+  if (const std::vector<ScramUser>& scram = options->format_if_empty->scram_users; !scram.empty()) {
+    if (absl::Status stored = FormatScramUsers(context.files, plans->front().path, scram); !stored.ok()) return stored;
+  }
   // Only the metadata directory holds the voters. The node formats the others.
   return FormatDirectory(context.files, plans->front().path, plans->front().identity, cluster);
 }
@@ -387,11 +400,15 @@ int RunServer(const ServerArgs& args, const Context& context) {
   absl::StatusOr<std::unique_ptr<Signals>> signals = Signals::Create();
   if (!signals.ok()) return Fail(context, signals.status());
   const Environment environment = ProcessEnvironment();
-  const KafkaVariables variables = ReadKafkaVariables(environment);
+  KafkaVariables variables = ReadKafkaVariables(environment);
+  const absl::StatusOr<ImageUsers> users =
+      args.env ? TranslateImageSecurity(context.files, &variables.properties) : ImageUsers();
+  if (!users.ok()) return Fail(context, users.status());
   absl::StatusOr<NodeOptions> options = ReadServerOptions(args, variables, context);
   if (!options.ok()) return Fail(context, options.status());
   if (args.env) {
-    if (absl::Status bad = PrepareFormat(variables, context, &*options); !bad.ok()) return Fail(context, bad);
+    AddImageUsers(*users, &*options);
+    if (absl::Status bad = PrepareFormat(variables, *users, context, &*options); !bad.ok()) return Fail(context, bad);
   }
   const LogLevel level =
       args.log_level.value_or(args.env ? variables.log_level.value_or(LogLevel::kInfo) : LogLevel::kInfo);

@@ -71,8 +71,8 @@ absl::StatusOr<std::unique_ptr<MaintenanceClient>> MaintenanceClient::Create(Adm
 }
 
 absl::StatusOr<std::unique_ptr<InspectionClient>> InspectionClient::Create(InspectionClientOptions options) {
-  absl::StatusOr<std::unique_ptr<AdminClient>> admin =
-      AdminClient::Create({.servers = std::move(options.servers), .timeout = options.timeout});
+  absl::StatusOr<std::unique_ptr<AdminClient>> admin = AdminClient::Create(
+      {.servers = std::move(options.servers), .timeout = options.timeout, .security = std::move(options.security)});
   if (!admin.ok()) return admin.status();
   return std::make_unique<InspectionForward>(*std::move(admin));
 }

@@ -5,6 +5,7 @@
 
 #include "absl/time/time.h"
 #include "kafka/handlers/listener_view.h"
+#include "kafka/login.h"
 
 namespace quorate::kafka {
 
@@ -79,6 +80,7 @@ void ServeGroups(const Backend& backend, ApiTable* table) {
 }
 
 void ServeBrokerApis(const Backend& backend, ApiTable* table) {
+  ServeSasl(table);
   ServeMetadata(backend, table);
   ServeDescribeCluster(backend, table);
   ServeDescribeTopicPartitions(backend, table);

@@ -1,0 +1,341 @@
+#include "config/sasl_keys.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "config/listener_security.h"
+#include "config/providers.h"
+#include "quorate/status.h"
+#include "security/jaas.h"
+#include "security/sasl.h"
+
+namespace quorate::config {
+namespace {
+
+constexpr absl::string_view kPlainModule = "org.apache.kafka.common.security.plain.PlainLoginModule";
+constexpr absl::string_view kScramModule = "org.apache.kafka.common.security.scram.ScramLoginModule";
+constexpr absl::string_view kMechanismsText = "quorate has PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512";
+constexpr char kInterBrokerMechanism[] = "sasl.mechanism.inter.broker.protocol";
+constexpr char kControllerMechanism[] = "sasl.mechanism.controller.protocol";
+constexpr const char* kSaslClassKeys[] = {"sasl.server.callback.handler.class", "sasl.client.callback.handler.class",
+                                          "sasl.login.callback.handler.class", "sasl.login.class"};
+
+bool IsBound(const NodeOptions& options, const std::string& listener) {
+  return std::any_of(options.listeners.begin(), options.listeners.end(),
+                     [&](const Endpoint& endpoint) { return endpoint.listener == listener; });
+}
+
+// The key of the mechanism with which the node logs in at listeners of this name; null: it doesn't connect to them.
+const char* OutgoingMechanismKey(const NodeOptions& options, const std::string& listener) {
+  if (options.is_broker && listener == InterBrokerListener(options)) return kInterBrokerMechanism;
+  const std::vector<std::string>& controllers = options.controller_listener_names;
+  return !controllers.empty() && listener == controllers.front() ? kControllerMechanism : nullptr;
+}
+
+std::string ListenerPrefix(absl::string_view listener) {
+  return absl::StrCat("listener.name.", absl::AsciiStrToLower(listener), ".");
+}
+
+std::string MechanismPrefix(absl::string_view listener, SaslMechanism mechanism) {
+  return absl::StrCat(ListenerPrefix(listener), absl::AsciiStrToLower(ToString(mechanism)), ".");
+}
+
+std::optional<SaslMechanism> MechanismOf(absl::string_view text) {
+  return ParseSaslMechanism(absl::AsciiStrToUpper(absl::StripAsciiWhitespace(text)));
+}
+
+std::string UnsupportedMechanism(absl::string_view text) {
+  return absl::StrCat("'", Shown(absl::StripAsciiWhitespace(text)), "' isn't supported: ", kMechanismsText);
+}
+
+absl::StatusOr<security::LoginModule> ParseKnownModule(absl::string_view text) {
+  absl::StatusOr<security::LoginModule> module = security::ParseJaasValue(text);
+  if (!module.ok() || module->name == kPlainModule || module->name == kScramModule) return module;
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                   absl::StrCat("the login module must be ", kPlainModule, " or ", kScramModule));
+}
+
+// Takes the name and password from the mechanism's own module, or else from the other one.
+void FillLogin(const std::vector<security::LoginModule>& modules, SaslOptions* login) {
+  const absl::string_view own = login->mechanism == SaslMechanism::kPlain ? kPlainModule : kScramModule;
+  for (const security::LoginModule& module : modules) {
+    const auto username = module.options.find("username");
+    const auto password = module.options.find("password");
+    if (username == module.options.end() || password == module.options.end()) continue;
+    if (module.name != kPlainModule && module.name != kScramModule) continue;
+    login->username = username->second;
+    login->password = password->second;
+    if (module.name == own) return;
+  }
+}
+
+// Reads the file of -Djava.security.auth.login.config in KAFKA_OPTS. Without the option there are no sections.
+absl::StatusOr<security::JaasSections> ReadJaasFile() {
+  const char* const variable = std::getenv("KAFKA_OPTS");
+  std::string path;
+  for (absl::string_view word : absl::StrSplit(variable == nullptr ? "" : variable, absl::ByAnyChar(" \t\r\n"))) {
+    if (!absl::ConsumePrefix(&word, "-Djava.security.auth.login.config=")) continue;
+    // Java also takes a second '=' and a URL.
+    path = std::string(absl::StripPrefix(absl::StripPrefix(word, "="), "file:"));
+  }
+  if (path.empty()) return security::JaasSections();
+  const absl::StatusOr<std::string> text = ReadSecretFile(path);
+  absl::StatusOr<security::JaasSections> sections = text.ok() ? security::ParseJaasFile(*text) : text.status();
+  if (sections.ok()) return sections;
+  return MakeError(
+      Reason::kInvalidArgument, Outcome::kNotApplied,
+      absl::StrCat("KAFKA_OPTS names the JAAS file ", text.ok() ? path + ": " : "", sections.status().message()));
+}
+
+class SaslReader {
+ public:
+  SaslReader(PropertiesReader& reader, const NodeOptions& options) : reader_(reader), options_(options) {}
+
+  void Read(const std::string& listener, ListenerSecurity* security) {
+    SaslServerOptions& sasl = security->sasl.emplace();
+    if (IsBound(options_, listener)) sasl.mechanisms = EnabledMechanisms(listener);
+    for (const SaslMechanism mechanism : sasl.mechanisms) {
+      const std::vector<security::LoginModule> modules = ModulesOf(listener, mechanism);
+      if (mechanism == SaslMechanism::kPlain) ReadAccounts(modules, &sasl);
+      ReadLifetime(listener, mechanism, &sasl);
+    }
+    const char* const key = OutgoingMechanismKey(options_, listener);
+    const Property* const property = key == nullptr ? nullptr : Find({ListenerPrefix(listener), ""}, key);
+    if (property == nullptr) return;
+    const std::optional<SaslMechanism> mechanism = MechanismOf(property->value);
+    if (!mechanism.has_value()) return Refuse(*property, UnsupportedMechanism(property->value));
+    security->login = SaslOptions{.mechanism = *mechanism};
+    FillLogin(ModulesOf(listener, *mechanism), &*security->login);
+  }
+
+ private:
+  // The key with the first prefix that is set. The others count as read, since another listener may use them.
+  const Property* Find(const std::vector<std::string>& prefixes, absl::string_view key) {
+    const Property* first = nullptr;
+    for (const std::string& prefix : prefixes) {
+      const Property* const property = reader_.Use(absl::StrCat(prefix, key));
+      if (first == nullptr) first = property;
+    }
+    return first;
+  }
+
+  // Several listeners may read one key.
+  void Refuse(const Property& property, absl::string_view what) {
+    if (!reader_.IsRefused(property.key)) reader_.Refuse(property, what);
+  }
+
+  std::vector<SaslMechanism> EnabledMechanisms(const std::string& listener) {
+    std::vector<SaslMechanism> mechanisms;
+    const Property* const property = Find({ListenerPrefix(listener), ""}, "sasl.enabled.mechanisms");
+    if (property == nullptr) return mechanisms;
+    for (const absl::string_view name : absl::StrSplit(property->value, ',', absl::SkipWhitespace())) {
+      const std::optional<SaslMechanism> mechanism = MechanismOf(name);
+      if (!mechanism.has_value()) {
+        Refuse(*property, UnsupportedMechanism(name));
+      } else if (std::find(mechanisms.begin(), mechanisms.end(), *mechanism) == mechanisms.end()) {
+        mechanisms.push_back(*mechanism);
+      }
+    }
+    return mechanisms;
+  }
+
+  std::vector<security::LoginModule> ModulesOf(const std::string& listener, SaslMechanism mechanism) {
+    const std::string prefix = MechanismPrefix(listener, mechanism);
+    for (const char* const key : kSaslClassKeys) {
+      const Property* const property = Find({prefix, ListenerPrefix(listener), ""}, key);
+      if (property == nullptr || absl::StripAsciiWhitespace(property->value).empty()) continue;
+      Refuse(*property, "names a Java class, which can't be loaded: use JAAS accounts or SCRAM");
+    }
+    if (const Property* const property = Find({prefix}, "sasl.jaas.config"); property != nullptr) {
+      absl::StatusOr<security::LoginModule> module = ParseKnownModule(property->value);
+      if (module.ok()) return {*std::move(module)};
+      Refuse(*property, module.status().message());
+      return {};
+    }
+    if (!file_.has_value()) {
+      const absl::StatusOr<security::JaasSections> sections = ReadJaasFile();
+      if (!sections.ok())
+        reader_.Refuse(OptionProblem{prefix + "sasl.jaas.config", std::string(sections.status().message()), {}});
+      file_ = sections.value_or(security::JaasSections());
+    }
+    auto section = file_->find(absl::StrCat(absl::AsciiStrToLower(listener), ".KafkaServer"));
+    if (section == file_->end()) section = file_->find("KafkaServer");
+    return section == file_->end() ? std::vector<security::LoginModule>() : section->second;
+  }
+
+  static void ReadAccounts(const std::vector<security::LoginModule>& modules, SaslServerOptions* sasl) {
+    for (const security::LoginModule& module : modules) {
+      for (const auto& [option, password] : module.options) {
+        absl::string_view user = option;
+        if (module.name == kPlainModule && absl::ConsumePrefix(&user, "user_")) {
+          sasl->plain_accounts.emplace(user, password);
+        }
+      }
+    }
+  }
+
+  void ReadLifetime(const std::string& listener, SaslMechanism mechanism, SaslServerOptions* sasl) {
+    const Key& key = *FindKey(Resource::kBroker, "connections.max.reauth.ms");
+    const Property* const property =
+        Find({MechanismPrefix(listener, mechanism), ListenerPrefix(listener), ""}, key.name);
+    if (property == nullptr) return;
+    const absl::StatusOr<int64_t> millis = ParseNumber(key, property->value);
+    if (!millis.ok()) return Refuse(*property, absl::StrCat("must be ", RightValues(key)));
+    if (*millis > 0) sasl->session_lifetimes[mechanism] = absl::Milliseconds(*millis);
+  }
+
+  PropertiesReader& reader_;
+  const NodeOptions& options_;
+  std::optional<security::JaasSections> file_;  // read at its first use
+};
+
+absl::Status BadClientKey(absl::string_view key, absl::string_view why) {
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat(key, ": ", why));
+}
+
+// It takes librdkafka's keys as well as Java's.
+absl::StatusOr<SaslOptions> ReadClientLogin(std::map<std::string, std::string> properties) {
+  for (const char* const key : kSaslClassKeys) {
+    if (!properties[key].empty()) return BadClientKey(key, "names a Java class, which can't be loaded");
+  }
+  properties.emplace("sasl.mechanism", properties["sasl.mechanisms"]);
+  const std::string& name = properties["sasl.mechanism"];
+  const std::optional<SaslMechanism> mechanism = MechanismOf(name);
+  if (!mechanism.has_value()) {
+    return BadClientKey("sasl.mechanism",
+                        name.empty() ? absl::StrCat("must be set: ", kMechanismsText) : UnsupportedMechanism(name));
+  }
+  SaslOptions login{*mechanism, properties["sasl.username"], properties["sasl.password"]};
+  if (const std::string& text = properties["sasl.jaas.config"]; !text.empty()) {
+    const absl::StatusOr<security::LoginModule> module = ParseKnownModule(text);
+    if (!module.ok()) return BadClientKey("sasl.jaas.config", module.status().message());
+    FillLogin({*module}, &login);
+  } else if (login.username.empty()) {
+    absl::StatusOr<security::JaasSections> sections = ReadJaasFile();
+    if (!sections.ok()) return sections.status();
+    FillLogin((*sections)["KafkaClient"], &login);
+  }
+  if (const absl::Status bad = security::CheckSaslOptions(login); !bad.ok()) {
+    return BadClientKey("sasl.jaas.config", bad.message());
+  }
+  return login;
+}
+
+}  // namespace
+
+void ReadSasl(PropertiesReader& reader, NodeOptions& options) {
+  SaslReader sasl(reader, options);
+  for (const std::string& listener : UsedListeners(options)) {
+    SecurityProtocol protocol = SecurityProtocol::kPlaintext;
+    FindSecurityProtocol(options, listener, &protocol);
+    if (protocol == SecurityProtocol::kSaslPlaintext || protocol == SecurityProtocol::kSaslSsl) {
+      sasl.Read(listener, &options.security.listeners[listener]);
+    }
+  }
+}
+
+std::vector<OptionProblem> CheckListenerSecurity(const NodeOptions& options) {
+  std::vector<OptionProblem> problems;
+  const std::vector<std::string> used = UsedListeners(options);
+  for (const auto& [listener, security] : options.security.listeners) {
+    if (std::find(used.begin(), used.end(), listener) != used.end()) continue;
+    problems.push_back({"security", absl::StrCat("names ", Shown(listener), ", which isn't among the listeners"), {}});
+  }
+  for (const std::string& listener : used) {
+    const ListenerSecurity& security = options.security.Of(listener);
+    SecurityProtocol protocol = SecurityProtocol::kPlaintext;
+    if (FindSecurityProtocol(options, listener, &protocol) && protocol != security.protocol()) {
+      problems.push_back(
+          {"listener.security.protocol.map",
+           absl::StrCat("makes ", listener, " a listener of ", ToString(protocol),
+                        ", but its entry in NodeOptions::security is for ", ToString(security.protocol())),
+           {"listeners", "controller.listener.names"}});
+    }
+    if (!security.sasl.has_value()) {
+      if (security.login.has_value())
+        problems.push_back({"security", absl::StrCat("has a login for ", listener, ", which has no SASL"), {}});
+      continue;
+    }
+    const std::string prefix = ListenerPrefix(listener);
+    const std::vector<SaslMechanism>& enabled = security.sasl->mechanisms;
+    if (IsBound(options, listener) && enabled.empty()) {
+      problems.push_back({"sasl.enabled.mechanisms",
+                          absl::StrCat("must name the mechanisms of ", listener, ": ", kMechanismsText,
+                                       ", but not Kafka's default, GSSAPI"),
+                          {prefix + "sasl.enabled.mechanisms"}});
+    }
+    const char* const key = OutgoingMechanismKey(options, listener);
+    if (key == nullptr) continue;
+    if (!security.login.has_value()) {
+      problems.push_back({key,
+                          absl::StrCat("must name this node's mechanism for ", listener, ": ", kMechanismsText,
+                                       ", but not Kafka's default, GSSAPI"),
+                          {prefix + key}});
+    } else if (!enabled.empty() && std::count(enabled.begin(), enabled.end(), security.login->mechanism) == 0) {
+      problems.push_back({key, absl::StrCat("must be among the sasl.enabled.mechanisms of ", listener), {}});
+    }
+  }
+  return problems;
+}
+
+std::vector<OptionProblem> CheckLogins(const NodeOptions& options) {
+  constexpr absl::string_view kOrFile = ", here or in the JAAS file that KAFKA_OPTS names";
+  std::vector<OptionProblem> problems;
+  for (const auto& [listener, security] : options.security.listeners) {
+    if (security.login.has_value() && !security::CheckSaslOptions(*security.login).ok()) {
+      problems.push_back({MechanismPrefix(listener, security.login->mechanism) + "sasl.jaas.config",
+                          absl::StrCat("must have this node's username=\"…\" and password=\"…\"", kOrFile),
+                          {}});
+    }
+    if (security.sasl.has_value() && security.sasl->plain_accounts.empty() &&
+        security.sasl->mechanisms == std::vector<SaslMechanism>{SaslMechanism::kPlain}) {
+      problems.push_back({MechanismPrefix(listener, SaslMechanism::kPlain) + "sasl.jaas.config",
+                          absl::StrCat("must have an account, user_NAME=\"PASSWORD\"", kOrFile),
+                          {}});
+    }
+  }
+  return problems;
+}
+
+}  // namespace quorate::config
+
+namespace quorate {
+
+absl::StatusOr<ClientSecurity> ParseClientSecurity(const std::map<std::string, std::string>& properties) {
+  std::map<std::string, std::string> resolved;
+  for (const auto& [key, value] : properties) {
+    if (key != "security.protocol" && !absl::StrContains(key, "ssl.") && !absl::StartsWith(key, "sasl.")) continue;
+    absl::StatusOr<std::string> text = config::ResolveReferences(properties, key);
+    if (!text.ok()) return config::BadClientKey(key, text.status().message());
+    resolved[key] = *std::move(text);
+  }
+  const std::string name = absl::AsciiStrToUpper(
+      absl::StripAsciiWhitespace(resolved.emplace("security.protocol", "PLAINTEXT").first->second));
+  SecurityProtocol protocol = SecurityProtocol::kPlaintext;
+  if (!config::ParseProtocol(name, &protocol)) {
+    return config::BadClientKey("security.protocol", "must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
+  }
+  ClientSecurity security;
+  if (protocol == SecurityProtocol::kSsl || protocol == SecurityProtocol::kSaslSsl) {
+    absl::StatusOr<TlsOptions> tls = TlsOptionsFromClientProperties(resolved);
+    if (!tls.ok()) return tls.status();
+    security.tls = *std::move(tls);
+  }
+  if (protocol == SecurityProtocol::kSaslPlaintext || protocol == SecurityProtocol::kSaslSsl) {
+    absl::StatusOr<SaslOptions> login = config::ReadClientLogin(std::move(resolved));
+    if (!login.ok()) return login.status();
+    security.sasl = *std::move(login);
+  }
+  return security;
+}
+
+}  // namespace quorate

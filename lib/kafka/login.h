@@ -1,0 +1,76 @@
+// File: kafka/login.h
+//
+// The SASL state of one connection (KIP-43, KIP-152, KIP-368). It sees every request first, and either lets it pass to
+// its handler or responds itself. Before the login only ApiVersions passes.
+//
+// After SaslHandshake version 0, tokens come as bare frames. After version 1 they come in SaslAuthenticate, and the
+// client may log in again later, as the same user.
+//
+// One thread. No sockets, no clock.
+#ifndef QUORATE_KAFKA_LOGIN_H_
+#define QUORATE_KAFKA_LOGIN_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "base/buffer_slice.h"
+#include "kafka/handlers.h"
+#include "quorate/environment.h"
+#include "security/sasl.h"
+
+namespace quorate::kafka {
+
+class Login {
+ public:
+  enum class Result : uint8_t {
+    kContinues,
+    kSucceeded,
+    kFailed,     // the credentials are wrong; the connection closes after a delay
+    kViolation,  // the connection closes at once
+  };
+  struct Step {
+    Result result = Result::kContinues;
+    std::vector<BufferSlice> response = {};  // a whole frame; empty: none
+    std::string why = {};                    // for the log
+  };
+
+  explicit Login(std::shared_ptr<const security::SaslAccounts> accounts) : accounts_(std::move(accounts)) {}
+
+  // The next frame has no request header, and goes to OnBareToken.
+  [[nodiscard]] bool expects_bare_token() const { return exchange_ != nullptr && has_bare_tokens_; }
+  Step OnBareToken(absl::string_view token, Instant now);
+  // Nullopt: the request goes to its handler.
+  std::optional<Step> OnRequest(const Call& call, Instant now);
+
+  // Empty before the first login.
+  [[nodiscard]] const std::string& principal() const { return principal_; }
+
+ private:
+  Step OnHandshake(const Call& call);
+  Step OnAuthenticate(const Call& call, Instant now);
+  Step OnUnexpected(const Call& call) const;
+  // Feeds a token to the exchange, and sets all of the step but its response.
+  absl::StatusOr<std::string> Advance(absl::string_view token, Instant now, Step* step);
+  [[nodiscard]] absl::Duration SessionLifetime() const;
+
+  const std::shared_ptr<const security::SaslAccounts> accounts_;
+  std::unique_ptr<security::SaslServer> exchange_;  // from a handshake to its last token
+  SaslMechanism mechanism_ = SaslMechanism::kPlain;
+  bool has_bare_tokens_ = false;
+  int early_requests_ = 0;
+  std::string principal_;
+  Instant next_login_at_;  // the earliest one
+  Instant expires_at_ = Instant::Infinite();
+};
+
+// Offers both APIs of SASL. Requests that no Login takes get ILLEGAL_SASL_STATE.
+void ServeSasl(ApiTable* table);
+
+}  // namespace quorate::kafka
+
+#endif  // QUORATE_KAFKA_LOGIN_H_

@@ -1,0 +1,47 @@
+#include "node/logins.h"
+
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/utf8.h"
+#include "config/endpoint_text.h"
+
+namespace quorate::node {
+namespace {
+
+bool IsLoopbackHost(const std::string& host) {
+  return absl::EqualsIgnoreCase(host, "localhost") || host == "::1" ||
+         (absl::StartsWith(host, "127.") && config::IsIpv4Literal(host));
+}
+
+}  // namespace
+
+AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& cluster,
+                                const security::ScramLookup& lookup) {
+  AccountsByListener accounts;
+  for (const auto& [name, listener] : options.security.listeners) {
+    if (!listener.sasl.has_value()) continue;
+    // All nodes know the cluster's id, and a SASL listener doesn't reveal it before the login.
+    accounts[name] = std::make_shared<security::SaslAccounts>(*listener.sasl, lookup, cluster.ToString());
+  }
+  return accounts;
+}
+
+void WarnOfOpenListeners(const NodeOptions& options, LogSink& sink) {
+  std::vector<std::string> open;
+  for (const Endpoint& endpoint : options.listeners) {
+    const ListenerSecurity& listener = options.security.Of(endpoint.listener);
+    const bool needs_certificate = listener.tls.has_value() && listener.tls->client_auth == TlsClientAuth::kRequired;
+    if (!listener.sasl.has_value() && !needs_certificate && !IsLoopbackHost(endpoint.host)) {
+      open.push_back(endpoint.ToString());
+    }
+  }
+  if (open.empty()) return;
+  sink.Write(LogLevel::kWarning, "node",
+             absl::StrCat("event=unauthenticated_listeners listeners=", QuotedText(absl::StrJoin(open, ",")),
+                          " effect=\"other machines can connect without a login; see docs/manual/security.md\""));
+}
+
+}  // namespace quorate::node

@@ -1,0 +1,48 @@
+// File: node/test_security.h
+//
+// The certificates, accounts and client files of a secured TestCluster. The nodes are the super user "node", and
+// clients the super user "admin". Both log in with PLAIN, which needs no metadata, or else by their certificates.
+//
+// Thread-safe once it is made.
+#ifndef QUORATE_NODE_TEST_SECURITY_H_
+#define QUORATE_NODE_TEST_SECURITY_H_
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "quorate/node_options.h"
+#include "quorate/security.h"
+#include "quorate/tls.h"
+
+namespace quorate::node {
+
+class TestSecurity {
+ public:
+  // Keeps the authority and admin's password that `directory` has, so that the files of clients stay valid.
+  static absl::StatusOr<TestSecurity> Open(SecurityProtocol protocol, const std::string& directory);
+
+  // Secures all listeners of the node.
+  void Apply(NodeOptions* options) const;
+  // With SASL the caller must create the user.
+  [[nodiscard]] absl::StatusOr<ClientSecurity> NewUser(const std::string& name) const;
+
+  [[nodiscard]] const ClientSecurity& admin() const { return admin_; }
+  [[nodiscard]] std::string client_file() const { return directory_ + "/client.properties"; }
+  [[nodiscard]] std::string librdkafka_file() const { return directory_ + "/librdkafka.properties"; }
+
+ private:
+  absl::Status LoadAuthority();
+  absl::Status MakeIdentities();
+  [[nodiscard]] absl::Status WriteClientFiles() const;
+
+  bool has_tls_ = false;
+  bool has_sasl_ = false;
+  std::string directory_;
+  TlsCertificate authority_;
+  ListenerSecurity listener_;
+  ClientSecurity admin_;
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_NODE_TEST_SECURITY_H_

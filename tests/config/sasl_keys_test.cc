@@ -1,0 +1,178 @@
+// The keys of SASL, JAAS files and config providers, for nodes and for clients.
+#include <cstdlib>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/temp_dir.h"
+#include "quorate/node_options.h"
+#include "quorate/security.h"
+#include "support/catch.h"
+
+namespace quorate {
+namespace {
+
+constexpr char kSaslNode[] = R"(process.roles=broker,controller
+node.id=1
+controller.quorum.voters=1@localhost:9093
+listeners=CLIENT://localhost:9092,INTERNAL://localhost:9094,CONTROLLER://localhost:9093
+listener.security.protocol.map=CLIENT:SASL_PLAINTEXT,INTERNAL:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT
+inter.broker.listener.name=INTERNAL
+controller.listener.names=CONTROLLER
+log.dirs=/data
+sasl.enabled.mechanisms=PLAIN, scram-sha-512
+listener.name.controller.sasl.enabled.mechanisms=PLAIN
+sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512
+sasl.mechanism.controller.protocol=PLAIN
+)";
+constexpr char kPlainModuleText[] = "org.apache.kafka.common.security.plain.PlainLoginModule required ";
+constexpr char kScramModuleText[] = "org.apache.kafka.common.security.scram.ScramLoginModule required ";
+
+std::string SaslLogins(const std::string& password = "c-secret") {
+  return absl::StrCat("listener.name.client.plain.sasl.jaas.config=", kPlainModuleText, "user_alice=\"a-secret\";\n",
+                      "listener.name.internal.scram-sha-512.sasl.jaas.config=", kScramModuleText,
+                      "username=\"broker\" password=\"b-secret\";\n",
+                      "listener.name.controller.plain.sasl.jaas.config=", kPlainModuleText, "username=c password=\"",
+                      password, "\" user_c=\"", password, "\";\n");
+}
+
+absl::StatusOr<NodeOptions> ParseSaslNode(const std::string& more, std::vector<std::string>* warnings = nullptr) {
+  absl::StatusOr<NodeOptions> options = ParseServerProperties(kSaslNode + more, "f", {}, warnings);
+  if (!options.ok()) return options;
+  if (absl::Status bad = ValidateNodeOptions(*options); !bad.ok()) return bad;
+  return options;
+}
+
+class ScopedVariable {
+ public:
+  ScopedVariable(const char* name, const std::string& value) : name_(name) { ::setenv(name, value.c_str(), 1); }
+  ~ScopedVariable() { ::unsetenv(name_); }
+
+ private:
+  const char* const name_;
+};
+
+TEST_CASE("Each listener has its own mechanisms, accounts and login") {
+  std::vector<std::string> warnings;
+  const auto options = ParseSaslNode(
+      SaslLogins() + "connections.max.reauth.ms=1000\nlistener.name.client.plain.connections.max.reauth.ms=0\n",
+      &warnings);
+  INFO(options.status());
+  REQUIRE(options.ok());
+  CHECK(absl::StrJoin(warnings, "\n").empty());
+  const ListenerSecurity& client = options->security.Of("CLIENT");
+  CHECK(client.sasl->mechanisms == std::vector{SaslMechanism::kPlain, SaslMechanism::kScramSha512});
+  CHECK(client.sasl->plain_accounts.at("alice") == "a-secret");
+  CHECK(client.sasl->session_lifetimes ==
+        std::map<SaslMechanism, absl::Duration>{{SaslMechanism::kScramSha512, absl::Seconds(1)}});
+  CHECK_FALSE(client.login.has_value());
+  CHECK(options->security.Of("INTERNAL").sasl->plain_accounts.empty());
+  CHECK(options->security.Of("INTERNAL").login == SaslOptions{SaslMechanism::kScramSha512, "broker", "b-secret"});
+  CHECK(options->security.Of("CONTROLLER").login == SaslOptions{SaslMechanism::kPlain, "c", "c-secret"});
+}
+
+TEST_CASE("A SASL setting that wouldn't work stops the start, and no error shows a password") {
+  const auto [line, expected] = GENERATE(table<std::string, std::string>({
+      {"sasl.enabled.mechanisms=PLAIN,GSSAPI", "'GSSAPI' isn't supported"},
+      {"sasl.enabled.mechanisms=", "must name the mechanisms of CLIENT"},
+      {"sasl.mechanism.controller.protocol=OAUTHBEARER", "'OAUTHBEARER' isn't supported"},
+      {"sasl.mechanism.controller.protocol=SCRAM-SHA-256", "must be among"},
+      {"listener.name.client.plain.sasl.server.callback.handler.class=a.B", "Java class"},
+      {"listener.name.client.plain.sasl.jaas.config=a.Ldap required password=hunter2;", "login module must be"},
+      {"listener.name.client.plain.sasl.jaas.config=M required user_a=\"hunter2\"", "closing ';'"},
+      {"listener.name.client.plain.sasl.jas.config=hunter2", "did you mean"},
+      {"connection.max.reauth.ms=1", "did you mean"},
+      {"listener.name.client.plain.sasl.jaas.config=M required user_a=\"${env:X}\";", "config.providers doesn't"},
+      {absl::StrCat("listener.name.controller.plain.sasl.jaas.config=", kPlainModuleText, "user_c=hunter2;"),
+       "must have this node's username"},
+  }));
+  const std::string message(ParseSaslNode(SaslLogins() + line).status().message());
+  INFO(line << ": " << message);
+  CHECK(absl::StrContains(message, expected));
+  CHECK(absl::StrContains(message, "1 problem"));
+  CHECK_FALSE(absl::StrContains(message, "hunter2"));
+}
+
+TEST_CASE("An application's listener is never weaker than its name or its entry") {
+  NodeOptions options = SingleNodeOptions("/data");
+  options.security.listeners["plaintext"].sasl = SaslServerOptions{{SaslMechanism::kScramSha512}};
+  CHECK(absl::StrContains(ValidateNodeOptions(options).message(), "isn't among the listeners"));
+  options.security.listeners.clear();
+  options.listeners[0].listener = options.inter_broker_listener = "SASL_SSL";
+  CHECK(absl::StrContains(ValidateNodeOptions(options).message(), "NodeOptions::security is for PLAINTEXT"));
+}
+
+TEST_CASE("The JAAS file of KAFKA_OPTS has a section for each listener") {
+  CHECK(ParseServerProperties(kSaslNode, "f", {}, nullptr).ok());  // enough for `storage format`
+  CHECK(absl::StrContains(ParseSaslNode("").status().message(), "KAFKA_OPTS"));
+  const cli::TempDir dir;
+  const std::string file =
+      dir.Write("jaas.conf", absl::StrCat("KafkaServer {", kPlainModuleText, "username=p password=q user_p=q;\n",
+                                          kScramModuleText, "username=s password=t; };\ncontroller.KafkaServer {",
+                                          kPlainModuleText, "username=c password=d user_c=d; };\nKafkaClient {",
+                                          kScramModuleText, "username=k password=l; };"));
+  const ScopedVariable variable("KAFKA_OPTS", "-Xmx1G -Djava.security.auth.login.config=" + file);
+  const auto options = ParseSaslNode("");
+  REQUIRE(options.ok());
+  CHECK(options->security.Of("CLIENT").sasl->plain_accounts.at("p") == "q");
+  CHECK(options->security.Of("INTERNAL").login->username == "s");
+  CHECK(options->security.Of("CONTROLLER").login->username == "c");
+  CHECK_FALSE(options->security.Of("CONTROLLER").sasl->plain_accounts.contains("p"));
+  const auto client =
+      ParseClientSecurity({{"security.protocol", "SASL_PLAINTEXT"}, {"sasl.mechanism", "SCRAM-SHA-256"}});
+  CHECK(client.value_or(ClientSecurity()).sasl == SaslOptions{SaslMechanism::kScramSha256, "k", "l"});
+}
+
+TEST_CASE("Config providers supply secrets") {
+  const cli::TempDir dir;
+  const std::string file = dir.Write("secrets", "other=x\nkey = from-file\n");
+  dir.Write("key", "from-directory");
+  const ScopedVariable variable("QUORATE_TEST_SECRET", "from-variable");
+  std::string providers =
+      "config.providers=f, d,e,vault\nconfig.providers.vault.class=a.Vault\nplugin.key=${vault:a:b}\n";
+  for (const auto& [alias, name] : {std::pair{"f", "File"}, std::pair{"d", "Directory"}, std::pair{"e", "EnvVar"}}) {
+    absl::StrAppend(&providers, "config.providers.", alias, ".class=org.apache.kafka.common.config.provider.", name,
+                    "ConfigProvider\n");
+  }
+  const auto password = [&](const std::string& reference, const std::string& more = "") {
+    const auto options = ParseSaslNode(providers + SaslLogins(reference) + more);
+    return options.ok() ? options->security.Of("CONTROLLER").login->password : std::string(options.status().message());
+  };
+  CHECK(password("<${f:" + file + ":key}>") == "<from-file>");
+  CHECK(password("${d:" + (dir / "") + ":key}") == "from-directory");
+  CHECK(password("${e:QUORATE_TEST_SECRET}") == "from-variable");
+  CHECK(password("pa${ss}word") == "pa${ss}word");
+  CHECK(absl::StrContains(password("${f:" + file + ":none}"), "lacks"));
+  CHECK(absl::StrContains(password("${f:" + (dir / "") + ":key}"), "no regular file"));
+  CHECK(absl::StrContains(password("${e:QUORATE_TEST_UNSET}"), "isn't set"));
+  CHECK(absl::StrContains(password("${vault:a:b}"), "can't be loaded"));
+  CHECK(absl::StrContains(password("${f:" + file + ":key}", "config.providers.f.param.allowed.paths=/opt"), "among"));
+  CHECK(absl::StrContains(password("${e:QUORATE_TEST_SECRET}", "config.providers.e.param.allowlist.pattern=TEST.*"),
+                          "doesn't match"));
+  CHECK_FALSE(absl::StrContains(password("x", "num.partitions=${e:QUORATE_TEST_SECRET}"), "from-variable"));
+}
+
+TEST_CASE("A client's properties are Java's or librdkafka's") {
+  const SaslOptions alice{SaslMechanism::kScramSha512, "alice", "a\"b"};
+  std::map<std::string, std::string> properties = {
+      {"security.protocol", "sasl_ssl "},
+      {"sasl.mechanism", "SCRAM-SHA-512"},
+      {"sasl.jaas.config", absl::StrCat(kScramModuleText, "username='alice' password=\"a\\\"b\";")}};
+  CHECK(ParseClientSecurity(properties)->sasl == alice);
+  CHECK(ParseClientSecurity(properties)->protocol() == SecurityProtocol::kSaslSsl);
+  CHECK(ParseClientSecurity({{"security.protocol", "SASL_PLAINTEXT"},
+                             {"sasl.mechanisms", "SCRAM-SHA-512"},
+                             {"sasl.username", "alice"},
+                             {"sasl.password", "a\"b"}})
+            ->sasl == alice);
+  properties["sasl.mechanism"] = "GSSAPI";
+  CHECK(absl::StartsWith(ParseClientSecurity(properties).status().message(), "sasl.mechanism: 'GSSAPI' isn't"));
+  properties["security.protocol"] = "TLS";
+  CHECK(absl::StartsWith(ParseClientSecurity(properties).status().message(), "security.protocol: must be"));
+}
+
+}  // namespace
+}  // namespace quorate

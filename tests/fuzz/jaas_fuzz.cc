@@ -1,0 +1,16 @@
+#include "absl/strings/str_cat.h"
+#include "fuzz/fuzz.h"
+#include "security/jaas.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  using namespace quorate;
+  const absl::string_view text = fuzz::AsText(data, size);
+  const absl::StatusOr<security::JaasSections> file = security::ParseJaasFile(text);
+  fuzz::Promise(file.ok() || file.status().message().size() < 200, "an error doesn't grow with the input");
+  const absl::StatusOr<security::LoginModule> module = security::ParseJaasValue(text);
+  if (!module.ok() || text.front() == '\xEF') return 0;  // a byte order mark counts only at the beginning
+  const absl::StatusOr<security::JaasSections> wrapped = security::ParseJaasFile(absl::StrCat("S {", text, "\n};"));
+  fuzz::Promise(wrapped.ok() && wrapped->at("S").size() == 1 && wrapped->at("S")[0].options == module->options,
+                "a value means the same in a file");
+  return 0;
+}

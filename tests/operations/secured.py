@@ -1,0 +1,165 @@
+"""Three nodes as Bitnami's chart secures them (SASL everywhere), and as Strimzi does (mutual TLS everywhere).
+
+    secured.py PROGRAM
+
+In each style, records written with acks=all survive the kill of a node and of all nodes, and a stranger is refused.
+"""
+
+import subprocess
+import sys
+from pathlib import Path
+
+from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
+
+PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule required"
+PROVIDERS = "org.apache.kafka.common.config.provider"
+PASSWORD = "correct-horse"
+COMMON: dict[str, object] = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "broker.heartbeat.interval.ms": 100,
+}
+
+
+def write_properties(path: Path, properties: dict[str, object]) -> Path:
+    path.write_text("".join(f"{key}={value}\n" for key, value in properties.items()))
+    return path
+
+
+def name_listeners(nodes: Nodes, broker: str, controller: str, protocol: str) -> None:
+    for node in IDS:
+        nodes.settings[node] |= {
+            "listeners": f"{broker}://127.0.0.1:{nodes.broker_ports[node]},"
+            f"{controller}://127.0.0.1:{nodes.controller_ports[node]}",
+            "listener.security.protocol.map": f"{broker}:{protocol},{controller}:{protocol}",
+            "inter.broker.listener.name": broker,
+            "controller.listener.names": controller,
+        }
+
+
+def bitnami(nodes: Nodes) -> tuple[Path, Path]:
+    """Returns the client properties of a super user and of a stranger. The controllers use SCRAM too."""
+    name_listeners(nodes, "INTERNAL", "CONTROLLER", "SASL_PLAINTEXT")
+    secret = "${file:" + str(write_properties(nodes.folder / "secrets", {"password": PASSWORD})) + ":password}"
+    users = ("user1", "inter_broker_user", "controller_user")
+    for node in IDS:
+        nodes.settings[node] |= {
+            "config.providers": "file",
+            "config.providers.file.class": f"{PROVIDERS}.FileConfigProvider",
+            "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
+            "sasl.mechanism.inter.broker.protocol": "PLAIN",
+            "sasl.mechanism.controller.protocol": "SCRAM-SHA-512",
+            "listener.name.internal.plain.sasl.jaas.config":
+                f'{PLAIN} username="inter_broker_user" password="{secret}" user_inter_broker_user="{secret}";',
+            "listener.name.controller.scram-sha-512.sasl.jaas.config":
+                f'{SCRAM} username="controller_user" password="{secret}";',
+            "super.users": ";".join(f"User:{user}" for user in users),
+        }
+        scram = [f"--add-scram=SCRAM-SHA-512=[name={user},password={PASSWORD}]" for user in users]
+        nodes.run(nodes.program, "storage", "format", "-c", nodes.write_config(node), "-t", nodes.cluster_id, *scram)
+
+    def client(password: str) -> Path:
+        return write_properties(nodes.folder / f"{len(password)}.properties", {
+            "security.protocol": "SASL_PLAINTEXT",
+            "sasl.mechanism": "SCRAM-SHA-512",
+            "sasl.jaas.config": f'{SCRAM} username="user1" password="{password}";',
+        })
+
+    return client(PASSWORD), client("guess")
+
+
+def issue(folder: Path, name: str, authority: str | None) -> None:
+    """Makes NAME.key, NAME.crt and NAME.p12."""
+    path = folder / name
+    signer = [] if authority is None else ["-CA", f"{folder / authority}.crt", "-CAkey", f"{folder / authority}.key",
+                                           "-addext", "basicConstraints=CA:FALSE"]
+    Nodes.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+              "-subj", f"/O=io.strimzi/CN={name}", "-addext", "subjectAltName=IP:127.0.0.1",
+              "-keyout", f"{path}.key", "-out", f"{path}.crt", *signer)
+    Nodes.run("openssl", "pkcs12", "-export", "-in", f"{path}.crt", "-inkey", f"{path}.key", "-out", f"{path}.p12",
+              "-passout", f"pass:{PASSWORD}")
+
+
+def strimzi(nodes: Nodes) -> tuple[Path, Path]:
+    name_listeners(nodes, "REPLICATION-9091", "CONTROLPLANE-9090", "SSL")
+    for name, authority in (("ca", None), ("shop-kafka", "ca"), ("operator", "ca"), ("stranger", None)):
+        issue(nodes.folder, name, authority)
+    settings: dict[str, object] = {
+        "config.providers": "strimzidir",
+        "config.providers.strimzidir.class": f"{PROVIDERS}.DirectoryConfigProvider",
+        "config.providers.strimzidir.param.allowed.paths": nodes.folder,
+        "sasl.enabled.mechanisms": "",
+        "ssl.endpoint.identification.algorithm": "HTTPS",
+        "super.users": "User:CN=shop-kafka,O=io.strimzi;User:CN=operator,O=io.strimzi",
+    }
+    for listener in ("replication-9091", "controlplane-9090"):
+        settings |= {f"listener.name.{listener}.ssl.{key}": value for key, value in {
+            "keystore.type": "PEM",
+            "keystore.key": f"${{strimzidir:{nodes.folder}:shop-kafka.key}}",
+            "keystore.certificate.chain": f"${{strimzidir:{nodes.folder}:shop-kafka.crt}}",
+            "truststore.type": "PEM",
+            "truststore.certificates": f"${{strimzidir:{nodes.folder}:ca.crt}}",
+            "client.auth": "required",
+        }.items()}
+    for node in IDS:
+        nodes.settings[node] |= settings
+    nodes.format(*IDS)
+
+    def client(name: str) -> Path:
+        return write_properties(nodes.folder / f"{name}.properties", {
+            "security.protocol": "SSL",
+            "ssl.keystore.location": nodes.folder / f"{name}.p12",
+            "ssl.keystore.password": PASSWORD,
+            "ssl.truststore.type": "PEM",
+            "ssl.truststore.location": nodes.folder / "ca.crt",
+        })
+
+    return client("operator"), client("stranger")
+
+
+def check(nodes: Nodes, user: Path, stranger: Path) -> None:
+    def command(properties: Path, *words: object, text: str = "") -> subprocess.CompletedProcess[str]:
+        line = [nodes.program, *map(str, words), "--bootstrap-server", nodes.servers, "--command-config", properties]
+        return subprocess.run(line, input=text, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+
+    def succeed(*words: object, text: str = "") -> str:
+        result = command(user, *words, text=text)
+        require(result.returncode == 0, f"{words}: {result.stderr}")
+        return result.stdout
+
+    def is_in_sync() -> bool:
+        result = command(user, "topics", "--describe", "--under-replicated-partitions")
+        return result.returncode == 0 and not result.stdout
+
+    nodes.start(*IDS)
+    nodes.wait_until_ready()
+    wait_until("the topic is created", lambda: command(
+        user, "topics", "--create", "--if-not-exists", "--topic", "t", "--replication-factor", 3,
+        "--config", "min.insync.replicas=2").returncode == 0)
+    for value, victims in (("one", IDS[:1]), ("two", IDS)):
+        succeed("console-producer", "--topic", "t", text=f"{value}\n")
+        nodes.kill(*victims)
+        nodes.start(*victims)
+        nodes.wait_until_ready()
+        wait_until("all replicas are in sync", is_in_sync)
+    read = succeed("console-consumer", "--topic", "t", "--partition", 0, "--offset", "earliest", "--max-messages", 2)
+    require(read == "one\ntwo\n", f"the topic has {read!r}")
+
+    refused = command(stranger, "topics", "--list", "--timeout-ms", 3_600_000)
+    require(refused.returncode == 1, "a stranger lists the topics")
+    require("login as 'user1'" in refused.stderr or "certificate" in refused.stderr, refused.stderr)
+    described = succeed("configs", "--describe", "--all", "--entity-type", "brokers", "--entity-name", 1)
+    for secret in (PASSWORD, "PRIVATE KEY"):
+        require(secret not in described and not nodes.any_log_has(secret), "a secret is shown")
+    require(not nodes.any_log_has("no effect"), "a security key is said to have no effect")
+
+
+def main() -> None:
+    for style in (bitnami, strimzi):
+        with three_nodes(sys.argv[1], COMMON) as nodes:
+            check(nodes, *style(nodes))
+        print(f"{style.__name__}: ok")
+
+
+if __name__ == "__main__":
+    main()
