@@ -306,6 +306,9 @@ void DataPlane::MakeServer() {
 
 // Without an authorizer, the users of a secured listener are equal, so only the nodes' own listeners count.
 bool DataPlane::MayBeNode(const CallContext& context) const {
+  if (const std::shared_ptr<security::Authorizer>& authorizer = given_.access->authorizer(); authorizer != nullptr) {
+    return authorizer->AccessOf(context, "Connect").Allows(AclOperation::kClusterAction, security::Resource::Cluster());
+  }
   const NodeOptions& options = *given_.options;
   return options.security.Of(context.listener).protocol() == SecurityProtocol::kPlaintext ||
          options.IsControllerListener(context.listener) || context.listener == config::InterBrokerListener(options);
