@@ -88,7 +88,8 @@ absl::StatusOr<Server> ServerConnections::Probe(const Endpoint& endpoint, Instan
     server->is_quorate = std::any_of(apis->supported_features.begin(), apis->supported_features.end(),
                                      [](const auto& feature) { return feature.name == kQuorateVersionFeature; });
     server->has_quorate_admin = server->is_quorate && offers(wire::ApiKey::kQuorateAdmin);
-  } else if (IsHandshakeFailure(apis.status()) && accepts_rpc && credentials_.login == nullptr && credentials_.tls == nullptr) {
+  } else if (IsHandshakeFailure(apis.status()) && accepts_rpc && credentials_.login == nullptr &&
+             credentials_.tls == nullptr) {
     server = ProbeRpc(*server, apis.status());
   } else {
     server = apis.status();
