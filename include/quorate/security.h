@@ -81,6 +81,8 @@ struct NodeSecurity {
   // By the listener's name, in upper case. A broker also has an entry for the controllers' listener.
   std::map<std::string, ListenerSecurity, std::less<>> listeners = {};
   AuthorizerOptions authorizer = {};
+  // For NodeOptions::http_listener. In a file, quorate.http.listener begins with "https://".
+  std::optional<TlsOptions> http_tls = {};
   absl::Duration login_timeout = absl::Seconds(10);             // quorate.sasl.login.timeout.ms
   absl::Duration failed_login_delay = absl::Milliseconds(100);  // connection.failed.authentication.delay.ms
   int32_t login_frame_bytes_max = 512 << 10;                    // sasl.server.max.receive.size

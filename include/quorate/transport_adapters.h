@@ -73,6 +73,9 @@ struct GrpcListenerOptions {
   std::shared_ptr<LogSink> log_sink = {};  // null: NullLogSink()
   std::optional<TlsOptions> tls = {};      // nullopt: the port is plain
   bool serve_tcp = true;                   // false: a GrpcListener serves only gRPC
+  // Closes a gRPC connection whose HTTP/2 header doesn't end, which gRPC 1.51 would parse for many seconds. Each gRPC
+  // message then takes a detour through another thread. With `tls` that is always so.
+  bool limit_http2_headers = false;
 };
 using TcpListenerOptions = GrpcListenerOptions;
 

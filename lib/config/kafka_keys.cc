@@ -23,7 +23,7 @@ constexpr Remark kRemarks[] = {
      "has no effect: the two newest snapshots and the log behind the older one are kept, whatever their age and size"},
     {"metadata.log.segment.ms", "has no effect: segments end by size only"},
     {"zookeeper.", "belongs to ZooKeeper, which quorate does without"},
-    {"ssl.", "has no effect: this version speaks only PLAINTEXT"},
+    {"ssl.", "has no effect: no listener uses it"},
     {"sasl.", "has no effect on a node's PLAIN and SCRAM logins"},
     {"num.", "has no effect: quorate has no such threads"},
 };

@@ -41,6 +41,7 @@ class PropertiesReader {
   // The same for a key that may be outside the table, such as one with a listener's prefix. JudgeTheRest skips it.
   const Property* Use(const std::string& key);
   [[nodiscard]] bool IsRefused(const std::string& key) const { return bad_keys_.contains(key); }
+  [[nodiscard]] const std::map<std::string, Property>& all() const { return properties_; }
   // The values that were set for keys of the table.
   [[nodiscard]] Values Known() const;
 

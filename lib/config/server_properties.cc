@@ -16,6 +16,7 @@
 #include "config/options_check.h"
 #include "config/properties_reader.h"
 #include "config/sasl_keys.h"
+#include "config/tls_keys.h"
 #include "quorate/node_options.h"
 #include "quorate/status.h"
 
@@ -226,6 +227,7 @@ absl::StatusOr<NodeOptions> ParseServerProperties(absl::string_view text, const 
   config::ReadData(reader, options);
   config::ReadFields(reader, options);
   config::ReadAuthorizer(reader, options.security.authorizer);
+  config::ReadTls(reader, options);
   config::WarnOfShellSyntax(reader, options);
   options.properties = reader.Known();
   for (const config::OptionProblem& problem : config::CheckOptions(options)) reader.Refuse(problem);

@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "config/kafka_keys.h"
 #include "config/keys.h"
+#include "config/tls_keys.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 
@@ -215,9 +216,20 @@ absl::Status CheckBrokerConfigs(const Values& values, bool for_all) {
   std::vector<absl::string_view> fixed;
   std::vector<absl::string_view> single;
   for (const auto& [name, value] : values) {
+    if (FindStoreLocationKey(name) != nullptr) {
+      // An empty trust store would mean the system's authorities.
+      if (absl::StripAsciiWhitespace(value).empty()) return InvalidRequest("A store's location must not be empty");
+      if (for_all) single.push_back(name);
+      continue;
+    }
     const Key* key = FindKey(Resource::kBroker, name);
     if (key == nullptr && FindIdleKey(name) != nullptr) {
       return InvalidRequest(absl::StrCat(name, " has no effect in quorate, so it can't be set at run time"));
+    }
+    if (key == nullptr && (absl::StartsWith(name, "ssl.") || absl::StrContains(name, ".ssl."))) {
+      return InvalidRequest(absl::StrCat("Cannot update ", name.substr(0, kShownBytesMax),
+                                         " dynamically: only listener.name.NAME.ssl.keystore.location and "
+                                         "listener.name.NAME.ssl.truststore.location can be, with NAME in lower case"));
     }
     if (key == nullptr) {
       const absl::string_view nearest = NearestKey(Resource::kBroker, name);
@@ -237,6 +249,7 @@ absl::Status CheckBrokerConfigs(const Values& values, bool for_all) {
                      absl::StrJoin(single, ", "), "]"));
   }
   for (const auto& [name, value] : values) {
+    if (FindStoreLocationKey(name) != nullptr) continue;
     if (absl::Status bad = CheckValue(*FindKey(Resource::kBroker, name), value); !bad.ok()) {
       return InvalidRequest(bad.message());
     }

@@ -15,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "config/keys.h"
+#include "config/tls_keys.h"
 #include "controller/bounds.h"
 #include "controller/errors.h"
 #include "metadata/image_state.h"
@@ -143,6 +144,15 @@ absl::Status CheckReassignmentKeys(const ConfigMap& values, const MetadataImage&
   return absl::OkStatus();
 }
 
+// Controllers below that level would refuse every further change of the resource.
+absl::Status CheckStoreLocations(const ConfigMap& values, const MetadataImage& image) {
+  for (const auto& [key, value] : values) {
+    if (config::FindStoreLocationKey(key) == nullptr) continue;
+    return metadata::RequireQuorateVersion(image, kQuorateVersionSecurity, "A store's location");
+  }
+  return absl::OkStatus();
+}
+
 // Keeps the eligible leader replicas consistent with min.insync.replicas.
 absl::Status PrepareMinIsr(const ConfigResource& resource, const ConfigMap& present, const ConfigMap& values,
                            Draft& draft) {
@@ -172,6 +182,7 @@ absl::Status AlterOne(const AlterConfigsRequest::Resource& requested, bool repla
   if (absl::Status bad = Apply(requested.changes, kind, values); !bad.ok()) return bad;
   if (absl::Status bad = CheckValues(requested.resource, values); !bad.ok()) return bad;
   if (absl::Status bad = CheckReassignmentKeys(values, image); !bad.ok()) return bad;
+  if (absl::Status bad = CheckStoreLocations(values, image); !bad.ok()) return bad;
   if (absl::Status unknown = CheckExists(requested.resource, image); !unknown.ok()) return unknown;
   if (absl::Status bad = PrepareMinIsr(requested.resource, *present, values, draft); !bad.ok()) return bad;
 

@@ -104,6 +104,22 @@ void CheckDisks(const std::vector<DiskFacts>& disks, Problems* problems) {
   }
 }
 
+// A short-lived certificate is reported only in the last fifth of its life, after its automatic renewal was due.
+void CheckCertificates(const ClusterFacts& facts, std::vector<HealthProblem>* problems) {
+  constexpr absl::Duration kNoticeMax = absl::Hours(24 * 14);
+  for (const CertificateFacts& certificate : facts.certificates) {
+    const absl::Duration left = certificate.not_after - facts.now;
+    if (left > std::min(kNoticeMax, (certificate.not_after - certificate.not_before) / 5)) continue;
+    problems->push_back(
+        {"certificate_expiring",
+         absl::StrCat(certificate.is_trust_store ? "the last trusted authority" : "the certificate", " of listener ",
+                      certificate.listener, " on node ", certificate.node.value(),
+                      left > absl::ZeroDuration() ? " expires at " : " expired at ",
+                      absl::FormatTime("%Y-%m-%d %H:%M UTC", certificate.not_after, absl::UTCTimeZone())),
+         "Replace the store's file; the node loads it within seconds, or logs why it can't"});
+  }
+}
+
 void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
   const auto report = [problems](const char* kind, const PartitionFacts::Tally& tally, absl::string_view state,
                                  absl::string_view remedy) {
@@ -204,6 +220,7 @@ std::vector<HealthProblem> FindProblems(const ClusterFacts& facts) {
   CheckBrokers(facts.brokers, &problems);
   CheckDisks(facts.disks, &problems);
   CheckPartitions(facts, &problems);
+  CheckCertificates(facts, &problems);
   if (const std::vector<std::string>& ids = facts.long_transactions; !ids.empty()) {
     problems.push_back(
         {"transaction_open",

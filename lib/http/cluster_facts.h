@@ -25,11 +25,12 @@
 namespace quorate::http {
 
 // Gravest first.
-inline constexpr absl::string_view kProblemKinds[] = {"unreachable",     "no_quorum",        "partitions_offline",
-                                                      "under_min_isr",   "disk_offline",     "disk_full",
-                                                      "broker_fenced",   "broker_silent",    "voter_lost",
-                                                      "disk_low",        "under_replicated", "internal_topic_replicas",
-                                                      "transaction_open"};
+inline constexpr absl::string_view kProblemKinds[] = {
+    "unreachable",      "no_quorum",           "partitions_offline",
+    "under_min_isr",    "disk_offline",        "disk_full",
+    "broker_fenced",    "broker_silent",       "voter_lost",
+    "disk_low",         "under_replicated",    "internal_topic_replicas",
+    "transaction_open", "certificate_expiring"};
 
 enum class PartitionHealth : uint8_t { kOk, kUnderReplicated, kUnderMinIsr, kOffline };
 PartitionHealth HealthOf(const PartitionInfo& partition, int32_t min_isr);
@@ -71,6 +72,15 @@ struct DiskFacts {
   int64_t reserve_bytes = 0;  // records are refused when no more than this is free
 };
 
+// The certificate of a listener's chain that expires first, or the one of its trust store that expires last.
+struct CertificateFacts {
+  NodeId node = kNoNode;
+  std::string listener = {};
+  bool is_trust_store = false;
+  absl::Time not_before = {};
+  absl::Time not_after = {};
+};
+
 // A transaction that is open for longer counts as a problem.
 inline constexpr absl::Duration kLongTransaction = absl::Minutes(5);
 
@@ -82,6 +92,8 @@ struct ClusterFacts {
   std::vector<DiskFacts> disks = {};
   PartitionFacts partitions = {};
   std::vector<std::string> long_transactions = {};  // their transactional ids
+  std::vector<CertificateFacts> certificates = {};
+  absl::Time now = {};  // for the certificates
 };
 
 // Whether the leader hasn't heard from this voter for a few seconds. It compares only times of the leader's clock.

@@ -17,6 +17,8 @@
 #include "base/threads.h"
 #include "net/monotonic.h"
 #include "net/sockets.h"
+#include "net/tls_context.h"
+#include "net/tls_session.h"
 #include "quorate/status.h"
 
 namespace quorate::http {
@@ -47,6 +49,10 @@ struct Listener::Connection {
   std::atomic<State> state{State::kReading};
   std::string bytes;  // the request, then the response; the worker owns it in kHandling
   size_t sent = 0;
+  std::shared_ptr<net::TlsSession> tls;  // null: plain, or the handshake has failed
+  net::TlsSession::Step handshake = net::TlsSession::Step::kDone;
+  size_t encrypted = 0;  // of the response
+  std::string records;   // encrypted; `sent` counts in these
 };
 
 Listener::Listener(ListenerOptions options, Handler handler, int socket)
@@ -96,7 +102,8 @@ void Listener::Run() {
     fds = {{wake_, POLLIN, 0}, {accepts ? socket_ : -1, POLLIN, 0}};
     for (const std::shared_ptr<Connection>& connection : connections_) {
       const State state = connection->state.load(std::memory_order_acquire);
-      const int16_t events = state == State::kWriting ? POLLOUT : POLLIN;
+      const bool writes = state == State::kWriting || connection->handshake == net::TlsSession::Step::kWantsWrite;
+      const int16_t events = writes ? POLLOUT : POLLIN;
       fds.push_back({state == State::kHandling ? -1 : connection->fd, events, 0});
       next = std::min(next, connection->deadline);
     }
@@ -105,7 +112,11 @@ void Listener::Run() {
     auto polled = fds.begin() + 2;
     for (auto at = connections_.begin(); at != connections_.end(); ++polled) {
       bool stays = net::MonotonicNow() < (*at)->deadline;
-      if (stays && polled->revents != 0) stays = polled->events == POLLOUT ? Write(at->get()) : Read(*at);
+      if (stays && polled->revents != 0 && (*at)->handshake != net::TlsSession::Step::kDone) {
+        stays = Handshake(at->get());
+      } else if (stays && polled->revents != 0) {
+        stays = polled->events == POLLOUT ? Write(at->get()) : Read(*at);
+      }
       if (!stays) ::close((*at)->fd);
       at = stays ? std::next(at) : connections_.erase(at);
     }
@@ -126,15 +137,54 @@ void Listener::Accept() {
   }
   const auto connection = std::make_shared<Connection>();
   connection->fd = fd;
+  if (options_.tls != nullptr) connection->handshake = net::TlsSession::Step::kWantsRead;
   connection->deadline = net::MonotonicNow() + options_.request_timeout;
   connections_.push_back(connection);
 }
 
+bool Listener::Handshake(Connection* connection) {
+  absl::StatusOr<net::TlsSession::Step> step = net::TlsSession::Step::kWantsRead;
+  if (connection->tls == nullptr) {
+    char first = 0;
+    if (const ssize_t n = ::recv(connection->fd, &first, 1, MSG_PEEK); n <= 0) return n < 0 && MayRetry();
+    const auto session = options_.tls->NewServerSession(/*http2=*/false);
+    if (first >= 'A' && first <= 'Z') {
+      step = absl::UnauthenticatedError("the client speaks plain HTTP, and this port HTTPS");
+      connection->Respond(Refusal("400 HTTPS Required"));
+    } else if (session.ok()) {
+      connection->tls = *session;
+    } else {
+      step = session.status();
+    }
+  }
+  if (step.ok()) step = connection->tls->Handshake(connection->fd);
+  connection->handshake = step.value_or(net::TlsSession::Step::kDone);
+  if (step.ok()) return true;
+  if (options_.log_sink != nullptr && throttle_.Allow("", net::MonotonicNow())) {
+    options_.log_sink->Write(
+        LogLevel::kWarning, "net",
+        absl::StrCat("event=tls_handshake_failed port=", port_, " error=\"", step.status().message(), "\""));
+  }
+  // Nothing more is read as a request. Draining lets the alert, or the refusal, arrive.
+  connection->tls = nullptr;
+  if (connection->state != Connection::State::kWriting) connection->Respond("");
+  return true;
+}
+
 bool Listener::Read(const std::shared_ptr<Connection>& connection) {
-  std::array<char, 4096> buffer;
-  const ssize_t count = ::recv(connection->fd, buffer.data(), buffer.size(), 0);
-  if (count <= 0) return count < 0 && MayRetry();
-  if (connection->state == Connection::State::kDraining) return true;
+  std::array<char, net::TlsSession::kReadRoomMin> buffer;
+  const bool is_draining = connection->state == Connection::State::kDraining;
+  ssize_t count = 0;
+  if (connection->tls == nullptr || is_draining) {
+    constexpr size_t kPlainReadBytes = 4096;
+    count = ::recv(connection->fd, buffer.data(), kPlainReadBytes, 0);
+    if (count <= 0) return count < 0 && MayRetry();
+  } else {
+    const auto received = connection->tls->Read(connection->fd, absl::MakeSpan(buffer));
+    if (!received.ok() || received->bytes == 0) return received.ok() && !received->ended;
+    count = static_cast<ssize_t>(received->bytes);
+  }
+  if (is_draining) return true;
   std::string& bytes = connection->bytes;
   bytes.append(buffer.data(), static_cast<size_t>(count));
   if (bytes.front() < 'A' || bytes.front() > 'Z') {
@@ -163,11 +213,25 @@ void Listener::Dispatch(const std::shared_ptr<Connection>& connection) {
 }
 
 bool Listener::Write(Connection* connection) {
-  const absl::string_view rest = absl::string_view(connection->bytes).substr(connection->sent);
+  if (connection->tls != nullptr && connection->sent == connection->records.size()) {
+    constexpr size_t kBatchBytes = 4 * net::TlsSession::kRecordBytes;
+    const absl::string_view next = absl::string_view(connection->bytes).substr(connection->encrypted, kBatchBytes);
+    const absl::StatusOr<absl::string_view> records = connection->tls->Encrypt({next});
+    if (!records.ok()) return false;
+    connection->encrypted += next.size();
+    connection->records = std::string(*records);
+    connection->sent = 0;
+  }
+  const std::string& output = connection->tls == nullptr ? connection->bytes : connection->records;
+  const absl::string_view rest = absl::string_view(output).substr(connection->sent);
   const ssize_t count = ::send(connection->fd, rest.data(), rest.size(), MSG_NOSIGNAL);
   if (count < 0) return MayRetry();
   connection->sent += static_cast<size_t>(count);
-  if (connection->sent < connection->bytes.size()) return true;
+  if (connection->sent < output.size()) return true;
+  if (connection->tls != nullptr) {
+    if (connection->encrypted < connection->bytes.size()) return true;
+    connection->tls->SendCloseNotify(connection->fd);
+  }
   connection->bytes = std::string();
   connection->state = Connection::State::kDraining;
   ::shutdown(connection->fd, SHUT_WR);

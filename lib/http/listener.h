@@ -19,8 +19,14 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "http/protocol.h"
+#include "net/log_throttle.h"
 #include "quorate/environment.h"
+#include "quorate/log_sink.h"
 #include "quorate/types.h"
+
+namespace quorate::net {
+class TlsContext;
+}  // namespace quorate::net
 
 namespace quorate::http {
 
@@ -30,6 +36,8 @@ struct ListenerOptions {
   size_t request_bytes_max = 16u << 10;
   absl::Duration request_timeout = absl::Seconds(5);
   absl::Duration response_timeout = absl::Seconds(15);
+  std::shared_ptr<net::TlsContext> tls = {};  // null: plain HTTP
+  std::shared_ptr<LogSink> log_sink = {};     // for failed handshakes; null: none
 };
 
 class Listener {
@@ -52,6 +60,7 @@ class Listener {
   void Accept();
   // Each returns false if the connection is to be closed.
   bool Read(const std::shared_ptr<Connection>& connection);
+  bool Handshake(Connection* connection);
   static bool Write(Connection* connection);
   void Dispatch(const std::shared_ptr<Connection>& connection);
   void Wake() const;
@@ -69,6 +78,7 @@ class Listener {
   // Only on the thread.
   std::list<std::shared_ptr<Connection>> connections_;  // oldest first
   Instant accept_again_;
+  net::LogThrottle throttle_{absl::Seconds(10)};
 };
 
 }  // namespace quorate::http

@@ -194,7 +194,7 @@ absl::Status SetTrust(SSL_CTX* context, const std::vector<CertificatePtr>& trust
 }
 
 TlsContext::Expiry ExpiryOf(const X509* certificate, bool is_trust_store) {
-  return {is_trust_store, SubjectOf(certificate), TimeOf(X509_get0_notAfter(certificate))};
+  return {is_trust_store, TimeOf(X509_get0_notBefore(certificate)), TimeOf(X509_get0_notAfter(certificate))};
 }
 
 // Whether `next` may replace `previous` while the process runs. Null: there is no key.
@@ -392,7 +392,7 @@ absl::Status TlsContext::ReloadLocked(const TlsOptions& options) {
   std::string line = "event=tls_reloaded";
   if ((*loaded)->certificate != nullptr) {
     absl::StrAppend(&line, " subject=\"", ShownSubject(SubjectOf((*loaded)->certificate.get())),
-                    "\" expires=", DayOf((*loaded)->expiries.front().time));
+                    "\" expires=", DayOf((*loaded)->expiries.front().not_after));
   }
   log_sink_->Write(LogLevel::kInfo, "net", line);
   return absl::OkStatus();

@@ -53,8 +53,8 @@ class TlsContext {
 
   struct Expiry {
     bool is_trust_store = false;
-    std::string subject = {};
-    absl::Time time = {};
+    absl::Time not_before = {};
+    absl::Time not_after = {};
   };
   // The certificate of the own chain that expires first, and the trusted one that expires last, where they exist.
   [[nodiscard]] std::vector<Expiry> Expiries() const;

@@ -9,6 +9,8 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "node/node_tls.h"
 #include "quorate/health.h"
 
 namespace quorate {
@@ -17,15 +19,19 @@ namespace {
 
 constexpr size_t kSurveyedGroupsMax = 1000;
 
-// Apache Kafka has no reserve.
-int64_t ReserveOf(AdminClient& admin, NodeId broker) {
+// Adds the broker's certificates, and returns its reserve. Apache Kafka describes neither.
+int64_t SurveyConfigs(AdminClient& admin, NodeId broker, http::ClusterFacts* facts) {
   const auto described = admin.DescribeConfigs({{ConfigResource::Type::kBroker, absl::StrCat(broker.value())}});
   if (!described.ok() || described->empty()) return 0;
+  int64_t reserve = 0;
   for (const ConfigDescription& config : described->front().configs) {
-    int64_t bytes = 0;
-    if (config.key == "quorate.data.reserve.bytes" && absl::SimpleAtoi(config.value.value_or(""), &bytes)) return bytes;
+    const std::string value = config.value.value_or("");
+    if (config.key == "quorate.data.reserve.bytes" && !absl::SimpleAtoi(value, &reserve)) reserve = 0;
+    if (const auto certificate = ParseCertificateConfig(broker, config.key, value)) {
+      facts->certificates.push_back(*certificate);
+    }
   }
-  return 0;
+  return reserve;
 }
 
 void AddTopicFacts(const TopicDescription& topic, http::PartitionFacts* facts) {
@@ -69,7 +75,7 @@ void SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts) {
       if (known.id == broker.broker) known.reached = broker.status;
     }
     if (!broker.status.ok()) continue;
-    const int64_t reserve = ReserveOf(admin, broker.broker);
+    const int64_t reserve = SurveyConfigs(admin, broker.broker, facts);
     for (const LogDirDescription& directory : broker.directories) {
       facts->disks.push_back(
           {broker.broker, directory.path, directory.status, directory.usable_bytes, directory.total_bytes, reserve});
@@ -139,6 +145,7 @@ std::vector<HealthProblem> CheckHealth(AdminClient& admin) {
     facts.reached = topics.status();
   }
   node::SurveyBrokers(admin, &facts);
+  facts.now = absl::Now();
   return http::FindProblems(facts);
 }
 

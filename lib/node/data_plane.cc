@@ -266,6 +266,7 @@ kafka::ApiTable DataPlane::MakeTable() const {
   backend.auto_create_topics_max =
       static_cast<size_t>(config::BrokerNumber(properties_, "quorate.auto.create.topics.max"));
   backend.properties = &properties_;
+  backend.own_configs = given_.own_configs;
   if (journal_ != nullptr) {
     backend.log_dirs = [this] { return DescribeDirectories(); };
   }

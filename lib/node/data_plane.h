@@ -60,6 +60,7 @@ struct DataPlaneDependencies {
   RpcClient* client = nullptr;  // how followers reach their leaders otherwise
   std::vector<FeatureRange> features;
   AccountsByListener accounts;
+  kafka::OwnConfigs own_configs;
   ClusterFaults* faults = nullptr;  // null outside a TestCluster
   // The last disk failed, or an invariant broke, and no record will be accepted until the next start. Called once, on
   // any thread; must not block.

@@ -8,6 +8,7 @@
 #include "config/fields.h"
 #include "config/listener_security.h"
 #include "http/routes.h"
+#include "net/tls_context.h"
 #include "quorate/cluster_name.h"
 #include "quorate/status.h"
 
@@ -91,8 +92,8 @@ absl::Status Monitor::Start(bool has_sockets) {
                               .ready = [this] { return Readiness(sources_.node->status()); },
                               .snapshot = [this] { return TakeSnapshot(); }};
   absl::StatusOr<std::unique_ptr<http::Listener>> listener = http::Listener::Start(
-      {.bind = *bind}, [sources](const http::Request& request) { return http::Route(sources, request); },
-      dependencies_.executors);
+      {.bind = *bind, .tls = net::TlsContext::Of(options_.security.http_tls), .log_sink = dependencies_.log_sink},
+      [sources](const http::Request& request) { return http::Route(sources, request); }, dependencies_.executors);
   if (!listener.ok()) {
     return MakeError(ReasonOf(listener.status()), Outcome::kNotApplied,
                      absl::StrCat("quorate.http.listener: ", listener.status().message()));
@@ -145,6 +146,8 @@ http::ClusterFacts Monitor::OwnFacts(const NodeStatus& status, const QuorumDescr
   }
   if (quorum.role == ReplicaRole::kLeader) facts.quorum = quorum;
   facts.disks = sources_.disks();
+  facts.certificates = sources_.certificates();
+  facts.now = dependencies_.clock->WallNow();
   return facts;
 }
 
@@ -210,6 +213,9 @@ void Monitor::AddSurvey(http::Snapshot* snapshot) {
     }
     for (const http::DiskFacts& disk : survey_.disks) {
       if (disk.node == broker.id) facts.disks.push_back(disk);
+    }
+    for (const http::CertificateFacts& certificate : survey_.certificates) {
+      if (certificate.node == broker.id) facts.certificates.push_back(certificate);
     }
   }
 }
@@ -277,6 +283,12 @@ void Monitor::CollectCluster(const http::Snapshot& snapshot, const NodeStatus& s
   if (options_.is_broker) {
     out->Gauge("quorate_broker_replicas", "Replicas on this broker.", image.ReplicaCount(options_.id));
     out->Gauge("quorate_broker_leaders", "Partitions that this broker leads.", image.LeaderCount(options_.id));
+  }
+  for (const http::CertificateFacts& certificate : facts.certificates) {
+    if (certificate.node != options_.id) continue;
+    out->Gauge("quorate_tls_certificate_expiry_seconds", "When a listener's certificate expires, as Unix time.",
+               absl::ToUnixSeconds(certificate.not_after),
+               {{"listener", certificate.listener}, {"store", certificate.is_trust_store ? "trust" : "key"}});
   }
   for (const http::DiskFacts& disk : facts.disks) {
     if (disk.node != options_.id || disk.free_bytes < 0) continue;

@@ -35,6 +35,7 @@ class Monitor {
   struct Sources {
     const Node* node = nullptr;
     std::function<std::vector<http::DiskFacts>()> disks = {};
+    std::function<std::vector<http::CertificateFacts>()> certificates = {};
     std::function<void(MetricsBuilder*)> collect = {};
   };
 

@@ -69,6 +69,7 @@ class GrpcNodeNetwork : public NodeNetwork {
           std::min(options.connections_per_address_max, listener.connections_per_address_max);
     }
     listener.tls = options.security.Of(bind.listener).tls;
+    listener.limit_http2_headers = true;
     listener.log_sink = log_sink_;
     absl::StatusOr<std::unique_ptr<GrpcListener>> made = GrpcListener::Create(std::move(listener));
     if (!made.ok()) return made.status();

@@ -138,6 +138,7 @@ absl::StatusOr<QuorumOptions> MakeQuorumOptions(const NodeOptions& options, cons
 absl::StatusOr<std::unique_ptr<Node>> Node::Create(NodeOptions options, NodeDependencies dependencies) {
   if (absl::Status bad = ValidateNodeOptions(options); !bad.ok()) return bad;
   FillDefaults(&dependencies);
+  if (absl::Status loaded = node::LoadListenerTls(&options, dependencies.log_sink); !loaded.ok()) return loaded;
   const bool has_files = dependencies.directory == nullptr;
   if (dependencies.directory == nullptr) {
     const absl::StatusOr<std::string> found = FindMetadataDirectory(options, dependencies.files);

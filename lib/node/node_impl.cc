@@ -209,6 +209,8 @@ absl::Status NodeImpl::OpenDataPlane() {
   parts.client = rpc_client_.get();
   parts.faults = dependencies_.faults;
   parts.accounts = accounts_;
+  parts.own_configs.alter = std::bind_front(&NodeTls::AlterConfigs, &tls_, requests_.get());
+  parts.own_configs.describe = [this] { return tls_.DescribeCertificates(); };
   parts.features = SupportedFeatures();
   parts.on_disk_failed = [this](const absl::Status& why) { OnDiskFailed(why); };
   for (const BoundListener& bound : ports_.listeners) parts.has_sockets |= bound.listener->SupportsKafka();
@@ -265,6 +267,10 @@ Monitor::Sources NodeImpl::SourcesForMonitor() {
     UseEngine([&](quorum::Engine& /*engine*/) { disks = data_->DescribeDisks(); });
     return disks;
   };
+  sources.certificates = [this] {
+    tls_.ReloadChangedFiles();
+    return tls_.Certificates();
+  };
   sources.collect = [this](MetricsBuilder* out) {
     UseEngine([&](quorum::Engine& engine) {
       engine.CollectMetrics(out);
@@ -311,6 +317,7 @@ void NodeImpl::OnImage(const MetadataImagePtr& image, MetadataDelta delta) {
     active_controller_.OnCommitted(image);
   }
   if (broker_ != nullptr) broker_->OnMetadata(image, delta);
+  tls_.OnImage(*image);
   hub_.Publish(image, std::move(delta));
   if (scram_users_->BeginsPublishing(*image)) hub_.Add(scram_users_);
   if (image->provenance().epoch != noted_epoch_) {
@@ -616,6 +623,7 @@ absl::Status NodeImpl::Shutdown(absl::Duration deadline) {
 void NodeImpl::Dismantle(absl::Duration grace) {
   if (executor_ == nullptr) return;  // done before, by Shutdown or by a Start that failed
   monitor_.Stop();
+  tls_.Stop();
   status_.EndWaits();
   {
     std::unique_lock<std::mutex> lock(life_);

@@ -26,6 +26,7 @@
 #include "node/metadata_applier.h"
 #include "node/monitor.h"
 #include "node/node_ports.h"
+#include "node/node_tls.h"
 #include "node/publisher_hub.h"
 #include "node/record_access.h"
 #include "node/scram_users.h"
@@ -117,6 +118,7 @@ class NodeImpl final : public Node {
   const std::shared_ptr<RecordAccess> records_;  // null: no broker
 
   AccessControl access_{options_, dependencies_.clock, dependencies_.log_sink};
+  NodeTls tls_{options_, dependencies_};
   StatusBoard status_;
   ImageSlot slot_;
   std::unique_ptr<Executor> apply_;  // before what they run

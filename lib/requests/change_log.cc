@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "base/utf8.h"
 #include "config/keys.h"
+#include "config/tls_keys.h"
 #include "requests/requests.h"
 
 namespace quorate::requests {
@@ -24,6 +25,7 @@ constexpr size_t kLoggedTextBytesMax = 1000;
 std::string LoggedText(absl::string_view text) { return QuotedText(text.substr(0, kLoggedTextBytesMax)); }
 
 std::string LoggedValue(config::Resource resource, const std::string& key, const std::optional<std::string>& value) {
+  if (config::FindStoreLocationKey(key) != nullptr) return value.value_or("");
   return config::IsSensitive(config::FindKey(resource, key)) ? "(hidden)" : value.value_or("");
 }
 

@@ -5,6 +5,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "config/tls_keys.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 
@@ -80,6 +81,11 @@ std::vector<ConfigState> OfBroker(const std::vector<std::string>& keys, const co
     std::optional<std::string> value;
     if (!settings.empty() && settings.front().name == key.name) value = settings.front().value;
     configs.push_back(StateOf(key, std::move(value), std::move(settings)));
+  }
+  for (const auto& [name, value] : *layers.broker) {
+    const config::Key* const key = config::FindStoreLocationKey(name);
+    if (key == nullptr || !IsWanted(keys, name)) continue;
+    configs.emplace_back(StateOf(*key, value, {{name, value, config::Source::kBroker}})).key = name;
   }
   return configs;
 }

@@ -87,7 +87,7 @@ class ProposalClientImpl final : public ProposalClient {
   explicit ProposalClientImpl(ProposalClientOptions options)
       : options_(std::move(options)),
         executor_(options_.executors->MakeSerial("quorate-client")),
-        streams_(transport::NewGrpcByteStreamClient(executor_.get())),
+        streams_(transport::NewGrpcByteStreamClient(executor_.get(), options_.tls)),
         target_(options_.servers.front()) {
     GrpcRpcClientOptions rpc;
     rpc.connect_timeout = options_.connect_timeout;

@@ -45,7 +45,7 @@ ServiceCore::ServiceCore(ProposalServiceOptions options)
     : options_(std::move(options)),
       self_(options_.node->Describe().self.id),
       executor_(options_.executors->MakeSerial("quorate-serve")),
-      streams_(transport::NewGrpcByteStreamClient(executor_.get())) {
+      streams_(transport::NewGrpcByteStreamClient(executor_.get(), options_.tls)) {
   watch_ = options_.node->WatchLeadership([this](const Leadership& leadership) {
     const std::lock_guard<std::mutex> lock(mutex_);
     leadership_ = leadership;

@@ -17,7 +17,7 @@ endif()
 if(QUORATE_GRPC)
   quorate_room(grpc
     SOURCES grpc_byte_stream.cc grpc_bytes.cc grpc_channel.cc grpc_listener.cc grpc_peer_stream.cc grpc_rpc_client.cc
-            grpc_status.cc grpc_transport.cc unary_call.cc
+            grpc_relays.cc grpc_status.cc grpc_transport.cc grpc_tunnel.cc unary_call.cc
     DEPENDS quorate::tcp
     PRIVATE_DEPENDS absl::inlined_vector gRPC::grpc++ Threads::Threads)
   if(QUORATE_SANITIZE MATCHES "thread")

@@ -13,6 +13,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -76,7 +77,8 @@ class ByteStreamClient {
                     const ByteStreamFactory& factory) = 0;
 };
 // Connections that ended are closed on `executor`, which outlives the client.
-std::unique_ptr<ByteStreamClient> NewGrpcByteStreamClient(Executor* executor);
+std::unique_ptr<ByteStreamClient> NewGrpcByteStreamClient(Executor* executor,
+                                                          const std::optional<TlsOptions>& tls = {});
 
 }  // namespace quorate::transport
 

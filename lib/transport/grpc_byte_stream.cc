@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/threads.h"
+#include "net/tls_context.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "transport/grpc_bytes.h"
@@ -46,8 +47,9 @@ class Taken {
 
 // ---- The server's end ------------------------------------------------------------------------------
 
-ServedByteStream::ServedByteStream(grpc::GenericCallbackServerContext* context, const ByteStreamFactory& factory)
-    : context_(context) {
+ServedByteStream::ServedByteStream(grpc::GenericCallbackServerContext* context, const ByteStreamFactory& factory,
+                                   std::string principal)
+    : context_(context), principal_(std::move(principal)) {
   absl::StatusOr<std::shared_ptr<ByteStreamHandler>> handler = factory(this);
   if (!handler.ok()) {
     Finish(ToGrpcStatus(handler.status(), context_));
@@ -100,13 +102,13 @@ class OpenedByteStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, 
   OpenedByteStream(StreamClient* owner, const Endpoint& to, absl::string_view method, const ByteStreamFactory& factory)
       : owner_(owner), to_(to), method_(method), handler_(*factory(this)) {}
 
-  void Start(absl::Duration connect_timeout) {
-    channel_ =
-        NewChannel(WhereReachedLast(to_), {limits::kRpcMessageBytesMax, limits::kRpcMessageBytesMax, connect_timeout});
+  void Start(absl::Duration connect_timeout, const std::shared_ptr<net::TlsContext>& tls) {
+    const ChannelLimits bounds{limits::kRpcMessageBytesMax, limits::kRpcMessageBytesMax, connect_timeout};
+    channel_ = std::make_unique<GrpcChannel>(to_, WhereReachedLast(to_).host, bounds, tls);
     // A refused connection must fail the stream now, not leave it waiting for a better day.
     context_.set_wait_for_ready(false);
     const SignalsBlocked blocked;  // the first call starts the threads for callbacks
-    grpc::GenericStub stub(channel_);
+    grpc::GenericStub stub(channel_->get());
     stub.PrepareBidiStreamingCall(&context_, method_, {}, this);
     AddHold();
     StartRead(&incoming_);
@@ -180,7 +182,7 @@ class OpenedByteStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, 
   StreamClient* const owner_;
   const Endpoint to_;
   const std::string method_;
-  std::shared_ptr<grpc::Channel> channel_;
+  std::unique_ptr<GrpcChannel> channel_;
   grpc::ClientContext context_;
   grpc::ByteBuffer incoming_;
   grpc::ByteBuffer outgoing_;
@@ -195,7 +197,8 @@ class OpenedByteStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, 
 
 class StreamClient final : public ByteStreamClient {
  public:
-  explicit StreamClient(Executor* executor) : executor_(executor), graves_(std::make_shared<Graves>()) {}
+  StreamClient(Executor* executor, std::shared_ptr<net::TlsContext> tls)
+      : executor_(executor), tls_(std::move(tls)), graves_(std::make_shared<Graves>()) {}
 
   ~StreamClient() override {
     std::unique_lock<std::mutex> lock(mutex_);
@@ -212,7 +215,7 @@ class StreamClient final : public ByteStreamClient {
       const std::lock_guard<std::mutex> lock(mutex_);
       live_.emplace(stream.get(), stream);
     }
-    stream->Start(connect_timeout);
+    stream->Start(connect_timeout, tls_);
   }
 
   // On one of gRPC's threads: its channel can't be destroyed here (lib/transport/grpc_channel.h).
@@ -247,6 +250,7 @@ class StreamClient final : public ByteStreamClient {
   };
 
   Executor* const executor_;
+  const std::shared_ptr<net::TlsContext> tls_;  // null: plain
   const std::shared_ptr<Graves> graves_;
   std::mutex mutex_;
   std::condition_variable changed_;
@@ -254,7 +258,7 @@ class StreamClient final : public ByteStreamClient {
 };
 
 void OpenedByteStream::OnDone(const grpc::Status& status) {
-  const absl::Status end = FromGrpcStatus(status, context_, to_.Address(), method_);
+  const absl::Status end = channel_->Explain(FromGrpcStatus(status, context_, to_.Address(), method_));
   if (!reached_ && ReasonOf(end) == Reason::kUnreachable) NoteReached(to_, "", false);
   handler_->OnEnd(end);
   handler_ = nullptr;
@@ -263,8 +267,8 @@ void OpenedByteStream::OnDone(const grpc::Status& status) {
 
 }  // namespace
 
-std::unique_ptr<ByteStreamClient> NewGrpcByteStreamClient(Executor* executor) {
-  return std::make_unique<StreamClient>(executor);
+std::unique_ptr<ByteStreamClient> NewGrpcByteStreamClient(Executor* executor, const std::optional<TlsOptions>& tls) {
+  return std::make_unique<StreamClient>(executor, net::TlsContext::Of(tls));
 }
 
 }  // namespace quorate::transport

@@ -17,19 +17,22 @@ namespace quorate::transport {
 class ServedByteStream final : public grpc::ServerGenericBidiReactor, private ByteStream {
  public:
   // Deletes itself when the call is over.
-  ServedByteStream(grpc::GenericCallbackServerContext* context, const ByteStreamFactory& factory);
+  ServedByteStream(grpc::GenericCallbackServerContext* context, const ByteStreamFactory& factory,
+                   std::string principal);
 
  private:
   void Read() override { StartRead(&incoming_); }
   bool Write(std::string message) override;
   void Cancel() override { context_->TryCancel(); }
   void End(const absl::Status& status) override;
+  [[nodiscard]] std::string principal() const override { return principal_; }
 
   void OnReadDone(bool ok) override;
   void OnWriteDone(bool ok) override;
   void OnDone() override;
 
   grpc::GenericCallbackServerContext* const context_;
+  const std::string principal_;
   std::shared_ptr<ByteStreamHandler> handler_;  // null: refused
   grpc::ByteBuffer incoming_;
   grpc::ByteBuffer outgoing_;

@@ -1,6 +1,7 @@
 #include "transport/grpc_channel.h"
 
 #include <grpcpp/create_channel.h>
+#include <grpcpp/create_channel_posix.h>
 #include <grpcpp/security/credentials.h>
 #include <grpcpp/support/channel_arguments.h>
 
@@ -31,7 +32,8 @@ std::string TargetOf(const Endpoint& endpoint) {
 
 }  // namespace
 
-std::shared_ptr<grpc::Channel> NewChannel(const Endpoint& endpoint, const ChannelLimits& limits) {
+GrpcChannel::GrpcChannel(const Endpoint& endpoint, const std::string& address, const ChannelLimits& limits,
+                         const std::shared_ptr<net::TlsContext>& tls) {
   const SignalsBlocked blocked;  // gRPC starts its threads with its first channel
   grpc::ChannelArguments args;
   args.SetMaxSendMessageSize(static_cast<int>(limits.send_bytes_max));
@@ -57,7 +59,24 @@ std::shared_ptr<grpc::Channel> NewChannel(const Endpoint& endpoint, const Channe
   args.SetInt(GRPC_ARG_SERVICE_CONFIG_DISABLE_RESOLUTION, 1);
   args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   args.SetInt(GRPC_ARG_ENABLE_CHANNELZ, 0);
-  return grpc::CreateCustomChannel(TargetOf(endpoint), grpc::InsecureChannelCredentials(), args);
+  const Endpoint to{endpoint.listener, address, endpoint.port};
+  if (tls == nullptr) {
+    channel_ = grpc::CreateCustomChannel(TargetOf(to), grpc::InsecureChannelCredentials(), args);
+    return;
+  }
+  int socket = -1;
+  tunnel_ = std::make_unique<GrpcTunnel>(
+      to, net::DialOptions{.timeout = limits.connect_timeout, .tls = tls, .server_name = endpoint.host}, &socket);
+  args.SetString(GRPC_ARG_DEFAULT_AUTHORITY, endpoint.Address());
+  // Without credentials gRPC makes a channel that fails every call.
+  channel_ = socket < 0 ? grpc::CreateCustomChannel(endpoint.Address(), nullptr, args)
+                        : grpc::CreateCustomInsecureChannelFromFd(endpoint.Address(), socket, args);
+}
+
+absl::Status GrpcChannel::Explain(absl::Status status) const {
+  if (status.ok() || tunnel_ == nullptr) return status;
+  const absl::Status failure = tunnel_->failure();
+  return failure.ok() ? status : failure;
 }
 
 Endpoint WhereReachedLast(const Endpoint& endpoint) {
@@ -70,7 +89,8 @@ void NoteReached(const Endpoint& endpoint, const std::string& peer, bool reached
   if (net::Names::IsAddress(endpoint.host)) return;
   net::Names* const names = net::Names::System();
   if (!reached) return names->Doubt(endpoint.host, names->Preferred(endpoint.host));
-  // "ipv4:127.0.0.1:9093", "ipv6:%5B::1%5D:9093".
+  // "ipv4:127.0.0.1:9093", "ipv6:%5B::1%5D:9093". A tunnel's dial has noted its address itself.
+  if (!absl::StartsWith(peer, "ipv")) return;
   std::string address = absl::StrReplaceAll(peer, {{"%5B", "["}, {"%5D", "]"}, {"%25", "%"}});
   const size_t begin = address.find(':');
   const size_t end = address.rfind(':');

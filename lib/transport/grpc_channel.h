@@ -14,6 +14,7 @@
 
 #include "absl/time/time.h"
 #include "quorate/types.h"
+#include "transport/grpc_tunnel.h"
 
 namespace quorate::transport {
 
@@ -23,7 +24,23 @@ struct ChannelLimits {
   absl::Duration connect_timeout;
 };
 
-std::shared_ptr<grpc::Channel> NewChannel(const Endpoint& endpoint, const ChannelLimits& limits);
+// It must outlive its calls.
+class GrpcChannel {
+ public:
+  // Connects to `address`, which is the endpoint's host or one of its addresses. Null `tls`: a plain connection.
+  GrpcChannel(const Endpoint& endpoint, const std::string& address, const ChannelLimits& limits,
+              const std::shared_ptr<net::TlsContext>& tls);
+
+  [[nodiscard]] const std::shared_ptr<grpc::Channel>& get() const { return channel_; }
+  // With TLS a channel connects only once. True: it must be replaced.
+  [[nodiscard]] bool is_spent() const { return tunnel_ != nullptr && tunnel_->closed(); }
+  // Returns the cause of a call's failure if TLS knows it better than gRPC, and else `status`.
+  [[nodiscard]] absl::Status Explain(absl::Status status) const;
+
+ private:
+  std::unique_ptr<GrpcTunnel> tunnel_;  // null: plain
+  std::shared_ptr<grpc::Channel> channel_;
+};
 
 // For calls to names. gRPC begins each new connection with the first name server and the first address, however often
 // they were silent. So who dials a name that was reached before goes to the same address again, and asks for others

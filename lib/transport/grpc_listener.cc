@@ -11,6 +11,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/threads.h"
+#include "net/descriptor_budget.h"
 #include "net/monotonic.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -58,6 +59,9 @@ class GrpcListenerImpl::UnaryMethods final : public grpc::Service {
 
 GrpcListenerImpl::GrpcListenerImpl(GrpcListenerOptions options) : options_(std::move(options)) {
   if (options_.log_sink == nullptr) options_.log_sink = NullLogSink();
+  if (options_.tls.has_value() || options_.limit_http2_headers)
+    relays_ = std::make_unique<GrpcRelays>(options_.log_sink);
+  relay_descriptors_max_ = net::DescriptorBudget::OfProcess().clients();
 }
 
 GrpcListenerImpl::~GrpcListenerImpl() { Stop(absl::ZeroDuration()); }
@@ -90,6 +94,8 @@ void GrpcListenerImpl::HandleStream(std::string method, ByteStreamFactory factor
 
 bool GrpcListenerImpl::ServeKafka(std::shared_ptr<net::ConnectionHandler> handler) {
   loop_->ServeKafka(std::move(handler));
+  // The clients' share belongs to Kafka's clients now.
+  relay_descriptors_max_ = net::DescriptorBudget::OfProcess().rpc_connections();
   return true;
 }
 
@@ -140,9 +146,23 @@ absl::Status GrpcListenerImpl::Start() {
 
 void GrpcListenerImpl::HandOver(net::AcceptedConnection connection) {
   grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters parameters;
-  parameters.fd = connection.fd;
-  parameters.read_buffer = ToByteBuffer(std::move(connection.first_bytes));
+  if (relays_ == nullptr) {
+    parameters.fd = connection.fd;
+    parameters.read_buffer = ToByteBuffer(std::move(connection.first_bytes));
+  } else {
+    const std::optional<int> relayed = relays_->Add(std::move(connection), relay_descriptors_max_);
+    if (!relayed.has_value()) return;
+    parameters.fd = *relayed;
+  }
   acceptor_->HandleNewConnection(&parameters);
+}
+
+absl::StatusOr<GrpcCaller> GrpcListenerImpl::CallerOf(const grpc::ServerContextBase& context) const {
+  if (refusing_.load()) return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node is stopping");
+  if (relays_ == nullptr) return GrpcCaller{.address = context.peer()};
+  std::optional<GrpcCaller> caller = relays_->Find(context.peer());
+  if (!caller.has_value()) return MakeError(Reason::kUnreachable, Outcome::kNotApplied, "the connection has closed");
+  return *std::move(caller);
 }
 
 void GrpcListenerImpl::Stop(absl::Duration grace) {
@@ -166,6 +186,7 @@ void GrpcListenerImpl::Stop(absl::Duration grace) {
     server_->Shutdown(std::chrono::system_clock::now() + absl::ToChronoNanoseconds(grace));
     server_->Wait();
   }
+  if (relays_ != nullptr) relays_->Stop();
   tcp_.AwaitStop(deadline);
   const std::lock_guard<std::mutex> lock(mutex_);
   stopped_ = true;
@@ -175,16 +196,15 @@ void GrpcListenerImpl::Stop(absl::Duration grace) {
 GrpcListener::Counters GrpcListenerImpl::counters() const { return CountersOf(*loop_); }
 
 grpc::ServerGenericBidiReactor* GrpcListenerImpl::CreateReactor(grpc::GenericCallbackServerContext* context) {
-  if (refusing_.load()) {
-    return new RefusedCall(context, MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node is stopping"));
-  }
+  const absl::StatusOr<GrpcCaller> caller = CallerOf(*context);
+  if (!caller.ok()) return new RefusedCall(context, caller.status());
   if (context->method() == kPeerExchangeMethod && door_->IsInUse()) {
-    if (auto* stream = ServeGrpcPeer(door_, context); stream != nullptr) return stream;
+    if (auto* stream = ServeGrpcPeer(door_, context, *caller); stream != nullptr) return stream;
     return new RefusedCall(context, MakeError(Reason::kShuttingDown, Outcome::kNotApplied,
                                               "this port takes no more peers now: it stops, or too many wait"));
   }
   if (auto stream = streams_.find(context->method()); stream != streams_.end()) {
-    return new ServedByteStream(context, stream->second);
+    return new ServedByteStream(context, stream->second, caller->principal);
   }
   constexpr size_t kShownBytesMax = 200;
   return new RefusedCall(
@@ -196,10 +216,10 @@ grpc::ServerUnaryReactor* GrpcListenerImpl::NewCall(grpc::CallbackServerContext*
                                                     const grpc::ByteBuffer* request, grpc::ByteBuffer* response,
                                                     absl::string_view method, RpcHandler* handler) {
   auto* const call = new UnaryCall(context, request, response, method, options_.call_timeout_max, &watch_);
-  if (refusing_.load()) {
-    call->Refuse(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node is stopping"));
+  if (absl::StatusOr<GrpcCaller> caller = CallerOf(*context); caller.ok()) {
+    call->Begin(handler, *std::move(caller));
   } else {
-    call->Begin(handler);
+    call->Refuse(caller.status());
   }
   return call;
 }

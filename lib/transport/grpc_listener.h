@@ -22,6 +22,7 @@
 #include "net/accept_loop.h"
 #include "quorate/transport_adapters.h"
 #include "transport/byte_stream.h"
+#include "transport/grpc_relays.h"
 #include "transport/peer_door.h"
 #include "transport/tcp_server.h"
 #include "transport/unary_call.h"
@@ -54,6 +55,8 @@ class GrpcListenerImpl final : public GrpcListener, private grpc::CallbackGeneri
                                     grpc::ByteBuffer* response, absl::string_view method, RpcHandler* handler);
   void Configure(grpc::ServerBuilder* builder);
   void HandOver(net::AcceptedConnection connection);
+  // An error if the listener stops, or if the call's connection has closed and its principal is no longer known.
+  absl::StatusOr<GrpcCaller> CallerOf(const grpc::ServerContextBase& context) const;
 
   GrpcListenerOptions options_;
   std::unique_ptr<net::AcceptLoop> loop_;
@@ -62,6 +65,8 @@ class GrpcListenerImpl final : public GrpcListener, private grpc::CallbackGeneri
   absl::flat_hash_map<std::string, ByteStreamFactory> streams_;
   TcpServer tcp_{options_};
   const std::shared_ptr<PeerDoor> door_ = tcp_.door();
+  std::unique_ptr<GrpcRelays> relays_;  // null: gRPC reads the sockets itself
+  int relay_descriptors_max_ = 0;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;
   std::unique_ptr<UnaryMethods> methods_;  // outlives server_
   std::unique_ptr<grpc::Server> server_;

@@ -56,10 +56,10 @@ class GrpcOutboundStream final : public OutboundStream,
       : OutboundStream(std::move(hub), std::move(target)), tls_(std::move(tls)) {}
 
   void Start(absl::Duration connect_timeout) override {
-    channel_ = NewChannel({endpoint().listener, address(), endpoint().port}, PeerChannelLimits(connect_timeout));
+    channel_ = std::make_unique<GrpcChannel>(endpoint(), address(), PeerChannelLimits(connect_timeout), tls_);
     // A refused connection must fail the stream now, not leave it waiting for a better day.
     context_.set_wait_for_ready(false);
-    grpc::GenericStub stub(channel_);
+    grpc::GenericStub stub(channel_->get());
     stub.PrepareBidiStreamingCall(&context_, kPeerExchangeMethod, {}, this);
     AddHold();  // for writes from outside of reactions
     StartRead(&incoming_);
@@ -92,7 +92,7 @@ class GrpcOutboundStream final : public OutboundStream,
     Apply(next, more_behind);
   }
   void OnDone(const grpc::Status& status) override {
-    End(FromGrpcStatus(status, context_, Where(), "the peer stream"));
+    End(channel_->Explain(FromGrpcStatus(status, context_, Where(), "the peer stream")));
   }
 
   void Apply(Queue::Next next, bool more_behind) {
@@ -101,7 +101,7 @@ class GrpcOutboundStream final : public OutboundStream,
   }
 
   const std::shared_ptr<net::TlsContext> tls_;  // null: plain
-  std::shared_ptr<grpc::Channel> channel_;
+  std::unique_ptr<GrpcChannel> channel_;
   grpc::ClientContext context_;
   grpc::ByteBuffer incoming_;
   Queue queue_{limits::kPeerSendQueueBytesMax};
@@ -109,8 +109,9 @@ class GrpcOutboundStream final : public OutboundStream,
 
 class GrpcInboundStream final : public InboundStream, public grpc::ServerGenericBidiReactor {
  public:
-  GrpcInboundStream(std::shared_ptr<PeerDoor> door, grpc::GenericCallbackServerContext* context, std::string principal)
-      : InboundStream(std::move(door), context->peer(), std::move(principal)), context_(context) {}
+  GrpcInboundStream(std::shared_ptr<PeerDoor> door, grpc::GenericCallbackServerContext* context,
+                    const GrpcCaller& caller)
+      : InboundStream(std::move(door), caller.address, caller.principal), context_(context) {}
 
   // Begins to read. Once, when the door knows of the stream.
   void Start() { StartRead(&incoming_); }
@@ -188,8 +189,8 @@ class GrpcStreamOpener final : public StreamOpener {
 }  // namespace
 
 grpc::ServerGenericBidiReactor* ServeGrpcPeer(const std::shared_ptr<PeerDoor>& door,
-                                              grpc::GenericCallbackServerContext* context, std::string principal) {
-  const auto stream = std::make_shared<GrpcInboundStream>(door, context, std::move(principal));
+                                              grpc::GenericCallbackServerContext* context, const GrpcCaller& caller) {
+  const auto stream = std::make_shared<GrpcInboundStream>(door, context, caller);
   if (!door->Enter(stream)) return nullptr;
   stream->Start();
   return stream.get();

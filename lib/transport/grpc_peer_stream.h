@@ -16,15 +16,15 @@
 #include <grpcpp/generic/async_generic_service.h>
 
 #include <memory>
-#include <string>
 
+#include "transport/grpc_relays.h"
 #include "transport/peer_door.h"
 
 namespace quorate::transport {
 
 // The reactor of a new stream, which `door` owns. Null: too many wait there, or the listener stops.
 grpc::ServerGenericBidiReactor* ServeGrpcPeer(const std::shared_ptr<PeerDoor>& door,
-                                              grpc::GenericCallbackServerContext* context, std::string principal = {});
+                                              grpc::GenericCallbackServerContext* context, const GrpcCaller& caller);
 
 }  // namespace quorate::transport
 

@@ -20,6 +20,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "base/threads.h"
+#include "net/tls_context.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/transport_adapters.h"
@@ -35,11 +36,13 @@ constexpr absl::Duration kForever = absl::Hours(24 * 365);
 
 using Done = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
 
+using ChannelPtr = std::shared_ptr<transport::GrpcChannel>;
+
 struct PendingCall {
+  ChannelPtr channel;
   grpc::ClientContext context;
   grpc::ByteBuffer request;
   grpc::ByteBuffer response;
-  const grpc::Channel* channel = nullptr;  // to compare with; the context holds the reference
   Endpoint to;
   std::string address;
   std::string method;
@@ -49,7 +52,8 @@ struct PendingCall {
 
 class GrpcRpcClient final : public RpcClient {
  public:
-  explicit GrpcRpcClient(GrpcRpcClientOptions options) : options_(options) {}
+  explicit GrpcRpcClient(GrpcRpcClientOptions options)
+      : options_(std::move(options)), tls_(net::TlsContext::Of(options_.tls)) {}
 
   ~GrpcRpcClient() override {
     std::unique_lock<std::mutex> lock(mutex_);
@@ -74,8 +78,8 @@ class GrpcRpcClient final : public RpcClient {
     std::shared_ptr<grpc::Channel> channel;
     {
       const std::lock_guard<std::mutex> lock(mutex_);
-      channel = ChannelTo(to, call->address);
-      call->channel = channel.get();
+      call->channel = ChannelTo(to, call->address);
+      channel = call->channel->get();
       calls_.emplace(raw, std::move(call));
       leftovers = TakeLeftovers();
     }
@@ -89,23 +93,27 @@ class GrpcRpcClient final : public RpcClient {
   // Contexts and channels, which are destroyed on a caller's thread.
   struct Leftovers {
     std::vector<std::unique_ptr<PendingCall>> calls;
-    std::vector<std::shared_ptr<grpc::Channel>> channels;
+    std::vector<ChannelPtr> channels;
   };
   struct Cached {
     std::string address;
-    std::shared_ptr<grpc::Channel> channel;
+    ChannelPtr channel;
   };
 
   // The next three: with mutex_ held.
-  std::shared_ptr<grpc::Channel> ChannelTo(const Endpoint& to, const std::string& address) {
+  ChannelPtr ChannelTo(const Endpoint& to, const std::string& address) {
+    if (auto it = by_address_.find(address); it != by_address_.end() && it->second->channel->is_spent()) {
+      Retire(it->second);
+    }
     if (auto it = by_address_.find(address); it != by_address_.end()) {
       recent_.splice(recent_.begin(), recent_, it->second);
       return it->second->channel;
     }
     if (recent_.size() >= options_.channels_max && !recent_.empty()) Retire(std::prev(recent_.end()));
-    recent_.push_front({address, transport::NewChannel(transport::WhereReachedLast(to),
-                                                       {limits::kRpcMessageBytesMax, limits::kRpcMessageBytesMax,
-                                                        options_.connect_timeout})});
+    const transport::ChannelLimits bounds{limits::kRpcMessageBytesMax, limits::kRpcMessageBytesMax,
+                                          options_.connect_timeout};
+    recent_.push_front(
+        {address, std::make_shared<transport::GrpcChannel>(to, transport::WhereReachedLast(to).host, bounds, tls_)});
     by_address_[address] = recent_.begin();
     return recent_.front().channel;
   }
@@ -135,7 +143,7 @@ class GrpcRpcClient final : public RpcClient {
       result = transport::TakeString(&call->response);
       transport::NoteReached(call->to, call->context.peer(), true);
     } else {
-      result = transport::FromGrpcStatus(status, call->context, call->address, call->method);
+      result = call->channel->Explain(transport::FromGrpcStatus(status, call->context, call->address, call->method));
       if (ReasonOf(result.status()) == Reason::kUnreachable) {
         transport::NoteReached(call->to, "", false);
         Forget(*call);
@@ -156,23 +164,24 @@ class GrpcRpcClient final : public RpcClient {
   void Forget(const PendingCall& call) {
     const std::lock_guard<std::mutex> lock(mutex_);
     auto it = by_address_.find(call.address);
-    if (it != by_address_.end() && it->second->channel.get() == call.channel) Retire(it->second);
+    if (it != by_address_.end() && it->second->channel == call.channel) Retire(it->second);
   }
 
   const GrpcRpcClientOptions options_;
-  std::mutex mutex_;                   // guards all below
-  std::condition_variable all_ended_;  // calls_ became empty
-  std::list<Cached> recent_;           // the most recently used first
+  const std::shared_ptr<net::TlsContext> tls_;  // null: plain
+  std::mutex mutex_;                            // guards all below
+  std::condition_variable all_ended_;           // calls_ became empty
+  std::list<Cached> recent_;                    // the most recently used first
   absl::flat_hash_map<std::string, std::list<Cached>::iterator> by_address_;
   absl::flat_hash_map<const PendingCall*, std::unique_ptr<PendingCall>> calls_;
   std::vector<std::unique_ptr<PendingCall>> finished_;
-  std::vector<std::shared_ptr<grpc::Channel>> retired_;
+  std::vector<ChannelPtr> retired_;
 };
 
 }  // namespace
 
 std::unique_ptr<RpcClient> NewGrpcRpcClient(GrpcRpcClientOptions options) {
-  return std::make_unique<GrpcRpcClient>(options);
+  return std::make_unique<GrpcRpcClient>(std::move(options));
 }
 
 }  // namespace quorate

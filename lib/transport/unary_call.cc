@@ -92,7 +92,7 @@ UnaryCall::UnaryCall(grpc::CallbackServerContext* context, const grpc::ByteBuffe
   }
 }
 
-void UnaryCall::Begin(RpcHandler* handler) {
+void UnaryCall::Begin(RpcHandler* handler, GrpcCaller caller) {
   // What it answers within this call is kept by gRPC until it knows of us.
   const std::shared_ptr<CallClaim> claim = claim_;
   if (!request_->Valid()) {
@@ -104,7 +104,7 @@ void UnaryCall::Begin(RpcHandler* handler) {
                                      absl::StrCat("the request has ", request_->Length(), " bytes; at most ",
                                                   limits::kRpcMessageBytesMax, " are allowed")));
   }
-  RpcRequest request{method_, CopyString(*request_), timeout_, context_->peer()};
+  RpcRequest request{method_, CopyString(*request_), timeout_, std::move(caller.address), std::move(caller.principal)};
   auto reply = std::make_unique<ReplyOnce>(claim);
   (*handler)(std::move(request), [reply = std::move(reply)](absl::StatusOr<std::string> result) mutable {
     reply->Send(std::move(result));

@@ -21,6 +21,7 @@
 
 #include "quorate/environment.h"
 #include "quorate/transport.h"
+#include "transport/grpc_relays.h"
 
 namespace quorate::transport {
 
@@ -64,7 +65,7 @@ class UnaryCall final : public grpc::ServerUnaryReactor {
             absl::string_view method, absl::Duration timeout_max, CallWatch* watch);
 
   // `handler` lives as long as the server.
-  void Begin(RpcHandler* handler);
+  void Begin(RpcHandler* handler, GrpcCaller caller);
   void Refuse(const absl::Status& status);
 
  private:

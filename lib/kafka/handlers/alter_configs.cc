@@ -49,6 +49,12 @@ absl::StatusOr<controller::AlterConfigsRequest::Resource> ResourceToController(c
   return to;
 }
 
+void ForwardAlteration(const Backend& backend, controller::AlterConfigsRequest request, const CallContext& context,
+                       requests::Done<controller::AlterConfigsResponse> done) {
+  if (backend.own_configs.alter == nullptr) return backend.requests->Call(std::move(request), context, std::move(done));
+  backend.own_configs.alter(std::move(request), context, std::move(done));
+}
+
 // Results are in request order. Malformed resources are refused here; the rest go to the controller.
 template <typename Request, typename Response>
 void Alter(const Backend& backend, const Call& call, const Request& request, bool replace, Reply<Response> reply) {
@@ -71,18 +77,18 @@ void Alter(const Backend& backend, const Call& call, const Request& request, boo
     }
   }
   if (places.empty()) return std::move(reply)(std::move(response));
-  backend.requests->Call(std::move(requested), call.context,
-                         [response = std::move(response), places = std::move(places), reply = std::move(reply)](
-                             const absl::StatusOr<controller::AlterConfigsResponse>& altered) mutable {
-                           for (size_t i = 0; i < places.size(); ++i) {
-                             const absl::Status status = !altered.ok()                   ? altered.status()
-                                                         : i < altered->resources.size() ? altered->resources[i].status
-                                                                                         : absl::OkStatus();
-                             response.responses[places[i]].error_code = ErrorCodeOf(status);
-                             response.responses[places[i]].error_message = ErrorMessageOf(status);
-                           }
-                           std::move(reply)(std::move(response));
-                         });
+  ForwardAlteration(backend, std::move(requested), call.context,
+                    [response = std::move(response), places = std::move(places), reply = std::move(reply)](
+                        const absl::StatusOr<controller::AlterConfigsResponse>& altered) mutable {
+                      for (size_t i = 0; i < places.size(); ++i) {
+                        const absl::Status status = !altered.ok()                   ? altered.status()
+                                                    : i < altered->resources.size() ? altered->resources[i].status
+                                                                                    : absl::OkStatus();
+                        response.responses[places[i]].error_code = ErrorCodeOf(status);
+                        response.responses[places[i]].error_message = ErrorMessageOf(status);
+                      }
+                      std::move(reply)(std::move(response));
+                    });
 }
 
 }  // namespace

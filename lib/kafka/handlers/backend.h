@@ -48,6 +48,15 @@ struct LogDir {
   std::vector<Partition> partitions = {};
 };
 
+// The part of a node's configuration that only the node itself can judge or tell: its certificates.
+struct OwnConfigs {
+  // Stands in for Requests::Call. Null: requests go to the controller as they are.
+  std::function<void(controller::AlterConfigsRequest, const CallContext&,
+                     requests::Done<controller::AlterConfigsResponse>)>
+      alter = nullptr;
+  std::function<config::Values()> describe = nullptr;  // read-only configs; thread-safe and quick
+};
+
 // Pointers outlive the table.
 struct Backend {
   ClusterId cluster_id;
@@ -62,6 +71,7 @@ struct Backend {
   std::function<std::vector<LogDir>()> log_dirs = nullptr;
   size_t auto_create_topics_max = SIZE_MAX;                 // quorate.auto.create.topics.max
   broker::TransactionCoordinators* transactions = nullptr;  // null: this node offers no API for them
+  OwnConfigs own_configs = {};
 };
 
 // The call's context, with the timeout that the client set in the request.

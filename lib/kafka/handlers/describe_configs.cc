@@ -1,5 +1,6 @@
 // DescribeConfigs. This node serves it from the metadata and its own static configuration.
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -39,6 +40,19 @@ DescribeConfigsResponse::DescribeConfigsResourceResult Show(const requests::Conf
   return shown;
 }
 
+std::vector<requests::ConfigState> OwnStates(const Backend& backend, const std::vector<std::string>& keys) {
+  std::vector<requests::ConfigState> states;
+  if (backend.own_configs.describe == nullptr) return states;
+  for (const auto& [key, value] : backend.own_configs.describe()) {
+    if (!keys.empty() && std::find(keys.begin(), keys.end(), key) == keys.end()) continue;
+    requests::ConfigState& state = states.emplace_back();
+    state.key = key;
+    state.value = value;
+    state.read_only = true;
+  }
+  return states;
+}
+
 DescribeConfigsResponse::DescribeConfigsResult Describe(const Backend& backend, const MetadataImage& image,
                                                         const DescribeConfigsRequest& request,
                                                         const RequestedResource& requested) {
@@ -55,6 +69,9 @@ DescribeConfigsResponse::DescribeConfigsResult Describe(const Backend& backend, 
     const requests::DescribeConfigsResponse::Resource found = DescribeOne(backend, image, {resource, keys});
     status = found.status;
     for (const requests::ConfigState& config : found.configs) result.configs.push_back(Show(config, request));
+    if (status.ok() && requested.resource_type == kBrokerResource && !requested.resource_name.empty()) {
+      for (const requests::ConfigState& own : OwnStates(backend, keys)) result.configs.push_back(Show(own, request));
+    }
   }
   result.error_code = ErrorCodeOf(status);
   result.error_message = ErrorMessageOf(status).value_or("");  // never null, as in Kafka

@@ -1,0 +1,79 @@
+// File: node/node_tls.h
+//
+// The TLS contexts of a node's listeners while it runs: their renewal by AlterConfigs, and their expiry.
+//
+// A store's location may be set for one broker, and is kept in the metadata. The broker that is named loads the store
+// before it lets the change through. A change that went through another node is loaded when it shows in the image, and
+// if that fails, the old certificate stays. Passwords and keys never enter the metadata, where they would be readable.
+//
+// Thread-safe. Files are read on a thread of its own, which a node without TLS doesn't have.
+#ifndef QUORATE_NODE_NODE_TLS_H_
+#define QUORATE_NODE_NODE_TLS_H_
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "config/keys.h"
+#include "controller/admin_requests.h"
+#include "http/cluster_facts.h"
+#include "quorate/node.h"
+#include "requests/requests.h"
+
+namespace quorate::node {
+
+// Loads the stores of all listeners, and sets each TlsOptions::context. The error names the listener and the cause.
+absl::Status LoadListenerTls(NodeOptions* options, const std::shared_ptr<LogSink>& log_sink);
+
+class NodeTls {
+ public:
+  using AlterDone = requests::Done<controller::AlterConfigsResponse>;
+
+  // After LoadListenerTls.
+  NodeTls(const NodeOptions& options, const NodeDependencies& dependencies);
+  ~NodeTls() { Stop(); }
+  // Finishes the loads that have begun. Idempotent.
+  void Stop();
+
+  void OnImage(const MetadataImage& image);
+  // Passes the request on to `requests`, which lives until Stop. The caller's rights are checked before a file is read.
+  void AlterConfigs(requests::Requests* requests, controller::AlterConfigsRequest request, const CallContext& context,
+                    AlterDone done);
+
+  // A listener watches its own files; this is for the contexts that only dial. It may read files on the calling thread.
+  void ReloadChangedFiles() const;
+  [[nodiscard]] std::vector<http::CertificateFacts> Certificates() const;
+  // The same as read-only broker configs, through which CheckHealth learns of them.
+  [[nodiscard]] config::Values DescribeCertificates() const;
+
+ private:
+  struct Alteration;
+
+  // Runs `task` on the loader, or here once that has stopped.
+  void RunLoad(Task task);
+  [[nodiscard]] TlsOptions OptionsOf(const std::string& listener, const config::Values& locations) const;
+  [[nodiscard]] absl::Status Check(const Alteration& alteration, size_t resource) const;
+  void Commit(const std::shared_ptr<Alteration>& alteration);
+  void Finish(const std::shared_ptr<Alteration>& alteration, const controller::AlterConfigsResponse& committed);
+  void Apply(const config::Values& locations, const std::set<std::string>& even_unchanged);
+
+  const NodeId self_;
+  const std::shared_ptr<LogSink> log_sink_;
+  const std::map<std::string, TlsOptions> listeners_;  // as the file has them, each with its context
+
+  Mutex mutex_;
+  config::Values locations_ QUORATE_GUARDED_BY(mutex_);  // in the newest image
+  std::unique_ptr<Executor> loader_ QUORATE_GUARDED_BY(mutex_);
+};
+
+// Reads one entry of DescribeCertificates; nullopt for any other config.
+std::optional<http::CertificateFacts> ParseCertificateConfig(NodeId node, absl::string_view key,
+                                                             absl::string_view value);
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_NODE_NODE_TLS_H_

@@ -1,0 +1,138 @@
+#include "transport/grpc_relays.h"
+
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "base/platform.h"
+#include "net/monotonic.h"
+#include "quorate/limits.h"
+
+namespace quorate::transport {
+namespace {
+
+// RFC 9113, sections 4.1, 6.2 and 6.10.
+constexpr size_t kHttp2FrameHeaderBytes = 9;
+constexpr uint8_t kHeadersFrame = 1;
+constexpr uint8_t kContinuationFrame = 9;
+constexpr uint8_t kEndHeadersFlag = 4;
+// Above gRPC's own limit, so that a header that is merely large gets gRPC's error for that call alone.
+constexpr size_t kHeaderBlockBytesMax = 4 * limits::kRpcMetadataBytesMax;
+constexpr int kDescriptorsPerRelay = 3;
+constexpr int kRelaysMin = 16;
+
+// `peer` is "127.0.0.1:54321" or "::1:54321".
+std::string GrpcAddressOf(absl::string_view peer) {
+  const absl::string_view host = peer.substr(0, peer.rfind(':'));
+  if (!absl::StrContains(host, ':')) return absl::StrCat("ipv4:", peer);
+  return absl::StrCat("ipv6:%5B", host, "%5D", peer.substr(host.size()));
+}
+
+// The name is in Linux's abstract namespace. The socket is connected already, so no process can connect to it.
+bool NameSocket(int socket, const std::string& name) {
+  sockaddr_un address{};
+  address.sun_family = AF_UNIX;
+  name.copy(address.sun_path + 1, sizeof(address.sun_path) - 1);
+  const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + 1 + name.size());
+  return ::bind(socket, reinterpret_cast<const sockaddr*>(&address), size) == 0;
+}
+
+}  // namespace
+
+absl::Status HeaderLimit::Feed(absl::string_view bytes) {
+  while (bytes.size() > skip_) {
+    bytes.remove_prefix(std::exchange(skip_, 0));
+    const absl::string_view part = bytes.substr(0, kHttp2FrameHeaderBytes - frame_header_.size());
+    frame_header_.append(part.data(), part.size());
+    bytes.remove_prefix(part.size());
+    if (frame_header_.size() < kHttp2FrameHeaderBytes) break;
+    const auto byte = [this](size_t i) { return static_cast<size_t>(static_cast<uint8_t>(frame_header_[i])); };
+    skip_ = byte(0) << 16 | byte(1) << 8 | byte(2);
+    if (byte(3) == kHeadersFrame || byte(3) == kContinuationFrame) {
+      block_bytes_ += kHttp2FrameHeaderBytes + skip_;
+      if (block_bytes_ > bytes_max_) {
+        return absl::InvalidArgumentError(absl::StrCat("an HTTP/2 header is longer than ", bytes_max_, " bytes"));
+      }
+      if ((byte(4) & kEndHeadersFlag) != 0) block_bytes_ = 0;
+    }
+    frame_header_.clear();
+  }
+  skip_ -= bytes.size();
+  return absl::OkStatus();
+}
+
+std::optional<int> GrpcRelays::Add(net::Connection connection, int descriptors_max) {
+  const absl::StatusOr<int> added = TryAdd(&connection, descriptors_max);
+  if (added.ok()) return *added;
+  ::close(connection.fd);
+  Log("too_many_connections", connection.peer, added.status());
+  return std::nullopt;
+}
+
+absl::StatusOr<int> GrpcRelays::TryAdd(net::Connection* connection, int descriptors_max) {
+  const MutexLock lock(mutex_);
+  if (std::ssize(entries_) >= std::max(descriptors_max / kDescriptorsPerRelay, kRelaysMin)) {
+    return absl::ResourceExhaustedError("each gRPC connection takes three descriptors here: raise ulimit -n");
+  }
+  if (thread_ == nullptr) {
+    absl::StatusOr<std::unique_ptr<net::IoThread>> thread = net::IoThread::Start("quorate-relay");
+    if (!thread.ok()) return thread.status();
+    thread_ = *std::move(thread);
+  }
+  int ends[2];
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0) {
+    return absl::ResourceExhaustedError(absl::StrCat("socketpair: ", std::strerror(errno)));
+  }
+  // The count makes it unique here, and the random part on this machine.
+  const std::string name = absl::StrCat("quorate-", ++added_, "-", absl::Hex(platform::Entropy()));
+  if (!NameSocket(ends[0], name)) {
+    const absl::Status failed = absl::ResourceExhaustedError(absl::StrCat("bind: ", std::strerror(errno)));
+    ::close(ends[0]);
+    ::close(ends[1]);
+    return failed;
+  }
+  const std::string key = absl::StrCat("unix-abstract:", name);
+  Entry& entry = entries_[key];
+  entry.caller = {GrpcAddressOf(connection->peer), connection->tls == nullptr ? "" : connection->principal};
+  net::RelayCallbacks callbacks;
+  callbacks.inspect = [limit = HeaderLimit(kHeaderBlockBytesMax)](absl::string_view bytes) mutable {
+    return limit.Feed(bytes);
+  };
+  callbacks.on_closed = [this, key, peer = connection->peer](const absl::Status& why) {
+    if (absl::IsInvalidArgument(why)) Log("header_too_long", peer, why);
+    const MutexLock closing(mutex_);
+    entries_.erase(key);
+  };
+  entry.relay = net::Relay::Start(thread_.get(), std::move(*connection), ends[0], std::move(callbacks));
+  return ends[1];
+}
+
+std::optional<GrpcCaller> GrpcRelays::Find(const std::string& peer) const {
+  const MutexLock lock(mutex_);
+  const auto found = entries_.find(peer);
+  if (found == entries_.end()) return std::nullopt;
+  return found->second.caller;
+}
+
+void GrpcRelays::Stop() {
+  std::unique_ptr<net::IoThread> thread;  // joined without the lock, which the relays take when they close
+  const MutexLock lock(mutex_);
+  for (const auto& [key, entry] : entries_) entry.relay->Close();
+  thread = std::move(thread_);
+}
+
+void GrpcRelays::Log(absl::string_view reason, const std::string& peer, const absl::Status& why) {
+  if (!log_sink_->Enabled(LogLevel::kWarning) || !throttle_.Allow(std::string(reason), net::MonotonicNow())) return;
+  log_sink_->Write(
+      LogLevel::kWarning, "net",
+      absl::StrCat("event=connection_refused peer=", peer, " reason=", reason, " error=\"", why.message(), "\""));
+}
+
+}  // namespace quorate::transport

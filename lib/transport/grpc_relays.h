@@ -1,0 +1,84 @@
+// File: transport/grpc_relays.h
+//
+// Passes a listener's HTTP/2 connections to gRPC through socket pairs (lib/net/relay.h). gRPC's own credentials can't
+// share a port with other protocols, and gRPC 1.51 parses an endless header in quadratic time. A relay decrypts, and
+// closes a connection whose header is too long.
+//
+// gRPC knows a relayed connection only by the name of the pair's other end. Each gets a name that is never used again,
+// under which its caller is found.
+//
+// Thread-safe. The thread starts with the first connection.
+#ifndef QUORATE_LIB_TRANSPORT_GRPC_RELAYS_H_
+#define QUORATE_LIB_TRANSPORT_GRPC_RELAYS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "base/mutex.h"
+#include "net/log_throttle.h"
+#include "net/relay.h"
+#include "quorate/log_sink.h"
+
+namespace quorate::transport {
+
+// Follows the frames that a client sends, from the preface on.
+class HeaderLimit {
+ public:
+  explicit HeaderLimit(size_t bytes_max) : bytes_max_(bytes_max) {}
+  // An error as soon as a frame announces that its header block, frames' own headers included, is too long.
+  absl::Status Feed(absl::string_view bytes);
+
+ private:
+  static constexpr size_t kPrefaceBytes = 24;
+
+  const size_t bytes_max_;
+  size_t skip_ = kPrefaceBytes;  // bytes before the next frame
+  std::string frame_header_;
+  size_t block_bytes_ = 0;
+};
+
+struct GrpcCaller {
+  std::string address = {};    // as gRPC writes it: "ipv4:127.0.0.1:54321"
+  std::string principal = {};  // empty on a plain connection
+};
+
+class GrpcRelays {
+ public:
+  explicit GrpcRelays(std::shared_ptr<LogSink> log_sink) : log_sink_(std::move(log_sink)) {}
+  ~GrpcRelays() { Stop(); }
+
+  // Owns `connection`. Returns the descriptor for gRPC, or nullopt after closing the connection and logging why.
+  // All relays together hold about `descriptors_max` descriptors at most.
+  std::optional<int> Add(net::Connection connection, int descriptors_max);
+  // `peer` is a call's peer in gRPC's words. Nullopt: its connection has closed.
+  [[nodiscard]] std::optional<GrpcCaller> Find(const std::string& peer) const;
+  // Closes all connections, and joins the thread. Not together with Add.
+  void Stop();
+
+ private:
+  struct Entry {
+    GrpcCaller caller;
+    std::shared_ptr<net::Relay> relay;
+  };
+
+  absl::StatusOr<int> TryAdd(net::Connection* connection, int descriptors_max);
+  void Log(absl::string_view reason, const std::string& peer, const absl::Status& why);
+
+  const std::shared_ptr<LogSink> log_sink_;
+  net::LogThrottle throttle_{absl::Seconds(10)};
+
+  mutable Mutex mutex_;
+  std::unique_ptr<net::IoThread> thread_ QUORATE_GUARDED_BY(mutex_);
+  uint64_t added_ QUORATE_GUARDED_BY(mutex_) = 0;
+  std::map<std::string, Entry> entries_ QUORATE_GUARDED_BY(mutex_);  // by gRPC's name of the peer
+};
+
+}  // namespace quorate::transport
+
+#endif  // QUORATE_LIB_TRANSPORT_GRPC_RELAYS_H_
