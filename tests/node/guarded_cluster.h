@@ -1,0 +1,118 @@
+// Three nodes with an authorizer under virtual time, and clients that call them as any principal.
+#ifndef QUORATE_TESTS_NODE_GUARDED_CLUSTER_H_
+#define QUORATE_TESTS_NODE_GUARDED_CLUSTER_H_
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "node/records_fixture.h"
+#include "node/rpc_kafka.h"
+#include "requests/admin_codec.h"
+#include "requests/methods.h"
+#include "wire/batch_builder.h"
+#include "wire/codec.h"
+#include "wire/frame.h"
+#include "wire/messages/fetch.h"
+#include "wire/messages/produce.h"
+
+namespace quorate::node {
+
+// It has the topics "open" and "secret", each with one partition on all three nodes. User:node is its super user.
+class GuardedCluster : public RecordsCluster {
+ public:
+  GuardedCluster() : RecordsCluster(3) {
+    Wrap([this](const std::shared_ptr<NodeNetwork>&) { return NewInProcessNodeNetwork(&network(), "User:node"); });
+    Configure([](NodeOptions& options) {
+      options.security.authorizer = {.enabled = true, .super_users = {"User:node"}};
+      options.broker.offsets_topic_partitions = options.broker.transaction_log_partitions = 1;
+    });
+    StartAll();
+    REQUIRE(Await([this] { return Image(1)->quorate_version() >= kQuorateVersionSecurity; }));
+    for (const char* topic : {"open", "secret"}) REQUIRE(Create(1, topic, 1, 3).ok());
+    AwaitImages();
+  }
+
+  absl::StatusOr<std::string> CallAs(const std::string& user, const Endpoint& to, absl::string_view method,
+                                     std::string payload) {
+    const std::unique_ptr<RpcClient> client = network().MakeRpcClientAs("User:" + user);
+    std::optional<absl::StatusOr<std::string>> response;
+    client->Call(to, method, std::move(payload), absl::Seconds(20),
+                 [&](absl::StatusOr<std::string> bytes) { response = std::move(bytes); });
+    REQUIRE(Await([&] { return response.has_value(); }));
+    return *std::move(response);
+  }
+
+  // An error stands for a closed connection. Version -1 is the newest.
+  template <typename Response, typename Request>
+  absl::StatusOr<Response> TryAs(const std::string& user, int node, const Request& request, int16_t version = -1) {
+    const wire::Api& api = wire::ApiOf(Request::kKey);
+    if (version < 0) version = api.max_version;
+    const std::string frame = wire::Join(wire::EncodeRequestFrame({&api, version, 1, "test"}, request));
+    absl::StatusOr<std::string> bytes = CallAs(user, Clients(node), kKafkaCall, frame.substr(wire::kFrameLengthBytes));
+    if (!bytes.ok()) return bytes.status();
+    const auto owner = std::make_shared<const std::string>(*std::move(bytes));
+    const absl::StatusOr<wire::ResponseFrame> response = wire::DecodeResponseFrame(*owner, api, version);
+    if (!response.ok()) return response.status();
+    return wire::Decode<Response>(response->body, version, owner);
+  }
+  template <typename Response, typename Request>
+  Response AskAs(const std::string& user, int node, const Request& request, int16_t version = -1) {
+    absl::StatusOr<Response> response = TryAs<Response>(user, node, request, version);
+    INFO(response.status());
+    REQUIRE(response.ok());
+    return *std::move(response);
+  }
+
+  void Grant(const std::string& user, AclOperation operation, AclResourceType type, const std::string& name,
+             AclPermission permission = AclPermission::kAllow) {
+    const AclBinding acl{type, name, AclPatternType::kLiteral, "User:" + user, "*", operation, permission};
+    const auto created = CallAs("node", Clients(1), requests::kCreateAcls, requests::EncodeCreateAcls({{acl}}));
+    REQUIRE(created.ok());
+    REQUIRE(requests::DecodeAclsCreated(*created)->results.front().ok());
+    AwaitImages();
+  }
+  void Limit(const std::string& user, absl::string_view key, double value) {
+    const ClientQuotaChange change{{.user = user.empty() ? QuotaName::Default() : QuotaName::Of(user)},
+                                   {{std::string(key), value}}};
+    REQUIRE(
+        CallAs("node", Clients(1), requests::kAlterClientQuotas, requests::EncodeAlterClientQuotas({{change}})).ok());
+    AwaitImages();
+  }
+
+  void AwaitImages() {
+    const Offset end = Image(AwaitController())->provenance().end;
+    REQUIRE(Await([&] {
+      return Image(1)->provenance().end >= end && Image(2)->provenance().end >= end &&
+             Image(3)->provenance().end >= end;
+    }));
+  }
+  Uuid IdOf(const std::string& topic) { return Image(1)->FindTopic(topic)->id.value(); }
+  int LeaderOf(const std::string& topic) { return Partition(1, topic, 0)->leader.value(); }
+
+  // Both name the topic by name and by id, for every version.
+  wire::ProduceRequest ProduceTo(const std::string& topic, size_t bytes = 5) {
+    const std::string value(bytes, 'v');
+    wire::BatchBuilder builder({});
+    wire::NewRecord record;
+    record.value = value;
+    builder.Add(record);
+    batches_.push_back(std::make_unique<std::string>(builder.Build()));
+    return {std::nullopt, -1, 5000, {{topic, IdOf(topic), {{0, *batches_.back()}}}}};
+  }
+  wire::FetchRequest FetchOf(const std::string& topic) {
+    wire::FetchRequest request;
+    request.topics.push_back({topic, IdOf(topic), {}});
+    request.topics[0].partitions.emplace_back().partition_max_bytes = 1 << 20;
+    return request;
+  }
+
+ private:
+  std::vector<std::unique_ptr<std::string>> batches_;
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_TESTS_NODE_GUARDED_CLUSTER_H_
