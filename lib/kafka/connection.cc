@@ -32,6 +32,7 @@ class Connection::Request final : public Exchange {
   void Respond(std::vector<BufferSlice> frame) override { Finish(End::kResponse, std::move(frame), ""); }
   void RespondWithNothing() override { Finish(End::kNothing, {}, ""); }
   void Close(absl::string_view why) override { Finish(End::kClose, {}, why); }
+  void Mute(absl::Duration time) override { connection_->Mute(time); }
   void RespondAndClose(std::vector<BufferSlice> frame, absl::string_view why) {
     Finish(End::kClose, std::move(frame), why);
   }
@@ -99,6 +100,23 @@ void Connection::CloseNow() {
   if (!closed_) stream_->Close(absl::CancelledError("the server stops"));
 }
 
+void Connection::Mute(absl::Duration time) {
+  const Instant until = net::MonotonicNow() + time;
+  const MutexLock lock(mutex_);
+  if (closed_ || until <= muted_until_) return;
+  muted_until_ = until;
+  thread_->Cancel(mute_timer_);
+  mute_timer_ = thread_->PostAt(until, [weak = weak_from_this(), until] {
+    const std::shared_ptr<Connection> self = weak.lock();
+    if (self == nullptr) return;
+    {
+      const MutexLock lock(self->mutex_);
+      if (self->muted_until_ == until) self->mute_timer_ = Executor::kNoTimer;
+    }
+    self->RunHeld();
+  });
+}
+
 void Connection::OnClosed(absl::Status why) {
   std::deque<std::shared_ptr<Request>> in_flight;
   std::shared_ptr<Request> held;
@@ -108,6 +126,7 @@ void Connection::OnClosed(absl::Status why) {
     in_flight.swap(in_flight_);
     held.swap(held_);
     stream_ = nullptr;
+    thread_->Cancel(mute_timer_);
   }
   thread_->Cancel(std::exchange(login_timer_, Executor::kNoTimer));
   // Invalid lengths, frames and logins that never complete, and frames that exceed the memory budget.
@@ -196,6 +215,7 @@ bool Connection::Identify(const CallContext& context) {
 }
 
 bool Connection::MayBeginLocked(const Request& request) const {
+  if (mute_timer_ != Executor::kNoTimer) return false;
   if (in_flight_.empty()) return true;
   if (request.row == nullptr || request.row != in_flight_.back()->row) return false;
   const bool pipelined =

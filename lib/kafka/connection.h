@@ -67,6 +67,8 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   // Accepts no more requests, and closes once those in flight have their responses.
   void Finish();
   void CloseNow();
+  // Begins no request for this long. Responses still leave.
+  void Mute(absl::Duration time);
 
  private:
   class Request;
@@ -108,6 +110,8 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   size_t in_flight_bytes_ QUORATE_GUARDED_BY(mutex_) = 0;
   std::shared_ptr<Request> held_ QUORATE_GUARDED_BY(mutex_);  // may not begin yet; reading pauses until it does
   bool may_be_node_ QUORATE_GUARDED_BY(mutex_) = false;
+  Executor::TimerId mute_timer_ QUORATE_GUARDED_BY(mutex_) = Executor::kNoTimer;  // set while it is muted
+  Instant muted_until_ QUORATE_GUARDED_BY(mutex_);
   bool finishing_ QUORATE_GUARDED_BY(mutex_) = false;
   bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
 };

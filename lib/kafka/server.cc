@@ -215,11 +215,20 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
   net::IoThread* const thread = threads_->Next();
   const auto connection = std::make_shared<Connection>(
       state_, Connection::Where{listener, kind, accepted.peer, accepted.principal}, thread);
+  const std::optional<absl::Duration> delay =
+      state_->options.admit == nullptr ? absl::ZeroDuration() : state_->options.admit(listener, accepted.peer);
+  if (!delay.has_value() && state_->throttle.Allow("rate " + address, net::MonotonicNow())) {
+    state_->options.log_sink->Write(
+        LogLevel::kWarning, "kafka",
+        absl::StrCat("event=connection_refused peer=", accepted.peer, " reason=connection_creation_rate"));
+  }
   const MutexLock lock(mutex_);
-  if (stopping_) {
+  if (!delay.has_value()) ++refused_;
+  if (stopping_ || !delay.has_value()) {
     ::close(accepted.fd);
     return;
   }
+  if (*delay > absl::ZeroDuration()) connection->Mute(*delay);
   Entry& entry = connections_[connection.get()] = {connection, accepted.peer, address, Slot::kClient};
   if (clients_.Acquire(address)) {
     ++taken_;

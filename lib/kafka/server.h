@@ -23,6 +23,7 @@
 #include <limits>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -67,6 +68,8 @@ struct ServerOptions {
   // Whether a connection's listener and principal may be another node's. Only then does a broker's client id, or a
   // controller listener, earn it pipelined fetches and a place beyond the clients' limits. Null: always.
   std::function<bool(const CallContext&)> may_be_node = {};
+  // Applies the limits on the rate of connections. Returns the delay of the first request; nullopt refuses.
+  std::function<std::optional<absl::Duration>(const std::string& listener, const std::string& peer)> admit = {};
   Clock* clock = nullptr;             // null: SystemClock()
   std::shared_ptr<LogSink> log_sink;  // null: NullLogSink()
 };

@@ -1,10 +1,12 @@
 #include "node/access_control.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <utility>
 
 #include "config/fields.h"
+#include "config/listener_security.h"
 #include "metadata/image_state.h"
 
 namespace quorate::node {
@@ -16,11 +18,20 @@ std::optional<double> ConnectionRateMax(const NodeOptions& options) {
   return static_cast<double>(rate);
 }
 
+// As in Kafka, the inter-broker listener counts only if clients have another one.
+std::set<std::string> ListenersOfNodes(const NodeOptions& options) {
+  std::set<std::string> names(options.controller_listener_names.begin(), options.controller_listener_names.end());
+  const auto is_of_broker = [&](const Endpoint& endpoint) { return !options.IsControllerListener(endpoint.listener); };
+  if (std::ranges::count_if(options.listeners, is_of_broker) > 1) names.insert(config::InterBrokerListener(options));
+  return names;
+}
+
 }  // namespace
 
 AccessControl::AccessControl(const NodeOptions& options, Clock* clock, std::shared_ptr<LogSink> log_sink)
     : authorizer_(security::Authorizer::Make(options.security.authorizer, clock, std::move(log_sink))),
-      quotas_(std::make_shared<security::Quotas>(clock, ConnectionRateMax(options))) {}
+      quotas_(std::make_shared<security::Quotas>(clock, ConnectionRateMax(options))),
+      listeners_of_nodes_(ListenersOfNodes(options)) {}
 
 void AccessControl::OnImage(const MetadataImage& image, const MetadataDelta& delta) {
   if (authorizer_ != nullptr && (delta.everything || delta.acls_changed)) {
@@ -48,6 +59,12 @@ void AccessControl::OnCaughtUp() {
 void AccessControl::CollectMetrics(MetricsBuilder* out) const {
   if (authorizer_ != nullptr) authorizer_->CollectMetrics(out);
   quotas_->CollectMetrics(out);
+}
+
+std::optional<absl::Duration> AccessControl::AdmitConnection(const std::string& listener,
+                                                             const std::string& peer) const {
+  if (listeners_of_nodes_.contains(listener)) return absl::ZeroDuration();
+  return quotas_->AdmitFrom(peer) ? quotas_->DelayOfConnection() : std::nullopt;
 }
 
 PeerAuthorizer AccessControl::peer_authorizer() const {

@@ -7,6 +7,9 @@
 #define QUORATE_NODE_ACCESS_CONTROL_H_
 
 #include <memory>
+#include <optional>
+#include <set>
+#include <string>
 
 #include "base/metrics.h"
 #include "quorate/metadata.h"
@@ -26,6 +29,9 @@ class AccessControl {
   void OnCaughtUp();
   void CollectMetrics(MetricsBuilder* out) const;
 
+  // As kafka::ServerOptions::admit.
+  [[nodiscard]] std::optional<absl::Duration> AdmitConnection(const std::string& listener,
+                                                              const std::string& peer) const;
   // Admits peers that have CLUSTER_ACTION. Null without an authorizer.
   [[nodiscard]] PeerAuthorizer peer_authorizer() const;
   [[nodiscard]] const std::shared_ptr<security::Authorizer>& authorizer() const { return authorizer_; }  // may be null
@@ -34,6 +40,7 @@ class AccessControl {
  private:
   const std::shared_ptr<security::Authorizer> authorizer_;
   const std::shared_ptr<security::Quotas> quotas_;
+  const std::set<std::string> listeners_of_nodes_;  // no connection rate applies to them
 };
 
 }  // namespace quorate::node

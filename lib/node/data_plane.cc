@@ -297,6 +297,7 @@ void DataPlane::MakeServer() {
   server.log_sink = given_.log_sink;
   server.response_budget = response_budget_;
   server.waits_for_open = true;
+  server.admit = std::bind_front(&AccessControl::AdmitConnection, given_.access);
   server.accounts = given_.accounts;
   server.login_timeout = options.security.login_timeout;
   server.failed_login_delay = options.security.failed_login_delay;

@@ -471,14 +471,13 @@ TEST_CASE("A key that is nearly a known one causes a warning, with its line and 
 
 TEST_CASE("A key that restricts access and wouldn't work stops the start") {
   const std::pair<const char*, const char*> refused[] = {
-      {"authorizer.class.name", "can't enforce it: there is no authorizer"},
       {"create.topic.policy.class.name", "can't enforce it"},
       {"alter.config.policy.class.name", "can't enforce it"},
       {"principal.builder.class", "can't enforce it"},
       {"listener.name.plaintext.principal.builder.class", "can't enforce it"},
       {"client.quota.callback.class", "can't enforce it"},
       {"max.connections.per.ip.overrides", "can't enforce it"},
-      {"max.connection.creation.rate", "can't enforce it"},
+      {"listener.name.plaintext.max.connection.creation.rate", "can't enforce it"},
       {"authoriser.class.name", "did you mean 'authorizer.class.name'?"},
       {"Authorizer.Class.Name", "did you mean 'authorizer.class.name'?"},
       {"max.connection.per.ip", "did you mean 'max.connections.per.ip'?"},
@@ -500,6 +499,24 @@ TEST_CASE("A key that restricts access and wouldn't work stops the start") {
                                "listener.name.inner.scram-sha-512.sasl.jaas.config=x", "super.users=User:a"}) {
     INFO(harmless);
     CHECK(Parse(absl::StrCat(kCombined, harmless, "\n")).options.ok());
+  }
+}
+
+TEST_CASE("The authorizer's keys are read as Kafka reads them") {
+  const Result result = Parse(absl::StrCat(kCombined, "authorizer.class.name=org.apache.kafka.metadata.authorizer.",
+                                           "StandardAuthorizer \nsuper.users=User:CN=a,O=b; User:c;\n",
+                                           "allow.everyone.if.no.acl.found=true\n"));
+  REQUIRE(result.options.ok());
+  NodeOptions options = *result.options;
+  CHECK(options.security.authorizer.enabled);
+  CHECK(options.security.authorizer.super_users == std::vector<std::string>{"User:CN=a,O=b", "User:c"});
+  CHECK(options.security.authorizer.allow_everyone_if_no_acl_found);
+  options.security.authorizer.enabled = false;
+  CHECK_FALSE(ValidateNodeOptions(options).ok());
+  for (const char* wrong : {"super.users=admin", "super.users=User:a,User:b", "max.connection.creation.rate=0",
+                            "authorizer.class.name=kafka.security.authorizer.AclAuthorizer"}) {
+    INFO(wrong);
+    CHECK_FALSE(Parse(absl::StrCat(kCombined, wrong, "\n")).options.ok());
   }
 }
 

@@ -10,6 +10,7 @@
 
 #include "kafka/test_client.h"
 #include "kafka/test_port.h"
+#include "net/monotonic.h"
 #include "quorate/status.h"
 #include "support/catch.h"
 #include "support/wait.h"
@@ -88,6 +89,37 @@ ProduceRequest Produce(int32_t id) {
   request.acks = -1;
   request.timeout_ms = id;
   return request;
+}
+
+TEST_CASE("A new connection waits for its delay, or is refused", "[kafka]") {
+  Parked parked;
+  std::atomic<int> admitted = 0;
+  ServerOptions options;
+  options.admit = [&](const std::string&, const std::string&) {
+    return ++admitted == 1 ? std::optional(absl::Milliseconds(100)) : std::nullopt;
+  };
+  TestPort port(parked.Table(), options);
+  const Instant began = net::MonotonicNow();
+  TestClient delayed(port.port());
+  delayed.Ask<MetadataResponse>(MetadataRequest(), 9);
+  CHECK(net::MonotonicNow() - began >= absl::Milliseconds(100));
+  TestClient refused(port.port());
+  refused.Send(MetadataRequest(), 9, 1);
+  CHECK(refused.IsClosed());
+}
+
+TEST_CASE("A throttled client's next request waits for the time that it was told", "[kafka]") {
+  ApiTable table;
+  table.Serve<MetadataRequest, MetadataResponse>({}, [](const Call&, MetadataRequest, Reply<MetadataResponse> reply) {
+    const StatusDetail over{.retry_after = absl::Milliseconds(100), .kafka_error = wire::kThrottlingQuotaExceeded};
+    std::move(reply)(MetadataResponse(), MakeError(over, "over the quota"));
+  });
+  TestPort port(std::move(table));
+  TestClient client(port.port());
+  const Instant began = net::MonotonicNow();
+  for (int i = 0; i < 3; ++i) client.Send(MetadataRequest(), 9, i);
+  for (int i = 0; i < 3; ++i) CHECK(client.Receive<MetadataResponse>(9, i).throttle_time_ms == 100);
+  CHECK(net::MonotonicNow() - began >= absl::Milliseconds(200));
 }
 
 TEST_CASE("Answers leave in the order of the requests, in whatever order they are given", "[kafka]") {
