@@ -15,6 +15,7 @@
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "quorum/options.h"
+#include "storage/layout.h"
 
 namespace quorate {
 namespace {
@@ -139,7 +140,11 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Create(NodeOptions options, NodeDepe
   if (absl::Status bad = ValidateNodeOptions(options); !bad.ok()) return bad;
   FillDefaults(&dependencies);
   if (absl::Status loaded = node::LoadListenerTls(&options, dependencies.log_sink); !loaded.ok()) return loaded;
-  const bool has_files = dependencies.directory == nullptr;
+  // The application's own DataDirectory may lie in memory.
+  const bool has_files =
+      dependencies.directory == nullptr ||
+      dependencies.files->Exists(storage::JoinPath(options.metadata_dir(), storage::kMetaPropertiesName))
+          .value_or(false);
   if (dependencies.directory == nullptr) {
     const absl::StatusOr<std::string> found = FindMetadataDirectory(options, dependencies.files);
     if (!found.ok()) return found.status();

@@ -24,12 +24,17 @@ namespace quorate::node {
 namespace {
 
 constexpr absl::string_view kScramUsersName = "scram-users";
-// The last byte tells where the users come from.
-constexpr absl::string_view kFormattedUsersMagic = "QSCRAM1F";
-constexpr absl::string_view kLoggedUsersMagic = "QSCRAM1L";
+constexpr absl::string_view kScramUsersMagic = "QSCRAM01";
 constexpr uint32_t kUserRecordBytesMax = 8192;
 // They are a part of the cluster's first batch.
 constexpr size_t kFormattedUsersMax = 1000;
+
+// `end` is that of the image which has these users, or 0 for formatted ones.
+std::string UsersFileHeader(Offset end) {
+  std::string bytes(kScramUsersMagic);
+  AppendLittleEndian(end.value(), &bytes);
+  return bytes;
+}
 
 void AppendUser(const ScramUser& user, std::string* bytes) {
   const std::string record =
@@ -61,17 +66,20 @@ MetadataImagePtr ParseUsersFile(absl::string_view bytes) {
   if (bytes.size() < sizeof(uint32_t)) return nullptr;
   bytes.remove_suffix(sizeof(uint32_t));
   if (ReadLittleEndian<uint32_t>(bytes.data() + bytes.size()) != Crc32c(bytes)) return nullptr;
-  if (!absl::ConsumePrefix(&bytes, kFormattedUsersMagic) && !absl::ConsumePrefix(&bytes, kLoggedUsersMagic)) {
-    return nullptr;
-  }
+  if (!absl::ConsumePrefix(&bytes, kScramUsersMagic)) return nullptr;
+  ByteReader reader(bytes);
+  const Offset end(reader.Take<int64_t>());
   metadata::ImageBuilder builder(MetadataImage::Empty(), metadata::ImageBuilder::Delta::kNone);
-  for (ByteReader reader(bytes); !reader.AtEnd();) {
+  while (!reader.AtEnd()) {
     const auto record = metadata::DecodeRecord(reader.TakeString<uint32_t>(kUserRecordBytesMax));
     const bool is_user = record.ok() && std::holds_alternative<metadata::ScramCredentialRecord>(*record);
     if (!is_user || !builder.Replay(*record).ok()) return nullptr;
   }
-  return std::move(builder).Build({}).image;
+  return std::move(builder).Build({end, Epoch()}).image;
 }
+
+// The cluster's first batch has the formatted users.
+bool HasFirstBatch(const MetadataImage& image) { return image.FeatureLevel(kMetadataVersionFeature) != 0; }
 
 }  // namespace
 
@@ -98,7 +106,7 @@ absl::StatusOr<std::shared_ptr<ScramUsers>> ScramUsers::Open(FileSystem* files, 
                                   " is damaged. Copy it from another node of this cluster, or delete it: this "
                                   "node then learns the SCRAM users from the metadata log"));
   }
-  if (!bytes->starts_with(std::string(kFormattedUsersMagic))) return users;
+  if (users->stored_->provenance().end != Offset(0)) return users;
   users->stored_->state().scram().table()->ForEach([&](const ScramUser& user) {
     users->formatted_.push_back(user);
     return true;
@@ -108,7 +116,10 @@ absl::StatusOr<std::shared_ptr<ScramUsers>> ScramUsers::Open(FileSystem* files, 
 
 std::optional<ScramCredential> ScramUsers::Find(const MetadataImage& image, ScramMechanism mechanism,
                                                 absl::string_view name) const {
-  const MetadataImage& source = stored_ == nullptr || caught_up_.load() ? image : *stored_;
+  // After a forced recovery the log may end before the file does, so catching up counts, too.
+  const bool is_behind = stored_ != nullptr && !caught_up_.load() &&
+                         (!HasFirstBatch(image) || image.provenance().end < stored_->provenance().end);
+  const MetadataImage& source = is_behind ? *stored_ : image;
   const ScramCredential* const credential = source.state().scram().table()->Find(name, mechanism);
   return credential == nullptr ? std::nullopt : std::optional(*credential);
 }
@@ -118,11 +129,11 @@ bool ScramUsers::BeginsPublishing(const MetadataImage& image) {
 }
 
 void ScramUsers::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& /*delta*/) {
-  if (image->FeatureLevel(kMetadataVersionFeature) == 0) return;  // the cluster's first batch isn't committed
+  if (!HasFirstBatch(*image)) return;
   caught_up_.store(true);
   const metadata::Ref<metadata::ScramTable>& table = image->state().scram().table();
   if (directory_.empty() || table.get() == written_.get()) return;
-  std::string bytes(kLoggedUsersMagic);
+  std::string bytes = UsersFileHeader(image->provenance().end);
   table->ForEach([&](const ScramUser& user) {
     AppendUser(user, &bytes);
     return true;
@@ -148,7 +159,7 @@ absl::Status FormatScramUsers(FileSystem* files, const std::string& path, const 
   if (users.size() > node::kFormattedUsersMax) {
     return bad(absl::StrCat("a cluster starts with at most ", node::kFormattedUsersMax, " SCRAM credentials"));
   }
-  std::string bytes(node::kFormattedUsersMagic);
+  std::string bytes = node::UsersFileHeader(Offset(0));
   std::set<std::pair<std::string, ScramMechanism>> seen;
   for (const ScramUser& user : users) {
     const std::string who = absl::StrCat(ScramMechanismName(user.mechanism), " of the user ", QuotedText(user.name));

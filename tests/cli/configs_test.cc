@@ -92,7 +92,7 @@ TEST_CASE("configs refuses nonsense, and says what is wrong", "[cli]") {
       {"--describe"},
       {"--describe", "--topic", "t", "--broker", "1"},
       {"--describe", "--topic", "t", "--add-config", "a=b"},
-      {"--describe", "--entity-type", "users"},
+      {"--describe", "--entity-type", "groups"},
       {"--describe", "--entity-type", "topics", "--entity-default"},
       {"--alter", "--topic", "t"},
       {"--alter", "--entity-type", "topics", "--add-config", "a=b"},

@@ -97,8 +97,8 @@ TEST_CASE("A usage error names what is wrong, what is right, and where to read o
       {{"storage", "bogus"},
        "'bogus' isn't a command of quorate storage; the commands are random-uuid, format, info, version-mapping, "
        "feature-dependencies, import-partition and recover-quorum. See quorate storage --help."},
-      {{"storage", "format", "-c", "f", "-t", "i", "--add-scram=x"},
-       "'--add-scram=x' of Kafka's tool isn't here yet. See quorate storage format --help."},
+      {{"configs", "--describe", "--group=x"},
+       "'--group=x' of Kafka's tool isn't here yet. See quorate configs --help."},
       {{"delegation-tokens", "--describe"}, "Kafka's kafka-delegation-tokens isn't here yet. See quorate --help."},
       {{"topics", "--bootstrap-server", "a:1", "--describe", "--zookeeper"},
        "'--zookeeper' isn't an option of quorate topics. See quorate topics --help."},

@@ -106,7 +106,7 @@ class Storm {
 
   void Step() {
     cluster_.Pass(absl::Milliseconds(static_cast<int64_t>(random_.Below(3000))));
-    switch (random_.Below(15)) {
+    switch (random_.Below(16)) {
       case 0:
         return Finish(
             cluster_.Take(cluster_.controller().RegisterBroker(RandomRegistration(), cluster_.ctx())).status());
@@ -133,6 +133,8 @@ class Storm {
         return ElectLeaders();
       case 13:
         return ReportGone();
+      case 14:
+        return Secure();
       default:
         if (random_.Below(4) == 0) return cluster_.Elect();
         if (random_.Below(4) == 0) {
@@ -232,6 +234,41 @@ class Storm {
     if (const BrokerInfo* info = cluster_.image()->FindBroker(request.reporter)) request.reporter_epoch = info->epoch;
     if (const BrokerInfo* info = cluster_.image()->FindBroker(request.broker)) request.epoch = info->epoch;
     Finish(cluster_.Take(cluster_.controller().BrokerGone(request, cluster_.ctx())).status());
+  }
+
+  // Two elements each, which sometimes coincide or are invalid.
+  void Secure() {
+    const auto name = [&] { return std::string(random_.Below(4), 'n'); };
+    const auto acl = [&] {
+      return AclBinding{AclResourceType::kTopic,
+                        name(),
+                        static_cast<AclPatternType>(2 + random_.Below(3)),
+                        "User:a",
+                        "*",
+                        static_cast<AclOperation>(1 + random_.Below(4))};
+    };
+    const auto user = [&] {
+      metadata::ScramCredentialRecord change{name(), static_cast<ScramMechanism>(1 + random_.Below(2))};
+      if (random_.Below(2) == 0) change.credential = {name(), std::string(32, 's'), std::string(32, 'v')};
+      return change;
+    };
+    const auto quota = [&] {
+      ClientQuotaChange change{{QuotaName::Of(name())}, {{"request_percentage", std::nullopt}}};
+      if (random_.Below(2) == 0) change.values.begin()->second = static_cast<double>(random_.Below(4));
+      return change;
+    };
+    Controller& controller = cluster_.controller();
+    const DeleteAclsRequest deletion{{AclFilter::Of(acl()), AclFilter::Of(acl())}};
+    switch (random_.Below(4)) {
+      case 0:
+        return Finish(cluster_.Take(controller.CreateAcls({{acl(), acl()}}, cluster_.ctx())).status());
+      case 1:
+        return Finish(cluster_.Take(controller.DeleteAcls(deletion, cluster_.ctx())).status());
+      case 2:
+        return Finish(cluster_.Take(controller.AlterScramUsers({{user(), user()}}, cluster_.ctx())).status());
+      default:
+        return Finish(cluster_.Take(controller.AlterClientQuotas({{quota(), quota()}}, cluster_.ctx())).status());
+    }
   }
 
   void AllocateIds() {

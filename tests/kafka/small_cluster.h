@@ -35,6 +35,8 @@ class SmallCluster {
     Decide<controller::AlterConfigsRequest>(&controller::Controller::AlterConfigs);
     Decide<controller::ElectLeadersRequest>(&controller::Controller::ElectLeaders);
     Decide<controller::UpdateFeaturesRequest>(&controller::Controller::UpdateFeatures);
+    Decide<controller::AlterScramUsersRequest>(&controller::Controller::AlterScramUsers);
+    Decide<controller::AlterClientQuotasRequest>(&controller::Controller::AlterClientQuotas);
     backend.properties = &properties;
     ServeBrokerApis(backend, &table);
   }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <random>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -62,7 +63,8 @@ class RandomLog {
   explicit RandomLog(uint64_t seed) : random_(seed) {}
 
   Record Next() {
-    const uint64_t dice = random_() % 24;
+    const uint64_t dice = random_() % 28;
+    if (dice >= 24) return Secure();
     if (dice == 0 || brokers_.empty()) return Register();
     if (dice == 1) return FeatureLevelRecord{"f." + std::to_string(random_() % 4), static_cast<int16_t>(random_() % 3)};
     if (dice == 2) {
@@ -116,6 +118,30 @@ class RandomLog {
     if (random_() % 3 != 0) record.value = std::to_string(random_() % 9);
     return record;
   }
+  Record Secure() {
+    const std::string name = std::to_string(random_() % 40);
+    const uint64_t kind = random_() % 3;
+    if (kind == 0) {
+      const AclBinding acl{AclResourceType::kTopic,
+                           name,
+                           static_cast<AclPatternType>(3 + random_() % 2),
+                           "User:a",
+                           "*",
+                           static_cast<AclOperation>(2 + random_() % 2)};
+      return AclRecord{acl, !acls_.insert(acl).second && acls_.erase(acl) > 0};
+    }
+    if (kind == 1) {
+      ClientQuotaRecord record{{QuotaName::Of(name)}, "key." + std::to_string(random_() % 3)};
+      if (random_() % 3 == 0) record.entity.client_id = QuotaName::Default();
+      if (random_() % 3 != 0) record.value = static_cast<double>(1 + random_() % 9) / 4;
+      return record;
+    }
+    const auto mechanism = static_cast<ScramMechanism>(1 + random_() % 2);
+    if (random_() % 2 == 0 && users_.erase({name, mechanism}) > 0) return ScramCredentialRecord{name, mechanism};
+    users_.emplace(name, mechanism);
+    const std::string key(ScramKeyBytes(mechanism), static_cast<char>(random_()));
+    return ScramCredentialRecord{name, mechanism, {{std::to_string(random_()), key, key}}};
+  }
   Record Remove() {
     std::swap(topics_[random_() % topics_.size()], topics_.back());
     const TopicId id = topics_.back().first;
@@ -138,6 +164,8 @@ class RandomLog {
   int64_t next_producer_id_ = 0;
   std::vector<std::pair<NodeId, BrokerEpoch>> brokers_;
   std::vector<std::pair<TopicId, int32_t>> topics_;
+  std::set<AclBinding> acls_;
+  std::set<std::pair<std::string, ScramMechanism>> users_;
 };
 
 MetadataImagePtr Replay(const MetadataImagePtr& base, const std::vector<Record>& log, size_t from, size_t to) {
@@ -203,6 +231,7 @@ TEST_CASE("F-P12: a snapshot with a record that doesn't belong there is refused,
   SECTION("a setting that is removed") {
     bad = EncodeRecord(ConfigRecord{{ConfigResourceType::kBroker, ""}, "key", std::nullopt});
   }
+  SECTION("a quota that is removed") { bad = EncodeRecord(ClientQuotaRecord{{QuotaName::Default()}, "key"}); }
   SECTION("nothing") { bad = EncodeRecord(NoOpRecord{}); }
   SECTION("garbage") { bad = "not a record"; }
   SECTION("the same topic again") {

@@ -139,8 +139,9 @@ std::string JavaDoubleText(double value) {
 absl::StatusOr<ClientConfigChanges> ParseClientConfigChanges(const Context& context, const ClientQuotaEntity& entity,
                                                              const std::string& add, const std::string& add_file,
                                                              const std::string& remove) {
-  const absl::StatusOr<std::string> text = add_file.empty() ? add : ReadFile(context.files, add_file);
+  absl::StatusOr<std::string> text = add_file.empty() ? add : ReadFile(context.files, add_file);
   if (!text.ok()) return text.status();
+  text = DecodeText(*text);
   const auto configs = add_file.empty() ? ParseClientConfigs(*text) : ParseConfigFile(*text, add_file);
   ClientConfigChanges changes;
   absl::Status status = configs.status();
