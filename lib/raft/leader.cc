@@ -117,6 +117,10 @@ void Leading::On(const Message& message, const FetchRequest& request) {
   if (request.read_round > role->read_round) return refuse(PeerError::kInvalidRequest);
   Progress* replica = role->replicas.FindOrAdd(message.from, state_.voters_in_force(), state_.now);
   if (replica == nullptr) return refuse(PeerError::kShuttingDown);
+  if (replica->IsHeldByAnother(message.from.directory)) {
+    replica->contested = true;  // see Membership::NameContestedSeat
+    return refuse(PeerError::kWrongVoter);
+  }
   if (replica->Refuses(message.from_incarnation)) return refuse(PeerError::kFencedReplica);
 
   replica->priority = request.priority;

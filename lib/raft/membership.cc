@@ -37,6 +37,8 @@ void Membership::On(const Message& message, const VoterChangeRequest& request) {
                               ? change.voter.key.id == message.from.id && change.voter.key != message.from
                               : change.voter.key == message.from;
   if (!for_itself) return refuse(PeerError::kInvalidRequest);
+  const Progress* const seat = role->replicas.Find({message.from.id, DirectoryId()});
+  if (seat != nullptr && seat->IsHeldByAnother(message.from.directory)) return refuse(PeerError::kWrongVoter);
   change.automatic = true;
   AskForChange(*role, change,
                {.id = 0, .peer = Asker::Of(message), .deadline = state_.now + state_.timing.PeerChange()});
@@ -150,6 +152,7 @@ void Membership::StepVoterChange(Leader& role) {
     QUORATE_MARK("C-14");
     return roles_.BecomeResigned(role, /*requested=*/true);
   }
+  NameContestedSeat(role);
   UpdateSelf(role);
 }
 
@@ -251,6 +254,24 @@ void Membership::AppendVoters(Leader& role) {
   state_.peers.Recheck();
   role.quorum_deadline = role.tick_at = state_.now;
   leading_.AdvanceHighWatermark(role);
+}
+
+// A static voter lost its disk before it could ask for an update. Once the set names the lost directory, the new one is
+// an observer, and takes the seat by the usual removal and addition.
+void Membership::NameContestedSeat(Leader& role) {
+  for (const Voter& voter : state_.voters_in_force().voters()) {
+    const Progress* const seat = voter.key.directory.is_zero() ? role.replicas.Find(voter.key) : nullptr;
+    if (seat == nullptr || !seat->contested) continue;
+    const MembershipView view = LookAtVoters(role);
+    if (view.running != nullptr || !view.leader_ready || !view.voters_committed || transfers_.transferring()) return;
+    VoterChange update;
+    update.kind = VoterChange::Kind::kUpdate;
+    update.automatic = true;
+    update.voter = voter;
+    update.voter.key.directory = seat->directory();
+    role.change.emplace(update);
+    return BeginChange(role);
+  }
 }
 
 void Membership::UpdateSelf(Leader& role) {

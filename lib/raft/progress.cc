@@ -25,6 +25,7 @@ void Progress::Enter(const Message& message, const FetchRequest& request, uint64
     begin_id = 0;
   }
   doubted_ = false;
+  directory_ = message.from.directory;
   incarnation_ = message.from_incarnation;
   session_ = request.session;
   in_flight_.clear();
@@ -105,7 +106,7 @@ Progress* ReplicaTable::FindOrAdd(const ReplicaKey& key, const VoterSet& voters,
 void ReplicaTable::AdoptKeys(const VoterSet& voters) {
   for (const Voter& voter : voters.voters()) {
     const auto old = replicas_.find(ReplicaKey{voter.key.id, DirectoryId()});
-    if (old == replicas_.end() || old->first == voter.key) continue;
+    if (old == replicas_.end() || old->first == voter.key || old->second.IsHeldByAnother(voter.key.directory)) continue;
     replicas_.insert_or_assign(voter.key, std::move(old->second));
     replicas_.erase(old);
   }

@@ -94,6 +94,13 @@ class Progress {
   }
   [[nodiscard]] bool hears() const { return hears_; }
 
+  // A static voter's seat matches every directory until the voter set names one. Another directory must not inherit
+  // the acknowledgements of the one that holds the seat.
+  [[nodiscard]] bool IsHeldByAnother(DirectoryId directory) const {
+    return durable_end_ > Offset(0) && directory != directory_;
+  }
+  [[nodiscard]] DirectoryId directory() const { return directory_; }
+
   // ---- Notes of the leader, without rules of their own. --------------------------------------------
   Offset told_high_watermark = kNoOffset;
   uint64_t told_read_round = 0;
@@ -107,10 +114,12 @@ class Progress {
   uint8_t priority = kPriorityDefault;  // as its last fetch said
   std::optional<Instant> last_caught_up;
   LogPosition whole_snapshot;  // the last one that it was sent to the end
+  bool contested = false;      // another directory has asked for this seat
 
  private:
   void Enter(const Message& message, const FetchRequest& request, uint64_t round);
 
+  DirectoryId directory_;
   IncarnationId incarnation_;
   uint64_t adopted_round_ = 0;
   uint64_t session_ = 0;

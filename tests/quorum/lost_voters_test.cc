@@ -51,6 +51,23 @@ TEST_CASE("A static quorum outlives all of its disks, one after the other", "[qu
   CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).value().results.front() == "4");
 }
 
+TEST_CASE("A static voter may lose its disk before the voter set names that disk", "[quorum]") {
+  QuorumCluster cluster(3);
+  MakeStatic(cluster);
+  cluster.StartAll();
+  const int leader = cluster.AwaitLeader();
+  const int victim = leader % 3 + 1;
+  REQUIRE(cluster.Propose(leader, {"1"}).ok());
+  const auto seat = [&] { return cluster.At(leader).node->Describe().voters[static_cast<size_t>(victim) - 1]; };
+  REQUIRE(cluster.Await([&] { return seat().log_end > Offset(0); }));
+  REQUIRE(seat().key == ReplicaKey{NodeId(victim), DirectoryId()});
+  cluster.Crash(victim);
+  cluster.ReplaceDisk(victim);
+  REQUIRE(cluster.Start(victim).ok());
+  CHECK(AwaitAllSeats(cluster, 3));
+  CHECK(cluster.At(victim).fault == absl::OkStatus());
+}
+
 TEST_CASE("A new quorum is formed from one survivor, and fences the others until they rejoin", "[quorum]") {
   QuorumCluster cluster(3);
   MakeStatic(cluster);
