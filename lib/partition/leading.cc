@@ -523,7 +523,9 @@ void Leading::FinishDeletions(Effects* out) {
                                      [&](const Peer& peer) { return peer.id == follower.id && peer.active; });
     // A follower that may lead next has to know, too.
     const bool may_lead = Contains(assignment_.isr, follower.id) || Contains(assignment_.elr, follower.id);
-    if (is_live || may_lead) everywhere = std::min(everywhere, follower.start);
+    // A follower that repairs its log sends no start, perhaps for hours. It needs this one to rejoin the ISR.
+    const bool repairs = follower.end != kNoOffset && follower.start == kNoOffset;
+    if ((is_live && !repairs) || may_lead) everywhere = std::min(everywhere, follower.start);
   }
   deletions_.Reach(everywhere, &out->finished);
 }

@@ -139,6 +139,26 @@ TEST_CASE("a deletion waits for an eligible leader replica whose broker is fence
   CHECK(effects.finished.empty() == is_eligible);
 }
 
+TEST_CASE("a deletion doesn't wait for a follower that repairs its log and can't lead", "[stalls]") {
+  LeaderOfThree leader(3);
+  leader.Append();
+  leader.Catch({1, 2, 3});
+  leader.info.isr = {NodeId(1), NodeId(2)};
+  const bool is_eligible = GENERATE(false, true);
+  if (is_eligible) leader.info.elr = {NodeId(3)};
+  ++leader.info.partition_epoch;
+  Replica& replica = leader.replica;
+  Effects effects;
+  replica.OnAssignment(leader.now, leader.info, {{NodeId(2), BrokerEpoch(2), true}, {NodeId(3), BrokerEpoch(3), true}},
+                       &effects);
+  replica.DeleteRecords(leader.now, Offset(1), ++leader.token, Instant::Infinite(), &effects);
+  replica.OnStartDurable(leader.now, Offset(1), &effects);
+  replica.OnFollowerFetch(leader.now, {NodeId(2), BrokerEpoch(2), Offset(1), Offset(1), 0, 0}, &effects);
+  CHECK(effects.finished.empty());
+  replica.OnFollowerFetch(leader.now, {NodeId(3), BrokerEpoch(3), Offset(1), kNoOffset, 0, 0}, &effects);
+  CHECK(effects.finished.empty() == is_eligible);
+}
+
 TEST_CASE("a busy partition keeps its ISR", "[stalls]") {
   LeaderOfThree leader;
   SECTION("the leader itself was paused") {
