@@ -150,7 +150,8 @@ PartitionTable::LookupResult PartitionTable::FindIn(const std::shared_ptr<Topic>
   if (is_open) return {wire::kNone, topic->partitions[static_cast<size_t>(index)], topic->rules};
   const std::optional<PartitionInfo> info = image_->FindPartition(topic->id, index);
   if (!info.has_value()) return {.error = wire::kUnknownTopicOrPartition};
-  if (!info->HasReplica(context_->options.self) || MustWaitToLead(*info) || MustWaitForStrays(topic->id, topic->name)) {
+  if (!info->HasReplica(context_->options.self) || MustWaitToLead(*info) ||
+      MustWaitForStrays({topic->id, index}, topic->name)) {
     return {.rules = topic->rules};
   }
   return {wire::kNone, MakePartition(*topic, index, *info), topic->rules};
@@ -248,24 +249,28 @@ MetadataImagePtr PartitionTable::ImageIfUnfenced() const {
 
 // ---- Strays ----
 
-bool PartitionTable::IsUnaccounted(const journal::PartitionKey& key) const {
+bool PartitionTable::ClaimStray(const journal::PartitionKey& key) {
   const PartitionId id{TopicId(key.topic), key.partition};
   const MutexLock lock(mutex_);
-  return stored_topics_.contains(id.topic) && !seen_deleted_.contains(id.topic) && PartitionOf(id) == nullptr &&
-         !removed_.contains(id) && context_->journal->Has(key);
+  const bool is_stray = stored_topics_.contains(id.topic) && !seen_deleted_.contains(id.topic) &&
+                        PartitionOf(id) == nullptr && !removed_.contains(id) && context_->journal->Has(key);
+  if (is_stray) claimed_strays_.insert(id);
+  return is_stray;
 }
 
 // Two topics of one name share their directories' names, so a new one waits until the stored one is set aside.
-bool PartitionTable::MustWaitForStrays(const TopicId& id, absl::string_view name) {
+bool PartitionTable::MustWaitForStrays(const PartitionId& id, absl::string_view name) {
   const auto stored = stored_names_.find(name);
-  const bool waits = stored != stored_names_.end() && !stored->second.contains(id);
+  const bool waits =
+      claimed_strays_.contains(id) || (stored != stored_names_.end() && !stored->second.contains(id.topic));
   waited_for_strays_ = waited_for_strays_ || waits;
   return waits;
 }
 
-void PartitionTable::OnStraysSetAside() {
+void PartitionTable::ReleaseStrays(bool are_set_aside) {
   const MutexLock lock(mutex_);
-  stored_names_.clear();
+  claimed_strays_.clear();
+  if (are_set_aside) stored_names_.clear();
   if (!std::exchange(waited_for_strays_, false)) return;
   UpdateAll();
   Schedule();

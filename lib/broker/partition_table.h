@@ -139,10 +139,11 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // The newest image, if it shows this broker unfenced under its present registration; else null.
   [[nodiscard]] MetadataImagePtr ImageIfUnfenced() const;
 
-  // Whether the journal has the partition, and this table neither uses it nor has seen its topic deleted.
-  [[nodiscard]] bool IsUnaccounted(const journal::PartitionKey& key) const;
-  // Topics that have the name of a stray can be opened from now on.
-  void OnStraysSetAside();
+  // Whether the journal has the partition, and this table neither uses it nor has seen its topic deleted. If so, it
+  // isn't opened before the next ReleaseStrays, even if it is assigned again: its log is about to go.
+  [[nodiscard]] bool ClaimStray(const journal::PartitionKey& key);
+  // Ends the claims. Once all strays are set aside, topics that have the name of one can be opened, too.
+  void ReleaseStrays(bool are_set_aside);
 
   // Whether the journal still has the log of a replica that a reassignment has removed (lifecycle/removed_replicas.h).
   [[nodiscard]] bool HasRemoved(const PartitionId& id) const;
@@ -181,7 +182,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   [[nodiscard]] std::vector<partition::Peer> PeersOf(const PartitionInfo& info) const QUORATE_REQUIRES(mutex_);
   [[nodiscard]] bool StaysDormant(const PartitionId& id, const PartitionInfo& info) const QUORATE_REQUIRES(mutex_);
   bool MustWaitToLead(const PartitionInfo& info) QUORATE_REQUIRES(mutex_);
-  bool MustWaitForStrays(const TopicId& id, absl::string_view name) QUORATE_REQUIRES(mutex_);
+  bool MustWaitForStrays(const PartitionId& id, absl::string_view name) QUORATE_REQUIRES(mutex_);
   void CheckRegistration() QUORATE_REQUIRES(mutex_);
   void UpdateAll() QUORATE_REQUIRES(mutex_);
   void Schedule() QUORATE_REQUIRES(mutex_);
@@ -220,6 +221,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // Until strays are set aside: the names of stored_topics_, and those of them whose deletion was seen.
   absl::flat_hash_map<std::string, absl::flat_hash_set<TopicId>> stored_names_ QUORATE_GUARDED_BY(mutex_);
   absl::flat_hash_set<TopicId> seen_deleted_ QUORATE_GUARDED_BY(mutex_);
+  absl::btree_set<PartitionId> claimed_strays_ QUORATE_GUARDED_BY(mutex_);
   bool waited_for_strays_ QUORATE_GUARDED_BY(mutex_) = false;  // some partition has waited for that
 };
 

@@ -346,6 +346,40 @@ TEST_CASE("a stray is set aside whole, and deleted after the delay", "[housekeep
   CHECK(Values(table.broker.ReadNow(kTopicName, 0).records) == std::vector<std::string>{"new"});
 }
 
+TEST_CASE("a replica that returns while it is set aside keeps what it acknowledges", "[housekeeping]") {
+  Table table;
+  const TopicId topic = table.broker.CreateTopic(kTopicName);
+  table.Fill(3);
+  const auto on_broker = [&](int broker) {
+    metadata::PartitionChangeRecord change;
+    change.id = {topic, 0};
+    change.replicas = change.isr = ReplicaList{NodeId(broker)};
+    change.leader = NodeId(broker);
+    return change;
+  };
+  table.broker.Crash();
+  table.broker.ApplyUnseen({on_broker(2)});
+  table.broker.has_quorum = false;
+  table.broker.Start();
+  table.broker.has_quorum = true;
+  // The batches settle first. Meanwhile the replica is assigned again, and gets a record.
+  Later<wire::ProduceResponse> early;
+  table.broker.machine.files.SetHook([&](const testing::FileCallInfo& call) {
+    if (early == nullptr && absl::EndsWith(call.path, ".log")) {
+      table.broker.Apply({on_broker(1)});
+      early = table.broker.Send(kTopicName, Sent{.timestamp = table.NowMs()}.Build());
+    }
+    return absl::OkStatus();
+  });
+  table.Wait(absl::Seconds(9));
+  table.broker.machine.files.SetHook(nullptr);
+  REQUIRE(early != nullptr);
+  CHECK(StrayBytes(table) > 0);
+  CHECK(early->value().responses.at(0).partition_responses.at(0).error_code == wire::kNotLeaderOrFollower);
+  REQUIRE(table.Put("key", "new") == 0);
+  CHECK(Values(table.broker.ReadNow(kTopicName, 0).records) == std::vector<std::string>{"new"});
+}
+
 TEST_CASE("a topic that is made anew under its old name has nothing of the old one", "[housekeeping]") {
   Table table;
   table.settings().retention = absl::Minutes(10);

@@ -38,7 +38,7 @@ void Strays::SetAside() {
   if (image == nullptr) return After(kStrayBackoff, &Strays::SetAside);
   std::vector<journal::PartitionKey> keys;
   for (const journal::KnownPartition& known : stored) {
-    if (IsAssigned(*image, known.key, context_->options.self) || !table_->IsUnaccounted(known.key)) continue;
+    if (IsAssigned(*image, known.key, context_->options.self) || !table_->ClaimStray(known.key)) continue;
     keys.push_back(known.key);
     if (failures_ > 0) continue;
     Log(LogLevel::kWarning,
@@ -52,10 +52,8 @@ void Strays::SetAside() {
 }
 
 void Strays::OnSetAside(const absl::Status& status) {
-  if (status.ok()) {
-    table_->OnStraysSetAside();
-    return lease_->WhenCurrent([self = shared_from_this()] { self->Sweep(); });
-  }
+  table_->ReleaseStrays(status.ok());
+  if (status.ok()) return lease_->WhenCurrent([self = shared_from_this()] { self->Sweep(); });
   if (failures_++ % kStrayFailuresPerLine == 0) {
     Log(LogLevel::kWarning, absl::StrCat("event=strays_not_set_aside cause=\"", status.message(), "\""));
   }
