@@ -5,9 +5,9 @@ quorate_room(journal
           catalog/partition_log.cc
           compaction/batch_cleaner.cc compaction/compaction_pass.cc compaction/compactor.cc
           import/log_copy.cc
-          segments/damage_tracker.cc segments/log_reader.cc segments/log_segment.cc segments/log_writer.cc
-          segments/partition_directories.cc segments/repairer.cc segments/scrubber.cc segments/segment_scanner.cc
-          segments/settler.cc segments/settler_round.cc
+          segments/bad_blocks.cc segments/damage_tracker.cc segments/log_reader.cc segments/log_segment.cc
+          segments/log_writer.cc segments/partition_directories.cc segments/repairer.cc segments/scrubber.cc
+          segments/segment_scanner.cc segments/settler.cc segments/settler_round.cc
           wal/frame_codec.cc wal/frame_scanner.cc wal/group_writer.cc wal/journal_purger.cc wal/journal_segments.cc
           wal/recovery.cc wal/tail.cc wal/write_loop.cc wal/write_queue.cc
   DEPENDS quorate::base quorate::system quorate::wire)

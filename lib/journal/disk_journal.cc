@@ -397,6 +397,7 @@ Compactor::Hooks DiskJournal::CompactorHooks() {
   hooks.damaged = [this](const PartitionKey& key, uint64_t generation, OffsetRange range, const absl::Status& error) {
     damage_.Mark(key, generation, range, error.message());
   };
+  hooks.bad_blocks = damage_.bad_blocks();
   return hooks;
 }
 

@@ -303,6 +303,18 @@ TEST_CASE("Nothing from the last stable offset on is compacted, nor what is too 
   for (int64_t offset = 4; offset < 10; ++offset) CHECK(left.contains(offset));
 }
 
+TEST_CASE("A log whose first batch has no marker in the closed segments is left as it is", "[journal]") {
+  Compacted log;
+  log.Append({}, {{kNow, "deleted", std::string(6000, 'x')}});
+  log.Append({.producer_id = 1, .producer_epoch = 0, .base_sequence = 0, .transactional = true}, {{kNow, "a", "open"}});
+  log.Roll();
+  Machine& machine = log.machine;
+  REQUIRE(machine.Call([&](auto done) { machine.journal->AdvanceLogStart(Key(0), Offset(1), std::move(done)); }).ok());
+  const std::string before = machine.ReadAll(Key(0), 1).value();
+  log.Compact();
+  CHECK(machine.ReadAll(Key(0), 1).value() == before);
+}
+
 TEST_CASE("A partition that is written to all the time is compacted all the same", "[journal]") {
   Compacted log;
   uint64_t largest = 0;

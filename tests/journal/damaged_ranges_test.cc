@@ -10,6 +10,7 @@
 #include "base/file_errors.h"
 #include "journal/fixtures.h"
 #include "journal/names.h"
+#include "journal/segments/bad_blocks.h"
 
 namespace quorate::journal {
 namespace {
@@ -129,13 +130,60 @@ TEST_CASE("A batch inside a damaged batch's value is no batch of the log", "[jou
   CHECK(log.Refused() == OneRange(14, 15));
 }
 
-TEST_CASE("A sector that can't be read damages its batches only", "[journal]") {
-  SettledLog log;
-  log.machine.files.SetHook([](const testing::FileCallInfo& call) {
-    const bool is_bad = call.call == testing::FileCall::kRead && call.path == SettledLog::PathOf(10);
-    return is_bad ? ErrnoError("pread", call.path, EIO) : absl::OkStatus();
+// Reads of the second segment fail, and with `whole_disk` all writes, too.
+void FailReads(SettledLog* log, bool whole_disk = false) {
+  log->machine.files.SetHook([whole_disk](const testing::FileCallInfo& call) {
+    const bool is_bad = (call.call == testing::FileCall::kRead && call.path == SettledLog::PathOf(10)) ||
+                        (call.call == testing::FileCall::kWrite && whole_disk);
+    return is_bad ? ErrnoError("transfer", call.path, EIO) : absl::OkStatus();
   });
+}
+
+TEST_CASE("A sector that stays unreadable damages its batches only", "[journal]") {
+  SettledLog log;
+  FailReads(&log);
+  CHECK(ErrnoOf(log.machine.Read(Key(0), 10, 1).status()) == EIO);
+  log.machine.RunFor(BadBlocks::kLostAfter);
   CHECK(log.Refused() == OneRange(10, 20));
+}
+
+TEST_CASE("A read error that passes leaves no damage", "[journal]") {
+  SettledLog log(1u << 20);
+  log.machine.RunFor(absl::Minutes(1));  // all writes are done
+  const auto fail_for = [&](absl::Duration time, bool whole_disk) {
+    FailReads(&log, whole_disk);
+    for (int i = 0; i < 4; ++i) {
+      CHECK(ErrnoOf(log.machine.Read(Key(0), 10, 1 << 20).status()) == EIO);
+      log.machine.RunFor(time / 4);
+    }
+    log.machine.files.SetHook(nullptr);
+    CHECK(log.Refused().empty());
+  };
+  SECTION("short ones, again and again") {
+    for (int i = 0; i < 4; ++i) fail_for(BadBlocks::kLostAfter / 2, false);
+  }
+  SECTION("a long one of the whole disk") { fail_for(10 * BadBlocks::kLostAfter, true); }
+  SECTION("in a producer snapshot") {
+    Machine& machine = log.machine;
+    const auto save = [&](auto done) {
+      machine.journal->SaveProducerSnapshot(Key(0), Offset(30), "all", std::move(done));
+    };
+    REQUIRE(machine.Call(save) == absl::OkStatus());
+    if (GENERATE(false, true)) machine.Settle();
+    machine.files.SetHook([](const testing::FileCallInfo& call) {
+      return call.call == testing::FileCall::kRead ? ErrnoError("pread", call.path, EIO) : absl::OkStatus();
+    });
+    CHECK(ErrnoOf(machine.Open(Key(0)).status()) == EIO);
+    machine.files.SetHook(nullptr);
+    CHECK(machine.Open(Key(0)).value().snapshot == "all");
+  }
+  SECTION("during a truncation") {
+    FailReads(&log);
+    CHECK_FALSE(log.machine.Truncate(Key(0), 15).ok());
+    log.machine.files.SetHook(nullptr);
+    CHECK(log.machine.Truncate(Key(0), 15).value() == Offset(15));
+  }
+  CHECK(log.reports == 0);
 }
 
 TEST_CASE("Appends go on when segments are removed or shortened", "[journal]") {

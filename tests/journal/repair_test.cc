@@ -1,8 +1,10 @@
 // Another replica's batches fill a damaged range, and no intact batch is at risk meanwhile.
+#include <cerrno>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "base/file_errors.h"
 #include "journal/fixtures.h"
 
 namespace quorate::journal {
@@ -67,6 +69,19 @@ TEST_CASE("A repair fills one damaged range and keeps the others", "[journal]") 
   log.machine.Settle();
   log.Restart();
   CHECK(log.machine.ReadAll(Key(0), 0).value() == log.Bytes(0, 20) + MakeBatch(20, 1, 2, 100));
+}
+
+TEST_CASE("A read error fails a repair, and costs no intact batch", "[journal]") {
+  RepairedLog log;
+  log.Damage(3);
+  log.machine.files.SetHook([](const testing::FileCallInfo& call) {
+    const bool is_bad = call.call == testing::FileCall::kRead && call.path == RepairedLog::kSegment;
+    return is_bad ? ErrnoError("pread", call.path, EIO) : absl::OkStatus();
+  });
+  CHECK(log.Repair(6, 8) == -1);
+  log.machine.files.SetHook(nullptr);
+  CHECK(log.Repair(6, 8) == 8);
+  CHECK(log.machine.ReadAll(Key(0), 0).value() == log.Bytes(0, 20));
 }
 
 TEST_CASE("A repair brings back a removed directory, segment by segment and in parts", "[journal]") {

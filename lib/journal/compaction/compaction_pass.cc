@@ -111,7 +111,8 @@ absl::Status CompactionPass::OpenNext() {
   if (!file.ok()) return file.status();
   file_ = *std::move(file);
   index_ = index.ok() ? *std::move(index) : nullptr;
-  scanner_ = std::make_unique<SegmentScanner>(file_.get(), index_.get(), std::move(bounds), kCompactionStepBytes);
+  scanner_ = std::make_unique<SegmentScanner>(job_.bad_blocks, path_, file_.get(), index_.get(), std::move(bounds),
+                                              kCompactionStepBytes);
   return absl::OkStatus();
 }
 
@@ -166,7 +167,8 @@ void CompactionPass::EndPhase() {
     while (next_segment_ < job_.log.size() && EndOf(next_segment_) <= job_.cleaned_to) ++next_segment_;
     return;
   }
-  phase_ = keys_end_ > job_.cleaned_to ? Phase::kCopy : Phase::kDone;
+  // The segments may begin above `cleaned_to`: behind damage, or after retention.
+  phase_ = keys_end_ > std::max(job_.cleaned_to, job_.log.front().base) ? Phase::kCopy : Phase::kDone;
 }
 
 void CompactionPass::TakeKeys(const wire::Batch& batch) {

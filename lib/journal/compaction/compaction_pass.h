@@ -90,6 +90,7 @@ class CompactionPass {
  public:
   struct Job {
     FileSystem* files = nullptr;
+    BadBlocks* bad_blocks = nullptr;
     std::string directory;        // of the partition
     std::vector<LogSegment> log;  // the segments that may be compacted, oldest first
     Offset end;                   // the end of the last of them

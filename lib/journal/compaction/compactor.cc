@@ -156,6 +156,7 @@ void Compactor::Begin() {
   });
   permitted_ = best->job.limits.permitted;
   best->job.files = options_.files;
+  best->job.bad_blocks = hooks_.bad_blocks;
   best->job.number = number_;
   best->job.segment_limits = hooks_.segment_limits(key_);
   best->job.keys_bytes_max = options_.compaction_bytes;

@@ -41,6 +41,7 @@ class Compactor {
     std::function<bool(const PartitionKey&)> is_settling;
     std::function<void(const PartitionKey&, Change, Journal::Done)> write;  // into the journal
     std::function<void(const PartitionKey&, uint64_t generation, OffsetRange, const absl::Status&)> damaged;
+    BadBlocks* bad_blocks = nullptr;
   };
 
   // The objects that the pointers refer to outlive it.

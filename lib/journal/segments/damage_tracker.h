@@ -14,6 +14,7 @@
 #include "absl/strings/string_view.h"
 #include "journal/catalog/catalog.h"
 #include "journal/journal.h"
+#include "journal/segments/bad_blocks.h"
 
 namespace quorate::journal {
 
@@ -21,7 +22,7 @@ class DamageTracker {
  public:
   // `options` and `catalog` outlive it. `save` has the partition's ranges written to the disk.
   DamageTracker(const JournalOptions& options, SharedCatalog* catalog, std::function<void(const PartitionKey&)> save)
-      : options_(options), catalog_(catalog), save_(std::move(save)) {}
+      : options_(options), catalog_(catalog), save_(std::move(save)), bad_blocks_(options) {}
 
   // Both do nothing unless the partition still has `generation`: the finding may be about bytes that have left the log.
   void Mark(const PartitionKey& key, uint64_t generation, OffsetRange range, absl::string_view description);
@@ -31,6 +32,7 @@ class DamageTracker {
   // Marks the offsets of all segments if the directory is another topic's. False then, and if that can't be told.
   // Blocks for the disk.
   bool CheckOwner(const PartitionKey& key);
+  [[nodiscard]] BadBlocks* bad_blocks() { return &bad_blocks_; }
 
  private:
   void Report(const PartitionKey& key) const;
@@ -38,6 +40,7 @@ class DamageTracker {
   const JournalOptions& options_;
   SharedCatalog* const catalog_;
   const std::function<void(const PartitionKey&)> save_;
+  BadBlocks bad_blocks_;
 };
 
 }  // namespace quorate::journal

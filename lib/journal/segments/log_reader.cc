@@ -1,6 +1,7 @@
 #include "journal/segments/log_reader.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <memory>
 #include <utility>
 
@@ -61,6 +62,8 @@ BufferSlice MakeSlice(std::string bytes, absl::string_view* part) {
   *part = *owner;
   return BufferSlice{owner, *part};
 }
+
+bool MayPass(const absl::Status& error) { return ErrnoOf(error) == EIO || IsOutOfDescriptors(error); }
 
 }  // namespace
 
@@ -248,8 +251,9 @@ LogReader::Pieces LogReader::ReadRuns(const PartitionKey& key, const Source& sou
 }
 
 absl::StatusOr<std::optional<SegmentScanner::Item>> LogReader::Locate(const OpenSegmentFiles& open,
-                                                                      const Source& source, Offset offset) {
-  SegmentScanner scanner(open.file.get(), open.index.get(), source.bounds, kLocateBytes);
+                                                                      const Source& source, Offset offset) const {
+  SegmentScanner scanner(damage_->bad_blocks(), open.path, open.file.get(), open.index.get(), source.bounds,
+                         kLocateBytes);
   if (absl::Status status = scanner.Seek(offset); !status.ok()) return status;
   return scanner.Next(offset);
 }
@@ -295,7 +299,7 @@ LogReader::Pieces LogReader::ReadSegment(const PartitionKey& key, const Source& 
 
 LogReader::Pieces LogReader::ReadPart(const PartitionKey& key, const Source& source, OpenSegmentFiles* log, Offset from,
                                       size_t max_bytes) const {
-  SegmentScanner scanner(log->file.get(), log->index.get(), source.bounds,
+  SegmentScanner scanner(damage_->bad_blocks(), log->path, log->file.get(), log->index.get(), source.bounds,
                          std::min(max_bytes, kPartBytesMax) + wire::kBatchHeaderBytes);
   if (const auto known = log->resume_at.find(from); known != log->resume_at.end()) {
     scanner.Resume(known->second, from);
@@ -432,9 +436,11 @@ absl::StatusOr<std::string> LogReader::ReadSnapshot(const PartitionKey& key, con
     const std::string path = JoinPath(directory, OffsetFileName(snapshot.offset, kProducerSnapshotSuffix));
     const absl::StatusOr<std::unique_ptr<File>> file = files_->Open(path, OpenMode::kRead);
     if (!file.ok()) return file.status();
-    if (absl::Status status = (*file)->ReadAt(0, sizeof(uint32_t) + snapshot.bytes, &bytes); !status.ok())
+    const size_t length = sizeof(uint32_t) + snapshot.bytes;
+    if (absl::Status status = damage_->bad_blocks()->Read(file->get(), path, 0, length, length, &bytes); !status.ok()) {
       return status;
-    const bool whole = bytes.size() == sizeof(uint32_t) + snapshot.bytes &&
+    }
+    const bool whole = bytes.size() == length &&
                        ReadLittleEndian<uint32_t>(bytes.data()) == Crc32c(absl::string_view(bytes).substr(4));
     if (!whole) return CorruptionError(path, 0, "its checksum is wrong");
     return bytes.substr(sizeof(uint32_t));
@@ -443,12 +449,14 @@ absl::StatusOr<std::string> LogReader::ReadSnapshot(const PartitionKey& key, con
   if (!segment.has_value()) return InvalidError("the producer snapshot has settled");
   const size_t head = FrameHeader::kBytes + kSnapshotHeadBytes;
   const uint64_t position = snapshot.position - head;
-  if (absl::Status status = segment->file->ReadAt(position - segment->position, head + snapshot.bytes, &bytes);
+  const size_t length = head + snapshot.bytes;
+  if (absl::Status status = damage_->bad_blocks()->Read(segment->file.get(), segment->path,
+                                                        position - segment->position, length, length, &bytes);
       !status.ok()) {
     return status;
   }
   const std::optional<FrameHeader> header = FrameCodec::Peek(bytes, position);
-  if (!header.has_value() || bytes.size() != head + snapshot.bytes || !codec_.IsValid(*header, bytes)) {
+  if (!header.has_value() || bytes.size() != length || !codec_.IsValid(*header, bytes)) {
     return CorruptionError(segment->path, position - segment->position, "a producer snapshot's checksum is wrong");
   }
   return bytes.substr(head);
@@ -465,9 +473,11 @@ absl::StatusOr<PartitionState> LogReader::ReadState(const PartitionKey& key) con
   if (!log.has_value()) return InvalidError(absl::StrCat("there is no partition ", key.topic.ToString()));
   PartitionState state{log->start, log->high_watermark, log->end,    log->epochs, kNoOffset,
                        {},         log->damage,         log->damaged};
-  // A producer snapshot only saves reading. If one is unreadable, an older one is better than none.
+  // If a producer snapshot is lost, an older one is better than none. An error that may pass fails the call instead,
+  // because only the snapshot knows the producers of deleted records.
   for (size_t i = log->snapshots.size(); i-- > 0 && state.snapshot_offset == kNoOffset;) {
     absl::StatusOr<std::string> snapshot = ReadSnapshot(key, log->topic, log->snapshots[i]);
+    if (MayPass(snapshot.status())) return snapshot.status();
     if (!snapshot.ok()) continue;
     state.snapshot_offset = log->snapshots[i].offset;
     state.snapshot = *std::move(snapshot);

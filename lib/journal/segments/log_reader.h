@@ -118,8 +118,8 @@ class LogReader {
   absl::StatusOr<std::optional<std::string>> ReadRun(const Run& run, std::string* path, uint64_t* position) const;
   static size_t CountedBytes(const Run& run, absl::string_view bytes);
   // The batch or the damage that holds `offset`, or follows it. The batch's bytes aren't valid.
-  static absl::StatusOr<std::optional<SegmentScanner::Item>> Locate(const OpenSegmentFiles& open, const Source& source,
-                                                                    Offset offset);
+  absl::StatusOr<std::optional<SegmentScanner::Item>> Locate(const OpenSegmentFiles& open, const Source& source,
+                                                             Offset offset) const;
   // Null: the partition has other segments by now.
   absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> OpenSegment(const PartitionKey& key, const Source& source) const;
   // The first offset that lies after the segment and isn't below `from`.

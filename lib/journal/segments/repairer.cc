@@ -45,7 +45,7 @@ class Repairer::Rewrite {
   [[nodiscard]] OffsetRange repaired() const { return repaired_; }
   [[nodiscard]] const std::vector<OffsetRange>& left_damaged() const { return left_damaged_; }
 
-  absl::Status Open() {
+  absl::Status Open(BadBlocks* bad_blocks) {
     std::string path;
     absl::StatusOr<std::unique_ptr<File>> index =
         OpenSegmentFile(options_.files, options_.directory, bounds_.segment, kIndexSuffix, &path);
@@ -55,7 +55,7 @@ class Repairer::Rewrite {
         OpenSegmentFile(options_.files, options_.directory, bounds_.segment, kLogSuffix, &path);
     if (file.ok()) {
       file_ = *std::move(file);
-      scanner_.emplace(file_.get(), index_.get(), bounds_, kRepairStepBytes);
+      scanner_.emplace(bad_blocks, path, file_.get(), index_.get(), bounds_, kRepairStepBytes);
     } else if (IsMissingFile(file.status())) {
       item_ = SegmentScanner::Item{0, {bounds_.segment.base, bounds_.end}, std::nullopt, {}};
     } else {
@@ -269,7 +269,7 @@ absl::Status Repairer::Begin(const Call& call) {
   }
   // The directory may be gone, or be another topic's.
   if (status.ok()) status = directories.Make(call.key, topic, /*has_files=*/true);
-  if (status.ok()) status = rewrite_->Open();
+  if (status.ok()) status = rewrite_->Open(parts_.damage->bad_blocks());
   if (status.ok()) return status;
   phase_ = Phase::kPatch;  // the caller completes the call
   Finish(status);

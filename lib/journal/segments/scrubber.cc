@@ -197,8 +197,8 @@ absl::Status Scrubber::OpenSegment(Segment* segment, SegmentBounds bounds) {
     }
   }
   if (index.ok()) segment->index = *std::move(index);
-  segment->scanner =
-      std::make_unique<SegmentScanner>(segment->log.get(), segment->index.get(), std::move(bounds), kScrubStepBytes);
+  segment->scanner = std::make_unique<SegmentScanner>(parts_.damage->bad_blocks(), segment->path, segment->log.get(),
+                                                      segment->index.get(), std::move(bounds), kScrubStepBytes);
   return verified_to_ > log_segment.base ? segment->scanner->Seek(verified_to_) : absl::OkStatus();
 }
 

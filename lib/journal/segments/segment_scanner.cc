@@ -1,10 +1,9 @@
 #include "journal/segments/segment_scanner.h"
 
 #include <algorithm>
-#include <cerrno>
 
-#include "base/file_errors.h"
 #include "base/simulation.h"
+#include "journal/segments/bad_blocks.h"
 #include "journal/segments/log_segment.h"
 
 namespace quorate::journal {
@@ -12,30 +11,11 @@ namespace {
 
 constexpr uint64_t kHeaderReadBytes = 4096;
 constexpr uint64_t kSearchBytes = 256u << 10;
-constexpr uint64_t kUnreadableBlockBytes = 64u << 10;
 constexpr size_t kBatchMagicAt = 16;
 // A greater length is trusted only if a header follows, because a damaged one could allocate a whole segment of memory.
 constexpr uint64_t kBelievedBatchBytes = 8u << 20;
 // A record's value may look like batches, but hardly for this long.
 constexpr uint64_t kConvincingChainBytes = 8u << 20;
-
-// A block that the device can't read counts as zeros, so that only the batches in it are damaged.
-absl::Status ReadAroundBadBlocks(File* file, uint64_t position, uint64_t length, std::string* out) {
-  if (absl::Status status = file->ReadAt(position, length, out); ErrnoOf(status) != EIO) return status;
-  out->clear();
-  std::string block;
-  while (out->size() < length) {
-    const uint64_t at = position + out->size();
-    const uint64_t wanted = std::min(kUnreadableBlockBytes - at % kUnreadableBlockBytes, length - out->size());
-    if (absl::Status status = file->ReadAt(at, wanted, &block); !status.ok()) {
-      if (ErrnoOf(status) != EIO) return status;
-      block.assign(wanted, '\0');
-    }
-    out->append(block);
-    if (block.size() < wanted) break;
-  }
-  return absl::OkStatus();
-}
 
 // Without overflow, whatever the header says.
 bool EndsAtOrBelow(const wire::BatchHeader& header, Offset end) {
@@ -51,7 +31,8 @@ absl::StatusOr<absl::string_view> SegmentScanner::BytesAt(uint64_t position, uin
   if (window_ == nullptr || position < window_position_ || position + length > window_position_ + window_->size()) {
     std::string bytes;
     const uint64_t wanted = std::min(std::max(length, read_ahead), left);
-    if (absl::Status status = ReadAroundBadBlocks(log_, position, wanted, &bytes); !status.ok()) return status;
+    if (absl::Status status = bad_blocks_->Read(log_, path_, position, length, wanted, &bytes); !status.ok())
+      return status;
     window_ = std::make_shared<const std::string>(std::move(bytes));
     window_position_ = position;
   }

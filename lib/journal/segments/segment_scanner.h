@@ -25,6 +25,8 @@
 
 namespace quorate::journal {
 
+class BadBlocks;
+
 // The catalog's knowledge of one segment.
 struct SegmentBounds {
   LogSegment segment;
@@ -46,9 +48,16 @@ class SegmentScanner {
     absl::string_view problem;         // if there is no batch
   };
 
-  // The files outlive it; `index` may be null. The disk is read `read_ahead` bytes at a time.
-  SegmentScanner(File* log, File* index, SegmentBounds bounds, uint64_t read_ahead)
-      : log_(log), index_(index), bounds_(std::move(bounds)), read_ahead_(read_ahead), begin_(bounds_.segment.base) {}
+  // `bad_blocks` and the files outlive it; `index` may be null. The disk is read `read_ahead` bytes at a time.
+  SegmentScanner(BadBlocks* bad_blocks, std::string path, File* log, File* index, SegmentBounds bounds,
+                 uint64_t read_ahead)
+      : bad_blocks_(bad_blocks),
+        path_(std::move(path)),
+        log_(log),
+        index_(index),
+        bounds_(std::move(bounds)),
+        read_ahead_(read_ahead),
+        begin_(bounds_.segment.base) {}
 
   // Moves close to `offset` if the index has an entry for it. The index is a hint, and is checked against the batch.
   absl::Status Seek(Offset offset);
@@ -83,6 +92,8 @@ class SegmentScanner {
   absl::StatusOr<std::optional<uint64_t>> FindChainBreak(uint64_t position);
   [[nodiscard]] bool IsIndexed(uint64_t position, const wire::BatchHeader& header) const;
 
+  BadBlocks* const bad_blocks_;
+  const std::string path_;  // of the log
   File* const log_;
   File* const index_;
   const SegmentBounds bounds_;

@@ -1,0 +1,57 @@
+// File: journal/segments/bad_blocks.h
+//
+// Tells a block that the device has lost from a read error that passes. Consumers skip damage, and repairs and
+// truncations drop it, so EIO becomes damage only if the same bytes keep failing while the disk takes a synced write.
+//
+// Thread-safe; blocking.
+#ifndef QUORATE_JOURNAL_SEGMENTS_BAD_BLOCKS_H_
+#define QUORATE_JOURNAL_SEGMENTS_BAD_BLOCKS_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "base/mutex.h"
+#include "journal/journal.h"
+#include "quorate/file_system.h"
+
+namespace quorate::journal {
+
+class BadBlocks {
+ public:
+  static constexpr absl::Duration kLostAfter = absl::Seconds(30);
+
+  // `options` outlives it.
+  explicit BadBlocks(const JournalOptions& options) : options_(options) {}
+
+  // As File::ReadAt, but a lost block reads as zeros. Behind the first `needed` bytes, a failing block ends the result.
+  absl::Status Read(File* file, const std::string& path, uint64_t position, uint64_t needed, uint64_t length,
+                    std::string* out);
+
+ private:
+  // A file's first failed read. It stands for the file's other failing blocks, so that they don't wait in turn.
+  struct Suspect {
+    uint64_t position = 0;
+    uint64_t length = 0;
+    Instant since;
+  };
+
+  // A success clears the file's suspect, if it covers it.
+  absl::Status TryRead(File* file, const std::string& path, uint64_t position, uint64_t length, std::string* out);
+  // For a read that has just failed.
+  bool IsLost(File* file, const std::string& path, uint64_t position, uint64_t length);
+  [[nodiscard]] std::optional<Suspect> FindSuspect(const std::string& path) const;
+  void SetSuspect(const std::string& path, Suspect suspect);
+  [[nodiscard]] bool DiskWorks() const;
+
+  const JournalOptions& options_;
+  mutable Mutex mutex_;
+  std::map<std::string, Suspect> suspects_ QUORATE_GUARDED_BY(mutex_);  // by path
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_SEGMENTS_BAD_BLOCKS_H_
