@@ -58,6 +58,11 @@ absl::StatusOr<std::unique_ptr<DiskJournal>> DiskJournal::Open(JournalOptions op
   auto segments = std::make_unique<JournalSegments>(options.files, options.path);
   absl::StatusOr<RecoveredJournal> state = RecoverJournal(&options, segments.get());
   if (!state.ok()) return state.status();
+  if (options.on_unlisted != nullptr) {
+    const auto unlisted = PartitionDirectories(options.files, options.path).FindUnlisted(state->catalog);
+    if (!unlisted.ok()) return unlisted.status();
+    for (const UnlistedPartition& partition : *unlisted) options.on_unlisted(partition);
+  }
   return std::unique_ptr<DiskJournal>(new DiskJournal(std::move(options), std::move(segments), *std::move(state)));
 }
 

@@ -105,6 +105,13 @@ struct KnownPartition {
   Epoch last_epoch = Epoch(-1);  // the leader epoch of the last batch, damaged or not; -1: there is none
 };
 
+// A partition's directory that has records, but is unknown to the journal beside it: somebody has put it there.
+struct UnlistedPartition {
+  std::string path;
+  std::string topic;
+  PartitionKey key;  // its topic id is zero if the directory names none
+};
+
 struct DirectoryState {
   std::string path;
   absl::Status status = absl::OkStatus();  // why it is offline
@@ -195,7 +202,8 @@ struct JournalOptions {
   // A partition's damaged ranges have changed, because damage was found or has turned out to be gone. Called on one of
   // the journal's threads, without a lock held; must not wait for the journal. May be null.
   std::function<void(PartitionKey)> on_damage;
-  LatencyHistogram* flush_duration = nullptr;  // of the journal's syncs; may be null
+  std::function<void(UnlistedPartition)> on_unlisted;  // called during Open; may be null
+  LatencyHistogram* flush_duration = nullptr;          // of the journal's syncs; may be null
 };
 
 class Journal {

@@ -134,6 +134,7 @@ absl::Status DataPlane::OpenJournal() {
       {given_.files, given_.executors, given_.clock, given_.log_sink, fail, on_damage, &metrics_->journal_flush});
   if (!records.ok()) return records.status();
   directories_ = std::move(records->directories);
+  unlisted_ = std::move(records->unlisted);
   locks_ = std::move(records->locks);
   journal_ = std::move(records->journal);
   // A new journal proves nothing: its disk may have been formatted with the id of one that held records.
@@ -375,7 +376,12 @@ broker::ConsumerChannel* DataPlane::consumers() {
 }
 
 void DataPlane::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) {
-  if (replicas_ == nullptr) return;
+  if (replicas_ == nullptr || refuses_directories_) return;
+  if (absl::Status status = CheckUnlisted(unlisted_, *image); !status.ok()) {
+    refuses_directories_ = true;
+    return Fail(std::move(status));
+  }
+  if (listening_) unlisted_.clear();
   journal_->SetQuorateVersion(image->quorate_version());
   replicas_->OnMetadata(image, delta);
   ListenIfCaughtUp(*image);

@@ -129,6 +129,8 @@ class DataPlane {
   const config::Values properties_;
   const std::shared_ptr<ResponseBudget> response_budget_;  // bounds the memory and files of unsent responses
   std::vector<LogDirs::Directory> directories_;            // of the records
+  std::vector<journal::UnlistedPartition> unlisted_;       // for OnMetadata only, until it has caught up
+  bool refuses_directories_ = false;                       // likewise
   BrokerEpoch proven_epoch_ = kNoBrokerEpoch;
   std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};  // of our registration
   std::vector<std::unique_ptr<File>> locks_;            // of log.dirs

@@ -4,8 +4,10 @@
 #include <atomic>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "config/options_check.h"
 #include "net/descriptor_budget.h"
+#include "quorate/status.h"
 #include "storage/journal_mark.h"
 
 namespace quorate::node {
@@ -45,6 +47,7 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
     if (!is_reported->exchange(true) && on_offline != nullptr) on_offline(std::move(cause));
   };
   journal.on_damage = environment.on_damage;
+  journal.on_unlisted = [&](journal::UnlistedPartition found) { records.unlisted.push_back(std::move(found)); };
   journal.flush_duration = environment.flush_duration;
 
   std::vector<journal::JournalOptions> journals;
@@ -64,6 +67,19 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
     if (absl::Status marked = storage::MarkJournal(environment.files, one.path); !marked.ok()) return marked;
   }
   return records;
+}
+
+absl::Status CheckUnlisted(const std::vector<journal::UnlistedPartition>& unlisted, const MetadataImage& image) {
+  for (const journal::UnlistedPartition& found : unlisted) {
+    const std::optional<TopicInfo> topic =
+        found.key.topic.is_zero() ? image.FindTopic(found.topic) : image.FindTopic(TopicId(found.key.topic));
+    if (!topic.has_value()) continue;
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     absl::StrCat(found.path, " has records of the topic ", topic->name,
+                                  ", but this broker didn't write them there. Move the directory back. Or move it out "
+                                  "of log.dirs, and use quorate storage import-partition if it is the only copy"));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace quorate::node

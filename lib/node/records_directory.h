@@ -17,6 +17,7 @@
 #include "quorate/environment.h"
 #include "quorate/file_system.h"
 #include "quorate/log_sink.h"
+#include "quorate/metadata.h"
 #include "quorate/node_options.h"
 
 namespace quorate::node {
@@ -25,6 +26,7 @@ struct RecordsDirectory {
   std::vector<LogDirs::Directory> directories;
   std::vector<std::unique_ptr<File>> locks;  // of log.dirs; they must outlive the journal
   std::unique_ptr<journal::Journal> journal;
+  std::vector<journal::UnlistedPartition> unlisted;
 };
 
 // Pointers outlive the journal.
@@ -41,6 +43,10 @@ struct RecordsEnvironment {
 // `metadata_directory`: the id of options.metadata_dir().
 absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, ClusterId cluster,
                                              DirectoryId metadata_directory, const RecordsEnvironment& environment);
+
+// Fails if one of the directories belongs to a partition of `image`. The broker would begin that partition anew, and
+// overwrite the records.
+absl::Status CheckUnlisted(const std::vector<journal::UnlistedPartition>& unlisted, const MetadataImage& image);
 
 }  // namespace quorate::node
 

@@ -38,6 +38,20 @@ class UsedNode : public RecordsCluster {
   void Add(const std::string& path, const DirectoryIdentity& identity) {
     REQUIRE(FormatDirectory(files(), path, identity).ok());
   }
+  // The simulated disk renames only within a directory.
+  void MoveDirectory(const std::string& from, const std::string& to) {
+    REQUIRE(files()->CreateDirectories(to).ok());
+    const std::vector<std::string> names = files()->List(from).value();
+    for (const std::string& name : names) {
+      const std::string path = absl::StrCat(from, "/", name);
+      std::string bytes;
+      REQUIRE(files()->Open(path, OpenMode::kRead).value()->ReadAt(0, 1 << 16, &bytes).ok());
+      const auto copy = files()->Open(absl::StrCat(to, "/", name), OpenMode::kOpenOrCreate);
+      REQUIRE((*copy)->WriteAt(0, {bytes}).ok());
+      REQUIRE(files()->Remove(path).ok());
+    }
+    REQUIRE(files()->Remove(from).ok());
+  }
   absl::StatusOr<LogDirs> Lock() {
     return LockLogDirs(options(), At(1).identity.cluster_id, At(1).identity.directory_id, files(), &clock());
   }
@@ -61,6 +75,31 @@ TEST_CASE("records and the metadata log are found behind a new first directory")
   CHECK(ReasonOf(node.Lock().status()) == Reason::kInUse);
   node.Crash(1);
   CHECK(node.Lock().ok());
+}
+
+TEST_CASE("a broker never overwrites a partition's directory that was moved into one of its log.dirs") {
+  UsedNode node;
+  node.StartAll();
+  node.executor().RunFor(absl::Seconds(12));
+  node.Crash(1);
+  node.Add("/other", node.NewIdentity());
+  node.options().metadata_log_dir = "/data";
+  node.options().log_dirs = {"/data", "/other"};
+  node.MoveDirectory("/data/orders-0", "/other/orders-0");
+  const std::string with_id = "/other/orders-0/partition.metadata";
+  const bool has_topic_id = GENERATE(true, false);
+  if (!has_topic_id) REQUIRE(node.files()->Rename(with_id, with_id + ".old").ok());
+  REQUIRE(node.files()->SyncAll("/").ok());
+  absl::Status refusal = node.Start(1);
+  REQUIRE(node.Await([&] { return !refusal.ok() || !node.At(1).fault.ok(); }));
+  refusal.Update(node.At(1).fault);
+  CHECK(absl::StrContains(refusal.message(), "/other/orders-0 has records of the topic orders"));
+
+  node.Crash(1);
+  if (!has_topic_id) REQUIRE(node.files()->Rename(with_id + ".old", with_id).ok());
+  node.MoveDirectory("/other/orders-0", "/data/orders-0");
+  node.StartAll();
+  CHECK(node.ReadAll(*node.MakeConsumer(1), {"orders", 0}) == std::vector<std::string>{"kept"});
 }
 
 TEST_CASE("a broker doesn't start on log.dirs that may hide or mix records") {

@@ -4,7 +4,9 @@
 #include <memory>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "journal/errors.h"
@@ -194,6 +196,45 @@ absl::Status PartitionDirectories::MakeStray(const PartitionKey& key, absl::stri
     if (absl::Status status = UnlessMissing(files_->Rename(directory, stray)); !status.ok()) return status;
     return files_->SyncDirectory(path_);
   }
+}
+
+absl::StatusOr<bool> PartitionDirectories::HasRecords(const std::string& directory) const {
+  absl::StatusOr<bool> is_directory = files_->IsDirectory(directory);
+  if (!is_directory.ok() || !*is_directory) return is_directory;
+  const absl::StatusOr<std::vector<std::string>> names = files_->List(directory);
+  if (!names.ok()) return names.status();
+  for (const std::string& name : *names) {
+    if (!ParseOffsetFileName(name, kLogSuffix).has_value()) continue;
+    const absl::StatusOr<std::unique_ptr<File>> log = files_->Open(JoinPath(directory, name), OpenMode::kRead);
+    const absl::StatusOr<uint64_t> size = log.ok() ? (*log)->Size() : log.status();
+    if (!size.ok()) return size.status();
+    if (*size > 0) return true;
+  }
+  return false;
+}
+
+absl::StatusOr<std::vector<UnlistedPartition>> PartitionDirectories::FindUnlisted(const Catalog& catalog) const {
+  const absl::StatusOr<std::vector<std::string>> names = files_->List(path_);
+  if (!names.ok()) return names.status();
+  absl::flat_hash_set<std::string> listed;
+  for (const auto& [key, log] : catalog.partitions) listed.insert(PartitionDirectoryName(log.topic, key.partition));
+  for (const Removal& removal : catalog.removals) {
+    listed.insert(PartitionDirectoryName(removal.topic, removal.key.partition));
+  }
+  std::vector<UnlistedPartition> unlisted;
+  for (const std::string& name : *names) {
+    const size_t dash = name.rfind('-');
+    int32_t partition = 0;
+    if (dash == name.npos || listed.contains(name) || !absl::SimpleAtoi(name.substr(dash + 1), &partition)) continue;
+    const std::string directory = JoinPath(path_, name);
+    const absl::StatusOr<bool> has_records = HasRecords(directory);
+    if (!has_records.ok()) return has_records.status();
+    if (!*has_records) continue;
+    const absl::StatusOr<Uuid> owner = TopicOf(directory);
+    if (!owner.ok()) return owner.status();
+    unlisted.push_back({directory, name.substr(0, dash), {*owner, partition}});
+  }
+  return unlisted;
 }
 
 absl::Status PartitionDirectories::SweepStrays(const Journal::StrayVisitor& is_due) const {

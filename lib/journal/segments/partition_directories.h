@@ -9,6 +9,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -41,12 +42,14 @@ class PartitionDirectories {
   absl::Status Remove(const Removal& removal) const;
   // Gives the partition's directory, if it has one, the name of a stray. Durable.
   absl::Status MakeStray(const PartitionKey& key, absl::string_view topic) const;
+  absl::StatusOr<std::vector<UnlistedPartition>> FindUnlisted(const Catalog& catalog) const;
   // As Journal::SweepStrays.
   absl::Status SweepStrays(const Journal::StrayVisitor& is_due) const;
 
  private:
   // Zero: there is none, or it can't be read.
   [[nodiscard]] absl::StatusOr<Uuid> TopicOf(const std::string& directory) const;
+  [[nodiscard]] absl::StatusOr<bool> HasRecords(const std::string& directory) const;
   absl::Status SetAside(const std::string& directory, const Uuid& owner) const;
   [[nodiscard]] absl::StatusOr<std::unique_ptr<File>> WriteMetadata(const std::string& directory,
                                                                     const Uuid& topic) const;
