@@ -134,6 +134,12 @@ struct RebalanceCallbacks {
   Callback on_lost = {};      // the membership has ended, so it is too late to commit; null: on_revoked runs
 };
 
+// A consumer's place in its group. The default is that of a consumer that hasn't joined.
+struct GroupMembership {
+  int32_t generation = -1;
+  std::string member_id = {};
+};
+
 struct ReadOptions {
   int32_t bytes_max = 1 << 20;  // the first batch may exceed it
   // If no record arrives within this time, `done` runs with an empty result. At most five minutes.
@@ -189,6 +195,8 @@ class Consumer {
   virtual absl::Status Unsubscribe() { return Unimplemented(); }
   // The partitions that Poll reads, including paused ones, ascending.
   [[nodiscard]] virtual std::vector<TopicPartition> Assignment() const { return {}; }
+  // The membership under which Poll returned its latest records, for TransactionOffsets.
+  [[nodiscard]] virtual GroupMembership CurrentMembership() const { return {}; }
 
   // Poll returns no records of a paused partition until Resume, Assign or a rebalance. Its position stays.
   virtual absl::Status Pause(const std::vector<TopicPartition>& /*partitions*/) { return Unimplemented(); }

@@ -38,6 +38,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "quorate/consumer.h"
 #include "quorate/record.h"
 #include "quorate/status.h"
 #include "quorate/types.h"
@@ -70,11 +71,13 @@ struct ProducerOptions {
   absl::Duration transaction_timeout = absl::Minutes(1);  // transaction.timeout.ms: from its first record on
 };
 
-// A group's offsets, committed together with a transaction's records. The group's membership isn't checked, so give the
-// producers that process one input partition the same transactional id.
+// A group's offsets, committed together with a transaction's records.
 struct TransactionOffsets {
   std::string group_id = {};
   std::vector<std::pair<TopicPartition, Offset>> positions = {};  // the next offset to read
+  // Consumer::CurrentMembership, taken after the Poll. If the group has rebalanced since, the transaction is aborted.
+  // Without it, give the producers that process one input partition the same transactional id.
+  GroupMembership member = {};
 };
 
 struct ProducerRecord {

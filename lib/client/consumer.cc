@@ -62,6 +62,10 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
   absl::Status Subscribe(const std::vector<std::string>& topics, const RebalanceCallbacks& callbacks);
   absl::Status Unsubscribe(bool calls_back);
   absl::StatusOr<Consumer::Polled> Poll(absl::Duration timeout);
+  Membership membership() {
+    const MutexLock lock(mutex_);
+    return membership_;
+  }
   void Wake() {
     woken_ = true;
     prefetcher_->Interrupt();
@@ -88,10 +92,6 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
   absl::Status OnRevoked(const SubscriptionPtr& subscription, bool lost);
   void AutoCommit() {
     if (options_.auto_commit) offsets_->AutoCommit(prefetcher_->KnownPositions(), membership(), prefetcher_->Topics());
-  }
-  Membership membership() {
-    const MutexLock lock(mutex_);
-    return membership_;
   }
 
   const std::shared_ptr<LocalNode> node_;
@@ -363,6 +363,7 @@ class ConsumerHandle final : public Consumer {
   }
   absl::Status Unsubscribe() override { return core_->shared_from_this()->Unsubscribe(true); }
   [[nodiscard]] std::vector<TopicPartition> Assignment() const override { return core_->prefetcher().Assignment(); }
+  [[nodiscard]] GroupMembership CurrentMembership() const override { return core_->membership(); }
   absl::Status Pause(const std::vector<TopicPartition>& partitions) override {
     return core_->prefetcher().SetPaused(partitions, true);
   }

@@ -22,11 +22,7 @@
 
 namespace quorate::client {
 
-// The member that commits. The default is a consumer that hasn't joined its group.
-struct Membership {
-  int32_t generation = -1;
-  std::string member_id = {};
-};
+using Membership = GroupMembership;
 
 // The topics that positions refer to. A position in a deleted topic must not be stored for its successor.
 using TopicIds = std::map<std::string, TopicId>;

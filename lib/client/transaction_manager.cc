@@ -197,7 +197,8 @@ void TransactionManager::CommitOffsets() {
     const MutexLock lock(mutex_);
     if (!failure_.ok()) offsets_ = {};
     has_writes_ = has_writes_ || !offsets_.positions.empty();
-    request = {options_.transactional_id, offsets_.group_id, producer_id_, epoch_, -1, "", std::nullopt, {}};
+    request = {options_.transactional_id,  offsets_.group_id,         producer_id_, epoch_,
+               offsets_.member.generation, offsets_.member.member_id, std::nullopt, {}};
     for (const auto& [partition, offset] : offsets_.positions) {
       const std::optional<TopicInfo> topic = view->image->FindTopic(partition.topic);
       request.topics.push_back({partition.topic,

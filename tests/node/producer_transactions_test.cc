@@ -77,6 +77,32 @@ TEST_CASE("A Producer commits records with offsets, aborts, and is fenced by its
   CHECK(cluster.ReadAll(*consumer, {"out", 0}) == std::vector<std::string>(3, "committed"));
 }
 
+TEST_CASE("A transaction is aborted if its consumer's group has rebalanced") {
+  TransactionsCluster cluster(1);
+  const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(1, {.group_id = "group", .auto_commit = false});
+  const std::unique_ptr<Producer> producer = cluster.MakeProducer(1, {.transactional_id = "t"});
+  const auto join = [&] {
+    REQUIRE(consumer->Subscribe({"out"}, {}).ok());
+    REQUIRE(
+        cluster.Await([&] { return consumer->Poll(absl::ZeroDuration()).ok() && !consumer->Assignment().empty(); }));
+    return consumer->CurrentMembership();
+  };
+  const auto commit_as = [&](const GroupMembership& member, const char* value) {
+    cluster.BeginWith(*producer, value);
+    return cluster.Wait<absl::Status>([&](auto done) {
+      producer->CommitTransaction({"group", {{{"out", 0}, Offset(1)}}, member}, done);
+    });
+  };
+  const GroupMembership former = join();
+  const GroupMembership current = join();
+  const absl::Status refused = commit_as(former, "of a former member");
+  CHECK(KafkaErrorOf(refused) == kafka_errors::kUnknownMemberId);
+  CHECK(OutcomeOf(refused) == Outcome::kNotApplied);
+  CHECK(commit_as(current, "committed") == absl::OkStatus());
+  CHECK(cluster.ReadAll(*cluster.MakeConsumer(1, {.read_committed = true}), {"out", 0}) ==
+        std::vector<std::string>{"committed"});
+}
+
 TEST_CASE("A Producer goes on after its transaction has timed out") {
   TransactionsCluster cluster(1);
   const std::unique_ptr<Producer> producer =
