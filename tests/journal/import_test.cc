@@ -68,6 +68,21 @@ TEST_CASE("A log from elsewhere is read, survives, and goes on", "[journal]") {
   CHECK_FALSE(machine.files.Exists("/data/quorate-import").value());
 }
 
+TEST_CASE("Imported producers get ids that this cluster never hands out", "[journal]") {
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  const auto marker_of = [](int64_t producer) {
+    std::string marker = wire::EndTransactionMarker(false, producer, 3, 0, 1);
+    wire::SetLeaderEpoch(0, marker.data());
+    return marker;
+  };
+  REQUIRE(machine.files.CreateDirectories(kTheirs) == absl::OkStatus());
+  WriteFile(&machine.files, absl::StrCat(kTheirs, "/00000000000000000000.log"), marker_of(7));
+  REQUIRE(Import(&machine) == absl::OkStatus());
+  CHECK(machine.ReadAll(Key(0), 0).value() == marker_of((int64_t{1} << 48) + 7));
+}
+
 TEST_CASE("Records that Kafka's clients deleted stay deleted", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());

@@ -83,6 +83,17 @@ absl::StatusOr<std::optional<wire::Batch>> LogScanner::Next() {
   return CorruptionError(path_, position_, "no batch begins here");
 }
 
+// No cluster hands out so many ids. Adding, unlike setting a bit, also keeps the producers of a second import apart.
+constexpr int64_t kImportedIdShift = int64_t{1} << 48;
+
+void ShiftProducerId(const wire::Batch& batch, char* copy) {
+  wire::BatchHeader header = batch.header;
+  if (header.producer_id < 0 || header.producer_id > INT64_MAX - kImportedIdShift) return;
+  header.producer_id += kImportedIdShift;
+  header.crc = wire::CrcOf(header, batch.records());
+  wire::WriteBatchHeader(header, copy);
+}
+
 constexpr uint64_t kProgressBytes = 64u << 20;
 constexpr size_t kCheckpointBytesMax = 64u << 20;
 constexpr absl::string_view kStartsName = "log-start-offset-checkpoint";
@@ -217,6 +228,7 @@ absl::Status Copier::CopySegment(const LogSegment& source) {
     if (!batch->has_value()) break;
     if (absl::Status status = Check(**batch, path, position); !status.ok()) return status;
     std::string bytes((*batch)->bytes);
+    ShiftProducerId(**batch, bytes.data());
     wire::SetLeaderEpoch(kImportEpoch.value(), bytes.data());
     absl::string_view view = bytes;
     if (job_.on_batch) job_.on_batch(*wire::TakeBatch(&view));

@@ -5,7 +5,8 @@
 // segments, with new indexes, in a directory that belongs to no partition yet. After a crash the copy starts over.
 //
 // The leader epochs are another cluster's, and mean nothing here. In the copy all batches have epoch 0, so that this
-// cluster's leaders continue above it. The checksums don't cover the epoch.
+// cluster's leaders continue above it. The producer ids are another cluster's, too. They rise by 2^48, so that no
+// producer of this cluster is taken for the writer of an imported batch.
 //
 //   absl::StatusOr<CopiedLog> copy = CopyLog(job);
 //   if (copy.ok()) journal->Import(key, *copy, done);
@@ -36,7 +37,7 @@ struct LogCopy {
   FileSystem* files = nullptr;
   std::string from;                                                    // the partition's directory, as Kafka left it
   std::string data_directory;                                          // this node's
-  std::function<void(const wire::Batch& batch)> on_batch = {};         // each, with its new leader epoch
+  std::function<void(const wire::Batch& batch)> on_batch = {};         // each, as it is in the copy
   std::function<void(uint64_t bytes, uint64_t all)> on_progress = {};  // about every 64 MiB, and at the end
 };
 
