@@ -9,6 +9,6 @@ quorate_room(broker
           replication/isr_proposals.cc replication/wakeups.cc serve/fetch_partition.cc serve/fetch_session.cc
           serve/fetch_session_cache.cc serve/leader_hints.cc serve/offset_handlers.cc serve/produce_handler.cc
           serve/producer_id_pool.cc
-          lifecycle/removed_replicas.cc
+          lifecycle/removed_replicas.cc aborted_transactions.cc
   SEEDED_SOURCES housekeeping.cc partition.cc
   DEPENDS quorate::groups quorate::metadata quorate::journal quorate::partition quorate::transactions quorate::wire)

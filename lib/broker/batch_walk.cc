@@ -34,7 +34,19 @@ void RecompressSlices(std::vector<BufferSlice>* slices) {
     if (!walk.ReadBatch(&bytes).ok() || bytes.size() != header.size()) return;
     all->append(wire::MakePortable({header, bytes}).value_or(bytes));
   }
-  if (!all->empty()) *slices = {BufferSlice{all, *all}};
+  if (!walk.failed() && !all->empty()) *slices = {BufferSlice{all, *all}};
+}
+
+// A visitor can't report a failed read, and would take the batch for an empty one.
+absl::Status ReadIntoMemory(std::vector<BufferSlice>* slices) {
+  for (BufferSlice& slice : *slices) {
+    if (slice.file == nullptr) continue;
+    const auto copy = std::make_shared<std::string>();
+    if (absl::Status read = ReadSlice(slice, 0, slice.length, copy.get()); !read.ok()) return read;
+    if (copy->size() != slice.length) return absl::DataLossError("a segment ends before the range that was to be read");
+    slice = BufferSlice{copy, *copy};
+  }
+  return absl::OkStatus();
 }
 
 // The state of WalkLog between its steps.
@@ -64,6 +76,7 @@ void Step(std::shared_ptr<Walk> walk) {
       }
       return Step(std::move(walk));
     }
+    if (absl::Status read = ReadIntoMemory(&*slices); !read.ok()) return std::move(walk->done)(std::move(read));
     BatchWalk batches(*slices);
     wire::BatchHeader header;
     bool moved = false;
@@ -91,7 +104,12 @@ bool BatchWalk::Next(wire::BatchHeader* header) {
   if (slice.size() - next_ < wire::kBatchHeaderBytes) return false;
   const size_t wanted = std::min<uint64_t>(wire::kBatchHeaderBytes + wire::kLz4PrefixBytes, slice.size() - next_);
   std::string bytes;
-  if (slice.file != nullptr && (!ReadSlice(slice, next_, wanted, &bytes).ok() || bytes.size() < wanted)) return false;
+  if (slice.file != nullptr && (!ReadSlice(slice, next_, wanted, &bytes).ok() || bytes.size() < wanted)) {
+    in_slice_ = slice_;
+    position_ = next_;
+    failed_ = true;
+    return false;
+  }
   const absl::string_view head = slice.file == nullptr ? slice.memory.substr(next_, wanted) : absl::string_view(bytes);
   *header = wire::ReadBatchHeader(head.data());
   is_linked_lz4_ = header->codec() == static_cast<int8_t>(wire::Compression::kLz4) &&
@@ -156,6 +174,7 @@ void TruncateAt(Offset limit, std::vector<BufferSlice>* slices) {
   while (walk.Next(&header)) {
     if (Offset(header.base_offset) >= limit) return BatchWalk::TruncateBefore(walk, slices);
   }
+  if (walk.failed()) BatchWalk::TruncateBefore(walk, slices);
 }
 
 void TruncateForConsumer(Offset limit, std::vector<BufferSlice>* slices) {
@@ -169,6 +188,7 @@ void TruncateForConsumer(Offset limit, std::vector<BufferSlice>* slices) {
     }
     recompress = recompress || walk.is_linked_lz4();
   }
+  if (walk.failed()) BatchWalk::TruncateBefore(walk, slices);
   if (recompress) RecompressSlices(slices);
 }
 

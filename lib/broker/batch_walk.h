@@ -1,7 +1,7 @@
 // File: broker/batch_walk.h
 //
-// Iterates over a partition's log, batch by batch, and reads only the headers where the bytes are in files. It serves
-// to rebuild the producer state, and to find an offset by timestamp.
+// Iterates over a partition's log, batch by batch. It serves to rebuild the producer state, and to find an offset by
+// timestamp.
 //
 // Thread-safe, except where it says otherwise.
 #ifndef QUORATE_BROKER_BATCH_WALK_H_
@@ -26,11 +26,13 @@ class BatchWalk {
 
   // The next batch's header; false at the end, or when the rest is no whole batch.
   bool Next(wire::BatchHeader* header);
+  // Whether Next has returned false because it couldn't read a file.
+  [[nodiscard]] bool failed() const { return failed_; }
   // Reads the whole batch that Next returned last.
   absl::Status ReadBatch(std::string* bytes) const;
   // Whether the batch that Next returned last is an LZ4 frame that Kafka's Java client refuses.
   [[nodiscard]] bool is_linked_lz4() const { return is_linked_lz4_; }
-  // Truncates the slices before the batch that Next returned last.
+  // Truncates the slices before the batch that Next returned last, or failed to read.
   static void TruncateBefore(const BatchWalk& at, std::vector<BufferSlice>* slices);
 
  private:
@@ -41,13 +43,15 @@ class BatchWalk {
   uint64_t position_ = 0;
   uint64_t size_ = 0;
   bool is_linked_lz4_ = false;
+  bool failed_ = false;
 };
 
 partition::BatchInfo ToInfo(const wire::BatchHeader& header);
-// The same, including the marker of a control batch.
+// The same, including the marker of a control batch. One that can't be read from its file counts as kEmptied, so
+// WalkLog passes batches in memory.
 partition::BatchInfo ToInfo(const wire::BatchHeader& header, const BatchWalk& walk);
 
-// Keeps the whole batches that begin below `limit`.
+// Keeps the whole batches that begin below `limit`, up to the first whose header can't be read.
 void TruncateAt(Offset limit, std::vector<BufferSlice>* slices);
 // The same for a consumer. Logs of release 0.2.0 may hold LZ4 frames that Kafka's Java client refuses; those are
 // compressed anew, so the result may be a little larger or smaller.

@@ -11,6 +11,7 @@
 #include "base/backoff.h"
 #include "base/simulation.h"
 #include "base/text.h"
+#include "broker/aborted_transactions.h"
 #include "broker/batch_walk.h"
 #include "partition/replica.h"
 #include "quorate/status.h"
@@ -174,6 +175,9 @@ void Partition::CarryOut() {
   if (isr && context_->hooks.on_isr) context_->hooks.on_isr(shared_from_this());
   if (isr && context_->hooks.on_followers) context_->hooks.on_followers(shared_from_this(), replica_);
   ArmTimer();
+  if (state_ == State::kOpen && replica_.LeadsWithOutdatedProducers()) {
+    Fail(absl::AbortedError("damaged batches are readable again, so the log is opened anew"));
+  }
 }
 
 // After a broken invariant the state machine can't be trusted. Its pending effects are dropped, and a fresh one, which
@@ -329,6 +333,7 @@ void Partition::Repair(const partition::FetchPosition& requested, partition::Off
           replica.OnRepaired(now, requested, reached.ok() ? std::optional(*reached) : std::nullopt, out);
         });
   };
+  FitRepairToAborted(replica_, range, &batches);
   context_->journal->Repair(key(), {range.begin, range.end}, std::move(batches), std::move(done));
 }
 

@@ -9,7 +9,6 @@
 
 #include "broker/batch_walk.h"
 #include "journal/catalog/catalog.h"
-#include "quorate/status.h"
 
 namespace quorate::broker {
 namespace {
@@ -17,6 +16,17 @@ namespace {
 constexpr uint64_t kSnapshotIntervalBytes = 1 << 20;
 // A large snapshot is saved less often, so that snapshots add at most an eighth to the bytes written.
 constexpr uint64_t kLogBytesPerSnapshotByte = 8;
+
+// Otherwise the snapshot lacks batches that readers can get.
+bool HolesAreStillDamaged(const partition::Producers& producers, const journal::PartitionState& state) {
+  return std::ranges::all_of(producers.holes(), [&](const partition::Producers::Hole& hole) {
+    Offset from = std::max(hole.begin, state.start);
+    for (const journal::OffsetRange& range : state.damaged) {
+      if (range.begin <= from) from = std::max(from, range.end);
+    }
+    return from >= hole.end;
+  });
+}
 
 // Applies the batches after a snapshot to its producer state.
 class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
@@ -35,7 +45,7 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
     next_ = state->start;
     if (state->snapshot_offset != kNoOffset) {
       absl::StatusOr<partition::Producers> producers = partition::Producers::Decode(state->snapshot);
-      if (producers.ok()) {
+      if (producers.ok() && HolesAreStillDamaged(*producers, *state)) {
         log_.producers = *std::move(producers);
         next_ = snapshot_offset_ = state->snapshot_offset;
         NoteOpenTransactions();
@@ -64,7 +74,16 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
           Apply(header, walk);
           return true;
         },
-        [self = shared_from_this(), from](const absl::Status& status) { self->OnWalked(from, status); });
+        [self = shared_from_this()](const absl::Status& status) { self->OnWalked(status); },
+        [this](journal::OffsetRange damaged) { OnDamage(damaged); });
+  }
+
+  // The replica deals with the damage once it is open.
+  void OnDamage(journal::OffsetRange damaged) {
+    log_.producers.OnHole(std::max({damaged.begin, next_, log_.start}), std::min(damaged.end, log_.end));
+    unseen_.clear();
+    OnGap();
+    next_ = damaged.end;
   }
 
   void Apply(const wire::BatchHeader& header, const BatchWalk& walk) {
@@ -76,19 +95,12 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
     next_ = Offset(header.next_offset());
   }
 
-  void OnWalked(Offset from, const absl::Status& status) {
-    if (ReasonOf(status) == Reason::kCorruption) {
-      // The replica deals with the damage once it is open.
-      for (const journal::OffsetRange& range : journal_->DamagedRanges(key_)) {
-        if (range.end <= std::max(from, next_)) continue;
-        log_.producers_partial = true;
-        return Walk(range.end);
-      }
-    }
+  void OnWalked(const absl::Status& status) {
     if (!status.ok()) return std::move(done_)(status);
     if (next_ < log_.end) OnGap();
     log_.producers.RaiseStart(log_.start);
-    if (has_gap_ && !unseen_.empty() && !log_.producers_partial) return EndVanishedTransactions();
+    log_.producers_partial = !log_.producers.holes().empty();
+    if (has_gap_ && !unseen_.empty()) return EndVanishedTransactions();
     std::move(done_)(std::move(log_));
   }
 

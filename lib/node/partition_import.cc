@@ -178,7 +178,7 @@ absl::Status Import::CopyAndImport() {
     const std::vector<BufferSlice> slices = {BufferSlice{nullptr, batch.bytes}};
     broker::BatchWalk walk(slices);
     wire::BatchHeader header;
-    if (walk.Next(&header)) producers.Observe(broker::ToInfo(header, walk), header.max_timestamp);
+    if (walk.Next(&header)) producers.Observe(broker::ToInfo(header, walk), std::max<int64_t>(header.max_timestamp, 0));
   };
   const absl::StatusOr<journal::CopiedLog> copy = journal::CopyLog(job);
   journal::Journal* journal = records_.journal.get();
@@ -189,11 +189,8 @@ absl::Status Import::CopyAndImport() {
     journal::RemoveCopy(import_.files, target_).IgnoreError();
     return status;
   }
-  // This cluster gives the same ids to other producers, which the old epochs would fence.
-  producers.ForgetTransactional();
-  // Idempotent producers that were active a moment ago may continue here.
-  producers.Expire(absl::ToUnixMillis(SystemClock()->WallNow()),
-                   absl::ToInt64Milliseconds(options_.broker.producer_id_expiration));
+  // No client has the new ids, so only open and aborted transactions matter.
+  producers.Expire(/*now_ms=*/INT64_MAX, /*after_ms=*/0);
   const std::string note = producers.Encode(journal::kProducerSnapshotBytesMax);
   if (note.size() <= journal::kProducerSnapshotBytesMax) {  // if it is too large, the first use replays the log instead
     status = Wait([&](auto done) { journal->SaveProducerSnapshot(key_, copy->end, note, std::move(done)); });

@@ -95,6 +95,9 @@ class LogState {
   // Damage hid batches when the producer state was built. It is outdated once some of them are readable again.
   [[nodiscard]] bool producers_partial() const { return producers_partial_; }
   [[nodiscard]] bool producers_outdated() const { return producers_outdated_; }
+  [[nodiscard]] bool IsStillDamaged(const Producers::Hole& hole) const {
+    return SkipDamage(std::max(hole.begin, start_)) >= hole.end;
+  }
 
   // The response for a reader whose log diverges from this one before `from`, if it does. `last_epoch` is that of the
   // reader's previous record (K-R11).

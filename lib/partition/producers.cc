@@ -11,6 +11,7 @@
 #include "base/little_endian.h"
 #include "base/simulation.h"
 #include "quorate/status.h"
+#include "wire/batch_records.h"
 #include "wire/errors.h"
 
 namespace quorate::partition {
@@ -64,8 +65,9 @@ class SnapshotFieldReader {
   ByteReader* const in_;
 };
 
-constexpr uint32_t kFixedMagic = 0x314e5051;   // "QPN1"
-constexpr uint32_t kVarintMagic = 0x324e5051;  // "QPN2"
+constexpr uint32_t kFixedMagic = 0x314e5051;    // "QPN1"
+constexpr uint32_t kVarintMagic = 0x324e5051;   // "QPN2"
+constexpr uint32_t kPartialMagic = 0x334e5051;  // "QPN3": with holes or forgotten transactions
 
 // A snapshot stores the coordinator epoch in this form, which is its own inverse and below -1, if the producer's next
 // batch may skip sequence numbers.
@@ -151,6 +153,10 @@ void Producers::Observe(const BatchInfo& batch, int64_t now_ms) {
   producer.timestamp_ms = batch.max_timestamp < 0 ? now_ms : std::min(batch.max_timestamp, now_ms);
   producer.gaps = gaps_;
   if (batch.producer_epoch != producer.epoch) {
+    if (producer.transaction != kNoOffset &&
+        wire::FollowsLostMarker(batch.producer_epoch, batch.marker != Marker::kNone, producer.epoch)) {
+      EndTransaction(batch.producer_id, producer, batch.base - 1, /*aborts=*/true);
+    }
     producer.epoch = batch.producer_epoch;
     producer.batches = 0;
   }
@@ -174,15 +180,46 @@ void Producers::ObserveMarker(const BatchInfo& batch, Producer& producer) {
   // A marker with a bumped epoch keeps the batches of its transaction out by that epoch.
   if (!batch.bumps_epoch) producer.last_marker = batch.base;
   if (producer.transaction == kNoOffset || batch.marker == Marker::kEmptied) return;
-  ended_.push_back({producer.transaction, batch.base});
-  if (batch.marker == Marker::kAbort) {
-    aborted_.push_back({batch.producer_id, producer.transaction, batch.base});
-    longest_aborted_ = std::max(longest_aborted_, batch.base - producer.transaction);
+  EndTransaction(batch.producer_id, producer, batch.base, batch.marker == Marker::kAbort);
+}
+
+void Producers::EndTransaction(int64_t producer_id, Producer& producer, Offset last, bool aborts) {
+  ended_.push_back({producer.transaction, last});
+  if (aborts) {
+    aborted_.push_back({producer_id, producer.transaction, last});
+    longest_aborted_ = std::max(longest_aborted_, last - producer.transaction);
   }
   // A transaction that stayed open for ever would hide all later records from read_committed consumers.
-  const size_t closed = open_.erase({producer.transaction, batch.producer_id});
-  QUORATE_INVARIANT(closed == 1, "producer=", batch.producer_id, " began_at=", producer.transaction.value());
+  const size_t closed = open_.erase({producer.transaction, producer_id});
+  QUORATE_INVARIANT(closed == 1, "producer=", producer_id, " began_at=", producer.transaction.value());
   producer.transaction = kNoOffset;
+  if (aborted_.size() <= aborted_max_) return;
+  // The newest stay, for readers at the log's end. Of the others at least half go.
+  std::vector<int64_t> lengths(aborted_.size() - aborted_max_ / 4);
+  for (size_t i = 0; i < lengths.size(); ++i) lengths[i] = aborted_[i].last - aborted_[i].first;
+  const auto median = lengths.begin() + static_cast<std::ptrdiff_t>(lengths.size() / 2);
+  std::nth_element(lengths.begin(), median, lengths.end());
+  ForgetAborted(lengths.size(), *median);
+}
+
+// Forgets those of the oldest `among` transactions that aren't longer than `length_max`.
+void Producers::ForgetAborted(size_t among, int64_t length_max) {
+  const auto end = aborted_.begin() + static_cast<std::ptrdiff_t>(among);
+  const auto forget = [&](const Aborted& entry) {
+    if (entry.last - entry.first > length_max) return false;
+    forgotten_ = {std::max(forgotten_.below, entry.last + 1), std::max(forgotten_.length, entry.last - entry.first)};
+    return true;
+  };
+  aborted_.erase(std::remove_if(aborted_.begin(), end, forget), end);
+}
+
+void Producers::OnHole(Offset begin, Offset end) {
+  holes_.push_back({open_.empty() ? begin : open_.begin()->first, begin, end});
+  // Each gets an offset of its own if possible, at which a follower can store its marker.
+  for (Offset last = begin; !open_.empty(); last = std::min(last + 1, end - 1)) {
+    const int64_t id = open_.begin()->second;
+    EndTransaction(id, producers_[id], last, /*aborts=*/true);
+  }
 }
 
 void Producers::Expire(int64_t now_ms, int64_t after_ms, size_t producers_max) {
@@ -237,10 +274,10 @@ std::optional<int64_t> Producers::OldestOpenSinceMs() const {
   return producers_.find(open_.begin()->second)->second.transaction_ms;
 }
 
-void Producers::ForgetTransactional() {
-  absl::erase_if(producers_, [](const auto& entry) {
-    return entry.second.last_marker != kNoOffset && entry.second.transaction == kNoOffset;
-  });
+std::optional<int16_t> Producers::EpochOf(int64_t producer_id) const {
+  const auto found = producers_.find(producer_id);
+  if (found == producers_.end()) return std::nullopt;
+  return found->second.epoch;
 }
 
 std::vector<Producers::Description> Producers::Describe() const {
@@ -259,6 +296,8 @@ void Producers::RaiseStart(Offset start) {
   const auto kept = std::lower_bound(aborted_.begin(), aborted_.end(), start,
                                      [](const Aborted& entry, Offset offset) { return entry.last < offset; });
   aborted_.erase(aborted_.begin(), kept);
+  std::erase_if(holes_, [start](const Hole& hole) { return hole.end <= start; });
+  if (forgotten_.below <= start) forgotten_ = {};
 }
 
 // ---- As bytes (docs/internals/formats/producer-note.md) ----
@@ -268,7 +307,10 @@ std::string Producers::Encode(size_t bytes_max) const {
   if (bytes.size() > bytes_max) bytes = EncodeAs(true, kBatchesKept);
   // As in Kafka, the retry of an earlier batch is then refused as out of order. It is never stored twice.
   if (bytes.size() > bytes_max) bytes = EncodeAs(true, 1);
-  return bytes;
+  if (bytes.size() <= bytes_max || aborted_.empty()) return bytes;
+  Producers smaller = *this;
+  smaller.ForgetAborted(aborted_.size(), INT64_MAX);
+  return smaller.EncodeAs(true, 1);
 }
 
 std::string Producers::EncodeAs(bool varints, size_t batches_max) const {
@@ -277,8 +319,9 @@ std::string Producers::EncodeAs(bool varints, size_t batches_max) const {
   for (const auto& [id, producer] : producers_) by_id.emplace_back(id, &producer);
   std::sort(by_id.begin(), by_id.end());
   std::string bytes;
-  AppendLittleEndian(varints ? kVarintMagic : kFixedMagic, &bytes);
-  SnapshotFieldWriter out(varints, &bytes);
+  const bool is_partial = !holes_.empty() || forgotten_.below != kNoOffset;
+  AppendLittleEndian(is_partial ? kPartialMagic : varints ? kVarintMagic : kFixedMagic, &bytes);
+  SnapshotFieldWriter out(varints || is_partial, &bytes);
   PreviousFields previous;
   out.Put(static_cast<uint32_t>(by_id.size()));
   for (const auto& [id, producer] : by_id) {
@@ -307,6 +350,14 @@ std::string Producers::EncodeAs(bool varints, size_t batches_max) const {
     out.Put(transaction.first.value());
     out.Put(transaction.last.value());
   }
+  if (is_partial) {
+    out.Put(forgotten_.below.value());
+    out.Put(forgotten_.length);
+    out.Put(static_cast<uint32_t>(holes_.size()));
+    for (const Hole& hole : holes_) {
+      for (const Offset offset : {hole.undecided_from, hole.begin, hole.end}) out.Put(offset.value());
+    }
+  }
   AppendLittleEndian(Crc32c(bytes), &bytes);
   return bytes;
 }
@@ -317,8 +368,9 @@ absl::StatusOr<Producers> Producers::Decode(absl::string_view snapshot) {
   if (Crc32c(body) != ReadLittleEndian<uint32_t>(snapshot.data() + body.size())) return Damaged("has a wrong checksum");
   ByteReader bytes(body);
   const auto magic = bytes.Take<uint32_t>();
-  if (magic != kFixedMagic && magic != kVarintMagic) return Damaged("has another format than this build reads");
-  SnapshotFieldReader in(magic == kVarintMagic, &bytes);
+  if (magic != kFixedMagic && magic != kVarintMagic && magic != kPartialMagic)
+    return Damaged("has another format than this build reads");
+  SnapshotFieldReader in(magic != kFixedMagic, &bytes);
   PreviousFields previous;
   Producers table;
   table.gaps_ = 1;
@@ -355,6 +407,15 @@ absl::StatusOr<Producers> Producers::Decode(absl::string_view snapshot) {
     const Offset first(in.Take<int64_t>());
     table.aborted_.push_back({id, first, Offset(in.Take<int64_t>())});
     table.longest_aborted_ = std::max(table.longest_aborted_, table.aborted_.back().last - first);
+  }
+  if (magic == kPartialMagic) {
+    table.forgotten_.below = Offset(in.Take<int64_t>());
+    table.forgotten_.length = in.Take<int64_t>();
+    const auto holes = in.Take<uint32_t>();
+    for (uint32_t i = 0; i < holes && bytes.ok(); ++i) {
+      Hole& hole = table.holes_.emplace_back();
+      for (Offset* offset : {&hole.undecided_from, &hole.begin, &hole.end}) *offset = Offset(in.Take<int64_t>());
+    }
   }
   if (!bytes.AtEnd()) return Damaged("ends early or late");
   return table;

@@ -32,6 +32,10 @@ class Producers {
   // The highest limit that a leader can have: so many producers fit into a snapshot.
   static constexpr size_t kProducersMax = 50'000;
   static constexpr size_t kBatchesKept = 5;
+  static constexpr size_t kAbortedMax = 8192;
+
+  Producers() = default;
+  explicit Producers(size_t aborted_max) : aborted_max_(aborted_max) {}
 
   struct Verdict {
     // POLICY_VIOLATION (too many producers), OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH or INVALID_TXN_STATE;
@@ -63,17 +67,34 @@ class Producers {
   struct Aborted {
     int64_t producer_id = -1;
     Offset first;
-    Offset last;  // of the marker
+    Offset last;  // of the marker; if that is lost, an offset before the producer's next batch
     friend bool operator==(const Aborted&, const Aborted&) = default;
   };
+  // Offsets that were damaged when this state was built. Any open transaction may have ended there.
+  struct Hole {
+    Offset undecided_from;  // the first offset of those transactions, or `begin`
+    Offset begin;
+    Offset end;
+  };
+  // Aborted transactions beyond the limit are forgotten, the short ones first. Readers find their markers in the log.
+  struct Forgotten {
+    Offset below = kNoOffset;  // their markers lie below this offset,
+    int64_t length = 0;        // and at most so many offsets behind their first record
+  };
+  // The open transactions count as aborted. The batches that follow begin new ones.
+  void OnHole(Offset begin, Offset end);
+  [[nodiscard]] const std::vector<Hole>& holes() const { return holes_; }
+  [[nodiscard]] const Forgotten& forgotten() const { return forgotten_; }
   // The first offset of the oldest transaction that is open, or whose marker isn't below `high_watermark` (K-T2). If
   // there is none, `high_watermark`.
   [[nodiscard]] Offset LastStable(Offset high_watermark) const;
   void OnHighWatermark(Offset high_watermark);
-  // Those that overlap [from, to).
+  // Those that overlap [from, to), and aren't forgotten.
   [[nodiscard]] std::vector<Aborted> AbortedIn(Offset from, Offset to) const;
   void RaiseStart(Offset start);
-  [[nodiscard]] bool HasAbortedFrom(Offset from) const { return !aborted_.empty() && aborted_.back().last >= from; }
+  [[nodiscard]] bool HasAbortedFrom(Offset from) const {
+    return from < forgotten_.below || (!aborted_.empty() && aborted_.back().last >= from);
+  }
   // Whether the batch belongs to a transaction that is open here.
   [[nodiscard]] bool ContinuesTransaction(const BatchInfo& batch) const;
   // Whether the transaction that a coordinator confirmed may have ended since the log ended at `log_end`: the producer
@@ -81,8 +102,6 @@ class Producers {
   [[nodiscard]] bool MayHaveEnded(int64_t producer_id, Offset log_end, int32_t coordinator_epoch) const;
   // When this replica saw the oldest open transaction begin; nullopt if there is none.
   [[nodiscard]] std::optional<int64_t> OldestOpenSinceMs() const;
-  // Forgets the producers whose transactions have ended. For an imported log, whose coordinator stays behind.
-  void ForgetTransactional();
 
   struct Description {
     int64_t id = -1;
@@ -94,12 +113,13 @@ class Producers {
   };
   // By id.
   [[nodiscard]] std::vector<Description> Describe() const;
+  [[nodiscard]] std::optional<int16_t> EpochOf(int64_t producer_id) const;
 
   [[nodiscard]] size_t size() const { return producers_.size(); }
 
   // Convert to and from a producer snapshot (docs/internals/formats/producer-note.md); Decode fails on invalid bytes.
   // Encode uses the first form that fits into `bytes_max`: fixed fields, varints, varints with each producer's last
-  // batch only.
+  // batch only, and that without aborted transactions.
   [[nodiscard]] std::string Encode(size_t bytes_max) const;
   static absl::StatusOr<Producers> Decode(absl::string_view snapshot);
 
@@ -127,7 +147,9 @@ class Producers {
   };
 
   void ObserveMarker(const BatchInfo& batch, Producer& producer);
+  void EndTransaction(int64_t producer_id, Producer& producer, Offset last, bool aborts);
   void ForgetOldest();
+  void ForgetAborted(size_t among, int64_t length_max);
   [[nodiscard]] std::string EncodeAs(bool varints, size_t batches_max) const;
 
   absl::flat_hash_map<int64_t, Producer> producers_;
@@ -136,6 +158,9 @@ class Producers {
   std::vector<Aborted> aborted_;               // by marker
   int64_t longest_aborted_ = 0;                // in offsets; it bounds the search of AbortedIn
   uint64_t gaps_ = 0;                          // calls of OnGap
+  size_t aborted_max_ = kAbortedMax;
+  Forgotten forgotten_;
+  std::vector<Hole> holes_;  // in order
 };
 
 }  // namespace quorate::partition

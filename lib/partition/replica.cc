@@ -295,7 +295,26 @@ ReadPlan Replica::PlanRead(const ClientRead& read) const {
     if (assignment().replicas.size() > 1) return {.error = wire::kKafkaStorageError};
     plan.skip_to = intact;
   }
+  if (!read.stable_only) return plan;
+  const Offset from = std::max(read.from, plan.skip_to);
+  const Offset undecided = UndecidedFrom(from);
+  if (undecided <= from) return {.error = leading() != nullptr ? wire::kKafkaStorageError : wire::kNotLeaderOrFollower};
+  plan.limit = std::min(plan.limit, undecided);
   return plan;
+}
+
+Offset Replica::UndecidedFrom(Offset from) const {
+  for (const Producers::Hole& hole : producers().holes()) {
+    if (hole.end <= from) continue;
+    // No repair brings a sole replica's markers back, so its transactions stay aborted.
+    return assignment().replicas.size() <= 1 && log_.IsStillDamaged(hole) ? hole.begin : hole.undecided_from;
+  }
+  return Offset(INT64_MAX);
+}
+
+bool Replica::LeadsWithOutdatedProducers() const {
+  const auto is_readable = [this](const Producers::Hole& hole) { return !log_.IsStillDamaged(hole); };
+  return leading() != nullptr && std::ranges::any_of(producers().holes(), is_readable);
 }
 
 bool Replica::KnowsLatest() const { return leading() == nullptr || leading()->KnowsLatest(); }

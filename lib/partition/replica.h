@@ -98,6 +98,8 @@ class Replica {
 
   // ---- Reading ----
   [[nodiscard]] ReadPlan PlanRead(const ClientRead& read) const;
+  // The offset at which damage stops a read_committed read from `from`, because it hides how transactions ended.
+  [[nodiscard]] Offset UndecidedFrom(Offset from) const;
 
   [[nodiscard]] ReadPlan PlanFollowerRead(const FollowerFetch& fetch) const;
   // The fetch offset says how far that replica is durable. Call once per fetch, before its response is built.
@@ -134,6 +136,7 @@ class Replica {
 
   // ---- Its state ----
   [[nodiscard]] bool open() const { return log_.open(); }
+  [[nodiscard]] bool compacted() const { return options_.compacted; }
   [[nodiscard]] Role role() const { return static_cast<Role>(role_.index()); }
   [[nodiscard]] const PartitionInfo& assignment() const { return placement_.partition; }
   [[nodiscard]] Offset start() const { return log_.start(); }
@@ -145,6 +148,8 @@ class Replica {
   [[nodiscard]] const std::vector<OffsetRange>& damaged() const { return log_.damaged(); }
   // A repair may still add batches to the producer state, so it is unfit for a snapshot.
   [[nodiscard]] bool awaits_producers() const { return log_.producers_partial() && assignment().replicas.size() > 1; }
+  // This leader can read batches again that its producer state lacks. Its owner must open the log anew.
+  [[nodiscard]] bool LeadsWithOutdatedProducers() const;
   [[nodiscard]] const Producers& producers() const { return log_.producers(); }
   [[nodiscard]] Producers& producers() { return log_.producers(); }
 

@@ -32,6 +32,11 @@ std::optional<std::string> MakePortable(const Batch& batch);
 std::optional<bool> CommitsTransaction(const Batch& control);
 // The epoch of the coordinator that wrote a transaction marker; -1 if the batch has none.
 int32_t CoordinatorEpochOf(const Batch& marker);
+// Whether a batch is too new for its producer's open transaction, whose marker must then be lost. A transaction's
+// records share one producer epoch, and its marker has that one or the next.
+constexpr bool FollowsLostMarker(int16_t epoch, bool is_marker, int16_t open_epoch) {
+  return epoch > open_epoch + (is_marker ? 1 : 0);
+}
 
 // Writes a key, a value or a header's value: a length, -1 for null, and then the bytes.
 void WriteNullable(const std::optional<absl::string_view>& bytes, Writer* out);

@@ -53,8 +53,8 @@ struct Log {
     }
     Append(builder.Build(), static_cast<int64_t>(records.size()));
   }
-  void InTransaction(int64_t producer, const std::string& key, std::optional<std::string> value) {
-    wire::BatchBuilder builder({.producer_id = producer, .producer_epoch = 0, .transactional = true});
+  void InTransaction(int64_t producer, const std::string& key, std::optional<std::string> value, int16_t epoch = 0) {
+    wire::BatchBuilder builder({.producer_id = producer, .producer_epoch = epoch, .transactional = true});
     wire::NewRecord record{.timestamp = 1, .key = key};
     if (value.has_value()) record.value = *value;
     builder.Add(record);
@@ -99,6 +99,15 @@ TEST_CASE("what was committed in a transaction counts from its marker on, and wh
   CHECK(log.Load().status().ok());
   CHECK(log.notes ==
         std::vector<std::string>{"overtaken=2", "between=1", "committed=2", "gone=(gone)", "aborted=2", "open of 7=1"});
+}
+
+TEST_CASE("a later epoch doesn't commit offsets whose marker is lost", "[groups]") {
+  Log log;
+  log.InTransaction(5, "lost", "1");
+  log.InTransaction(5, "committed", "1", 1);
+  log.Append(wire::EndTransactionMarker(true, 5, 2, 0, 1), 1);
+  CHECK(log.Load().status().ok());
+  CHECK(log.notes == std::vector<std::string>{"committed=1"});
 }
 
 TEST_CASE("all records are replayed in order, with each codec, and markers left out", "[groups]") {

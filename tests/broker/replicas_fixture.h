@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/xoshiro.h"
+#include "broker/damage_relay.h"
 #include "broker/replicas.h"
 #include "groups/coordinator.h"
 #include "journal/fixtures.h"
@@ -82,8 +83,11 @@ class OneBroker final : public ProducerIdSource {
 
   // ---- Life ----
   void Start() {
+    const auto damage = std::make_shared<DamageRelay>();
+    machine.options.on_damage = [damage](journal::PartitionKey key) { damage->Report(key); };
     REQUIRE(machine.Start().ok());
     ReplicasDependencies needs;
+    needs.damage = damage;
     needs.clock = &machine.clock;
     needs.random = &random_;
     needs.executors = &machine.executors;

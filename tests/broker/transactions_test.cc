@@ -293,6 +293,13 @@ TEST_CASE("Below its level of quorate.version a transactional producer is refuse
     one.replicas->InitProducerId(one.context, 4, {"t", 5000}, std::move(done));
   });
   CHECK(response->value().error_code == wire::kUnsupportedVersion);
+
+  one.CreateTopic("out");
+  const auto marked = one.Ask<wire::WriteTxnMarkersResponse>([&](auto done) {
+    one.replicas->transactions()->WriteMarkers({{{5, 0, false, {{"out", {0}}}, 0, 0}}}, std::move(done));
+  });
+  one.machine.Run();
+  CHECK(marked->value().markers.at(0).topics.at(0).partitions.at(0).error_code == wire::kUnsupportedVersion);
 }
 
 }  // namespace

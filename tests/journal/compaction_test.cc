@@ -265,6 +265,20 @@ TEST_CASE("Aborted records go at once, and a marker when its transaction has lef
   CHECK(markers() == std::set<int64_t>{2});
 }
 
+TEST_CASE("A record whose marker is lost replaces none when a later epoch commits", "[journal]") {
+  Compacted log;
+  log.Append({}, {{kNow, "a", "old"}});
+  log.Append({.producer_id = 1, .producer_epoch = 0, .transactional = true}, {{kNow, "a", "without a marker"}});
+  log.Append({.producer_id = 1, .producer_epoch = 1, .transactional = true}, {{kNow, "b", "committed"}});
+  log.Append(wire::EndTransactionMarker(true, 1, 2, 0, kNow));
+  log.Roll();
+  log.Compact();
+  const std::map<int64_t, Record> left = log.Records();
+  CHECK(left.contains(0));
+  CHECK_FALSE(left.contains(1));
+  CHECK(left.contains(2));
+}
+
 TEST_CASE("The last batch of a living producer stays without its records", "[journal]") {
   Compacted log;
   log.Append({.producer_id = 9, .producer_epoch = 3, .base_sequence = 70}, {{kNow, "a", "1"}, {kNow, "b", "1"}});

@@ -32,10 +32,12 @@ struct CoordinatorLoad {
   std::shared_ptr<const std::atomic<bool>> cancelled;
   // The newest record of each key, by producer.
   std::map<int64_t, std::map<std::string, HeldRecord, std::less<>>> open;
+  std::map<int64_t, int16_t> epochs;  // of the open transactions
 
   void ReplayRecord(int64_t offset, std::optional<absl::string_view> key, std::optional<absl::string_view> value);
   absl::Status ReplayBatch(const wire::BatchHeader& header, const BatchWalk& walk);
   void EndTransaction(const wire::BatchHeader& header, const BatchWalk& walk);
+  void DropIfMarkerIsLost(const wire::BatchHeader& header);
   void ReplayOpenTransactions();
   void Count(int64_t offset, const absl::Status& replayed);
 };
@@ -72,6 +74,7 @@ absl::Status CoordinatorLoad<Coordinator>::ReplayBatch(const wire::BatchHeader& 
   while (const std::optional<wire::RecordView> record = reader.Next()) {
     const int64_t offset = header.base_offset + record->offset_delta;
     if (header.is_transactional() && record->key.has_value()) {
+      epochs[header.producer_id] = header.producer_epoch;
       HeldRecord& held = open[header.producer_id][std::string(*record->key)];
       held.offset = offset;
       held.value.reset();
@@ -88,8 +91,16 @@ absl::Status CoordinatorLoad<Coordinator>::ReplayBatch(const wire::BatchHeader& 
 template <typename Coordinator>
 void CoordinatorLoad<Coordinator>::EndTransaction(const wire::BatchHeader& header, const BatchWalk& walk) {
   const auto transaction = open.extract(header.producer_id);
+  epochs.erase(header.producer_id);
   if (transaction.empty() || ToInfo(header, walk).marker != partition::Marker::kCommit) return;
   for (const auto& [key, held] : transaction.mapped()) ReplayRecord(held.offset, key, held.value);
+}
+
+template <typename Coordinator>
+void CoordinatorLoad<Coordinator>::DropIfMarkerIsLost(const wire::BatchHeader& header) {
+  const auto epoch = epochs.find(header.producer_id);
+  if (epoch != epochs.end() && wire::FollowsLostMarker(header.producer_epoch, header.is_control(), epoch->second))
+    open.erase(header.producer_id);
 }
 
 template <typename Coordinator>
@@ -123,6 +134,7 @@ void LoadCoordinator(journal::Journal* journal, journal::PartitionKey key, Offse
   WalkLog(
       journal, key, start, end,
       [load](const wire::BatchHeader& header, const BatchWalk& walk) {
+        load->DropIfMarkerIsLost(header);
         if (load->cancelled->load(std::memory_order_relaxed)) {
           load->status = absl::CancelledError("the coordinator cancelled the load");
         } else if (header.is_control()) {

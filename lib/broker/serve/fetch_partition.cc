@@ -1,12 +1,12 @@
 #include "broker/serve/fetch_partition.h"
 
 #include <algorithm>
-#include <map>
 #include <optional>
 #include <utility>
 
 #include "absl/strings/string_view.h"
 #include "base/response_budget.h"
+#include "broker/aborted_transactions.h"
 #include "broker/batch_walk.h"
 #include "journal/errors.h"
 #include "partition/replica.h"
@@ -47,11 +47,8 @@ Offset EndOfSlices(const std::vector<BufferSlice>& slices) {
 // A follower passes a hole with the batch behind it. A hole at the end of the log has none, and below
 // min.insync.replicas none can be written before that follower has caught up.
 BufferSlice EmptyBatchBelow(Offset end, const partition::Replica& replica) {
-  int32_t epoch = -1;
-  for (const partition::EpochStart& entry : replica.epochs().entries()) {
-    if (entry.start < end) epoch = entry.epoch;
-  }
-  const auto batch = std::make_shared<const std::string>(wire::EmptyBatch(end.value() - 1, epoch));
+  const auto batch =
+      std::make_shared<const std::string>(wire::EmptyBatch(end.value() - 1, LeaderEpochAt(replica, end - 1)));
   return {batch, *batch};
 }
 
@@ -89,38 +86,6 @@ NodeId SelectReadReplica(const MetadataImage& image, const partition::Replica& r
     if (best == nullptr || follower->end > best->end) best = follower;
   }
   return best == nullptr ? kNoNode : best->id;
-}
-
-struct TransactionalBatches {
-  std::map<int64_t, std::vector<Offset>> bases = {};  // by producer id
-  Offset end = kNoOffset;
-  uint64_t bytes = 0;  // of all batches whose headers could be read
-};
-
-TransactionalBatches FindTransactionalBatches(const std::vector<BufferSlice>& slices) {
-  TransactionalBatches found;
-  BatchWalk walk(slices);
-  for (wire::BatchHeader header; walk.Next(&header);) {
-    if (header.is_transactional()) found.bases[header.producer_id].emplace_back(header.base_offset);
-    found.end = Offset(header.next_offset());
-    found.bytes += header.size();
-  }
-  return found;
-}
-
-// Lists only the aborted transactions that have a batch in the response (K-F5). Compaction may have removed all others
-// with their markers, and a consumer skips a listed producer's batches until it sees an abort marker.
-std::vector<wire::FetchResponse::AbortedTransaction> AbortedAmong(const TransactionalBatches& batches, Offset from,
-                                                                  const partition::Replica& replica) {
-  std::vector<wire::FetchResponse::AbortedTransaction> listed;
-  for (const partition::Producers::Aborted& aborted : replica.producers().AbortedIn(from, batches.end)) {
-    const auto bases = batches.bases.find(aborted.producer_id);
-    if (bases == batches.bases.end()) continue;
-    const auto first = std::lower_bound(bases->second.begin(), bases->second.end(), aborted.first);
-    if (first != bases->second.end() && *first <= aborted.last)
-      listed.push_back({aborted.producer_id, aborted.first.value()});
-  }
-  return listed;
 }
 
 }  // namespace
@@ -254,6 +219,13 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     data.preferred_read_replica = SelectReadReplica(*params.image, replica, params.client_rack, from).value();
     if (data.preferred_read_replica >= 0) return owner->OnEntryRead();
   }
+  if (params.follower != kNoNode && plan.skip_to != kNoOffset) {
+    std::vector<BufferSlice> markers = AbortMarkersIn(replica, {from, std::min(plan.skip_to, plan.limit)});
+    if (!markers.empty()) {
+      TakeSlices(params, budget, plan.limit, std::move(markers));
+      return owner->OnEntryRead();
+    }
+  }
   if (params.follower != kNoNode && plan.skip_to >= plan.limit && plan.limit > from) {
     TakeSlices(params, budget, plan.limit, {EmptyBatchBelow(plan.limit, replica)});
     return owner->OnEntryRead();
@@ -281,7 +253,13 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
   } else if (plan.limit < replica.end()) {
     TruncateAt(plan.limit, &*slices);
   }
-  if (has_aborted) data.aborted_transactions = AbortedAmong(FindTransactionalBatches(*slices), from, replica);
+  if (has_aborted) {
+    if (!slices->empty() && from < replica.producers().forgotten().below)
+      return TakeSlicesWithAborted(owner, budget, plan.limit, *std::move(slices));
+    AbortedInResponse aborted(*slices);
+    aborted.AddKnown(replica, from);
+    data.aborted_transactions = aborted.Finish(&*slices);
+  }
   TakeSlices(params, budget, plan.limit, *std::move(slices));
   ChargeThrottle(owner->context());
   if (bytes_ == 0 && !has_more_) WaitHere(owner, plan);
@@ -368,20 +346,27 @@ void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset l
 
 void FetchPartition::TakeSlicesWithAborted(const OwnerPtr& owner, Budget budget, Offset limit,
                                            std::vector<BufferSlice> slices) {
-  TransactionalBatches batches = FindTransactionalBatches(slices);
-  place_->partition->Do([self = shared_from_this(), owner, budget, limit, slices = std::move(slices),
-                         batches = std::move(batches)](partition::Replica& replica, partition::Effects* out) mutable {
+  auto aborted = std::make_shared<AbortedInResponse>(slices);
+  place_->partition->Do([self = shared_from_this(), owner, budget, limit, slices = std::move(slices), aborted](
+                            partition::Replica& replica, partition::Effects* out) mutable {
+    const Offset from = self->read_from_;
     // The replica forgets an aborted transaction when its records leave the log.
-    if (!replica.open() || replica.start() > self->read_from_ || replica.last_stable() < limit) {
+    if (!replica.open() || replica.start() > from ||
+        std::min(replica.last_stable(), replica.UndecidedFrom(from)) < limit) {
       return self->ReadHere(owner, budget, replica, out);
     }
-    if (batches.bytes != SizeOf(slices)) {
-      self->result_ = Failure(self->requested_.partition, wire::kKafkaStorageError);
-      return owner->OnEntryRead();
-    }
-    self->result_.aborted_transactions = AbortedAmong(batches, self->read_from_, replica);
-    self->TakeSlices(owner->params(), budget, limit, std::move(slices));
-    owner->OnEntryRead();
+    aborted->AddKnown(replica, from);
+    aborted->AddForgotten(
+        owner->context().journal, self->place_->partition->key(), replica,
+        [self, owner, budget, limit, slices = std::move(slices), aborted](const absl::Status& status) mutable {
+          if (status.ok()) {
+            self->result_.aborted_transactions = aborted->Finish(&slices);
+            self->TakeSlices(owner->params(), budget, limit, std::move(slices));
+          } else {
+            self->result_ = Failure(self->requested_.partition, wire::kKafkaStorageError);
+          }
+          owner->OnEntryRead();
+        });
   });
 }
 

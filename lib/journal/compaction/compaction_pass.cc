@@ -20,7 +20,12 @@ void CompactionSurvey::Add(const wire::Batch& batch) {
   if (header.producer_id < 0) return;
   Producer& producer = producers_[header.producer_id];
   producer.newest_ms = std::max(producer.newest_ms, header.max_timestamp);
+  if (producer.open_since >= 0 && wire::FollowsLostMarker(header.producer_epoch, header.is_control(), producer.epoch)) {
+    producer.endings[producer.last_data] = false;
+    producer.open_since = -1;
+  }
   if (!header.is_control()) {
+    producer.epoch = header.producer_epoch;
     producer.last_data = header.base_offset;
     if (header.is_transactional() && producer.open_since < 0) producer.open_since = header.base_offset;
     return;

@@ -56,6 +56,7 @@ class CompactionSurvey {
  private:
   struct Producer {
     int64_t last_data = -1;  // base offset of the batch
+    int16_t epoch = -1;      // of that batch
     int64_t last_marker = -1;
     int64_t newest_ms = -1;
     int64_t open_since = -1;               // the first offset of its transaction that hasn't ended

@@ -1,0 +1,58 @@
+// File: broker/aborted_transactions.h
+//
+// Lists the aborted transactions of a read_committed response (K-F5), and rebuilds abort markers that a log has lost.
+//
+// A Replica is passed on its partition's strand. Otherwise any thread, one at a time.
+#ifndef QUORATE_BROKER_ABORTED_TRANSACTIONS_H_
+#define QUORATE_BROKER_ABORTED_TRANSACTIONS_H_
+
+#include <cstdint>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "journal/journal.h"
+#include "partition/replica.h"
+#include "wire/messages/fetch.h"
+
+namespace quorate::broker {
+
+class AbortedInResponse {
+ public:
+  explicit AbortedInResponse(const std::vector<BufferSlice>& slices);
+
+  // `from` is the offset that the slices were read from.
+  void AddKnown(const partition::Replica& replica, Offset from);
+  // Finds those that the replica has forgotten, by their markers in the response and in the log behind it. `done` runs
+  // once, perhaps inside the call, and must keep this object alive.
+  void AddForgotten(journal::Journal* journal, journal::PartitionKey key, const partition::Replica& replica,
+                    journal::Journal::Done done);
+  // A consumer skips a listed producer's batches until it sees an abort marker. So this lists only transactions that
+  // have a batch in the response, and truncates it before the successor of a transaction whose marker is missing.
+  std::vector<wire::FetchResponse::AbortedTransaction> Finish(std::vector<BufferSlice>* slices) const;
+
+ private:
+  void Add(const partition::Producers& producers, Offset from);
+
+  std::vector<partition::BatchInfo> batches_;  // the transactional ones
+  Offset begin_ = kNoOffset;
+  Offset end_ = kNoOffset;
+  bool is_readable_ = true;
+  std::map<std::pair<Offset, int64_t>, Offset> aborted_;  // last offset and producer → first offset
+};
+
+[[nodiscard]] int32_t LeaderEpochAt(const partition::Replica& replica, Offset offset);
+
+// The markers of the aborted transactions that end in `range`. They stand in for a range that is lost on all replicas.
+// Without them, a follower would end each of these transactions with its producer's next marker.
+std::vector<BufferSlice> AbortMarkersIn(const partition::Replica& replica, partition::OffsetRange range);
+// Replicas compact independently, so a leader's `batches` for the repair of `range` could leave aborted records without
+// their marker. This adds the abort markers that the leader has removed, and drops the aborted records whose marker
+// this replica may have removed.
+void FitRepairToAborted(const partition::Replica& replica, partition::OffsetRange range,
+                        std::vector<BufferSlice>* batches);
+
+}  // namespace quorate::broker
+
+#endif  // QUORATE_BROKER_ABORTED_TRANSACTIONS_H_

@@ -1,0 +1,239 @@
+// The records that a read_committed consumer gets from logs with lost markers, damage or very many aborted
+// transactions.
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "broker/batch_walk.h"
+#include "broker/partitions_fixture.h"
+#include "broker/replicas_fixture.h"
+#include "support/catch.h"
+#include "wire/batch_records.h"
+
+namespace quorate::broker {
+namespace {
+
+using Strings = std::vector<std::string>;
+
+constexpr char kFirstSegment[] = "/data/orders-0/00000000000000000000.log";
+
+// Batches of one record each, from offset 0 on.
+struct TransactionLog {
+  void Add(std::string batch) {
+    wire::SetBaseOffset(static_cast<int64_t>(batches.size()), batch.data());
+    wire::SetLeaderEpoch(0, batch.data());
+    batches.push_back(std::move(batch));
+  }
+  void Write(int64_t producer, const std::string& value, int16_t epoch = 0) {
+    Add(Sent{.values = {value}, .producer = producer, .producer_epoch = epoch, .transactional = producer >= 0}.Build());
+  }
+  void End(int64_t producer, bool commit, int16_t epoch = 0) {
+    Add(wire::EndTransactionMarker(commit, producer, epoch, 0, Sent().timestamp));
+  }
+  void Store(journal::Machine* machine, journal::PartitionKey key) const {
+    REQUIRE(machine->Create(key).ok());
+    std::string part;
+    for (size_t i = 0; i < batches.size(); ++i) {
+      part += batches[i];
+      if (part.size() < 20'000 && i + 1 < batches.size()) continue;
+      REQUIRE(machine->Append(key, std::exchange(part, {}), static_cast<int64_t>(i) + 1).ok());
+      machine->RunFor(absl::Milliseconds(100));
+    }
+    machine->RunFor(absl::Seconds(30));  // it settles
+  }
+  // A second call mends the batch.
+  void Flip(journal::Machine* machine, size_t offset) const {
+    size_t end = 0;
+    for (size_t i = 0; i <= offset; ++i) end += batches[i].size();
+    machine->files.FlipBit(kFirstSegment, (end - 1) * 8);
+  }
+
+  Strings batches;
+};
+
+// The abort marker at offset 2 lies between two transactions of one producer and epoch.
+TransactionLog AbortThenCommit() {
+  TransactionLog log;
+  log.Write(-1, "plain");
+  log.Write(5, "aborted");
+  log.End(5, false);
+  log.Write(5, "committed");
+  log.End(5, true);
+  return log;
+}
+
+// A broker that finds `log` on its disk, without a producer snapshot.
+struct BrokerWithLog {
+  explicit BrokerWithLog(const TransactionLog& log, std::optional<size_t> damaged = {},
+                         const ReplicaList& on = {NodeId(1)}) {
+    log.Store(&one.machine, key);
+    if (damaged.has_value()) log.Flip(&one.machine, *damaged);
+    PartitionInfo info;
+    info.replicas = info.isr = on;
+    info.leader = NodeId(1);
+    info.leader_epoch = 1;
+    const TopicId topic(key.topic);
+    one.Apply({metadata::TopicRecord{topic, "orders"}, metadata::PartitionRecord{{topic, 0}, info}});
+  }
+
+  // The algorithm of Kafka's consumer. An error ends the list with its code.
+  Strings ReadCommitted(int64_t position = 0, int32_t bytes = 1 << 20) {
+    Strings values;
+    for (int64_t before = -1; before < position;) {
+      before = position;
+      wire::FetchRequest request = OneBroker::From("orders", position);
+      request.max_wait_ms = 0;
+      request.isolation_level = 1;
+      request.topics[0].partitions[0].partition_max_bytes = bytes;
+      const OneBroker::FetchPart part = one.FetchNow(std::move(request)).responses.at(0).partitions.at(0);
+      if (part.error_code != wire::kNone) values.push_back(absl::StrCat("error ", part.error_code));
+      if (part.error_code == wire::kNone) position = std::max(position, Take(part, &values));
+    }
+    return values;
+  }
+  static int64_t Take(const OneBroker::FetchPart& part, Strings* values) {
+    std::multimap<int64_t, int64_t> coming;
+    for (const auto& aborted : part.aborted_transactions.value())
+      coming.emplace(aborted.first_offset, aborted.producer_id);
+    std::set<int64_t> hidden;
+    int64_t end = 0;
+    const std::string bytes = journal::Join(part.records);
+    for (absl::string_view rest = bytes; const std::optional<wire::Batch> batch = wire::TakeBatch(&rest);) {
+      const wire::BatchHeader& header = batch->header;
+      for (; !coming.empty() && coming.begin()->first <= header.last_offset(); coming.erase(coming.begin()))
+        hidden.insert(coming.begin()->second);
+      if (header.is_control() && wire::CommitsTransaction(*batch) == false) hidden.erase(header.producer_id);
+      if (!header.is_control() && !hidden.contains(header.producer_id))
+        values->emplace_back(*wire::RecordReader(batch->records()).Next()->value);
+      end = header.next_offset();
+    }
+    return end;
+  }
+  void Restart() {
+    one.Stop();
+    one.machine.options.create = false;
+    one.Start();
+  }
+
+  const journal::PartitionKey key{Uuid(7, 1), 0};
+  OneBroker one;
+};
+
+TEST_CASE("A sole replica doesn't merge two transactions whose marker is damaged", "[transactions]") {
+  BrokerWithLog broker(AbortThenCommit(), 2);
+  CHECK(broker.ReadCommitted() == Strings{"plain", "committed"});
+  broker.Restart();
+  CHECK(broker.ReadCommitted() == Strings{"plain", "committed"});
+}
+
+TEST_CASE("Readers wait at an undecided transaction while another replica may have its marker", "[transactions]") {
+  BrokerWithLog broker(AbortThenCommit(), 2, {NodeId(1), NodeId(2)});
+  CHECK(broker.ReadCommitted() == Strings{"plain", absl::StrCat("error ", wire::kKafkaStorageError)});
+  CHECK(broker.ReadCommitted(3) == Strings{"committed"});
+}
+
+TEST_CASE("Transactions are decided anew when damaged batches turn out to be intact", "[transactions]") {
+  const TransactionLog log = AbortThenCommit();
+  const size_t damaged = GENERATE(size_t{1}, size_t{4});
+  BrokerWithLog broker(log, damaged);
+  CHECK(broker.ReadCommitted() == (damaged == 1 ? Strings{"plain", "committed"} : Strings{"plain"}));
+  if (GENERATE(false, true)) broker.Restart();  // which saves a snapshot
+  log.Flip(&broker.one.machine, damaged);
+  broker.one.machine.RunFor(absl::Minutes(1));  // for the scrubber
+  REQUIRE(broker.one.machine.journal->DamagedRanges(broker.key).empty());
+  CHECK(broker.ReadCommitted() == Strings{"plain", "committed"});
+}
+
+TEST_CASE("A follower that copies a lost range gets its abort markers", "[transactions]") {
+  BrokerWithLog broker(AbortThenCommit(), 2, {NodeId(1), NodeId(2)});
+  wire::FetchRequest request = OneBroker::From("orders", 2);
+  request.max_wait_ms = 0;
+  request.replica_id = 2;
+  request.topics[0].partitions[0].log_start_offset = 0;
+  const std::string bytes = journal::Join(broker.one.FetchNow(request).responses.at(0).partitions.at(0).records);
+  absl::string_view rest = bytes;
+  const wire::Batch first = wire::TakeBatch(&rest).value();
+  CHECK(first.header.base_offset == 2);
+  CHECK(first.header.producer_id == 5);
+  CHECK((first.header.is_control() && wire::CommitsTransaction(first) == false));
+}
+
+// A follower's batches from `damaged` on, after a leader of a compacted topic has sent `sent` for that offset.
+std::string Repaired(const TransactionLog& log, int64_t damaged, const std::string& sent) {
+  Partitions follower;
+  log.Store(&follower.machine, journal::Key(0));
+  follower.Assign(0, 2, 0);
+  log.Flip(&follower.machine, static_cast<size_t>(damaged));
+  REQUIRE_FALSE(follower.machine.ReadAll(journal::Key(0), 0).ok());
+  Partition& partition = *follower.all.at(0);
+  partition.SetCompacted(true);
+  partition.Notify([&](partition::Replica&, partition::Effects*) {
+    partition.Repair({}, {Offset(damaged), Offset(damaged + 1)}, {journal::ToPiece(sent)});
+  });
+  follower.machine.RunFor(absl::Seconds(30));
+  return follower.machine.ReadAll(journal::Key(0), damaged).value();
+}
+
+TEST_CASE("A repair restores an abort marker that the leader has compacted", "[transactions]") {
+  const TransactionLog log = AbortThenCommit();
+  const std::string bytes = Repaired(log, 2, log.batches[3]);
+  absl::string_view rest = bytes;
+  const wire::Batch first = wire::TakeBatch(&rest).value();
+  CHECK(first.header.base_offset == 2);
+  CHECK((first.header.is_control() && wire::CommitsTransaction(first) == false));
+  CHECK(rest == log.batches[3] + log.batches[4]);
+}
+
+TEST_CASE("A repair takes no aborted records whose marker may be compacted here", "[transactions]") {
+  const TransactionLog log = AbortThenCommit();
+  CHECK(Repaired(log, 1, log.batches[1]) == log.batches[2] + log.batches[3] + log.batches[4]);
+  CHECK(Repaired(log, 3, log.batches[3]) == log.batches[3] + log.batches[4]);
+}
+
+TEST_CASE("A later epoch doesn't commit a transaction that has lost its marker", "[transactions]") {
+  TransactionLog log;
+  log.Write(5, "without a marker");
+  log.Write(6, "without a marker");
+  log.Write(5, "committed", 1);
+  log.End(5, true, 2);
+  log.End(6, true, 2);
+  log.Write(-1, "plain");
+  CHECK(BrokerWithLog(log).ReadCommitted() == Strings{"committed", "plain"});
+}
+
+TEST_CASE("Aborted transactions take bounded memory, and readers still skip them all", "[transactions]") {
+  TransactionLog log;
+  Strings expected;
+  log.Write(1, "aborted after a long time");
+  log.Write(2, expected.emplace_back("committed after a long time"));
+  for (int i = 0; i < 10'000; ++i) {
+    const bool commits = i % 100 == 0;
+    log.Write(3, commits ? expected.emplace_back(absl::StrCat(i)) : "aborted");
+    log.End(3, commits);
+  }
+  log.End(1, false);
+  log.End(2, true);
+  BrokerWithLog broker(log);
+  CHECK(broker.ReadCommitted(0, 50'000) == expected);
+  broker.Restart();
+  CHECK(broker.one.machine.Open(broker.key).value().snapshot.size() < 200'000);
+  CHECK(broker.ReadCommitted(0, 33'333) == expected);
+}
+
+TEST_CASE("A response ends before a batch whose header can't be read", "[transactions]") {
+  const TransactionLog log = AbortThenCommit();
+  journal::Machine machine;
+  const std::unique_ptr<File> file = machine.files.Open("/data/segment", OpenMode::kOpenOrCreate).value();
+  const std::string all = log.batches[0] + log.batches[1];
+  REQUIRE(file->WriteAt(0, {absl::string_view(all).substr(0, log.batches[0].size() + 20)}).ok());
+  std::vector<BufferSlice> slices = {BufferSlice{nullptr, {}, file.get(), 0, all.size()}};
+  GENERATE(false, true) ? TruncateAt(Offset(1), &slices) : TruncateForConsumer(Offset(1), &slices);
+  CHECK(SizeOf(slices) == log.batches[0].size());
+}
+
+}  // namespace
+}  // namespace quorate::broker
