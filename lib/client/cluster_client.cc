@@ -49,7 +49,10 @@ bool MayRepeat(const absl::Status& error, Effect effect) {
 
 absl::Status Explain(const Endpoint& server, const absl::Status& error) {
   if (!WasNotReached(error)) return WithContext(server.Address(), error);
-  return MakeError(DetailOf(error).value_or(StatusDetail()), absl::StrCat(error.message(), " (is the node running?)"));
+  const char* const hint = IsHandshakeFailure(error)
+                               ? " (is the node running? Does security.protocol match its listener?)"
+                               : " (is the node running?)";
+  return MakeError(DetailOf(error).value_or(StatusDetail()), absl::StrCat(error.message(), hint));
 }
 
 // Combines the servers' errors, the most informative first: a node's own refusal ranks above a node that is down.

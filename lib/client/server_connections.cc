@@ -88,8 +88,7 @@ absl::StatusOr<Server> ServerConnections::Probe(const Endpoint& endpoint, Instan
     server->is_quorate = std::any_of(apis->supported_features.begin(), apis->supported_features.end(),
                                      [](const auto& feature) { return feature.name == kQuorateVersionFeature; });
     server->has_quorate_admin = server->is_quorate && offers(wire::ApiKey::kQuorateAdmin);
-  } else if (IsHandshakeFailure(apis.status()) && accepts_rpc && credentials_.login == nullptr &&
-             credentials_.tls == nullptr) {
+  } else if (IsHandshakeFailure(apis.status()) && accepts_rpc && credentials_.login == nullptr) {
     server = ProbeRpc(*server, apis.status());
   } else {
     server = apis.status();
@@ -179,13 +178,16 @@ absl::StatusOr<ClientCall::Response> ServerConnections::ExchangeBytes(const Serv
 
 RpcClient* ServerConnections::Rpc() {
   const MutexLock lock(mutex_);
-  if (rpc_ == nullptr) rpc_ = NewGrpcRpcClient();
+  if (rpc_ != nullptr) return rpc_.get();
+  GrpcRpcClientOptions options;
+  if (credentials_.tls != nullptr) options.tls = TlsOptions{.context = credentials_.tls};
+  rpc_ = NewGrpcRpcClient(std::move(options));
   return rpc_.get();
 }
 
 void ServerConnections::StartMethod(const Server& server, const char* method, const std::string& payload,
                                     MethodDone done) {
-  if (!server.has_quorate_admin && (credentials_.login != nullptr || credentials_.tls != nullptr)) {
+  if (!server.has_quorate_admin && credentials_.login != nullptr) {
     return std::move(done)(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
                                      "this server takes the call only over gRPC, which has no SASL login"));
   }

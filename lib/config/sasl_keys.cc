@@ -326,7 +326,7 @@ absl::StatusOr<ClientSecurity> ParseClientSecurity(const std::map<std::string, s
   }
   ClientSecurity security;
   if (protocol == SecurityProtocol::kSsl || protocol == SecurityProtocol::kSaslSsl) {
-    absl::StatusOr<TlsOptions> tls = config::BadClientKey("security.protocol", "TLS is not supported");
+    absl::StatusOr<TlsOptions> tls = TlsOptionsFromClientProperties(resolved);
     if (!tls.ok()) return tls.status();
     security.tls = *std::move(tls);
   }
