@@ -1,5 +1,6 @@
 #include "net/frame_stream.h"
 
+#include <sys/ioctl.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -26,6 +27,8 @@ namespace {
 constexpr int kReadsPerTurn = 8;
 // A partly received frame must grow by this much in each period.
 constexpr uint64_t kFrameBytesPerPeriod = 64u << 10;
+// So many bytes are read even when the budget is full. The limit on requests in flight bounds their memory.
+constexpr size_t kSmallReadBytes = 4096;
 // How long the last responses may take to arrive before a connection is closed, and how often that is checked.
 constexpr absl::Duration kHangUpMax = absl::Seconds(1);
 constexpr absl::Duration kHangUpPoll = absl::Milliseconds(5);
@@ -76,6 +79,13 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
  private:
   // Why nothing is read now.
   enum class Stop : uint8_t { kNone, kReceiver, kOutput, kBudget, kForGood };
+  // The state of a partly received frame at the start of a frame period, and at the last check.
+  struct FrameProgress {
+    uint64_t frame = 0;
+    Instant period_ends;
+    uint64_t bytes_at_start = 0;
+    uint64_t bytes_at_check = 0;
+  };
 
   std::shared_ptr<StreamImpl> Self() { return std::static_pointer_cast<StreamImpl>(shared_from_this()); }
 
@@ -106,8 +116,10 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   void WatchOutput();
   void CheckOutput();
   void StopWatchingOutput();
+  [[nodiscard]] size_t UnreadBytes();
   void WatchFrame();
-  void CheckFrame(uint64_t frame, uint64_t bytes_before);
+  void ScheduleFrameCheck(const FrameProgress& progress);
+  void CheckFrame(FrameProgress progress);
   void CheckIdle();
   void HangUp(const absl::Status& why, Instant latest);
   void Finish(absl::Status why);
@@ -415,8 +427,15 @@ bool StreamImpl::OutputBlocksInput() {
   return true;
 }
 
+size_t StreamImpl::UnreadBytes() {
+  int bytes = 0;
+  return ::ioctl(socket_->native_handle(), FIONREAD, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
+}
+
 bool StreamImpl::HasBudget() {
   if (options_.budget == nullptr || options_.budget->HasRoom()) return true;
+  // Probes, heartbeats and followers' fetches must not wait behind large requests.
+  if (!reader_.in_frame() && UnreadBytes() <= kSmallReadBytes) return true;
   auto again = [weak = weak_from_this()] {
     const std::shared_ptr<FrameStream> self = weak.lock();
     if (self == nullptr) return;
@@ -425,6 +444,7 @@ bool StreamImpl::HasBudget() {
   };
   if (options_.budget->EnterOrWait(this, reader_.in_frame(), std::move(again))) return true;
   stopped_ = Stop::kBudget;
+  if (reader_.in_frame()) WatchFrame();
   return false;
 }
 
@@ -441,17 +461,26 @@ void StreamImpl::CheckIdle() {
 
 void StreamImpl::WatchFrame() {
   if (frame_timer_ != Executor::kNoTimer) return;
-  frame_timer_ = thread_->PostAt(MonotonicNow() + options_.frame_period,
-                                 [weak = weak_from_this(), frame = frames_, bytes = received_bytes()] {
-                                   if (const auto self = weak.lock())
-                                     static_cast<StreamImpl*>(self.get())->CheckFrame(frame, bytes);
-                                 });
+  ScheduleFrameCheck({frames_, MonotonicNow() + options_.frame_period, received_bytes(), received_bytes()});
 }
 
-void StreamImpl::CheckFrame(uint64_t frame, uint64_t bytes_before) {
+void StreamImpl::ScheduleFrameCheck(const FrameProgress& progress) {
+  const Instant when = std::min(progress.period_ends, MonotonicNow() + options_.stall_timeout);
+  frame_timer_ = thread_->PostAt(when, [weak = weak_from_this(), progress] {
+    if (const auto self = weak.lock()) static_cast<StreamImpl*>(self.get())->CheckFrame(progress);
+  });
+}
+
+void StreamImpl::CheckFrame(FrameProgress progress) {
   frame_timer_ = Executor::kNoTimer;
-  if (!reader_.in_frame()) return;
-  const bool stuck = frame == frames_ && received_bytes() - bytes_before < kFrameBytesPerPeriod;
+  if (!reader_.in_frame() || stopped_ == Stop::kForGood) return;
+  if (progress.frame != frames_) return WatchFrame();
+  const bool is_silent = std::exchange(progress.bytes_at_check, received_bytes()) == received_bytes();
+  if (is_silent && options_.budget != nullptr && !options_.budget->HasRoom() && UnreadBytes() == 0) {
+    return Finish(absl::AbortedError("a frame has stalled, and other requests need its memory"));
+  }
+  if (MonotonicNow() < progress.period_ends) return ScheduleFrameCheck(progress);
+  const bool stuck = received_bytes() - progress.bytes_at_start < kFrameBytesPerPeriod;
   if (stuck && stopped_ == Stop::kNone) return Finish(absl::AbortedError("a frame began and never ended"));
   WatchFrame();
 }

@@ -226,7 +226,7 @@ TEST_CASE("Beyond the budget sockets aren't read, and go on when there is room",
   first.Write(Framed(std::string(120'000, 'x')));
   REQUIRE(first.Gets(1));
   REQUIRE(WaitUntil([&] { return budget.used() == 120'000; }, absl::Seconds(10)));
-  second.Write(Framed("waits"));
+  second.Write(Framed(std::string(5000, 'w')));
   // Another thread's work passes meanwhile; the frame is still not there.
   CHECK_FALSE(WaitUntil([&] { return second.recorder->count() > 0; }, absl::Milliseconds(30)));
   {
@@ -235,6 +235,28 @@ TEST_CASE("Beyond the budget sockets aren't read, and go on when there is room",
   }
   CHECK(second.Gets(1));
   CHECK(WaitUntil([&] { return budget.used() == 0; }, absl::Seconds(10)));
+}
+
+TEST_CASE("A stalled frame that fills the budget stops no small frame, and is dropped", "[net]") {
+  const auto threads = *IoThreads::Start(2);
+  ByteBudget budget(100'000);
+  FrameStreamOptions options;
+  options.budget = &budget;
+  options.frame_period = absl::Hours(1);
+  const bool drops = GENERATE(false, true);
+  options.stall_timeout = drops ? absl::Milliseconds(20) : absl::Hours(1);
+  End frozen(threads->Next(), options);
+  options.stall_timeout = absl::Hours(1);
+  End other(threads->Next(), options);
+  frozen.Write(Framed(std::string(150'000, 'x')).substr(0, 140'000));
+  if (drops) {
+    REQUIRE(WaitUntil([&] { return frozen.recorder->is_closed(); }, absl::Seconds(10)));
+    CHECK(WaitUntil([&] { return budget.used() == 0; }, absl::Seconds(10)));
+  } else {
+    REQUIRE(WaitUntil([&] { return !budget.HasRoom(); }, absl::Seconds(10)));
+    other.Write(Framed("probe"));
+    CHECK(other.Gets(1));
+  }
 }
 
 TEST_CASE("Timers of an I/O thread run in time, unless they are cancelled", "[net]") {
