@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/transport_adapters.h"
 #include "requests/methods.h"
 #include "requests/requests.h"
@@ -36,11 +37,15 @@ absl::Duration BeforeTheDeadline(absl::Duration timeout) {
 class Core {
  public:
   explicit Core(QuorumAdminOptions options)
-      : node_(options.node), leader_endpoint_(std::move(options.leader_endpoint)), rpc_(std::move(options.rpc)) {
+      : node_(options.node),
+        leader_endpoint_(std::move(options.leader_endpoint)),
+        authorize_(std::move(options.authorize)),
+        rpc_(std::move(options.rpc)) {
     if (rpc_ == nullptr) rpc_ = NewGrpcRpcClient();
   }
 
   void Serve(const Row& row, RpcRequest call, RpcReply reply) {
+    if (absl::Status refusal = Authorize(call); !refusal.ok()) return std::move(reply)(refusal);
     bool forwarded = false;
     absl::StatusOr<AnyRequest> request = row.decode(call.payload, &forwarded);
     if (!request.ok()) return std::move(reply)(request.status());
@@ -71,6 +76,21 @@ class Core {
   }
 
  private:
+  absl::Status Authorize(const RpcRequest& call) {
+    if (authorize_ == nullptr) return absl::OkStatus();
+    const std::lock_guard<std::mutex> lock(mutex_);  // so that it doesn't run after Stop
+    if (node_ == nullptr) return Stopped();
+    bool allowed = false;
+    try {
+      allowed = authorize_(call);
+    } catch (...) {
+      allowed = false;
+    }
+    if (allowed) return absl::OkStatus();
+    return MakeKafkaError(kafka_errors::kClusterAuthorizationFailed,
+                          absl::StrCat("the caller may not use ", call.method));
+  }
+
   void Change(const Row& row, const AnyRequest& request, absl::Duration timeout, RpcReply reply) {
     auto done = [&row, request, reply = std::move(reply)](absl::Status status) mutable {
       const Nothing nothing;
@@ -119,6 +139,7 @@ class Core {
   std::mutex mutex_;  // guards what follows
   QuorumNode* node_;
   const std::function<Endpoint(const LeaderHint&)> leader_endpoint_;
+  const std::function<bool(const RpcRequest&)> authorize_;
   std::unique_ptr<RpcClient> rpc_;
 };
 

@@ -8,8 +8,10 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "quorate/admin_client.h"
 #include "quorate/blocking.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/quorum_member.h"
 #include "quorate/system.h"
 #include "support/catch.h"
@@ -61,6 +63,7 @@ class Hosts {
       QuorumAdminOptions admin;
       admin.node = node;
       admin.listener = listener;
+      admin.authorize = [](const RpcRequest& call) { return !absl::EndsWith(call.method, "/RemoveController"); };
       auto made = QuorumAdmin::Create(std::move(admin));
       if (made.ok()) host->admin = std::move(*made);
       return made.status();
@@ -127,6 +130,7 @@ TEST_CASE("A host opens its members in one call each, and an operator sees and m
     const absl::Status moved = client->TransferLeadership(next, {});
     INFO(moved);
     CHECK(moved.ok());
+    CHECK(KafkaErrorOf(client->RemoveController(disks.voters[2].key, {})) == kafka_errors::kClusterAuthorizationFailed);
     CHECK(client->ListTopics().status().code() == absl::StatusCode::kUnimplemented);
     for (Host& host : hosts) host.Stop().IgnoreError();  // the last one finds no successor
   }
