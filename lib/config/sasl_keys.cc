@@ -108,13 +108,17 @@ class SaslReader {
       if (mechanism == SaslMechanism::kPlain) ReadAccounts(modules, &sasl);
       ReadLifetime(listener, mechanism, &sasl);
     }
-    const char* const key = OutgoingMechanismKey(options_, listener);
+    const char* const needed = OutgoingMechanismKey(options_, listener);
+    // While a cluster moves to another controller listener, nodes that have moved already are called there.
+    const char* const key =
+        needed == nullptr && options_.IsControllerListener(listener) ? kControllerMechanism : needed;
     const Property* const property = key == nullptr ? nullptr : Find({ListenerPrefix(listener), ""}, key);
     if (property == nullptr) return;
     const std::optional<SaslMechanism> mechanism = MechanismOf(property->value);
     if (!mechanism.has_value()) return Refuse(*property, UnsupportedMechanism(property->value));
     security->login = SaslOptions{.mechanism = *mechanism};
     FillLogin(ModulesOf(listener, *mechanism), &*security->login);
+    if (needed == nullptr && !security::CheckSaslOptions(*security->login).ok()) security->login.reset();
   }
 
  private:
@@ -264,6 +268,11 @@ std::vector<OptionProblem> CheckListenerSecurity(const NodeOptions& options) {
       if (security.login.has_value())
         problems.push_back({"security", absl::StrCat("has a login for ", listener, ", which has no SASL"), {}});
       continue;
+    }
+    if (!options.peer_tcp && options.IsControllerListener(listener)) {
+      problems.push_back({"quorate.peer.tcp.enable",
+                          absl::StrCat("is false, but gRPC can't log in to ", listener, ", which has SASL"),
+                          {}});
     }
     const std::string prefix = ListenerPrefix(listener);
     const std::vector<SaslMechanism>& enabled = security.sasl->mechanisms;

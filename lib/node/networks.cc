@@ -133,7 +133,7 @@ class ConfiguredNodeNetwork final : public GrpcNodeNetwork {
  public:
   ConfiguredNodeNetwork(std::shared_ptr<LogSink> log_sink, const node::NetworkContext& context)
       : GrpcNodeNetwork(std::move(log_sink)),
-        use_tcp_(!context.accounts.empty() && context.options->peer_tcp),
+        use_tcp_(context.options->peer_tcp),
         authorize_peer_(context.authorize_peer),
         doors_(context.doors) {
     for (const std::string& name : context.options->controller_listener_names) {

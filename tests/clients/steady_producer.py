@@ -86,11 +86,12 @@ class Sender:
             print(f"{left} records weren't acknowledged within {PATIENCE_S} s after the end", flush=True)
 
 
-def read_back(servers: str, topic: str, partitions: int) -> list[list[int]]:
+def read_back(servers: str, topic: str, partitions: int, settings: dict[str, str]) -> list[list[int]]:
     """The numbers of each partition, in its order."""
     # The group is only a name: the partitions are assigned by hand, and nothing is committed.
+    security = {key: value for key, value in settings.items() if key.startswith(("security.", "ssl.", "sasl."))}
     consumer = Consumer({"bootstrap.servers": servers, "group.id": "steady_producer", "enable.auto.commit": False,
-                         "enable.partition.eof": True})
+                         "enable.partition.eof": True} | security)
     consumer.assign([TopicPartition(topic, number, OFFSET_BEGINNING) for number in range(partitions)])
     found: list[list[int]] = [[] for _ in range(partitions)]
     ended: set[int] = set()
@@ -110,7 +111,8 @@ def read_back(servers: str, topic: str, partitions: int) -> list[list[int]]:
 
 def main() -> None:
     servers, topic, rate = sys.argv[1], sys.argv[2], float(sys.argv[3])
-    sender = Sender(servers, topic, dict(pair.split("=", 1) for pair in sys.argv[4:]))
+    settings = dict(pair.split("=", 1) for pair in sys.argv[4:])
+    sender = Sender(servers, topic, settings)
     try:
         sender.run(rate)
     except (KafkaException, BufferError, SystemError) as error:  # the client gave up; its records are still checked
@@ -118,7 +120,7 @@ def main() -> None:
         print(f"fatal {error.__cause__ or error}", flush=True)
     lost = twice = misplaced = 0
     count = len(sender.partitions)
-    for index, numbers in enumerate(read_back(servers, topic, count)):
+    for index, numbers in enumerate(read_back(servers, topic, count, settings)):
         missing = sender.partitions[index].acknowledged - set(numbers)
         repeated = [number for number, copies in Counter(numbers).items() for _ in range(copies - 1)]
         for word, wrong in (("lost", missing), ("twice", repeated)):

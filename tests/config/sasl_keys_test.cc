@@ -80,6 +80,7 @@ TEST_CASE("A SASL setting that wouldn't work stops the start, and no error shows
       {"sasl.enabled.mechanisms=", "must name the mechanisms of CLIENT"},
       {"sasl.mechanism.controller.protocol=OAUTHBEARER", "'OAUTHBEARER' isn't supported"},
       {"sasl.mechanism.controller.protocol=SCRAM-SHA-256", "must be among"},
+      {"quorate.peer.tcp.enable=false", "gRPC can't log in to CONTROLLER"},
       {"listener.name.client.plain.sasl.server.callback.handler.class=a.B", "Java class"},
       {"listener.name.client.plain.sasl.jaas.config=a.Ldap required password=hunter2;", "login module must be"},
       {"listener.name.client.plain.sasl.jaas.config=M required user_a=\"hunter2\"", "closing ';'"},

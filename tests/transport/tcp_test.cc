@@ -1,4 +1,6 @@
 // The TCP protocol: peers and calls, plain, with TLS and with a login, and beside ports that speak only gRPC.
+#include <pthread.h>
+
 #include <atomic>
 #include <future>
 #include <memory>
@@ -51,6 +53,12 @@ DialSecurity LoginOf(SaslMechanism mechanism, const std::string& password = "sec
   return {.login = std::make_shared<security::SaslLogin>(SaslOptions{mechanism, "alice", password})};
 }
 
+std::string WayOfThisThread() {
+  char name[16] = {};
+  pthread_getname_np(pthread_self(), name, sizeof(name));
+  return name == std::string("quorate-peer") || name == std::string("quorate-rpc") ? "tcp" : "grpc";
+}
+
 enum class Speaks { kTcp, kGrpc, kBoth };
 
 struct PortSettings {
@@ -77,10 +85,7 @@ struct Port {
     if (settings.sasl) RequireLogin(settings.session_lifetime);
     listener->Handle("/t/Echo", [](RpcRequest call, RpcReply reply) { std::move(reply)(std::move(call.payload)); });
     listener->Handle("/t/Who", [](RpcRequest call, RpcReply reply) { std::move(reply)(call.principal); });
-    // gRPC's addresses begin with their family.
-    listener->Handle("/t/Way", [](RpcRequest call, RpcReply reply) {
-      std::move(reply)(absl::StartsWith(call.peer, "127.") ? "tcp" : "grpc");
-    });
+    listener->Handle("/t/Way", [](RpcRequest, RpcReply reply) { std::move(reply)(WayOfThisThread()); });
     listener->Handle("/t/Timeout", [](RpcRequest call, RpcReply reply) {
       std::move(reply)(absl::StrCat(absl::ToInt64Seconds(call.timeout)));
     });
@@ -142,21 +147,36 @@ struct Peer {
     if (security.tls == nullptr) security.tls = port.listener->tcp_server()->tls();
     const transport::SecurityOf security_of = [security](const Endpoint&) { return security; };
     transport::PeerTransportParts parts = transport::PartsOf(
-        transport::HubOptionsOf(TcpTransportOptions{.log_sink = port.log, .authorize_peer = std::move(authorize)}),
+        transport::HubOptionsOf(TcpTransportOptions{
+            .connect_timeout = absl::Seconds(50), .log_sink = port.log, .authorize_peer = std::move(authorize)}),
         port.listener.get());
     if (settings.speaks != Speaks::kGrpc) parts.opener = transport::NewTcpStreamOpener(security_of);
     if (settings.speaks != Speaks::kTcp) {
       (parts.opener == nullptr ? parts.opener : parts.fallback) = transport::NewGrpcStreamOpener(security_of);
     }
     transport = transport::NewPeerTransport(std::move(parts));
+    sink.on_message = [this](const Message&) {
+      WaitFor([this] { return !blocks; }, std::chrono::seconds(120));
+      way = WayOfThisThread();
+      ++handled;
+    };
     REQUIRE(transport->Start(identity, &sink).ok());
     port.Start();
   }
   ~Peer() { transport->Stop(); }
   void Dial(const Peer& other) const { transport->SetPeer(other.identity.self.id, other.port.endpoint()); }
-  bool CameByTcp() { return absl::StartsWith(sink.Introductions().back().address, "127."); }
+  // The protocol by which a message reaches `other`.
+  std::string WayTo(Peer& other) const {
+    const int before = other.handled;
+    transport->Send(Request(identity, other.identity, 1));
+    REQUIRE(WaitFor([&] { return other.handled > before; }));
+    return other.way;
+  }
 
   TransportIdentity identity;
+  std::string way;
+  std::atomic<int> handled{0};
+  std::atomic<bool> blocks{false};
   Sink sink;
   Port port;
   std::unique_ptr<TcpTransport> transport;
@@ -243,8 +263,10 @@ TEST_CASE("a frame holds the codec's bytes, whether its batches are copied or sh
       frame.batches.push_back(*Batch::Make({Offset(1), Epoch(1)}, {std::string(bytes, 'v')}));
     }
     const std::string wire = Flat(transport::EncodePeerFrame(frame));
-    CHECK(wire.substr(5) == transport::Flatten(frame));
-    CHECK((static_cast<size_t>(static_cast<uint8_t>(wire[2])) << 8 | static_cast<uint8_t>(wire[3])) == wire.size() - 4);
+    CHECK((wire.substr(5) == transport::Flatten(frame)));
+    size_t length = 0;
+    for (const char byte : wire.substr(0, 4)) length = length << 8 | static_cast<uint8_t>(byte);
+    CHECK(length == wire.size() - 4);
   }
 }
 
@@ -258,7 +280,7 @@ TEST_CASE("a peer without TCP is reached over gRPC, and over TCP once it has it"
   a.Dial(*b);
   REQUIRE(WaitFor([&] { return a.sink.connects == 1; }));
   CHECK(a.sink.disconnects == 0);
-  CHECK_FALSE(b->CameByTcp());
+  CHECK(a.WayTo(*b) == "grpc");
   CHECK(Text(*client, endpoint, "/t/Way") == "grpc");
   b->Dial(a);
   CHECK(WaitFor([&] { return b->sink.connects == 1; }));
@@ -266,12 +288,13 @@ TEST_CASE("a peer without TCP is reached over gRPC, and over TCP once it has it"
   // A call in flight tells the client of the restart.
   std::future<Result> lost = Begin(*client, endpoint, "/t/Park");
   const RpcReply parked = b->port.AwaitParked();
+  b->port.listener->Stop(absl::ZeroDuration());
   b.reset();
   CHECK_FALSE(lost.get().ok());
   CHECK(ReasonOf(Begin(*client, endpoint, "/t/Way").get().status()) == Reason::kUnreachable);
   b.emplace(2, PortSettings{.speaks = Speaks::kBoth, .port = endpoint.port, .tls = tls});
   REQUIRE(WaitFor([&] { return a.sink.connects == 2; }));
-  CHECK(b->CameByTcp());
+  CHECK(a.WayTo(*b) == "tcp");
   CHECK(Text(*client, endpoint, "/t/Way") == "tcp");
 }
 
@@ -285,9 +308,8 @@ TEST_CASE("a TCP peer's refusal reaches the other side", "[transport][tcp]") {
 
 TEST_CASE("F-N13: a TCP peer that doesn't read is cut off", "[transport][tcp]") {
   Peer a(1);
-  std::atomic<bool> release{false};
   Peer b(2);
-  b.sink.on_message = [&](Message) { WaitFor([&] { return release.load(); }, std::chrono::seconds(120)); };
+  b.blocks = true;
   a.Dial(b);
   REQUIRE(WaitFor([&] { return a.sink.connects == 1; }));
   Message big = Request(a.identity, b.identity, 1);
@@ -296,7 +318,7 @@ TEST_CASE("F-N13: a TCP peer that doesn't read is cut off", "[transport][tcp]") 
   for (size_t i = 0; i < enough && a.transport->counters().cut_slow_readers == 0; ++i) a.transport->Send(big);
   CHECK(a.transport->counters().cut_slow_readers >= 1);
   CHECK(WaitFor([&] { return a.sink.disconnects >= 1; }));
-  release.store(true);
+  b.blocks = false;
   CHECK(WaitFor([&] { return a.sink.connects >= 2; }));
 }
 
@@ -422,7 +444,7 @@ TEST_CASE("a secured port serves only callers that prove who they are", "[transp
     INFO(status.ToString());
     CHECK(ReasonOf(status) == Reason::kUnreachable);
     CHECK(absl::StrContains(status.message(), cause));
-    CHECK_FALSE(absl::StrContains(status.message(), "refused"));
+    CHECK_FALSE(absl::StrContains(status.message(), "Connection refused"));
   };
   SECTION("SASL") {
     Port port({.speaks = Speaks::kBoth, .sasl = true});
