@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/backoff.h"
 #include "base/mutex.h"
@@ -53,6 +54,13 @@ absl::Status Explain(const Endpoint& server, const absl::Status& error) {
                                ? " (is the node running? Does security.protocol match its listener?)"
                                : " (is the node running?)";
   return MakeError(DetailOf(error).value_or(StatusDetail()), absl::StrCat(error.message(), hint));
+}
+
+// A connection reports a refused certificate as kUnreachable, although the server runs.
+absl::Status ExplainRefusal(const Endpoint& server, const absl::Status& error) {
+  if (security::IsLoginFailure(error)) return WithContext(server.Address(), error);
+  const absl::Status refusal = MakeError(Reason::kRefused, Outcome::kNotApplied, error.message());
+  return absl::StrContains(error.message(), server.Address()) ? refusal : WithContext(server.Address(), refusal);
 }
 
 // Combines the servers' errors, the most informative first: a node's own refusal ranks above a node that is down.
@@ -163,7 +171,7 @@ absl::Status ClusterClient::Retry(const Route& route, Effect effect, const Deadl
       }
       // Another server may yet accept the certificate or the login, but none is asked twice.
       if (IsSecurityFailure(server.status())) {
-        errors[i] = WithContext(endpoints[i].Address(), server.status());
+        errors[i] = ExplainRefusal(endpoints[i], server.status());
         ++unsuitable;
         continue;
       }

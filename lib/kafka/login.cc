@@ -1,7 +1,5 @@
 #include "kafka/login.h"
 
-#include <algorithm>
-
 #include "absl/strings/str_cat.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
@@ -14,8 +12,6 @@ namespace {
 
 // Clients repeat ApiVersions in an older version, or to learn the features.
 constexpr int kEarlyRequestsMax = 4;
-// As in Kafka, this keeps a client from spending the server's time on logins.
-constexpr absl::Duration kReloginIntervalMin = absl::Seconds(1);
 constexpr size_t kLoggedUserBytesMax = 64;
 
 Login::Step Violation(absl::string_view why) { return {.result = Login::Result::kViolation, .why = std::string(why)}; }
@@ -38,11 +34,7 @@ std::optional<Login::Step> Login::OnRequest(const Call& call, Instant now) {
     if (key == wire::ApiKey::kApiVersions && ++early_requests_ <= kEarlyRequestsMax) return std::nullopt;
     return OnUnexpected(call);
   }
-  if (key == wire::ApiKey::kSaslHandshake && call.version() > 0) {
-    if (now < next_login_at_) return Violation("the client logs in again too often");
-    next_login_at_ = now + std::min(kReloginIntervalMin, SessionLifetime() / 2);
-    return OnHandshake(call);
-  }
+  if (key == wire::ApiKey::kSaslHandshake && call.version() > 0) return OnHandshake(call);
   if (now >= expires_at_) return Violation("the SASL session has expired (connections.max.reauth.ms)");
   return std::nullopt;
 }

@@ -64,7 +64,6 @@ class Login {
   bool has_bare_tokens_ = false;
   int early_requests_ = 0;
   std::string principal_;
-  Instant next_login_at_;  // the earliest one
   Instant expires_at_ = Instant::Infinite();
 };
 

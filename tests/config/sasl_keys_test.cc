@@ -76,8 +76,8 @@ TEST_CASE("Each listener has its own mechanisms, accounts and login") {
 
 TEST_CASE("A SASL setting that wouldn't work stops the start, and no error shows a password") {
   const auto [line, expected] = GENERATE(table<std::string, std::string>({
-      {"sasl.enabled.mechanisms=PLAIN,GSSAPI", "'GSSAPI' isn't supported"},
-      {"sasl.enabled.mechanisms=", "must name the mechanisms of CLIENT"},
+      {"sasl.enabled.mechanisms=SCRAM-SHA-512,GSSAPI", "'GSSAPI' isn't supported"},
+      {"listener.name.client.sasl.enabled.mechanisms=", "must name the mechanisms of CLIENT"},
       {"sasl.mechanism.controller.protocol=OAUTHBEARER", "'OAUTHBEARER' isn't supported"},
       {"sasl.mechanism.controller.protocol=SCRAM-SHA-256", "must be among"},
       {"quorate.peer.tcp.enable=false", "gRPC can't log in to CONTROLLER"},

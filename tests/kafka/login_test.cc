@@ -165,10 +165,11 @@ TEST_CASE("A session expires unless the same user logs in again", "[kafka]") {
   SECTION("another user does") {
     CHECK(LogInAs(client, "bob", "b-secret").error_code == wire::kSaslAuthenticationFailed);
   }
-  SECTION("it does, and then again at once") {
+  SECTION("it does, but only once") {
     CHECK(LogInAs(client, "alice", "a-secret").session_lifetime_ms == 60'000);
     CHECK(PrincipalOf(client) == "User:alice");
-    client.Send(wire::SaslHandshakeRequest{"PLAIN"}, 1, 1);
+    clock.seconds += 61;
+    client.Send(wire::MetadataRequest(), kLoginMetadataVersion, 1);
   }
   CHECK(client.IsClosed());
 }

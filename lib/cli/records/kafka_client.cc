@@ -205,7 +205,8 @@ void KafkaClient::OnLog(const rd_kafka_t* client, int, const char* facility, con
   constexpr absl::string_view kFailed = "failed: ";
   const size_t failed = line.find(kFailed);
   size_t refusal = absl::string_view::npos;
-  for (const char* sign : {"SASL authentication error", "SASL PLAIN mechanism", "SASL SCRAM-SHA-", "certificate"}) {
+  for (const char* sign :
+       {"SASL authentication error", "SASL PLAIN mechanism", "SASL SCRAM-SHA-", "certificate", "SSL alert"}) {
     refusal = std::min(refusal, line.find(sign));
   }
   if (refusal != absl::string_view::npos) {
@@ -224,6 +225,10 @@ void KafkaClient::OnLog(const rd_kafka_t* client, int, const char* facility, con
 absl::Status KafkaClient::Unreachable() const {
   given_up = true;
   const std::lock_guard<std::mutex> lock(mutex_);
+  if (refused_) {
+    return MakeError(Reason::kRefused, Outcome::kNotApplied,
+                     absl::StrCat("can't log in at ", servers_, ": ", trouble_));
+  }
   return MakeError(Reason::kUnreachable, Outcome::kNotApplied,
                    trouble_.empty() ? absl::StrCat("no answer in time from ", servers_)
                                     : absl::StrCat("can't reach ", servers_, ": ", trouble_));
