@@ -28,8 +28,9 @@ def make_certificate(folder: Path) -> tuple[Path, Path]:
 
 def client_config(folder: Path, trust: Path, user: str, password: str) -> Path:
     path = folder / f"{user}.properties"
+    jaas = f'{PLAIN} username="{user}" password="{password}";'
     path.write_text("security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nssl.truststore.type=PEM\n"
-                    f'ssl.truststore.location={trust}\nsasl.jaas.config={PLAIN} username="{user}" password="{password}";\n')
+                    f"ssl.truststore.location={trust}\nsasl.jaas.config={jaas}\n")
     return path
 
 
