@@ -112,8 +112,9 @@ TEST_CASE("acls adds, lists and removes ACLs, with Kafka's output", "[cli]") {
 
 TEST_CASE("acls refuses flags that would do more or less than they say", "[cli]") {
   const std::string line = GENERATE(
-      "--topic t", "--add --list", "--add --topic t", "--add --allow-principal User:a",
-      "--add --topic t --allow-principal a", "--add --group g --allow-principal User:a --operation Write",
+      "--topic t", "--add --list", "--add --cluster --allow-principal User:a --resource-pattern-type prefixed",
+      "--add --topic t", "--add --allow-principal User:a", "--add --topic t --allow-principal a",
+      "--add --group g --allow-principal User:a --operation Write",
       "--add --topic t --allow-principal User:a --operation Any",
       "--add --topic t --allow-principal User:a --resource-pattern-type match",
       "--add --topic t --deny-principal User:a --allow-host ::1", "--add --topic t --allow-principal User:a --consumer",

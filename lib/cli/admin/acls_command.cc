@@ -84,12 +84,19 @@ AclOperation ParseAclOperation(absl::string_view text) {
   return AclOperation::kUnknown;
 }
 
+// Kafka's tool applies --cluster only with literal patterns, and its scripts must not grant more here.
+bool SkipsCluster(const AclsArgs& args) {
+  return args.cluster && !args.idempotent && !args.list && args.pattern_type != AclPatternType::kLiteral;
+}
+
 std::vector<AclPattern> PatternsOf(const AclsArgs& args) {
   std::vector<AclPattern> patterns;
   for (const auto& [type, names] : args.resources) {
     for (const std::string& name : names) patterns.push_back({type, name, args.pattern_type});
   }
-  if (args.cluster || args.idempotent) patterns.push_back({AclResourceType::kCluster, std::string(kAclClusterName)});
+  if ((args.cluster || args.idempotent) && !SkipsCluster(args)) {
+    patterns.push_back({AclResourceType::kCluster, std::string(kAclClusterName)});
+  }
   return patterns;
 }
 
@@ -320,6 +327,7 @@ absl::Status ChangeAcls(const AclsArgs& args, const AclsByPattern& wanted, Admin
 
 int RunAcls(const AclsArgs& args, const Context& context) {
   constexpr absl::string_view kHelp = "See quorate acls --help";
+  if (SkipsCluster(args)) Warn(context, "the cluster is left out, because --resource-pattern-type isn't literal");
   if (const std::string misuse = AclsMisuse(args); !misuse.empty()) return Fail(context, misuse, kHelp);
   const absl::StatusOr<AclsByPattern> wanted = WantedAcls(args);
   if (!wanted.ok()) return Fail(context, wanted.status().message(), kHelp);
