@@ -270,6 +270,8 @@ struct MetadataDelta {
   bool producer_ids_changed = false;
   bool acls_changed = false;
   bool client_quotas_changed = false;
+  // Topics that were both created and deleted, and so are in neither image. Publishers may not get all of them.
+  std::vector<TopicId> topics_transient;
 
   [[nodiscard]] bool empty() const {
     return !everything && topics_created.empty() && topics_deleted.empty() && partitions.empty() && brokers.empty() &&

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <set>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -374,12 +375,26 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
       const auto named = names_.find(gone.name);
       if (named != names_.end() && named->second->id == gone.id) names_.erase(named);
     }
+    RemoveStoredOf(delta.topics_transient);
     affected_.Add(before, image_, delta);
     CheckRegistration();
     Schedule();
   }
   // Destroy the names in the background: there may be a million.
   if (!former_names.empty()) context_->executor->Post([names = std::move(former_names)] {});
+}
+
+// A starting broker may replay a topic's creation and its deletion in one step. No image lists those partitions.
+void PartitionTable::RemoveStoredOf(const std::vector<TopicId>& transient) {
+  std::set<TopicId> stored;
+  for (const TopicId& topic : transient) {
+    if (stored_topics_.contains(topic) && seen_deleted_.insert(topic).second) stored.insert(topic);
+  }
+  if (stored.empty()) return;
+  for (const journal::KnownPartition& known : context_->journal->Partitions()) {
+    const TopicId topic(known.key.topic);
+    if (stored.contains(topic)) to_update_.push_back({topic, known.key.partition});
+  }
 }
 
 void PartitionTable::OnSettingsChanged() {

@@ -55,6 +55,7 @@ void TopicsSection::Changes::Describe(const ImageState& after, MetadataDelta* de
   });
   delta->topics_created = std::move(created);
   delta->topics_deleted = std::move(deleted);
+  delta->topics_transient = std::move(transient);
   delta->partitions = std::move(partitions);
 }
 
@@ -64,7 +65,7 @@ absl::Status TopicsSection::Apply(const TopicRecord& record, const ImageState&, 
   return status;
 }
 
-// A topic that was also created since the base leaves no trace in the delta.
+// A topic that was also created since the base is listed only as transient.
 absl::Status TopicsSection::Apply(const RemoveTopicRecord& record, const ImageState&, Changes* changes) {
   std::optional<Slot> slot = FindTopicSlot(record.id);
   last_topic_ = TopicId();
@@ -73,6 +74,7 @@ absl::Status TopicsSection::Apply(const RemoveTopicRecord& record, const ImageSt
                                 [&](const auto& topic) { return topic.id == record.id; });
     if (created != changes->created.end()) {
       changes->created.erase(created);
+      changes->transient.push_back(record.id);
     } else {
       changes->deleted.push_back({record.id, std::string(InfoOf(*slot).name)});
     }

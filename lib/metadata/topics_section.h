@@ -29,6 +29,7 @@ class TopicsSection final : public TopicsState {
   struct Changes {
     std::vector<MetadataDelta::Topic> created;
     std::vector<MetadataDelta::Topic> deleted;
+    std::vector<TopicId> transient;
     std::vector<PartitionId> partitions;
     void Describe(const ImageState& after, MetadataDelta* delta);  // moves its lists out
   };

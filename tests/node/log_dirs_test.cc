@@ -227,6 +227,19 @@ TEST_CASE("partitions spread over log.dirs, and a failed directory takes only it
   }
 }
 
+TEST_CASE("a broker that replays a topic's whole life deletes its records, and keeps no stray") {
+  SecondDirectory cluster;
+  REQUIRE_FALSE(cluster.Fill(3).empty());
+  cluster.Crash(3);
+  REQUIRE(cluster.Delete(1, "orders").ok());
+  REQUIRE(cluster.Start(3) == absl::OkStatus());
+  cluster.executor().RunFor(absl::Seconds(30));
+  for (const char* directory : {"/data", "/more"}) {
+    const std::vector<std::string> names = cluster.At(3).files.List(directory).value();
+    for (const std::string& name : names) CHECK_FALSE(absl::StartsWith(name, "orders"));
+  }
+}
+
 TEST_CASE("a sole replica in a failed directory has no leader until the directory is back") {
   SecondDirectory cluster;
   const std::vector<int32_t> held = cluster.Fill(1);
