@@ -34,7 +34,7 @@ class Backoff {
   absl::Duration next_;
 };
 
-// The same delays for a caller that counts its failures itself: `first` after none.
+// The same delays, for a caller that counts the failures itself. Returns `first` if `failures` is 0.
 inline absl::Duration ExponentialBackoff(absl::Duration first, absl::Duration max, int failures) {
   absl::Duration delay = first;
   for (; failures > 0 && delay < max; --failures) delay *= 2;

@@ -18,8 +18,8 @@
 namespace quorate {
 
 struct BufferSlice {
-  std::shared_ptr<const void> owner;  // keeps what follows alive
-  absl::string_view memory;           // or, if empty:
+  std::shared_ptr<const void> owner;  // keeps `memory` or `file` alive
+  absl::string_view memory;           // used if `file` is null
   File* file = nullptr;
   uint64_t position = 0;
   uint64_t length = 0;

@@ -1,6 +1,6 @@
 // File: base/call_context.h
 //
-// The context of a request for its handler, independent of the protocol that brought it.
+// Describes a request to its handler, whichever protocol carried the request.
 //
 // Plain values.
 #ifndef QUORATE_BASE_CALL_CONTEXT_H_
@@ -32,9 +32,9 @@ struct CallContext {
   std::string listener;                      // the listener that received the request
   std::string client_id;                     // as the client sent it; may be empty
   std::string client_address;                // "127.0.0.1:54321", for logs and the hosts of ACLs
-  std::string principal = "User:ANONYMOUS";  // on whose behalf
+  std::string principal = "User:ANONYMOUS";  // the user who made the request
   bool forwarded = false;                    // another node forwarded it: decide here or refuse
-  bool as_node = false;  // the node itself or its application calls, with every right; no client can set it
+  bool as_node = false;  // the caller is the node or its application, with all rights; no client can set this
   bool on_controller_listener = false;
   bool waits_for_quota = false;  // the client doesn't know THROTTLING_QUOTA_EXCEEDED, so its request waits instead
   std::shared_ptr<const TopicFilter> topic_filter = {};  // set by the API's access rule

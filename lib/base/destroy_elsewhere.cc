@@ -17,7 +17,7 @@ namespace {
 class Leftovers {
  public:
   Leftovers() {
-    // Create the singletons that the destroyed objects use first, so that they outlive this one.
+    // The destroyed objects use these singletons. Creating them first makes them outlive this object.
     (void)PosixFileSystem();
     (void)SystemClock();
     (void)SystemRandom();

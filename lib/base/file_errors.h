@@ -19,8 +19,8 @@
 
 namespace quorate {
 
-// "pwritev /data/x: No space left on device (errno 28)". A missing file has absl's NotFound as its code, so that
-// callers can tell it from a disk that fails.
+// Returns an error such as "pwritev /data/x: No space left on device (errno 28)". A missing file has absl's NotFound as
+// its code, so that callers can tell it from a disk that fails.
 inline absl::Status ErrnoError(absl::string_view call, absl::string_view path, int error) {
   absl::Status status =
       MakeError(Reason::kStorage, Outcome::kUnknown,

@@ -1,14 +1,14 @@
 // File: base/host_handle.h
 //
 // The application's handle to an object that calls it back, and whose destructor waits for those callbacks. The
-// application may release the handle anywhere: inside a callback, which the destructor would wait for in vain, and
-// while another thread's call is in flight, because that call's own callback may run before it returns.
+// application may release the handle anywhere, even inside a callback, where the destructor would deadlock. It may also
+// do so while another thread's call is in flight, because that call's callback may run before the call returns.
 //
 //   HostHandle<Engine> engine(std::make_unique<Engine>(…));
 //   engine->Run();   // counted until it returns
 //
 // `T::IsCalling()` returns whether the current thread is inside a callback. `T::Abandon()` notifies the object that the
-// application has released it there; it is then destroyed on another thread.
+// application has released it inside a callback. The object is then destroyed on another thread.
 //
 // As thread-safe as T.
 #ifndef QUORATE_BASE_HOST_HANDLE_H_

@@ -6,11 +6,12 @@
 //   QUORATE_INVARIANT(durable_end <= log_end, "durable_end=", durable_end.value(), " log_end=", log_end.value());
 //   if (!QUORATE_INVARIANT(found != calls.end(), "id=", id)) return;   // where going on would be undefined
 //
-// The arguments after the condition go to absl::StrCat, and only if it is broken. The macro's value is whether it
-// holds. Input is never an invariant: data from peers, files, options and the application is checked and refused.
+// The arguments after the condition go to absl::StrCat, and only if the condition is false. The macro returns the
+// condition's value. Input is never an invariant: data from peers, files, options and the application is checked and
+// refused.
 //
-// These are always on, so a condition costs a few instructions at most. One that walks over a whole list is a
-// QUORATE_COSTLY_INVARIANT, which only builds without NDEBUG evaluate.
+// Invariants are always checked, so a condition may cost only a few instructions. A condition that walks a whole list
+// needs QUORATE_COSTLY_INVARIANT, which is skipped if NDEBUG is defined.
 //
 // To stop the node, the code that drives a core puts an InvariantScope around its events, and halts on a broken
 // invariant before any output of the event leaves. Strands have a scope already (quorum/strand.h).

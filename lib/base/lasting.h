@@ -12,7 +12,7 @@
 // `times` for a check that finds the condition unchanged. A flapping condition counts as persistent: it is logged again
 // a minute after its last line, and its end is logged only if its beginning was.
 //
-// No clock, no sink: the caller has both. One thread at a time.
+// The caller supplies the time and writes the line. One thread at a time.
 #ifndef QUORATE_BASE_LASTING_H_
 #define QUORATE_BASE_LASTING_H_
 
@@ -45,7 +45,7 @@ class LastingCondition {
   Instant since_;
   std::optional<Instant> ended_;
   std::optional<Instant> last_reported_;
-  int64_t times_ = 0;  // met since it began
+  int64_t times_ = 0;  // occurrences since the condition began
 };
 
 }  // namespace quorate

@@ -4,7 +4,7 @@
 // taken the last byte. Pressure rises in three steps:
 //
 // 1. A response is granted a part of the free budget, so responses shrink as the budget fills.
-// 2. Above half of the limit, fetches don't wait with records in hand, and stalled connections are closed.
+// 2. Above half of the limit, fetches that have records respond at once, and stalled connections are closed.
 // 3. Above the limit, the connections that have made no progress for the longest time are closed at once.
 //
 // A request never waits for the budget, so clients that stop reading can't starve the others.
@@ -56,7 +56,7 @@ class ResponseBudget : public std::enable_shared_from_this<ResponseBudget> {
 
   ResponseBudget(uint64_t bytes_max, int files_max) : bytes_max_(bytes_max), files_max_(files_max) {}
 
-  // The size to which a response may grow that is charged `held` bytes so far; never zero.
+  // Returns the size to which a response may grow, which is never zero. `held` is the response's charge so far.
   [[nodiscard]] uint64_t Grant(uint64_t held) const;
   [[nodiscard]] bool IsUnderPressure() const { return used() > bytes_max_ / 2; }
   [[nodiscard]] uint64_t used() const { return used_.load(std::memory_order_relaxed); }
@@ -66,7 +66,7 @@ class ResponseBudget : public std::enable_shared_from_this<ResponseBudget> {
 
   void AddHolder(const std::shared_ptr<Holder>& holder);
   void RemoveHolder(const Holder* holder);
-  // Evicts holders other than `spared` until the limit is kept. The caller must not hold a holder's lock.
+  // Evicts holders other than `spared` until usage is within the limit. The caller must not hold a holder's lock.
   void Enforce(const Holder* spared);
 
  private:

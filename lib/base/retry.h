@@ -3,8 +3,9 @@
 // Decides which errors allow a retry: the single rule for all code that retries calls, and for IsRetriable.
 //
 // A retry needs two things. First, it must be safe: the call is idempotent, or the error says "not applied". Second, it
-// must be able to help. Each error has one cure (the tables below), and each caller lists the cures that it can bring
-// about. A caller that finds the leader itself accepts kOtherNode; a dry run doesn't wait for kPendingOperation.
+// must be able to help. Each error maps to one RetryCondition (the tables below), and each caller lists the conditions
+// that it can meet. A caller that finds the leader itself accepts kOtherNode; a dry run doesn't wait for
+// kPendingOperation.
 //
 //   if (MayTryAgain(error, call.idempotent, {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode})) …
 //
@@ -25,7 +26,7 @@ namespace quorate {
 // The change that is needed before the same call can succeed.
 enum class RetryCondition : uint8_t {
   kNone,              // the call itself must change
-  kOtherNode,         // the target: another node decides now, or the same one after an election
+  kOtherNode,         // another node must be tried, or the same one after an election
   kNeverThisNode,     // likewise, but this node will never accept it in this epoch
   kQueueSpace,        // space in a full queue
   kPendingOperation,  // an operation in flight must end first, and does so by itself

@@ -11,11 +11,11 @@
 // events together (one write, one message), which produces batching under load.
 //
 // So that other threads' tasks can't occupy a caller's thread for ever, the strand moves to the fallback executor
-// `relief` after kRoundsMax rounds. A thread that is waiting in RunAndWait takes it over instead, because the fallback
-// executor may be busy for long, possibly with that very caller.
+// `relief` after kRoundsMax rounds. A thread that is waiting in RunAndWait takes the strand over instead, because the
+// fallback executor may be busy for long, possibly running that same waiting caller.
 //
-// A strand's owner may be released while the strand still runs its last task. `owner` keeps it alive until then on the
-// fallback executor, and a caller of Run must hold it until the call returns.
+// A strand's owner may be released while the strand still runs its last task. On the fallback executor, the reference
+// from `owner` keeps the owner alive. A caller of Run must hold its own reference until the call returns.
 //
 // Thread-safe. Tasks must not block.
 #ifndef QUORATE_BASE_STRAND_H_
@@ -57,7 +57,7 @@ class Strand {
     }
   }
 
-  // Runs `task` and returns when it ran. From inside the strand: at once.
+  // Returns after `task` has run. Called from inside the strand, it runs the task at once.
   void RunAndWait(absl::AnyInvocable<void()> task);
 
   // Whether the calling thread is inside the strand.

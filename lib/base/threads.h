@@ -1,9 +1,9 @@
 // File: base/threads.h
 //
 // The only way to start a thread in this library. Signals belong to the application: our threads block them all, so
-// that the kernel delivers each to an application thread, whenever the application blocks or handles it. Only a
-// thread's own faults (a bad address, an illegal instruction) aren't blocked, so that the application's crash handlers
-// run in the thread that has the stack.
+// that the kernel delivers each to an application thread, no matter when the application sets up its signal handling.
+// Only a thread's own faults (a bad address, an illegal instruction) aren't blocked, so that the application's crash
+// handlers run in the thread that has the stack.
 //
 //   thread_ = StartThread("quorate-dial", [this] { Run(); });
 //
@@ -44,7 +44,7 @@ class SignalsBlocked {
   sigset_t before_;
 };
 
-// Throws std::system_error when the system has no thread to give, as std::thread does.
+// Throws std::system_error if the thread can't be created, as std::thread does.
 template <typename Run>
 std::thread StartThread(absl::string_view name, Run run) {
   const SignalsBlocked blocked;
@@ -54,7 +54,7 @@ std::thread StartThread(absl::string_view name, Run run) {
   return thread;
 }
 
-// The same, but returns ResourceExhausted when the system has no thread to give.
+// The same, but returns ResourceExhausted if the thread can't be created.
 template <typename Run>
 absl::StatusOr<std::thread> TryStartThread(absl::string_view name, Run run) {
   try {

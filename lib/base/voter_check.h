@@ -29,17 +29,17 @@ bool IsAnyAddress(absl::string_view host);
 // Whether a connection reaches the caller's own machine: an any-address, or a loopback name or address.
 bool IsOwnMachine(absl::string_view host);
 
-// An address that others connect to: "has no host", "has the port 0, to which nobody can connect" …
+// Checks an address that other nodes connect to. An example finding is "has an endpoint without a host".
 std::string FindAddressFault(const Endpoint& endpoint);
 // Checks one voter, including its endpoints. The caller decides whether it needs any.
 std::string FindVoterFault(const Voter& voter);
 // Checks a voter set: its size, duplicate ids, and each voter. Returns all findings.
 std::vector<std::string> FindVoterFaults(absl::Span<const Voter> voters);
-// Finds a voter that `reader` (kNoNode: any of them) may not reach, because its address is local to its machine while
-// another voter's isn't: "has voter 1 at localhost, …". The reader's own entry doesn't count. This only warrants a
-// warning, since the other address may be a name of the same machine.
+// Finds a voter with a local address in a set where another voter has a remote one: "has voter 1 at localhost, …". The
+// node `reader` (kNoNode: any voter) may be unable to reach that voter. The reader's own entry doesn't count. This only
+// warrants a warning, since the other address may be a name of the same machine.
 std::string FindLocalAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
-// The same for any-addresses alone, which are a reason to refuse.
+// The same, but finds only any-addresses. These warrant an error.
 std::string FindAnyAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
 
 }  // namespace quorate
