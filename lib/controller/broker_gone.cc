@@ -22,12 +22,12 @@ bool IsCertainlyDead(const BrokerInfo& broker, const ControllerConfig& config, c
   const auto misses_heartbeat = [&](NodeId id) {
     return sessions.SilenceOf(id, now) >= config.broker_session_timeout / 3;
   };
-  // A broker that survived such a verdict is behind a firewall, and isn't fenced repeatedly for it.
+  // A broker that was once wrongly declared dead is behind a firewall. Refusals alone don't fence it again.
   if (sessions.OutlivedReport(broker.id, broker.epoch) && !misses_heartbeat(broker.id)) return false;
   const std::optional<Instant> heard = sessions.LastHeard(broker.id);
   bool is_refused = false;
   bool is_refused_elsewhere = false;  // from a node other than this one
-  bool has_abstainers = false;        // dead themselves, or they can't tell a refusal from silence
+  bool has_abstainers = false;        // brokers that are dead too, or can't tell a refusal from silence
   bool has_objectors = false;
   image.ForEachBroker([&](const BrokerInfo& other) {
     if (other.id == broker.id || other.fenced) return true;
@@ -42,12 +42,12 @@ bool IsCertainlyDead(const BrokerInfo& broker, const ControllerConfig& config, c
     return !has_objectors;
   });
   if (!is_refused || has_objectors) return false;
-  // The controller's own evidence, the missed heartbeats, substitutes for the abstainers'.
+  // If some brokers abstain, the controller must also have missed the broker's heartbeats itself.
   return !has_abstainers || (is_refused_elsewhere && misses_heartbeat(broker.id));
 }
 
-// One slice of changes; the witnesses' next reports bring the rest. The ISR never falls below min.insync.replicas here,
-// so the eligible leader replicas stay as they are.
+// Makes one slice of the changes. The witnesses' next reports trigger the rest. The ISR never falls below
+// min.insync.replicas here, so the eligible leader replicas stay as they are.
 void Demote(const BrokerInfo& suspect, const ControllerConfig& config, Instant now, Suspicions& suspicions,
             Draft& draft) {
   if (!suspicions.MayScan(suspect, now)) return;

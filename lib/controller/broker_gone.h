@@ -5,7 +5,7 @@
 //   refused by its machine, as seen from every other broker   the process is dead, and is fenced
 //   unreachable for two brokers                               it loses its leaderships, and leaves the ISRs that keep
 //                                                             max(2, min.insync.replicas) members
-//   anything else                                             its session decides
+//   anything else                                             it is fenced only if its session expires
 //
 // Stateless besides the sessions and suspicions; works on a Draft.
 #ifndef QUORATE_CONTROLLER_BROKER_GONE_H_

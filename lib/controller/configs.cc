@@ -131,7 +131,8 @@ absl::Status CheckValues(const ConfigResource& resource, const ConfigMap& values
                                                      : config::CheckBrokerConfigs(values, resource.name.empty());
 }
 
-// Nodes below that level would ignore these keys, and as controllers refuse every further change of the resource.
+// Nodes below the required quorate.version would ignore these keys. As controllers, they would refuse every further
+// change of the resource.
 absl::Status CheckReassignmentKeys(const ConfigMap& values, const MetadataImage& image) {
   for (const auto& [key, value] : values) {
     if (key != kCordonKey && !absl::EndsWith(key, ".replication.throttled.rate")) continue;
@@ -144,7 +145,7 @@ absl::Status CheckReassignmentKeys(const ConfigMap& values, const MetadataImage&
   return absl::OkStatus();
 }
 
-// Controllers below that level would refuse every further change of the resource.
+// Controllers below the required quorate.version would refuse every further change of the resource.
 absl::Status CheckStoreLocations(const ConfigMap& values, const MetadataImage& image) {
   for (const auto& [key, value] : values) {
     if (config::FindStoreLocationKey(key) == nullptr) continue;

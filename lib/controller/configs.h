@@ -24,7 +24,7 @@ namespace quorate::controller {
 // release may be in the cluster. If a key is given twice, the last value wins.
 absl::StatusOr<ConfigMap> ConfigsOfNewTopic(const CreateTopicsRequest::Topic& topic, const MetadataImage& image);
 
-// An error refuses the whole request: UNSUPPORTED_VERSION, as above; POLICY_VIOLATION: too many changes. Adds the
+// An error refuses the whole request: UNSUPPORTED_VERSION as above, or POLICY_VIOLATION for too many changes. Adds the
 // records to the draft even if the request only validates.
 absl::StatusOr<AlterConfigsResponse> AlterConfigs(const AlterConfigsRequest& request, Draft& draft);
 
@@ -32,19 +32,21 @@ absl::StatusOr<AlterConfigsResponse> AlterConfigs(const AlterConfigsRequest& req
 inline constexpr absl::string_view kCordonKey = "cordoned.log.dirs";
 bool IsCordoned(const MetadataImage& image, NodeId broker);
 
-// min.insync.replicas as the controller uses it. A replica is eligible to lead only because the leader's high watermark
-// stands still below this value (KIP-966), so the value comes from the metadata, and a leader never uses a lower one.
+// min.insync.replicas as the controller uses it. An ELR member may lead only because the high watermark doesn't advance
+// while the ISR is smaller than this value (KIP-966). So the value comes from the metadata, and a leader never uses a
+// lower one.
 
 inline constexpr absl::string_view kMinIsrKey = "min.insync.replicas";
 
 // The topic's value, else that of all brokers, else 1.
 size_t MinIsrOf(const MetadataImage& image, const TopicId& topic);
 
-// Whether the controller's file has a value for all brokers that the metadata lacks.
+// Whether the controller's configuration file sets min.insync.replicas, and the metadata has no cluster-wide value yet.
 bool MustPublishMinIsr(const ControllerConfig& config, const MetadataImage& image);
 void PublishMinIsr(const ControllerConfig& config, Draft& draft);
 
-// Empties the ELRs that rest on a value that is about to change. Call it before adding the ConfigRecord.
+// Empties the ELRs that depend on a min.insync.replicas value that is about to change. Call it before adding the
+// ConfigRecord.
 // `topic` is empty for the value of all brokers. Partitions that the draft has cleared already are cleared again.
 void ClearElrs(absl::string_view topic, Draft& draft);
 

@@ -16,7 +16,7 @@ std::string Levels(int16_t min, int16_t max) {
   return min == max ? absl::StrCat("level ", min) : absl::StrCat("levels ", min, " to ", max);
 }
 
-// Why the cluster can't be at that level; empty: it can.
+// Returns why the cluster can't have the requested level, or an empty string if it can.
 std::string ReasonAgainst(const RequestedFeature& requested, const MetadataImage& image) {
   const int16_t present = image.FeatureLevel(requested.name);
   if (requested.level < 0) return "A feature version cannot be less than 0.";

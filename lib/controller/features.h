@@ -18,10 +18,10 @@ namespace quorate::controller {
 // INVALID_UPDATE_VERSION, with a message that says why, if a feature can't have the requested level.
 absl::StatusOr<UpdateFeaturesResponse> UpdateFeatures(const UpdateFeaturesRequest& request, Draft& draft);
 
-// Raises the feature quorate.version, one level at a time, once every registered broker, voter and observer supports
-// the next one (docs/manual/operations.md). It is never lowered.
+// RaiseVersion raises the feature quorate.version, one level at a time, once every registered broker, voter and
+// observer supports the next one (docs/manual/operations.md). The level is never lowered.
 
-// Whether this controller would raise it at all.
+// Whether this controller allows a higher quorate.version than the current one.
 bool MayRiseFurther(const ControllerConfig& config, const MetadataImage& image);
 
 RaiseVersionResponse RaiseVersion(const RaiseVersionRequest& request, const ControllerConfig& config, Draft& draft);

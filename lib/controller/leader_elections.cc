@@ -113,7 +113,7 @@ ElectLeadersResponse ElectListed(const ElectLeadersRequest& request, const Contr
   return response;
 }
 
-// Limits of one slice. A topic is scanned as a whole unless it needs more elections than that.
+// The limits of one slice. A slice ends within a topic only when it reaches kElectionsMax.
 constexpr size_t kElectionsMax = 500;
 constexpr size_t kLookedAtMax = 10'000;
 

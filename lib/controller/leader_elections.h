@@ -1,7 +1,7 @@
 // File: controller/leader_elections.h
 //
-// Elections on request (KIP-183, KIP-460): of the preferred replicas once their brokers are back, or of any replica at
-// the price of lost records.
+// Runs leader elections on request (KIP-183, KIP-460). A preferred election picks the first replica once its broker is
+// back. An unclean election picks any replica, and may lose records.
 //
 // Stateless; works on a Draft.
 #ifndef QUORATE_CONTROLLER_LEADER_ELECTIONS_H_
@@ -22,8 +22,8 @@
 
 namespace quorate::controller {
 
-// Each partition succeeds or fails by itself. An error refuses the whole request: POLICY_VIOLATION, more elections than
-// one request may have.
+// Each partition succeeds or fails by itself. The whole request fails with POLICY_VIOLATION if it needs too many
+// elections.
 absl::StatusOr<ElectLeadersResponse> ElectLeaders(const ElectLeadersRequest& request, const ControllerConfig& config,
                                                   const LogReports& reports, Portion& portion, Draft& draft);
 
@@ -37,7 +37,7 @@ absl::StatusOr<ElectLeadersResponse> ElectLeaders(const ElectLeadersRequest& req
 // Not thread-safe; no clock of its own.
 class LeaderBalance {
  public:
-  // Infinite: leaderships stay where they are.
+  // An infinite interval turns balancing off.
   explicit LeaderBalance(absl::Duration interval) : interval_(interval) {}
 
   // This controller has become active. The first pass waits, so that brokers that were cut off with the previous

@@ -28,8 +28,8 @@ absl::Status CheckAssignment(int32_t partition, const ReplicaList& brokers, size
 // All active replicas are in sync, and the first of them leads. An error if there is none.
 absl::StatusOr<PartitionInfo> NewPartition(ReplicaList replicas, const MetadataImage& image);
 
-// More partitions for topics that exist; each topic of the request succeeds or fails by itself. An error refuses the
-// whole request. Adds the records to the draft even if the request only validates.
+// Adds partitions to existing topics. Each topic of the request succeeds or fails by itself. An error refuses the whole
+// request. Adds the records to the draft even if the request only validates.
 absl::StatusOr<CreatePartitionsResponse> CreatePartitions(const CreatePartitionsRequest& request, Random& random,
                                                           Draft& draft);
 

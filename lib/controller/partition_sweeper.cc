@@ -57,8 +57,8 @@ class PartitionSweeper::Scan {
     left_ = config.slice_records * kChecksPerRecord;
   }
 
-  // take(slot, record) -> false to stop, for each partition from sweep.next on that needs a record. Returns where it
-  // stopped; nullopt if it reached the end.
+  // Calls take(slot, record) for each partition from sweep.next on that needs a record, until `take` returns false or
+  // the slice is used up. Returns the slot where the walk stopped, or nullopt if it reached the end.
   std::optional<Slot> Walk(const Sweep& sweep, absl::FunctionRef<bool(Slot, PartitionChangeRecord)> take) {
     std::optional<Slot> stopped;
     const SlotSet* slots = SlotsOf(sweep);

@@ -9,7 +9,8 @@
 // again. This class keeps only the positions up to which the work is done, so that a scan needn't start from the
 // beginning each time.
 //
-// When few partitions are concerned there is nothing to do here: registry.h changes them in the decision itself.
+// If only a few partitions are affected, registry.h changes them together with the broker's record, and no sweep is
+// needed.
 //
 // Not thread-safe; owned by the controller.
 #ifndef QUORATE_CONTROLLER_PARTITION_SWEEPER_H_
@@ -64,9 +65,9 @@ class PartitionSweeper {
   // In the order of their urgency.
   enum class Kind : uint8_t {
     kLeads,       // partitions that the broker leads get another leader
-    kLeaderless,  // those without one, of any broker, get one
+    kLeaderless,  // leaderless partitions of any broker get a leader
     kIsDropped,   // see Drop
-    kIsInSync,    // it leaves the ISRs of others
+    kIsInSync,    // the broker leaves the ISRs in which it follows
   };
   struct Sweep {
     Kind kind = Kind::kLeads;

@@ -17,7 +17,7 @@
 namespace quorate::controller {
 namespace {
 
-// A partition that a request names, as it is.
+// The current state of a partition that a request names.
 struct ReassignedPartition {
   PartitionId id;
   PartitionInfo info;
@@ -28,7 +28,7 @@ struct ReassignedPartition {
   }
 };
 
-// A replica may stay on any broker, so that a partition on two lost brokers can leave them one after the other.
+// Only new replicas need a usable broker, so that a partition on two lost brokers can leave them one at a time.
 absl::Status CheckTarget(const ReassignedPartition& partition, const ReplicaList& target, const MetadataImage& image) {
   if (target.empty()) return partition.Refuse("has no replica");
   absl::btree_set<NodeId> all;
@@ -129,7 +129,7 @@ absl::StatusOr<AlterReassignmentsResponse> AlterReassignments(const AlterReassig
       break;
     }
     const AlterReassignmentsRequest::Partition& requested = request.partitions[i];
-    if (!seen.emplace(requested.topic, requested.partition).second) {  // rests on the result of the first
+    if (!seen.emplace(requested.topic, requested.partition).second) {  // a repeat must see the earlier change
       if (absl::Status status = draft.Settle(); !status.ok()) return status;
     }
     response.partitions.push_back({requested.topic, requested.partition,

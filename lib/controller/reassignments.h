@@ -14,7 +14,8 @@
 
 namespace quorate::controller {
 
-// Each partition succeeds or fails by itself. An error refuses the whole request: UNSUPPORTED_VERSION.
+// Each partition succeeds or fails by itself. The whole request fails with UNSUPPORTED_VERSION if quorate.version is
+// too low.
 absl::StatusOr<AlterReassignmentsResponse> AlterReassignments(const AlterReassignmentsRequest& request,
                                                               const ControllerConfig& config, Portion& portion,
                                                               Draft& draft);

@@ -5,7 +5,7 @@
 namespace quorate::controller {
 namespace {
 
-// A witness repeats its report at least four times in this time.
+// A witness repeats its report at least four times within this period.
 constexpr absl::Duration kReportLifetime = absl::Seconds(1);
 constexpr int kPenaltyIntervalsMax = 64;
 

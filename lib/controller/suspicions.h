@@ -1,7 +1,8 @@
 // File: controller/suspicions.h
 //
-// The brokers' reports about each other, and the brokers that recently failed as leaders. Soft state like the
-// sessions: witnesses repeat their reports to a new controller. All of it belongs to one registration of a broker.
+// Keeps the brokers' reports about each other, and remembers which brokers recently failed as leaders. Like the
+// sessions, this state isn't logged: witnesses repeat their reports to a new controller. A broker's entry is dropped
+// when it registers again.
 //
 // Not thread-safe; owned by the controller.
 #ifndef QUORATE_CONTROLLER_SUSPICIONS_H_
@@ -24,11 +25,11 @@ class Suspicions {
   void Clear() { brokers_.clear(); }
   void Forget(NodeId broker) { brokers_.erase(broker); }
 
-  // `witness` can't reach the broker. `refused_at`: the broker's port refused a connection then.
+  // `witness` can't reach the broker. `refused_at` is when the broker's port refused a connection, if it did.
   void Report(const BrokerInfo& broker, NodeId witness, Instant now, std::optional<Instant> refused_at);
   [[nodiscard]] bool IsWitness(const BrokerInfo& broker, NodeId witness, Instant now) const;
   [[nodiscard]] std::optional<Instant> RefusedAt(const BrokerInfo& broker, NodeId witness) const;
-  // Two different brokers can't reach it at present. It then joins no ISR and takes over no partition.
+  // Whether at least two brokers currently can't reach this one. A suspect joins no ISR and takes over no partition.
   [[nodiscard]] bool IsSuspect(const BrokerInfo& broker, Instant now) const;
 
   // A scan of a suspect's partitions that finds nothing to change isn't repeated with each report.
