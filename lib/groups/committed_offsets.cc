@@ -24,7 +24,7 @@ bool HasPartition(const std::optional<TopicInfo>& topic, int32_t index) {
 }
 
 constexpr int16_t kTxnCommitVersionWithTopicIds = 6;
-// The version of OffsetCommit by whose rules a group checks the member of a TxnOffsetCommit.
+// A group checks the sender of a TxnOffsetCommit by the rules of this OffsetCommit version.
 constexpr int16_t kCommitVersionForTransactions = 9;
 
 wire::OffsetCommitRequest AsPlainCommit(const wire::TxnOffsetCommitRequest& request) {
@@ -110,7 +110,7 @@ wire::TxnOffsetCommitResponse CommittedOffsets::CommitPending(Event* event, cons
   if (plain.generation_id_or_member_epoch >= 0 || !plain.member_id.empty() || plain.group_instance_id.has_value()) {
     refused = group->CheckCommit(event, {kCommitVersionForTransactions, caller.client_id, caller.host}, plain);
   }
-  // The next owner of the partition waits for a stable offset.
+  // A commit during a rebalance is safe, because the partition's next owner waits for a stable offset.
   if (refused == wire::kRebalanceInProgress) refused = wire::kNone;
   if (refused == wire::kGroupIdNotFound && !empty()) refused = wire::kUnknownMemberId;
   const wire::OffsetCommitResponse written =

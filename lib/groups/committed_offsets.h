@@ -5,8 +5,8 @@
 // An offset belongs to a topic id. When a topic is deleted and its name is reused, the old offsets are hidden at once,
 // and deleted soon after (DropUnused).
 //
-// An offset of an open transaction is pending until that ends. Of two commits, the one that is later in the log wins,
-// whichever transaction ends first.
+// An offset of an open transaction is pending until the transaction ends. Of two commits, the one that is later in the
+// log wins, whichever transaction ends first.
 //
 // A value; one thread at a time.
 #ifndef QUORATE_GROUPS_COMMITTED_OFFSETS_H_
@@ -51,7 +51,8 @@ class CommittedOffsets {
                                                 const wire::OffsetFetchRequest& request) const;
   wire::OffsetDeleteResponse Delete(Event* event, const Group& group, const wire::OffsetDeleteRequest& request);
 
-  // They delete the expired offsets, or all offsets. False: the batch is full, and more remain.
+  // These delete the expired offsets and all offsets, respectively. They return false if the batch is full and more
+  // remain.
   bool DropUnused(Event* event, const Group& group);
   bool DropAll(Event* event, const Group& group);
 

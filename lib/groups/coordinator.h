@@ -34,8 +34,6 @@
 
 namespace quorate::groups {
 
-// The actions that a coordinator's owner must carry out after an event.
-
 // A record of __consumer_offsets, in Kafka's format (groups/records.h).
 struct Record {
   std::string key;
@@ -61,12 +59,13 @@ struct TransactionalProducer {
   int16_t epoch = -1;
 };
 
+// The actions that a coordinator's owner must carry out after an event.
 struct Effects {
   std::vector<Record> append;  // as one batch: all or nothing
   std::vector<Reply> responses;
   const char* limit_reached = nullptr;                           // the key of a limit for which a request was refused
   std::vector<RebalanceStart> rebalances = {};                   // for the log
-  std::optional<TransactionalProducer> producer = std::nullopt;  // `append` belongs to its transaction
+  std::optional<TransactionalProducer> producer = std::nullopt;  // `append` is in this producer's transaction
   std::optional<MarkerRequest> marker = std::nullopt;            // to be appended
 };
 

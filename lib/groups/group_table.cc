@@ -118,7 +118,7 @@ class GroupTable final : public Coordinator {
   Event Begin(Now now, Effects* out) { return {options_, random_, now, image_, *out}; }
   Entries::iterator Enter(const std::string& id);
   // Call last after each event of a group. Removes the group if it is no longer needed, or schedules its timer, at
-  // least `pause` from now. Returns the next entry.
+  // least `backoff` from now. Returns the next entry.
   Entries::iterator Settle(Now now, Entries::iterator entry, absl::Duration backoff = absl::ZeroDuration());
 
   absl::Status ReplayOffset(absl::string_view key, std::optional<absl::string_view> value);
@@ -187,7 +187,7 @@ GroupTable::Entries::iterator GroupTable::Settle(Now now, Entries::iterator at, 
   total_members_ = total_members_ + members - std::exchange(entry.counted_members, members);
   total_offsets_ = total_offsets_ + entry.offsets.size() - std::exchange(entry.counted_offsets, entry.offsets.size());
   if (needed && wake == entry.wake) return std::next(at);
-  // The key in wakes_ points into the entry, so it must not outlive it.
+  // The key in wakes_ points into the entry, so it must be erased first.
   const size_t erased = wakes_.erase({entry.wake, at->first});
   QUORATE_INVARIANT(erased == (entry.wake.is_infinite() ? 0 : 1), "group=", at->first, " erased=", erased);
   if (!needed) return entries_.erase(at);
@@ -217,7 +217,7 @@ absl::Status GroupTable::Replay(absl::string_view key, std::optional<absl::strin
     case RecordType::kConsumerRegularExpression:
       return ReplayGroup(GroupKind::kConsumer, head->group, key, value);
   }
-  return absl::OkStatus();  // Kafka has more kinds of groups
+  return absl::OkStatus();  // skips Kafka's other kinds of groups
 }
 
 absl::Status GroupTable::ReplayOffset(absl::string_view key, std::optional<absl::string_view> value) {

@@ -20,7 +20,7 @@
 
 namespace quorate::groups {
 
-// The first two bytes of a key. Others are those of share and streams groups.
+// The first two bytes of a key. Kafka uses further values for share and streams groups.
 enum class RecordType : int16_t {
   kOffsetOfOld = 0,  // as kOffset
   kOffset = 1,

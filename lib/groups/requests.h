@@ -33,7 +33,7 @@ struct MarkerResponse {
   wire::ErrorCode error_code = wire::kNone;
 };
 
-// Order: as in Response.
+// Request and Response list their types in the same order.
 using Request = std::variant<wire::JoinGroupRequest, wire::SyncGroupRequest, wire::HeartbeatRequest,
                              wire::LeaveGroupRequest, wire::OffsetCommitRequest, wire::OffsetFetchRequest,
                              wire::OffsetDeleteRequest, wire::ListGroupsRequest, wire::DescribeGroupsRequest,

@@ -176,7 +176,7 @@ void ClassicJoin::ComeBack(Event* event, const Joining& joining, const std::stri
     if (joining.caller.version >= 9) {
       response.skip_assignment = led;
     } else if (led) {
-      // Hide that it is the leader, or it would compute an assignment that no member waits for.
+      // Don't tell the member that it is the leader, or it would compute an assignment that no member waits for.
       response.leader = old_id;
       response.members.clear();
     }

@@ -78,7 +78,7 @@ class ClassicMembers {
   void ChooseLeader();
   [[nodiscard]] std::string ChooseProtocol() const;
   [[nodiscard]] absl::Duration RebalanceTimeout() const;
-  // Whether all members except `known`, which may be null, support one of these protocols.
+  // Whether one of these protocols is supported by all members except `known`, which may be null.
   [[nodiscard]] bool OthersKnowOneOf(const ClassicMember::Protocols& protocols, const ClassicMember* known) const;
 
   // ---- Looking up ----

@@ -37,7 +37,7 @@ class ClassicRebalance {
   void OnNewcomer(Event* event);
   void OnChange(Event* event, const char* reason);  // a member joined, left, or changed its subscription
   void OnTime(Event* event);
-  void EndJoinPhase(Event* event);  // if it is over
+  void EndJoinPhase(Event* event);  // does nothing while the phase must go on
   void TakeAssignment(Event* event, const wire::SyncGroupRequest& request);
   [[nodiscard]] wire::JoinGroupResponse Joined(const ClassicMember& member) const;
   [[nodiscard]] wire::SyncGroupResponse Synced(const ClassicMember& member) const;
@@ -47,7 +47,7 @@ class ClassicRebalance {
   // ---- The log ----
   void Load(const GroupValue& group, bool logged);
   [[nodiscard]] GroupValue Value() const;
-  // False: it doesn't fit into a batch, and nothing is appended.
+  // Appends the group's record. Returns false, and appends nothing, if the record doesn't fit into a batch.
   [[nodiscard]] bool Log(Event* event);
   void Delete(Event* event);
 
@@ -72,7 +72,7 @@ class ClassicRebalance {
   Alarm* const alarm_;
 
   ClassicState state_ = ClassicState::kEmpty;
-  int64_t state_ms_ = -1;  // since when, by the wall clock
+  int64_t state_ms_ = -1;  // the wall-clock time of the last state change
   int32_t generation_ = 0;
   std::string protocol_type_;  // empty while the group only stores offsets and no member has joined
   std::string protocol_;

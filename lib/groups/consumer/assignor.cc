@@ -32,7 +32,7 @@ class AssignorBoard {
 
   [[nodiscard]] size_t topic_count() const { return topics_.size(); }
   [[nodiscard]] uint32_t size() const { return first_.back(); }
-  // The partitions of a topic are those from its begin to its end.
+  // A topic's partitions have the numbers [begin_of, end_of).
   [[nodiscard]] uint32_t begin_of(size_t topic) const { return first_[topic]; }
   [[nodiscard]] uint32_t end_of(size_t topic) const { return first_[topic + 1]; }
 
@@ -188,7 +188,7 @@ class Balance {
     return most < fewest + 2;
   }
 
-  // Whether anything was moved.
+  // Balances one topic's partitions, and returns whether any was moved.
   bool Even(size_t topic) {
     if (readers_[topic].empty() || board_.begin_of(topic) == board_.end_of(topic) || IsEven(topic)) return false;
     // Each subscriber's partitions of this topic. Those that it already had come first, so they are moved last.

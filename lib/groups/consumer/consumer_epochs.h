@@ -6,7 +6,7 @@
 //
 //   group epoch    rises when members join, leave or change their subscription, and when their topics change
 //   target epoch   the group epoch at the assignor's last run (assignor.h). It runs at most once a second
-//   member epoch   the epoch of the target that the member has reached (consumer_epochs.h)
+//   member epoch   the epoch of the target that the member has reached
 //
 //   Assigning: the target is behind the group. Reconciling: a member is behind the target. Stable: neither is.
 //
@@ -58,7 +58,7 @@ class ConsumerEpochs {
 
   // Receives every record of the group, whatever its type.
   absl::Status Replay(RecordType type, std::optional<absl::string_view> value);
-  // The group's first epoch, in which its members have their targets already.
+  // Begins the first epoch of a converted group, in which its members have their targets already.
   void BeginAssigned(Event* event, int32_t epoch);
   void BeginEpoch(Event* event, const char* reason);
   // Begins an epoch if `members_changed` or the topics did, and computes the targets when that is due.

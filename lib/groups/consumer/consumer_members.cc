@@ -101,7 +101,7 @@ ConsumerMember* ConsumerMembers::TakeOver(Event* event, ConsumerMember* old, con
   Hold(member.has, -1);
   Hold(has, 1);
   member.done_by = Instant::Infinite();
-  member.has = std::move(has);  // logged with the epoch that it reaches now
+  member.has = std::move(has);  // logged later, with the member's next epoch
   return &member;
 }
 

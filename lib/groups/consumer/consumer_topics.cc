@@ -15,7 +15,8 @@ namespace {
 
 // RE2's memory limit for one compiled regex. An alternation of a thousand topics fits.
 constexpr int64_t kMemoryMax = 1 << 20;
-// Instructions times characters per slice: about 20 ms for a regex built to be slow, 1 ms for all others.
+// The work limit of one slice, in regex instructions times characters. A slice takes about 20 ms for a regex built to
+// be slow, 1 ms for all others.
 constexpr int kStepsMax = 10'000'000;
 constexpr int kNameMax = 249;
 

@@ -1,7 +1,7 @@
 // File: groups/consumer/consumer_topics.h
 //
 // The topics that the members of a consumer group subscribe to, by name or by regular expression. A regular expression
-// over many topics is resolved in slices (consumer_topics.h).
+// over many topics is resolved in slices (TopicSearch).
 //
 // One thread at a time.
 #ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_TOPICS_H_
@@ -94,7 +94,7 @@ class ConsumerTopics {
     RegexValue value;
     bool known = false;   // whether `value` is resolved
     bool logged = false;  // a very long list of topics isn't logged
-    int32_t members = 0;  // that use it
+    int32_t members = 0;  // how many members use it
     bool is_old = false;  // it must be resolved again
     std::unique_ptr<TopicSearch> search;
     [[nodiscard]] bool waits() const { return is_old || search != nullptr; }
