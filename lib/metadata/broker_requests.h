@@ -1,7 +1,7 @@
 // File: metadata/broker_requests.h
 //
-// The requests that a broker sends to the active controller, and their responses (KIP-631, KIP-497). They are Kafka's
-// of the same names, and live here because neither `broker` nor `controller` may include the other.
+// The requests that a broker sends to the active controller, and their responses (KIP-631, KIP-497). They mirror
+// Kafka's messages of the same names, and live here because neither `broker` nor `controller` may include the other.
 //
 // Plain values.
 #ifndef QUORATE_METADATA_BROKER_REQUESTS_H_
@@ -26,9 +26,9 @@ struct BrokerRegistrationRequest {
   std::vector<FeatureRange> features;  // must name metadata.version
   std::vector<DirectoryId> log_dirs;   // may be empty: a broker without data of its own
   std::optional<std::string> rack;
-  // The broker's proof of intact data: everything that it acknowledged in its epochs up to this one is in
-  // log_dirs. Kafka's brokers can say so after a clean shutdown; one that syncs before it acknowledges always can, and
-  // names the greatest epoch there is.
+  // The broker vouches that log_dirs holds everything that it acknowledged up to and including this broker epoch.
+  // Kafka's brokers can do so after a clean shutdown. A broker that syncs before it acknowledges always can, and may
+  // send the maximum epoch.
   BrokerEpoch previous_epoch = kNoBrokerEpoch;
 };
 struct BrokerRegistrationResponse {
@@ -61,7 +61,7 @@ struct AlterPartitionRequest {
     LeaderRecoveryState recovery = LeaderRecoveryState::kRecovered;
     int32_t partition_epoch = -1;
   };
-  NodeId broker = kNoNode;  // who leads the partitions
+  NodeId broker = kNoNode;  // the leader of the partitions
   BrokerEpoch epoch = kNoBrokerEpoch;
   std::vector<Partition> partitions;
 };
@@ -69,10 +69,10 @@ struct AlterPartitionResponse {
   struct Partition {
     PartitionId id;
     absl::Status status;
-    PartitionInfo info;  // as it is now; only with an OK status
+    PartitionInfo info;  // the current state; set only with an OK status
   };
   Epoch controller_epoch;             // lets the caller tell a stale controller from its own staleness (F-B05)
-  std::vector<Partition> partitions;  // one for each of the request, in its order
+  std::vector<Partition> partitions;  // one for each requested partition, in request order
 };
 
 }  // namespace quorate::metadata

@@ -39,8 +39,8 @@ void BrokersSection::Erase(NodeId id, Changes* changes) {
   }
 }
 
-// The same epoch again amends a registration (new endpoints of the same incarnation). A smaller one would bring back an
-// earlier incarnation (fault F-B01).
+// A record with the same epoch amends the registration, for example with new endpoints. A lower epoch would bring back
+// an earlier incarnation (fault F-B01).
 absl::Status BrokersSection::Apply(const RegisterBrokerRecord& record, const ImageState&, Changes* changes) {
   const auto* registered = registrations_.Find(record.broker.id);
   if (registered != nullptr && record.broker.epoch < (*registered)->epoch) {

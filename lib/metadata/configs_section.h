@@ -33,7 +33,7 @@ class ConfigsSection {
 
   struct Changes {
     absl::btree_set<TopicId> topics;
-    absl::btree_set<NodeId> brokers;  // kNoNode: the defaults of all
+    absl::btree_set<NodeId> brokers;  // kNoNode: the defaults for all brokers
     void Describe(const ImageState& after, MetadataDelta* delta) const;
   };
 
@@ -47,15 +47,15 @@ class ConfigsSection {
 
     TopicId topic_;                   // the last one returned; initially below all ids
     NodeId broker_{-2};               // the same
-    std::vector<ConfigRecord> rest_;  // of that resource, the last one first
+    std::vector<ConfigRecord> rest_;  // that resource's remaining records, in reverse order
   };
 
   absl::Status Apply(const ConfigRecord& record, const ImageState& image, Changes* changes);
   absl::Status Apply(const RemoveTopicRecord& record, const ImageState& image, Changes* changes);
 
-  // Empty when nothing is set. They live as long as this section.
+  // Empty when nothing is set. The references are valid as long as this section.
   [[nodiscard]] const ConfigMap& OfTopic(const TopicId& topic) const { return Of(topics_, topic); }
-  [[nodiscard]] const ConfigMap& OfBroker(NodeId broker) const { return Of(brokers_, broker); }  // kNoNode: of all
+  [[nodiscard]] const ConfigMap& OfBroker(NodeId broker) const { return Of(brokers_, broker); }  // kNoNode: defaults
   [[nodiscard]] const MetadataDigest& digest() const { return digest_; }
 
   // visit(id, const ConfigMap&) -> false to stop; for ids from `first` on. Resources without settings are skipped.

@@ -30,14 +30,15 @@ class FeaturesSection {
     void Describe(const ImageState& after, MetadataDelta* delta) const;
   };
 
-  // metadata.version first: a reader has to know it before anything that depends on it. The others by name.
+  // Returns metadata.version first, because a reader needs it before anything that depends on it. The other features
+  // follow by name.
   class Cursor {
    public:
     std::optional<Record> Next(const ImageState& image);
 
    private:
     bool begun_ = false;
-    std::vector<FeatureLevelRecord> rest_;  // the last one first
+    std::vector<FeatureLevelRecord> rest_;  // the remaining records, in reverse order
   };
 
   absl::Status Apply(const FeatureLevelRecord& record, const ImageState& image, Changes* changes);

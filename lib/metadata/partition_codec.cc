@@ -114,7 +114,7 @@ class Writer {
   size_t size_ = kHeadBytes;
 };
 
-// The result lies in `out`.
+// The result points into `out`.
 absl::string_view Encode(const PartitionRecord& record, Writer& out) {
   const PartitionInfo& info = record.info;
   if (IsExtended(info)) return {};
@@ -170,7 +170,7 @@ class Reader {
     ok_ = false;
     return 0;
   }
-  // Up to 2^31: everything that is allowed in these records.
+  // Accepts only 0 to INT32_MAX, which covers every valid value in these records.
   int32_t Int() {
     const uint64_t value = Varint();
     ok_ = ok_ && value <= static_cast<uint64_t>(std::numeric_limits<int32_t>::max());

@@ -4,15 +4,15 @@
 // SCRAM credentials. A section keeps all the logic for its records in one place:
 //
 //   apply     Apply(record, image, changes) for each type in `Applied`; any other type is a compile error
-//   records   `Written`, the types that a snapshot holds of it, and a Cursor that returns them one by one
+//   records   `Written`, the section's record types in a snapshot, and a Cursor that returns them one by one
 //   digest    the sum of the hashes of its entries, kept up to date
 //   delta     Changes: the changes that Apply recorded, and their description for publishers
 //
 // image_state.h lists the sections, and fails to compile if a record type has none. So the author of a new record can't
 // forget its snapshot, digest or delta.
 //
-// A section reads others through the image that it is part of, and writes only itself. A record may concern several:
-// the deletion of a topic is applied by its partitions' section and by that of its configs.
+// A section reads others through the image that it is part of, and writes only itself. A record may concern several
+// sections: both the topics section and the configs section apply a topic's deletion.
 //
 // Thread contract: sections are values, as ImageState; Changes and Cursors have one owner.
 #ifndef QUORATE_METADATA_SECTION_H_

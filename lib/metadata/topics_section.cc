@@ -64,7 +64,7 @@ absl::Status TopicsSection::Apply(const TopicRecord& record, const ImageState&, 
   return status;
 }
 
-// A topic that was also created since the base leaves no trace in the delta.
+// A topic that is created and deleted within one delta leaves no trace in it.
 absl::Status TopicsSection::Apply(const RemoveTopicRecord& record, const ImageState&, Changes* changes) {
   std::optional<Slot> slot = FindTopicSlot(record.id);
   last_topic_ = TopicId();

@@ -29,7 +29,8 @@ EntryHash HashReplicas(const PartitionId& id, const PartitionState& partition) {
   return hash;
 }
 
-// Added only where IsExtended, so that the digest of other partitions equals that of release 0.2.
+// Called only for partitions for which IsExtended holds, so that the digest of other partitions equals that of release
+// 0.2.
 void HashExtension(EntryHash& hash, const PartitionInfo& info) {
   for (const ReplicaList* members : {&info.elr, &info.adding_replicas, &info.removing_replicas}) {
     hash.Add(members->size());

@@ -3,11 +3,10 @@
 // All topics and partitions of an image, their indexes, and the operations that change them. Copying costs a few
 // reference counts; changing the copy costs time in proportion to the change.
 //
-// Layout. Topics and partitions live in two vectors; their places there, the slots, are 4-byte names
-// that the indexes use. A topic's partitions lie side by side, in one extent if they were created at
-// once. Slots of deleted topics are used again, lowest first. Slots never leave this node: two nodes
-// with equal contents may number them differently, and nothing that is decided, listed or digested
-// depends on them.
+// Topics and partitions live in two vectors. A slot is a 4-byte position in one of them, and the indexes refer to
+// entries by slot. A topic's partitions lie side by side, in one extent if they were created at once. Slots of deleted
+// topics are used again, lowest first. Slots never leave this node: two nodes with equal contents may number them
+// differently, and nothing that is decided, listed or digested depends on them.
 //
 // One index per broker, "replicates", serves three queries. A broker's ISR memberships and leaderships are subsets of
 // its replicas, and each PartitionState reveals them in nanoseconds, so three indexes would triple the memory for a
@@ -52,7 +51,7 @@ struct TopicState {
   [[nodiscard]] Slot SlotOf(int32_t partition) const;  // 0 <= partition < partition_count
 };
 
-// Of one broker, registered or not: a replica list may name a broker that was unregistered.
+// The partitions of one broker. The broker may be unregistered, since replica lists can still name it.
 struct Holdings {
   SlotSet replicates;
   uint32_t in_isr = 0;
@@ -78,7 +77,7 @@ struct TopicsState {
   SlotSet free_partitions;
   PersistentMap<TopicId, Slot> topic_by_id;
   PersistentMap<SharedString, Slot, NameLess> topic_by_name;
-  // Of topics whose name has a '.' or '_', by CollisionKey.
+  // The topics whose name has a '.' or '_', by CollisionKey.
   PersistentMap<SharedString, Slot, NameLess> topic_by_collision;
   PersistentMap<NodeId, Holdings> holdings;
   SlotSet leaderless;
@@ -111,7 +110,8 @@ struct TopicsState {
   void Rehash(Slot topic, const MetadataDigest& old, const MetadataDigest& now);
 };
 
-// `name` with each '.' as '_'; empty if it has neither: then it can't collide.
+// Returns `name` with each '.' replaced by '_'. Returns an empty string if the name has neither character, and so can't
+// collide.
 std::string CollisionKey(absl::string_view name);
 
 MetadataDigest HashTopic(const TopicId& id, absl::string_view name);

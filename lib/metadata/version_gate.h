@@ -20,7 +20,7 @@ namespace quorate::metadata {
 
 // The first level with reassignments on request, replication throttles and cordoned brokers.
 inline constexpr int16_t kQuorateVersionReassignments = 4;
-// The controller accepts reports of replicas whose directory has failed.
+// The first level at which the controller accepts reports of replicas whose directory has failed.
 inline constexpr int16_t kQuorateVersionOfflineReplicas = 5;
 
 // OK when the cluster is at `level` of quorate.version or above; else UNSUPPORTED_VERSION, with a message that says
