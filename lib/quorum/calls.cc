@@ -38,7 +38,7 @@ void PendingCalls::Expire(Instant now, const absl::Status& why) {
 }
 
 void PendingCalls::FailAll(const absl::Status& why) {
-  // Those that are here now: a callback may add one, which is refused by whoever checks before adding.
+  // Fail only the calls that exist now. If a callback starts another call, the checks before Add refuse it.
   const uint64_t last = last_id_;
   while (!calls_.empty() && calls_.begin()->first <= last) Complete(calls_.begin()->first, why);
 }
@@ -50,7 +50,7 @@ Instant PendingCalls::NextDeadline() const {
 namespace {
 
 constexpr size_t kRecordFramingBytes = sizeof(uint32_t);
-// How many calls of each kind complete in one turn, before other events get theirs.
+// How many calls of each kind complete in one turn, before other events may run.
 constexpr size_t kEndsPerTurn = 256;
 
 absl::Status CheckTimeout(absl::Duration timeout) {
@@ -90,7 +90,7 @@ absl::Status CheckProposal(const std::vector<std::string>& records, size_t* byte
   return absl::OkStatus();
 }
 
-// Turns the records of a proposal with an id into those of the log.
+// Converts the records of a session's proposal into their log format.
 absl::Status EncodeForSession(Proposal* proposal, uint32_t sessions_max) {
   const ProposalId& id = *proposal->id;
   if (id.opens_session() != proposal->records.empty()) {

@@ -3,7 +3,7 @@
 // The application's calls, from validation to completion: proposals, read barriers, voter changes and transfers.
 //
 // Group commit: a proposal is appended at once if no append is being written. Otherwise it waits for that append, and
-// goes into the next batch with all proposals that arrived meanwhile. No timer, no linger.
+// goes into the next batch with all proposals that arrived meanwhile. There is no linger timer.
 //
 // On the strand.
 #ifndef QUORATE_QUORUM_CALLS_H_
@@ -35,20 +35,22 @@ namespace quorate::quorum {
 
 using CallDone = absl::AnyInvocable<void(absl::Status) &&>;
 
-// Calls whose end the core decides: changes of the voter set, transfers of leadership.
+// Tracks the calls whose outcome the core decides: voter changes and leadership transfers.
 //
-// The core knows their deadline too and answers in time, with a better reason; the one here holds whatever becomes
-// of the core, so that every call ends. What the core says of a call that has ended is ignored.
+// The core also knows each deadline, and normally fails an overdue call first, with a more precise error. The deadline
+// here ensures that every call ends even if the core doesn't respond. An outcome for a call that has already ended is
+// ignored.
 //
 // The table belongs to the engine's strand. Callbacks may add calls.
 class PendingCalls {
  public:
   static constexpr size_t kCallsMax = 1024;
 
-  // Returns the call's id for the core. Takes `done` only then; kOverloaded when there are too many.
+  // Returns the call's id for the core. Fails with kOverloaded if there are too many calls, and then leaves `done` with
+  // the caller.
   absl::StatusOr<uint64_t> Add(Instant deadline, CallDone* done);
   void Complete(uint64_t id, absl::Status result);
-  // Completes what is overdue with `why`.
+  // Fails the overdue calls with `why`.
   void Expire(Instant now, const absl::Status& why);
   void FailAll(const absl::Status& why);
   [[nodiscard]] bool empty() const { return calls_.empty(); }

@@ -146,7 +146,7 @@ void CommitFeed::LoadNewest() {
   context_.snapshots->OpenRecords(id, [this, id](absl::StatusOr<std::unique_ptr<SnapshotFileReader>> records) {
     context_.RunUnlessStopped([this, id, records = std::move(records)]() mutable {
       if (!records.ok()) {
-        // Replaced by a newer one, and removed, before it was opened.
+        // A newer snapshot may have replaced this one before it could be opened.
         return load_.has_value() ? LoadNewest() : context_.halt(records.status());
       }
       const int64_t append_time_ms = (*records)->head().append_time_ms;

@@ -49,7 +49,8 @@ class CommitFeed {
   Calls& calls_;
 
   Offset handed_out_;  // everything below went to the sink
-  // A high watermark within a batch, which no correct leader sends: that batch isn't committed yet (F-N17).
+  // Set if the high watermark lies inside a batch, which no correct leader causes. That batch doesn't count as
+  // committed yet (F-N17).
   Offset high_watermark_in_batch_ = kNoOffset;
   Offset applied_end_;
   int chunks_in_flight_ = 0;

@@ -65,7 +65,8 @@ class CommitSink {
   }
   // The sink has spent longer than apply_stall on one chunk or load (true), or has recovered (false).
   virtual void ApplyStalled(bool stalled) { (void)stalled; }
-  // The newest leadership, after all chunks handed out before. `is_self` only once applied.
+  // The newest leadership, after all chunks handed out before. `is_self` is set only once this node has applied the
+  // records of earlier epochs.
   virtual void LeadershipChanged(const Leadership& leadership) = 0;
   // The node halted itself; nothing follows.
   virtual void Halted(const absl::Status& cause) = 0;

@@ -3,7 +3,7 @@
 // The state that all parts of an engine share (engine.h): the application's options and adapters, the strand, the core,
 // and whether the node still runs.
 //
-// Threads: Now, Log and RunUnlessStopped on any; everything that changes, on the strand.
+// Any thread may call Now, Log and RunUnlessStopped. Mutable fields belong to the strand.
 #ifndef QUORATE_QUORUM_ENGINE_CONTEXT_H_
 #define QUORATE_QUORUM_ENGINE_CONTEXT_H_
 

@@ -1,8 +1,8 @@
 // File: quorum/host_code.h
 //
-// Runs application code, and tracks which of it runs on which thread. An exception from it becomes a status (F-H01). A
-// caller that waits for all of it to return, as Shutdown does, can first check whether it would wait for itself, and
-// after a timeout can report what is still running.
+// Runs application code, and tracks which of it runs on which thread. An exception from it becomes a status (F-H01).
+// Shutdown waits for all application code to return. This class lets such a caller check whether it would wait for
+// itself, and report what is still running after a timeout.
 //
 // Thread-safe.
 #ifndef QUORATE_QUORUM_HOST_CODE_H_

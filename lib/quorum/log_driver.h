@@ -30,7 +30,7 @@ class LogDriver {
 
   EngineContext& context_;
 
-  int appends_in_flight_ = 0;  // ours or the leader's, handed to the log and not yet durable
+  int appends_in_flight_ = 0;  // appends, as leader or follower, that aren't durable yet
 };
 
 }  // namespace quorate::quorum

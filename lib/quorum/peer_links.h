@@ -3,7 +3,7 @@
 // The engine's side of the transport: it brings messages onto the strand, and knows which peers are connected and which
 // versions they have (quorate/host_version.h).
 //
-// Threads: PeerHandler's functions and versions() on any; the others on the strand.
+// Any thread may call PeerHandler's functions and versions(). The other methods run on the strand.
 #ifndef QUORATE_QUORUM_PEER_LINKS_H_
 #define QUORATE_QUORUM_PEER_LINKS_H_
 
@@ -95,7 +95,7 @@ class PeerLinks final : public PeerHandler {
 
   std::set<NodeId> connected_;  // peers that we have a connection to
   std::map<NodeId, LastingCondition> lost_peers_;
-  PeerVersions versions_;  // [any]
+  PeerVersions versions_;  // thread-safe
 };
 
 }  // namespace quorate::quorum

@@ -45,9 +45,9 @@ class PendingReads {
   // Starts a probe for all current reads. Returns its id for the core.
   uint64_t BeginProbe();
 
-  // The quorum confirmed it: its reads complete once everything below `offset` is applied.
+  // The quorum confirmed the probe. Its reads complete once everything below `offset` is applied.
   void Confirmed(uint64_t probe, Offset offset);
-  // The quorum couldn't confirm it now: retry from `when` on.
+  // The quorum couldn't confirm the probe. The next probe waits until `when`.
   void Refused(uint64_t probe, Instant when, absl::Status why);
   // Cancels the backoff, because the cause of the last failure may be gone.
   void RetryNow() { retry_at_ = Instant(); }
@@ -88,7 +88,7 @@ class PendingReads {
   std::map<uint64_t, Read> reads_;  // the oldest first
   std::set<std::pair<Instant, uint64_t>> by_deadline_;
   std::deque<Probe> probes_;            // `up_to` ascends
-  std::deque<Confirmation> confirmed_;  // both ascend
+  std::deque<Confirmation> confirmed_;  // `up_to` and `offset` ascend
   uint64_t failed_through_ = 0;
   absl::Status failed_why_;
   Instant retry_at_;

@@ -1,5 +1,5 @@
 // A new quorum is one control batch at the end of the survivor's log, in an epoch far ahead of the old quorum's. The
-// distance is the fence: a replica with records halts when it hears of such an epoch (raft/epoch_gaps.h).
+// gap fences the old quorum: a replica with records halts when it hears of such an epoch (raft/epoch_gaps.h).
 #include "quorate/quorum_recovery.h"
 
 #include <algorithm>
@@ -135,7 +135,7 @@ class StoppedReplica {
   }
 
  private:
-  // The other voters are listed as removed by their ids alone: a static voter then takes its seat back on any disk.
+  // The other voters are listed as removed by node id alone, so that a static voter can rejoin with any directory id.
   raft::VotersRecord SoleVoter() const {
     raft::VotersRecord record{{Voter{.key = stored_.replica}}, voters_.removed};
     std::erase(record.removed, stored_.replica);

@@ -35,7 +35,7 @@ void AddSessionPrefixes(const std::optional<ProposalId>& id, absl::Span<std::str
 absl::StatusOr<std::vector<LoggedProposal>> DecodeSessionBatch(const Batch& batch) {
   std::vector<LoggedProposal> proposals;
   Offset offset = batch.base_offset();
-  uint32_t missing = 0;  // records of the last proposal
+  uint32_t missing = 0;  // records that the last proposal still lacks
   for (const absl::string_view record : batch.Records()) {
     const std::optional<SessionRecordType> type = raft::SessionRecordTypeOf(record);
     ByteReader in(record);

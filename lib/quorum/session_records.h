@@ -26,11 +26,11 @@ namespace quorate::quorum {
 // The level that a QuorumNode reports to its peers in place of quorate.version. Level 1 reads sessions.
 inline constexpr int16_t kSessionsLevel = 1;
 
-// The prefix of every record, and the further bytes of a proposal's first one.
+// Every record has a prefix. A proposal's first record also carries the proposal's id.
 inline constexpr size_t kSessionPrefixBytes = 4;
 inline constexpr size_t kProposalIdBytes = 32;
 
-// One proposal of a batch. Each record of a proposal without an id is one of these.
+// One proposal of a batch. Outside a session, each record counts as a proposal of its own.
 struct LoggedProposal {
   Offset offset = {};
   std::optional<ProposalId> id = {};
@@ -42,7 +42,7 @@ struct LoggedProposal {
 std::string EncodeOpenSession(uint32_t sessions_max);
 // Prefixes the records in place. A proposal without an id needs this only to share a batch with one that has an id.
 void AddSessionPrefixes(const std::optional<ProposalId>& id, absl::Span<std::string> records);
-// For a batch of which raft::CarriesProposals holds. The views point into it.
+// Requires raft::CarriesProposals to be true for `batch`. The returned views point into the batch.
 absl::StatusOr<std::vector<LoggedProposal>> DecodeSessionBatch(const Batch& batch);
 
 }  // namespace quorate::quorum

@@ -27,8 +27,8 @@ class SessionTable {
  public:
   // Expires the least recently used sessions beyond `sessions_max`.
   void Open(SessionId id, uint32_t sessions_max);
-  // The log has this proposal at `offset`. nullopt: it is new; apply it and call Remember. Otherwise it must be
-  // skipped, and this is its response.
+  // Checks the proposal that the log has at `offset`. Returns nullopt if it is new; the caller then applies it and
+  // calls Remember. Otherwise the caller skips the proposal, and responds with the returned value.
   std::optional<absl::StatusOr<Proposed>> Admit(const ProposalId& id, Offset offset);
   void Remember(const ProposalId& id, const Proposed& response);
 
@@ -46,7 +46,7 @@ class SessionTable {
     SessionId id = {};
     Offset last_used = {};
     uint64_t settled_below = 0;
-    std::map<uint64_t, Proposed> applied = {};  // by sequence; no results: they were dropped
+    std::map<uint64_t, Proposed> applied = {};  // by sequence; `results` is empty once dropped
   };
 
   Session* Add(Session session);
@@ -56,7 +56,7 @@ class SessionTable {
   void ExpireOldest();
 
   std::map<Offset, Session> sessions_;        // by the offset of their id
-  std::map<Offset, Session*> by_last_use_;    // the same
+  std::map<Offset, Session*> by_last_use_;    // by Session::last_used
   std::map<Offset, Proposed*> with_results_;  // by base offset, so the oldest is first
   size_t proposals_ = 0;
   size_t result_bytes_ = 0;

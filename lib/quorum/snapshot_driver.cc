@@ -12,7 +12,7 @@
 namespace quorate::quorum {
 namespace {
 
-constexpr int kServingFetches = 5;  // fetch timeouts for which a follower counts as downloading after a request
+constexpr int kServingFetches = 5;  // a download counts as active for this many fetch timeouts after a request
 
 }  // namespace
 

@@ -1,7 +1,7 @@
 // File: quorum/snapshot_driver.h
 //
-// Takes snapshots of the sink, and carries out the core's effects on snapshots. Files are touched in snapshot_worker.h;
-// snapshot_schedule.h says when one is due.
+// Takes snapshots of the sink, and carries out the core's effects on snapshots. snapshot_worker.h does the file I/O,
+// and snapshot_schedule.h decides when a snapshot is due.
 //
 // On the strand.
 #ifndef QUORATE_QUORUM_SNAPSHOT_DRIVER_H_
@@ -39,7 +39,7 @@ class SnapshotDriver {
   LogDriver& log_;
   CommitFeed& feed_;
 
-  Offset capture_end_;  // of the snapshot being taken; the maximum while it is unknown
+  Offset capture_end_;  // the end of the snapshot being taken; INT64_MAX while that is unknown
   LastingCondition failing_snapshots_;
   LastingCondition refused_snapshots_;
   LastingCondition overtaken_downloads_;
