@@ -3,15 +3,15 @@
 // Decides whether this replica may become a candidate, and how soon.
 //
 // Two kinds of replicas avoid leading: voters with priority 0, and a replica whose state machine is currently stuck
-// (F-H02). The latter replicates like any other, but is useless as a leader, because callers get no result for the
+// (F-H02). A stuck replica replicates normally, but is useless as a leader, because callers get no result for the
 // records that it commits. docs/internals/elections.md has the details.
 //
 // A stuck replica behaves as a voter with priority 0: it votes and stores, campaigns only as the last resort, isn't
 // named as a successor, and isn't a transfer target. Its leader learns that from the priority in its fetches. A stuck
 // leader hands over as on request (transfer.cc), to a voter that isn't stuck and has, or soon has, all committed
-// records. It doesn't just resign: a successor that lacks records can't win, and if none can campaign, the quorum loses
-// a leader that at least committed. For the same reason it keeps leading while it has no successor: a record that
-// blocks every state machine must not cost the quorum its leader as well.
+// records. It doesn't just resign, because a successor that lacks records can't win. If no voter can campaign, the
+// quorum would lose a leader that could at least commit. For the same reason the leader keeps leading while it has no
+// successor: a record that blocks every state machine must not cost the quorum its leader as well.
 //
 // A stuck leader doesn't hand over at once. A record that blocks one state machine blocks all of them, the leader's a
 // moment earlier. Handing over to a replica that is about to get stuck could leave no willing leader. So the leader
@@ -34,7 +34,7 @@ namespace quorate::raft {
 // A voter that is elected again and again while nothing is committed lets the others go first for a while.
 //
 // A leader that no follower can fetch from resigns and names a successor (M-09). But two such voters can depose each
-// other for ever before either gets that far: their own first records give them the best logs, and their priority may
+// other for ever before either resigns, because their own first records give them the best logs, and their priority may
 // be the highest. It takes five voters for two of them to be a minority, so smaller quorums never wait.
 class FutileTerms {
  public:
@@ -63,7 +63,7 @@ struct PastRounds {
   int failed = 0;  // in a row
 };
 
-// For CampaignAtLatest.
+// Arguments for CampaignAtLatest.
 inline constexpr int kInAMoment = 0;
 inline constexpr int kOthersFirst = 4;  // gives willing voters several rounds first
 
@@ -75,8 +75,8 @@ class Candidacy {
   bool MayLead() const;      // may become a candidate
   // Whether this replica avoids leading but may have to, as the only one with the last committed record.
   bool IsLastResort() const;
-  // Schedules a last resort's pre-vote after this many election timeouts, unless it hears from a leader first. An
-  // earlier deadline is kept.
+  // If this replica is a last resort, schedules its pre-vote after this many election timeouts, unless it hears from a
+  // leader first. An earlier deadline is kept.
   void CampaignAtLatest(int timeouts);
   void CancelLastResort() { last_resort_at_ = Instant::Infinite(); }
   Instant last_resort_at() const { return last_resort_at_; }
@@ -92,8 +92,8 @@ class Candidacy {
 
   bool apply_stalled_ = false;
   PastRounds past_rounds_;
-  // Unattached, Follower: when a last resort campaigns. The timer keeps running if a stale hint makes this node follow
-  // a dead leader.
+  // When this replica campaigns as a last resort, if it is Unattached or a Follower. The timer keeps running if a stale
+  // hint makes this node follow a dead leader.
   Instant last_resort_at_ = Instant::Infinite();
 };
 

@@ -59,8 +59,8 @@ void CoreState::StoreElection() {
 }
 
 // The leader is addressed by its id alone. This replica's voter set may be so old that it names a disk that the leader
-// no longer has (F-D16), and refusing the new disk would keep the set old for ever. Only a vote, and a leader's
-// announcement of itself, is bound to one disk (F-N10).
+// no longer has (F-D16), and refusing the new disk would keep the set old for ever. Only votes and BeginEpoch requests
+// are bound to one disk (F-N10).
 void CoreState::AskLeader(uint64_t request_id, MessageBody body) {
   outbox.Ask(ReplicaKey{leader.id(), DirectoryId()}, request_id, std::move(body));
 }
@@ -68,7 +68,8 @@ void CoreState::AskLeader(uint64_t request_id, MessageBody body) {
 const LeaderInfo& CoreState::LeaderForPeers() const {
   static const auto* const nobody = new LeaderInfo();
   // A Prospective node remembers a leader that it can't hear, and a Resigned one remembers itself; neither is worth
-  // reporting. Nor is the leader that a follower returns to for lack of another, until that leader speaks again.
+  // reporting. A follower that returns to its old leader for lack of another reports that leader only after hearing
+  // from it again.
   const bool known = As<Leader>() != nullptr || (As<Follower>() != nullptr && leader.MayBeNamed());
   return known ? leader.info() : *nobody;
 }

@@ -39,7 +39,7 @@ struct CoreState {
   CoreState(CoreConfig core_config, const RecoveredState& recovered, Random* random);
 
   // ---- The role ----
-  // Returns the present role if it is an R, or null. A halted replica has none.
+  // Returns the present role if it is an R, or null. A halted replica has no role.
   template <typename R>
   R* As() {
     return life == Life::kHalted ? nullptr : std::get_if<R>(&role);
@@ -53,7 +53,7 @@ struct CoreState {
   PeerError WhyNotLeaderOf(Epoch asked) const;
   absl::Status NotLeaderError() const;
   bool handing_over() const;
-  ElectionRound* Round();  // null: none runs
+  ElectionRound* Round();  // null unless an election round is running
   // The deadline of the next election step; null if the present role has none.
   Instant* ElectionDeadline();
   void StoreElection();

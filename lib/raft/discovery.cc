@@ -13,8 +13,8 @@ void Discovery::BeginSearch(Unattached& role) {
 }
 
 // A freshly started node needn't wait for a leader's timeout if a majority knows no leader: the quorum is new, or was
-// restarted as a whole. It campaigns after a short stagger. This only triggers a pre-vote, which disturbs no leader
-// that exists after all (M-08).
+// restarted as a whole. It campaigns after a short stagger. This only triggers a pre-vote, which does no harm if there
+// is a leader after all (M-08).
 void Discovery::HeardOfNoLeader(Unattached& role, const ReplicaKey& from) {
   if (!leaderless_.has_value()) return;
   leaderless_->Record(from, true);

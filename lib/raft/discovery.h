@@ -30,7 +30,7 @@ class Discovery {
   Candidacy& candidacy_;
   LeaderLink& link_;
 
-  NodeId leader_hint_ = kNoNode;  // led when this node stopped
+  NodeId leader_hint_ = kNoNode;  // the leader when this node last stopped
   // The voters that know no leader either, counted from this node's start until it follows, votes or campaigns.
   std::optional<VoteTally> leaderless_;
 };

@@ -45,7 +45,7 @@ class Elections {
   void PriorityChanged();
 
  private:
-  // Nodes whose votes aren't to be expected.
+  // The nodes whose votes this replica doesn't wait for.
   std::set<NodeId> OutOfReach() const;
   void PreElectionFailed();
   bool IsUpToDate(const LogPosition& asker) const;

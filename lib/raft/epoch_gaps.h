@@ -8,7 +8,7 @@
 
 namespace quorate::raft {
 
-// A message that is further ahead has lost a bit, and following it would use up the epochs (F-N17).
+// A message that is further ahead than this is corrupt, and adopting its epoch would use up the epochs (F-N17).
 inline constexpr int64_t kEpochJumpMax = 1 << 24;
 // FormNewQuorum skips this many epochs (quorate/quorum_recovery.h).
 inline constexpr int64_t kRecoveryEpochGap = 1 << 19;

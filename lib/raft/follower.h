@@ -36,7 +36,8 @@ class Following {
 
  private:
   void OnSessionPush(Follower& role, const FetchResponse& response);
-  // False: `batches` has something that no leader of this epoch would send; the rest was dropped.
+  // Returns false if the response has a batch that no leader of this epoch would send. That batch and the following
+  // ones are dropped.
   bool AppendFetched(Follower& role, const FetchResponse& response);
   // Halts the node when the fetched records can never be appended.
   void RefuseFetched(const absl::Status& why);

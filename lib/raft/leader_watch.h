@@ -1,7 +1,7 @@
 // A replica's knowledge of the leader of the present epoch: who it is, and whether it is alive and still leads.
 //
 // The leader's id is kept for one epoch only. The failure-detection timeout is learned over many epochs, and is kept
-// (below).
+// (SilenceDetector).
 //
 // There are three kinds of evidence against a leader, of different weight:
 //
@@ -31,58 +31,51 @@
 
 namespace quorate::raft {
 
-// How long a follower waits in silence before it takes its leader for gone.
+// Computes the failure-detection timeout: how long a follower waits for a silent leader.
 //
-// The intuition. A follower that has heard nothing for a while asks for a sign of life, and a healthy leader answers at
-// once. So the longest gap between two signs, in a short window of time, is the rhythm of asking plus what the network,
-// both schedulers and both event loops add to it. On an idle machine that addition is nothing, and five missed beats
-// are proof enough. On a machine whose cores are all busy, or over a network that hiccups, beats come late, and the
-// same silence proves nothing. A fixed timeout has to be chosen for the worst of these, and then every hung leader
-// costs that much on the best.
+// A follower that has heard nothing for a heartbeat interval sends a fetch, and a healthy leader responds at once. So
+// the gap between two messages is at most that interval plus the delay that the network, schedulers and event loops
+// add. On an idle machine this delay is negligible, and five missed heartbeats prove a failure. On a busy machine or an
+// unsteady network they prove nothing. A fixed timeout must suit the worst case, and so slows down every failover.
 //
-// So we measure how late the signs come, as TCP measures round trips (Jacobson 1988; the phi accrual detector of
-// Hayashibara et al., 2004, is the same thought with a distribution instead of two numbers): a mean of the lateness and
-// its mean deviation, and we wait two beats, plus the mean, plus four deviations - within bounds that the operator
-// sets, because a measurement that has gone astray must neither depose a healthy leader nor keep a dead one.
+// This class therefore estimates the delay as TCP estimates round trips (Jacobson 1988; the phi accrual detector of
+// Hayashibara et al., 2004, is similar). The timeout is two intervals, plus the mean delay, plus four mean deviations.
+// The operator's bounds limit it, so that a bad estimate neither deposes a healthy leader nor keeps a dead one.
 //
-// That is the weather of the last seconds. Some things are rare and come back all the same: a lost packet on an idle
-// connection costs a retransmission timeout, a quarter of a second, every few minutes. A mean has forgotten the last
-// one when the next one comes. So we also remember the worst lateness of the last five to ten minutes, and wait two
-// beats plus twice that, if it is more. So a pause that happened once causes no election the second time.
+// The mean covers only the last seconds, and misses rare delays that recur. For example, a lost packet on an idle
+// connection may cost a quarter of a second every few minutes. So the timeout is also at least two intervals plus twice
+// the worst delay of the last five to ten minutes. A pause that happened once then causes no election the second time.
 //
-// Details that matter:
-//  - A sample is the longest gap in a window of one beat, not each gap: under load signs come by the thousand, and
-//    their tiny gaps would talk the estimate down just before the load ends.
-//  - Up quickly, down slowly. One late beat says "be careful" now; only many punctual ones say that it is over.
-//  - A single gap counts at most as much as the present timeout. Else one pause of a second would blind us for
-//    minutes.
-//  - A pause of *ours* isn't the leader's silence: the driver says so, and that gap is not sampled.
-//  - Until some beats were heard, the answer is the upper bound: eight of any leader's, and three of this one's. For
-//    most lateness is made by our own machine and the network, and outlives a leader; so what was measured stays, and
-//    a new leader only has to show that it beats at all. One that is late itself says so with these three, as
-//    patience grows at once.
-//  - A leader that was deposed in a pause and speaks again is the best sample there is, and no gap between two of its
-//    signs would ever show it: the silence that was too long for us ended in another epoch. It counts in full, since
-//    it has cost an election, and for as long as the worst lateness does. Without it quorums on machines that pause now
-//    and then for longer than the lower bound change their leader at each pause, for ever.
+// Details:
+//  - A sample is the longest gap within one interval. Under load, thousands of tiny gaps would otherwise lower the
+//    estimate just before the load ends.
+//  - The estimate rises quickly and falls slowly.
+//  - A sample is capped at the current timeout. Otherwise a one-second pause would slow down detection for minutes.
+//  - A gap isn't sampled if the driver reports that this process was paused itself.
+//  - The timeout stays at the upper bound until there are eight samples, three of them from the current leader. Earlier
+//    leaders' samples count, because most delay comes from this machine and the network. Three samples reveal a slow
+//    new leader, because the estimate rises quickly.
+//  - If a leader was deposed during a pause and is heard again in a later epoch, its whole silence counts towards the
+//    worst delay, unless it reached the upper bound. Ordinary samples never show such a gap. Without this rule,
+//    machines that now and then pause for longer than the lower bound would change their leader at every pause.
 //
-// Which of several followers is right doesn't matter much: whoever is too quick asks for pre-votes, is refused by those
-// who hear the leader, and goes on.
+// Followers needn't agree on the timeout. One that times out too early asks for pre-votes, is refused by the voters
+// that still hear the leader, and keeps following.
 //
-// Single-threaded. No clock, no randomness.
+// Single-threaded. It uses no clock and no randomness.
 
 class SilenceDetector {
  public:
-  // The answer stays in [shortest, longest]; `beat` is how often a silent leader is asked.
+  // The timeout stays within [shortest, longest]. `beat` is the heartbeat interval.
   SilenceDetector(absl::Duration shortest, absl::Duration longest, absl::Duration beat);
 
-  // Another leader: nothing is known of its rhythm, but what was measured of our surroundings stays.
+  // Call when the leader changes. Keeps the estimate, but uses the upper bound until the new leader has been sampled.
   void Reset();
-  // A sign of life.
+  // Records a message from the leader.
   void Heard(Instant now);
-  // A leader that others took the place of, because it was silent for so long, lives: it had only paused.
+  // Records that a leader that was replaced after this silence had only paused.
   void GaveUpTooSoon(Instant now, absl::Duration silence);
-  // We were paused, or not listening: the gap that runs says nothing.
+  // Discards the current gap, because this replica was paused or wasn't listening.
   void Interrupted() { last_.reset(); }
 
   [[nodiscard]] absl::Duration Timeout() const { return timeout_; }
@@ -93,7 +86,7 @@ class SilenceDetector {
   static constexpr absl::Duration kMemory = absl::Minutes(5);
 
   void TakeSample(Instant now);
-  // The worst lateness since between one and two kMemory ago.
+  // Records a delay, and returns the worst one of the last one to two kMemory periods.
   absl::Duration RememberWorst(Instant now, absl::Duration late);
 
   const absl::Duration shortest_;
@@ -103,13 +96,13 @@ class SilenceDetector {
   std::optional<Instant> last_;
   Instant window_begun_;
   absl::Duration longest_gap_;  // in this window
-  int samples_ = 0;             // ever, up to kSamplesMin
-  int samples_of_leader_ = 0;   // of these, up to kSamplesOfLeaderMin
-  absl::Duration mean_;         // of the lateness: how much the longest gap exceeds a beat
+  int samples_ = 0;             // from all leaders; capped at kSamplesMin
+  int samples_of_leader_ = 0;   // from the current leader; capped at kSamplesOfLeaderMin
+  absl::Duration mean_;         // the mean delay: how far the longest gap exceeds the interval
   absl::Duration deviation_;    // from that mean
   std::optional<Instant> worst_begun_;
-  absl::Duration worst_;         // lateness since then
-  absl::Duration worst_before_;  // and in the kMemory before
+  absl::Duration worst_;         // the worst delay since worst_begun_
+  absl::Duration worst_before_;  // the worst delay in the period before
 };
 
 class LeaderWatch {
@@ -132,8 +125,9 @@ class LeaderWatch {
   // ---- Whether it is alive and still leads. -----------------------------------------------------------
   // A message came from this incarnation of `peer`.
   void Spoke(Instant now, NodeId peer, const IncarnationId& life);
-  // Records a message that only the leader can send. A leader's requests arrive on its own connection, so they may be
-  // read after it died and our connection to it broke. If it is alive, ours is soon established again.
+  // Records a message that only the leader can send. A leader's requests arrive on the connection that it opened, so
+  // they may be read after it has died and this replica's connection to it has broken. If the leader is alive, that
+  // connection is soon restored.
   void Heard(Instant now, bool connected);
   void IsGone() { gone_ = true; }
   void IsBack() { gone_ = false; }
@@ -175,7 +169,7 @@ class LeaderWatch {
     IncarnationId life;
     Instant heard;
   };
-  std::optional<GivenUp> given_up_;  // the last one, until it speaks
+  std::optional<GivenUp> given_up_;  // the last leader that timed out, until it is heard again
   SilenceDetector silence_;
 };
 

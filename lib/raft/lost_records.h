@@ -2,17 +2,17 @@
 //
 // Raft relies on voters that remember what they acknowledged: a majority that has a record shares a member with every
 // majority that elects a leader. A voter that has lost records could help to elect a candidate that lacks committed
-// ones. So it withholds its vote where that could happen, and votes normally as soon as it can't.
+// ones. So it withholds its vote where that could happen, and votes normally once the risk is gone.
 //
-// There are two cases. A log whose last batch is corrupt (RecoveredState::lost_end) knows where it had ended. Until it
-// is that long again, it votes for no candidate with a shorter log. It campaigns only if all the others grant its
-// pre-vote, which shows that none has more: no replica has the batch then, and waiting for it would never end. A
+// There are two cases. A replica whose last batch is corrupt knows where its log had ended (RecoveredState::lost_end).
+// Until the log is that long again, the replica votes for no candidate with a shorter log. It campaigns only if all
+// other voters grant its pre-vote. That shows that no voter has the batch, so waiting for it would never end. A
 // majority isn't enough, because one of its members may have lost the same batch.
 //
-// The other case is an empty disk that was formatted with the identity of the one that it replaces, and has no trace of
-// what that one acknowledged. An empty log is either that or the start of a new cluster, where all logs are empty. So
-// it votes only for candidates with empty logs, until it has everything that was committed when its leader was elected.
-// The exception is a replica that voted for an empty candidate before the records were written: it was there from the
+// The other case is an empty disk that was formatted with the identity of the disk that it replaces. It has no trace of
+// what the old disk acknowledged, and looks just like a member of a new cluster. So a replica with an empty log votes
+// only for candidates with empty logs, until it has everything that was committed when its leader was elected. The
+// exception is a replica that voted for an empty candidate before the records were written: it was there from the
 // beginning. A replica that is killed while it catches up loses this protection, and counts as one that lags.
 //
 // Only the newest epoch's vote is stored, so a restarted replica may have forgotten that it was there from the
@@ -41,12 +41,13 @@ class LostRecords {
   explicit LostRecords(const RecoveredState& recovered);
 
   [[nodiscard]] bool Lacks(const LogPosition& log_end) const { return lost_end_.has_value() && log_end < *lost_end_; }
-  // Whether this disk may once have had records, and the candidate's non-empty log may lack some of them.
+  // Whether this empty disk may have replaced one that had records, and the candidate's non-empty log may lack some of
+  // them.
   [[nodiscard]] bool IsBlankBefore(const LogPosition& asker) const;
   // Whether this replica may have lost records that the candidate lacks. Then it must not vote for that candidate.
   [[nodiscard]] bool MayHaveForgotten(const LogPosition& log_end, const LogPosition& asker) const;
 
-  // Another replica asked for a vote or a pre-vote. Only while listens_to_askers().
+  // Another replica asked for a vote or a pre-vote. Call only while listens_to_askers() is true.
   void Asked(const ReplicaKey& by, const LogPosition& asker, const std::vector<ReplicaKey>& other_voters);
   // A vote was given in `epoch`.
   void VotedFor(const LogPosition& asker, Epoch epoch);

@@ -26,7 +26,7 @@ class Peers {
   // Call after an event that may change the set of peers or their addresses.
   void Recheck() { recheck_ = true; }
   [[nodiscard]] bool TakeRecheck() { return std::exchange(recheck_, false); }
-  // Exactly these have to be reached from now on. Peers to connect or to drop are added to `changes`.
+  // Replaces the set of peers to reach. Peers to connect or to drop are added to `changes`.
   void Want(Addresses wanted, std::vector<PeerAddress>* changes);
   [[nodiscard]] const Addresses& addresses() const { return addresses_; }
 

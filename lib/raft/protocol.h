@@ -3,10 +3,10 @@
 // The parts of the Raft protocol, put together. Each keeps its own state, shares the rest (core_state.h), and calls
 // only the parts that precede it in this list, and the transitions (roles.h).
 //
-// Things that can be reasoned about without a role are smaller classes below these, and are tested alone: VoteTally,
-// Progress, ReplicaLog, Outbox, Peers, LeaderWatch, LostRecords, ReadQueue, the rankings and majorities.
+// Logic that doesn't depend on the role lives in smaller classes, which are tested alone: VoteTally, Progress,
+// ReplicaLog, Outbox, Peers, LeaderWatch, LostRecords, ReadQueue, the rankings and majorities.
 //
-// A reader who wants to check a rule searches its id: each M-rule is decided in one place.
+// To check an M-rule, search for its id: each is decided in one place.
 #ifndef QUORATE_RAFT_PROTOCOL_H_
 #define QUORATE_RAFT_PROTOCOL_H_
 

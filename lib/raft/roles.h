@@ -4,8 +4,8 @@
 // event returns, so no code sees a new epoch with an old role (M-11). Messages about it wait in the outbox until it is
 // stored (M-01).
 //
-// A transition ends and begins work in many parts of the protocol, and each part may cause one. It is the only way in
-// which a part reaches those later in the list (protocol.h).
+// A transition ends and begins work in many parts of the protocol, and each part may cause one. Transitions are the
+// only way for a part to reach the parts that follow it in protocol.h.
 #ifndef QUORATE_RAFT_ROLES_H_
 #define QUORATE_RAFT_ROLES_H_
 
@@ -36,7 +36,7 @@ class Roles {
   void EnterEpoch(Epoch epoch, ReplicaKey vote, const LeaderInfo& leader);
   // Applies the rules that all responses share. True: the response is of our epoch, and its content may be used.
   bool AcceptAnswer(const Message& message, Epoch epoch, const LeaderInfo& leader);
-  // Both halt for good. HaltWith also notifies the driver.
+  // Both halt this replica permanently. HaltWith also notifies the driver.
   void Halt(const absl::Status& cause);
   void HaltWith(Reason reason, absl::string_view what);
   // Halts, and returns true, if `voter` has the id of this log's sole voter and another directory. The caller knows

@@ -33,7 +33,7 @@ struct RunningDownload {
   SnapshotDownload file;
   PieceQuestion question = {};
   uint64_t work_id = 0;  // of the write or verification in flight; 0: none
-  size_t writing = 0;    // bytes of the write
+  size_t writing = 0;    // the size of the write in flight, in bytes
   bool verifying = false;
 };
 
@@ -52,7 +52,7 @@ class SnapshotFetch {
   void AbandonIfCommitted();
   // Called when the role ends.
   void ForgetRequest();
-  // The leader of our session reports that our position is only available as a snapshot.
+  // The leader reports that its log no longer reaches back to this replica's position, and offers a snapshot.
   void OnSnapshotOffered(Follower& role, LogPosition id);
   void AskForPiece();
   void On(const Message& message, const SnapshotResponse& response);

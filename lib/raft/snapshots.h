@@ -15,30 +15,30 @@
 
 namespace quorate::raft {
 
-// How fast a leader hands out snapshots: a token bucket, as time instead of tokens.
+// Limits the rate at which a leader sends snapshots. It is a token bucket that counts time instead of tokens.
 //
-// Sent bytes are paid for with the time that they take at the configured rate; nothing is sent while more than a short
-// burst is unpaid. Keeping one moment, "paid at", needs no refill timer and no fractions of tokens, and says directly
-// when to look again.
+// Each chunk advances `paid_at_` by the time that its bytes take at the configured rate. Sending pauses while
+// `paid_at_` is more than a short burst ahead. This needs no refill timer and no fractional tokens, and gives the next
+// send time directly.
 //
 // Without a limit a few followers that load a large snapshot could fill the leader's link, and its own records would
-// stand in the queue behind them.
+// queue behind the chunks.
 class SendBudget {
  public:
   // 0: no limit.
   explicit SendBudget(uint64_t bytes_per_second) : rate_(bytes_per_second) {}
 
-  // From when on something may be sent.
+  // The earliest time for the next chunk.
   [[nodiscard]] Instant ready_at() const;
-  // How much to send at once: never more than a small part of a second's worth, so that nobody waits long for his
-  // next piece.
+  // The largest chunk to send. It takes a fraction of a second at the configured rate, so that no follower waits long
+  // for its next chunk.
   [[nodiscard]] uint32_t PieceBytesMax() const;
-  // So much is sent now, at or after ready_at().
+  // Charges `bytes` that are sent now. `now` must not be before ready_at().
   void Spend(Instant now, uint64_t bytes);
 
  private:
   uint64_t rate_;
-  Instant paid_at_;  // what was sent so far
+  Instant paid_at_;  // when the bytes sent so far are paid for
 };
 
 class Snapshots {
@@ -54,7 +54,7 @@ class Snapshots {
   // Whether the leader's log doesn't reach back to the follower's position, or can't verify that position.
   bool NeedsSnapshot(const FetchRequest& request) const;
   void On(const Message& message, const SnapshotRequest& request);
-  // Begins the reads that may begin now.
+  // Starts the chunk reads that are allowed now.
   void ReadSnapshots(Leader& role);
   void SnapshotChunkRead(uint64_t id, absl::StatusOr<SnapshotChunk> chunk);
   // The log continues from this snapshot, which was recovered or came from the leader.

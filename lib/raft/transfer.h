@@ -1,9 +1,9 @@
 // File: raft/transfer.h
 //
-// Handing leadership over on request (Raft thesis, section 3.10).
+// Hands leadership over on request (Raft thesis, section 3.10).
 //
 // A leader that is to hand over waits until its successor has nearly caught up, holds back proposals until the
-// successor has everything on disk, and then resigns, naming that one first. A named successor skips the pre-vote
+// successor has everything on disk, and then resigns, naming that successor first. A named successor skips the pre-vote
 // (election.cc), so the gap in service is two syncs and two round trips. Without the wait the successor could lose
 // against another voter, or win without records that the old leader had promised. If the successor stops fetching, or
 // the deadline passes first, nothing has changed and this node keeps leading.
@@ -54,7 +54,7 @@ enum class Handover {
   kOnceCaughtUp,   // the leader waits for it
 };
 
-// The best first; of equals, the one that came first. `committed`: the leader's high watermark.
+// Returns the best successor first; ties keep their input order. `committed` is the leader's high watermark.
 std::vector<ReplicaKey> RankSuccessors(std::vector<Successor> successors, Handover handover, Offset committed);
 
 // A leadership transfer in progress. It outlives the leadership that it gives away, because the call completes when
