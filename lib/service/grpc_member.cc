@@ -1,4 +1,5 @@
-// QuorumMember::Open: the member whose port also speaks gRPC. It has its own file, so that OpenTcp links none.
+// QuorumMember::Open: the member whose port also speaks gRPC. It has its own file, so that users of OpenTcp don't link
+// gRPC.
 #include <utility>
 
 #include "quorate/quorum_member.h"
