@@ -20,7 +20,7 @@ namespace quorate::storage {
 
 class DirectoryHold {
  public:
-  // `lock` was taken; it is held by being open.
+  // `lock` is already locked, and stays locked while it is open.
   DirectoryHold(std::unique_ptr<File> lock, const StoreOwner& owner, FileSystem* files, const std::string& directory,
                 Clock* clock, std::shared_ptr<LogSink> log_sink)
       : lock_(std::move(lock)), owner_(owner), ledger_(files, directory, clock, std::move(log_sink)) {}

@@ -4,7 +4,7 @@
 // Without it, a directory of an earlier release, which needs its first journal, would look like one that lost its
 // journal and must not start afresh (F-D15).
 //
-// One thread at a time; before the journal is opened, and after it was made.
+// One thread at a time. Call HadJournal before opening the journal, and MarkJournal after creating it.
 #ifndef QUORATE_STORAGE_JOURNAL_MARK_H_
 #define QUORATE_STORAGE_JOURNAL_MARK_H_
 

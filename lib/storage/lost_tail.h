@@ -3,10 +3,10 @@
 // Detects a log's last batch that became corrupt before anything else on the disk recorded that it was durable.
 //
 // Recovery treats a bad frame at the very end as a torn write, and truncates it, since it was never acknowledged
-// . The last second of a log has no mark that could say otherwise. But a write torn by a power cut lacks whole
-// sectors, or has garbage in them. A batch with a single wrong byte was written completely and corrupted later, and it
-// may well have been acknowledged. The CRC distinguishes the two: it shows not only that something is wrong, but also
-// which single byte would explain it, if any.
+// . Batches from the last second have no durable mark yet that could prove otherwise. But a write torn by a power
+// cut lacks whole sectors, or has garbage in them. A batch with a single wrong byte was written completely and
+// corrupted later, and it may well have been acknowledged. The CRC distinguishes the two: it shows not only that
+// something is wrong, but also which single byte would explain it, if any.
 //
 // The batch is truncated anyway, and other replicas may have it. But the replica must remember that it existed. So
 // before the truncation a small file records where the log had ended. While the log is shorter than that, this replica
@@ -27,8 +27,8 @@
 
 namespace quorate::storage {
 
-// `chain` ends before `position`, and the bytes there aren't a valid next frame. If they once were, returns where the
-// log had ended.
+// `chain` ends before `position`, and the bytes there aren't a valid next frame. If they are a complete frame that was
+// corrupted later, returns where the log had ended.
 std::optional<LogPosition> FindLostBatch(const Bytes& contents, const FrameCodec& codec, uint64_t position,
                                          const ChainEnd& chain);
 
