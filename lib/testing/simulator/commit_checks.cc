@@ -39,8 +39,8 @@ void CommitChecks::CheckHighWatermark(Replica* replica, const raft::Core& core) 
   if (core.role() == ReplicaRole::kLeader && evidence_.on_moment) evidence_.on_moment(replica->node, Moment::kCommits);
 }
 
-// I-08, I-09, I-16: a commit is on the disks of a majority of the current voters, through a record of the leader's
-// epoch.
+// I-08, I-09, I-16: the last committed record is of the leader's epoch, and is on the disks of a majority of the
+// current voters.
 void CommitChecks::CheckBacking(const Replica& replica, Offset high) {
   const LogEntry* last = replica.log.Covering(high - 1);
   // A log that begins at the high watermark, after a snapshot, commits nothing new.

@@ -15,7 +15,7 @@ class DiskChecks {
  public:
   explicit DiskChecks(Evidence& evidence) : evidence_(evidence) {}
 
-  // The log was opened and holds this.
+  // Reports the contents of a log that was just opened.
   void LogOpened(int node, const LogBounds& bounds, const std::vector<Batch>& batches);
   // Reports the synced contents of a running node's disk.
   void Audited(int node, const std::optional<ElectionState>& vote, const LogBounds& bounds,

@@ -40,7 +40,7 @@ bool DiskFaults::DoToDisk(const FaultAction& fault, int index) {
       target_.After(fault.a, index, [this, index] { target_.cluster->At(index).files.SetQuotaBytes(UINT64_MAX); });
       return true;
     case FaultKind::kRollBack: {
-      // The disk as it would be if the power failed now; it comes back later.
+      // Save the disk as a power cut would leave it now. The rollback restores this copy later.
       SimDisk disk = node.files.SaveDisk();
       disk.Crash(Survival::kNone, &target_.random);
       old_disks_[static_cast<size_t>(index)] = std::move(disk);
@@ -71,10 +71,10 @@ bool DiskFaults::MayLose(int index) {
   Referee& referee = target_.cluster->referee();
   int lost = lost_;
   if (target_.plan.config.static_voters != 0) {
-    // Until the log names a voter's directory, an empty disk with its id passes for it.
+    // Until the log names a voter's directory, an empty disk with the same node id is mistaken for that voter.
     const auto* voters = referee.history().VotersAsOf(referee.history().committed_end());
     if (voters == nullptr) return false;
-    lost = 0;  // a static voter that has its seat back counts again
+    lost = 0;  // a static voter that has rejoined no longer counts as lost
     for (int i = 0; i < target_.plan.config.voters; ++i) {
       const Cluster::Node& node = target_.cluster->At(i);
       const Voter* seat = voters->second.FindById(node.key.id);
@@ -89,7 +89,8 @@ bool DiskFaults::MayLose(int index) {
     return false;
   }
   const Replica& replica = referee.At(index);
-  // The leader must not be counting uncommitted records on it, because it wouldn't learn of the loss in time.
+  // The disk must hold no uncommitted records: the leader could count them towards a commit before it learns of the
+  // loss.
   return replica.durable <= referee.history().committed_end() && referee.CommittedIsSafeWithout({replica.key});
 }
 

@@ -16,9 +16,9 @@ namespace quorate::testing::simulator {
 
 namespace {
 
-// A leader that hears from no majority has this much longer than its fetch timeout, and its clock may be slow.
+// A leader may go this many fetch timeouts without hearing from a majority. The margin allows for a slow clock.
 constexpr int64_t kPatience = 5;
-// And this long to notice it, once it runs again after a pause.
+// The extra time that a leader gets to notice the lost majority after a pause.
 constexpr absl::Duration kGrace = absl::Seconds(1);
 
 }  // namespace
@@ -37,7 +37,7 @@ void LeaderChecks::CheckLeading(Replica* replica, const raft::Core& core) {
     replica->overdue_since.reset();
     return;
   }
-  // M-35: it may lead until the set without it is committed, and not a moment longer.
+  // M-35: a removed leader may lead only until the voter set without it is committed.
   if (!replica->voters().Contains(replica->key) && !replica->voter_records.empty() &&
       replica->voter_records.back().first < core.high_watermark()) {
     evidence_.Fail("I-16",
@@ -47,7 +47,7 @@ void LeaderChecks::CheckLeading(Replica* replica, const raft::Core& core) {
   CheckHeardMajority(replica);
 }
 
-// F-N02: a leader to which no majority of its voters speaks any more gives up (check-quorum).
+// F-N02: a leader resigns when it no longer hears from a majority of its voters (check-quorum).
 void LeaderChecks::CheckHeardMajority(Replica* replica) {
   const Instant now = evidence_.scheduler->now();
   std::vector<Instant> heard;
@@ -70,7 +70,7 @@ void LeaderChecks::CheckHeardMajority(Replica* replica) {
   }
 }
 
-// F-P11: what leaders had been told by a disk that is about to go back.
+// F-P11: records the offsets that a disk had acknowledged to each leader, just before the disk is rolled back.
 void LeaderChecks::NoteLoss(const ReplicaKey& key) {
   for (auto& [own, leader] : evidence_.replicas) {
     if (!leader->alive || leader->core == nullptr || leader->core->role() != ReplicaRole::kLeader) continue;
@@ -88,13 +88,13 @@ void LeaderChecks::Delivers(int node, const Message& message) {
   heard = std::max(heard, evidence_.scheduler->now());
 }
 
-// And then a leader that is told less by it must not go on as if nothing had happened.
+// F-P11: a leader must not keep serving a replica whose log is now shorter than what it had acknowledged.
 void LeaderChecks::CheckFenced(const Replica& leader, const Message& message) {
   const auto& answer = std::get<FetchResponse>(message.body);
   const auto lost = leader.lost_acknowledged.find(message.to);
   const Replica* replica = evidence_.Find(message.to);
   if (lost == leader.lost_acknowledged.end() || replica == nullptr || leader.leads != answer.epoch) return;
-  // An answer without records may only ask it who it is.
+  // A response without records is allowed, because it may only ask the replica to prove its incarnation.
   if (answer.error != PeerError::kNone || answer.batches.empty() || replica->durable >= lost->second ||
       !replica->alive || message.request_incarnation != replica->incarnation) {
     return;
@@ -169,7 +169,8 @@ void ElectionChecks::NoteVote(Replica* replica, Epoch epoch, const ReplicaKey& c
   if (fresh && evidence_.on_moment) evidence_.on_moment(replica->node, Moment::kVotes);
 }
 
-// I-06 rests on this: votes, and pre-votes, go to logs that are as new as the voter's own (M-03, M-08).
+// I-06 rests on this: votes and pre-votes go only to candidates whose logs are at least as new as the voter's own
+// (M-03, M-08).
 void ElectionChecks::CheckGrant(const Replica& replica, const Message& message, const VoteResponse& vote) {
   const Replica* candidate = evidence_.Find(message.to);
   if (candidate == nullptr || vote.epoch != replica.epoch || replica.log.entries().empty()) return;

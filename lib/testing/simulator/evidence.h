@@ -1,7 +1,7 @@
 // File: testing/simulator/evidence.h
 //
-// Everything that the invariant checker has seen of replicas, leaders and commits, and the first violation. Its checks
-// share it (referee.h).
+// Everything that the invariant checker has seen of replicas, leaders and commits, and the first violation. All checks
+// share this state (referee.h).
 //
 // One thread.
 #ifndef QUORATE_TESTING_SIMULATOR_EVIDENCE_H_
@@ -38,12 +38,12 @@ struct Replica {
   ReplicaKey key;
   int node = 0;
   ShadowLog log;
-  Offset durable;   // of that log, as its store said
+  Offset durable;   // the durable end of `log`, as its store reported
   Offset on_disk;   // the end on disk, where a requested truncation hasn't happened yet
   Offset reset_to;  // a snapshot up to here replaces the log, whatever a crash left of it
   std::optional<ElectionState> persisted;
   std::map<Epoch, ReplicaKey> votes;  // granted, each sent at least once
-  Epoch epoch;                        // the highest that it showed
+  Epoch epoch;                        // the highest epoch that it was seen in
   std::vector<std::pair<Offset, raft::VoterSet>> voter_records;
   raft::VoterSet initial_voters;
   // The current incarnation.
@@ -54,15 +54,15 @@ struct Replica {
   Offset applied;
   std::optional<Epoch> leads;  // the epoch that it was seen to lead
   uint64_t truncations = 0;
-  IncarnationId incarnation;         // as it signs its messages
+  IncarnationId incarnation;         // from its latest message
   uint64_t session = 0;              // of its latest fetch
   const raft::Core* core = nullptr;  // null until its first step, and after its end
   absl::Duration fetch_timeout;
   std::pair<Epoch, NodeId> followed{Epoch(-1), kNoNode};  // at the last check
-  std::map<uint64_t, LogPosition> asked_votes;            // by request, the latest
+  std::map<uint64_t, LogPosition> asked_votes;            // the log end in each recent vote request, by id
   // As leader.
   Instant leads_since;
-  std::map<ReplicaKey, Instant> heard;             // the latest fetch that reached it
+  std::map<ReplicaKey, Instant> heard;             // when each replica's latest fetch arrived
   std::optional<Instant> overdue_since;            // without a majority's fetches for too long
   std::map<ReplicaKey, Offset> lost_acknowledged;  // offsets that rolled-back disks had acknowledged to this leader
 

@@ -1,6 +1,6 @@
 // File: testing/simulator/plan_settings.h
 //
-// The numbers of a plan as settings of machines, network and nodes.
+// Converts a plan's numbers into settings for the machines, the network and the nodes.
 //
 // Pure functions.
 #ifndef QUORATE_TESTING_SIMULATOR_PLAN_SETTINGS_H_

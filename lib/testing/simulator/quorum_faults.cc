@@ -45,7 +45,7 @@ SimulatedStorage Stranger::StorageWith(ExecutorFactory* executors, Clock* clock)
   return storage;
 }
 
-// What it has from its own cluster: some records of a late epoch.
+// Gives the stranger a log from its own cluster, with a few records of a high epoch.
 absl::Status Stranger::Prepare(Epoch epoch) {
   ManualClock clock;
   ManualExecutor executor(&clock);

@@ -25,7 +25,8 @@ class StateTable {
   // Records the state of `whose` at `end`, as the records of its snapshot. `last` is the record that produced it; null
   // for a loaded snapshot. False: another node had a different state at that offset.
   bool Note(Offset end, const CommittedRecord* last, const std::string& whose, std::vector<std::string> state);
-  // False once it has seen too much: capturing a big state after each of many records takes too long.
+  // Whether to keep capturing states. It stops at the first difference or at a size limit, because capturing a big
+  // state after each of many records takes too long.
   [[nodiscard]] bool looks() const { return difference_.empty() && seen_bytes_ < kSeenBytesMax; }
   // A readable description of the first difference; empty if there was none.
   [[nodiscard]] const std::string& difference() const { return difference_; }
@@ -39,7 +40,7 @@ class StateTable {
     std::string whose;
     std::vector<std::string> state;  // also empty if the memory limit was reached
   };
-  std::map<Offset, Known> known_;  // by the end
+  std::map<Offset, Known> known_;  // by end offset
   size_t seen_bytes_ = 0;
   size_t kept_bytes_ = 0;
   std::string difference_;
