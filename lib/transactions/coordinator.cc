@@ -279,8 +279,8 @@ void Coordinator::EndTransaction(Now now, Call call, Effects* out) {
   }
   if (!bumps && has_ended) return EndAgain(now, at, std::move(call), out);
   if (IsPreparing(transaction)) return WaitForMarkers(&at->second, std::move(call), out);
-  // A producer that bumps epochs can't know whether one of its batches has begun a transaction, so it may abort
-  // nothing.
+  // A producer that bumps epochs can't know whether one of its batches has begun a transaction, so it may abort even if
+  // none is ongoing.
   if (transaction.state != State::kOngoing && (!bumps || request.committed)) {
     return RespondWithError(call, wire::kInvalidTxnState, out);
   }

@@ -5,7 +5,7 @@
 // leaves before all records so far are committed.
 //
 //   Empty, Complete… → Ongoing     the first partition is added
-//   Ongoing → Prepare…             EndTxn, the timeout, or a new producer with the same id. This record decides
+//   Ongoing → Prepare…             EndTxn, the timeout, or a new producer with the same id. This fixes the outcome
 //   Prepare… → Complete…           every partition has its marker
 //
 // A request that arrives while the markers are written waits briefly for them. Kafka responds CONCURRENT_TRANSACTIONS
@@ -55,7 +55,8 @@ struct Record {
 struct Reply {
   uint64_t token = 0;
   Response response;
-  // Clients give up on this response, or take it for a commit, and no new record proves that this broker still leads.
+  // Set if the client treats this response as fatal or as a commit, and no new record proves that this broker still
+  // leads.
   bool needs_leader_check = false;
 };
 
@@ -65,7 +66,7 @@ struct Markers {
   int64_t producer_id = -1;
   int16_t producer_epoch = -1;
   bool commit = false;
-  bool bumps_epoch = false;  // the transaction's batches have a lower epoch, and the next one's may have this one
+  bool bumps_epoch = false;  // this transaction's batches have a lower epoch; the next may use producer_epoch
   TopicPartitions partitions = {};
 };
 
@@ -75,7 +76,7 @@ struct Effects {
   std::vector<Reply> responses;
   std::vector<Markers> markers;
   std::vector<std::string> timed_out;  // transactional ids, for the operator's log
-  size_t producer_ids_wanted = 0;      // report each with OnProducerId
+  size_t producer_ids_wanted = 0;      // call OnProducerId once for each
   bool ids_limit_reached = false;
 };
 
@@ -92,7 +93,7 @@ class Coordinator {
   // `token` gets exactly one response, perhaps from a later event.
   void Handle(Now now, const Caller& caller, uint64_t token, Request request, Effects* out);
   void OnMarkersWritten(Now now, const std::string& transactional_id, Effects* out);
-  // `id` has never been used; -1: none is available now.
+  // Supplies a producer id that has never been used, or -1 if none is available now.
   void OnProducerId(Now now, int64_t id, Effects* out);
   void OnMetadata(Now now, MetadataImagePtr image, Effects* out);
   void OnTime(Now now, Effects* out);
@@ -109,7 +110,7 @@ class Coordinator {
     // Its key in deadlines_. Ongoing: the timeout. Prepare…: the end of the wait for the markers.
     Instant deadline = Instant::Infinite();
     std::optional<int64_t> idle_since_ms;  // its key in idle_
-    std::vector<Call> waiting;             // for the markers
+    std::vector<Call> waiting;             // calls that wait for the markers
   };
   using Entries = std::map<std::string, Entry, std::less<>>;
 

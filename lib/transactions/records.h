@@ -41,7 +41,8 @@ struct Transaction {
   int16_t producer_epoch = -1;
   int64_t previous_producer_id = -1;  // the id before the epoch last overflowed
   int64_t next_producer_id = -1;      // replaces producer_id once the markers are written
-  // The epoch of the producer that is entitled to the current one, and may ask for it again. -1: it was fenced.
+  // The previous epoch. A producer that still has it may have missed a response, and may request the current epoch
+  // again. -1 if that producer was fenced.
   int16_t last_producer_epoch = -1;
   int32_t timeout_ms = 0;
   State state = State::kEmpty;

@@ -30,7 +30,7 @@ struct DescribeRequest {
 };
 using DescribeResponse = wire::DescribeTransactionsResponse::TransactionState;
 
-// Order: as in Response.
+// Request and Response list their types in the same order.
 using Request = std::variant<wire::InitProducerIdRequest, AddRequest, wire::EndTxnRequest, DescribeRequest,
                              wire::ListTransactionsRequest>;
 using Response = std::variant<wire::InitProducerIdResponse, AddResponse, wire::EndTxnResponse, DescribeResponse,
@@ -47,7 +47,7 @@ const std::string& IdOf(const Request& request);
 // A response that carries only `error`, in the form that this version of the request knows.
 Response Refuse(const Request& request, int16_t version, wire::ErrorCode error);
 
-// The response's error; of several partitions, the first.
+// The response's error. If several partitions have one, returns the first.
 wire::ErrorCode ErrorOf(const Response& response);
 
 }  // namespace quorate::transactions
