@@ -4,7 +4,7 @@
 // that it serves, because an advertised API that fails is worse for clients than a missing one.
 //
 // The APIs that Kafka's nodes use among themselves (Vote, BrokerHeartbeat and others) are listed for their names. They
-// have no messages here, because quorate's nodes use gRPC for that.
+// have no messages here, because quorate's nodes use their own protocol.
 //
 // Constants; any thread.
 #ifndef QUORATE_WIRE_API_H_

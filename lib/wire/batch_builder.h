@@ -42,7 +42,7 @@ class BatchBuilder {
   };
   explicit BatchBuilder(const Options& options);
 
-  // The records' offsets follow one another.
+  // Records get consecutive offsets.
   void Add(const NewRecord& record);
   [[nodiscard]] int32_t count() const { return header_.records_count; }
   // The size of the batch if its records aren't compressed.
@@ -56,10 +56,10 @@ class BatchBuilder {
   Writer records_;
 };
 
-// A batch without records that takes one offset, as compaction leaves them.
+// Builds a batch that takes one offset but has no records, like those that compaction leaves.
 std::string EmptyBatch(int64_t offset, int32_t leader_epoch);
 
-// The end of a transaction in a partition (K-T1).
+// Builds the control batch that ends a transaction in a partition (K-T1).
 std::string EndTransactionMarker(bool commit, int64_t producer_id, int16_t producer_epoch, int32_t coordinator_epoch,
                                  int64_t timestamp);
 

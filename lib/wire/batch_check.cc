@@ -22,7 +22,7 @@ constexpr size_t kRecordErrorsMax = 100;  // per response; a batch can have a mi
 
 BatchError Error(ErrorCode code, std::string message) { return {code, std::move(message), {}}; }
 
-// How many bytes the batch at the front takes, by its length alone; 0 if it isn't whole.
+// Returns the size of the first batch according to its length field, or 0 if the batch is incomplete.
 size_t WholeBatchBytes(absl::string_view bytes) {
   if (bytes.size() < kMagicEnd) return 0;
   const auto length = ReadBigEndian<int32_t>(bytes.data() + sizeof(int64_t));
@@ -72,7 +72,7 @@ void CheckRecord(const RecordView& record, int64_t timestamp, const BatchRules& 
     return findings->Add(record.offset_delta, "a compacted topic takes no record without a key");
   }
   if (rules.log_append_time || timestamp == -1) return;
-  // Neither subtraction may overflow: both sides come from outside.
+  // The client chooses the timestamp, so a 64-bit subtraction could overflow.
   const absl::int128 ahead = absl::int128(timestamp) - now_ms;
   if (ahead <= rules.timestamp_after_max_ms && -ahead <= rules.timestamp_before_max_ms) return;
   findings->bad_time = true;

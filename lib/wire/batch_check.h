@@ -8,7 +8,7 @@
 //   AcceptedBatch accepted;
 //   if (error.ok()) error = CheckBatch(batch, rules, now_ms, &accepted);      // once this broker leads
 //
-// The first check that fails decides, in Kafka's order; then nothing of the batch is written.
+// The checks run in Kafka's order, and the first failure rejects the whole batch.
 //
 // Pure functions and plain values; any thread.
 #ifndef QUORATE_WIRE_BATCH_CHECK_H_
@@ -28,7 +28,7 @@
 
 namespace quorate::wire {
 
-// Of a topic's configuration. The defaults are Kafka's.
+// The topic settings that apply to a produced batch. The defaults are Kafka's.
 struct BatchRules {
   int32_t max_message_bytes = 1'048'588;
   int64_t max_decompressed_message_bytes = 2147483639;

@@ -22,7 +22,7 @@ absl::StatusOr<absl::string_view> DecompressRecords(const Batch& batch, std::str
 
 std::optional<std::string> MakePortable(const Batch& batch) {
   const auto codec = static_cast<Compression>(batch.header.codec());
-  // A damaged batch must not get a right CRC.
+  // A damaged batch must not get a valid CRC.
   if (IsPortable(codec, batch.records()) || !HasRightCrc(batch.bytes)) return std::nullopt;
   std::string memory;
   const absl::StatusOr<absl::string_view> plain = DecompressRecords(batch, &memory);

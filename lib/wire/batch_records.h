@@ -24,7 +24,8 @@ namespace quorate::wire {
 // otherwise `*memory` stays empty.
 absl::StatusOr<absl::string_view> DecompressRecords(const Batch& batch, std::string* memory);
 
-// The batch compressed anew, if Kafka's Java client can't read it (IsPortable). None: it can, or the batch is damaged.
+// Recompresses a batch that Kafka's Java client can't read (IsPortable). Returns nullopt if the batch is already
+// portable, or is damaged.
 std::optional<std::string> MakePortable(const Batch& batch);
 
 // Whether a control batch commits (true) or aborts (false) its producer's transaction (K-T1). None: it isn't a
@@ -32,8 +33,8 @@ std::optional<std::string> MakePortable(const Batch& batch);
 std::optional<bool> CommitsTransaction(const Batch& control);
 // The epoch of the coordinator that wrote a transaction marker; -1 if the batch has none.
 int32_t CoordinatorEpochOf(const Batch& marker);
-// Whether a batch is too new for its producer's open transaction, whose marker must then be lost. A transaction's
-// records share one producer epoch, and its marker has that one or the next.
+// Whether a batch's epoch is too high for its producer's open transaction, which shows that the transaction's marker
+// was lost. A transaction's records share one producer epoch, and its marker has that one or the next.
 constexpr bool FollowsLostMarker(int16_t epoch, bool is_marker, int16_t open_epoch) {
   return epoch > open_epoch + (is_marker ? 1 : 0);
 }

@@ -117,7 +117,7 @@ class FieldReader final : public Fields {
 
   void ReadNullable(Value value, Rule rule) {
     const Type& inner = *value.type->element;
-    // A struct has a byte in the place of a length.
+    // A nullable struct has a presence byte instead of a length.
     const int64_t length = inner.kind == Kind::kStruct ? in_.Int<int8_t>() : Length(inner, rule);
     const Value element{value.type->reset(value.address, length < 0 ? 0 : 1), &inner};
     if (length < 0) return version() >= rule.nullable_since ? void() : in_.Fail();
@@ -256,7 +256,7 @@ class FieldWriter final : public Fields {
     const Kind inner = nullable.type->element->kind;
     if (inner == Kind::kStruct) out_.Int<int8_t>(count == 0 ? -1 : 1);
     if (count > 0) return OnField(nullptr, nullable.Element(first, 0), rule);
-    // Null where the version has no null is sent as an empty value.
+    // If this version doesn't allow null, an empty value is sent instead.
     const int64_t length = version() >= rule.nullable_since ? -1 : 0;
     if (inner != Kind::kStruct) WriteLength(length, inner == Kind::kString && !rule.bytes);
   }

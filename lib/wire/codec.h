@@ -34,11 +34,11 @@ void WriteFields(Value of_struct, int16_t version, bool flexible, Writer* out);
 // "hex:00ff".
 std::string PrintFields(Value of_struct, int16_t version);
 
-// A message with its description, which is in its .cc file (QUORATE_WIRE_MESSAGE).
+// Pairs a message with its description, which is in its .cc file (QUORATE_WIRE_MESSAGE).
 template <typename Message>
 Value MessageValue(const Message& message);
 
-// Decode, into a message that the caller made.
+// Like Decode, but fills a message that the caller provides.
 absl::Status DecodeInto(Value message, ApiKey key, absl::string_view body, int16_t version,
                         std::shared_ptr<const void> owner);
 

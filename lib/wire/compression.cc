@@ -32,7 +32,7 @@ class Output {
 
   char* at() { return bytes_.data() + used_; }
   [[nodiscard]] size_t room() const { return bytes_.size() - used_; }
-  // False: the limit is passed.
+  // Returns false if the output exceeds the limit.
   bool Advance(size_t count) {
     used_ += count;
     if (used_ > max_) return false;

@@ -21,8 +21,8 @@ namespace quorate::wire {
 
 inline constexpr int32_t kDecompressionRatioDefault = 200;
 
-// The limit on the decompressed size of `packed` bytes: `ratio_max` times as many, or 16 MiB if that is more, and never
-// more than `configured_max`. Text compresses to a tenth, and repetitive logs to a hundredth.
+// The limit on the decompressed size of `compressed` bytes: `ratio_max` times that size, but at least 16 MiB, and in
+// any case at most `configured_max`. Text compresses to a tenth, and repetitive logs to a hundredth.
 size_t DecompressedBytesMax(size_t compressed, int64_t configured_max, int32_t ratio_max = kDecompressionRatioDefault);
 
 // kResourceExhausted if the output exceeds `max` bytes; kInvalidArgument if the block is malformed or has trailing
@@ -39,8 +39,8 @@ struct CompressionLevels {
 // Every Kafka client can read the result.
 std::string Compress(Compression compression, absl::string_view bytes, const CompressionLevels& levels = {});
 
-// Whether Kafka's Java client can read `packed`, which Decompress can. Of LZ4 it reads only a single frame of
-// independent blocks.
+// Whether Kafka's Java client can read `compressed`, given that Decompress can. For LZ4, Java reads only a single frame
+// of independent blocks.
 bool IsPortable(Compression compression, absl::string_view compressed);
 // The part of that check which needs only the first kLz4PrefixBytes of an LZ4 frame.
 inline constexpr size_t kLz4PrefixBytes = 5;

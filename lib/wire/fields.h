@@ -54,9 +54,9 @@ struct Type {
   Kind kind;
   size_t size = 0;  // in memory
 
-  // Of a struct.
+  // Set for structs.
   void (*describe)(Fields& fields, void* value) = nullptr;
-  // Of an array and of a nullable. `reset` puts `count` new elements in the place of the old, and returns the first.
+  // Set for arrays and nullables. `reset` replaces the elements with `count` new ones, and returns the first.
   const Type* element = nullptr;
   Elements (*elements)(void* value) = nullptr;
   void* (*reset)(void* value, size_t count) = nullptr;

@@ -39,8 +39,8 @@ struct RequestFrame {
   absl::string_view body;  // for Decode
 };
 
-// `frame` is without its length. InvalidArgument when it is too short for a header or names an unknown API; then the
-// connection has to be closed (K-B1).
+// `frame` excludes the length prefix. Returns InvalidArgument if the frame is too short for a header or names an
+// unknown API; then the connection has to be closed (K-B1).
 absl::StatusOr<RequestFrame> DecodeRequestFrame(absl::string_view frame);
 
 // Kafka's error codes don't say whether a failed change may still take effect. So when a whole request of a client with
@@ -54,7 +54,7 @@ struct ResponseFrame {
 };
 absl::StatusOr<ResponseFrame> DecodeResponseFrame(absl::string_view frame, const Api& api, int16_t version);
 
-// The length, yet to be patched by FinishFrame, and the header.
+// These write the header, after a placeholder for the length that FinishFrame fills in.
 void BeginRequestFrame(const RequestHeader& header, Writer* out);
 void BeginResponseFrame(const RequestHeader& request, Writer* out, absl::string_view status = {});
 std::vector<BufferSlice> FinishFrame(Writer* out);

@@ -56,7 +56,7 @@ struct BatchHeader {
   [[nodiscard]] bool is_transactional() const { return (attributes & kTransactionalBit) != 0; }
   [[nodiscard]] bool is_control() const { return (attributes & kControlBit) != 0; }
   [[nodiscard]] bool has_delete_horizon() const { return (attributes & kDeleteHorizonBit) != 0; }
-  // Of the last record; sequences wrap from 2^31 - 1 to 0.
+  // The last record's sequence number. Sequences wrap from 2^31 - 1 to 0.
   [[nodiscard]] int32_t last_sequence() const;
 };
 
@@ -70,8 +70,8 @@ struct Batch {
   [[nodiscard]] absl::string_view records() const { return bytes.substr(kBatchHeaderBytes); }  // perhaps compressed
 };
 
-// Takes the first batch off `bytes`. None if they don't begin with a whole batch of magic 2: at the end, or if the rest
-// is truncated. The CRC isn't checked.
+// Takes the first batch off `bytes`. Returns nullopt unless `bytes` begins with a complete batch of magic 2. The CRC
+// isn't checked.
 std::optional<Batch> TakeBatch(absl::string_view* bytes);
 
 bool HasRightCrc(absl::string_view batch);
@@ -80,7 +80,7 @@ bool HasRightCrc(absl::string_view batch);
 void SetBaseOffset(int64_t offset, char* batch);
 void SetLeaderEpoch(int32_t epoch, char* batch);
 
-// All fields as they are, into kBatchHeaderBytes.
+// Writes the kBatchHeaderBytes bytes of the header, without recomputing the length or the CRC.
 void WriteBatchHeader(const BatchHeader& header, char* at);
 // The CRC of a batch with this header and these records.
 uint32_t CrcOf(const BatchHeader& header, absl::string_view records);

@@ -18,7 +18,7 @@ namespace quorate::wire {
 struct Rule {
   int16_t since = 0;
   int16_t until = std::numeric_limits<int16_t>::max();
-  int16_t nullable_since = 0;  // of a std::optional; that of a struct is nullable in all versions
+  int16_t nullable_since = 0;  // for a std::optional; an optional struct is nullable in all versions
   bool bytes = false;          // a std::string holds bytes and not text
 
   [[nodiscard]] constexpr Rule Since(int version) const {
@@ -54,7 +54,7 @@ struct Tag {
 
   uint32_t number;
   int since;
-  int64_t default_value;  // of a number
+  int64_t default_value;  // for numeric fields
 };
 
 using Records = std::vector<BufferSlice>;

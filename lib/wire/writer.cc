@@ -12,7 +12,7 @@ constexpr size_t kSpareBytes = 128;
 
 }  // namespace
 
-// The string doubles its capacity by itself.
+// Small steps are cheap, because std::string grows its capacity geometrically.
 [[gnu::noinline]] void Writer::Grow(size_t bytes) { own_.resize(used_ + bytes + kSpareBytes); }
 
 void Writer::ZigZag(int64_t value) { Varint((static_cast<uint64_t>(value) << 1) ^ static_cast<uint64_t>(value >> 63)); }

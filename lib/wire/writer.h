@@ -36,7 +36,7 @@ class Writer {
   // Overwrites four bytes that were written before any foreign slice.
   void PatchInt32(size_t position, int32_t value) { WriteBigEndian(value, own_.data() + position); }
 
-  // All of it, in order. The writer is empty afterwards.
+  // Returns everything that was written, in order. The writer is empty afterwards.
   std::vector<BufferSlice> Finish();
 
  private:

@@ -1,6 +1,6 @@
 // File: wire/messages/offset_for_leader_epoch.h
 //
-// Where a leader epoch ends in the log, so that clients and followers notice that it was truncated.
+// Finds where a leader epoch ends in the log, so that clients and followers can detect a truncation.
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_OFFSET_FOR_LEADER_EPOCH_H_

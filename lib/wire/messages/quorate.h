@@ -18,8 +18,8 @@ namespace quorate::wire {
 // The ClientSoftwareName with which a client's ApiVersions request asks for quorate's own APIs.
 inline constexpr absl::string_view kQuorateSoftwareName = "quorate";
 
-// Carries an admin method whose request or response has more than Kafka's counterpart: a read barrier, partition
-// epochs, dry runs of voter changes. An error is in the response's header (wire/frame.h).
+// Carries an admin method whose request or response has fields that Kafka's counterpart lacks: a read barrier,
+// partition epochs, dry runs of voter changes. An error is in the response's header (wire/frame.h).
 struct QuorateAdminRequest {
   static constexpr ApiKey kKey = ApiKey::kQuorateAdmin;
   std::string method;   // "/quorate.v1.Admin/DescribeTopics"

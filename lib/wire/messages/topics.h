@@ -1,6 +1,6 @@
 // File: wire/messages/topics.h
 //
-// Topics are made, deleted and given more partitions. Each topic of a request has a result of its own.
+// Creates and deletes topics, and adds partitions. Each topic of a request has a result of its own.
 //
 // Plain values; thread-safe as their owner is.
 #ifndef QUORATE_WIRE_MESSAGES_TOPICS_H_
