@@ -280,6 +280,23 @@ TEST_CASE("A journal that has gone is never begun anew", "[journal]") {
   CHECK(ReasonOf(machine.Start()) == Reason::kCorruption);
 }
 
+TEST_CASE("A broker's journal is missed even if the catalogs remain", "[journal]") {
+  Machine machine;
+  machine.options.flush = GENERATE(FlushMode::kJournal, FlushMode::kNone);
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Call([&](auto done) { machine.journal->SetBrokerEpoch(7, std::move(done)); }) == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  if (GENERATE(false, true)) machine.Settle();
+  REQUIRE(machine.Append(Key(0), MakeBatch(0, 1, 1, 100)) == absl::OkStatus());
+  machine.RunFor(absl::Seconds(3));
+  machine.Stop();
+  const std::vector<std::string> names = machine.files.List(kPath).value();
+  for (const std::string& name : names) {
+    if (name.starts_with("quorate-journal.")) REQUIRE(machine.files.Remove(JoinPath(kPath, name)).ok());
+  }
+  CHECK(ReasonOf(machine.Start()) == Reason::kCorruption);
+}
+
 TEST_CASE("One catalog that rotted is done without, and two aren't", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());

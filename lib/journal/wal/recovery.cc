@@ -249,6 +249,15 @@ absl::Status Recovery::OpenSegments() {
 
 absl::Status Recovery::ReplayAll() {
   out_.durable_end = replay_from_;
+  // Records may have followed the catalog's last frame. Its segment is kept, unless it ends there, with a whole block.
+  const bool has_last_frame = std::any_of(old_.begin(), old_.end(), [this](const OldSegment& segment) {
+    return segment.file.position < replay_from_ && replay_from_ < segment.file.end();
+  });
+  if (!has_last_frame && replay_from_ % kBlockBytes != 0) {
+    return MakeError(
+        Reason::kCorruption, Outcome::kNotApplied,
+        absl::StrCat(options_.path, " has lost the quorate-journal file with position ", replay_from_, kRemedy));
+  }
   // Each segment is valid up to the limit that a later one records, if that one was ever begun.
   std::vector<uint64_t> limits(old_.size());
   uint64_t limit = UINT64_MAX;
