@@ -39,7 +39,6 @@ absl::Status CheckAssignment(int32_t partition, const ReplicaList& brokers, size
   for (NodeId id : brokers) {
     const BrokerInfo* broker = image.FindBroker(id);
     if (broker == nullptr) return BadAssignment(partition, absl::StrCat("names unknown broker ", id.value()));
-    if (broker->fenced) return BadAssignment(partition, absl::StrCat("names fenced broker ", id.value()));
     if (IsCordoned(image, id)) return BadAssignment(partition, absl::StrCat("names cordoned broker ", id.value()));
     if (!seen.insert(id).second) return BadAssignment(partition, absl::StrCat("names broker ", id.value(), " twice"));
     any_active = any_active || broker->active();

@@ -64,6 +64,18 @@ TEST_CASE("a fenced replica is no ISR member, and never leads") {
   }
 }
 
+TEST_CASE("a manual assignment may name a fenced broker, which starts outside the ISR") {
+  Cluster cluster;
+  cluster.Start({1});
+  cluster.Register(2);  // stays fenced
+  const auto created = cluster.Create({"t", -1, -1, {{0, Nodes({2, 1})}}});
+  REQUIRE(created.status.ok());
+  const PartitionInfo info = cluster.At({created.id, 0});
+  CHECK(info.replicas == Nodes({2, 1}));
+  CHECK(info.isr == Nodes({1}));
+  CHECK(info.leader == NodeId(1));
+}
+
 TEST_CASE("what is refused, with Kafka's error") {
   Cluster cluster;
   cluster.Start({1, 2, 3});
@@ -89,7 +101,7 @@ TEST_CASE("what is refused, with Kafka's error") {
       {"negative partition", {"t", -1, -1, {{-1, Nodes({1})}}}, kInvalidReplicaAssignment},
       {"no replica", {"t", -1, -1, {{0, {}}}}, kInvalidReplicaAssignment},
       {"unknown broker", {"t", -1, -1, {{0, Nodes({1, 9})}}}, kInvalidReplicaAssignment},
-      {"fenced broker", {"t", -1, -1, {{0, Nodes({1, 4})}}}, kInvalidReplicaAssignment},
+      {"only a fenced broker", {"t", -1, -1, {{0, Nodes({4})}}}, kInvalidReplicaAssignment},
       {"broker twice", {"t", -1, -1, {{0, Nodes({1, 1})}}}, kInvalidReplicaAssignment},
       {"uneven assignment", {"t", -1, -1, {{0, Nodes({1, 2})}, {1, Nodes({1})}}}, kInvalidReplicaAssignment},
       {"replication factor 0", {"t", 1, 0}, kInvalidReplicationFactor},
