@@ -105,23 +105,33 @@ void CheckDisks(const std::vector<DiskFacts>& disks, Problems* problems) {
 }
 
 void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
-  const auto report = [problems](const char* kind, const PartitionFacts::Tally& tally, absl::string_view state,
-                                 absl::string_view remedy) {
+  const auto is_running = [&facts](NodeId id) {
+    return std::any_of(facts.brokers.begin(), facts.brokers.end(), [id](const BrokerFacts& broker) {
+      return broker.id == id && !broker.fenced && !broker.shutting_down && broker.reached.ok();
+    });
+  };
+  const auto report = [&](const char* kind, const PartitionFacts::Tally& tally, absl::string_view state,
+                          absl::string_view afterwards, absl::string_view last_resort) {
     if (tally.count == 0) return;
     const std::string brokers =
         absl::StrJoin(tally.missing, ", ", [](std::string* out, NodeId id) { absl::StrAppend(out, id.value()); });
+    const bool all_run = std::all_of(tally.missing.begin(), tally.missing.end(), is_running);
+    const std::string advice =
+        all_run ? "The brokers run. If this lasts, look for the cause in the logs of the leaders and of broker"
+                : "Bring back broker";
     problems->push_back({kind,
                          absl::StrCat(tally.count, tally.count == 1 ? " partition is " : " partitions are ", state,
                                       ": ", absl::StrJoin(tally.examples, ", "),
                                       std::cmp_greater(tally.count, kExamplesMax) ? " and more" : ""),
-                         absl::StrCat("Bring back broker", tally.missing.size() == 1 ? " " : "s ", brokers, remedy)});
+                         absl::StrCat(advice, tally.missing.size() == 1 ? " " : "s ", brokers,
+                                      all_run ? "" : afterwards, last_resort)});
   };
   const PartitionFacts& partitions = facts.partitions;
-  report("partitions_offline", partitions.offline, "without a leader",
+  report("partitions_offline", partitions.offline, "without a leader", "",
          "; if no replica returns, quorate leader-election --election-type unclean accepts a loss of records");
-  report("under_min_isr", partitions.under_min_isr, "below min.insync.replicas, so acks=all fails", "");
-  report("under_replicated", partitions.under_replicated, "under-replicated",
-         ", and wait for the replicas to catch up");
+  report("under_min_isr", partitions.under_min_isr, "below min.insync.replicas, so acks=all fails", "", "");
+  report("under_replicated", partitions.under_replicated, "under-replicated", ", and wait for the replicas to catch up",
+         "");
   const size_t wanted = std::min(kInternalReplicas, facts.brokers.size());
   for (const auto& [topic, replicas] : partitions.internal_replicas) {
     if (replicas >= wanted) continue;

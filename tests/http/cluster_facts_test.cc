@@ -53,6 +53,8 @@ TEST_CASE("Partitions are summed by problem, gravest first", "[http]") {
   CHECK(problems[0].message == "1 partition is without a leader: sole-7");
   CHECK(problems[3].message == "6 partitions are under-replicated: orders-0, orders-1, orders-2 and more");
   CHECK(absl::StartsWith(problems[3].remedy, "Bring back broker 3,"));
+  facts.brokers[2].fenced = false;
+  CHECK(absl::StartsWith(FindProblems(facts)[1].remedy, "The brokers run."));
 }
 
 TEST_CASE("A long transaction is named as text", "[http]") {
