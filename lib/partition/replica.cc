@@ -14,6 +14,7 @@ namespace {
 constexpr absl::Duration kHandOverBackoffMin = absl::Seconds(5);
 constexpr absl::Duration kHandOverBackoffMax = absl::Seconds(320);
 constexpr absl::Duration kHandOversForgottenAfter = absl::Minutes(10);
+constexpr absl::Duration kLastingFailure = absl::Milliseconds(500);
 
 }  // namespace
 
@@ -107,10 +108,11 @@ void Replica::OnFailed(Instant now, Effects* out) {
     inherited_ = leading()->ProposeIsr(now, false, out);  // one in flight may still be committed
     refusal_.Remember(now, wire::kKafkaStorageError);
   }
-  failed_ = true;
+  if (!std::exchange(failed_, true)) failed_at_ = now;
   log_.Close();
   EndRole(wire::kKafkaStorageError, out);
   HandOver(now, out);
+  if (HasFailedForLong(now) && assignment().isr.size() == 1 && !assignment().elr.empty()) Resign(now, out);
   CheckInvariants();
 }
 
@@ -123,6 +125,8 @@ void Replica::OnDamage(Instant now, std::vector<OffsetRange> damaged, Effects* o
   }
   HandOverIfDamaged(now, out);
 }
+
+bool Replica::HasFailedForLong(Instant now) const { return failed_ && now - failed_at_ >= kLastingFailure; }
 
 Instant Replica::NextHandOver() const {
   const bool is_possible =
@@ -234,12 +238,12 @@ std::optional<IsrProposal> Replica::ProposeIsr(Instant now, Effects* out) {
     for (const NodeId member : assignment().isr) {
       if (member != options_.self) others.isr.push_back({member, kNoBrokerEpoch});
     }
-    // An empty ISR asks for an eligible leader replica. A log that has only failed may be back in a moment, with
+    // An empty ISR asks for an eligible leader replica. A log that has just failed may be back in a moment, with
     // records of acks=1 that those replicas lack.
     const bool has_eligible = std::any_of(placement_.peers.begin(), placement_.peers.end(), [this](const Peer& peer) {
       return peer.active && Contains(assignment().elr, peer.id);
     });
-    if (others.isr.empty() && !(has_eligible && open())) return std::nullopt;
+    if (others.isr.empty() && !(has_eligible && (open() || HasFailedForLong(now)))) return std::nullopt;
     return others;
   }
   std::optional<IsrProposal> proposal = leading()->ProposeIsr(now, resigns, out);

@@ -164,6 +164,7 @@ class Replica {
   void EndRole(wire::ErrorCode error, Effects* out);
   // The error with which all requests fail; NONE if they are served.
   [[nodiscard]] wire::ErrorCode CheckAvailable() const;
+  [[nodiscard]] bool HasFailedForLong(Instant now) const;
   [[nodiscard]] Instant NextHandOver() const;
   [[nodiscard]] bool IsDamagedLeader() const { return leading() != nullptr && !log_.damaged().empty(); }
   void HandOverIfDamaged(Instant now, Effects* out);
@@ -177,6 +178,7 @@ class Replica {
   Placement placement_;
   LogState log_;
   bool failed_ = false;                     // until the log is open again
+  Instant failed_at_;                       // when failed_ was set
   std::optional<int32_t> resumable_epoch_;  // the leader epoch that a failure of the log interrupted
   Instant hand_over_at_;                    // the earliest time for the next hand-over
   int hand_overs_ = 0;                      // recent ones; each doubles the backoff

@@ -296,5 +296,19 @@ TEST_CASE("a leader that lacks records and is alone in the ISR resigns to an eli
   CHECK((proposal.has_value() && proposal->isr.empty()) == has_eligible);
 }
 
+TEST_CASE("a leader that is alone in the ISR resigns to an eligible replica if its log keeps failing", "[failures]") {
+  Troubled t;
+  if (GENERATE(false, true)) t.Open();
+  t.info.elr = {NodeId(2)};
+  t.Assign(1, 5, {1});
+  t.replica.OnFailed(t.now, &t.effects);
+  CHECK_FALSE(t.replica.ProposeIsr(t.now, &t.effects).has_value());
+  t.now = t.now + absl::Milliseconds(640);
+  t.effects.isr = false;
+  t.replica.OnFailed(t.now, &t.effects);
+  CHECK(t.effects.isr);
+  CHECK(t.replica.ProposeIsr(t.now, &t.effects).value().isr.empty());
+}
+
 }  // namespace
 }  // namespace quorate::partition
