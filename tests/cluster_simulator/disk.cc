@@ -47,6 +47,10 @@ class Disk::WatchedFile final : public File {
     return written;
   }
   absl::Status Sync() override {
+    // One byte stands for the zeros that ZeroFill has left out, or the file would look cut short.
+    if (const uint64_t size = file_->Size().value_or(UINT64_MAX); size < allocated_ && size % 4096 == 0) {
+      file_->ZeroFill(size, 1).IgnoreError();
+    }
     absl::Status synced = file_->Sync();
     if (synced.ok() && is_journal_) disk_->unsynced_records_.clear();
     return synced;

@@ -297,6 +297,38 @@ TEST_CASE("A broker's journal is missed even if the catalogs remain", "[journal]
   CHECK(ReasonOf(machine.Start()) == Reason::kCorruption);
 }
 
+TEST_CASE("A journal whose newest file is removed or cut short proves nothing", "[journal]") {
+  Machine machine;
+  for (const int64_t epoch : {7, 8}) {
+    machine.Stop();
+    REQUIRE(machine.Start() == absl::OkStatus());
+    REQUIRE(machine.Call([&](auto done) { machine.journal->SetBrokerEpoch(epoch, std::move(done)); }).ok());
+    REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  }
+  const std::string last = MakeBatch(1, 1, 1, 100);
+  REQUIRE(machine.Append(Key(0), MakeBatch(0, 1, 1, 100)) == absl::OkStatus());
+  REQUIRE(machine.Append(Key(0), last) == absl::OkStatus());
+  machine.files.Crash();
+  machine.Stop();
+  machine.files.Restart(testing::Survival::kNone);
+  const std::string newest = JoinPath(kPath, machine.files.List(kPath).value().back());
+  const std::string bytes = machine.files.Contents(newest);
+  REQUIRE(absl::StrContains(bytes, last));
+  SECTION("untouched") {
+    REQUIRE(machine.Start() == absl::OkStatus());
+    CHECK(machine.journal->LastBrokerEpoch() == 8);
+  }
+  SECTION("removed") {
+    REQUIRE(machine.files.Remove(newest).ok());
+    CHECK(ReasonOf(machine.Start()) == Reason::kCorruption);
+  }
+  SECTION("cut between two groups") {
+    machine.files.SetContents(newest, bytes.substr(0, bytes.find(last) / 4096 * 4096));
+    REQUIRE(machine.Start() == absl::OkStatus());
+    CHECK(machine.journal->LastBrokerEpoch() == std::nullopt);
+  }
+}
+
 TEST_CASE("One catalog that rotted is done without, and two aren't", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());

@@ -431,10 +431,12 @@ bool Settler::CatalogIsDue(bool is_wanted) {
   const WrittenCatalog& last = catalogs_.back();
   const uint64_t grown = applied - last.replay_from;
   const bool many = grown >= std::max(options_.segment_bytes, kCatalogsPerGrowth * last.bytes);
-  // The first catalog predates the journal, so a start couldn't tell from it that a broker's journal was removed.
-  const bool is_first = last.replay_from == kBlockBytes && grown > 0 &&
-                        catalog_->With([](const Catalog& catalog) { return catalog.broker_epoch.has_value(); });
-  if (!many && !is_first && !MustFree() && !is_wanted) return false;
+  // A start misses a broker's newest journal segment only if a catalog points into it. A huge one isn't worth that.
+  const std::optional<JournalSegment> newest = segments_->Find(applied - 1);
+  const bool lags = newest.has_value() && last.replay_from <= newest->position + kBlockBytes &&
+                    kCatalogsPerGrowth * last.bytes <= options_.segment_bytes && grown > 0 &&
+                    catalog_->With([](const Catalog& catalog) { return catalog.broker_epoch.has_value(); });
+  if (!many && !lags && !MustFree() && !is_wanted) return false;
   // A catalog is named after the position from which the journal is replayed, so the journal must have grown.
   if (grown == 0 && std::exchange(touched_at_, applied) != applied) hooks_.touch();
   return grown > 0;

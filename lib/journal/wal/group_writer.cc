@@ -169,18 +169,19 @@ uint64_t GroupWriter::Encode(uint64_t position) {
 }
 
 // Syncing a file that has grown commits the file system's own journal, and takes twice as long. So a new segment is
-// zero-filled ahead in steps; a recycled one already has its blocks.
+// zero-filled ahead in steps; a recycled one already has its blocks. A block at least follows each group, so that
+// recovery notices a file that was cut short.
 absl::Status GroupWriter::WritePieces(uint64_t from) {
   uint64_t end = from;
   for (absl::string_view slice : slices_) end += slice.size();
   if (absl::Status status = active_->file->WriteAt(from, slices_); !status.ok()) {
     return ExplainFull(files_, path_, end - from, std::move(status));
   }
-  if (end <= active_->filled) return absl::OkStatus();
+  if (end < active_->filled) return absl::OkStatus();
   active_->filled = end;
   const bool is_large = end - from > kFillBytes / 4;  // its sync has enough to do
-  const uint64_t fill = std::min(kFillBytes, active_->capacity - end);
-  if (is_large || fill == 0) return absl::OkStatus();
+  const uint64_t fill = std::min(is_large ? kBlockBytes : kFillBytes, active_->capacity - end);
+  if (fill == 0) return absl::OkStatus();
   const absl::Status filled = ExplainFull(files_, path_, fill, active_->file->ZeroFill(end, fill));
   if (filled.ok()) active_->filled += fill;
   return ReasonOf(filled) == Reason::kDiskFull ? absl::OkStatus() : filled;

@@ -89,6 +89,7 @@ class Recovery {
   void RaiseMark(uint64_t mark);
   void Apply(const PendingFrame& pending);
   bool DropTorn();
+  [[nodiscard]] bool IsCutShort(uint64_t end) const;
   [[nodiscard]] bool HasBrokerEpoch() const;
   void RevokeBrokerEpoch();
   absl::Status CopyUncertain();
@@ -251,7 +252,7 @@ absl::Status Recovery::ReplayAll() {
   out_.durable_end = replay_from_;
   // Records may have followed the catalog's last frame. Its segment is kept, unless it ends there, with a whole block.
   const bool has_last_frame = std::any_of(old_.begin(), old_.end(), [this](const OldSegment& segment) {
-    return segment.file.position < replay_from_ && replay_from_ < segment.file.end();
+    return segment.header.has_value() && segment.file.position < replay_from_ && replay_from_ < segment.file.end();
   });
   if (!has_last_frame && replay_from_ % kBlockBytes != 0) {
     return MakeError(
@@ -418,7 +419,15 @@ bool Recovery::DropTorn() {
   const bool drops = torn != pending_.end();
   pending_.erase(torn, pending_.end());
   const uint64_t end = pending_.empty() ? out_.durable_end : pending_.back().header.end();
-  return drops || has_remains_ || synced_end_ > end || !unknown_ends_.empty();
+  return drops || has_remains_ || synced_end_ > end || !unknown_ends_.empty() || IsCutShort(end);
+}
+
+// A file goes on behind its last synced group, unless it is full.
+bool Recovery::IsCutShort(uint64_t end) const {
+  if (last_ == nullptr) return false;
+  const JournalSegment& file = last_->file;
+  return file.filled < file.capacity &&
+         file.position + file.filled <= RoundUp(std::max(end, file.position + 1), kBlockBytes);
 }
 
 bool Recovery::HasBrokerEpoch() const {
