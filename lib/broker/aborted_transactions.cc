@@ -13,7 +13,7 @@
 namespace quorate::broker {
 namespace {
 
-// Replays a response, and behind it the batches of its open transactions.
+// Replays a response's batches, and then the later batches of the transactions that it leaves open.
 struct MarkerSearch {
   void Observe(const partition::BatchInfo& batch) {
     producers.Observe(batch, 0);
@@ -66,7 +66,7 @@ AbortedInResponse::AbortedInResponse(const std::vector<BufferSlice>& slices) {
     end_ = Offset(header.next_offset());
     if (!header.is_transactional()) continue;
     batches_.push_back(ToInfo(header, walk));
-    // A marker that still has its record has failed to be read.
+    // kEmptied for a batch that still has its record means that the read failed.
     if (batches_.back().marker == partition::Marker::kEmptied && header.records_count > 0) is_readable_ = false;
   }
   if (bytes != SizeOf(slices)) is_readable_ = false;
@@ -87,7 +87,7 @@ void AbortedInResponse::AddForgotten(journal::Journal* journal, journal::Partiti
   if (batches_.empty() || begin_ >= forgotten.below) return std::move(done)(absl::OkStatus());
   const auto search = std::make_shared<MarkerSearch>();
   for (const partition::BatchInfo& batch : batches_) search->Observe(batch);
-  // One more, because a transaction without a marker ends just before the batch that shows it.
+  // Read one offset further: a transaction whose marker is lost ends just before the batch that reveals the loss.
   const Offset to = search->open.empty() ? end_ : std::min(end_ + forgotten.length, forgotten.below) + 1;
   const Offset limit = std::min(to, replica.end());
   if (limit > replica.durable()) return std::move(done)(absl::UnavailableError("the markers aren't on disk yet"));

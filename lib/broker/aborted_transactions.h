@@ -2,7 +2,7 @@
 //
 // Lists the aborted transactions of a read_committed response (K-F5), and rebuilds abort markers that a log has lost.
 //
-// A Replica is passed on its partition's strand. Otherwise any thread, one at a time.
+// Functions that take a Replica run on its partition's strand. The others run on any thread, one at a time.
 #ifndef QUORATE_BROKER_ABORTED_TRANSACTIONS_H_
 #define QUORATE_BROKER_ABORTED_TRANSACTIONS_H_
 
@@ -24,12 +24,13 @@ class AbortedInResponse {
 
   // `from` is the offset that the slices were read from.
   void AddKnown(const partition::Replica& replica, Offset from);
-  // Finds those that the replica has forgotten, by their markers in the response and in the log behind it. `done` runs
-  // once, perhaps inside the call, and must keep this object alive.
+  // Finds the aborted transactions that the replica has forgotten, by their markers in the response and in the log
+  // behind it. `done` runs once, perhaps inside the call, and must keep this object alive.
   void AddForgotten(journal::Journal* journal, journal::PartitionKey key, const partition::Replica& replica,
                     journal::Journal::Done done);
   // A consumer skips a listed producer's batches until it sees an abort marker. So this lists only transactions that
-  // have a batch in the response, and truncates it before the successor of a transaction whose marker is missing.
+  // have a batch in the response, and truncates the response before a producer's next transaction if the abort marker
+  // is missing.
   std::vector<wire::FetchResponse::AbortedTransaction> Finish(std::vector<BufferSlice>* slices) const;
 
  private:

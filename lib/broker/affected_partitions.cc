@@ -90,8 +90,8 @@ bool AffectedPartitions::empty() const {
 }
 
 void AffectedPartitions::Take(size_t checks, std::vector<PartitionId>* found) {
-  // The entry being scanned is out of its list, so that other threads may append meanwhile. Its rest returns to the
-  // front.
+  // The entry being scanned is out of its list, so that other threads may append meanwhile. An unfinished entry returns
+  // to the front.
   const auto go_on = [&](auto member) {
     RelockableLock lock(mutex_);
     auto& list = this->*member;

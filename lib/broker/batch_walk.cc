@@ -24,7 +24,7 @@ absl::Status ReadSlice(const BufferSlice& slice, uint64_t at, size_t length, std
   return slice.file->ReadAt(slice.position + at, length, out);
 }
 
-// Replaces the slices by one in memory, in which every batch is portable. Leaves them if they can't be read.
+// Replaces the slices by one in memory, in which every batch is portable. Leaves them unchanged if they can't be read.
 void RecompressSlices(std::vector<BufferSlice>* slices) {
   auto all = std::make_shared<std::string>();
   BatchWalk walk(*slices);

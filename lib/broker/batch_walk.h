@@ -57,9 +57,9 @@ void TruncateAt(Offset limit, std::vector<BufferSlice>* slices);
 // compressed anew, so the result may be a little larger or smaller.
 void TruncateForConsumer(Offset limit, std::vector<BufferSlice>* slices);
 
-// Calls `visit` for each batch that ends above `from` and begins below `to`, until it returns false. Then `done`. A
-// damaged range ends the walk with kCorruption, unless `on_skip` is set: that is called, and the walk goes on behind
-// it.
+// Calls `visit` for each batch that ends above `from` and begins below `to`, until it returns false. Then it calls
+// `done`. A damaged range ends the walk with kCorruption, unless `on_skip` is set: then the walk calls `on_skip` and
+// continues after the range.
 using Visitor = absl::AnyInvocable<bool(const wire::BatchHeader& header, const BatchWalk& walk)>;
 void WalkLog(journal::Journal* journal, journal::PartitionKey key, Offset from, Offset to, Visitor visit,
              absl::AnyInvocable<void(absl::Status) &&> done,

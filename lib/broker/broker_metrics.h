@@ -30,7 +30,8 @@ class BrokerMetrics {
   // Counts a refused batch. Returns how many had this error since it was last logged, or 0 if it was logged recently.
   uint64_t CountRefusal(wire::ErrorCode error, Instant now);
 
-  // A partition's oldest open transaction has changed. Both are the times at which one began; nullopt: none is open.
+  // A partition's oldest open transaction has changed. The arguments are the start times of the former and the present
+  // one, or nullopt if none is open.
   void OnOldestTransaction(std::optional<int64_t> before_ms, std::optional<int64_t> now_ms);
 
   void Collect(int64_t wall_ms, MetricsBuilder* out) const;

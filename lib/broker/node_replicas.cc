@@ -192,7 +192,7 @@ class NodeReplicas final : public Replicas {
   const std::shared_ptr<Housekeeping> housekeeping_;
   std::shared_ptr<Fetchers> fetchers_;           // null without a channel to other brokers
   std::shared_ptr<Wakeups> wakeups_;             // likewise
-  std::shared_ptr<IsrProposals> isr_proposals_;  // null without one to the controller
+  std::shared_ptr<IsrProposals> isr_proposals_;  // null without a channel to the controller
 };
 
 }  // namespace

@@ -26,7 +26,7 @@ constexpr int kOpenRetriesMax = 5;
 constexpr absl::Duration kReportInterval = absl::Minutes(1);
 constexpr size_t kWaitingToOpenMax = 10'000;
 
-// A deposed leader lacks the batches that its successor took, and would judge their producers wrongly.
+// A deposed leader lacks the batches that its successor took, and would check their producers against outdated state.
 bool FollowsFromProducerState(wire::ErrorCode error) {
   return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
          error == wire::kInvalidTxnState || error == wire::kPolicyViolation;

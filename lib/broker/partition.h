@@ -9,7 +9,7 @@
 // When the log fails, requests get KAFKA_STORAGE_ERROR, a leader hands over, and the log is opened again after a
 // backoff.
 //
-// When an invariant of the state machine breaks (base/invariant.h), no output of the event leaves. Pending requests
+// When an invariant of the state machine breaks (base/invariant.h), the event's effects are dropped. Pending requests
 // fail, the replica is closed for good, and the node hands over its leaderships and stops.
 //
 // Thread-safe. Functions and callbacks run on the strand: they must not block, and may call this object again. Close it
@@ -60,7 +60,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   [[nodiscard]] const std::string& topic() const { return topic_; }
   [[nodiscard]] journal::PartitionKey key() const { return {id_.topic.value(), id_.partition}; }
 
-  // Sets the partition's metadata before this object is shared, so that no request finds it without. `proposed`: the
+  // Sets the partition's metadata before this object is shared, so that no request finds it unassigned. `proposed`: the
   // ISR that was proposed while the partition was dormant.
   void Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers,
                std::optional<partition::IsrProposal> proposed = std::nullopt);
@@ -112,12 +112,12 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // For errors that follow from the log and that clients don't retry. `done` runs on any thread.
   void ConfirmError(wire::ErrorCode error, absl::AnyInvocable<void(wire::ErrorCode) &&> done);
 
-  // Inside an action: `finish` runs with what the state machine says of the token; `wake` when there is something to
-  // read.
+  // Inside an action: each registers a callback and returns its token. `finish` runs when the state machine reports the
+  // token as finished, and `wake` when there are records to read.
   uint64_t WaitForFinish(Finish finish);
   uint64_t WaitForData(partition::ReadLimit limit, Offset after, Task wake);
   void ForgetWait(uint64_t token);
-  // The same from anywhere.
+  // Like ForgetWait, from any thread.
   void StopWaiting(uint64_t token);
 
   // The log start offset, for responses. From any thread.

@@ -22,7 +22,7 @@ int64_t ToMs(absl::Duration duration) {
 absl::Duration JitterOf(const PartitionId& id, absl::Duration jitter) {
   const int64_t ms = absl::ToInt64Milliseconds(jitter);
   if (ms <= 0) return absl::ZeroDuration();
-  constexpr uint64_t kOdd = 0x9E3779B97F4A7C15;  // spreads neighbours
+  constexpr uint64_t kOdd = 0x9E3779B97F4A7C15;  // scatters adjacent partitions
   const uint64_t mixed = (id.topic.value().low() + static_cast<uint64_t>(id.partition) + 1) * kOdd;
   return absl::Milliseconds(static_cast<int64_t>((mixed >> 1) % static_cast<uint64_t>(ms)));
 }

@@ -121,7 +121,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   [[nodiscard]] bool takes_records() const { return takes_records_.load(std::memory_order_relaxed); }
   // All Partitions that exist now.
   [[nodiscard]] std::vector<std::shared_ptr<Partition>> Partitions() const;
-  // Those of compacted topics.
+  // The existing Partitions of compacted topics.
   struct Compacted {
     std::shared_ptr<Partition> partition;
     std::shared_ptr<const TopicRules> rules;
@@ -140,7 +140,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   [[nodiscard]] MetadataImagePtr ImageIfUnfenced() const;
 
   // Whether the journal has the partition, and this table neither uses it nor has seen its topic deleted. If so, it
-  // isn't opened before the next ReleaseStrays, even if it is assigned again: its log is about to go.
+  // isn't opened before the next ReleaseStrays, even if it is assigned again: its log is about to be set aside.
   [[nodiscard]] bool ClaimStray(const journal::PartitionKey& key);
   // Ends the claims. Once all strays are set aside, topics that have the name of one can be opened, too.
   void ReleaseStrays(bool are_set_aside);
@@ -158,7 +158,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // Runs on the strand that applies metadata. Work on many partitions is left to the background.
   void OnMetadata(MetadataImagePtr image, const MetadataDelta& delta);
   void OnSettingsChanged();
-  // Our registration. Once it is unfenced, the image is up to date with the cluster.
+  // Sets this broker's registration. Once the broker is unfenced, the image is up to date with the cluster.
   void SetBrokerEpoch(BrokerEpoch epoch);
   // Fails pending requests. Later lookups return NOT_LEADER_OR_FOLLOWER.
   void Close();
@@ -203,7 +203,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   mutable Mutex mutex_;
   MetadataImagePtr image_ QUORATE_GUARDED_BY(mutex_) = MetadataImage::Empty();
   absl::btree_map<TopicId, std::shared_ptr<Topic>> topics_
-      QUORATE_GUARDED_BY(mutex_);  // ordered, so that a seed repeats
+      QUORATE_GUARDED_BY(mutex_);  // ordered, for deterministic simulations
   absl::flat_hash_map<std::string, std::shared_ptr<Topic>> names_ QUORATE_GUARDED_BY(mutex_);
   int16_t level_ QUORATE_GUARDED_BY(mutex_) = 0;  // of quorate.version, in image_
   DormantIsrs dormant_isrs_ QUORATE_GUARDED_BY(mutex_);
@@ -218,7 +218,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   bool registered_ QUORATE_GUARDED_BY(mutex_) = false;      // image_ has had a registration of this incarnation
   bool waited_to_lead_ QUORATE_GUARDED_BY(mutex_) = false;  // some partition has waited for that registration
   absl::btree_set<PartitionId> removed_ QUORATE_GUARDED_BY(mutex_);  // as HasRemoved; none of them has a Partition
-  // Until strays are set aside: the names of stored_topics_, and those of them whose deletion was seen.
+  // Until strays are set aside: stored_topics_ by name, and the stored topics whose deletion this broker saw.
   absl::flat_hash_map<std::string, absl::flat_hash_set<TopicId>> stored_names_ QUORATE_GUARDED_BY(mutex_);
   absl::flat_hash_set<TopicId> seen_deleted_ QUORATE_GUARDED_BY(mutex_);
   absl::btree_set<PartitionId> claimed_strays_ QUORATE_GUARDED_BY(mutex_);

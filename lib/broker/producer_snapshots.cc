@@ -17,7 +17,7 @@ constexpr uint64_t kSnapshotIntervalBytes = 1 << 20;
 // A large snapshot is saved less often, so that snapshots add at most an eighth to the bytes written.
 constexpr uint64_t kLogBytesPerSnapshotByte = 8;
 
-// Otherwise the snapshot lacks batches that readers can get.
+// If a hole has been repaired since, the snapshot misses batches that are readable again, and can't be used.
 bool HolesAreStillDamaged(const partition::Producers& producers, const journal::PartitionState& state) {
   return std::ranges::all_of(producers.holes(), [&](const partition::Producers::Hole& hole) {
     Offset from = std::max(hole.begin, state.start);

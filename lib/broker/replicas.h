@@ -123,7 +123,7 @@ struct ReplicasDependencies {
   std::shared_ptr<LogSink> log_sink;
   std::shared_ptr<DamageRelay> damage;     // null: replicas learn of damage only when they are opened or read
   std::shared_ptr<PeerContact> contact;    // null: there is no failure detector
-  std::shared_ptr<BrokerMetrics> metrics;  // null: they aren't read
+  std::shared_ptr<BrokerMetrics> metrics;  // null: metrics aren't exported
   // The effective settings of a topic. Thread-safe; called when a topic is first used, and after OnSettingsChanged.
   std::function<partition::Settings(const MetadataImage& image, const TopicInfo& topic)> settings;
   // Creates an empty coordinator for the groups of one partition. Thread-safe; null: this node coordinates no groups.
@@ -175,7 +175,7 @@ class Replicas {
   virtual void OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) = 0;
   // Topics' settings have changed, and are read again.
   virtual void OnSettingsChanged() = 0;
-  // Our registration; kNoBrokerEpoch while there is none, or we are leaving: then no ISR change is proposed.
+  // Sets this broker's registration. With kNoBrokerEpoch (unregistered, or shutting down) no ISR change is proposed.
   virtual void SetBrokerEpoch(BrokerEpoch epoch) = 0;
   virtual void OnControllerChanged() = 0;
 

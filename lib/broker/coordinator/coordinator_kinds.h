@@ -45,7 +45,7 @@ struct OfGroups {
   static Response Refuse(const Request& request, int16_t version, wire::ErrorCode error);
   // Whether the request only writes. Such a request is refused at once while too few replicas are in sync.
   static bool OnlyWrites(const Request& request);
-  // Whether the response says that another member has the caller's group.instance.id. Clients end on that.
+  // Whether the response says that another member has the caller's group.instance.id. That is fatal to clients.
   static bool FencesInstance(const Response& response);
 };
 

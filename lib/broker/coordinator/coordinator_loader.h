@@ -1,8 +1,9 @@
 // File: broker/coordinator/coordinator_loader.h
 //
-// Loads a partition of an internal topic into a new coordinator: all records from the log start offset to a given end,
-// batch by batch, and those of transactions once these commit. A group coordinator then gets those of open ones. Each
-// chunk of the log is a separate task on the journal's reading thread, so that other readers get their turn.
+// Loads a partition of an internal topic into a new coordinator: all records from the log start offset to a given end.
+// A transaction's records are applied when it commits; a group coordinator also gets those of open transactions, as
+// pending. Each chunk of the log is a separate task on the journal's reading thread, so that other readers get their
+// turn.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_LOADER_H_
@@ -27,7 +28,7 @@ struct Loaded {
   std::unique_ptr<Coordinator> coordinator;  // before its Start
   int64_t records = 0;
   int64_t unreadable = 0;    // skipped, so that one bad record doesn't cost all clients their coordinator
-  std::string first_reason;  // of the first of those
+  std::string first_reason;  // why the first one was unreadable
   std::vector<journal::OffsetRange> skipped;  // damaged
 };
 

@@ -8,9 +8,9 @@
 //        → active: requests, time and metadata changes go to the coordinator
 //        → idle, when an append fails: memory was ahead of the log, so the log is loaded again
 //
-// A coordinator that breaks an invariant (base/invariant.h) is reloaded in the same way. No output of its last event
-// leaves, and the log is still authoritative. The node keeps running, because the next coordinator would get the same
-// requests, and one bug would take down broker after broker.
+// A coordinator that breaks an invariant (base/invariant.h) is reloaded in the same way. The effects of its last event
+// are dropped, and the log is still authoritative. The node keeps running, because the next coordinator would get the
+// same requests, and one bug would take down broker after broker.
 //
 // Requests that arrive during loading wait briefly. Records are appended even while too few replicas are in sync: they
 // commit when there are enough again, and requests that wait for that time out. So the log never lacks the
@@ -67,7 +67,7 @@ class CoordinatorBatches {
   };
 
   std::deque<Open> open_;  // not committed yet
-  size_t placed_ = 0;      // of them, from the front
+  size_t placed_ = 0;      // how many of open_, from the front, have offsets
   size_t bytes_ = 0;
   uint64_t committed_ = 0;
 };
@@ -101,7 +101,7 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
   void Resign(wire::ErrorCode error);
   // Topics were created, deleted or extended.
   void OnTopicsChanged();
-  // `verification`: of the transaction in which the request writes.
+  // `verification` is set if the request writes in a transaction.
   void Handle(Caller caller, Request request, ResponseCallback<Response> respond, Verification verification);
 
  private:
@@ -167,7 +167,7 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
   void RefreshRules();
   void LogLimit(absl::string_view key);
   void CarryOut(const Verification& verification = std::nullopt);
-  // Each kind has its own.
+  // Specialized for each Kind.
   void CarryOutEffects(typename Kind::Effects effects, const Verification& verification);
   // These two wait until all batches so far are committed.
   void SendAfterLog(uint64_t token, Response response, bool needs_leader_check);

@@ -31,7 +31,7 @@ class CoordinatorShards : public std::enable_shared_from_this<CoordinatorShards<
   explicit CoordinatorShards(ShardContext<Kind> context)
       : context_(std::make_shared<const ShardContext<Kind>>(std::move(context))) {}
 
-  // These two as in GroupCoordinators.
+  // Handle and Led behave as in GroupCoordinators.
   void Handle(int32_t partition, Caller caller, Request request, ResponseCallback<Response> respond,
               std::optional<partition::Verification> verification = std::nullopt);
   [[nodiscard]] std::vector<int32_t> Led() const;
@@ -39,7 +39,8 @@ class CoordinatorShards : public std::enable_shared_from_this<CoordinatorShards<
   void Start() { LoadAllLater(); }
   // Call after the partition table has received the delta.
   void OnMetadata(const MetadataDelta& delta);
-  // Our registration. Until it is unfenced, the image may lack topics that groups have offsets of.
+  // Sets this broker's registration. Until the broker is unfenced, the image may lack topics that groups have offsets
+  // of.
   void SetBrokerEpoch(BrokerEpoch epoch);
   // Pending and later requests fail with NOT_COORDINATOR.
   void Stop();

@@ -21,7 +21,7 @@ constexpr absl::Duration kMarkersLateAfter = absl::Minutes(1);
 
 }  // namespace
 
-// The calls of one round run side by side, and the last one to end begins the next round.
+// The calls of one round run concurrently, and the last one to end begins the next round.
 struct MarkerWriter::Job {
   Mutex mutex;
   transactions::Markers markers QUORATE_GUARDED_BY(mutex);  // with the partitions that are left
@@ -107,7 +107,7 @@ void MarkerWriter::EndCall(const std::shared_ptr<Job>& job, const wire::WriteTxn
     if (response != nullptr && !response->markers.empty()) {
       for (const auto& topic : response->markers.front().topics) {
         for (const auto& [index, error] : topic.partitions) {
-          // A partition that refuses the epoch is past this transaction.
+          // A partition that refuses the epoch has already seen this transaction end.
           if (error == wire::kNone || error == wire::kInvalidProducerEpoch) {
             left[topic.name].erase(index);
           } else {
@@ -176,7 +176,7 @@ void MarkerWriter::WriteOne(const std::string& topic, int32_t index, const group
         std::move(batch), write,
         [done = std::move(done)](wire::ErrorCode error, Offset) mutable { std::move(done)(error); });
   }
-  // The group coordinator has to load its log again if the partition refuses one of its batches, so ask first.
+  // The group coordinator has to load its log again if the partition refuses one of its batches, so check first.
   found.partition->Do([groups = groups_, index, marker, info = batch.info, done = std::move(done)](
                           partition::Replica& replica, partition::Effects* /*out*/) mutable {
     wire::ErrorCode error = replica.CheckLeader(-1);

@@ -1,7 +1,7 @@
 // File: broker/coordinator/marker_writer.h
 //
-// Both ends of WriteTxnMarkers. As a coordinator's broker, it brings the markers of a decided transaction to the
-// leaders of its partitions. As a leader, it appends them. A marker for __consumer_offsets goes through that
+// Both ends of WriteTxnMarkers. On the coordinator's broker, it sends the markers of a decided transaction to the
+// leaders of its partitions. On a leader, it appends them. A marker for __consumer_offsets goes through that
 // partition's group coordinator, whose memory must follow the order of its log.
 //
 // Thread-safe.
@@ -30,7 +30,7 @@ class MarkerWriter : public std::enable_shared_from_this<MarkerWriter> {
   // may never run once `cancelled` is set.
   void Send(transactions::Markers markers, int32_t coordinator_epoch,
             std::shared_ptr<const std::atomic<bool>> cancelled, Task done);
-  // K-T24.
+  // Appends the request's markers to the partitions that this broker leads (K-T24).
   void Write(const wire::WriteTxnMarkersRequest& request, ResponseCallback<wire::WriteTxnMarkersResponse> respond);
 
  private:

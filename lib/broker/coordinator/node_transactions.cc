@@ -29,7 +29,7 @@ ShardContext<OfTransactions> MakeShardContext(const std::shared_ptr<BrokerContex
           {std::bind_front(&MarkerWriter::Send, markers), std::bind_front(&ProducerIdPool::Next, producer_ids)}};
 }
 
-// One of a few errors makes every client retry a TxnOffsetCommit.
+// Only a few errors make every client retry a TxnOffsetCommit, and NOT_ENOUGH_REPLICAS isn't among them.
 wire::ErrorCode AsCommitError(wire::ErrorCode error) {
   return error == wire::kNotEnoughReplicas ? wire::kCoordinatorLoadInProgress : error;
 }
@@ -117,7 +117,7 @@ void NodeTransactions::CommitOffsets(groups::Caller caller, wire::TxnOffsetCommi
                      [partition, claim, commit = std::move(commit)](wire::ErrorCode error,
                                                                     partition::Verification verification) mutable {
                        if (error != wire::kNone) return std::move(commit)(error, verification);
-                       // The coordinator has to load its log again if the partition refuses its batch, so ask first.
+                       // The coordinator has to load its log again if the partition refuses its batch, so check first.
                        partition->Do([claim, verification, commit = std::move(commit)](partition::Replica& later,
                                                                                        partition::Effects*) mutable {
                          std::move(commit)(later.CheckVerified(verification, claim.producer_id, claim.producer_epoch),

@@ -32,7 +32,7 @@ class NodeTransactions final : public TransactionCoordinators {
   void DescribeProducers(const wire::DescribeProducersRequest& request,
                          ResponseCallback<wire::DescribeProducersResponse> respond) override;
 
-  // The node passes its metadata and its end on to them.
+  // The node forwards metadata changes and Stop to the shards.
   [[nodiscard]] CoordinatorShards<OfTransactions>& shards() const { return *shards_; }
   [[nodiscard]] const std::shared_ptr<TransactionVerifier>& verifier() const { return verifier_; }
 

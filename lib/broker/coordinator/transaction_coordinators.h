@@ -3,7 +3,7 @@
 // A broker's part in transactions (docs/internals/transactions.md). It coordinates the transactional ids of those
 // partitions of __transaction_state that it leads, and takes markers and transactional offsets for its other ones.
 //
-// Without the coordinator of an id, the response is NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE or
+// If this broker can't act as an id's coordinator, the response is NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE or
 // COORDINATOR_LOAD_IN_PROGRESS. Below level 4 of quorate.version it is UNSUPPORTED_VERSION.
 //
 // Thread-safe, with `respond` as in broker/replicas.h.

@@ -2,7 +2,8 @@
 //
 // Asks a transaction's coordinator before a partition takes the transaction's first batch (KIP-890). Without that, a
 // late batch could open a transaction that no marker ever ends. Under the old protocol the coordinator confirms that
-// the producer has added the partition (K-T10); under transaction.version 2 it adds it (K-T11).
+// the producer has added the partition (K-T10); under transaction.version 2 the coordinator adds the partition itself
+// (K-T11).
 //
 // The producer's further batches wait behind the first, so they keep their order. The connections' limits on requests
 // in flight bound them.
@@ -35,7 +36,7 @@ struct TransactionClaim {
 
 class TransactionVerifier : public std::enable_shared_from_this<TransactionVerifier> {
  public:
-  // The error is one that a Produce may return: NOT_ENOUGH_REPLICAS stands for all that a retry may mend.
+  // The error is one that a Produce may return: NOT_ENOUGH_REPLICAS stands for every retriable error.
   using Done = absl::AnyInvocable<void(wire::ErrorCode, partition::Verification) &&>;
 
   // `channel` may be null, and must live until the partitions are closed.
@@ -49,7 +50,7 @@ class TransactionVerifier : public std::enable_shared_from_this<TransactionVerif
   // As Partition::Append, for a transactional batch.
   void Append(std::shared_ptr<Partition> partition, TransactionClaim claim, NewBatch batch, partition::Write write,
               Partition::Finish finish);
-  // Inside an action of a leader. `done` runs once, on any thread.
+  // Call it inside an action of the leading Partition. `done` runs once, on any thread.
   void Verify(const Partition& partition, const partition::Replica& replica, const TransactionClaim& claim, Done done);
 
  private:

@@ -1,10 +1,10 @@
 // File: broker/lifecycle/controller_channel.h
 //
-// What a broker says to the active controller (KIP-631), as an interface: the broker room decides when to speak
-// and what an answer means; who the active controller is, how it is reached, and that a request waits for a
-// leader while there is none, is the business of who implements this (the node room).
+// The interface for a broker's requests to the active controller (KIP-631). The broker module decides when to send
+// them, and interprets the responses. The implementation, in the node module, finds and reaches the active controller,
+// and holds a request while there is none.
 //
-// A call's error is about the whole request: KafkaErrorOf(status) has the controller's number when it refused.
+// A call's error concerns the whole request. If the controller refused it, KafkaErrorOf(status) is the error code.
 //
 // Implementations are thread-safe. `done` runs exactly once, on any thread, also inside the call.
 #ifndef QUORATE_BROKER_LIFECYCLE_CONTROLLER_CHANNEL_H_

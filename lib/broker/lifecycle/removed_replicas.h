@@ -26,7 +26,7 @@ class RemovedReplicas : public std::enable_shared_from_this<RemovedReplicas> {
                   std::shared_ptr<MetadataLease> lease)
       : context_(std::move(context)), table_(std::move(table)), lease_(std::move(lease)) {}
 
-  // Doesn't call the table.
+  // Doesn't call the table, so the caller may hold the table's lock.
   void Add(const PartitionId& id);
 
  private:

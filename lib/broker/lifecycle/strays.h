@@ -2,7 +2,7 @@
 //
 // A stray is a partition that the journal has and the metadata don't assign to this broker, although the broker saw no
 // deletion. Its topic may have been deleted during a long absence, or the metadata log may have been formatted anew.
-// The broker can't tell which, so it sets the records aside, says so, and deletes them only after a delay.
+// The broker can't tell which, so it sets the records aside, logs that, and deletes them only after a delay.
 //
 // The delay counts this process's running time, so a wall clock that jumps deletes nothing.
 //
@@ -27,7 +27,7 @@ class Strays : public std::enable_shared_from_this<Strays> {
          std::shared_ptr<MetadataLease> lease)
       : context_(std::move(context)), table_(std::move(table)), lease_(std::move(lease)) {}
 
-  // Call it whenever the broker may have become unfenced. It acts only the first time that the broker is.
+  // Call it whenever the broker may have become unfenced. It acts only once, when the broker is first unfenced.
   void OnMetadata();
 
  private:

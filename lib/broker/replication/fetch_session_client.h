@@ -5,9 +5,9 @@
 // partitions.
 //
 //   session.Set(id, position, high_watermark);            // as often as it changes
-//   const FetchSessionClient::Question question = session.Next(limits);
-//   … the response: session.OnResponse(question.number, error, session_id), and for each partition in it
-//   session.PositionIn(id, question.number)                 // the position that the leader responded to
+//   const FetchSessionClient::NumberedRequest request = session.Next(limits);
+//   … the response: session.OnResponse(request.number, error, session_id), and for each partition in it
+//   session.PositionIn(id, request.number)                 // the position that the leader responded to
 //
 // One request may supersede another: while the leader keeps a request parked, the next one can name new partitions. The
 // new request then waits for all of them, and the older one completes empty (K-F11).

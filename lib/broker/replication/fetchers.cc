@@ -34,7 +34,8 @@ using partition::Replica;
 constexpr int kInFlightMax = 4;
 constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
 
-// A turn is paid for in advance with this much of the budget, so that few are granted before the first bytes arrive.
+// Granting a turn charges the throttle this much in advance, so that few turns are granted before the first bytes
+// arrive.
 constexpr absl::Duration kTurnDeposit = absl::Milliseconds(10);
 
 int64_t DepositOf(int64_t rate, const ReplicasOptions& options) {

@@ -49,7 +49,7 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
 
   // The replica's fetch position may have changed. On the partition's strand.
   void OnChange(const std::shared_ptr<Partition>& partition, const partition::Replica& replica);
-  // Our registration. kNoBrokerEpoch changes nothing: a broker that shuts down keeps following.
+  // Sets this broker's registration. kNoBrokerEpoch changes nothing: a broker that shuts down keeps following.
   void SetBrokerEpoch(BrokerEpoch epoch);
   // Sends no more requests, and drops later responses.
   void Stop();
@@ -85,7 +85,7 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
     std::shared_ptr<Partition> partition;
     Position requested;
     const wire::FetchResponse::PartitionData* data = nullptr;
-    absl::Duration backoff;  // the backoff, in case of an error
+    absl::Duration backoff;  // applies in case of an error
   };
 
   Fetchers(std::shared_ptr<BrokerContext> context, ReplicaChannel* channel)

@@ -52,11 +52,11 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   static std::shared_ptr<IsrProposals> Make(std::shared_ptr<BrokerContext> context, ControllerChannel* channel,
                                             std::shared_ptr<PartitionTable> table = nullptr);
 
-  // The replica leads and may have something to propose. From anywhere.
+  // The replica leads and may have something to propose. From any thread.
   void OnChange(const std::shared_ptr<Partition>& partition);
   // The table may have something to propose.
   void OnDormantIsrs() { SendDue(); }
-  // Our registration; kNoBrokerEpoch while there is none or we are leaving: then nothing is proposed.
+  // Sets this broker's registration. With kNoBrokerEpoch (unregistered, or shutting down) nothing is proposed.
   void SetBrokerEpoch(BrokerEpoch epoch);
   void OnControllerChanged();
   void Stop();
@@ -82,7 +82,7 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   void ArmTimer(Instant when) QUORATE_REQUIRES(mutex_);
   bool HasDormantDue(Instant now) QUORATE_REQUIRES(mutex_);
   void OnDormantOutcomes(const Round& round, const AlterPartitionResponse& reply, Instant now) QUORATE_REQUIRES(mutex_);
-  // False if it has to wait.
+  // False if the proposal already got a response, and may not be repeated yet.
   bool MayPropose(const PartitionId& id, const Proposal& proposal, Instant now) QUORATE_REQUIRES(mutex_);
 
   // ---- Without mutex_ ----
@@ -103,9 +103,9 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   absl::btree_set<PartitionId> due_ QUORATE_GUARDED_BY(mutex_);  // leaders to poll for a proposal
   std::set<std::pair<Instant, PartitionId>> later_ QUORATE_GUARDED_BY(mutex_);
   Instant timer_at_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();
-  bool checks_lag_ QUORATE_GUARDED_BY(mutex_) = false;  // its timer runs
+  bool checks_lag_ QUORATE_GUARDED_BY(mutex_) = false;  // the timer for CheckLag is armed
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
-  bool busy_ QUORATE_GUARDED_BY(mutex_) = false;  // with a round
+  bool busy_ QUORATE_GUARDED_BY(mutex_) = false;  // a round is in progress
   Instant not_before_ QUORATE_GUARDED_BY(mutex_);
   int failures_ QUORATE_GUARDED_BY(mutex_) = 0;  // in a row
   Instant dormant_not_before_ QUORATE_GUARDED_BY(mutex_);

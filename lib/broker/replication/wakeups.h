@@ -46,7 +46,7 @@ class Wakeups : public std::enable_shared_from_this<Wakeups> {
   struct Follower {
     std::deque<Call> due;
     absl::btree_set<PartitionId> called;  // due, in flight, or waiting to be rechecked
-    bool busy = false;                    // with a request
+    bool busy = false;                    // a request is in flight
   };
 
   void SendDue(NodeId id);

@@ -44,8 +44,8 @@ Offset EndOfSlices(const std::vector<BufferSlice>& slices) {
   return end;
 }
 
-// A follower passes a hole with the batch behind it. A hole at the end of the log has none, and below
-// min.insync.replicas none can be written before that follower has caught up.
+// A follower advances past a hole when it gets the next batch. A hole at the end of the log has no next batch, and
+// below min.insync.replicas none can be written until that follower has caught up. So the leader sends an empty one.
 BufferSlice EmptyBatchBelow(Offset end, const partition::Replica& replica) {
   const auto batch =
       std::make_shared<const std::string>(wire::EmptyBatch(end.value() - 1, LeaderEpochAt(replica, end - 1)));
@@ -165,7 +165,7 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
   Offset from(requested_.fetch_offset);
   partition::ReadPlan plan;
   throttle_rate_ = partition::kUnthrottled;
-  // Behind a gap the reader stands at the damage, and the replica decides as it would there.
+  // If the last read found only a gap and then damage, plan the read as if it began at the damage.
   const Offset gap_end = std::exchange(gap_end_, kNoOffset);
   const auto meets_damage = [&] { return gap_end > from && plan.error == wire::kNone && !plan.diverging.has_value(); };
   if (params.follower != kNoNode) {

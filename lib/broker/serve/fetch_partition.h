@@ -103,7 +103,7 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   void TakeSlices(const FetchParams& params, Budget budget, Offset limit, std::vector<BufferSlice> slices);
   // `has_aborted`: the consumer reads committed records only, and a transaction from its offset on was aborted.
   void ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit, bool has_aborted);
-  // From any thread, for records from the disk, or whose aborted transactions may be forgotten.
+  // Used for records that come from the disk, or whose aborted transactions the replica may have forgotten. Any thread.
   void TakeSlicesWithAborted(const OwnerPtr& owner, Budget budget, Offset limit, std::vector<BufferSlice> slices);
 
   // True: the read met a damaged range, which the replica now knows, so it can be planned again.

@@ -112,18 +112,18 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   Strand strand_;
 
   // ---- On the strand ----
-  absl::btree_map<Key, EntryPtr> entries_;  // ordered, so that a seed repeats
+  absl::btree_map<Key, EntryPtr> entries_;  // ordered, for deterministic simulations
   std::vector<EntryPtr> queue_;             // those before `queue_begin_` are spent
   size_t queue_begin_ = 0;
   std::optional<Call> request_;    // the current request
   std::vector<Call> next_;         // requests that wait for the read in flight
   std::vector<EntryPtr> read_;     // the partitions read for the current request, in order
   uint64_t response_bytes_ = 0;    // the record bytes gathered for the current request
-  uint64_t available_ = 0;         // the sum of their FetchPartition::available
-  size_t full_ = 0;                // how many of them can add nothing more
+  uint64_t available_ = 0;         // the sum of FetchPartition::available over `read_`
+  size_t full_ = 0;                // how many partitions in `read_` can add nothing more
   bool throttled_ = false;         // the response budget granted the current read less than the request allows
   ResponseBudget::Charge charge_;  // for `response_bytes_` and the current read
-  size_t unknown_ = 0;             // how many of them don't exist
+  size_t unknown_ = 0;             // how many partitions in `read_` don't exist
   bool urgent_ = false;            // the response must go out at once
   EntryPtr reading_;               // the partition being read, or null
   bool closed_ = false;

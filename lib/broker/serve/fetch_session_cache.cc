@@ -114,7 +114,8 @@ void FetchSessionCache::EvictSessionOf(NodeId follower) {
   sessions_.erase(found);
 }
 
-// One that is idle goes first, then a smaller one; a follower's only for another follower (K-F13).
+// Evicts an idle session first, or else a smaller one. An active follower's session is evicted only for another
+// follower (K-F13).
 bool FetchSessionCache::EvictFor(bool follower, size_t partitions) {
   if (sessions_.size() < context_->options.fetch_sessions_max) return true;
   if (sessions_.empty()) return false;

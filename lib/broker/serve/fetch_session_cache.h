@@ -33,7 +33,7 @@ class FetchSessionCache : public std::enable_shared_from_this<FetchSessionCache>
     std::shared_ptr<FetchSession> session;
     int32_t next_epoch = 1;
     bool by_id = false;         // its partitions are named by topic id
-    NodeId follower = kNoNode;  // followers are the last to lose theirs
+    NodeId follower = kNoNode;  // followers' sessions are evicted last
     Instant last_used;
   };
 

@@ -32,7 +32,7 @@ namespace {
 //
 // Thread-safe.
 
-// All -1: there is none.
+// All fields are -1 if no record matches.
 struct FoundOffset {
   Offset offset = kNoOffset;
   int64_t timestamp = -1;
@@ -120,7 +120,8 @@ void SearchTime(journal::Journal* journal, journal::PartitionKey key, Offset sta
   SearchNextPart(std::move(search));
 }
 
-// The largest time of all, off the headers: what is known of a part may be that of a record that was deleted.
+// Finds the largest timestamp by reading every batch header, because a part's `newest_ms` may be unknown or belong to a
+// deleted record.
 void ReadLargestTime(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset limit,
                      const OnSkip& on_skip, Done done) {
   auto largest = std::make_shared<int64_t>(-1);

@@ -125,7 +125,7 @@ void RefusedBatches::Add(Instant now, size_t partition, const wire::BatchHeader&
   active_.store(true, std::memory_order_release);
   const Key key{partition, batch.producer_id, batch.producer_epoch};
   if (refusals_.size() >= kRefusalsMax) {
-    // The overflow stands in for all entries, so the map can start again.
+    // Until overflow_until_ every batch counts as following a refusal, so the entries aren't needed.
     overflow_until_ = until_;
     refusals_.clear();
   }
