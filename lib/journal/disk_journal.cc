@@ -32,7 +32,7 @@ absl::Status StalledError(const std::string& path) {
 }
 
 // nullopt: the broker can't vouch for this directory's data, because some of it may be lost unnoticed. A damaged range
-// doesn't count: its replica knows the missing offsets, and gives up its own claim, as when it finds damage later.
+// doesn't count: its replica knows which offsets are missing, and handles them like damage that is found later.
 std::optional<int64_t> ProvenEpoch(const Catalog& catalog) {
   // Release 0.2.0 describes damage without naming offsets.
   const bool damaged = std::any_of(catalog.partitions.begin(), catalog.partitions.end(), [](const auto& entry) {
@@ -269,7 +269,7 @@ void DiskJournal::Settle(absl::Duration limit, Done done) {
 
 // ---- Strays ----
 
-// The batches settle first, so that the directory has them all, and a start after a crash writes nothing into it.
+// The batches settle first, so that the directory has them all, and recovery after a crash writes nothing into it.
 void DiskJournal::SetAside(std::vector<PartitionKey> keys, Done done) {
   constexpr absl::Duration kSettleMax = absl::Seconds(5);
   Done settled = [this, keys = std::move(keys), done = std::move(done)](absl::Status status) mutable {
@@ -337,7 +337,8 @@ std::vector<OffsetRange> DiskJournal::DamagedRanges(PartitionKey key) const {
   });
 }
 
-// A catalog may be long in coming, or impossible without an inode. A frame is durable with the next group.
+// The next catalog may be far off, or impossible to write without a free inode. So the damage also goes into a frame,
+// which is durable with the next group.
 void DiskJournal::SaveDamage(const PartitionKey& key) {
   settler_->SaveCatalogs();
   if (quorate_version_ < kQuorateVersionJournal) return;

@@ -91,7 +91,7 @@ class DiskJournal final : public Journal {
 
   // OK unless the disk, the settler or a partition's directory can't take these batches.
   [[nodiscard]] absl::Status FindObstacle(const std::vector<PartitionAppend>& appends) const;
-  // OK unless the writer is offline or stuck, which the reserve doesn't help against.
+  // OK unless the writer is offline or stuck. That also stops the partitions that may use the reserve.
   [[nodiscard]] absl::Status CheckWriter() const;
   void WriteBrokerEpoch(int64_t broker_epoch, Done done);
 

@@ -14,7 +14,7 @@ namespace {
 constexpr absl::Duration kCheckInterval = absl::Milliseconds(200);
 constexpr uint64_t kMetadataBytes = 1u << 20;  // the file system's own overhead
 constexpr uint64_t kCopies = 2;                // a record is written to the journal and to its segment
-// The part of the reserve that is left to the metadata log, the catalog and deletions alone.
+// The part of the reserve that only the metadata log, the catalog and deletions may use.
 constexpr uint64_t kLastReserveBytesMax = 32u << 20;
 
 }  // namespace

@@ -105,7 +105,7 @@ struct KnownPartition {
   Epoch last_epoch = Epoch(-1);  // the leader epoch of the last batch, damaged or not; -1: there is none
 };
 
-// A partition's directory that has records, but is unknown to the journal beside it: somebody has put it there.
+// A partition's directory that has records, but is unknown to the journal beside it: it was copied in from elsewhere.
 struct UnlistedPartition {
   std::string path;
   std::string topic;
@@ -151,7 +151,7 @@ struct CompactionLimits {
   absl::Duration delete_retention = absl::Hours(24);     // delete.retention.ms
   absl::Duration producer_expiration = absl::Hours(24);  // producer.id.expiration.ms
   bool keeps_markers = false;  // another replica may have the records of a transaction, and still lack its marker
-  // Called before each step of the pass, on the journal's thread and without a lock held. False cancels the rest of
+  // Called before each step of the pass, on the settler's thread and without a lock held. False cancels the rest of
   // the pass. Null: always true.
   std::function<bool()> permitted = nullptr;
 };
@@ -224,7 +224,7 @@ class Journal {
   // ---- Queries ----
   // All partitions, by key, as they are on disk at the time of the call.
   [[nodiscard]] virtual std::vector<KnownPartition> Partitions() const = 0;
-  // The same for each directory. Below kQuorateVersionJournal, new partitions go to the first.
+  // The partitions of each directory. Below kQuorateVersionJournal, new partitions go to the first.
   [[nodiscard]] virtual std::vector<DirectoryState> Directories() const = 0;
   // Whether the partition was created and not removed since, even if that isn't on disk yet.
   [[nodiscard]] virtual bool Has(PartitionKey key) = 0;
@@ -260,7 +260,8 @@ class Journal {
   virtual void SetQuorateVersion(int16_t level) = 0;
   // Completes when all earlier changes are on disk, also with FlushMode::kNone.
   virtual void Flush(Done done) = 0;
-  // Cheap, to be called at each rise. On disk within a second or so, and with the next append anyway.
+  // Cheap, so call it whenever the high watermark rises. The value is on disk within a second or so, and with the next
+  // append anyway.
   virtual void RaiseWatermark(PartitionKey key, Offset high_watermark) = 0;
 
   // Drops the oldest segments that are beyond the limits and below the high watermark (K-L33). Returns the log start
@@ -273,9 +274,9 @@ class Journal {
   // Applies to new segments. Not stored: the caller sets non-default limits again after each start.
   virtual void SetSegmentLimits(PartitionKey key, SegmentLimits limits) = 0;
   // Fills damaged offsets with another replica's batches, which are in memory and checked by the caller. Offsets of
-  // `range` without a batch become a gap. Returns the offset up to which it took them; the caller goes on there. The
-  // range stops being damaged when it or a segment is complete, or soon after the last call. All other records stay.
-  // Completes in any order. kOverloaded: try again in a moment.
+  // `range` without a batch become a gap. Returns the offset up to which it took the batches, where the caller
+  // continues. The range stops being damaged once all of it, or all of it in one segment, is filled, or soon after the
+  // last call. All other records stay. Completes in any order. kOverloaded: try again in a moment.
   virtual void Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) = 0;
   // Imports a copy of another broker's segments as the log of a partition that never had a record, all or nothing.
   virtual void Import(PartitionKey key, const CopiedLog& log, Done done) = 0;
@@ -315,7 +316,7 @@ class Journal {
   // Like Remove, but the records stay on disk, in directories named TOPIC-PARTITION.ID-stray. The partitions must not
   // be in use. After an error the caller tries again with those that the journal still has.
   virtual void SetAside(std::vector<PartitionKey> keys, Done done) = 0;
-  // Calls `is_due` for each such directory, on the journal's thread, and deletes it if the result is true.
+  // Calls `is_due` for each such directory, on the settler's thread, and deletes it if the result is true.
   using StrayVisitor = std::function<bool(const PartitionKey& key, const std::string& path)>;
   virtual void SweepStrays(StrayVisitor is_due, Done done) = 0;
 

@@ -3,7 +3,7 @@
 // A broker's journal over several data directories. Each directory has a DiskJournal of its own, and each partition
 // lives in one of them. A directory that goes offline fails only the calls of its partitions.
 //
-// Nothing is stored about the routes: a start finds each partition where it is. A new partition goes to the directory
+// The routes aren't stored: Open finds each partition in its directory. A new partition goes to the directory
 // that has the fewest, among those that accept records.
 #ifndef QUORATE_JOURNAL_ROUTING_JOURNAL_H_
 #define QUORATE_JOURNAL_ROUTING_JOURNAL_H_
@@ -102,15 +102,15 @@ class RoutingJournal final : public Journal {
   [[nodiscard]] std::optional<size_t> RouteOf(const PartitionKey& key) const;
   // The partition's journal. An unknown partition gets one that is online, which refuses the call as it should.
   [[nodiscard]] DiskJournal* Of(const PartitionKey& key) const;
-  [[nodiscard]] size_t CountPlaces() const;  // the first so many directories take new partitions
+  [[nodiscard]] size_t CountPlaces() const;  // how many of the first directories take new partitions
   void ForgetIfRemoved(const PartitionKey& key);
-  // One directory after the other, so that `is_due` never runs twice at a time.
+  // One directory after the other, so that `is_due` never runs concurrently.
   void SweepFrom(size_t index, const StrayVisitor& is_due, absl::Status status, Done done);
 
   std::vector<std::unique_ptr<DiskJournal>> journals_;  // constant after Open
   std::atomic<int16_t> quorate_version_;
 
-  // This lock comes before the journals' own.
+  // Lock order: this mutex first, then those of the journals.
   mutable Mutex mutex_;
   absl::flat_hash_map<PartitionKey, size_t> routes_ QUORATE_GUARDED_BY(mutex_);
   std::vector<size_t> counts_ QUORATE_GUARDED_BY(mutex_);  // of the routes to each journal

@@ -58,7 +58,7 @@ class Catalog {
   // Call after a replay: queues all partitions that have data in the journal for the settler.
   void QueueAll();
   void Queue(const PartitionKey& key, PartitionLog* log, uint64_t position);
-  // Queues it at its oldest position, also if it waits at a later one.
+  // Queues the partition at its oldest position, even if it is already queued at a later one.
   void Requeue(const PartitionKey& key, PartitionLog* log);
   // No queued partition needs the journal below this position.
   [[nodiscard]] uint64_t OldestNeeded() const;

@@ -201,7 +201,7 @@ void AddNeeds(const PartitionLog& log, WrittenCatalog* written) {
   }
 }
 
-// The entries behind `*last`, at most a slice of them. False when there are no more.
+// Appends up to kEntriesPerSlice entries that follow `*last`. False when there are no more.
 bool TakeSlice(const Catalog& catalog, std::optional<PartitionKey>* last, WrittenCatalog* written, std::string* out) {
   auto next = last->has_value() ? catalog.partitions.upper_bound(**last) : catalog.partitions.begin();
   for (int i = 0; i < kEntriesPerSlice && next != catalog.partitions.end(); ++i, ++next) {

@@ -34,10 +34,10 @@ struct CatalogHeader {
 
 struct WrittenCatalog {
   uint64_t replay_from = 0;
-  uint64_t needs_from = 0;  // all of the journal from here on
+  uint64_t needs_from = 0;  // the catalog needs all of the journal from here on
   uint64_t bytes = 0;
-  // And the segments that hold these sorted positions, of partitions that can't settle. The file's header has only the
-  // lowest of all.
+  // The sorted positions needed by partitions that can't settle. Their journal segments stay, too. The file's
+  // header records only the lowest needed position.
   std::vector<uint64_t> pinned = {};
 };
 

@@ -27,10 +27,10 @@ struct Change {
     kTruncate = 5,         // offset: the new end; segment_base and segment_bytes if it is in a segment
     kReset = 6,            // offset
     kBrokerEpoch = 7,      // offset: the broker's epoch; no partition
-    kReplace = 8,          // file: replaces the segments from its base up to `offset`; cleaned_to. A repair
+    kReplace = 8,          // segment: replaces those from its base up to `offset`; cleaned_to. A repair
                            // has filled `segment_bytes` offsets from `segment_base` on
-    kImport = 9,           // files, start, offset: the end; epoch, of all batches
-    kDamage = 10,          // damage. Only a start applies it: the running catalog has had it before.
+    kImport = 9,           // segments, start, offset: the end; epoch, of all batches
+    kDamage = 10,          // damage. Only recovery applies it: a running catalog has the ranges already.
   };
   Type type = Type::kCreate;
   Epoch epoch;
@@ -46,7 +46,7 @@ struct Change {
 };
 
 std::string EncodeChange(const Change& change);
-// nullopt: not one of those above.
+// nullopt: the bytes are malformed, or the type is unknown.
 std::optional<Change> DecodeChange(absl::string_view bytes);
 
 }  // namespace quorate::journal

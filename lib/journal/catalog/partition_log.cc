@@ -39,7 +39,7 @@ void CheckInvariants(const PartitionLog& log) {
 }  // namespace
 
 void PartitionLog::Append(const BatchesSummary& batches, uint64_t position, Offset watermark) {
-  // The last batch in the journal may be damaged in its count of offsets; the next one says where it really ends.
+  // The last batch in the journal may have a damaged offset count. The next batch shows where it really ends.
   if (batches.first < end && !damaged.empty() && !runs.empty() && runs.back().first < batches.first) {
     runs.back().last = batches.first - 1;
     RemoveRange({batches.first, end}, &damaged);
@@ -180,7 +180,7 @@ bool PartitionLog::MarkDamaged(OffsetRange range, absl::string_view description)
 bool PartitionLog::ClearDamage(OffsetRange range) {
   if (!RemoveRange(range, &damaged)) return false;
   if (damaged.empty()) damage.clear();
-  // Compaction has left out the segments up to the damage, so their keys may be there twice.
+  // Compaction has left out the segments up to the damage, so their keys may still have duplicates.
   cleaned_to = std::min(cleaned_to, start);
   pass = 0;
   return true;

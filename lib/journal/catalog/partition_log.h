@@ -63,7 +63,7 @@ struct PartitionLog {
   bool sweep = false;                // the directory may hold files, or bytes of files, that aren't named here
   std::string damage;                // describes the corruption, with file and offset; empty: none is known
   std::vector<OffsetRange> damaged;  // as PartitionState::damaged
-  Offset cleaned_to;                 // compaction left no key twice below this
+  Offset cleaned_to;                 // compaction left no duplicate keys below this
   // Batches of an older epoch followed those of a newer one, so `epochs` no longer gives each batch's epoch.
   bool epochs_fell = false;
 
@@ -111,9 +111,8 @@ struct PartitionLog {
   void DropUselessSnapshots();
 };
 
-// Retention: finds the segments of a partition that exceed its age or size limit (K-L33, K-L34).
-// The log start offset after the oldest segments beyond `limits` are dropped: whole segments, oldest first, up to the
-// first one that must stay, and only below the high watermark.
+// Retention (K-L33, K-L34): returns the log start offset after the oldest segments beyond `limits` are dropped: whole
+// segments, oldest first, up to the first one that must stay, and only below the high watermark.
 Offset StartAfterRetention(const PartitionLog& log, const RetentionLimits& limits, Offset high_watermark,
                            int64_t now_ms);
 

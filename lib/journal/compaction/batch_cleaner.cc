@@ -12,7 +12,7 @@
 namespace quorate::journal {
 namespace {
 
-// nullopt: not all of them can be read.
+// nullopt if any record is malformed.
 std::optional<std::vector<wire::RecordView>> ReadRecords(absl::string_view bytes) {
   std::vector<wire::RecordView> records;
   wire::RecordReader reader(bytes);

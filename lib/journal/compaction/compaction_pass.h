@@ -105,7 +105,7 @@ class CompactionPass {
     CompactionLimits limits;
     int64_t now_ms = 0;
     size_t keys_bytes_max = 0;
-    bool has_last_segment = false;  // then the last batch stays, so that readers reach the log's end
+    bool has_last_segment = false;  // if so, the last batch stays, so that readers reach the log's end
     bool merges = true;             // false: each segment is replaced by itself, which needs the least space
     std::function<bool(uint64_t bytes)> borrow_space;  // on the disk, for the new segments beside the old ones
     std::function<void(uint64_t bytes)> give_space_back;
@@ -136,7 +136,7 @@ class CompactionPass {
   absl::Status Copy(const wire::Batch& batch);
   [[nodiscard]] BatchFate FateOf(const wire::Batch& batch, std::string* changed);
   [[nodiscard]] Offset EndOf(size_t index) const;
-  [[nodiscard]] size_t GroupEnd(size_t begin) const;  // segments that fit into one
+  [[nodiscard]] size_t GroupEnd(size_t begin) const;  // of the segments that merge into one
   absl::Status BeginGroup();
   [[nodiscard]] absl::Status NoSpaceError() const;
   absl::StatusOr<Progress> EndGroup();

@@ -115,7 +115,7 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
 }
 
 void Compactor::CloseLastSegment(const PartitionKey& key) {
-  if (hooks_.is_settling(key)) return;  // the round would open it again
+  if (hooks_.is_settling(key)) return;  // the settler's round would reopen the segment
   const uint64_t catalogs = hooks_.catalogs_written();
   catalog_->With([&](Catalog& catalog) {
     PartitionLog* log = catalog.Find(key);

@@ -7,7 +7,7 @@
 // A segment rolls only with an append, and a full disk refuses those. So a pass then takes the newest segment too, and
 // any share of dirty bytes is enough.
 //
-// A pass that fails leaves everything as it was. So does one whose partition is truncated meanwhile.
+// A pass that fails, or whose partition is truncated meanwhile, discards its unfinished output.
 //
 // Compact may be called from any thread; the work is done on `executor`, which it shares with the settler.
 #ifndef QUORATE_JOURNAL_COMPACTION_COMPACTOR_H_

@@ -83,7 +83,8 @@ absl::StatusOr<std::optional<wire::Batch>> LogScanner::Next() {
   return CorruptionError(path_, position_, "no batch begins here");
 }
 
-// No cluster hands out so many ids. Adding, unlike setting a bit, also keeps the producers of a second import apart.
+// Imported producer ids are shifted above any id that a cluster hands out. Adding, unlike setting a bit, also keeps the
+// producers of a second import apart.
 constexpr int64_t kImportedIdShift = int64_t{1} << 48;
 
 void ShiftProducerId(const wire::Batch& batch, char* copy) {

@@ -37,7 +37,7 @@ struct LogCopy {
   FileSystem* files = nullptr;
   std::string from;                                                    // the partition's directory, as Kafka left it
   std::string data_directory;                                          // this node's
-  std::function<void(const wire::Batch& batch)> on_batch = {};         // each, as it is in the copy
+  std::function<void(const wire::Batch& batch)> on_batch = {};         // for each batch, as it is copied
   std::function<void(uint64_t bytes, uint64_t all)> on_progress = {};  // about every 64 MiB, and at the end
 };
 
@@ -55,7 +55,7 @@ absl::StatusOr<CopiedLog> CopyLog(const LogCopy& job);
 // Removes the remains of a copy, imported or not. OK if there is none.
 absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory);
 
-// Moves a copied log into the directory of the partition that imports it. Its segments get names there
+// PlaceCopy moves a copied log into the directory of the partition that imports it. Its segments get names there
 // that no catalog knows, like a compaction's output. One change in the journal then makes them the partition's log. A
 // crash before that leaves an empty partition, and files that the sweep removes.
 //

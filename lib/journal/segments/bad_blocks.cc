@@ -72,7 +72,7 @@ void BadBlocks::SetSuspect(const std::string& path, Suspect suspect) {
   const MutexLock lock(mutex_);
   suspects_[path] = suspect;
   if (suspects_.size() <= kSuspectsMax) return;
-  // The oldest is most likely of a file that was deleted.
+  // The oldest suspect most likely belongs to a deleted file.
   suspects_.erase(std::min_element(suspects_.begin(), suspects_.end(),
                                    [](const auto& a, const auto& b) { return a.second.since < b.second.since; }));
 }
@@ -85,7 +85,7 @@ bool BadBlocks::DiskWorks() const {
   if (status.ok()) status = (*file)->WriteAt(0, {kProbeName});
   if (status.ok()) status = (*file)->Sync();
   options_.files->Remove(path).IgnoreError();
-  return status.ok() || IsOutOfSpace(status);  // on a full disk, too, a lost block needs a way out
+  return status.ok() || IsOutOfSpace(status);  // a full disk must not keep a block from counting as lost
 }
 
 }  // namespace quorate::journal

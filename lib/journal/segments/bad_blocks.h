@@ -1,6 +1,6 @@
 // File: journal/segments/bad_blocks.h
 //
-// Tells a block that the device has lost from a read error that passes. Consumers skip damage, and repairs and
+// Distinguishes a block that the device has lost from a transient read error. Consumers skip damage, and repairs and
 // truncations drop it, so EIO becomes damage only if the same bytes keep failing while the disk takes a synced write.
 //
 // Thread-safe; blocking.
@@ -27,21 +27,21 @@ class BadBlocks {
   // `options` outlives it.
   explicit BadBlocks(const JournalOptions& options) : options_(options) {}
 
-  // As File::ReadAt, but a lost block reads as zeros. Behind the first `needed` bytes, a failing block ends the result.
+  // As File::ReadAt, but a lost block reads as zeros. After the first `needed` bytes, a failing block ends the result.
   absl::Status Read(File* file, const std::string& path, uint64_t position, uint64_t needed, uint64_t length,
                     std::string* out);
 
  private:
-  // A file's first failed read. It stands for the file's other failing blocks, so that they don't wait in turn.
+  // A file's first failed read. It stands for the file's other failing blocks, so that each needn't wait kLostAfter.
   struct Suspect {
     uint64_t position = 0;
     uint64_t length = 0;
     Instant since;
   };
 
-  // A success clears the file's suspect, if it covers it.
+  // A successful read that covers the file's suspect range clears it.
   absl::Status TryRead(File* file, const std::string& path, uint64_t position, uint64_t length, std::string* out);
-  // For a read that has just failed.
+  // Whether the bytes of a read that has just failed count as lost.
   bool IsLost(File* file, const std::string& path, uint64_t position, uint64_t length);
   [[nodiscard]] std::optional<Suspect> FindSuspect(const std::string& path) const;
   void SetSuspect(const std::string& path, Suspect suspect);

@@ -20,7 +20,7 @@ namespace quorate::journal {
 
 class DamageTracker {
  public:
-  // `options` and `catalog` outlive it. `save` has the partition's ranges written to the disk.
+  // `options` and `catalog` outlive it. `save` persists a partition's damaged ranges.
   DamageTracker(const JournalOptions& options, SharedCatalog* catalog, std::function<void(const PartitionKey&)> save)
       : options_(options), catalog_(catalog), save_(std::move(save)), bad_blocks_(options) {}
 
@@ -29,8 +29,8 @@ class DamageTracker {
   void Clear(const PartitionKey& key, uint64_t generation, OffsetRange range);
   // Marks the offsets of the segments that are gone. Blocks for the disk.
   void CheckSegmentsExist(const PartitionKey& key);
-  // Marks the offsets of all segments if the directory is another topic's. False then, and if that can't be told.
-  // Blocks for the disk.
+  // Marks the offsets of all segments if the directory is another topic's. Returns false in that case, or if the owner
+  // can't be read. Blocks for the disk.
   bool CheckOwner(const PartitionKey& key);
   [[nodiscard]] BadBlocks* bad_blocks() { return &bad_blocks_; }
 

@@ -117,7 +117,8 @@ class LogReader {
   // All bytes of a run, and their location. nullopt: it has settled, and its journal segment was recycled.
   absl::StatusOr<std::optional<std::string>> ReadRun(const Run& run, std::string* path, uint64_t* position) const;
   static size_t CountedBytes(const Run& run, absl::string_view bytes);
-  // The batch or the damage that holds `offset`, or follows it. The batch's bytes aren't valid.
+  // The batch or the damage that holds `offset`, or follows it. Only the batch's header may be used: its bytes are
+  // freed.
   absl::StatusOr<std::optional<SegmentScanner::Item>> Locate(const OpenSegmentFiles& open, const Source& source,
                                                              Offset offset) const;
   // Null: the partition has other segments by now.

@@ -58,8 +58,8 @@ struct IndexEntry {
 void AppendIndexEntry(IndexEntry entry, std::string* out);
 void AppendTimeIndexEntry(int64_t timestamp, int32_t relative_offset, std::string* out);
 
-// The length of an index without its last entries that lie beyond the segment, which ends at offset `end`. A round of
-// the settler that was cancelled leaves such entries, and so does a truncation.
+// The length of an index without the trailing entries that point beyond the segment, which ends at offset `end`. A
+// cancelled round of the settler leaves such entries, and so does a truncation.
 size_t IndexBytesWithin(absl::string_view index, absl::string_view suffix, const LogSegment& segment, Offset end);
 
 // The last entry at or below `offset`; nullopt if there is none.

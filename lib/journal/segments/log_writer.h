@@ -49,10 +49,10 @@ class LogWriter {
   absl::Status MakeIndexes();
   // Removes all files that this writer created.
   void RemoveAll();
-  // Syncs file by file, where the file system has no common sync.
+  // Syncs file by file, where FileSystem::SyncAll isn't implemented.
   absl::Status SyncEach();
   absl::Status SyncFiles();  // without the directory
-  // Checks for write errors that a common sync doesn't report.
+  // Checks for write errors that SyncAll doesn't report.
   absl::Status CheckWritten();
 
   [[nodiscard]] const std::vector<LogSegment>& segments() const { return log_; }

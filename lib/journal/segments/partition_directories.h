@@ -47,7 +47,7 @@ class PartitionDirectories {
   absl::Status SweepStrays(const Journal::StrayVisitor& is_due) const;
 
  private:
-  // Zero: there is none, or it can't be read.
+  // The topic id in the directory's partition.metadata; zero if that file is missing or can't be parsed.
   [[nodiscard]] absl::StatusOr<Uuid> TopicOf(const std::string& directory) const;
   [[nodiscard]] absl::StatusOr<bool> HasRecords(const std::string& directory) const;
   absl::Status SetAside(const std::string& directory, const Uuid& owner) const;

@@ -64,7 +64,7 @@ class Repairer::Rewrite {
     return writer_.BeginSegment(bounds_.segment.base);
   }
 
-  // Copies a part of the old segment, of the offsets before or behind the repaired range. True when all are copied.
+  // Copies the old segment's next batches, from before or after the repaired range. True when that side is done.
   absl::StatusOr<bool> Copy(bool is_before) {
     const OffsetRange wanted = is_before ? OffsetRange{bounds_.segment.base, repaired_.begin}
                                          : OffsetRange{std::max(repaired_.end, written_end_), bounds_.end};
@@ -97,7 +97,8 @@ class Repairer::Rewrite {
         const Offset behind(batch->header.next_offset());
         if (behind <= repaired_.end || Offset(batch->header.base_offset) >= end) continue;
         if (behind > bounds_.end) return InvalidError("a batch reaches beyond the segment that it is to repair");
-        // This log has never had a batch of an epoch that it doesn't know: compaction had removed it.
+        // Skip a batch whose epoch this log doesn't know. Compaction had removed it before this replica fetched the
+        // range.
         if (!HasRightEpoch(bounds_, batch->header)) continue;
         if (absl::Status status = Add(*batch); !status.ok()) return status;
       }
@@ -140,8 +141,8 @@ class Repairer::Rewrite {
     if (!placeholder_.has_value()) placeholder_ = range.begin;
   }
 
-  // Damage that stays must not pass for a gap of compaction. An empty batch with a wrong checksum stands for it: its
-  // length leads a scanner to the next batch.
+  // Remaining damage must not look like a gap left by compaction. An empty batch with a wrong checksum marks it, and
+  // that batch's length leads a scanner to the next one.
   absl::Status AddPlaceholderBelow(Offset limit) {
     const std::optional<Offset> wanted = std::exchange(placeholder_, std::nullopt);
     if (!wanted.has_value()) return absl::OkStatus();
@@ -356,7 +357,7 @@ bool Repairer::IsCurrent() const {
 
 void Repairer::Finish(const absl::Status& status) {
   const Offset end = rewrite_->repaired().end;
-  // After a failed write the journal may name the new segment all the same.
+  // After a failed write the journal may name the new segment anyway.
   if (phase_ != Phase::kCommitting) rewrite_->Discard();
   rewrite_ = nullptr;
   parts_.catalog->With([this](Catalog& catalog) {
@@ -364,7 +365,7 @@ void Repairer::Finish(const absl::Status& status) {
     if (log != nullptr && log->pass == number_) log->pass = 0;
   });
   if (status.ok() && options_.on_damage != nullptr) options_.on_damage(key_);
-  if (phase_ == Phase::kBefore) {  // the call that began it would begin it again
+  if (phase_ == Phase::kBefore) {  // fail the first call, or it would restart the rewrite
     last_done_ = std::move(calls_.front().done);
     calls_.pop_front();
   }

@@ -76,7 +76,7 @@ class Repairer {
   Phase phase_ = Phase::kBefore;
   PartitionKey key_;
   uint64_t number_ = 0;           // of the pass
-  uint64_t catalogs_needed_ = 0;  // after so many, both catalogs on disk know the old segment
+  uint64_t catalogs_needed_ = 0;  // at this count, both catalogs on disk know the old segment
   Instant continue_by_;
   Journal::OffsetDone last_done_;  // of the call that completed the range
 };

@@ -155,7 +155,7 @@ void Scrubber::NextSegment() {
     PartitionLog* log = catalog.Find(*key_);
     if (log == nullptr) return std::nullopt;
     if (log->segments.empty() || verified_to_ >= std::min(partition_end_, log->SegmentEnd(log->segments.size() - 1))) {
-      // A catalog may describe damage without naming offsets. The pass has marked them by now, if they are still bad.
+      // A catalog may describe damage without naming offsets. By now the pass has marked any that are still bad.
       if (log->damaged.empty() && log->runs.empty()) log->damage.clear();
       return std::nullopt;
     }
@@ -227,7 +227,7 @@ void Scrubber::ScanSegment(uint64_t cost_max) {
       break;
     }
   }
-  // The gap in front of the first segment is as good as that segment's first batch.
+  // A gap before the first segment counts as intact if that segment's first batch is.
   intact.begin = std::max(intact.begin, scanner.bounds().log_start);
   if (intact.end > scanner.bounds().segment.base) parts_.damage->Clear(*key_, segment.generation, intact);
   if (!is_over && verified_to_ < segment_end) return;

@@ -61,7 +61,7 @@ class IndexAudit {
 
 class Scrubber {
  public:
-  // The journal's own; they outlive the scrubber's last task.
+  // Owned by the journal; they outlive the scrubber's last task.
   struct Parts {
     SharedCatalog* catalog;
     DamageTracker* damage;

@@ -17,7 +17,7 @@ constexpr uint64_t kBelievedBatchBytes = 8u << 20;
 // A record's value may look like batches, but hardly for this long.
 constexpr uint64_t kConvincingChainBytes = 8u << 20;
 
-// Without overflow, whatever the header says.
+// Doesn't overflow, even for a corrupt header.
 bool EndsAtOrBelow(const wire::BatchHeader& header, Offset end) {
   return header.base_offset >= 0 && header.last_offset_delta >= 0 && header.base_offset < end.value() &&
          header.last_offset_delta < end.value() - header.base_offset;
@@ -194,7 +194,7 @@ absl::Status SegmentScanner::SkipDamage() {
 }
 
 absl::StatusOr<bool> SegmentScanner::TryResume(uint64_t position, std::optional<Offset> trusted_from) {
-  const absl::StatusOr<Item> item = Verify(position, begin_ + 1);  // the damage has taken an offset at least
+  const absl::StatusOr<Item> item = Verify(position, begin_ + 1);  // the damage covers at least one offset
   if (!item.ok()) return item.status();
   if (!item->batch.has_value()) return false;
   const wire::BatchHeader header = item->batch->header;

@@ -33,7 +33,7 @@ void UnusableDirectories::OnFailure(const PartitionKey& key, const absl::Status&
     PartitionLog* log = catalog.Find(key);
     if (log == nullptr) return std::nullopt;
     log->unusable = true;
-    // `queued` stays set, so that no change puts it back.
+    // `queued` stays set, so that no change queues the partition again.
     if (leaves_queue) std::erase_if(catalog.unsettled, [&](const Catalog::Unsettled& one) { return one.key == key; });
     return PartitionDirectoryName(log->topic, key.partition);
   });
@@ -216,7 +216,7 @@ void Settler::RemoveEarly(const PartitionKey& key) {
     });
   };
   executor_->Post([this, key, find, doomed = find()] {
-    // The removal may be through by now, and the partition made anew.
+    // The removal may have completed by now, and the partition may have been recreated.
     if (stopping_ || !doomed.has_value() || find() != doomed) return;
     reader_->CloseFilesOf(key);
     // The regular removal follows, and reports any error.
@@ -274,8 +274,8 @@ void Settler::Step() {
   if (missed || save_catalogs_) Wake();
 }
 
-// A full disk is waited for: the batches stay in the journal, and there they are safe. The round is written anew,
-// also after a failed sync.
+// The settler waits out a full disk, since the batches are safe in the journal. It then rewrites the whole round, even
+// if only the sync failed.
 void Settler::OnError(absl::Status error) {
   error = ExplainFull(options_.files, options_.path, kSpaceToWork, std::move(error));
   // A missing file is one partition's damage, unless the whole data directory has gone.
@@ -431,7 +431,8 @@ bool Settler::CatalogIsDue(bool is_wanted) {
   const WrittenCatalog& last = catalogs_.back();
   const uint64_t grown = applied - last.replay_from;
   const bool many = grown >= std::max(options_.segment_bytes, kCatalogsPerGrowth * last.bytes);
-  // A start misses a broker's newest journal segment only if a catalog points into it. A huge one isn't worth that.
+  // Recovery notices the loss of a broker's newest journal segment only if a catalog points into it. A huge catalog
+  // isn't worth writing for that.
   const std::optional<JournalSegment> newest = segments_->Find(applied - 1);
   const bool lags = newest.has_value() && last.replay_from <= newest->position + kBlockBytes &&
                     kCatalogsPerGrowth * last.bytes <= options_.segment_bytes && grown > 0 &&

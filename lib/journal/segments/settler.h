@@ -43,12 +43,12 @@ class UnusableDirectories {
   // `options` and `catalog` outlive it.
   UnusableDirectories(const JournalOptions& options, SharedCatalog* catalog) : options_(options), catalog_(catalog) {}
 
-  // The partition is queued again when this is called. A first failure leaves it there: the next visit makes a
-  // directory anew that was removed.
+  // The caller has requeued the partition. After a first failure it stays queued, because the next visit recreates a
+  // removed directory.
   void OnFailure(const PartitionKey& key, const absl::Status& cause);
   // Forgets the partitions that have settled or are gone. True if one of them had left the queue.
   bool ForgetSettled();
-  // Queues those whose backoff is over by `until`.
+  // Queues the partitions whose backoff is over by `until`.
   void RetryDue(Instant until);
 
   [[nodiscard]] bool empty() const { return !any_; }
@@ -65,7 +65,7 @@ class UnusableDirectories {
   const JournalOptions& options_;
   SharedCatalog* const catalog_;
   std::map<PartitionKey, Failure> failures_;
-  std::atomic<bool> any_{false};  // of failures_; it spares appends the lock
+  std::atomic<bool> any_{false};  // failures_ isn't empty; appends read it without the lock
 
   mutable Mutex mutex_;
   std::map<PartitionKey, absl::Status> refusals_ QUORATE_GUARDED_BY(mutex_);
@@ -97,7 +97,7 @@ class Settler {
   void SaveCatalogs();  // WantCatalogs from any thread
   // Removes the directory of a partition whose removal waits for space in the journal.
   void RemoveEarly(const PartitionKey& key);
-  // Its last step has failed for a reason that may pass, such as a full disk. It tries again by itself.
+  // Whether the last step failed for a transient reason, such as a full disk. The settler retries by itself.
   [[nodiscard]] bool stalled() const { return stalled_; }
   // The rate that it has reached lately, without its pacing delays; 0: unknown.
   [[nodiscard]] double bytes_per_second() const { return bytes_per_second_; }
@@ -119,7 +119,7 @@ class Settler {
   void OnError(absl::Status error);
   // Not OK if partitions that can't settle pin so much of the journal that the others may never get space.
   [[nodiscard]] absl::Status CheckPinned() const;
-  void SetStalled(const absl::Status& cause);  // OK: it goes on
+  void SetStalled(const absl::Status& cause);  // OK: no longer stalled
   void TakeTick();
   void MeasureRate(Instant now);
   // Whether the journal is so full that batches settle whatever their age.
@@ -131,7 +131,7 @@ class Settler {
   std::optional<PartitionKey> NextPartition();
   absl::Status FinishRound();
 
-  // Whether the journal has settled data that should go now. It is freed only after two more catalogs.
+  // Whether the journal has settled data that should be released now. It is freed only after two more catalogs.
   [[nodiscard]] bool MustFree() const;
   [[nodiscard]] bool CatalogIsDue(bool is_wanted);
   absl::Status WriteNewCatalog();

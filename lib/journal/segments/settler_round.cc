@@ -15,10 +15,10 @@
 namespace quorate::journal {
 namespace {
 
-// A visit takes at least this part of a journal segment, if it has so much.
+// A visit settles at least a journal segment's size divided by this, if the partition has that much.
 constexpr uint64_t kVisitsPerSegmentMax = 16;
 
-// The error is about a name, and may spare all other names.
+// Whether the error concerns a single path, so that other paths may still work.
 bool IsAboutOnePath(const absl::Status& error) {
   const int number = ErrnoOf(error);
   return IsMissingFile(error) || number == EACCES || number == EPERM || number == EEXIST || number == EISDIR ||
@@ -70,7 +70,7 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   if (!log.has_value()) return absl::OkStatus();
   current_ = key;
   if (!log->settled_before) {
-    // A topic that had the name before was removed, perhaps a moment ago: its directory goes first.
+    // A removed topic of the same name may still have its directory, which must be deleted first.
     const auto has_same_name = [&](const Removal& removal) {
       return removal.key.partition == key.partition && removal.topic == log->topic;
     };

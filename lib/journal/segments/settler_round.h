@@ -44,7 +44,7 @@ class SegmentLimitsTable {
 
 class SettlerRound {
  public:
-  // The settler pauses after so much.
+  // The settler pauses after this many bytes.
   static constexpr uint64_t kStepBytes = 4u << 20;
 
   // The objects that the pointers refer to outlive it.
@@ -58,7 +58,7 @@ class SettlerRound {
         directories_(options.files, options.path),
         files_max_(std::max<size_t>(options.open_files / 2, 1)) {}
 
-  // Of partitions that were removed. A directory that can't be removed is tried again by the next call.
+  // Deletes the directories of removed partitions. A directory that can't be removed is tried again by the next call.
   absl::Status RemoveDirectories();
   absl::Status BeginVisit(const PartitionKey& key);
   // Continues until the visit is over, or `*step_bytes`, to which it adds, reaches kStepBytes.
@@ -69,7 +69,7 @@ class SettlerRound {
   void Drop();
   // If the last error came from one partition's directory: drops that partition's visit alone, and returns its key.
   std::optional<PartitionKey> DropFailedVisit(const absl::Status& error);
-  void LeavePartition() { current_.reset(); }  // the next error is no partition's
+  void LeavePartition() { current_.reset(); }  // the next error isn't blamed on a partition
   // For a partition that was taken off the queue, and whose visit has failed or hasn't begun.
   void Requeue(const PartitionKey& key);
   // The process is short of descriptors. Rounds grow again as they succeed.
@@ -118,7 +118,7 @@ class SettlerRound {
   std::vector<Visit> visits_;
   bool visiting_ = false;                // the last of them isn't done
   std::optional<PartitionKey> current_;  // the partition whose files are being touched
-  bool removal_fails_ = false;           // that was logged
+  bool removal_fails_ = false;           // so that the failure is logged once
   uint64_t round_bytes_ = 0;
   size_t round_files_ = 0;  // open until the round is synced
 };

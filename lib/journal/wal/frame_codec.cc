@@ -146,9 +146,9 @@ constexpr size_t kFramePositionAt = 8;
 constexpr size_t kFrameKindAt = 44;
 constexpr size_t kFrameChecksumAt = FrameHeader::kBytes - sizeof(uint32_t);
 constexpr size_t kCancelsFromAt = 32;
-// Each error that is allowed for is one more chance in 2^32 that a torn body passes for a damaged one.
+// Each candidate error adds a chance of 1 in 2^32 that a torn body is mistaken for a damaged one.
 constexpr size_t kCorrectedBodyBytesMax = 4096;
-// Each length that is tried costs a checksum over so much, unless the frame has batches.
+// The limit for frames without batches, where each candidate length costs a checksum over the whole body.
 constexpr size_t kTriedBodyBytesMax = 2u << 20;
 
 // Undoes the CRC's step over a zero byte. A syndrome that was moved back to a damaged byte is that byte's error.
@@ -172,7 +172,8 @@ bool IsWholeFrame(const FrameCodec& codec, const FrameHeader& header, absl::stri
   return codec.IsValid(header, frame);
 }
 
-// Length and magic decide which bytes the checksum covers, so their values are tried in the first batch that is wrong.
+// A batch's length and magic decide which bytes the checksum covers. So this tries each single-byte change of them in
+// the first invalid batch.
 bool CorrectLengthOrMagic(const FrameCodec& codec, const FrameHeader& header, std::string* frame) {
   absl::string_view rest = absl::string_view(*frame).substr(FrameHeader::kBytes);
   for (absl::string_view next = rest; const std::optional<wire::Batch> batch = wire::TakeBatch(&next); rest = next) {
@@ -282,7 +283,7 @@ bool IsOnlyHeaderDamaged(const FrameCodec& codec, uint64_t position, absl::strin
 
 std::optional<SegmentHeader> CorrectSegmentHeader(absl::string_view block, DirectoryId directory, uint64_t position) {
   if (block.size() != kBlockBytes) return std::nullopt;
-  // Only one field isn't known beforehand.
+  // Every field but cancels_from is known in advance.
   const std::string expected =
       EncodeSegmentHeader(directory, {position, ReadLittleEndian<uint64_t>(block.data() + kCancelsFromAt)});
   if (CountDifferentBytes(expected, block) <= 1) return ParseSegmentHeader(expected, directory, position);

@@ -68,7 +68,7 @@ class FrameCodec {
   // The header at the start of `bytes`, if there is one that was written for `position`. Its checksum isn't verified,
   // because that needs the body.
   [[nodiscard]] static std::optional<FrameHeader> Peek(absl::string_view bytes, uint64_t position);
-  // As Peek, of a frame whose kind may be unknown. It counts as a change, whose checksum covers the whole body.
+  // As Peek, for a frame whose kind may be unknown. It counts as a change, whose checksum covers the whole body.
   [[nodiscard]] static std::optional<FrameHeader> PeekAnyKind(absl::string_view bytes, uint64_t position);
   // Whether the checksum is right. `frame` has header and body.
   [[nodiscard]] bool IsValid(const FrameHeader& header, absl::string_view frame) const {
@@ -90,10 +90,11 @@ class FrameCodec {
 // Adds the leading bytes of each batch, which its own CRC doesn't cover. Fewer if the batches aren't whole.
 void AddBatchHeads(absl::string_view batches, std::vector<absl::string_view>* heads);
 
-// A frame's checksum covers its header and the first 21 bytes of each batch. A wrong one alone doesn't say whether the
-// header can be believed, and so which partition is hit. Finding the damaged byte does.
-// The header that begins `bytes` if its magic or its position has one wrong byte, or none, with both as they should be.
-// Only the checksum tells it from a frame of the segment's earlier use.
+// A frame's checksum covers its header and the first 21 bytes of each batch. A mismatch alone doesn't show whether the
+// header can be trusted, and so which partition is affected. The functions below find the damaged byte.
+
+// Returns the header at the start of `bytes` with the right magic and position, if at most one of their bytes is wrong.
+// Only the checksum can distinguish it from a frame of the segment's earlier use.
 std::optional<std::string> CorrectMagicAndPosition(absl::string_view bytes, uint64_t position);
 
 // The frame as it was written, if one damaged byte is the only explanation of its wrong checksum. The byte is in the
@@ -106,7 +107,7 @@ std::optional<std::string> CorrectLengthOrKind(const FrameCodec& codec, uint64_t
 // Whether one damaged byte in the header is all that is wrong with the checksum of `frame`, which has batches.
 bool IsOnlyHeaderDamaged(const FrameCodec& codec, uint64_t position, absl::string_view frame);
 
-// As ParseSegmentHeader, of a block that may have one damaged byte.
+// As ParseSegmentHeader, for a block that may have one damaged byte.
 std::optional<SegmentHeader> CorrectSegmentHeader(absl::string_view block, DirectoryId directory, uint64_t position);
 
 }  // namespace quorate::journal

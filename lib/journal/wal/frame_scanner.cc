@@ -14,7 +14,7 @@ namespace {
 constexpr uint64_t kFrameWindowBytes = 1u << 20;
 constexpr size_t kOwnPositionAt = 8;
 constexpr size_t kFrameMarkAt = 16;
-// A group is noticed even if so much of its beginning is zeroed.
+// A group is noticed even if this many of its first bytes are zeroed.
 constexpr uint64_t kZeroedBytesMax = 64u << 10;
 
 std::optional<FrameScanner::Frame> ToFrame(absl::string_view bytes, uint64_t position) {
@@ -62,7 +62,7 @@ absl::StatusOr<std::optional<FrameScanner::Frame>> FrameScanner::FrameAt(uint64_
   const std::optional<std::string> head = CorrectMagicAndPosition(*bytes, position);
   if (!head.has_value()) return std::nullopt;
   const bool is_in_place = *head == *bytes;
-  // A mark beyond the position doesn't pass Peek, and is left to the checksum.
+  // Peek would reject a damaged synced_through beyond the position. Clear it here, and let the checksum decide.
   std::string unmarked = *head;
   unmarked.replace(kFrameMarkAt, sizeof(uint64_t), sizeof(uint64_t), '\0');
   const std::optional<FrameHeader> header = FrameCodec::Peek(unmarked, position);
@@ -151,7 +151,7 @@ absl::StatusOr<FrameScanner::Rest> FrameScanner::ScanRest() {
   const absl::StatusOr<bool> is_broken = HasBrokenSuccessor();
   if (!is_broken.ok()) return is_broken.status();
   rest.has_remains = *is_broken;
-  // The next group overwrites the marker after the last one. While that is there, no later group was synced.
+  // A new group overwrites the previous group's sync marker. So while that marker is there, no later group was synced.
   bool is_last_group = false;
   const uint64_t first = RoundUp(end_, kBlockBytes);
   for (uint64_t position = first; position + FrameHeader::kBytes <= segment_->end(); position += kBlockBytes) {

@@ -36,7 +36,7 @@ class FrameScanner {
   // The end of the last frame, without the zeros that follow it.
   [[nodiscard]] uint64_t end() const { return end_; }
 
-  // The evidence that the rest of the segment has, from end() on.
+  // Evidence of durable frames in the rest of the segment, from end() on.
   struct Rest {
     // The largest `synced_through` of any frame that begins a block. It shows how far the journal was once durable,
     // even though the walk doesn't get there.

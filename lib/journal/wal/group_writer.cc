@@ -113,7 +113,7 @@ absl::Status GroupWriter::BeginSegment() {
 }
 
 // There is no inode for this incarnation's first segment, so the rest of the last one is used. A crash may have left
-// frames with these very positions there: they are erased for good first.
+// frames with these very positions there: erase them durably first.
 absl::Status GroupWriter::ResumeLastSegment(absl::Status full) {
   std::optional<JournalSegment> last = segments_->Find(written_end_);
   const uint64_t position = RoundUp(written_end_, kBlockBytes);
@@ -169,7 +169,7 @@ uint64_t GroupWriter::Encode(uint64_t position) {
 }
 
 // Syncing a file that has grown commits the file system's own journal, and takes twice as long. So a new segment is
-// zero-filled ahead in steps; a recycled one already has its blocks. A block at least follows each group, so that
+// zero-filled ahead in steps; a recycled one already has its blocks. At least one block follows each group, so that
 // recovery notices a file that was cut short.
 absl::Status GroupWriter::WritePieces(uint64_t from) {
   uint64_t end = from;
@@ -179,7 +179,7 @@ absl::Status GroupWriter::WritePieces(uint64_t from) {
   }
   if (end < active_->filled) return absl::OkStatus();
   active_->filled = end;
-  const bool is_large = end - from > kFillBytes / 4;  // its sync has enough to do
+  const bool is_large = end - from > kFillBytes / 4;  // don't make its sync even longer
   const uint64_t fill = std::min(is_large ? kBlockBytes : kFillBytes, active_->capacity - end);
   if (fill == 0) return absl::OkStatus();
   const absl::Status filled = ExplainFull(files_, path_, fill, active_->file->ZeroFill(end, fill));
@@ -192,7 +192,7 @@ absl::Status GroupWriter::Write() {
   const bool fits = active_.has_value() && position_ + RoundUp(bytes_, kBlockBytes) <= active_->end();
   if (!fits || segments_->IsRetired(*active_)) {
     absl::Status status = BeginSegment();
-    // Without space for a new segment, a retired one serves on.
+    // Without space for a new segment, the retired one stays in use.
     if (!status.ok() && !(fits && ReasonOf(status) == Reason::kDiskFull)) return status;
   }
   slices_.clear();
@@ -202,7 +202,7 @@ absl::Status GroupWriter::Write() {
                     " written=", written_end_);
   const uint64_t end = Encode(position_);
   QUORATE_INVARIANT(end > position_ && end <= active_->end(), "end=", end, " segment_end=", active_->end());
-  // Nothing of the group reaches the disk.
+  // After a broken invariant, nothing of the group may reach the disk.
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) return broken;
   if (absl::Status status = WritePieces(position_ - active_->position - segment_header_.size()); !status.ok()) {
     return status;

@@ -53,7 +53,7 @@ class GroupWriter {
   absl::Status Write();
   // Makes everything written durable, and applies it to the catalog.
   absl::Status Flush();
-  // Not OK if the segment that is written to has lost its name: no start would find its frames.
+  // Not OK if the active segment's file was removed, because recovery wouldn't find its frames.
   [[nodiscard]] absl::Status CheckSegmentExists() const;
   [[nodiscard]] uint64_t unflushed_bytes() const { return unflushed_bytes_; }
   [[nodiscard]] uint64_t durable_end() const { return durable_end_.load(std::memory_order_relaxed); }
@@ -72,7 +72,7 @@ class GroupWriter {
 
   void Add(Frame frame, uint64_t body_bytes);
   absl::Status BeginSegment();
-  absl::Status ResumeLastSegment(absl::Status full);  // `full` if it can't
+  absl::Status ResumeLastSegment(absl::Status full);  // returns `full` if it can't resume
   uint64_t Encode(uint64_t position);                 // returns where the last frame ends
   absl::Status WritePieces(uint64_t from);
   void WriteSyncMarker();

@@ -9,7 +9,7 @@ namespace quorate::journal {
 namespace {
 
 constexpr absl::Duration kPurgeCheckInterval = absl::Seconds(5);
-constexpr size_t kIdleFilesMax = 2;  // fewer aren't worth two catalogs
+constexpr size_t kIdleFilesMax = 2;  // purging so few isn't worth two catalogs
 
 }  // namespace
 
@@ -17,7 +17,7 @@ void JournalPurger::Start() {
   const absl::Duration first = std::min(options_.journal_retention, options_.shrink_after);
   if (first == absl::InfiniteDuration()) return;
   const Instant now = options_.clock->Now();
-  // The age of the files that a start finds is unknown, and frequent restarts must not keep them for ever.
+  // The age of the files found at startup is unknown, and frequent restarts must not keep them for ever.
   if (parts_.segments->file_count() > 0) purge_at_ = now + first;
   appends_ = parts_.catalog->With([](const Catalog& catalog) { return catalog.appends; });
   Schedule(now);
@@ -42,7 +42,7 @@ void JournalPurger::Check(Instant previous) {
     parts_.segments->Retire();
     parts_.segments->RemoveSurplus();
   }
-  // An empty frame moves an idle writer on.
+  // An empty frame makes an idle writer leave the retired file.
   if (parts_.segments->IsLastRetired() && parts_.queue->bytes() == 0) parts_.queue->Push(WatermarksCall{});
   Schedule(now);
 }

@@ -1,8 +1,8 @@
 // File: journal/wal/journal_purger.h
 //
-// Has the journal's files deleted, instead of recycled. Settled batches stay readable in those files until they are
-// overwritten, which may be never, even if their records were deleted long ago. A purge also returns the space of an
-// idle journal.
+// Makes the journal delete its files instead of recycling them. Settled batches stay readable in those files until they
+// are overwritten, which may be never, even if their records were deleted long ago. A purge also returns the space of
+// an idle journal.
 //
 // A purge retires the present files. The writer then begins a new one, and the settler deletes the others once their
 // batches have settled. The purger works on `executor`, which it shares with the settler.
@@ -22,7 +22,7 @@ namespace quorate::journal {
 
 class JournalPurger {
  public:
-  // The journal's own; they outlive the purger's last task.
+  // Owned by the journal; they outlive the purger's last task.
   struct Parts {
     JournalSegments* segments;
     const SharedCatalog* catalog;

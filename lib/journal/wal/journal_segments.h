@@ -46,9 +46,10 @@ class JournalSegments {
   // Returns a file, under its new name, for the segment that begins at `position` and holds at least `bytes`. A
   // recycled file keeps its old contents. kDiskFull: there is no space, and nothing has changed.
   absl::StatusOr<JournalSegment> Begin(uint64_t position, uint64_t bytes);
-  // Nothing below `position` is needed any more, by no catalog on disk, except the sorted positions `pinned`.
+  // Frees the segments below `position`, which no catalog on disk needs, except those that hold one of the sorted
+  // positions `pinned`.
   void Release(uint64_t position, const std::vector<uint64_t>& pinned);
-  // Release would free a segment.
+  // Whether Release would free a segment.
   [[nodiscard]] bool CanRelease(uint64_t position, const std::vector<uint64_t>& pinned) const;
   [[nodiscard]] uint64_t PinnedBytes(const std::vector<uint64_t>& pinned) const;  // of the segments that hold them
   // Removes the free files that can't be used again, or that exceed the journal's limit.

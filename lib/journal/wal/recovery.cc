@@ -35,7 +35,8 @@ struct OldSegment {
   std::optional<SegmentHeader> header;
 };
 
-// A frame that was read. Below the mark it takes effect. Above the mark it is readable, but perhaps not on disk.
+// A frame that was read. It takes effect once it lies below `mark_`. Until then it is readable, but perhaps not
+// durable.
 struct PendingFrame {
   FrameHeader header;
   std::optional<BatchesSummary> batches;
@@ -250,7 +251,8 @@ absl::Status Recovery::OpenSegments() {
 
 absl::Status Recovery::ReplayAll() {
   out_.durable_end = replay_from_;
-  // Records may have followed the catalog's last frame. Its segment is kept, unless it ends there, with a whole block.
+  // Records may have followed the catalog's last frame. So that frame's segment must exist, unless the frame ends on a
+  // block boundary.
   const bool has_last_frame = std::any_of(old_.begin(), old_.end(), [this](const OldSegment& segment) {
     return segment.header.has_value() && segment.file.position < replay_from_ && replay_from_ < segment.file.end();
   });
@@ -422,7 +424,7 @@ bool Recovery::DropTorn() {
   return drops || has_remains_ || synced_end_ > end || !unknown_ends_.empty() || IsCutShort(end);
 }
 
-// A file goes on behind its last synced group, unless it is full.
+// The writer extends a file beyond its last synced group unless it is full, so a file that ends there has lost its end.
 bool Recovery::IsCutShort(uint64_t end) const {
   if (last_ == nullptr) return false;
   const JournalSegment& file = last_->file;
@@ -440,7 +442,7 @@ bool Recovery::HasBrokerEpoch() const {
   return epoch >= 0;
 }
 
-// The copy cancels the evidence of the loss. So the copy itself must record that the directory proves nothing.
+// The copied frames supersede the evidence of the loss. So they must also record that the directory may be incomplete.
 void Recovery::RevokeBrokerEpoch() {
   options_.log_sink->Write(LogLevel::kWarning, "journal",
                            absl::StrCat("event=last_write_dropped path=", options_.path,
@@ -474,7 +476,7 @@ absl::Status Recovery::CopyUncertain() {
   target.path = JoinPath(options_.path, SegmentName(next));
   if (absl::Status status = ExplainFull(files_, options_.path, bytes, WriteCopies(&target)); !status.ok()) {
     if (ReasonOf(status) != Reason::kDiskFull || files_->Exists(target.path).value_or(true)) return status;
-    files_->Remove(JoinPath(options_.path, kTemporarySegmentName)).IgnoreError();  // or the next start does
+    files_->Remove(JoinPath(options_.path, kTemporarySegmentName)).IgnoreError();  // else the next start removes it
     pending_ = std::move(originals);
     status = pending_.empty() ? absl::OkStatus() : RewriteUncertain();
     if (revokes) out_.catalog.broker_epoch = -1;
@@ -536,7 +538,7 @@ absl::Status Recovery::WriteCopies(JournalSegment* target) {
   return files_->SyncDirectory(options_.path);
 }
 
-// There is no inode or no block for a copy. Writing the same bytes to the same place takes neither. It is the second
+// There is no inode or no block for a copy. Rewriting the frames in place needs neither. It is the second
 // choice, because a power failure during the write may tear a block that was durable.
 absl::Status Recovery::RewriteUncertain() {
   constexpr uint64_t kRewriteBytes = 1u << 20;
@@ -577,7 +579,8 @@ void Recovery::SortSegments() {
 }  // namespace
 
 absl::StatusOr<RecoveredJournal> RecoverJournal(JournalOptions* options, JournalSegments* segments) {
-  // Data on disk is input, not an invariant, and an inconsistent log is still worth reading. So it is only logged.
+  // Data on disk is input, not an invariant, and an inconsistent log is still worth reading. So a broken invariant is
+  // only logged.
   const InvariantScope invariants;
   absl::StatusOr<RecoveredJournal> recovered = Recovery(options, segments).Run();
   if (const absl::Status broken = InvariantScope::Take(); !broken.ok()) {

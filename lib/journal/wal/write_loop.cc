@@ -27,7 +27,7 @@ constexpr absl::Duration kFullDiskInterval = absl::Milliseconds(200);
 
 constexpr double kPacedRateMax = 2;  // times the settler's
 constexpr double kPacedRateMin = 0.125;
-constexpr absl::Duration kPacerBurst = absl::Milliseconds(2);  // appends may be so far ahead; timers are no finer
+constexpr absl::Duration kPacerBurst = absl::Milliseconds(2);  // appends may run this far ahead; timers are no finer
 constexpr absl::Duration kPacerDebtMax = absl::Seconds(1);
 
 }  // namespace
@@ -125,7 +125,7 @@ bool WriteLoop::Close(const absl::Status& closing) {
 // ---- On the thread ----
 
 void WriteLoop::Drain() {
-  const InvariantScope invariants;  // a broken one takes the directory offline, as a failed write does
+  const InvariantScope invariants;  // a broken invariant takes the directory offline, as a failed write does
   const bool has_waited = std::exchange(waits_for_disk_, false);
   if (!has_waited) {
     queue_.TakeGroup(kGroupBytes, &calls_);
@@ -157,7 +157,7 @@ absl::Status WriteLoop::StageAll() {
   return absl::OkStatus();
 }
 
-// Others filled the disk, in spite of the reserve. The waiting calls are written as soon as there is space.
+// Other programs filled the disk, in spite of the reserve. The waiting calls are written as soon as there is space.
 void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
   waits_for_disk_ = true;
   queue_.WaitForDisk();
@@ -170,8 +170,8 @@ void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
   runner_->PostAt(options_.clock->Now() + kFullDiskInterval, [this] { Drain(); });
 }
 
-// A removal frees space, but its frame needs some. So its directory goes first. After a crash in between the partition
-// counts as damaged until it is removed again.
+// A removal frees space, but its frame needs some. So the directory is deleted first. After a crash in between the
+// partition counts as damaged until it is removed again.
 void WriteLoop::RemoveDirectoriesEarly() {
   std::vector<PartitionKey> keys;
   for (size_t i = 0; i < calls_.size(); ++i) {

@@ -21,7 +21,7 @@
 namespace quorate::journal {
 
 // Slows appends down as the journal fills from a half to three quarters: from twice the settler's rate to an eighth of
-// it. The input so meets the settler's rate in between, and needn't stop. Thread-safe.
+// it. The input then matches the settler's rate somewhere in between, and needn't stop. Thread-safe.
 class AppendPacer {
  public:
   AppendPacer(Clock* clock, uint64_t journal_bytes) : clock_(clock), journal_bytes_(journal_bytes) {}
@@ -34,12 +34,12 @@ class AppendPacer {
  private:
   Clock* const clock_;
   const uint64_t journal_bytes_;
-  mutable std::atomic<int64_t> paid_until_{0};  // an Instant's nanoseconds; 0 spares the callers the clock
+  mutable std::atomic<int64_t> paid_until_{0};  // an Instant's nanoseconds; 0: no debt, so no clock read
 };
 
 class WriteLoop {
  public:
-  // The journal's own; they outlive the loop's last task.
+  // Owned by the journal; they outlive the loop's last task.
   struct Parts {
     WriteQueue* queue;
     JournalSegments* segments;

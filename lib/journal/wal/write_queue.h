@@ -124,7 +124,8 @@ class WriteQueue {
   // From now on the queue wakes no writer; WriteLoop::Close completes the remaining calls.
   void Stop();
   [[nodiscard]] bool stopping() const;
-  // Runs `post` under the lock, so that the journal's executors still exist. False: it is too late.
+  // Runs `post` under the lock, so that the journal's executors still exist. False: the journal is stopping, and `post`
+  // didn't run.
   bool RunUnlessStopping(absl::FunctionRef<void()> post) const;
 
   // ---- For the writer ----
