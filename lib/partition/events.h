@@ -117,7 +117,7 @@ struct StoredLog {
   bool producers_partial = false;         // damage hid batches from `producers`
 };
 
-// The circumstances in which the coordinator was asked whether a transaction includes this partition (K-T10).
+// The state at the moment when the leader asked the coordinator whether a transaction includes this partition (K-T10).
 struct Verification {
   int32_t leader_epoch = -1;
   Offset log_end = kNoOffset;
@@ -165,7 +165,7 @@ struct ReadPlan {
   Offset last_stable = kNoOffset;
   Offset start = kNoOffset;
   Offset skip_to = kNoOffset;  // if set, the fetch offset is in a damaged range; read from here instead
-  // With an error for a follower's repair: where this log's own damage ends. The response has it as its log start.
+  // With an error for a follower's repair: where this log's own damage ends. Sent as the log start offset.
   Offset damage_end = kNoOffset;
 };
 

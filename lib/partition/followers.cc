@@ -10,7 +10,7 @@
 namespace quorate::partition {
 namespace {
 
-// Each return of a slow follower costs the producers another timeout.
+// Each time a slow follower rejoins the ISR, producers wait through another timeout.
 constexpr absl::Duration kRejoinBackoffMin = absl::Seconds(1);
 constexpr absl::Duration kRejoinBackoffMax = absl::Seconds(64);
 constexpr absl::Duration kStallsForgottenAfter = absl::Minutes(2);

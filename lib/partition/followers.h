@@ -50,7 +50,7 @@ struct Follower {
 
 class Followers {
  public:
-  // A new leader knows nothing of them; those in the ISR count as caught up now (K-R2).
+  // A new leader knows nothing of its followers; those in the ISR count as caught up now (K-R2).
   void Reset(Instant now, const PartitionInfo& partition, NodeId self);
   // Replicas may come and go within a leader epoch.
   void SetReplicas(const PartitionInfo& partition, NodeId self, Offset leader_end);

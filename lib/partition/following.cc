@@ -86,7 +86,8 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
   return !log_.open() || NextRepair().has_value() ? 0 : AppendBatches(now, response, wall_ms, out);
 }
 
-// A log without epochs can't diverge, so nothing else reveals that its start lies above records of an unclean leader.
+// Whether this empty log may start above records that an unclean leader has. A log without epochs can't diverge, so no
+// other check would reveal that.
 bool Following::MayHideRecords() const {
   const bool is_blank = log_.epochs().last_epoch() < 0 && log_.start() == log_.end();
   return !history_matches_ && is_blank && log_.start() > Offset(0) && !Contains(assignment_.isr, options_.self) &&
@@ -182,7 +183,7 @@ void Following::Repair(Instant now, const FetchPosition& requested, const Fetche
   if (response.batches.empty()) return;
   const Offset end = std::min(response.batches.back().end(), requested.repair_end);
   if (end <= requested.from) return BackOff(now + kBackoff);
-  // Damage to the last batch's count has left the log's end inside that batch. No intact record lies behind it.
+  // A damaged offset count in the last batch may have left the log end inside that batch. No intact record follows it.
   const auto holds_end = [this](const BatchInfo& batch) { return batch.base < log_.end() && batch.end() > log_.end(); };
   if (end == log_.end() && std::ranges::any_of(response.batches, holds_end)) {
     // The controller relies on the members of the ISR and the ELR to know where the committed records end.

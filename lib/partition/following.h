@@ -36,7 +36,7 @@ class Following {
   void OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
                        Effects* out);
   void OnRepaired(Instant now, const FetchPosition& requested, std::optional<Offset> reached, Effects* out);
-  // Has the log opened again, if repaired batches are missing from the producer state.
+  // Makes the owner reopen the log if repaired batches are missing from the producer state.
   void ReloadIfDue(Effects* out);
   void BackOff(Instant until) { backoff_until_ = until; }
   [[nodiscard]] Instant backoff_until() const { return backoff_until_; }
@@ -62,7 +62,7 @@ class Following {
   bool refusal_reported_ = false;
   bool repair_reported_ = false;
   bool repair_in_flight_ = false;
-  OffsetRange repaired_;                    // the store has taken these offsets, though it may list them as damaged yet
+  OffsetRange repaired_;                    // the store has taken these offsets, but may still list them as damaged
   std::vector<OffsetRange> leader_damage_;  // in order; a leader's log regains nothing within its epoch
   bool request_offsets_ = false;
   bool stands_still_ = false;  // until the next leader epoch (K-R36)

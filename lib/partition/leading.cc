@@ -107,7 +107,7 @@ void Leading::CheckInvariants() const {
 
 bool Leading::HasMinIsr() const {
   // A minimum that the replicas could never reach counts as all of them (K-P11).
-  // Replicas that are being added don't count. An older controller counts them, and its ELR rests on that.
+  // Replicas that are being added don't count. An older controller counts them, and its ELR relies on that.
   const size_t adding = assignment_.elr.empty() ? assignment_.adding_replicas.size() : 0;
   const size_t min = std::min(static_cast<size_t>(std::max(options_.min_insync_replicas, 1)),
                               std::max<size_t>(assignment_.replicas.size() - adding, 1));
@@ -164,7 +164,7 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
     QUORATE_INVARIANT(end <= log_.end(), "duplicate=", admission.base.value(), " ends_at=", end.value(),
                       " log_end=", log_.end().value());
     if (!round_.has_value() && end > log_.high_watermark()) {
-      last_round_end_ = log_.high_watermark();  // the leader before appended the batch, so it has had no round here
+      last_round_end_ = log_.high_watermark();  // the previous leader appended the batch, so it has had no round here
       TrackRound(now);
       TrackRound(now);  // the healthy replicas may have it already
     }
@@ -304,7 +304,7 @@ bool Leading::IsJoining(const Follower& follower, Instant now) const {
          follower.IsCaughtUp(log_.end(), now, options_.lag_time_max);
 }
 
-// The ISR without this leader; empty if it stays.
+// The ISR to propose without this leader; empty if the leader keeps its role.
 std::vector<IsrMember> Leading::Successors(Instant now, bool resigns) const {
   std::vector<IsrMember> successors;
   if (!resigns && !disk_stalled_) return successors;
@@ -441,7 +441,8 @@ Leading::RoundProgress Leading::ProgressOfRound(Instant now) const {
   return progress;
 }
 
-// Such a leader can commit nothing, and can't learn of its successor. Its producers had better look for one than wait.
+// An isolated leader can commit nothing, and can't learn of its successor. Its producers should look for a new leader
+// instead of waiting.
 bool Leading::IsCutOff(Instant now) const {
   if (!options_.isolated || !round_.has_value() || assignment_.isr.size() < 2) return false;
   if (now - round_->began < options_.silence.check_interval()) return false;
@@ -486,7 +487,7 @@ void Leading::CheckRound(Instant now, Effects* out) {
     disk_stalled_ = (is_early_allowed && round_->waited >= timeout) || now - round_->began > options_.lag_time_max;
     out->isr = out->isr || disk_stalled_;
   }
-  // A lag that no producer waits for is a backlog.
+  // If no producer waits, a lagging follower is only working through a backlog, and gets the longest timeout.
   const absl::Duration allowed = committed_writes_.size() > 0 ? timeout : options_.silence.max;
   for (const Follower& follower : followers_.all()) {
     if (follower.stalled || HasRound(follower) || !CountsForWatermark(follower, now)) continue;
@@ -521,9 +522,10 @@ void Leading::FinishDeletions(Effects* out) {
   for (const Follower& follower : followers_.all()) {
     const bool is_live = std::any_of(peers_.begin(), peers_.end(),
                                      [&](const Peer& peer) { return peer.id == follower.id && peer.active; });
-    // A follower that may lead next has to know, too.
+    // A follower that may lead next needs the new start, even if it is fenced.
     const bool may_lead = Contains(assignment_.isr, follower.id) || Contains(assignment_.elr, follower.id);
-    // A follower that repairs its log sends no start, perhaps for hours. It needs this one to rejoin the ISR.
+    // A follower that repairs its log sends no start, perhaps for hours. It can't rejoin the ISR without the new start
+    // anyway.
     const bool repairs = follower.end != kNoOffset && follower.start == kNoOffset;
     if ((is_live && !repairs) || may_lead) everywhere = std::min(everywhere, follower.start);
   }

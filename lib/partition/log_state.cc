@@ -198,8 +198,8 @@ std::optional<ReadPlan> LogState::CheckHistory(Offset from, int32_t last_epoch) 
   return std::nullopt;
 }
 
-// A log with inconsistent offsets loses records or gives two of them one offset, unnoticed for days. Stopping the
-// broker is better.
+// A log with inconsistent offsets loses records or gives two of them one offset, perhaps unnoticed for days. Stopping
+// the broker is better.
 void LogState::CheckInvariants() const {
   QUORATE_INVARIANT(start_ <= high_watermark_, "start=", start_.value(), " high_watermark=", high_watermark_.value());
   QUORATE_INVARIANT(high_watermark_ <= end_, "high_watermark=", high_watermark_.value(), " end=", end_.value());

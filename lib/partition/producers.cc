@@ -69,8 +69,8 @@ constexpr uint32_t kFixedMagic = 0x314e5051;    // "QPN1"
 constexpr uint32_t kVarintMagic = 0x324e5051;   // "QPN2"
 constexpr uint32_t kPartialMagic = 0x334e5051;  // "QPN3": with holes or forgotten transactions
 
-// A snapshot stores the coordinator epoch in this form, which is its own inverse and below -1, if the producer's next
-// batch may skip sequence numbers.
+// If a producer's next batch may skip sequence numbers, a snapshot stores its coordinator epoch mirrored to below -1.
+// The function is its own inverse.
 int32_t MirrorEpoch(int32_t epoch) { return static_cast<int32_t>(std::max<int64_t>(-3 - int64_t{epoch}, INT32_MIN)); }
 
 absl::Status Damaged(absl::string_view what) {
@@ -177,7 +177,7 @@ void Producers::Observe(const BatchInfo& batch, int64_t now_ms) {
 
 void Producers::ObserveMarker(const BatchInfo& batch, Producer& producer) {
   producer.coordinator_epoch = std::max(producer.coordinator_epoch, batch.coordinator_epoch);
-  // A marker with a bumped epoch keeps the batches of its transaction out by that epoch.
+  // After a marker that bumps the epoch, the epoch check already refuses late batches of its transaction.
   if (!batch.bumps_epoch) producer.last_marker = batch.base;
   if (producer.transaction == kNoOffset || batch.marker == Marker::kEmptied) return;
   EndTransaction(batch.producer_id, producer, batch.base, batch.marker == Marker::kAbort);
@@ -194,7 +194,7 @@ void Producers::EndTransaction(int64_t producer_id, Producer& producer, Offset l
   QUORATE_INVARIANT(closed == 1, "producer=", producer_id, " began_at=", producer.transaction.value());
   producer.transaction = kNoOffset;
   if (aborted_.size() <= aborted_max_) return;
-  // The newest stay, for readers at the log's end. Of the others at least half go.
+  // Keep the newest aborted transactions, for readers at the log end. Forget the shorter half of the others, at least.
   std::vector<int64_t> lengths(aborted_.size() - aborted_max_ / 4);
   for (size_t i = 0; i < lengths.size(); ++i) lengths[i] = aborted_[i].last - aborted_[i].first;
   const auto median = lengths.begin() + static_cast<std::ptrdiff_t>(lengths.size() / 2);
@@ -215,7 +215,7 @@ void Producers::ForgetAborted(size_t among, int64_t length_max) {
 
 void Producers::OnHole(Offset begin, Offset end) {
   holes_.push_back({open_.empty() ? begin : open_.begin()->first, begin, end});
-  // Each gets an offset of its own if possible, at which a follower can store its marker.
+  // Each open transaction ends at an offset of its own if possible, at which a follower can store its marker.
   for (Offset last = begin; !open_.empty(); last = std::min(last + 1, end - 1)) {
     const int64_t id = open_.begin()->second;
     EndTransaction(id, producers_[id], last, /*aborts=*/true);

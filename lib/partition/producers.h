@@ -29,7 +29,7 @@ namespace quorate::partition {
 
 class Producers {
  public:
-  // The highest limit that a leader can have: so many producers fit into a snapshot.
+  // The highest limit that a leader can have: this many producers fit into a snapshot.
   static constexpr size_t kProducersMax = 50'000;
   static constexpr size_t kBatchesKept = 5;
   static constexpr size_t kAbortedMax = 8192;
@@ -79,9 +79,9 @@ class Producers {
   // Aborted transactions beyond the limit are forgotten, the short ones first. Readers find their markers in the log.
   struct Forgotten {
     Offset below = kNoOffset;  // their markers lie below this offset,
-    int64_t length = 0;        // and at most so many offsets behind their first record
+    int64_t length = 0;        // and at most this many offsets after their first record
   };
-  // The open transactions count as aborted. The batches that follow begin new ones.
+  // Records a damaged range. The open transactions count as aborted. The batches that follow begin new ones.
   void OnHole(Offset begin, Offset end);
   [[nodiscard]] const std::vector<Hole>& holes() const { return holes_; }
   [[nodiscard]] const Forgotten& forgotten() const { return forgotten_; }
@@ -89,7 +89,7 @@ class Producers {
   // there is none, `high_watermark`.
   [[nodiscard]] Offset LastStable(Offset high_watermark) const;
   void OnHighWatermark(Offset high_watermark);
-  // Those that overlap [from, to), and aren't forgotten.
+  // The aborted transactions that overlap [from, to), and aren't forgotten.
   [[nodiscard]] std::vector<Aborted> AbortedIn(Offset from, Offset to) const;
   void RaiseStart(Offset start);
   [[nodiscard]] bool HasAbortedFrom(Offset from) const {
@@ -111,7 +111,7 @@ class Producers {
     int32_t coordinator_epoch = -1;
     Offset transaction = kNoOffset;  // the first offset of the open one
   };
-  // By id.
+  // Sorted by producer id.
   [[nodiscard]] std::vector<Description> Describe() const;
   [[nodiscard]] std::optional<int16_t> EpochOf(int64_t producer_id) const;
 

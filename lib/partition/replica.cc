@@ -323,8 +323,8 @@ bool Replica::LeadsWithOutdatedProducers() const {
 
 bool Replica::KnowsLatest() const { return leading() == nullptr || leading()->KnowsLatest(); }
 
-// The end of the range from the fetch offset on that neither this replica nor any other registered one has. A replica
-// proves that with a fetch from below the range, or with a fetch to repair it.
+// The end of the offsets, from the fetch offset on, that no registered replica has. A replica proves that it lacks them
+// by fetching from below them, or by fetching to repair them.
 Offset Replica::LostEverywhereUntil(const FollowerFetch& fetch) const {
   Offset end = log_.SkipDamage(fetch.from);
   for (const Peer& peer : placement_.peers) {
@@ -341,7 +341,7 @@ ReadPlan Replica::PlanFollowerRead(const FollowerFetch& fetch) const {
   ReadPlan plan = leading()->PlanFollowerRead(fetch);
   const Offset intact = log_.SkipDamage(fetch.from);
   if (plan.error != wire::kNone || plan.diverging.has_value() || intact == fetch.from) return plan;
-  // A follower that checks this log must not take the hole for a gap of compaction.
+  // A follower that checks its log against this one must not mistake the hole for a gap left by compaction.
   const bool repairs = fetch.last_epoch == kRepairEpoch;
   if (fetch.start == kNoOffset && !repairs) return {.error = wire::kCorruptMessage};
   // The follower's copy would show consumers an ordinary gap, so it waits while another replica may have the records.

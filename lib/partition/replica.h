@@ -47,9 +47,11 @@ class Replica {
   void SetIsolated(bool isolated) { options_.isolated = isolated; }
   void SetKnowsLossyElections(bool knows) { options_.knows_lossy_elections = knows; }
   // The log failed. Waits and later requests end with KAFKA_STORAGE_ERROR until OnOpened, and a leader resigns. If no
-  // other replica takes over, it resumes its leader epoch then: the store must still have every batch that it accepted.
+  // other replica takes over, the leader resumes its epoch at OnOpened, so the store must still have every batch that
+  // it accepted.
   void OnFailed(Instant now, Effects* out);
-  // All damage that the store knows of. A leader resigns, and a follower fetches those ranges (following.h).
+  // `damaged` lists all ranges that the store knows to be damaged. A leader resigns, and a follower fetches those
+  // ranges (following.h).
   void OnDamage(Instant now, std::vector<OffsetRange> damaged, Effects* out);
   // Resigns if another member of the ISR exists, unless it did so a moment ago: replicas with the same fault, such as
   // a full disk, would pass the leadership around without end.
@@ -86,11 +88,12 @@ class Replica {
   std::optional<IsrProposal> ProposeIsr(Instant now, Effects* out);
   // `error` is the Kafka error code for this partition.
   void OnIsrResponse(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out);
-  // This replica can't serve. For the rest of this leader epoch it proposes an ISR without itself whenever another
-  // member, or after it has stopped leading an eligible leader replica, can take over. Needs no open log; does nothing
-  // unless the metadata name it the leader. Forget undoes it.
+  // This replica can't serve. For the rest of this leader epoch it proposes an ISR without itself whenever another ISR
+  // member can take over. Once it has stopped leading, an eligible leader replica suffices. Needs no open log; does
+  // nothing unless the metadata name it the leader. Forget undoes it.
   void Resign(Instant now, Effects* out);
-  // Before the log is open: this was proposed while the partition was dormant, and counts like the replica's own.
+  // Call it before the log is open. The proposal was made while the partition was dormant, and counts like the
+  // replica's own.
   void InheritProposal(IsrProposal proposal) { inherited_ = std::move(proposal); }
   // Unfenced followers that may not know that the partition is in use: their current incarnation hasn't fetched from
   // this leader, and nothing proves that they have records. Effects::isr is set when the list grows.
