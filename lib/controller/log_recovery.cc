@@ -71,7 +71,10 @@ std::optional<metadata::PartitionChangeRecord> TakeOffline(const MetadataImage& 
   if (partition.replicas.size() > 1) target.distrusted = broker;
   target.best_log = reports.BestActive(image, id, partition);
   const auto can_lead = [&](NodeId replica) { return replica != broker && IsActive(image, replica); };
-  return BuildPartitionChange(id, partition, target, can_lead, RulesOf(image, id.topic));
+  auto record = BuildPartitionChange(id, partition, target, can_lead, RulesOf(image, id.topic));
+  // A new leader epoch makes the leader forget the replica's last fetch, which would admit it to the ISR again.
+  if (record.has_value() && !record->leader.has_value()) record->leader = partition.leader;
+  return record;
 }
 
 }  // namespace

@@ -40,6 +40,7 @@ class DiskJournal final : public Journal {
   [[nodiscard]] std::vector<KnownPartition> Partitions() const override;
   [[nodiscard]] std::vector<DirectoryState> Directories() const override;
   [[nodiscard]] bool Has(PartitionKey key) override;
+  [[nodiscard]] bool IsOffline(PartitionKey /*key*/) const override { return is_offline(); }
   [[nodiscard]] std::vector<OffsetRange> DamagedRanges(PartitionKey key) const override;
   [[nodiscard]] std::optional<int64_t> LastBrokerEpoch() const override { return last_broker_epoch_; }
 

@@ -228,6 +228,8 @@ class Journal {
   [[nodiscard]] virtual std::vector<DirectoryState> Directories() const = 0;
   // Whether the partition was created and not removed since, even if that isn't on disk yet.
   [[nodiscard]] virtual bool Has(PartitionKey key) = 0;
+  // Whether the partition's directory has failed. That lasts until the next start.
+  [[nodiscard]] virtual bool IsOffline(PartitionKey key) const = 0;
   // As PartitionState::damaged. A range is listed before a Read reports it. Empty for unknown partitions.
   [[nodiscard]] virtual std::vector<OffsetRange> DamagedRanges(PartitionKey key) const = 0;
   // The last epoch that SetBrokerEpoch stored, if this directory has everything that it ever acknowledged, apart from

@@ -68,6 +68,7 @@ class RoutingJournal final : public Journal {
     Of(key)->SeekTime(key, from, timestamp, std::move(done));
   }
   [[nodiscard]] bool Has(PartitionKey key) override { return Of(key)->Has(key); }
+  [[nodiscard]] bool IsOffline(PartitionKey key) const override { return Of(key)->is_offline(); }
   [[nodiscard]] std::vector<OffsetRange> DamagedRanges(PartitionKey key) const override {
     return Of(key)->DamagedRanges(key);
   }

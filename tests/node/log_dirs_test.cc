@@ -212,13 +212,18 @@ TEST_CASE("partitions spread over log.dirs, and a failed directory takes only it
   for (const int32_t p : held) CHECK(cluster.Await([&] { return !in_sync(p); }));  // the idle ones, too
   cluster.executor().RunFor(absl::Seconds(20));
   CHECK(cluster.At(3).fault.ok() == !halts);
-  const Offset settled = cluster.Image(1)->provenance().end;
+  const auto count_changes = [&] {
+    int32_t changes = 0;
+    for (int32_t p = 0; p < SecondDirectory::kPartitions; ++p) changes += cluster.State(p).partition_epoch;
+    return changes;
+  };
+  const int32_t settled = count_changes();
   for (int32_t p = 0; p < SecondDirectory::kPartitions; ++p) {
     CHECK(in_sync(p) == (!halts && std::count(held.begin(), held.end(), p) == 0));
     if (p != held.front()) REQUIRE(cluster.Write(p, "during").ok());
   }
   cluster.executor().RunFor(absl::Seconds(20));
-  CHECK(cluster.Image(1)->provenance().end == settled);
+  CHECK(count_changes() == settled);
 
   cluster.RepairAndRestart();
   for (int32_t p = 0; p < SecondDirectory::kPartitions; ++p) {
@@ -262,7 +267,8 @@ TEST_CASE("a sole replica in a failed directory has no leader until the director
   }
 
   cluster.RepairAndRestart();
-  REQUIRE(cluster.Await([&] { return !is_offline(); }));
+  REQUIRE(cluster.Await([&] { return cluster.AllBrokersRunning() && !is_offline(); }));
+  REQUIRE(cluster.Write(p, "after") == absl::OkStatus());
   CHECK(cluster.Values(p).at(0) == "before");
 }
 

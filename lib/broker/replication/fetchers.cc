@@ -299,7 +299,10 @@ void Fetchers::SetWriting(Follower& follower, bool writing) {
 
 void Fetchers::Update(Follower& follower, const PartitionId& id, const Replica& replica) {
   const Instant now = context_->clock->Now();
-  const std::optional<Position> next = replica.NextFetch(now);
+  // An idle replica in a failed directory is at its leader's end, so a fetch would bring it back into the ISR.
+  const bool is_offline =
+      !replica.assignment().InIsr(context_->options.self) && context_->journal->IsOffline(follower.partition->key());
+  const std::optional<Position> next = is_offline ? std::nullopt : replica.NextFetch(now);
   follower.leader = replica.assignment().leader;
   Leader& leader = LeaderOf(follower.leader);
   if (follower.leader_epoch != replica.assignment().leader_epoch) {
@@ -310,7 +313,7 @@ void Fetchers::Update(Follower& follower, const PartitionId& id, const Replica& 
     leader.failures = 0;
   }
   leader.lost.erase(id);
-  const bool writing = !next.has_value() && replica.open() && replica.durable() != replica.end();
+  const bool writing = !is_offline && !next.has_value() && replica.open() && replica.durable() != replica.end();
   SetWriting(follower, writing);
   if (next.has_value() && AwaitsTurn(follower, id, replica)) {
     leader.session.Remove(id);
