@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -133,6 +134,56 @@ class NodeGroups final : public GroupCoordinators {
   const std::shared_ptr<CoordinatorShards<OfGroups>> shards_;
 };
 
+// The probes that a broker with a hung disk answers too late, one for each sender.
+//
+// Thread-safe.
+class HeldProbes : public std::enable_shared_from_this<HeldProbes> {
+ public:
+  using Respond = ResponseCallback<wire::ListOffsetsResponse>;
+
+  void Hold(const BrokerContext& context, NodeId sender, Respond respond) {
+    RelockableLock lock(mutex_);
+    if (has_ended_) {
+      lock.Unlock();
+      return std::move(respond)({});
+    }
+    const uint64_t number = ++last_number_;
+    Probe previous = std::exchange(held_[sender], {number, std::move(respond)});
+    lock.Unlock();
+    if (previous.respond != nullptr) std::move(previous.respond)({});
+    context.executor->PostAt(context.clock->Now() + context.options.silence.max,
+                             [self = shared_from_this(), sender, number] { self->Release(sender, number); });
+  }
+
+  void End() {
+    RelockableLock lock(mutex_);
+    has_ended_ = true;
+    std::map<NodeId, Probe> held = std::exchange(held_, {});
+    lock.Unlock();
+    for (auto& [sender, probe] : held) std::move(probe.respond)({});
+  }
+
+ private:
+  struct Probe {
+    uint64_t number = 0;
+    Respond respond = nullptr;
+  };
+
+  void Release(NodeId sender, uint64_t number) {
+    RelockableLock lock(mutex_);
+    const auto found = held_.find(sender);
+    if (found == held_.end() || found->second.number != number) return;
+    Respond respond = std::move(held_.extract(found).mapped().respond);
+    lock.Unlock();
+    std::move(respond)({});
+  }
+
+  Mutex mutex_;
+  std::map<NodeId, Probe> held_ QUORATE_GUARDED_BY(mutex_);
+  uint64_t last_number_ QUORATE_GUARDED_BY(mutex_) = 0;
+  bool has_ended_ QUORATE_GUARDED_BY(mutex_) = false;
+};
+
 // A node's implementation of Replicas: it assembles the parts that do the work. A part that may be called back after
 // the node has released its replicas, by the journal for example, is shared and owns its dependencies.
 //
@@ -190,6 +241,7 @@ class NodeReplicas final : public Replicas {
   const std::shared_ptr<Strays> strays_;
   const std::shared_ptr<RemovedReplicas> removed_;
   const std::shared_ptr<Housekeeping> housekeeping_;
+  const std::shared_ptr<HeldProbes> held_probes_ = std::make_shared<HeldProbes>();
   std::shared_ptr<Fetchers> fetchers_;           // null without a channel to other brokers
   std::shared_ptr<Wakeups> wakeups_;             // likewise
   std::shared_ptr<IsrProposals> isr_proposals_;  // null without one to the controller
@@ -277,6 +329,7 @@ void NodeReplicas::ListOffsets(const CallContext& /*context*/, int16_t version, 
   const NodeId sender(request.replica_id);
   if (request.topics.empty() && table_->image()->FindBroker(sender) != nullptr) {
     context_->contact->OnProbe(sender, dependencies_.clock->Now());
+    if (context_->contact->disk_hangs()) return held_probes_->Hold(*context_, sender, std::move(respond));
   }
   HandleListOffsets(*table_, dependencies_.journal, version, request, std::move(respond));
 }
@@ -371,6 +424,7 @@ void NodeReplicas::OnControllerChanged() {
 }
 
 void NodeReplicas::End() {
+  held_probes_->End();
   housekeeping_->Stop();
   lease_->Stop();
   transactions_.shards().Stop();

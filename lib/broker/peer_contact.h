@@ -22,6 +22,10 @@ class PeerContact {
   void SetIsolated(bool isolated) { isolated_.store(isolated, std::memory_order_relaxed); }
   [[nodiscard]] bool isolated() const { return isolated_.load(std::memory_order_relaxed); }
 
+  // This broker's disk hangs, so probes get no timely response. Returns whether that is news.
+  bool SetDiskHangs(bool hangs) { return disk_hangs_.exchange(hangs, std::memory_order_relaxed) != hangs; }
+  [[nodiscard]] bool disk_hangs() const { return disk_hangs_.load(std::memory_order_relaxed); }
+
   // A registered broker has probed this one.
   void OnProbe(NodeId from, Instant now) {
     const MutexLock lock(mutex_);
@@ -35,6 +39,7 @@ class PeerContact {
 
  private:
   std::atomic<bool> isolated_{false};
+  std::atomic<bool> disk_hangs_{false};
   mutable Mutex mutex_;
   std::map<NodeId, Instant> probed_at_ QUORATE_GUARDED_BY(mutex_);
 };

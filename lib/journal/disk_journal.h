@@ -70,6 +70,7 @@ class DiskJournal final : public Journal {
   [[nodiscard]] bool HasQueueSpace() const override;
   void WhenQueueSpace(Task ready) override;
   [[nodiscard]] absl::Status CheckAppend() const override;
+  [[nodiscard]] absl::Duration WriteAge() const override { return queue_.WriteAge(); }
   void AllowReserve(PartitionKey key) override;
   [[nodiscard]] absl::Status CheckAppendTo(PartitionKey key) const override;
   void SetAside(std::vector<PartitionKey> keys, Done done) override;

@@ -305,6 +305,8 @@ class Journal {
   virtual void WhenQueueSpace(Task ready) = 0;
   // Call it before offsets are given to new batches. OK, kDiskFull, or why the directory is offline.
   [[nodiscard]] virtual absl::Status CheckAppend() const = 0;
+  // How long calls have waited without any of them being written. A full disk doesn't count.
+  [[nodiscard]] virtual absl::Duration WriteAge() const = 0;
 
   // Appends to this partition go on while others are refused, until the reserve is nearly used up. Not stored.
   virtual void AllowReserve(PartitionKey key) = 0;

@@ -232,6 +232,12 @@ void RoutingJournal::WhenQueueSpace(Task ready) {
 
 absl::Status RoutingJournal::CheckAppend() const { return CheckAppendTo(PartitionKey()); }
 
+absl::Duration RoutingJournal::WriteAge() const {
+  absl::Duration age;
+  for (const auto& journal : journals_) age = std::max(age, journal->WriteAge());
+  return age;
+}
+
 void RoutingJournal::SweepFrom(size_t index, const StrayVisitor& is_due, absl::Status status, Done done) {
   const size_t first = index;
   while (index < journals_.size() && journals_[index]->is_offline()) ++index;

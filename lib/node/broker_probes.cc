@@ -70,7 +70,21 @@ bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
          parts_.contact->SinceProbe(broker, now) < 4 * parts_.bounds.check_interval();
 }
 
+// Leaders notice a hung disk only where records are on their way, and not a broker that has stopped following the
+// metadata.
+bool BrokerProbes::CheckOwnDisk(bool has_witnesses) {
+  const bool hangs = has_witnesses && parts_.write_age() > parts_.bounds.max;
+  if (parts_.contact->SetDiskHangs(hangs) && hangs && parts_.log_sink != nullptr) {
+    parts_.log_sink->Write(LogLevel::kError, "broker",
+                           "event=disk_hangs effect=\"the other brokers take over this broker's partitions\"");
+  }
+  return !hangs;
+}
+
 void BrokerProbes::Check(Instant due) {
+  const MetadataImagePtr image = parts_.requests->Image();
+  std::vector<const BrokerInfo*> chosen = ChooseTargets(*image);
+  if (!CheckOwnDisk(!chosen.empty())) chosen.clear();  // before the lock, because it enters the quorum's strand
   std::unique_lock<std::mutex> lock(mutex_);
   scheduled_ = false;
   if (stopped_ || epoch_ == kNoBrokerEpoch) return parts_.contact->SetIsolated(false);
@@ -78,8 +92,6 @@ void BrokerProbes::Check(Instant due) {
   ScheduleCheck(now);
   // Repeated pauses raise the timeout step by step. One long pause, after which all is well, mustn't blind a witness.
   own_timeout_.Observe(now, std::min(now - due, own_timeout_.Get(now, parts_.bounds) / 2));
-  const MetadataImagePtr image = parts_.requests->Image();
-  const std::vector<const BrokerInfo*> chosen = ChooseTargets(*image);
   std::erase_if(targets_, [&](const auto& target) {
     return std::none_of(chosen.begin(), chosen.end(), [&](const BrokerInfo* broker) {
       return broker->id == target.first && broker->epoch == target.second.epoch;

@@ -4,6 +4,8 @@
 // (docs/internals/failure-detection.md). A probe is a ListOffsets request without partitions: it needs no disk and no
 // partition, and works over any channel.
 //
+// A broker whose own disk hangs neither answers probes in time nor sends any, so the others take it for silent.
+//
 // Each broker probes the next few active brokers by id, so the idle cost grows neither with the cluster nor with the
 // partitions. At most one probe and one report are in flight for each of them.
 //
@@ -11,6 +13,7 @@
 #ifndef QUORATE_NODE_BROKER_PROBES_H_
 #define QUORATE_NODE_BROKER_PROBES_H_
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -44,6 +47,7 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
     requests::Requests* requests = nullptr;
     std::shared_ptr<broker::PeerContact> contact;
     std::shared_ptr<LogSink> log_sink;
+    std::function<absl::Duration()> write_age;  // of the oldest write to the journal or the metadata log
   };
   explicit BrokerProbes(Parts parts);
 
@@ -64,7 +68,8 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
 
   [[nodiscard]] std::vector<const BrokerInfo*> ChooseTargets(const MetadataImage& image) const;
   [[nodiscard]] bool IsLeftToLagTimeout(NodeId broker, Instant now) const;
-  void ScheduleCheck(Instant now);  // with mutex_ held
+  bool CheckOwnDisk(bool has_witnesses);  // false: it hangs
+  void ScheduleCheck(Instant now);        // with mutex_ held
   void Check(Instant due);
   void SendProbe(const BrokerInfo& broker);
   void OnProbed(NodeId broker, Instant sent_at, bool responded);

@@ -29,9 +29,10 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
   log_reporter_ = parts_.data->MakeLogReporter(parts_.executor);
   lifecycle_ = broker::Lifecycle::Make(std::move(broker), dependencies_.clock, dependencies_.random, parts_.executor,
                                        parts_.controller, dependencies_.log_sink, std::move(listener));
-  probes_ = std::make_shared<BrokerProbes>(BrokerProbes::Parts{
-      options_.id, SilenceBoundsOf(options_), options_.broker.replica_lag_time_max, dependencies_.clock,
-      parts_.executor, parts_.data->channel(), parts_.requests, parts_.data->contact(), dependencies_.log_sink});
+  probes_ = std::make_shared<BrokerProbes>(
+      BrokerProbes::Parts{options_.id, SilenceBoundsOf(options_), options_.broker.replica_lag_time_max,
+                          dependencies_.clock, parts_.executor, parts_.data->channel(), parts_.requests,
+                          parts_.data->contact(), dependencies_.log_sink, parts_.write_age});
 }
 
 void BrokerRole::Start() {

@@ -326,6 +326,10 @@ void DataPlane::CollectMetrics(MetricsBuilder* out) const {
   out->Gauge("quorate_replicas_damaged", "Replicas on this broker that have corrupt records.", damaged);
 }
 
+absl::Duration DataPlane::JournalWriteAge() const {
+  return journal_ == nullptr ? absl::ZeroDuration() : journal_->WriteAge();
+}
+
 std::vector<DirectoryId> DataPlane::directory_ids() const {
   std::vector<DirectoryId> ids;
   ids.reserve(directories_.size());

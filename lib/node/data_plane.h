@@ -108,6 +108,7 @@ class DataPlane {
   // The same for consumers in this process.
   [[nodiscard]] broker::ConsumerChannel* consumers();
   [[nodiscard]] const std::shared_ptr<broker::PeerContact>& contact() const { return contact_; }
+  [[nodiscard]] absl::Duration JournalWriteAge() const;
 
  private:
   class ProducerIds;

@@ -268,6 +268,11 @@ void NodeImpl::MakeBroker() {
                           .status = &status_,
                           .halt = [this](absl::Status why) { HaltBecause(std::move(why)); },
                           .requests = requests_.get()};
+  parts.write_age = [this] {
+    absl::Duration age;
+    UseEngine([&](quorum::Engine& engine) { age = std::max(engine.Describe().disk_age, data_->JournalWriteAge()); });
+    return age;
+  };
   broker_ = std::make_unique<BrokerRole>(options_, dependencies_, std::move(parts));
 }
 

@@ -63,6 +63,64 @@ TEST_CASE("A broker that falls silent loses its partitions within two seconds, a
   CHECK(cluster.Await([&] { return all([](const PartitionInfo& p) { return p.isr.size() == 3; }); }, absl::Minutes(2)));
 }
 
+// While `hangs` is set, the tasks of the executor with the given name wait.
+class HangingExecutors final : public ExecutorFactory {
+ public:
+  HangingExecutors(testing::ManualExecutor* executor, std::string name) : inner_(executor), name_(std::move(name)) {}
+  std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {
+    if (name != name_) return inner_.MakeSerial(name);
+    return std::make_unique<Hanging>(this, inner_.MakeSerial(name));
+  }
+  void Resume() {
+    hangs = false;
+    for (auto& [executor, task] : std::exchange(held_, {})) executor->Post(std::move(task));
+  }
+
+  bool hangs = false;
+
+ private:
+  struct Hanging final : Executor {
+    Hanging(HangingExecutors* of, std::unique_ptr<Executor> wrapped) : factory(of), inner(std::move(wrapped)) {}
+    void Post(Task task) override {
+      if (!factory->hangs) return inner->Post(std::move(task));
+      factory->held_.emplace_back(inner.get(), std::move(task));
+    }
+    TimerId PostAt(Instant when, Task task) override { return inner->PostAt(when, std::move(task)); }
+    bool Cancel(TimerId id) override { return inner->Cancel(id); }
+
+    HangingExecutors* factory;
+    std::unique_ptr<Executor> inner;
+  };
+
+  testing::ManualExecutorFactory inner_;
+  const std::string name_;
+  std::vector<std::pair<Executor*, Task>> held_;
+};
+
+TEST_CASE("A broker whose disk hangs loses a partition that has no records yet") {
+  RecordsCluster cluster(3, 1, /*brokers_only=*/1);
+  auto executors = std::make_unique<HangingExecutors>(&cluster.executor(),
+                                                      GENERATE(as<std::string>(), "quorate-journal", "quorate-log"));
+  HangingExecutors& disk = *executors;
+  cluster.At(4).executors = std::move(executors);
+  cluster.StartAll();
+  REQUIRE(cluster.Await([&] { return cluster.AllBrokersRunning(); }));
+  disk.hangs = true;
+  REQUIRE(cluster.Create(1, "t", 4, 3).ok());
+  ProducerRecord record;
+  record.topic = "t";
+  record.value = "v";
+  int32_t led = 0;
+  while (cluster.Partition(1, "t", led).value().leader != NodeId(4)) ++led;
+  record.partition = led;
+  const std::unique_ptr<Producer> producer = cluster.MakeProducer(1);
+  producer->Send(record, [](const auto& /*result*/) {});
+  CHECK(cluster.Await([&] { return !cluster.Partition(1, "t", led)->InIsr(NodeId(4)); }, absl::Seconds(8)));
+  disk.Resume();
+  CHECK(cluster.Send(*producer, record).ok());
+  CHECK(cluster.Await([&] { return cluster.Partition(1, "t", led)->isr.size() == 3; }, absl::Minutes(1)));
+}
+
 TEST_CASE("With a short lag timeout a silent broker is still found, unless its own probes arrive") {
   RecordsCluster cluster(3);
   cluster.Configure([](NodeOptions& options) { options.broker.replica_lag_time_max = absl::Seconds(4); });

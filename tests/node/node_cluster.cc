@@ -88,13 +88,13 @@ absl::Status NodeCluster::Start(int id) {
   dependencies.clock = &clock_;
   dependencies.random = &random_;
   dependencies.files = &member.files;
-  dependencies.executors = &executors_;
+  dependencies.executors = member.executors != nullptr ? member.executors.get() : &executors_;
   dependencies.network = node_network_;
   FileStorageOptions storage;
   storage.path = member.path;
   storage.segment_bytes = 1u << 20;
   storage.files = &member.files;
-  storage.executors = &executors_;
+  storage.executors = dependencies.executors;
   storage.clock = &clock_;
   absl::StatusOr<std::unique_ptr<DataDirectory>> directory = DataDirectory::Open(std::move(storage));
   if (!directory.ok()) return directory.status();

@@ -27,6 +27,7 @@ class NodeCluster {
     DirectoryIdentity identity;
     std::string path = "/data";
     testing::SimFileSystem files;
+    std::unique_ptr<ExecutorFactory> executors;  // null: the cluster's
     std::unique_ptr<Node> node;
     absl::Status fault;
   };

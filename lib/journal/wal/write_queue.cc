@@ -28,7 +28,10 @@ std::optional<PartitionKey> RemovedBy(const Call& call) {
 }
 
 WriteQueue::WriteQueue(const JournalOptions& options, const SharedCatalog* catalog)
-    : bytes_max_(kQueueOverdraft * options.queue_bytes), catalog_(catalog), tail_(options.tail_bytes) {}
+    : bytes_max_(kQueueOverdraft * options.queue_bytes),
+      clock_(options.clock),
+      catalog_(catalog),
+      tail_(options.tail_bytes) {}
 
 // ---- For callers ----
 
@@ -273,7 +276,9 @@ void WriteQueue::PushLocked(CallBody body, uint64_t bytes) {
   Call call{std::move(body), ++last_call_, bytes + kCallBytes};
   bytes_ += call.bytes;
   calls_.push_back(std::move(call));
-  if (!stopping_ && !std::exchange(scheduled_, true)) hooks_.drain();
+  if (stopping_ || std::exchange(scheduled_, true)) return;
+  progress_at_ = clock_->Now();
+  hooks_.drain();
 }
 
 void WriteQueue::AddWaiter(Task ready) {
@@ -285,6 +290,11 @@ void WriteQueue::AddWaiter(Task ready) {
 uint64_t WriteQueue::bytes() const {
   const MutexLock lock(mutex_);
   return bytes_;
+}
+
+absl::Duration WriteQueue::WriteAge() const {
+  const MutexLock lock(mutex_);
+  return scheduled_ && !waits_for_disk_ ? clock_->Now() - progress_at_ : absl::ZeroDuration();
 }
 
 WriteQueue::Health WriteQueue::health() const {
@@ -322,6 +332,7 @@ void WriteQueue::TakeGroup(uint64_t bytes_max, std::vector<Call>* calls) {
 void WriteQueue::FinishGroup(const std::vector<Call>& calls, bool is_durable) {
   const MutexLock lock(mutex_);
   waits_for_disk_ = false;
+  progress_at_ = clock_->Now();
   for (const Call& call : calls) {
     // Calls complete in order, each once.
     QUORATE_INVARIANT(call.number > written_call_, "call=", call.number, " after=", written_call_);

@@ -120,6 +120,7 @@ class WriteQueue {
 
   [[nodiscard]] uint64_t bytes() const;  // of the calls that haven't completed
   [[nodiscard]] Health health() const;
+  [[nodiscard]] absl::Duration WriteAge() const;  // as Journal::WriteAge
 
   // From now on the queue wakes no writer; WriteLoop::Close completes the remaining calls.
   void Stop();
@@ -151,6 +152,7 @@ class WriteQueue {
   void PushLocked(CallBody body, uint64_t bytes = 0) QUORATE_REQUIRES(mutex_);
 
   const uint64_t bytes_max_;
+  Clock* const clock_;
   const SharedCatalog* const catalog_;
   Hooks hooks_;
 
@@ -161,6 +163,7 @@ class WriteQueue {
   uint64_t last_call_ QUORATE_GUARDED_BY(mutex_) = 0;
   uint64_t written_call_ QUORATE_GUARDED_BY(mutex_) = 0;
   bool scheduled_ QUORATE_GUARDED_BY(mutex_) = false;  // the writer isn't idle
+  Instant progress_at_ QUORATE_GUARDED_BY(mutex_);     // while it isn't: when it was woken, or finished a group
   bool stopping_ QUORATE_GUARDED_BY(mutex_) = false;
   std::vector<PartitionKey> risen_ QUORATE_GUARDED_BY(mutex_);  // their new high watermark is in no frame yet
   std::vector<Task> waiters_ QUORATE_GUARDED_BY(mutex_);
