@@ -1,0 +1,137 @@
+"""Tries the ways into three real nodes that need sockets, as a user with a login and without rights.
+
+    ways_in.py PROGRAM
+
+tests/node/access_test.cc has the others.
+"""
+
+import socket
+import struct
+import subprocess
+import sys
+import time
+
+from nodes import IDS, TIMEOUT_S, Nodes, free_ports, require, three_nodes, wait_until
+
+PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+TOPIC = "payroll-2041"
+
+
+def login(user: str) -> dict[str, object]:
+    jaas = f'{PLAIN} username="{user}" password="{user}" user_node="node" user_eve="eve";'
+    return {f"listener.name.{listener}.plain.sasl.jaas.config": jaas for listener in ("inner", "controller")}
+
+
+def secure(nodes: Nodes) -> dict[int, int]:
+    """Returns the ports of a third listener, whose clients are User:ANONYMOUS."""
+    ports = dict(zip(IDS, free_ports(len(IDS)), strict=True))
+    for node in IDS:
+        nodes.settings[node] |= login("node") | {
+            "listeners": f"INNER://127.0.0.1:{nodes.broker_ports[node]},OPEN://127.0.0.1:{ports[node]},"
+            f"CONTROLLER://127.0.0.1:{nodes.controller_ports[node]}",
+            "listener.security.protocol.map": "INNER:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT,OPEN:PLAINTEXT",
+            "inter.broker.listener.name": "INNER",
+            "sasl.enabled.mechanisms": "PLAIN",
+            "sasl.mechanism.inter.broker.protocol": "PLAIN",
+            "sasl.mechanism.controller.protocol": "PLAIN",
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users": "User:node",
+        }
+    (nodes.folder / "admin.properties").write_text(
+        f'security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config={PLAIN} username="node" password="node";')
+    return ports
+
+
+def admin(nodes: Nodes, line: str) -> bool:
+    command = [nodes.program, *line.split(), "--bootstrap-server", nodes.servers, "--command-config",
+               str(nodes.folder / "admin.properties")]
+    return subprocess.run(command, capture_output=True, timeout=TIMEOUT_S, check=False).returncode == 0
+
+
+def join_without_rights(nodes: Nodes) -> None:
+    """W4: a broker with a valid login gets none of the metadata log."""
+    (nodes.broker_ports[4],) = free_ports(1)
+    nodes.programs[4] = nodes.program
+    nodes.settings[4] = nodes.settings[1] | login("eve") | {"listeners": f"INNER://127.0.0.1:{nodes.broker_ports[4]}"}
+    nodes.format(4)
+    nodes.start(4)
+    line = 'principal="User:eve" host="127.0.0.1" operation=CLUSTER_ACTION resource=CLUSTER name="kafka-cluster" api=Peer'
+    wait_until("every controller has refused it", lambda: all(line in nodes.log(node) for node in IDS))
+
+    def has_metadata() -> bool:
+        return any(TOPIC.encode() in path.read_bytes() for path in nodes.data(4).rglob("*.log"))
+
+    require(not has_metadata(), "a peer without CLUSTER_ACTION has fetched the metadata")
+    require(admin(nodes, "acls --add --allow-principal User:eve --operation ClusterAction --cluster"), "no ACL was added")
+    wait_until("it has the metadata, now that it may", has_metadata)
+    nodes.kill(4)
+
+
+class Fetcher:
+    """Sends Fetch version 7 under a broker's client id."""
+
+    def __init__(self, port: int) -> None:
+        self.socket = socket.create_connection(("127.0.0.1", port), TIMEOUT_S)
+
+    def send(self, session: int, epoch: int, wait_ms: int) -> None:
+        request = struct.pack(">hhih8s", 1, 7, 0, 8, b"broker-2")
+        request += struct.pack(">iiiibii", -1, wait_ms, 1, 1 << 20, 0, session, epoch)
+        request += struct.pack(f">ih{len(TOPIC)}siiqqii", 1, len(TOPIC), TOPIC.encode(), 1, 0, 0, -1, 1 << 20, 0)
+        self.socket.sendall(struct.pack(">i", len(request)) + request)
+
+    def receive(self) -> tuple[int, int]:
+        """Returns the session's id and the partition's error."""
+        (length,) = struct.unpack(">i", self.socket.recv(4, socket.MSG_WAITALL))
+        response = b""
+        while len(response) < length:
+            response += self.socket.recv(length - len(response))
+        session, topics = struct.unpack_from(">ii", response, 10)
+        return session, struct.unpack_from(">h", response, 28 + len(TOPIC))[0] if topics else 0
+
+
+def pipeline_without_rights(port: int) -> None:
+    """W10: a broker's second fetch ends its parked one. A client that only borrows the id has to wait."""
+    def error() -> int:
+        fetcher.send(0, -1, 0)
+        return fetcher.receive()[1]
+
+    fetcher = Fetcher(port)
+    with fetcher.socket:
+        wait_until("the ACL and the leader are there", lambda: error() == 0)
+        fetcher.send(0, 0, 0)
+        session, _ = fetcher.receive()
+        began = time.monotonic()
+        fetcher.send(session, 1, 300)
+        fetcher.send(session, 2, 0)
+        fetcher.receive()
+        require(time.monotonic() - began >= 0.29, "a client id has earned pipelined fetches")
+
+
+def is_served(port: int) -> bool:
+    with socket.create_connection(("127.0.0.1", port), TIMEOUT_S) as connection:
+        connection.sendall(struct.pack(">ihhih", 10, 18, 0, 0, -1))  # ApiVersions
+        try:
+            return connection.recv(4) != b""
+        except ConnectionResetError:
+            return False
+
+
+def main() -> None:
+    with three_nodes(sys.argv[1], {"broker.heartbeat.interval.ms": 100}) as nodes:
+        ports = secure(nodes)
+        nodes.format(*IDS)
+        nodes.start(*IDS)
+        nodes.wait_until_ready()
+        for line in (f"topics --create --if-not-exists --topic {TOPIC} --replica-assignment 1",
+                     f"acls --add --allow-principal User:ANONYMOUS --allow-host 127.0.0.1 --operation Read --topic {TOPIC}"):
+            wait_until(line, lambda line=line: admin(nodes, line))
+        pipeline_without_rights(ports[1])
+        require(admin(nodes, "configs --alter --entity-type ips --entity-default --add-config connection_creation_rate=1"),
+                "the quota isn't set")
+        wait_until("the address is over its rate", lambda: not all(is_served(ports[1]) for _ in range(30)))
+        join_without_rights(nodes)  # on the nodes' listeners, which that rate spares
+    print("ok")
+
+
+if __name__ == "__main__":
+    main()
