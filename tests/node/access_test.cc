@@ -124,13 +124,13 @@ TEST_CASE("W7, W8: only CLUSTER_ACTION sees beyond the high watermark, or moves 
   cluster.Grant("peer", AclOperation::kClusterAction, AclResourceType::kCluster, "kafka-cluster");
   const int leader = cluster.LeaderOf("open");
   const int follower = Other(leader) == cluster.AwaitController() ? Other(Other(leader)) : Other(leader);
-  cluster.Crash(follower);
   wire::ProduceRequest produce = cluster.ProduceTo("open");
+  wire::FetchRequest fetch = cluster.FetchOf("open");
+  cluster.Crash(follower);
   produce.acks = 1;
   REQUIRE(cluster.AskAs<wire::ProduceResponse>("ann", leader, produce).responses[0].partition_responses[0].error_code ==
           0);
 
-  wire::FetchRequest fetch = cluster.FetchOf("open");
   fetch.replica_id = fetch.replica_state.replica_id = follower;
   fetch.topics[0].partitions[0].fetch_offset = 1;
   for (const int16_t version : {int16_t{12}, int16_t{17}}) {
