@@ -53,6 +53,11 @@ absl::string_view Explanation(wire::ErrorCode error) {
       return "the group has members";
     case wire::kGroupSubscribedToTopic:
       return "a member of the group subscribes to the topic";
+    case wire::kTopicAuthorizationFailed:
+    case wire::kGroupAuthorizationFailed:
+    case wire::kClusterAuthorizationFailed:
+    case wire::kTransactionalIdAuthorizationFailed:
+      return "no ACL allows it; the server's audit log names the missing right";
     default:
       return "the server refuses";
   }

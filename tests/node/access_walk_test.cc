@@ -188,6 +188,7 @@ std::map<absl::string_view, std::string> SamplePayloads(GuardedCluster& cluster)
   controller::AlterPartitionRequest isr_change;
   isr_change.broker = NodeId(2);
   const BrokerEpoch epoch = cluster.Image(1)->FindBroker(NodeId(2))->epoch;
+  heartbeat.epoch = isr_change.epoch = epoch;
   return {
       {requests::kCreateTopics, requests::EncodeCreateTopics({{{.name = "secret"}}})},
       {requests::kDeleteTopics, requests::EncodeDeleteTopics({{{.name = "secret"}}})},

@@ -127,8 +127,10 @@ class Server:
                                    "sasl.jaas.config": f'{PLAIN} username="{user}" password="{user}-secret";'})
         name, *args = shlex.split(line.format(user=user))
         command = [self.program, name, *args, "--bootstrap-server", f"127.0.0.1:{self.port}", "--command-config", config]
-        done = subprocess.run(command, input="record\n", capture_output=True, encoding="utf-8", timeout=TIMEOUT_S,
-                              check=False)
+        try:
+            done = subprocess.run(command, input="record\n", capture_output=True, encoding="utf-8", timeout=20, check=False)
+        except subprocess.TimeoutExpired:
+            return "timed out"
         text = f"{done.stdout}{done.stderr}exit code {done.returncode}"
         for pattern, replacement in ERROR_MASKS + MASKS:
             text = re.sub(pattern, replacement, text)
@@ -196,7 +198,7 @@ def main():
         theirs = server.observe([*java, "kafka.tools.StorageTool"], [*java, "kafka.Kafka"])
     different = 0
     for (what, our), (_, their) in zip(ours, theirs, strict=True):
-        if our != their:
+        if our != their or our == "timed out":
             different += 1
             print(f"DIFFERENT {what}\n    quorate {our!r}\n    Kafka   {their!r}")
     refused = sum("authoriz" in output.lower() for _, output in ours)

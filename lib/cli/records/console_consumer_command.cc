@@ -367,6 +367,11 @@ class Printer {
         Write();
         return Fail(context_, rd_kafka_message_errstr(message.get()), "auto.offset.reset allows no reset");
       }
+      if (message != nullptr && (message->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED ||
+                                 message->err == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED)) {
+        Write();
+        return Fail(context_, rd_kafka_message_errstr(message.get()), "It needs READ on the topics, and on its group");
+      }
       if (message != nullptr && !record) Complain(*message);
       if (record && output_.size() < kOutputBytes && count_ % kRecordsPerGlance != 0) continue;
       if (!Write()) return kExitFailure;
