@@ -78,8 +78,11 @@ acls --remove --force --allow-principal User:x --operation Read --topic payroll
 topics --delete --topic shop.writer
 """.strip().splitlines()
 
-ERROR_MASKS = [(r"(?s)(?:Error|error|ERROR).*?(\w+_AUTHORIZATION_FAILED).*(exit code)", r"\1 \2"),
-               (r"Broker (ID )?7 (isn't|is not currently) registered", "")]
+# A refusal is compared by its exit code and its type of resource, because the servers word it differently.
+REFUSALS = [("cluster", r"cluster.authorization.failed|needs \w+ permission"),
+            ("transactional id", r"transactional.id.authorization.failed"),
+            ("group", r"group.authorization.failed"),
+            ("topic", r"authorization.failed")]
 
 
 class Server:
@@ -132,7 +135,10 @@ class Server:
         except subprocess.TimeoutExpired:
             return "timed out"
         text = f"{done.stdout}{done.stderr}exit code {done.returncode}"
-        for pattern, replacement in ERROR_MASKS + MASKS:
+        for resource, pattern in REFUSALS:
+            if re.search(pattern, text, re.IGNORECASE):
+                return f"not authorized on the {resource}, exit code {done.returncode}"
+        for pattern, replacement in [*MASKS, (r"Broker (ID )?7 (isn't|is not currently) registered", "")]:
             text = re.sub(pattern, replacement, text)
         return text
 
