@@ -193,10 +193,9 @@ class ScramServer final : public SaslServer {
     const std::string client_key = ExclusiveOr(*proof, ScramHmac(digest, credential_.stored_key, transcript_));
     const bool matches = SecretsEqual(ScramHash(digest, client_key), credential_.stored_key);
     if (!matches || client_key.empty() || credential_.stored_key.empty()) return WrongCredentials();
-    // The user may have been deleted, or have got another password, since the first message.
-    if (!SecretsEqual(accounts_->CredentialOf(mechanism_, user_).stored_key, credential_.stored_key)) {
-      return WrongCredentials();
-    }
+    // The user may have been deleted since the first message. Other keys are no reason to refuse, because a new
+    // cluster's nodes replace their formatted salts with the log's while they log in.
+    if (accounts_->CredentialOf(mechanism_, user_).stored_key.empty()) return WrongCredentials();
     state_ = State::kDone;
     return absl::StrCat("v=", absl::Base64Escape(ScramHmac(digest, credential_.server_key, transcript_)));
   }

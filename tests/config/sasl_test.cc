@@ -105,6 +105,15 @@ TEST_CASE("A SCRAM server refuses a replay, a changed message and a deleted user
   CHECK(refuses(kRfcServerNonce, kRfcClientFinal, false));
 }
 
+TEST_CASE("A login survives a new salt for its user") {
+  const ScramLookup resalting = [](SaslMechanism mechanism, absl::string_view /*user*/) {
+    const std::string salt = RandomSecret();
+    return MakeScramCredential(mechanism, SaltPassword(mechanism, "pencil", salt, 4096), salt, 4096);
+  };
+  const auto accounts = std::make_shared<SaslAccounts>(SaslServerOptions{{kScramSha256}}, resalting, "");
+  CHECK(LogIn(*accounts, {kScramSha256, "user", "pencil"}) == "user");
+}
+
 TEST_CASE("Malformed first tokens are refused") {
   using std::string_literals::operator""s;
   const auto accounts = OneAccount("user", "pencil");

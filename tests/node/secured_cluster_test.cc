@@ -4,11 +4,13 @@
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "node/logins.h"
 #include "quorate/admin_client.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 #include "quorate/test_cluster.h"
 #include "support/catch.h"
+#include "transport/harness.h"
 
 namespace quorate {
 namespace {
@@ -57,6 +59,21 @@ TEST_CASE("A secured cluster replicates, and admits only its users", "[node]") {
     distrustful.tls->trust_pem = MakeCertificateAuthority({.subject = "another"})->certificate_pem;
     CHECK(absl::StrContains(CreateTopicAs(cluster, distrustful, "t").message(), "certificate"));
   }
+}
+
+TEST_CASE("A node warns once of the listeners that strangers can use", "[node]") {
+  testing::MemoryLog log;
+  NodeOptions options = SingleNodeOptions("/data");
+  options.listeners.insert(options.listeners.end(), {{"SASL", "", 1}, {"MUTUAL", "", 2}, {"LOCAL", "127.0.0.2", 3}});
+  options.security.listeners["SASL"].sasl.emplace();
+  options.security.listeners["MUTUAL"].tls.emplace().client_auth = TlsClientAuth::kRequired;
+  node::WarnOfOpenListeners(options, log);
+  CHECK(log.Count("") == 0);
+  options.security.listeners["MUTUAL"].tls->client_auth = TlsClientAuth::kRequested;
+  options.listeners.back().host = "127.example";
+  node::WarnOfOpenListeners(options, log);
+  CHECK(log.Count("") == 1);
+  CHECK(log.Count("listeners=\"MUTUAL://:2,LOCAL://127.example:3\"") == 1);
 }
 
 TEST_CASE("A client with a login doesn't use an open listener", "[node]") {
