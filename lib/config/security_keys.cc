@@ -76,8 +76,12 @@ std::string ObjectionTo(const Restriction& restriction, absl::string_view value)
 std::string SecurityObjection(absl::string_view key, absl::string_view value) {
   value = absl::StripAsciiWhitespace(value);
   const absl::string_view name = WithoutListener(key);
-  if (name != key && (name == "max.connection.creation.rate" || name == "authorizer.class.name")) {
-    return ObjectionTo({name, "", "the key works only for all listeners together"}, value);
+  constexpr absl::string_view kForAllListeners[] = {"authorizer.class.name", "max.connection.creation.rate",
+                                                    "max.connections", "max.connections.per.ip"};
+  if (name != key && std::ranges::count(kForAllListeners, name) > 0) {
+    return ObjectionTo(
+        {name, name == "authorizer.class.name" ? "" : "2147483647", "the key works only for all listeners together"},
+        value);
   }
   std::vector<absl::string_view> guarded = absl::StrSplit(kTlsAndSaslKeys, ' ');
   for (const absl::string_view enforced : absl::StrSplit(kEnforced, ' ')) guarded.push_back(enforced);

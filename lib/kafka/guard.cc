@@ -84,7 +84,7 @@ void Guard::LimitFetch(Exchange* exchange, wire::FetchRequest* request) const {
 
 // Throttling a broker would take it out of ISRs, or have it fenced.
 bool Guard::IsExempt(const Call& call, bool claims) const {
-  if (!claims && !HasClientIdOfNode(call)) return false;
+  if (!claims && (call.context.listener != parts_.inter_broker_listener || !HasClientIdOfNode(call))) return false;
   return security::AccessOf(parts_.authorizer.get(), call.context, "")
       .Allows(AclOperation::kClusterAction, security::Resource::Cluster());
 }

@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "quorate/environment.h"
@@ -41,6 +42,7 @@ struct GuardParts {
   Clock* clock = nullptr;
   broker::Replicas* replicas = nullptr;  // null: this node serves no Fetch
   bool auto_create_topics = true;
+  std::string inter_broker_listener = {};
 };
 
 // Takes what the client may not do out of `request`, and amends the response to report it. False: it has responded.

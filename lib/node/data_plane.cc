@@ -276,7 +276,8 @@ kafka::ApiTable DataPlane::MakeTable() const {
                          .image = [requests = given_.requests] { return requests->Image(); },
                          .clock = given_.clock,
                          .replicas = replicas_.get(),
-                         .auto_create_topics = options.broker.auto_create_topics});
+                         .auto_create_topics = options.broker.auto_create_topics,
+                         .inter_broker_listener = config::InterBrokerListener(options)});
   kafka::ServeBrokerApis(backend, &table);
   if (given_.faults != nullptr) given_.faults->Install(options.id, &table);
   return table;

@@ -22,9 +22,7 @@ absl::string_view HostOf(absl::string_view address) {
   if (!absl::ConsumePrefix(&address, "ipv4:")) absl::ConsumePrefix(&address, "ipv6:");
   if (absl::ConsumePrefix(&address, "[")) return address.substr(0, address.find(']'));
   if (absl::ConsumePrefix(&address, "%5B")) return address.substr(0, address.find("%5D"));
-  const size_t colon = address.find(':');
-  // Several colons without brackets are an IPv6 address without a port.
-  return colon == address.rfind(':') ? address.substr(0, colon) : address;
+  return address.substr(0, address.rfind(':'));
 }
 
 std::optional<IpAddress> ParseIpAddress(absl::string_view host) {

@@ -23,7 +23,7 @@ std::string UserPrincipal(absl::string_view name);
 // "alice" for "User:alice".
 absl::string_view NameOf(absl::string_view principal);
 
-// The host of an address in any form that a transport reports: "10.0.0.1:9092", "[::1]:9092", "::1", or gRPC's
+// The host of an address in any form that a transport reports: "10.0.0.1:9092", "[::1]:9092", "::1:9092", or gRPC's
 // "ipv4:10.0.0.1:9092" and "ipv6:[::1]:9092".
 absl::string_view HostOf(absl::string_view address);
 

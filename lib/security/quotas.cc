@@ -77,7 +77,7 @@ void Quotas::SetQuotas(QuotaSource source) {
             value->second;
       } else if (entity.ip.kind == QuotaName::Kind::kDefault) {
         default_address_limit = value->second;
-      } else if (const std::optional<IpAddress> address = ParseIpAddress(HostOf(entity.ip.name))) {
+      } else if (const std::optional<IpAddress> address = ParseIpAddress(entity.ip.name)) {
         address_limits[*address] = value->second;
       }
     }

@@ -478,6 +478,7 @@ TEST_CASE("A key that restricts access and wouldn't work stops the start") {
       {"client.quota.callback.class", "can't enforce it"},
       {"max.connections.per.ip.overrides", "can't enforce it"},
       {"listener.name.plaintext.max.connection.creation.rate", "can't enforce it"},
+      {"listener.name.plaintext.max.connections", "can't enforce it"},
       {"authoriser.class.name", "did you mean 'authorizer.class.name'?"},
       {"Authorizer.Class.Name", "did you mean 'authorizer.class.name'?"},
       {"max.connection.per.ip", "did you mean 'max.connections.per.ip'?"},

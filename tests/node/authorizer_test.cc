@@ -97,7 +97,7 @@ TEST_CASE("An ACL's host matches an address in every spelling", "[security]") {
     CHECK_FALSE(allows("10.1.2.30", address));
     CHECK_FALSE(allows("10.1.2.3/33", address));
   }
-  for (const char* address : {"[::1]:1", "ipv6:[::1]:1", "ipv6:%5B::1%5D:1", "::1"}) {
+  for (const char* address : {"[::1]:1", "ipv6:[::1]:1", "ipv6:%5B::1%5D:1", "::1:54321", "::1:80"}) {
     INFO(address);
     CHECK(allows("0:0:0:0:0:0:0:1", address));
     CHECK(allows("::/127", address));

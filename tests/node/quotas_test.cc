@@ -110,6 +110,7 @@ TEST_CASE("The mutation that overdraws passes, and the next one waits", "[securi
 
 TEST_CASE("Connections are limited by address, and delayed by the node's rate", "[security]") {
   Budgets budgets({QuotaOf({.ip = QuotaName::Of("10.0.0.1")}, kConnectionCreationRate, 2),
+                   QuotaOf({.ip = QuotaName::Of("2001:db8::7")}, kConnectionCreationRate, 3),
                    QuotaOf({.ip = QuotaName::Default()}, kConnectionCreationRate, 1)},
                   /*connection_rate=*/1);
   const auto admitted = [&](const char* address) {
@@ -120,6 +121,7 @@ TEST_CASE("Connections are limited by address, and delayed by the node's rate", 
   CHECK(admitted("[::ffff:10.0.0.1]:7") == 20);
   CHECK(admitted("10.0.0.2:7") == 10);
   CHECK(admitted("10.0.0.3:7") == 10);
+  CHECK(admitted("2001:db8::7:4000") == 30);
   for (int i = -10; i <= 5; ++i) CHECK(budgets.quotas.DelayOfConnection() == absl::Seconds(std::max(i, 0)));
   CHECK_FALSE(budgets.quotas.DelayOfConnection().has_value());
   budgets.clock.Advance(absl::Seconds(11));

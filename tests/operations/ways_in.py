@@ -107,6 +107,13 @@ def pipeline_without_rights(port: int) -> None:
         require(time.monotonic() - began >= 0.29, "a client id has earned pipelined fetches")
 
 
+def is_throttled(port: int) -> bool:
+    """W10: a broker's client id spares a client no quota."""
+    with socket.create_connection(("127.0.0.1", port), TIMEOUT_S) as connection:
+        connection.sendall(struct.pack(">ihhih8si", 22, 3, 3, 0, 8, b"broker-2", -1))  # Metadata
+        return struct.unpack(">iii", connection.recv(12, socket.MSG_WAITALL))[2] > 0
+
+
 def is_served(port: int) -> bool:
     with socket.create_connection(("127.0.0.1", port), TIMEOUT_S) as connection:
         connection.sendall(struct.pack(">ihhih", 10, 18, 0, 0, -1))  # ApiVersions
@@ -126,6 +133,10 @@ def main() -> None:
                      f"acls --add --allow-principal User:ANONYMOUS --allow-host 127.0.0.1 --operation Read --topic {TOPIC}"):
             wait_until(line, lambda line=line: admin(nodes, line))
         pipeline_without_rights(ports[1])
+        for line in ("acls --add --allow-principal User:ANONYMOUS --operation ClusterAction --cluster",
+                     "configs --alter --entity-type users --entity-name ANONYMOUS --add-config request_percentage=0.000001"):
+            require(admin(nodes, line), line)
+        wait_until("the client is throttled", lambda: is_throttled(ports[1]))
         require(admin(nodes, "configs --alter --entity-type ips --entity-default --add-config connection_creation_rate=1"),
                 "the quota isn't set")
         wait_until("the address is over its rate", lambda: not all(is_served(ports[1]) for _ in range(30)))
