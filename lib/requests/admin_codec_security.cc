@@ -66,12 +66,12 @@ absl::Status ParseChanges(absl::string_view bytes, Message* message, int (Messag
 
 v1::SecurityOutcome* AddOutcome(const absl::Status& status, v1::SecurityOutcomes* out) {
   v1::SecurityOutcome* outcome = out->add_outcomes();
-  if (!status.ok()) ToWire(status, outcome->mutable_error());
+  if (!status.ok()) requests::ToWire(status, outcome->mutable_error());
   return outcome;
 }
 
 absl::Status StatusOfOutcome(const v1::SecurityOutcome& in) {
-  return in.has_error() ? FromWire(in.error()) : absl::OkStatus();
+  return in.has_error() ? requests::FromWire(in.error()) : absl::OkStatus();
 }
 
 std::string EncodeStatuses(const std::vector<absl::Status>& results) {

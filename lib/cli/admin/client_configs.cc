@@ -73,8 +73,9 @@ absl::Status AddClientConfigChange(const ClientQuotaEntity& entity, const Config
                                    ClientConfigChanges* changes) {
   if (const std::optional<ScramMechanism> mechanism = MechanismOfKey(config.key)) {
     absl::StatusOr<ScramUserChange> credential = ParseCredential(entity.user.name, *mechanism, config);
-    if (credential.ok()) changes->credentials.push_back(*std::move(credential));
-    return credential.status();
+    if (!credential.ok()) return credential.status();
+    changes->credentials.push_back(*std::move(credential));
+    return absl::OkStatus();
   }
   const std::vector<absl::string_view> keys = QuotaKeysOf(entity);
   if (std::ranges::count(keys, config.key) == 0) {
