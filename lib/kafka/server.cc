@@ -20,6 +20,7 @@
 #include "net/monotonic.h"
 #include "net/sockets.h"
 #include "quorate/system.h"
+#include "security/principal.h"
 
 namespace quorate::kafka {
 namespace {
@@ -211,7 +212,7 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
       return;
     }
   }
-  const std::string address = accepted.peer.substr(0, accepted.peer.rfind(':'));
+  const std::string address(security::HostOf(accepted.peer));
   net::IoThread* const thread = threads_->Next();
   const auto connection = std::make_shared<Connection>(
       state_, Connection::Where{listener, kind, accepted.peer, accepted.principal}, thread);

@@ -207,7 +207,7 @@ void AcceptLoop::OnAccepted(int fd, const sockaddr* address) {
   Pending pending;
   pending.fd = fd;
   pending.host = AddressOf(address);
-  pending.peer = absl::StrCat(pending.host, ":", PortOf(address));
+  pending.peer = Endpoint{"", pending.host, PortOf(address)}.Address();
   if (!TakeSlot(&pending)) return;
   PrepareConnection(fd);
   // The first bytes are usually there already; then no further poll is needed.
@@ -229,6 +229,8 @@ bool AcceptLoop::TakeSlot(Pending* pending) {
     timeout = std::min(timeout, kOverflowTimeout);
   }
   pending->silence_max = timeout;
+  // Only a client that has finished its handshake may idle.
+  if (options_.tls != nullptr) timeout = std::min(timeout, options_.handshake_timeout);
   pending->deadline = MonotonicNow() + timeout;
   return true;
 }

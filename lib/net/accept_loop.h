@@ -137,7 +137,7 @@ class AcceptLoop {
     std::shared_ptr<TlsSession> tls;  // set once the first bytes were those of a handshake
     bool secured = false;             // the handshake is complete
     bool wants_write = false;         // the handshake waits for the socket
-    absl::Duration silence_max;       // before the first byte, and again after the handshake
+    absl::Duration silence_max;       // before the first byte of the protocol
     Instant deadline;
     bool draining = false;  // answered; waits for the other side to close, so that the answer isn't lost
     size_t drained = 0;

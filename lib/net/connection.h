@@ -18,7 +18,7 @@ inline constexpr char kAnonymousPrincipal[] = "User:ANONYMOUS";
 struct Connection {
   int fd = -1;                   // connected and non-blocking
   std::string first_bytes = {};  // already read from it, and decrypted
-  std::string peer = {};         // "127.0.0.1:54321", for logs
+  std::string peer = {};         // "127.0.0.1:54321" or "[::1]:54321"
   // Null: the connection is plain. Otherwise every byte must pass through the session, so never read or write `fd`.
   std::shared_ptr<TlsSession> tls = {};
   // "User:" and the mapped subject of the other side's verified certificate, if it showed one.

@@ -229,7 +229,7 @@ void DialImpl::End(int socket, absl::string_view problem) {
   Dialled result;
   if (socket >= 0) {
     result.connection.fd = socket;
-    result.connection.peer = absl::StrCat(Address(), ":", to_.port);
+    result.connection.peer = Endpoint{"", Address(), to_.port}.Address();
     if (session_ != nullptr) result.connection.principal = session_->principal();
     result.connection.tls = std::move(session_);
   } else {

@@ -357,9 +357,9 @@ void StreamImpl::ReadTurn() {
 
 // Reads into `space`, and then into the thread's scratch memory.
 absl::StatusOr<TlsSession::Received> StreamImpl::Receive(absl::Span<char> space) {
-  const absl::Span<char> scratch(io_->scratch.get(), IoThread::Impl::kScratchBytes);
-  if (tls_ != nullptr) return tls_->Read(socket_->native_handle(), space, scratch);
-  const iovec parts[] = {{space.data(), space.size()}, {scratch.data(), scratch.size()}};
+  char* const scratch = io_->scratch.get();
+  if (tls_ != nullptr) return tls_->Read(socket_->native_handle(), space, {scratch, IoThread::Impl::kTlsScratchBytes});
+  const iovec parts[] = {{space.data(), space.size()}, {scratch, IoThread::Impl::kScratchBytes}};
   const ssize_t n = ::readv(socket_->native_handle(), parts, 2);
   if (n >= 0) return TlsSession::Received{static_cast<size_t>(n), n == 0};
   if (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR) return TlsSession::Received{};

@@ -137,6 +137,7 @@ absl::Status NodeImpl::StartParts() {
   parts.image = [this] { return slot_.Load(); };
   parts.leadership = [this] { return hub_.leadership(); };
   parts.file = config::FileValues(options_);
+  parts.own_configs = [this] { return tls_.DescribeCertificates(); };
   parts.log_sink = dependencies_.log_sink;
   parts.authorizer = access_.authorizer();
   parts.quotas = access_.quotas();

@@ -139,6 +139,15 @@ DescribeConfigsResponse DescribeConfigs(const DescribeConfigsRequest& request, c
   return response;
 }
 
+void AddOwnConfigs(absl::FunctionRef<config::Values()> own, const std::vector<std::string>& keys,
+                   DescribeConfigsResponse::Resource* described) {
+  const metadata::ConfigResource& resource = described->resource;
+  if (!described->status.ok() || resource.type != ConfigResourceType::kBroker || resource.name.empty()) return;
+  for (const auto& [name, value] : own()) {
+    if (IsWanted(keys, name)) described->configs.push_back(StateOf(config::Key{.name = name}, value, {}));
+  }
+}
+
 config::Values SharedTopicConfigs(const MetadataImage& image, NodeId self, const config::Values& file) {
   const config::Layers layers = {nullptr, &image.BrokerConfigs(self), &image.ClusterConfigs(), &file};
   config::Values shared;

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "config/keys.h"
 #include "config/topic_settings.h"
@@ -56,6 +57,10 @@ DescribeConfigsResponse DescribeConfigs(const DescribeConfigsRequest& request, c
 
 // The non-default values that apply on this node to a topic without its own, with topic keys.
 config::Values SharedTopicConfigs(const MetadataImage& image, NodeId self, const config::Values& file);
+
+// Appends read-only configs, such as the validity of certificates, if `described` is this node.
+void AddOwnConfigs(absl::FunctionRef<config::Values()> own, const std::vector<std::string>& keys,
+                   DescribeConfigsResponse::Resource* described);
 
 }  // namespace quorate::requests
 

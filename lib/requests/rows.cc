@@ -231,6 +231,9 @@ std::vector<Row> TopicRows() {
 
 DescribeConfigsResponse Configs(const ImageView& view, const DescribeConfigsRequest& request) {
   DescribeConfigsResponse response = DescribeConfigs(request, view.image, view.self, view.file);
+  for (size_t i = 0; i < request.resources.size() && view.own_configs != nullptr; ++i) {
+    AddOwnConfigs(view.own_configs, request.resources[i].keys, &response.resources[i]);
+  }
   response.stale = view.stale;
   return response;
 }

@@ -41,8 +41,9 @@ struct ImageView {
   NodeId controller;  // as far as this node knows
   bool stale = false;
   NodeId self;
-  const config::Values& file;      // this node's static configuration, with broker keys
-  const security::Access& access;  // the client's; an ImageRow filters its response by it
+  const config::Values& file;                          // this node's static configuration, with broker keys
+  const security::Access& access;                      // the client's; an ImageRow filters its response by it
+  const std::function<config::Values()>& own_configs;  // ServiceParts::own_configs
 };
 
 struct Row {

@@ -214,7 +214,8 @@ void Service::Answer(const Row& row, AnyRequest request, absl::Duration timeout,
 }
 
 ImageView Service::View(const requests::FreshImage& now, const security::Access& access) const {
-  return {*now.image, parts_.cluster_id, leadership().leader, now.stale, parts_.self, parts_.file, access};
+  return {*now.image, parts_.cluster_id, leadership().leader, now.stale, parts_.self, parts_.file,
+          access,     parts_.own_configs};
 }
 
 void Service::Decide(ControllerCall call, ControllerReply reply) {

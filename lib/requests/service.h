@@ -42,7 +42,8 @@ struct ServiceParts {
   size_t waiting_max = 0;  // requests that wait for a leader
   std::function<MetadataImagePtr()> image;
   std::function<Leadership()> leadership;
-  config::Values file;  // this node's static configuration, with broker keys
+  config::Values file;                          // this node's static configuration, with broker keys
+  std::function<config::Values()> own_configs;  // read-only configs that change while it runs; may be null
   std::shared_ptr<LogSink> log_sink = NullLogSink();
   std::shared_ptr<security::Authorizer> authorizer = {};  // null: everything is allowed
   std::shared_ptr<security::Quotas> quotas = {};

@@ -28,11 +28,8 @@ constexpr size_t kHeaderBlockBytesMax = 4 * limits::kRpcMetadataBytesMax;
 constexpr int kDescriptorsPerRelay = 3;
 constexpr int kRelaysMin = 16;
 
-// `peer` is "127.0.0.1:54321" or "::1:54321".
 std::string GrpcAddressOf(absl::string_view peer) {
-  const absl::string_view host = peer.substr(0, peer.rfind(':'));
-  if (!absl::StrContains(host, ':')) return absl::StrCat("ipv4:", peer);
-  return absl::StrCat("ipv6:%5B", host, "%5D", peer.substr(host.size()));
+  return absl::StrCat(absl::StartsWith(peer, "[") ? "ipv6:" : "ipv4:", peer);
 }
 
 // The name is in Linux's abstract namespace. The socket is connected already, so no process can connect to it.

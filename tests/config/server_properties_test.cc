@@ -232,7 +232,6 @@ std::vector<Bad> BadFiles() {
             "listener.security.protocol.map=CONTROLLER:PLAINTEXT,"),
        {":8: ", "no entry for the listener PLAINTEXT", "add PLAINTEXT:PLAINTEXT"}},
       {"bad map", With("CONTROLLER:PLAINTEXT,", "CONTROLLER=PLAINTEXT,"), {":8: ", "LISTENER:PROTOCOL"}},
-      {"secure listener", With("map=CONTROLLER:PLAINTEXT", "map=CONTROLLER:SSL"), {":8: ", "speaks only PLAINTEXT"}},
       {"no quorum", With(voters + "\n", ""), {"controller.quorum.bootstrap.servers (not set)"}},
       {"bad voter",
        With("2@localhost:19093", "two@localhost:19093"),

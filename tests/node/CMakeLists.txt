@@ -11,7 +11,7 @@ quorate_test(node
           membership_test.cc metadata_applier_test.cc node_cluster.cc node_test.cc power_cut_test.cc producer_test.cc
           publisher_hub_test.cc real_node_test.cc records_crash_test.cc requests_test.cc rolling_restart_test.cc
           secured_cluster_test.cc settings_test.cc snapshot_test.cc test_cluster_test.cc upgrade_test.cc rpc_replicas_test.cc
-          application_process_test.cc first_format_test.cc producer_transactions_test.cc
+          application_process_test.cc first_format_test.cc producer_transactions_test.cc node_tls_test.cc
   DEPENDS quorate::node quorate::service quorate::testing
   DEFINITIONS QUORATE_KAFKA_DEFAULTS="${CMAKE_CURRENT_SOURCE_DIR}/kafka_defaults.properties")
 if(RDKAFKA_FOUND)

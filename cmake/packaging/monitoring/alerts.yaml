@@ -16,12 +16,19 @@ groups:
           summary: "The cluster refuses some requests: {{ $labels.kind }}"
           description: Run quorate health for the remedy.
       - alert: QuorateAtRisk
-        expr: max by (job, kind) (quorate_health_problems{kind!~"no_quorum|partitions_offline|under_min_isr|disk_offline|disk_full"}) > 0
+        expr: max by (job, kind) (quorate_health_problems{kind!~"no_quorum|partitions_offline|under_min_isr|disk_offline|disk_full|certificate_expiring"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The cluster has less redundancy or space than it should: {{ $labels.kind }}"
           description: Run quorate health for the remedy.
+      - alert: QuorateCertificateExpires
+        expr: max by (job) (quorate_health_problems{kind="certificate_expiring"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A TLS certificate expires soon, or has expired
+          description: Run quorate health for the node and the date.
       - alert: QuorateDiskFillsUp
         expr: predict_linear(quorate_disk_free_bytes[2h], 6 * 3600) < quorate_disk_reserve_bytes
         for: 30m

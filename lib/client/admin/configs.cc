@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/calls.h"
@@ -122,6 +123,13 @@ Results<ResourceResult> AlterAt(ClusterClient& cluster, const Server& server,
   return results;
 }
 
+// Only the broker itself can check such a change, because it has the files.
+bool HasListenerTlsKey(const ResourceChange& resource) {
+  return std::any_of(resource.changes.begin(), resource.changes.end(), [](const ConfigChange& change) {
+    return absl::StartsWith(change.key, "listener.name.") && absl::StrContains(change.key, ".ssl.");
+  });
+}
+
 // Sends each broker's changes to that broker, because Apache Kafka accepts them nowhere else.
 Results<ResourceResult> AlterEachAtKafka(ClusterClient& cluster, const Server& bootstrap,
                                          const std::vector<ResourceChange>& changes, bool validate_only) {
@@ -167,8 +175,9 @@ Results<ResourceResult> AlterConfigs(ClusterClient& cluster, const std::vector<R
                                      bool validate_only) {
   const bool names_broker = std::any_of(
       changes.begin(), changes.end(), [](const ResourceChange& change) { return !BrokerOf(change.resource).empty(); });
+  const bool renews_tls = names_broker && std::any_of(changes.begin(), changes.end(), HasListenerTlsKey);
   const auto attempt = [&](const Server& server) -> Results<ResourceResult> {
-    if (server.is_quorate) {
+    if (server.is_quorate && !(renews_tls && server.is_broker)) {
       const std::string request = requests::EncodeAlterConfigs(requests::ToRequest(changes, validate_only));
       const auto response = Decoded(cluster.connections().CallMethod(server, requests::kAlterConfigs, request),
                                     &requests::DecodeConfigOutcomes);

@@ -1,6 +1,5 @@
 // DescribeConfigs. This node serves it from the metadata and its own static configuration.
 
-#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -40,19 +39,6 @@ DescribeConfigsResponse::DescribeConfigsResourceResult Show(const requests::Conf
   return shown;
 }
 
-std::vector<requests::ConfigState> OwnStates(const Backend& backend, const std::vector<std::string>& keys) {
-  std::vector<requests::ConfigState> states;
-  if (backend.own_configs.describe == nullptr) return states;
-  for (const auto& [key, value] : backend.own_configs.describe()) {
-    if (!keys.empty() && std::find(keys.begin(), keys.end(), key) == keys.end()) continue;
-    requests::ConfigState& state = states.emplace_back();
-    state.key = key;
-    state.value = value;
-    state.read_only = true;
-  }
-  return states;
-}
-
 DescribeConfigsResponse::DescribeConfigsResult Describe(const Backend& backend, const MetadataImage& image,
                                                         const DescribeConfigsRequest& request,
                                                         const RequestedResource& requested) {
@@ -66,12 +52,10 @@ DescribeConfigsResponse::DescribeConfigsResult Describe(const Backend& backend, 
     const metadata::ConfigResource resource{static_cast<metadata::ConfigResourceType>(requested.resource_type),
                                             requested.resource_name};
     const std::vector<std::string> keys = requested.configuration_keys.value_or(std::vector<std::string>());
-    const requests::DescribeConfigsResponse::Resource found = DescribeOne(backend, image, {resource, keys});
+    requests::DescribeConfigsResponse::Resource found = DescribeOne(backend, image, {resource, keys});
+    if (backend.own_configs.describe != nullptr) requests::AddOwnConfigs(backend.own_configs.describe, keys, &found);
     status = found.status;
     for (const requests::ConfigState& config : found.configs) result.configs.push_back(Show(config, request));
-    if (status.ok() && requested.resource_type == kBrokerResource && !requested.resource_name.empty()) {
-      for (const requests::ConfigState& own : OwnStates(backend, keys)) result.configs.push_back(Show(own, request));
-    }
   }
   result.error_code = ErrorCodeOf(status);
   result.error_message = ErrorMessageOf(status).value_or("");  // never null, as in Kafka

@@ -1,0 +1,20 @@
+#include "fuzz/fuzz.h"
+#include "net/jks.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  using namespace quorate;
+  const absl::string_view bytes = fuzz::AsText(data, size);
+  // Without a password the integrity check is skipped, so changed entries get further.
+  const absl::StatusOr<std::vector<net::JksEntry>> entries = net::ParseJks(bytes, "");
+  fuzz::Promise(entries.ok() || !net::ParseJks(bytes, "store-password").ok(), "a password only adds a check");
+  if (!entries.ok()) return 0;
+  size_t total = 0;
+  for (const net::JksEntry& entry : *entries) {
+    total += entry.protected_key.size();
+    for (const absl::string_view certificate : entry.certificates) total += certificate.size();
+    const absl::StatusOr<std::string> key = net::DecryptJksKey(entry.protected_key, "key-password");
+    fuzz::Promise(!key.ok() || key->size() < entry.protected_key.size(), "a key is part of its entry");
+  }
+  fuzz::Promise(total <= size, "the entries are parts of the file");
+  return 0;
+}

@@ -1,0 +1,22 @@
+// The first line is a subject, and the rest are ssl.principal.mapping.rules.
+#include <utility>
+
+#include "absl/strings/str_split.h"
+#include "fuzz/fuzz.h"
+#include "net/principal_mapper.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  using namespace quorate;
+  const std::pair<std::string, std::string> input = absl::StrSplit(fuzz::AsText(data, size), absl::MaxSplits('\n', 1));
+  const auto& [subject, rules] = input;
+  const auto mapper = net::PrincipalMapper::Parse(rules);
+  if (!mapper.ok()) {
+    fuzz::Promise(mapper.status().message().find('\n') == absl::string_view::npos, "a refusal is one line");
+    return 0;
+  }
+  const std::optional<std::string> name = (*mapper)->Map(subject);
+  const auto longer = net::PrincipalMapper::Parse(rules + ",DEFAULT");
+  fuzz::Promise(longer.ok(), "a rule can follow any rules");
+  fuzz::Promise(!name.has_value() || (*longer)->Map(subject) == name, "the first match wins");
+  return 0;
+}

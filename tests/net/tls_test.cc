@@ -1,0 +1,374 @@
+// TLS between a Dial and an AcceptLoop on loopback: who gets in, what the others are told, frames, and reloads.
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <functional>
+#include <future>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "cli/temp_dir.h"
+#include "net/accept_loop.h"
+#include "net/bytes.h"
+#include "net/certificates.h"
+#include "net/dial.h"
+#include "net/frame_stream.h"
+#include "net/output_queue.h"
+#include "net/tls_context.h"
+#include "net/tls_session.h"
+#include "quorate/system.h"
+#include "support/catch.h"
+#include "support/wait.h"
+
+namespace quorate::net {
+namespace {
+
+using Catch::Matchers::Contains;
+using quorate::testing::TestAuthority;
+using quorate::testing::WaitUntil;
+
+constexpr absl::Duration kTlsWait = absl::Seconds(60);
+
+// The sniffer takes it for a Kafka request.
+std::string FirstRequest() { return Framed(std::string(8, '\0')); }
+
+class TlsLog final : public LogSink {
+ public:
+  [[nodiscard]] bool Enabled(LogLevel /*level*/) const override { return true; }
+  void Write(LogLevel /*level*/, absl::string_view /*component*/, absl::string_view line) override {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    absl::StrAppend(&text_, line, "\n");
+  }
+  std::string text() {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    return text_;
+  }
+  bool Gets(const std::string& part) {
+    return WaitUntil([&] { return absl::StrContains(text(), part); }, kTlsWait);
+  }
+
+ private:
+  std::mutex mutex_;
+  std::string text_;
+};
+
+// One end of a stream. An echoing one responds to the first frame with the other side's principal.
+class TlsEnd final : public FrameReceiver {
+ public:
+  static std::shared_ptr<TlsEnd> Start(IoThread* thread, Connection connection, bool echoes) {
+    auto end = std::make_shared<TlsEnd>();
+    end->principal = connection.principal;
+    end->echoes_ = echoes;
+    end->stream = FrameStream::Make(thread, std::move(connection), {.waits_for_output = echoes});
+    end->stream->Start(end);
+    return end;
+  }
+  bool OnFrame(Frame frame, BudgetShare /*share*/) override {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (echoes_) stream->Send({InMemory(Framed(frames_.empty() ? principal : std::string(frame.bytes)))});
+    frames_.emplace_back(echoes_ ? "" : frame.bytes);
+    return true;
+  }
+  void OnClosed(absl::Status why) override {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    closed_ = std::move(why);
+  }
+  // The frame of that index, or the reason why the stream closed before it.
+  std::string Await(size_t index) {
+    std::string result = "nothing came";
+    WaitUntil(
+        [&] {
+          const std::lock_guard<std::mutex> lock(mutex_);
+          if (closed_.has_value()) result = closed_->ToString();
+          if (index < frames_.size()) result = frames_[index];
+          return index < frames_.size() || closed_.has_value();
+        },
+        kTlsWait);
+    return result;
+  }
+
+  std::string principal;
+  std::shared_ptr<FrameStream> stream;
+
+ private:
+  bool echoes_ = false;
+  std::mutex mutex_;
+  std::vector<std::string> frames_;
+  std::optional<absl::Status> closed_;
+};
+
+class TlsPort {
+ public:
+  explicit TlsPort(const std::optional<TlsOptions>& tls, absl::Duration handshake_timeout = kTlsWait)
+      : context(TlsContext::Of(tls, log)) {
+    AcceptLoopOptions options;
+    options.bind = {"", "127.0.0.1", 0};
+    options.connections_max = options.connections_per_address_max = 100;
+    options.handshake_timeout = handshake_timeout;
+    options.tls = context;
+    options.kafka = std::make_shared<Handler>(this);
+    options.log_sink = log;
+    absl::StatusOr<std::unique_ptr<AcceptLoop>> made = AcceptLoop::Create(std::move(options));
+    REQUIRE(made.status() == absl::OkStatus());
+    loop = *std::move(made);
+    REQUIRE(loop->Start().ok());
+  }
+  ~TlsPort() {
+    loop->Stop();
+    for (const auto& end : ends_) end->stream->Close(absl::OkStatus());
+  }
+  TlsPort(const TlsPort&) = delete;
+  TlsPort& operator=(const TlsPort&) = delete;
+
+  // It connects to 127.0.0.1, and checks the certificate for `name`.
+  Dialled DialAs(const std::optional<TlsOptions>& tls, const std::string& name = "") {
+    const auto dialled = std::make_shared<std::promise<Dialled>>();
+    std::future<Dialled> result = dialled->get_future();
+    Dial::Start(threads_->Next(), {"", "127.0.0.1", loop->port()},
+                {.timeout = kTlsWait, .tls = TlsContext::Of(tls), .server_name = name},
+                [dialled](Dialled outcome) { dialled->set_value(std::move(outcome)); });
+    return result.get();
+  }
+  std::shared_ptr<TlsEnd> Open(Connection connection) {
+    std::shared_ptr<TlsEnd> end = Keep(std::move(connection), /*echoes=*/false);
+    end->stream->Send({InMemory(FirstRequest())});
+    return end;
+  }
+  // The principal that the server saw, or the client's error.
+  std::string Visit(const std::optional<TlsOptions>& tls, const std::string& name = "") {
+    Dialled dialled = DialAs(tls, name);
+    CHECK_FALSE(dialled.refused);
+    return dialled.status.ok() ? Open(std::move(dialled.connection))->Await(0) : dialled.status.ToString();
+  }
+
+  const std::shared_ptr<TlsLog> log = std::make_shared<TlsLog>();
+  const std::shared_ptr<TlsContext> context;
+  std::unique_ptr<AcceptLoop> loop;
+
+ private:
+  struct Handler final : ConnectionHandler {
+    explicit Handler(TlsPort* owner) : port(owner) {}
+    void OnConnection(AcceptedConnection connection) override { port->Keep(std::move(connection), /*echoes=*/true); }
+    std::optional<absl::Duration> AdmitSilent(const std::string& /*address*/) override { return absl::Hours(1); }
+    TlsPort* port;
+  };
+
+  std::shared_ptr<TlsEnd> Keep(Connection connection, bool echoes) {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    return ends_.emplace_back(TlsEnd::Start(threads_->Next(), std::move(connection), echoes));
+  }
+
+  std::mutex mutex_;
+  std::vector<std::shared_ptr<TlsEnd>> ends_;
+  const std::unique_ptr<IoThreads> threads_ = *IoThreads::Start(2);
+};
+
+// Sends bytes on a plain connection, and returns all that comes back before it ends.
+std::string ExchangePlain(TlsPort& port, absl::string_view bytes) {
+  const int fd = port.DialAs(std::nullopt).connection.fd;
+  std::string response;
+  for (bool open = true; open;) {
+    pollfd wait{fd, static_cast<int16_t>(bytes.empty() ? POLLIN : POLLIN | POLLOUT), 0};
+    REQUIRE(::poll(&wait, 1, static_cast<int>(absl::ToInt64Milliseconds(kTlsWait))) == 1);
+    const ssize_t sent = bytes.empty() ? 0 : ::send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    bytes.remove_prefix(sent > 0 ? static_cast<size_t>(sent) : 0);
+    char buffer[256];
+    const ssize_t n = ::read(fd, buffer, sizeof(buffer));
+    if (n > 0) response.append(buffer, static_cast<size_t>(n));
+    open = n > 0 || (n < 0 && errno == EAGAIN);
+  }
+  ::close(fd);
+  return response;
+}
+
+TEST_CASE("A client's certificate gives its principal, and both sides learn why one is refused", "[net]") {
+  const std::string version = GENERATE("TLSv1.2", "TLSv1.3");
+  INFO(version);
+  const TestAuthority authority;
+  TlsOptions options = authority.Server(TlsClientAuth::kRequired);
+  options.protocols = {version, "TLSv1.1"};
+  options.principal_mapping_rules = "RULE:^CN=(.*),O=Staff$/$1/L";
+  TlsPort port(options);
+  CHECK(port.Visit(authority.Client("CN=Alice,O=Staff")) == "User:alice");
+
+  CHECK_THAT(port.Visit(authority.Client()), Contains("certificate"));
+  CHECK(port.log->Gets("the client showed no certificate"));
+  TlsOptions foreign = TestAuthority().Client("CN=Alice,O=Staff");
+  foreign.trust_pem = options.trust_pem;
+  CHECK_THAT(port.Visit(foreign), Contains("this client's certificate"));
+  CHECK(port.log->Gets("'CN=Alice,O=Staff' isn't signed by a trusted authority"));
+  const TlsCertificate expired = authority.Issue({"CN=Alice,O=Staff", {}, -absl::Hours(1)});
+  CHECK_THAT(port.Visit(TlsOptionsOf(expired, authority.own())), Contains("has expired"));
+  CHECK(port.log->Gets("is refused: certificate has expired"));
+  CHECK_THAT(port.Visit(authority.Client("CN=Eve\n\",O=Guests")), !Contains("User:"));
+  CHECK(port.log->Gets(R"(no rule of ssl.principal.mapping.rules matches the subject 'CN=Eve\n\\\",O=Guests')"));
+  CHECK(port.loop->counters().handed_over == 1);
+}
+
+TEST_CASE("A certificate that isn't required is still verified, and one that isn't asked for gives no name", "[net]") {
+  const TestAuthority authority;
+  TlsPort requested(authority.Server(TlsClientAuth::kRequested));
+  CHECK(requested.Visit(authority.Client()) == "User:ANONYMOUS");
+  CHECK(requested.Visit(authority.Client("alice")) == "User:CN=alice");
+  TlsOptions foreign = TestAuthority("another").Client("alice");
+  foreign.trust_pem = authority.own().certificate_pem;
+  CHECK_THAT(requested.Visit(foreign), Contains("doesn't trust the authority"));
+  CHECK(TlsPort(authority.Server()).Visit(authority.Client("alice")) == "User:ANONYMOUS");
+}
+
+TEST_CASE("A client checks the server's authority, its name, and the common protocols", "[net]") {
+  const TestAuthority authority;
+  TlsOptions options = TlsOptionsOf(authority.Issue({"broker", {"*.kafka.example"}}), authority.own());
+  options.cipher_suites = {"TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"};
+  TlsPort port(options);
+  TlsOptions client = authority.Client();
+  CHECK(port.Visit(client, "one.kafka.example.") == "User:ANONYMOUS");
+  for (const std::string name : {"127.0.0.1", "broker", "kafka.example", "a.b.kafka.example"}) {
+    const Dialled dialled = port.DialAs(client, name);
+    CHECK(dialled.tls_failed);
+    CHECK_THAT(dialled.status.ToString(), Contains("doesn't name the host that was dialled"));
+  }
+  client.verify_host_name = false;
+  CHECK(port.Visit(client) == "User:ANONYMOUS");
+  client.cipher_suites = {"TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"};
+  CHECK_THAT(port.Visit(client), Contains("no cipher suite is common"));
+  CHECK(port.log->Gets("ssl.cipher.suites"));
+  client.cipher_suites = {"TLS_AES_128_GCM_SHA256"};
+  CHECK_THAT(port.Visit(client), Contains("no TLS version in common"));
+
+  TlsOptions distrustful = TestAuthority("another").Client();
+  distrustful.verify_host_name = false;
+  CHECK_THAT(port.Visit(distrustful), Contains("'CN=broker' isn't signed by a trusted authority"));
+  CHECK_THAT(port.Visit(TlsOptions{.trust_store_file = "/no/such/file"}), Contains("can't be read"));
+}
+
+TEST_CASE("The wrong protocol on a port, an endless handshake and a stalled one are all ended", "[net]") {
+  const TestAuthority authority;
+  TlsPort plain(std::nullopt);
+  CHECK_THAT(plain.Visit(authority.Client()), Contains("isn't a TLS port"));
+  CHECK(plain.log->Gets("reason=tls_on_plain_port"));
+
+  TlsPort port(authority.Server());
+  CHECK(ExchangePlain(port, FirstRequest()).empty());
+  CHECK(port.log->Gets("reason=plain_on_tls_port"));
+  // A ClientHello that announces 120,000 bytes, in records of 16 KiB.
+  std::string hello = std::string("\x16\x03\x01\x00\x04\x01\x01\xd4\xc0", 9);
+  for (int i = 0; i < 7; ++i) hello += std::string("\x16\x03\x01\x40\x00", 5) + std::string(16 << 10, 'x');
+  ExchangePlain(port, hello);
+  CHECK(port.log->Gets("the handshake is longer than"));
+  CHECK(port.loop->counters().handed_over == 0);
+
+  TlsPort impatient(authority.Server(), absl::Milliseconds(10));
+  CHECK(ExchangePlain(impatient, "\x16\x03\x01").empty());
+  CHECK(impatient.loop->counters().handshake_timeouts == 1);
+}
+
+TEST_CASE("Frames of all sizes pass both ways, from memory and from files", "[net]") {
+  const TestAuthority authority;
+  TlsPort port(authority.Server());
+  const std::shared_ptr<TlsEnd> client = port.Open(port.DialAs(authority.Client()).connection);
+  CHECK(client->principal == "User:CN=server");
+  std::string text;
+  for (int i = 0; text.size() < (6u << 20); ++i) absl::StrAppend(&text, i, " and some more text to fill the buffers, ");
+  const cli::TempDir dir;
+  absl::StatusOr<std::unique_ptr<File>> opened = PosixFileSystem()->Open(dir.Write("text", text), OpenMode::kRead);
+  REQUIRE(opened.ok());
+  const std::shared_ptr<File> file = *std::move(opened);
+
+  const std::vector<size_t> sizes = {0, 1, 16'380, 16'384, 16'385, 49'152, 131'072, 300'001, text.size(), 7};
+  for (const size_t size : sizes) {
+    const size_t third = size / 3;
+    client->stream->Send({InMemory(Framed(text.substr(0, size)).substr(0, 4)), InMemory(text.substr(0, third)),
+                          BufferSlice{file, {}, file.get(), third, third},
+                          InMemory(text.substr(2 * third, size - 2 * third))});
+  }
+  for (size_t i = 0; i < sizes.size(); ++i) {
+    const bool is_same = client->Await(i + 1) == text.substr(0, sizes[i]);
+    CHECK(is_same);
+  }
+}
+
+TEST_CASE("Encrypted bytes that the socket doesn't take count as unsent, and a changed record ends the stream",
+          "[net]") {
+  const TestAuthority authority;
+  int ends[2];
+  REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends) == 0);
+  const auto server = *TlsContext::Of(authority.Server())->NewServerSession(false);
+  const auto client = *TlsContext::Of(authority.Client())->NewClientSession("localhost", false);
+  for (int i = 0; i < 3; ++i) REQUIRE((client->Handshake(ends[0]).ok() && server->Handshake(ends[1]).ok()));
+
+  const int buffer_bytes = 4096;
+  REQUIRE(::setsockopt(ends[1], SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof(buffer_bytes)) == 0);
+  OutputQueue output;
+  output.Add({InMemory(std::string(100'000, 'x'))});
+  REQUIRE_FALSE(output.WriteTo(ends[1], server.get()).value_or(true));
+  CHECK(output.bytes() > 80'000);
+  CHECK(output.memory_bytes() > 80'000);
+  std::string room(TlsSession::kReadRoomMin, '\0');
+  size_t received = 0;
+  for (int i = 0; i < 1000 && received < 100'000; ++i) {
+    received += client->Read(ends[0], absl::MakeSpan(room))->bytes;
+    REQUIRE(output.WriteTo(ends[1], server.get()).ok());
+  }
+  CHECK(received == 100'000);
+  CHECK(output.bytes() + output.memory_bytes() == 0);
+
+  // The end is noticed though the socket stays open.
+  output.Add({InMemory("last")});
+  REQUIRE(output.WriteTo(ends[1], server.get()).value_or(false));
+  server->SendCloseNotify(ends[1]);
+  std::string record(*client->Encrypt({"hello"}));
+  CHECK(client->Read(ends[0], absl::MakeSpan(room))->bytes == 4);
+  pollfd readable{ends[0], POLLIN, 0};
+  CHECK(::poll(&readable, 1, 0) == 1);
+  CHECK(client->Read(ends[0], absl::MakeSpan(room))->ended);
+
+  record.back() = static_cast<char>(record.back() ^ 1);
+  REQUIRE(::write(ends[0], record.data(), record.size()) > 0);
+  CHECK(absl::IsUnavailable(server->Read(ends[1], absl::MakeSpan(room)).status()));
+  ::close(ends[0]);
+  ::close(ends[1]);
+}
+
+TEST_CASE("A changed file is loaded for new connections, and a bad one keeps the old certificate", "[net]") {
+  const TestAuthority authority;
+  const TestAuthority successor("successor");
+  const cli::TempDir dir;
+  // A rename, so that no reload sees half a file.
+  const auto put = [&](const TlsCertificate& certificate) {
+    std::filesystem::rename(dir.Write("next", certificate.key_pem + certificate.certificate_pem), dir / "node.pem");
+  };
+  const CertificateRequest request{"node", {"127.0.0.1"}};
+  put(authority.Issue(request));
+  TlsOptions options{.key_store_file = dir / "node.pem", .trust_pem = authority.own().certificate_pem};
+  TlsPort port(options);
+  const std::shared_ptr<TlsEnd> open = port.Open(port.DialAs(authority.Client()).connection);
+
+  put({authority.Issue(request).certificate_pem, authority.own().key_pem});
+  CHECK(port.log->Gets("event=tls_reload_failed"));
+  const auto refusal = [&](const CertificateRequest& bad) {
+    put(successor.Issue(bad));
+    return port.context->Reload(options).ToString();
+  };
+  CHECK_THAT(refusal({"other", request.hosts}), Contains("ssl.allow.dn.changes"));
+  CHECK_THAT(refusal({"node", {"localhost"}}), Contains("ssl.allow.san.changes"));
+  CHECK_THAT(refusal({"node", request.hosts, -absl::Hours(1)}), Contains("expired at"));
+  CHECK(port.Visit(authority.Client()) == "User:ANONYMOUS");
+
+  put(successor.Issue({"node", {"127.0.0.1", "localhost"}}));
+  REQUIRE(port.log->Gets("event=tls_reloaded"));
+  CHECK(port.Visit(successor.Client()) == "User:ANONYMOUS");
+  CHECK_THAT(port.Visit(authority.Client()), Contains("isn't signed by a trusted authority"));
+  open->stream->Send({InMemory(Framed("still there"))});
+  CHECK(open->Await(1) == "still there");
+}
+
+}  // namespace
+}  // namespace quorate::net
