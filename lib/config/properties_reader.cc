@@ -12,6 +12,14 @@
 #include "quorate/status.h"
 
 namespace quorate::config {
+namespace {
+
+bool HasOpenPemBlock(absl::string_view value) {
+  const size_t begin = value.rfind("-----BEGIN");
+  return begin != absl::string_view::npos && !absl::StrContains(value.substr(begin), "-----END");
+}
+
+}  // namespace
 
 std::string Shown(absl::string_view value) {
   constexpr size_t kBytesMax = 200;
@@ -30,7 +38,14 @@ std::string Shown(absl::string_view value) {
 void PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<std::string, std::string>>& overrides) {
   ParsedProperties parsed = ParseProperties(text);
   for (const PropertyProblem& problem : parsed.problems) AddProblem(problem.line, problem.message);
+  bool in_pem = false;
   for (Property& property : parsed.properties) {
+    // PEM whose lines lack their backslashes turns into keys, which no warning may name. Base64 has no dots.
+    const bool was_in_pem = in_pem;
+    const bool is_pem_line = (in_pem && !absl::StrContains(property.key, '.')) || property.key == "-----BEGIN";
+    in_pem = is_pem_line ? property.key != "-----END" : HasOpenPemBlock(property.value);
+    if (in_pem && !was_in_pem) Warn(property.line, "PEM text continues on the next line only after a backslash");
+    if (is_pem_line) continue;
     auto [it, is_new] = properties_.emplace(property.key, property);
     if (is_new) continue;
     Warn(property.line, absl::StrCat(Shown(property.key), " is set a second time (first in line ", it->second.line,

@@ -178,6 +178,11 @@ void ReadTls(PropertiesReader& reader, NodeOptions& options) {
     options.http_listener.erase(0, kHttps.size());
     options.security.http_tls = ReadListenerTls(reader, kHttpListenerName, false);
     has_tls = true;
+  } else if (const Property* const auth = reader.Find(ListenerKey(kHttpListenerName, kClientAuthKey));
+             auth != nullptr && !options.http_listener.empty() &&
+             !options.security.Of(kHttpListenerName).tls.has_value() &&
+             !IsOneOf(absl::StripAsciiWhitespace(auth->value), {"none"})) {
+    reader.Refuse(*auth, "needs TLS: write https:// in front of the value of quorate.http.listener");
   }
   if (has_tls) RefuseStrayClientAuth(reader, options);
 }

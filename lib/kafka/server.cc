@@ -80,7 +80,7 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
   void CollectMetrics(MetricsBuilder* out) const override;
 
   void Take(net::AcceptedConnection accepted, const std::string& listener, Listeners kind);
-  std::optional<absl::Duration> AdmitSilent(const std::string& address);
+  std::optional<absl::Duration> AdmitSilent(const std::string& address, const std::string& listener);
   void ReleaseSilent(const std::string& address);
   absl::Status ListenWhenReady(std::function<absl::Status()> listen);
 
@@ -142,7 +142,7 @@ class Port final : public net::ConnectionHandler {
   }
   std::optional<absl::Duration> AdmitSilent(const std::string& address) override {
     const std::shared_ptr<ServerImpl> server = server_.lock();
-    return server == nullptr ? std::nullopt : server->AdmitSilent(address);
+    return server == nullptr ? std::nullopt : server->AdmitSilent(address, name_);
   }
   void ReleaseSilent(const std::string& address) override {
     if (const std::shared_ptr<ServerImpl> server = server_.lock()) server->ReleaseSilent(address);
@@ -162,10 +162,12 @@ std::shared_ptr<net::ConnectionHandler> ServerImpl::Listener(std::string name, L
   return std::make_shared<Port>(weak_from_this(), std::move(name), kind);
 }
 
-std::optional<absl::Duration> ServerImpl::AdmitSilent(const std::string& address) {
+std::optional<absl::Duration> ServerImpl::AdmitSilent(const std::string& address, const std::string& listener) {
   const MutexLock lock(mutex_);
   if (!clients_.Acquire(address)) return std::nullopt;
-  return state_->options.idle_max;
+  const auto& options = state_->options;
+  // Only a client that has logged in may idle.
+  return options.accounts.contains(listener) ? std::min(options.idle_max, options.login_timeout) : options.idle_max;
 }
 
 void ServerImpl::ReleaseSilent(const std::string& address) {

@@ -38,6 +38,11 @@ void WarnOfOpenListeners(const NodeOptions& options, LogSink& sink) {
       open.push_back(endpoint.ToString());
     }
   }
+  const std::optional<TlsOptions>& http_tls = options.security.http_tls;
+  if (!options.http_listener.empty() && !(http_tls.has_value() && http_tls->client_auth == TlsClientAuth::kRequired)) {
+    const absl::StatusOr<Endpoint> http = config::ParseAddress(options.http_listener, true);
+    if (http.ok() && !IsLoopbackHost(http->host)) open.push_back(absl::StrCat("HTTP://", http->Address()));
+  }
   if (open.empty()) return;
   sink.Write(LogLevel::kWarning, "node",
              absl::StrCat("event=unauthenticated_listeners listeners=", QuotedText(absl::StrJoin(open, ",")),

@@ -79,6 +79,19 @@ TEST_CASE("An ssl key that wouldn't work stops the start") {
   CHECK_THAT(refusal("listener.name.CLIENT.ssl.client.auth=required"), Contains("names no listener"));
   CHECK_THAT(refusal("listener.name.clinet.ssl.client.auth=required"), Contains("names no listener"));
   CHECK(refusal("listener.name.elsewhere.ssl.client.auth=required") == "OK");
+  CHECK_THAT(refusal("quorate.http.listener=:9644\nlistener.name.http.ssl.client.auth=required"), Contains("https://"));
+}
+
+TEST_CASE("No warning shows a key whose lines lack their backslashes") {
+  for (const std::string start : {"ssl.keystore.key=", "ssl.keystore.key=\n"}) {
+    std::vector<std::string> warnings;
+    const auto options = ParseTlsNode(
+        start + "-----BEGIN PRIVATE KEY-----\nMIGHsecret+/\nsecret==\n-----END PRIVATE KEY-----\nbroker.rack=a",
+        &warnings);
+    REQUIRE(options.ok());
+    CHECK(options->rack == "a");
+    CHECK_THAT(absl::StrJoin(warnings, "\n"), Contains("only after a backslash") && !Contains("secret"));
+  }
 }
 
 TEST_CASE("Only a listener's store locations may be set at run time, and only for one broker") {
