@@ -20,6 +20,7 @@
 #include "net/monotonic.h"
 #include "net/sockets.h"
 #include "quorate/system.h"
+#include "security/principal.h"
 
 namespace quorate::kafka {
 namespace {
@@ -79,7 +80,7 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
   void CollectMetrics(MetricsBuilder* out) const override;
 
   void Take(net::AcceptedConnection accepted, const std::string& listener, Listeners kind);
-  std::optional<absl::Duration> AdmitSilent(const std::string& address);
+  std::optional<absl::Duration> AdmitSilent(const std::string& address, const std::string& listener);
   void ReleaseSilent(const std::string& address);
   absl::Status ListenWhenReady(std::function<absl::Status()> listen);
 
@@ -141,7 +142,7 @@ class Port final : public net::ConnectionHandler {
   }
   std::optional<absl::Duration> AdmitSilent(const std::string& address) override {
     const std::shared_ptr<ServerImpl> server = server_.lock();
-    return server == nullptr ? std::nullopt : server->AdmitSilent(address);
+    return server == nullptr ? std::nullopt : server->AdmitSilent(address, name_);
   }
   void ReleaseSilent(const std::string& address) override {
     if (const std::shared_ptr<ServerImpl> server = server_.lock()) server->ReleaseSilent(address);
@@ -161,10 +162,12 @@ std::shared_ptr<net::ConnectionHandler> ServerImpl::Listener(std::string name, L
   return std::make_shared<Port>(weak_from_this(), std::move(name), kind);
 }
 
-std::optional<absl::Duration> ServerImpl::AdmitSilent(const std::string& address) {
+std::optional<absl::Duration> ServerImpl::AdmitSilent(const std::string& address, const std::string& listener) {
   const MutexLock lock(mutex_);
   if (!clients_.Acquire(address)) return std::nullopt;
-  return state_->options.idle_max;
+  const auto& options = state_->options;
+  // Only a client that has logged in may idle.
+  return options.accounts.contains(listener) ? std::min(options.idle_max, options.login_timeout) : options.idle_max;
 }
 
 void ServerImpl::ReleaseSilent(const std::string& address) {
@@ -211,7 +214,7 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
       return;
     }
   }
-  const std::string address = accepted.peer.substr(0, accepted.peer.rfind(':'));
+  const std::string address(security::HostOf(accepted.peer));
   net::IoThread* const thread = threads_->Next();
   const auto connection = std::make_shared<Connection>(
       state_, Connection::Where{listener, kind, accepted.peer, accepted.principal}, thread);
