@@ -39,8 +39,8 @@ ssl.enabled.protocols=TLSv1.2, TLSv1.3
 ssl.keystore.type=pkcs12
 listener.name.replication-9091.ssl.keystore.location=/replication.p12
 listener.name.controller.ssl.endpoint.identification.algorithm=
-listener.name.controller.ssl.truststore.certificates=-----BEGIN \
-  CERTIFICATE-----
+listener.name.controller.ssl.truststore.certificates=-----BEGIN CERTIFICATE-----\
+  AA-----END CERTIFICATE-----
 quorate.http.listener=https://:9644
 )",
                                     &warnings);
@@ -55,7 +55,7 @@ quorate.http.listener=https://:9644
   CHECK(replication.verify_host_name);
   const TlsOptions controller = options->security.Of("CONTROLLER").tls.value();
   CHECK(controller.key_store_file == "/node.jks");
-  CHECK(controller.trust_pem == "-----BEGIN CERTIFICATE-----");
+  CHECK(controller.trust_pem == "-----BEGIN CERTIFICATE-----AA-----END CERTIFICATE-----");
   CHECK_FALSE(controller.verify_host_name);
   CHECK_FALSE(options->security.Of("OPEN").tls.has_value());
   CHECK(options->http_listener == ":9644");
