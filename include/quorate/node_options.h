@@ -124,6 +124,7 @@ struct NodeOptions {
   // Clients' connections in all and from one address (max.connections, max.connections.per.ip); 0: by `ulimit -n`.
   int connections_max = 0;
   int connections_per_address_max = 0;
+  std::map<std::string, int> listener_connections_max = {};  // listener.name.NAME.max.connections, by upper-case name
 
   // ---- Security (docs/manual/security.md) -------------------------------------------------------
   NodeSecurity security = {};

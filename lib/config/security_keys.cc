@@ -77,7 +77,7 @@ std::string SecurityObjection(absl::string_view key, absl::string_view value) {
   value = absl::StripAsciiWhitespace(value);
   const absl::string_view name = WithoutListener(key);
   constexpr absl::string_view kForAllListeners[] = {"authorizer.class.name", "max.connection.creation.rate",
-                                                    "max.connections", "max.connections.per.ip"};
+                                                    "max.connections.per.ip"};
   if (name != key && std::ranges::count(kForAllListeners, name) > 0) {
     return ObjectionTo(
         {name, name == "authorizer.class.name" ? "" : "2147483647", "the key works only for all listeners together"},

@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/voter_check.h"
@@ -59,6 +60,15 @@ void ReadListeners(PropertiesReader& reader, NodeOptions& options) {
   reader.List("listeners", listeners_into(&options.listeners));
   // Kafka's default.
   if (!reader.Has("listeners")) options.listeners.push_back(Endpoint{"PLAINTEXT", "", 9092});
+  for (const Endpoint& listener : options.listeners) {
+    const Property* limit =
+        reader.Use(absl::StrCat("listener.name.", absl::AsciiStrToLower(listener.listener), ".max.connections"));
+    if (limit == nullptr) continue;
+    int& connections = options.listener_connections_max[listener.listener];
+    if (!absl::SimpleAtoi(limit->value, &connections) || connections < 0) {
+      reader.Refuse(*limit, "must be a whole number from 0 to 2147483647");
+    }
+  }
   reader.List("advertised.listeners", listeners_into(&options.advertised_listeners));
   reader.List("controller.listener.names", [&](const Property&, absl::string_view name) {
     options.controller_listener_names.push_back(absl::AsciiStrToUpper(name));

@@ -93,12 +93,14 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
     std::shared_ptr<Connection> connection;
     std::string peer;
     std::string address;
+    std::string listener;
     Slot slot = Slot::kNone;
   };
 
   [[nodiscard]] bool IsBroker(absl::string_view client_id) const;
   // Returns the slot that the connection has from now on.
   Slot Identify(Connection* connection, bool of_cluster);
+  bool AcquireClientSlotLocked(const Entry& entry) QUORATE_REQUIRES(mutex_);
   void ReleaseSlotLocked(Entry* entry) QUORATE_REQUIRES(mutex_);
   void Forget(Connection* connection);
   void CountRefusalLocked(const Entry& entry) QUORATE_REQUIRES(mutex_);
@@ -110,6 +112,7 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
   mutable Mutex mutex_;
   std::map<Connection*, Entry> connections_ QUORATE_GUARDED_BY(mutex_);
   ConnectionQuota clients_ QUORATE_GUARDED_BY(mutex_);
+  std::map<std::string, int> clients_by_listener_ QUORATE_GUARDED_BY(mutex_);
   int cluster_connections_ QUORATE_GUARDED_BY(mutex_) = 0;
   std::list<Connection*> unidentified_ QUORATE_GUARDED_BY(mutex_);                   // oldest first
   std::vector<std::function<absl::Status()>> to_listen_ QUORATE_GUARDED_BY(mutex_);  // ports that wait for Listen
@@ -232,8 +235,8 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
     return;
   }
   if (*delay > absl::ZeroDuration()) connection->Mute(*delay);
-  Entry& entry = connections_[connection.get()] = {connection, accepted.peer, address, Slot::kClient};
-  if (clients_.Acquire(address)) {
+  Entry& entry = connections_[connection.get()] = {connection, accepted.peer, address, listener, Slot::kClient};
+  if (AcquireClientSlotLocked(entry)) {
     ++taken_;
   } else {
     entry.slot = Slot::kUnidentified;
@@ -289,7 +292,7 @@ ServerImpl::Slot ServerImpl::Identify(Connection* connection, bool of_cluster) {
     entry.slot = Slot::kCluster;
   } else if (before == Slot::kUnidentified) {
     ReleaseSlotLocked(&entry);
-    if (clients_.Acquire(entry.address)) entry.slot = Slot::kClient;
+    if (AcquireClientSlotLocked(entry)) entry.slot = Slot::kClient;
   }
   if (entry.slot == Slot::kNone) {
     CountRefusalLocked(entry);
@@ -299,9 +302,19 @@ ServerImpl::Slot ServerImpl::Identify(Connection* connection, bool of_cluster) {
   return entry.slot;
 }
 
+bool ServerImpl::AcquireClientSlotLocked(const Entry& entry) {
+  const std::map<std::string, int>& limits = state_->options.listener_connections_max;
+  const auto limit = limits.find(entry.listener);
+  int& count = clients_by_listener_[entry.listener];
+  if ((limit != limits.end() && count >= limit->second) || !clients_.Acquire(entry.address)) return false;
+  ++count;
+  return true;
+}
+
 void ServerImpl::ReleaseSlotLocked(Entry* entry) {
   switch (std::exchange(entry->slot, Slot::kNone)) {
     case Slot::kClient:
+      --clients_by_listener_[entry->listener];
       return clients_.Release(entry->address);
     case Slot::kCluster:
       --cluster_connections_;
@@ -322,7 +335,8 @@ void ServerImpl::CountRefusalLocked(const Entry& entry) {
   sink.Write(LogLevel::kWarning, "kafka",
              absl::StrCat("event=connection_refused peer=", entry.peer,
                           " reason=too_many_connections total=", clients_.total(), " limit=", clients_.total_max(),
-                          " per_address_limit=", clients_.per_address_max()));
+                          " per_address_limit=", clients_.per_address_max(), " listener=", entry.listener,
+                          " on_listener=", clients_by_listener_[entry.listener]));
 }
 
 void ServerImpl::Forget(Connection* connection) {

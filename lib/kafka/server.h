@@ -55,6 +55,7 @@ struct ServerOptions {
   int connections_max = std::numeric_limits<int>::max();
   // max.connections.per.ip; 0: half of connections_max, so that one address can't shut out all others.
   int connections_per_address_max = 0;
+  std::map<std::string, int> listener_connections_max = {};  // by the listener's name
   // The deadline passed to handlers. A request with its own timeout uses that instead.
   absl::Duration call_timeout = absl::Seconds(60);
   // Broker ports refuse connections until Listen, and serve them from Open on. Otherwise a broker that has no metadata

@@ -294,6 +294,7 @@ void DataPlane::MakeServer() {
   // A client needs a moment for its first request, and a follower's fetch waits in silence.
   server.idle_max = std::max(options.broker.connection_idle_max, absl::Seconds(1));
   if (options.connections_max > 0) server.connections_max = options.connections_max;
+  server.listener_connections_max = options.listener_connections_max;
   server.connections_per_address_max = options.connections_per_address_max;
   server.clock = given_.clock;
   server.log_sink = given_.log_sink;

@@ -468,6 +468,12 @@ TEST_CASE("A key that is nearly a known one causes a warning, with its line and 
                           "'controller.quorum.voters'?"));
 }
 
+TEST_CASE("A listener may have its own max.connections") {
+  const Result result = Parse(absl::StrCat(kCombined, "listener.name.plaintext.max.connections=500\n"));
+  CHECK(result.options.value().listener_connections_max == std::map<std::string, int>{{"PLAINTEXT", 500}});
+  CHECK_FALSE(Parse(absl::StrCat(kCombined, "listener.name.plaintext.max.connections=many\n")).options.ok());
+}
+
 TEST_CASE("A key that restricts access and wouldn't work stops the start") {
   const std::pair<const char*, const char*> refused[] = {
       {"create.topic.policy.class.name", "can't enforce it"},
@@ -477,7 +483,6 @@ TEST_CASE("A key that restricts access and wouldn't work stops the start") {
       {"client.quota.callback.class", "can't enforce it"},
       {"max.connections.per.ip.overrides", "can't enforce it"},
       {"listener.name.plaintext.max.connection.creation.rate", "can't enforce it"},
-      {"listener.name.plaintext.max.connections", "can't enforce it"},
       {"authoriser.class.name", "did you mean 'authorizer.class.name'?"},
       {"Authorizer.Class.Name", "did you mean 'authorizer.class.name'?"},
       {"max.connection.per.ip", "did you mean 'max.connections.per.ip'?"},

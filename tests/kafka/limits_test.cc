@@ -202,6 +202,25 @@ void SendAs(TestClient* client, const std::string& client_id, const Request& req
   client->Write(wire::Join(wire::EncodeRequestFrame({&wire::ApiOf(Request::kKey), version, 1, client_id}, request)));
 }
 
+TEST_CASE("A listener's own max.connections counts only its clients", "[kafka]") {
+  Keeper keeper;
+  ServerOptions options = WithSecondBroker();
+  options.listener_connections_max = {{"PLAINTEXT", 1}, {"OTHER", 0}};
+  TestPort port(keeper.Table(), options);
+  for (int round = 0; round < 2; ++round) {
+    REQUIRE(WaitUntil([&] { return port.server->counters().live == 0; }, absl::Seconds(10)));
+    TestClient first(port.port());
+    SendAs(&first, "client", MetadataRequest(), 9);
+    first.Receive<MetadataResponse>(9, 1);
+    TestClient second(port.port());
+    SendAs(&second, "client", MetadataRequest(), 9);
+    CHECK(second.IsClosed());
+    TestClient follower(port.port());
+    SendAs(&follower, "broker-2", MetadataRequest(), 9);
+    follower.Receive<MetadataResponse>(9, 1);
+  }
+}
+
 TEST_CASE("Clients can't lock followers or peers out of max.connections", "[kafka]") {
   Keeper keeper;
   ServerOptions options = WithSecondBroker();
