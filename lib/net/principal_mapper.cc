@@ -17,6 +17,13 @@
 #include "net/openssl.h"
 
 namespace quorate::net {
+
+// A replacement consists of such parts: a text, and then a group of the match.
+struct ReplacementPart {
+  std::string text;
+  int group = -1;  // -1: none
+};
+
 namespace {
 
 constexpr size_t kShownSubjectBytesMax = 200;
@@ -87,12 +94,6 @@ std::optional<absl::string_view> ConsumeField(absl::string_view* text) {
   }
   return std::nullopt;
 }
-
-// A replacement consists of such parts: a text, and then a group of the match.
-struct ReplacementPart {
-  std::string text;
-  int group = -1;  // -1: none
-};
 
 // Consumes what follows a '$'. As in Kafka, a number that is no group's is left as text: -1.
 absl::StatusOr<int> ConsumeGroup(absl::string_view* text, const RE2& regex) {
