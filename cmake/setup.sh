@@ -24,7 +24,7 @@ SETUP_PACKAGES_build=(build-essential cmake ninja-build ccache pkg-config python
   prometheus-cpp-dev libssl-dev)
 SETUP_PACKAGES_packaging=(dpkg-dev file)
 SETUP_PACKAGES_checks=(clang-format clang-tidy strace valgrind)
-SETUP_PACKAGES_clients=(kcat python3-confluent-kafka python3-yaml openjdk-17-jdk-headless maven)
+SETUP_PACKAGES_clients=(kcat openssl python3-confluent-kafka python3-yaml openjdk-17-jdk-headless maven)
 SETUP_PACKAGES_sanitizers=(clang libclang-rt-14-dev llvm)
 SETUP_PACKAGES_linters=(git shellcheck mypy python3-pip)
 

@@ -1,15 +1,11 @@
 #include "config/providers.h"
 
-#include <fcntl.h>
 #include <regex.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <cstdlib>
+#include <memory>
 #include <optional>
-#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -19,7 +15,9 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "config/properties.h"
+#include "quorate/file_system.h"
 #include "quorate/status.h"
+#include "quorate/system.h"
 
 namespace quorate::config {
 namespace {
@@ -162,22 +160,14 @@ absl::StatusOr<std::string> ReadSecretFile(const std::string& path) {
   const auto failed = [&](absl::string_view why) {
     return ProviderError(absl::StrCat(path, ", which can't be read: ", why));
   };
-  // Without O_NONBLOCK, opening a pipe would wait for its writer.
-  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-  if (fd < 0) return failed(std::generic_category().message(errno));
-  struct stat info = {};
-  std::string problem = ::fstat(fd, &info) == 0 && S_ISREG(info.st_mode) ? "" : "it is no regular file";
+  if (PosixFileSystem()->IsDirectory(path).value_or(false)) return failed("it is no regular file");
+  const absl::StatusOr<std::unique_ptr<File>> file = PosixFileSystem()->Open(path, OpenMode::kRead);
+  if (!file.ok()) return failed(file.status().message());
   std::string text;
-  while (problem.empty()) {
-    char buffer[4096];
-    const ssize_t size = ::read(fd, buffer, sizeof(buffer));
-    if (size == 0) break;
-    if (size > 0) text.append(buffer, static_cast<size_t>(size));
-    if (size < 0 && errno != EINTR) problem = std::generic_category().message(errno);
-    if (text.size() > kSecretFileBytesMax) problem = "it is larger than 1 MiB";
+  if (const absl::Status read = (*file)->ReadAt(0, kSecretFileBytesMax + 1, &text); !read.ok()) {
+    return failed(read.message());
   }
-  ::close(fd);
-  if (!problem.empty()) return failed(problem);
+  if (text.size() > kSecretFileBytesMax) return failed("it is larger than 1 MiB");
   return text;
 }
 

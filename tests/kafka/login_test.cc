@@ -7,11 +7,12 @@
 #include <string>
 #include <utility>
 
-#include "absl/time/clock.h"
 #include "client/client_connection.h"
 #include "kafka/test_client.h"
 #include "kafka/test_port.h"
+#include "quorate/system.h"
 #include "support/catch.h"
+#include "support/wait.h"
 #include "transport/harness.h"
 #include "wire/messages/api_versions.h"
 #include "wire/messages/metadata.h"
@@ -227,7 +228,8 @@ TEST_CASE("An outgoing connection renews its session without reconnecting", "[ka
   const auto connection = client::ClientConnection::Make(port.threads->Next(), given);
   for (int i = 0; i < 3; ++i) {
     CHECK(CallMetadata(*connection).ok());
-    absl::SleepFor(absl::Milliseconds(2));  // at least the lifetime
+    const Instant expired = SystemClock()->Now() + absl::Milliseconds(1);
+    CHECK(quorate::testing::WaitUntil([&] { return SystemClock()->Now() > expired; }, absl::Minutes(1)));
     ++clock.seconds;
   }
   CHECK(port.server->counters().connections == 1);

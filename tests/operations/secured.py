@@ -137,7 +137,7 @@ def check(nodes: Nodes, user: Path, stranger: Path) -> None:
         user, "topics", "--create", "--if-not-exists", "--topic", "t", "--replication-factor", 3,
         "--config", "min.insync.replicas=2").returncode == 0)
     for value, victims in (("one", IDS[:1]), ("two", IDS)):
-        succeed("console-producer", "--topic", "t", text=f"{value}\n")
+        succeed("console-producer", "--topic", "t", "--command-property", "enable.idempotence=true", text=f"{value}\n")
         nodes.kill(*victims)
         nodes.start(*victims)
         nodes.wait_until_ready()
