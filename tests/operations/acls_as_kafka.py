@@ -2,8 +2,8 @@
 
     acls_as_kafka.py PROGRAM KAFKA_LIBS
 
-KAFKA_LIBS is the folder with Kafka's jars. The script runs one node of each in turn, on loopback. Every user tries every
-operation, and again after a restart. It prints each difference, and exits with 1 if there is one.
+KAFKA_LIBS is the folder with Kafka's jars. The script runs one node of each in turn, on loopback. Every user tries
+every operation, and again after a restart. It prints each difference, and exits with 1 if there is one.
 """
 
 import re
@@ -32,7 +32,8 @@ console-producer --topic payroll --sync
 console-consumer --topic payroll --group audit --from-beginning --max-messages 1
 acls --add --allow-principal User:reader --consumer --topic shop. --group shop. --resource-pattern-type prefixed
 acls --add --deny-principal User:reader --operation Read --topic shop.cards
-acls --add --allow-principal User:writer --producer --topic shop. --transactional-id shop. --resource-pattern-type prefixed
+acls --add --allow-principal User:writer --producer --topic shop. --transactional-id shop. \
+    --resource-pattern-type prefixed
 acls --add --deny-principal User:writer --deny-host 127.0.0.1 --operation All --topic shop.cards
 acls --add --allow-principal User:nobody --allow-host 192.0.2.1 --operation All --topic *
 acls --add --allow-principal User:operator --operation Alter --operation DescribeConfigs --cluster
@@ -129,9 +130,11 @@ class Server:
         config = self.write(user, {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
                                    "sasl.jaas.config": f'{PLAIN} username="{user}" password="{user}-secret";'})
         name, *args = shlex.split(line.format(user=user))
-        command = [self.program, name, *args, "--bootstrap-server", f"127.0.0.1:{self.port}", "--command-config", config]
+        command = [self.program, name, *args, "--bootstrap-server", f"127.0.0.1:{self.port}",
+                   "--command-config", config]
         try:
-            done = subprocess.run(command, input="record\n", capture_output=True, encoding="utf-8", timeout=20, check=False)
+            done = subprocess.run(command, input="record\n", capture_output=True, encoding="utf-8", timeout=20,
+                                  check=False)
         except subprocess.TimeoutExpired:
             return "timed out"
         text = f"{done.stdout}{done.stderr}exit code {done.returncode}"
@@ -167,7 +170,8 @@ class Server:
         for user in USERS:
             for line in OPERATIONS:
                 yield f"{user}: {line}", self.run(user, line)
-        for transaction in (("other", "shop.orders", ""), ("shop.1", "shop.orders", "audit"), ("shop.1", "shop.orders", "")):
+        for transaction in (("other", "shop.orders", ""), ("shop.1", "shop.orders", "audit"),
+                            ("shop.1", "shop.orders", "")):
             yield f"writer: transaction {transaction}", self.transact("writer", *transaction)
 
     def observe(self, format_command, start_command):
@@ -184,7 +188,8 @@ class Server:
                     output = self.run("admin", line)
                     require(output.endswith("exit code 0"), f"{line}: {output}")
                 # Kafka's brokers learn of ACLs and of their leaderships a moment late.
-                wait_until("the ACLs apply", lambda: "audit" in self.run("operator", "consumer-groups --describe --group audit")
+                wait_until("the ACLs apply",
+                           lambda: "audit" in self.run("operator", "consumer-groups --describe --group audit")
                            and "User:operator" in self.run("admin", "acls --list --group *"))
                 results += [(f"{life}, {what}", output) for what, output in self.try_everything()]
             finally:

@@ -38,7 +38,8 @@ def secure(nodes: Nodes) -> dict[int, int]:
             "super.users": "User:node",
         }
     (nodes.folder / "admin.properties").write_text(
-        f'security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config={PLAIN} username="node" password="node";')
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"
+        f'sasl.jaas.config={PLAIN} username="node" password="node";')
     return ports
 
 
@@ -55,14 +56,16 @@ def join_without_rights(nodes: Nodes) -> None:
     nodes.settings[4] = nodes.settings[1] | login("eve") | {"listeners": f"INNER://127.0.0.1:{nodes.broker_ports[4]}"}
     nodes.format(4)
     nodes.start(4)
-    line = 'principal="User:eve" host="127.0.0.1" operation=CLUSTER_ACTION resource=CLUSTER name="kafka-cluster" api=Peer'
+    line = ('principal="User:eve" host="127.0.0.1" operation=CLUSTER_ACTION resource=CLUSTER name="kafka-cluster" '
+            "api=Peer")
     wait_until("every controller has refused it", lambda: all(line in nodes.log(node) for node in IDS))
 
     def has_metadata() -> bool:
         return any(TOPIC.encode() in path.read_bytes() for path in nodes.data(4).rglob("*.log"))
 
     require(not has_metadata(), "a peer without CLUSTER_ACTION has fetched the metadata")
-    require(admin(nodes, "acls --add --allow-principal User:eve --operation ClusterAction --cluster"), "no ACL was added")
+    require(admin(nodes, "acls --add --allow-principal User:eve --operation ClusterAction --cluster"),
+            "no ACL is added")
     wait_until("it has the metadata, now that it may", has_metadata)
     nodes.kill(4)
 
@@ -130,15 +133,17 @@ def main() -> None:
         nodes.start(*IDS)
         nodes.wait_until_ready()
         for line in (f"topics --create --if-not-exists --topic {TOPIC} --replica-assignment 1",
-                     f"acls --add --allow-principal User:ANONYMOUS --allow-host 127.0.0.1 --operation Read --topic {TOPIC}"):
+                     "acls --add --allow-principal User:ANONYMOUS --allow-host 127.0.0.1 "
+                     f"--operation Read --topic {TOPIC}"):
             wait_until(line, lambda line=line: admin(nodes, line))
         pipeline_without_rights(ports[1])
         for line in ("acls --add --allow-principal User:ANONYMOUS --operation ClusterAction --cluster",
-                     "configs --alter --entity-type users --entity-name ANONYMOUS --add-config request_percentage=0.000001"):
+                     "configs --alter --entity-type users --entity-name ANONYMOUS "
+                     "--add-config request_percentage=0.000001"):
             require(admin(nodes, line), line)
         wait_until("the client is throttled", lambda: is_throttled(ports[1]))
-        require(admin(nodes, "configs --alter --entity-type ips --entity-default --add-config connection_creation_rate=1"),
-                "the quota isn't set")
+        line = "configs --alter --entity-type ips --entity-default --add-config connection_creation_rate=1"
+        require(admin(nodes, line), line)
         wait_until("the address is over its rate", lambda: not all(is_served(ports[1]) for _ in range(30)))
         join_without_rights(nodes)  # on the nodes' listeners, which that rate spares
     print("ok")
