@@ -18,6 +18,7 @@ using PropertyMap = std::map<std::string, std::string>;
 
 TEST_CASE("The images' variables for secrets become keys and accounts", "[cli]") {
   PropertyMap properties = ReadKafkaVariables({{"KAFKA_SSL_KEYSTORE_FILENAME", "node.jks"},
+                                               {"KAFKA_TLS_SASL_SSL_CLIENT_AUTH", "required"},
                                                {"KAFKA_CLIENT_USERS", "alice,bob"},
                                                {"KAFKA_CLIENT_PASSWORDS", "a,b"},
                                                {"KAFKA_CONTROLLER_USER", "controller"},
@@ -25,12 +26,14 @@ TEST_CASE("The images' variables for secrets become keys and accounts", "[cli]")
                                .properties;
   const absl::StatusOr<ImageUsers> users = TranslateImageSecurity(PosixFileSystem(), &properties);
   REQUIRE(users.ok());
-  CHECK(properties == PropertyMap{{"sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"},
+  CHECK(properties == PropertyMap{{"listener.name.sasl_ssl.ssl.client.auth", "required"},
+                                  {"sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"},
                                   {"ssl.keystore.location", "/etc/kafka/secrets/node.jks"}});
   NodeOptions options = SingleNodeOptions("/data");
   options.security.listeners["CLIENT"].sasl.emplace();
   options.security.listeners["CONTROLLER"] = {.sasl = SaslServerOptions(), .login = SaslOptions{SaslMechanism::kPlain}};
   AddImageUsers(*users, &options);
+  CHECK(options.security.Of("CONTROLLER").sasl->mechanisms == std::vector<SaslMechanism>{SaslMechanism::kPlain});
   using Accounts = decltype(SaslServerOptions::plain_accounts);
   CHECK(options.security.Of("CLIENT").sasl->plain_accounts == Accounts{{"alice", "a"}, {"bob", "b"}});
   CHECK(options.security.Of("CONTROLLER").sasl->plain_accounts == Accounts{{"controller", "c, d"}});

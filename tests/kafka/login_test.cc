@@ -151,6 +151,8 @@ TEST_CASE("A login has a frame limit and a deadline", "[kafka]") {
     client.Send(wire::SaslHandshakeRequest{"PLAIN"}, 1, 1);
     client.Read();  // the response, unless the deadline was faster
     CHECK(client.IsClosed());
+    TestClient silent(port.port());
+    CHECK(silent.IsClosed());
   }
 }
 

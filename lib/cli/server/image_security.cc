@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "cli/common/context.h"
 
 namespace quorate::cli {
@@ -46,6 +47,17 @@ absl::Status TranslateSecretFiles(FileSystem* files, ImageProperties* properties
     status.Update(SetFromFile(files, store + "password", absl::StrCat(kSecretsDirectory, credentials), properties));
   }
   return status;
+}
+
+// KAFKA_TLS_NAME_CLIENT_AUTH is for the listener NAME.
+void TranslateListenersClientAuth(ImageProperties* properties) {
+  for (const auto& [key, value] : ImageProperties(*properties)) {
+    absl::string_view name = key;
+    if (!absl::ConsumePrefix(&name, "tls.") || !absl::ConsumeSuffix(&name, ".client.auth")) continue;
+    properties->erase(key);
+    properties->emplace(absl::StrCat("listener.name.", absl::StrReplaceAll(name, {{".", "_"}}), ".ssl.client.auth"),
+                        value);
+  }
 }
 
 absl::Status TranslateBitnamiTls(FileSystem* files, ImageProperties* properties) {
@@ -95,6 +107,7 @@ absl::Status TakeUsers(const std::string& names_key, const std::string& password
 absl::StatusOr<ImageUsers> TranslateImageSecurity(FileSystem* files, ImageProperties* properties) {
   ImageUsers users;
   absl::Status status = TranslateSecretFiles(files, properties);
+  TranslateListenersClientAuth(properties);
   status.Update(TranslateBitnamiTls(files, properties));
   status.Update(TakeUsers("client.users", "client.passwords", properties, &users.clients));
   status.Update(TakeUsers("inter.broker.user", "inter.broker.password", properties, &users.broker));
@@ -114,6 +127,10 @@ void AddImageUsers(const ImageUsers& users, NodeOptions* options) {
     const std::vector<SaslOptions>& own = is_controller ? users.controller : users.broker;
     if (listener.login.has_value() && listener.login->username.empty() && !own.empty()) {
       listener.login = SaslOptions{listener.login->mechanism, own.front().username, own.front().password};
+    }
+    // SCRAM's users can log in wherever their mechanism is enabled. As in the image, controllers get only their own.
+    if (is_controller && listener.login.has_value() && !users.clients.empty()) {
+      listener.sasl->mechanisms = {listener.login->mechanism};
     }
     if (!listener.sasl->plain_accounts.empty()) continue;
     std::vector<SaslOptions> accounts = is_controller ? std::vector<SaslOptions>() : users.clients;
