@@ -84,7 +84,7 @@ AclOperation ParseAclOperation(absl::string_view text) {
   return AclOperation::kUnknown;
 }
 
-// Kafka's tool applies --cluster only with literal patterns, and its scripts must not grant more here.
+// Kafka's tool applies --cluster only with literal patterns. A script written for it must not grant more here.
 bool SkipsCluster(const AclsArgs& args) {
   return args.cluster && !args.idempotent && !args.list && args.pattern_type != AclPatternType::kLiteral;
 }
@@ -219,7 +219,7 @@ void PrintAclsAsJson(std::ostream& out, const std::set<AclBinding>& acls) {
       << '\n';
 }
 
-// `principal` is null for all.
+// `principal` selects the ACLs to print; null prints all.
 void PrintAcls(std::ostream& out, const std::set<AclBinding>& acls, const std::string* principal) {
   AclsByPattern grouped;
   for (const AclBinding& acl : acls) {

@@ -61,7 +61,7 @@ absl::StatusOr<ScramUserChange> ParseCredential(const std::string& user, ScramMe
     const size_t comma = text.find(',');
     if (comma == absl::string_view::npos || !absl::SimpleAtoi(text.substr(0, comma), &change.iterations))
       return malformed;
-    if (change.iterations == -1) change.iterations = kScramIterationsMin;  // Kafka's word for the default
+    if (change.iterations == -1) change.iterations = kScramIterationsMin;  // -1 means the default in Kafka
     text.remove_prefix(comma + 1);
   }
   if (!absl::ConsumePrefix(&text, "password=")) return malformed;
@@ -149,7 +149,7 @@ absl::StatusOr<ClientConfigChanges> ParseClientConfigChanges(const Context& cont
   for (const ConfigChange& config : configs.value_or(std::vector<ConfigChange>())) {
     status.Update(AddClientConfigChange(entity, config, &changes));
   }
-  // The piece that an error would quote may be a part of the password.
+  // The text that an error would quote may be part of the password.
   if (!status.ok() && absl::StrContains(absl::AsciiStrToLower(*text), "password")) {
     return Bad(absl::StrCat("the settings can't be read; a credential is written ", kCredentialForm));
   }

@@ -15,7 +15,7 @@
 
 namespace quorate::cli {
 
-// A change is of one kind or the other.
+// One command changes either quotas or credentials.
 struct ClientConfigChanges {
   std::map<std::string, std::optional<double>> quotas = {};
   std::vector<ScramUserChange> credentials = {};

@@ -40,7 +40,8 @@ struct EntityOptions {
   bool user_defaults = false, client_defaults = false, ip_defaults = false;
 };
 
-// Pairs each --entity-type with an --entity-name or --entity-default, by their order. Returns a misuse, or nothing.
+// Pairs each --entity-type with an --entity-name or --entity-default, by their order. Returns a usage error, or an
+// empty text.
 std::string ResolveEntities(const CLI::App& command, const EntityOptions& typed, ConfigsArgs* args) {
   std::vector<QuotaName> names;
   auto name = typed.names.begin();
@@ -108,7 +109,7 @@ std::string Misuse(const ConfigsArgs& args) {
   return "";
 }
 
-// nullopt: all of the type.
+// Returns nullopt if the arguments select all resources of the type.
 std::optional<ConfigResource> ResourceOf(const ConfigsArgs& args) {
   using Type = ConfigResource::Type;
   if (args.topic) return ConfigResource{Type::kTopic, *args.topic};

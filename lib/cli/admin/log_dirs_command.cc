@@ -30,7 +30,7 @@ struct LogDirsArgs {
   std::string topics, brokers;
 };
 
-// nullopt: all.
+// Returns nullopt for all brokers.
 absl::StatusOr<std::optional<std::vector<NodeId>>> Brokers(const std::string& text) {
   if (text.empty()) return std::optional<std::vector<NodeId>>();
   std::vector<NodeId> ids;

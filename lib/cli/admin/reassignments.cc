@@ -105,7 +105,7 @@ absl::Status SendReassignments(AdminClient& admin, const std::vector<NewReassign
 absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin) {
   ClusterPlacement placement;
   if (absl::Status read = ReadBrokers(admin, &placement); !read.ok()) return OfRead(read);
-  // In this order, a reassignment that completes between the two calls has the same target in both.
+  // Reassignments are read first, so that one that completes between the two calls has the same target in both.
   absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
   if (!ongoing.ok()) return OfRead(ongoing.status());
   const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);

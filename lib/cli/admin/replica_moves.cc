@@ -20,7 +20,7 @@ namespace quorate::cli {
 namespace {
 
 constexpr absl::Duration kMovePollInterval = absl::Milliseconds(250);
-// A cluster may be restarted meanwhile.
+// The wait outlasts a restart of the whole cluster.
 constexpr absl::Duration kMoveOutageMax = absl::Minutes(10);
 constexpr absl::string_view kResumeHint = "Moves that have started go on; run the same command again to resume";
 
@@ -107,7 +107,7 @@ class ReplicaMover {
     return status.ok() ? kExitOk : Fail(context_, status.message(), kResumeHint);
   }
 
-  // A line for people; JSON has only the plan.
+  // Prints a line of human-readable output. JSON output has only the plan.
   void Say(absl::string_view line) const {
     if (format_ == OutputFormat::kHuman) *context_.out << line << '\n' << std::flush;
   }
@@ -273,7 +273,7 @@ int CancelDecommission(const MoveArgs& args, AdminClient& admin, const Context& 
   return kExitOk;
 }
 
-// Refuses an id that the cluster doesn't know, and replicas that nothing could be copied from.
+// Refuses a broker that the cluster doesn't know, or one whose replicas have no source to be copied from.
 absl::Status CheckDecommission(NodeId broker, const ClusterPlacement& placement) {
   bool is_known = std::ranges::count(placement.layout.brokers, broker, &Layout::Broker::id) > 0;
   std::vector<std::string> only_there;

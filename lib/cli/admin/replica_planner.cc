@@ -15,7 +15,7 @@
 namespace quorate::cli {
 namespace {
 
-// A layout with the counts that the choices rest on. A partition is known by its index in the layout.
+// A layout with the counts on which placement depends. Partitions are identified by their index in the layout.
 class CountedLayout {
  public:
   explicit CountedLayout(Layout* layout) : partitions_(layout->partitions) {
@@ -150,7 +150,7 @@ class BalancingPass {
   }
 
  private:
-  // By how many replicas a topic must be ahead on the source, from the best choice to the last resort.
+  // How many more replicas of a topic the source must have than the destination, from best choice to last resort.
   static constexpr std::array<int, 3> kTopicSurpluses = {2, 1, INT32_MIN};
 
   std::optional<size_t> FindMovable(NodeId from, NodeId to) {

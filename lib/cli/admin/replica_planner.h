@@ -20,7 +20,7 @@ struct Layout {
   struct Broker {
     NodeId id = kNoNode;
     std::string rack = {};  // brokers without one count as one rack
-    bool accepts = true;    // new replicas: it runs, and isn't cordoned
+    bool accepts = true;    // accepts new replicas: it runs, and isn't cordoned
   };
   struct Partition {
     PartitionName name = {};

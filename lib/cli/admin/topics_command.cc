@@ -95,13 +95,13 @@ struct TopicsArgs {
   bool as_kafka_tool = false;  // started as kafka-topics.sh
 };
 
-// Kafka's tool tells on its standard output why a command failed, and scripts look for it there.
+// Kafka's tool prints failures to standard output, and scripts look for them there.
 std::ostream& FailureStream(const TopicsArgs& args, const Context& context) {
   return args.as_kafka_tool ? *context.out : *context.err;
 }
 
 int FailTopic(const TopicsArgs& args, const Context& context, const absl::Status& status) {
-  // Kafka's words, so that scripts which look for them find them.
+  // The message is Kafka's, because scripts match it.
   std::string remedy = RemedyFor(status);
   if (KafkaErrorOf(status) == kafka_errors::kTopicAlreadyExists) remedy = "Use --if-not-exists to be content with that";
   std::ostream& out = FailureStream(args, context);
@@ -117,7 +117,7 @@ int FailMissing(const TopicsArgs& args, const Context& context, const std::strin
   return kExitFailure;
 }
 
-// What can be wrong with the arguments among themselves; empty when all is well.
+// Describes a conflict between the arguments; empty if there is none.
 std::string Misuse(const TopicsArgs& args) {
   if (args.create + args.list + args.describe + args.alter + args.remove != 1) {
     return "Command must include exactly one action: --list, --describe, --create, --alter or --delete";
@@ -177,7 +177,7 @@ int Create(const TopicsArgs& args, AdminClient& admin, const Context& context) {
     topic.configs[config->key] = config->value;
   }
   if (HasCollisionCharacter(args.topic)) {
-    // Kafka's tool says it on the standard output; a program that reads JSON there shouldn't find it.
+    // Kafka's tool prints this warning to stdout. With JSON output it must stay out of stdout.
     (args.format == OutputFormat::kJson ? *context.err : *context.out)
         << "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could "
            "collide. To avoid issues it is best to use either, but not both.\n";
@@ -202,18 +202,18 @@ int Create(const TopicsArgs& args, AdminClient& admin, const Context& context) {
   return kExitOk;
 }
 
-// What --topic stands for; all topics when it isn't given.
+// The topics that --topic selects; all topics if it isn't given.
 absl::StatusOr<TopicSelection> Select(const TopicsArgs& args, AdminClient& admin, const Context& context) {
   const std::vector<std::string> pieces = SplitTopicList(args.topic);
   TopicSelection selection;
   if (!pieces.empty() && OnlyTopicNames(pieces) && !args.list) {
-    selection.names = pieces;  // the answer to the question itself will say which are missing
+    selection.names = pieces;  // the command's own request reports the missing ones
     std::sort(selection.names.begin(), selection.names.end());
     selection.names.erase(std::unique(selection.names.begin(), selection.names.end()), selection.names.end());
   } else {
     absl::StatusOr<TopicList> existing = admin.ListTopics();
     if (!existing.ok()) return OfRead(existing.status());
-    if (!args.describe) WarnIfStale(context, existing->stale);  // a description says so itself
+    if (!args.describe) WarnIfStale(context, existing->stale);  // a description has its own warning
     if (pieces.empty()) {
       selection.names = std::move(existing->names);
       std::sort(selection.names.begin(), selection.names.end());
@@ -231,7 +231,7 @@ absl::StatusOr<TopicSelection> Select(const TopicsArgs& args, AdminClient& admin
   return selection;
 }
 
-// Says which topics are missing, unless that is fine. The exit code.
+// Reports the missing topics unless --if-exists is set. Returns the exit code.
 int CheckMissing(const TopicsArgs& args, const Context& context, const std::vector<std::string>& missing) {
   if (args.if_exists) return kExitOk;
   for (const std::string& topic : missing) FailMissing(args, context, topic);
@@ -239,7 +239,7 @@ int CheckMissing(const TopicsArgs& args, const Context& context, const std::vect
 }
 
 int List(const TopicsArgs& args, AdminClient& admin, const Context& context) {
-  // What is missing doesn't matter: a list that is empty is a list.
+  // Missing topics are no error here, because an empty list is a valid result.
   absl::StatusOr<TopicSelection> selection = Select(args, admin, context);
   if (!selection.ok()) return FailTopic(args, context, selection.status());
   if (args.format == OutputFormat::kJson) {
@@ -250,8 +250,8 @@ int List(const TopicsArgs& args, AdminClient& admin, const Context& context) {
   return kExitOk;
 }
 
-// A reassignment in progress waits for a replica outside the ISR, so a healthy cluster isn't asked. Neither is a node
-// of an earlier release, which reports no ELR.
+// A reassignment in progress waits for a replica outside the ISR, so the request is skipped if all ISRs are full. It is
+// also skipped for a node of an earlier release, which reports no ELR.
 OngoingReassignments FindReassignments(const std::vector<TopicDescription>& topics, AdminClient& admin) {
   const bool may_move = std::ranges::any_of(topics, [](const TopicDescription& topic) {
     return !topic.stale && std::ranges::any_of(topic.partitions, [](const PartitionDescription& partition) {
@@ -294,7 +294,7 @@ int Describe(const TopicsArgs& args, AdminClient& admin, const Context& context)
   return CheckMissing(args, context, missing);
 }
 
-// More partitions. An assignment names all of them, as in Kafka's tool; those that exist stay where they are.
+// Adds partitions. As in Kafka's tool, an assignment names all partitions, but existing ones don't move.
 int Alter(const TopicsArgs& args, AdminClient& admin, const Context& context) {
   absl::StatusOr<TopicSelection> selection = Select(args, admin, context);
   if (!selection.ok()) return FailTopic(args, context, selection.status());

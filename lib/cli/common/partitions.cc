@@ -104,7 +104,7 @@ absl::StatusOr<std::vector<PartitionRange>> ParseTopicPartitions(const std::stri
     const size_t dash = which.find('-');
     bool good = true;
     if (which.empty()) {
-      // all of them
+      // all partitions
     } else if (dash == absl::string_view::npos) {
       good = ParseId(which, &range.first) && range.first < std::numeric_limits<int32_t>::max();
       if (good) range.end = range.first + 1;

@@ -109,7 +109,7 @@ std::optional<std::string> LineReader::Cut() {
 absl::StatusOr<LineReader::Line> LineReader::Next(absl::Duration timeout) {
   while (true) {
     if (std::optional<std::string> line = Cut()) return Line{State::kLine, *std::move(line)};
-    // Drop the lines already returned before reading more, once for many lines.
+    // Drop the returned lines only before a read, so that one erase covers many lines.
     text_.erase(0, begin_);
     searched_ -= std::exchange(begin_, 0);
     if (ended_) {

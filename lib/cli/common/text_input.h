@@ -68,7 +68,7 @@ class LineReader {
   TextDecoder decoder_;
   std::string text_;  // decoded input; from `begin_` on not yet returned
   size_t begin_ = 0;
-  size_t searched_ = 0;  // there is no line end before
+  size_t searched_ = 0;  // no line end lies before this index
   bool ended_ = false;
 };
 

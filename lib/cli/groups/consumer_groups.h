@@ -22,7 +22,7 @@ struct GroupsArgs {
   bool list = false, describe = false, remove = false, delete_offsets = false, reset_offsets = false;
   std::vector<std::string> groups;
   bool all_groups = false;
-  // Of --list and --describe.
+  // The options of --list and --describe.
   bool members = false, offsets = false, verbose = false;
   bool state = false;
   std::string states;  // --list --state stable,empty

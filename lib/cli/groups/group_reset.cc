@@ -105,7 +105,7 @@ absl::StatusOr<Offsets> Plan(const GroupsArgs& args, const Context& context, Adm
 
 void Print(const GroupsArgs& args, const Context& context, const GroupOffsets& plans) {
   if (args.export_csv) {
-    // A file gets the groups' names as they are, so that --from-file finds the groups.
+    // A file gets the group names unescaped, so that --from-file finds the groups.
     GroupOffsets shown;
     for (const auto& [group, offsets] : plans) shown[context.terminal ? ShownText(group) : group] = offsets;
     *context.out << OffsetsAsCsv(shown, plans.size() > 1 || args.all_groups);

@@ -45,7 +45,7 @@ absl::Status Set(rd_kafka_conf_t* conf, const KafkaSetting& setting, const Conte
       if (absl::StartsWith(setting.where, "--")) {
         return Bad(absl::StrCat(setting.where, ": '", setting.key, "' isn't a property that this client knows"));
       }
-      // Programs that know different properties share these files; Kafka's tools only warn, too.
+      // Programs that know different properties share these files, so this is only a warning, as in Kafka's tools.
       Warn(context, absl::StrCat(setting.where, ": '", setting.key, "' isn't known, and has no effect"));
       return absl::OkStatus();
     default: {

@@ -29,7 +29,7 @@ struct KafkaSetting {
 absl::StatusOr<std::vector<KafkaSetting>> ToLibrdkafka(const ClientProperty& property);
 
 // The login and the key stores, which follow from several properties together. `properties` has the lowest precedence
-// first, and the result overrides those of ToLibrdkafka.
+// first, and the result overrides the settings from ToLibrdkafka.
 absl::StatusOr<std::vector<KafkaSetting>> SecuritySettings(const std::vector<ClientProperty>& properties);
 
 }  // namespace quorate::cli

@@ -13,7 +13,7 @@ namespace quorate::cli {
 
 namespace {
 
-// Kafka's words, so that scripts which look for them find them.
+// The message is Kafka's, because scripts match it.
 absl::Status Missing(absl::string_view what, int64_t number, absl::string_view line) {
   return Bad(absl::StrCat("No ", what, " found on line number ", number, ": '", line, "'"));
 }

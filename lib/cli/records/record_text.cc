@@ -34,7 +34,7 @@ constexpr std::array<std::pair<absl::string_view, Deserializer>, 10> kDeserializ
     {"UUID", Deserializer::kUuid},
 }};
 
-// "org.apache.kafka.common.serialization.LongDeserializer", or its last words.
+// Takes a class name such as "org.apache.kafka.common.serialization.LongDeserializer", with or without its package.
 absl::Status SetDeserializer(const ClientProperty& property, Deserializer* target) {
   absl::string_view name = property.value;
   const size_t dot = name.rfind('.');

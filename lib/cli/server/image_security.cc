@@ -27,7 +27,7 @@ std::string VariableOf(const std::string& key) {
   return absl::StrCat("KAFKA_", absl::StrReplaceAll(absl::AsciiStrToUpper(key), {{".", "_"}}));
 }
 
-// Like the images' scripts, it drops the file's last line ends.
+// Drops the file's trailing line ends, as the images' scripts do.
 absl::Status SetFromFile(FileSystem* files, const std::string& key, const std::string& path,
                          ImageProperties* properties) {
   if (properties->contains(key)) return absl::OkStatus();
@@ -73,7 +73,7 @@ absl::Status TranslateBitnamiTls(FileSystem* files, ImageProperties* properties)
   return status;
 }
 
-// The image has well-known default passwords. Here a user without one is an error.
+// The image has well-known default passwords. Here a user without a password is an error.
 absl::Status TakeUsers(const std::string& names_key, const std::string& passwords_key, ImageProperties* properties,
                        std::vector<SaslOptions>* users) {
   const auto take_list = [&](const std::string& key) -> std::vector<std::string> {

@@ -24,7 +24,8 @@ struct ImageUsers {
   std::vector<SaslOptions> controller = {};
 };
 
-// Replaces the variables among `properties` with Kafka's keys, which win if they are set too, and takes the users out.
+// Replaces the security variables in `properties` with Kafka's keys, and returns the users. A key that is already set
+// keeps its value.
 absl::StatusOr<ImageUsers> TranslateImageSecurity(FileSystem* files, std::map<std::string, std::string>* properties);
 
 // Gives the SASL listeners the accounts and logins that their JAAS lacks.

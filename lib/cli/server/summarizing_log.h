@@ -1,6 +1,6 @@
-// Keeps one event from flooding the log. An event passes kBurst times in each period. Its further lines are counted,
-// and after the period the last of them is written with "repeated=N". Debug lines, and the lines of the component
-// "admin", which say who changed what, always pass.
+// Keeps one event from flooding the log. An event is logged at most kBurst times in each period. Its further lines are
+// counted, and after the period the last of them is written with "repeated=N". Debug lines, and the lines of the
+// component "admin", which say who changed what, always pass.
 //
 // Thread-safe.
 #ifndef QUORATE_CLI_SERVER_SUMMARIZING_LOG_H_

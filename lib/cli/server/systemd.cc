@@ -28,7 +28,7 @@ Systemd::Systemd(const Environment& environment) {
   address_ = variable("NOTIFY_SOCKET");
   if (address_.empty() || address_.size() >= sizeof(sockaddr_un::sun_path)) return;
   if (address_.front() == '@') address_.front() = '\0';  // an abstract socket
-  // It is opened now, because a node that has run out of descriptors must still reach the watchdog.
+  // Open the socket now, because a node that has run out of descriptors must still reach the watchdog.
   socket_ = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   const std::string watched = variable("WATCHDOG_PID");
   int64_t micros = 0;
@@ -54,7 +54,7 @@ void Systemd::Stopping(absl::Duration limit) {
   Send(absl::StrCat("STOPPING=1\nSTATUS=handing over\nEXTEND_TIMEOUT_USEC=", absl::ToInt64Microseconds(limit)));
 }
 
-// A lost datagram has no remedy here: systemd's own timeouts deal with it.
+// Send errors are ignored, because systemd's own timeouts handle a lost datagram.
 void Systemd::Send(absl::string_view message) const {
   if (socket_ < 0) return;
   sockaddr_un to{};

@@ -18,7 +18,7 @@
 namespace quorate::cli {
 namespace {
 
-// Kafka's releases, by the metadata.version that each step brought.
+// Kafka's releases, in the order of their metadata.version levels.
 constexpr int16_t kFirstLevel = 7;
 constexpr absl::string_view kReleases[] = {"3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1", "3.5-IV2", "3.6-IV0", "3.6-IV1",
                                            "3.6-IV2", "3.7-IV0", "3.7-IV1", "3.7-IV2", "3.7-IV3", "3.7-IV4", "3.8-IV0",

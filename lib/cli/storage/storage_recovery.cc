@@ -45,7 +45,7 @@ absl::StatusOr<std::vector<Survivor>> InspectSurvivors(const RecoveryArgs& args,
     }
     survivors.push_back({*std::move(options), storage, *std::move(stored)});
   }
-  // The best is first. A controller wins a tie, because it can vote as it is configured.
+  // Sort the best log first. A controller wins a tie, because its configuration already lets it vote.
   std::stable_sort(survivors.begin(), survivors.end(), [](const Survivor& a, const Survivor& b) {
     return std::pair(a.stored.log_end, a.options.is_controller) > std::pair(b.stored.log_end, b.options.is_controller);
   });
