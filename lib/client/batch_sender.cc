@@ -93,7 +93,7 @@ std::shared_ptr<std::string> OutgoingBatch::Encode(const ProducerStamp& stamp) {
 std::vector<std::shared_ptr<OutgoingBatch>> OutgoingBatch::Split(size_t size) {
   std::vector<std::shared_ptr<OutgoingBatch>> parts;
   std::string records = encoded_->substr(wire::kBatchHeaderBytes);
-  // This can't fail: we compressed these records ourselves, and know their size.
+  // This can't fail, because this batch compressed the records itself and knows their size.
   if (compression_ != wire::Compression::kNone) records = *wire::Decompress(compression_, records, size_);
   wire::RecordReader reader(records);
   for (size_t i = 0; i < done_.size(); ++i) {
@@ -128,8 +128,8 @@ namespace {
 constexpr absl::Duration kProduceTimeoutMax = absl::Seconds(30);  // request.timeout.ms
 constexpr size_t kBatchBytesMin = 1024;
 
-// The leader's state for this producer differs from ours. So it doesn't have the batch, whatever became of earlier
-// attempts at other leaders.
+// The leader's state for this producer differs from the producer's own. So the leader doesn't have the batch, whatever
+// became of earlier attempts at other leaders.
 bool IsProducerStateMismatch(wire::ErrorCode error) {
   return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
          error == wire::kUnknownProducerId;

@@ -30,7 +30,7 @@ constexpr size_t kWaitingCallsMax = 1024;
 constexpr absl::Duration kFastAttemptsAfterLoss = absl::Seconds(1);
 constexpr absl::Duration kAttemptsAfterLoss = absl::Seconds(10);
 constexpr absl::Duration kShortLifetime = absl::Milliseconds(100);
-// Every broker from Kafka 2.4 on knows it.
+// Every broker from Kafka 2.4 on supports this version.
 constexpr int16_t kApiVersionsVersion = 3;
 constexpr absl::string_view kHandshakeFailureUrl = "quorate.dev/handshake-failure";
 constexpr absl::string_view kTlsFailureUrl = "quorate.dev/tls-failure";
@@ -107,7 +107,7 @@ class ConnectionImpl final : public ClientConnection,
   Calls in_flight_;                  // in the order of their responses
   int32_t last_correlation_id_ = 0;
   Backoff backoff_;
-  std::unique_ptr<ClientLogin> login_;  // while one is under way; calls wait for its end
+  std::unique_ptr<ClientLogin> login_;  // set during a login; calls wait for its end
   Instant login_due_ = Instant::Infinite();
   absl::Status login_failure_;  // the reason why stream_ is closing
   Instant stands_since_;
@@ -116,7 +116,7 @@ class ConnectionImpl final : public ClientConnection,
   bool gone_ = false;  // the last attempt was refused
   Instant next_attempt_;
   Executor::TimerId attempt_timer_ = Executor::kNoTimer;
-  Instant response_due_ = Instant::Infinite();  // to ApiVersions, or to a request of the login
+  Instant response_due_ = Instant::Infinite();  // for ApiVersions, or for a login request
   Instant check_at_ = Instant::Infinite();
   Executor::TimerId check_timer_ = Executor::kNoTimer;
   std::condition_variable closed_;  // signalled when dial_ or stream_ becomes null
@@ -210,7 +210,7 @@ void ConnectionImpl::Connect(absl::Duration after) {
     const std::lock_guard<std::mutex> lock(self->mutex_);
     if (self->stopped_ || self->state_ == State::kReady) return;
     if (self->gone_ && !std::exchange(self->lost_, true)) self->lost_at_ = net::MonotonicNow();
-    // The caller has a reason to look now, so the backoff of earlier failures ends.
+    // The caller needs a fresh result now, so drop the backoff of earlier failures.
     self->backoff_.Reset();
     self->next_attempt_ = Instant();
     if (self->state_ == State::kIdle || self->thread_->Cancel(self->attempt_timer_)) self->ConnectLocked();

@@ -22,13 +22,13 @@ namespace quorate::client {
 
 class ClientLogin {
  public:
-  // `version` is the server's newest of SaslAuthenticate.
+  // `version` is the server's newest version of SaslAuthenticate.
   ClientLogin(std::shared_ptr<const security::SaslLogin> login, std::string client_id, int16_t version);
 
   // Returns the first request.
   std::vector<BufferSlice> Start();
-  // Takes a response without its length, and returns the next request. None: the login has succeeded. A refusal is a
-  // security::IsLoginFailure.
+  // Takes a response without its length, and returns the next request. An empty result means that the login has
+  // succeeded. A refusal satisfies security::IsLoginFailure.
   absl::StatusOr<std::vector<BufferSlice>> OnResponse(absl::string_view frame);
 
   // Zero: the session doesn't expire.

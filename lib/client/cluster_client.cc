@@ -26,7 +26,7 @@ constexpr absl::Duration kSuggestedBackoffMax = absl::Seconds(2);     // even if
 // With less than this left (or a quarter of the timeout), a caller that already has an error doesn't retry, because the
 // retry would only time out.
 constexpr absl::Duration kLastAttemptMin = absl::Seconds(1);
-// An election takes less. A partition that has no leader for longer is offline, and mustn't hold up the others.
+// An election takes less time. A partition that has no leader for longer is offline, and mustn't hold up the others.
 constexpr absl::Duration kLeaderWaitMax = absl::Seconds(5);
 constexpr size_t kKeysPerBatchMax = 5000;
 constexpr int8_t kControllerEndpoints = 2;  // EndpointType of DescribeCluster
@@ -237,7 +237,7 @@ absl::StatusOr<ClusterClient::Statuses<Key>> ClusterClient::Scatter(const std::v
     for (const auto& [id, batch] : batches) {
       if (!batch.second.empty()) send_batch(batch.first, batch.second);
     }
-    // Any transient error will do to get another attempt: the keys keep their own.
+    // Any transient error triggers another attempt. Each key keeps its own status.
     return pending.empty() ? absl::OkStatus() : KafkaStatus(wire::kLeaderNotAvailable);
   };
   if (pending.empty()) return statuses;

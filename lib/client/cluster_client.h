@@ -51,7 +51,7 @@ struct Route {
     return {.kind = Kind::kCoordinator, .key_type = type, .key = std::move(key)};
   }
 
-  // For a call that was released on gRPC, whose attempts also handle a server that needs_rpc.
+  // Allows a server that needs_rpc, for calls that earlier releases serve only over gRPC.
   [[nodiscard]] Route OrRpc() && {
     accepts_rpc = true;
     return std::move(*this);

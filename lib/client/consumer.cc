@@ -104,7 +104,8 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
   Mutex mutex_;                                     // taken before the prefetcher's
   absl::Status closed_ QUORATE_GUARDED_BY(mutex_);  // OK until the consumer is closed
   SubscriptionPtr subscription_ QUORATE_GUARDED_BY(mutex_);
-  // The generation of the application's latest partitions. The coordinator refuses a commit once they have moved on.
+  // The membership under which the application got its latest partitions. After a rebalance the coordinator refuses
+  // commits that carry it.
   Membership membership_ QUORATE_GUARDED_BY(mutex_);
   bool owns_partitions_ QUORATE_GUARDED_BY(mutex_) = false;  // from on_assigned until on_revoked begins
   bool serves_group_ QUORATE_GUARDED_BY(mutex_) = false;     // a thread is inside ServeGroup

@@ -35,7 +35,7 @@ wire::ErrorCode FirstError(const wire::OffsetFetchResponse& response) {
   return response.error_code;
 }
 
-// Whether this node knows all topics of the commit. Then a coordinator that doesn't will soon learn of them.
+// Whether this node knows all topics of the commit. If so, a coordinator that lacks one will soon learn of it.
 bool KnowsTopics(LocalNode& node, const wire::OffsetCommitRequest& request) {
   const std::optional<NodeView> view = node.View();
   return view.has_value() && std::all_of(request.topics.begin(), request.topics.end(), [&](const auto& topic) {

@@ -43,7 +43,7 @@ class ConsumerOffsets : public std::enable_shared_from_this<ConsumerOffsets> {
   void AfterCommits(Task task);
   [[nodiscard]] bool IsCommitting();
   void Committed(const std::vector<TopicPartition>& partitions, Consumer::CommittedDone done);
-  // Drops the application's commits that wait. Call it after the pending calls were closed.
+  // Drops the application's queued commits. Call it after the pending calls were closed.
   void Close() { StartNextCommit(); }
 
  private:

@@ -85,7 +85,7 @@ LocalNode::Done<Result> GroupMember::Then(void (GroupMember::*handle)(const absl
   return [self = shared_from_this(), attempt = attempt_, handle](absl::StatusOr<Result> result) {
     self->node_->Post([self, attempt, handle, result = std::move(result)] {
       if (self->attempt_ == attempt) return ((*self).*handle)(result);
-      // The coordinator would hold up the next rebalance for a member id that it gave out too late.
+      // This member has left. Release the id that arrived too late, or the next rebalance would wait for it.
       if constexpr (std::is_same_v<Result, wire::JoinGroupResponse>) {
         if (self->has_left_ && result.ok()) self->SendLeave(result->member_id, Instant(), nullptr);
       }

@@ -90,9 +90,9 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
   Membership membership_;
   std::vector<TopicPartition> partitions_;
   bool owns_ = false;          // kAssigned was reported, and Join hasn't been called since
-  bool revokes_ = false;       // so was kRevoked or kLost
+  bool revokes_ = false;       // kRevoked or kLost was reported since the last Join
   TopicShapes assigned_from_;  // of a leader: the metadata behind its assignment
-  Instant last_response_;      // that kept the session alive
+  Instant last_response_;      // the last response that kept the session alive
 
   Mutex mutex_;
   std::deque<GroupEvent> events_ QUORATE_GUARDED_BY(mutex_);  // at most one of each kind

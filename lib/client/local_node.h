@@ -66,8 +66,7 @@ class LocalNode {
   virtual std::optional<NodeView> View() = 0;
   virtual std::optional<Instant> Now() = 0;
 
-  // These run a task on the worker, which takes the work that neither the application's thread nor the journal's
-  // should do.
+  // These run a task on the worker thread, which keeps work off the application's thread and the journal's.
   virtual void Post(Task task) = 0;
   virtual void PostAt(Instant when, Task task) = 0;
   virtual void PostAfter(absl::Duration delay, Task task) = 0;

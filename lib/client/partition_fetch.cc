@@ -176,7 +176,7 @@ void PartitionFetch::OnFetched(wire::FetchResponse response) {
   if (data.error_code != wire::kNone) {
     return Fail(data.error_code, absl::StrCat("nothing can be read at offset ", offset_.value()));
   }
-  // A remote fetch waits only for a part of the consumer's time.
+  // A remote fetch waits at most kRemoteWaitMax, so repeat it until the consumer's deadline.
   if (!is_local_ && data.records.empty() && node_->Now().value_or(deadline_) < deadline_) {
     return node_->Post([self = shared_from_this()] { self->Attempt(); });
   }

@@ -57,7 +57,7 @@ Prefetcher::Assigned Prefetcher::StartLocked(const std::optional<NodeView>& view
     assigned.topic = topic->id;
     assigned.awaited = view->serves_records && DependsOnPresent(from);
   } else if (from.has_value() && from->kind() == ReadFrom::Kind::kEnd) {
-    // The partition may get records before this node learns of it. They are new, too.
+    // The partition may get records before this node learns of it. Starting at the current time includes them.
     assigned.from = ReadFrom::Time(view->wall_time);
   }
   return assigned;
@@ -147,7 +147,7 @@ TopicIds Prefetcher::Topics() {
   const MutexLock lock(mutex_);
   for (const auto& [partition, assigned] : assigned_) {
     if (assigned.topic == TopicId()) continue;
-    // While some partitions are still in a deleted topic, that one counts.
+    // If a topic was re-created, report the deleted id as long as any position refers to it.
     const auto [entry, is_new] = topics.try_emplace(partition.topic, assigned.topic);
     if (!is_new && !view->image->FindTopic(assigned.topic).has_value()) entry->second = assigned.topic;
   }

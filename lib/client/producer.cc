@@ -33,7 +33,7 @@ constexpr absl::Duration kUnknownTopicWait = absl::Seconds(5);
 constexpr absl::Duration kHeldCheckInterval = absl::Milliseconds(10);
 // The charge per record besides its bytes: lengths, deltas, its callback, and their bookkeeping.
 constexpr size_t kRecordOverhead = 96;
-// A sender that waits for space checks this often whether less than it waits for is enough, or the producer was closed.
+// A blocked sender checks this often whether its record fits already, or the producer was closed.
 constexpr absl::Duration kSpaceCheckInterval = absl::Milliseconds(10);
 // The callbacks of refused records take memory, too. Beyond this many, Send slows down.
 constexpr size_t kQueuedRefusalsMax = 4096;
@@ -138,7 +138,7 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
   absl::Status TrySend(const ProducerRecord& record, Producer::Done* done);
   absl::Status SendOrWait(const ProducerRecord& record, Producer::Done* done, absl::Duration timeout);
   absl::Status Flush(absl::Duration timeout);
-  // Null, after refusing the call, without a transactional id.
+  // Without a transactional id, fails `done` and returns null.
   TransactionManager* TransactionsFor(Producer::TransactionDone* done);
   void Close(const absl::Status& cause) override;
   // After Close: no callback runs from here on.

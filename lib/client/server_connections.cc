@@ -19,7 +19,7 @@ namespace quorate::client {
 namespace {
 
 constexpr absl::Duration kProgressInterval = absl::Milliseconds(500);
-// A call waits for the connection's next attempt, and ClusterClient has its own backoff.
+// The backoff is short, because calls wait for the next attempt and ClusterClient has its own backoff.
 constexpr absl::Duration kReconnectBackoffMax = absl::Milliseconds(40);
 // No server has this method. Its refusal proves that the server speaks gRPC, and needs no quorum.
 constexpr char kProbeMethod[] = "/quorate.v1.Admin/Probe";
@@ -77,7 +77,7 @@ absl::StatusOr<Server> ServerConnections::Probe(const Endpoint& endpoint, Instan
     }
   }
   absl::StatusOr<Server> server = Server{.endpoint = endpoint, .deadline = deadline, .speaks_kafka = true};
-  // The handshake's version of ApiVersions leaves out quorate.version, whose levels begin at 0.
+  // The handshake's ApiVersions is too old to list quorate.version, whose levels begin at 0, so send a newer one.
   const absl::StatusOr<wire::ApiVersionsResponse> apis = ApiVersions(*server);
   if (apis.ok()) {
     const auto offers = [&](wire::ApiKey key) {
@@ -193,7 +193,7 @@ void ServerConnections::StartMethod(const Server& server, const char* method, co
   }
   if (!server.has_quorate_admin)
     return Rpc()->Call(server.endpoint, method, payload, TimeLeft(server), std::move(done));
-  // The server itself leaves time for the way back.
+  // The server subtracts the response's travel time itself.
   const int64_t timeout_ms = std::min<int64_t>(absl::ToInt64Milliseconds(TimeLeft(server)), INT32_MAX);
   ClientCall call;
   call.api = &wire::ApiOf(wire::ApiKey::kQuorateAdmin);

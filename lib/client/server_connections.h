@@ -41,7 +41,7 @@ struct Server {
   bool is_quorate = false;
   bool has_quorate_admin = false;  // it offers QuorateAdmin, and the exact status of failed requests
 
-  // Whether calls that were released on gRPC must go that way.
+  // Whether this server is an earlier release, which serves admin.proto's methods only over gRPC.
   [[nodiscard]] bool needs_rpc() const { return is_quorate && !has_quorate_admin; }
 };
 
@@ -89,7 +89,7 @@ class ServerConnections {
   using MethodDone = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
   using Encode = absl::FunctionRef<std::vector<BufferSlice>(const wire::RequestHeader&)>;
 
-  // Leaves time for the way back, so that the server's own error arrives before the client's timeout.
+  // The timeout to put into a request. It is short enough for the server's error to arrive before the client gives up.
   static int32_t ServerTimeoutMs(const Server& server);
   absl::StatusOr<ClientCall::Response> ExchangeBytes(const Server& server, wire::ApiKey key, Versions versions,
                                                      Encode encode);

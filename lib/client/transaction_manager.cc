@@ -28,7 +28,7 @@ wire::ErrorCode TransactionErrorIn(const Response& response) {
   }
 }
 
-// A missing topic doesn't appear, and a cluster isn't upgraded, while a transaction waits.
+// A missing topic or an unsupported version is final, because neither changes while a transaction waits.
 bool MayRetryInTransaction(int16_t error) {
   const RetryCondition condition = RetryConditionOfKafkaError(error);
   return error == wire::kConcurrentTransactions ||
@@ -231,7 +231,7 @@ void TransactionManager::SendEndTxn() {
       std::move(request), [self = shared_from_this(), failed](const absl::StatusOr<wire::EndTxnResponse>& response) {
         if (response.ok()) self->TakeProducer(response->producer_id, response->producer_epoch);
         if (failed.ok()) return self->Finish(State::kIdle, response.status());
-        // Being fenced explains the failed record, and the application must learn of it.
+        // Report fencing instead of the record's error, because it is the cause and the application must act on it.
         const bool is_fenced = KafkaErrorOf(response.status()) == wire::kProducerFenced;
         self->Finish(State::kIdle, is_fenced ? Restated(response.status(), Outcome::kNotApplied, "") : failed);
       });

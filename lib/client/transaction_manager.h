@@ -77,7 +77,7 @@ class TransactionManager : public std::enable_shared_from_this<TransactionManage
   int64_t producer_id_ QUORATE_GUARDED_BY(mutex_) = -1;
   int16_t epoch_ QUORATE_GUARDED_BY(mutex_) = -1;
   bool needs_init_ QUORATE_GUARDED_BY(mutex_) = true;
-  // Of the present transaction.
+  // The state of the current transaction.
   bool has_writes_ QUORATE_GUARDED_BY(mutex_) = false;
   size_t records_in_flight_ QUORATE_GUARDED_BY(mutex_) = 0;
   absl::Status failure_ QUORATE_GUARDED_BY(mutex_);

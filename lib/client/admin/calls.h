@@ -3,8 +3,8 @@
 // AdminClient's larger calls, by subject. quorate/admin_client.h documents them.
 //
 // Topics and leaders are changed through Kafka's APIs, or through gRPC for a server that needs_rpc. Where Kafka's
-// messages lack something that AdminClient promises (a read barrier, a timeout, a field, a dry run), a node of quorate
-// gets a method of admin.proto instead, and only Apache Kafka gets Kafka's API.
+// messages lack something that AdminClient promises (a read barrier, a timeout, a field, a dry run), the client calls a
+// method of admin.proto instead, and uses Kafka's API only with Apache Kafka.
 //
 // Any thread. The functions block.
 #ifndef QUORATE_CLIENT_ADMIN_CALLS_H_

@@ -103,7 +103,7 @@ absl::StatusOr<GroupStatuses> DescribeAtCoordinator(ClusterClient& cluster, cons
   return statuses;
 }
 
-// Gives each offset its partition's status. An error of the coordinator, which all partitions have, fails the attempt.
+// Gives each offset its partition's status. A coordinator error, which all partitions share, fails the attempt.
 template <typename Topics>
 Results<PartitionOffset> WithStatuses(std::vector<PartitionOffset> offsets, const Topics& topics) {
   std::map<TopicPartition, absl::Status> statuses;
@@ -139,7 +139,7 @@ Results<GroupListing> ListGroups(ClusterClient& cluster) {
                           std::move(group.protocol_type)});
       }
     }
-    // Two brokers list a group whose coordinator is just moving.
+    // While a group's coordinator moves, two brokers may list the group.
     std::sort(groups.begin(), groups.end(), [](const auto& a, const auto& b) { return a.group < b.group; });
     groups.erase(
         std::unique(groups.begin(), groups.end(), [](const auto& a, const auto& b) { return a.group == b.group; }),

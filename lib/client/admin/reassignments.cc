@@ -13,7 +13,7 @@ Results<ReassignmentResult> AlterReassignments(ClusterClient& cluster,
                                                bool allow_replication_factor_change) {
   wire::AlterPartitionReassignmentsRequest request;
   request.allow_replication_factor_change = allow_replication_factor_change;
-  std::map<std::string, size_t> places;  // of topics, in the request
+  std::map<std::string, size_t> places;  // each topic's index in the request
   Effect effect = Effect::kIdempotent;
   for (const auto& [name, target] : reassignments) {
     const auto [place, is_new] = places.emplace(name.topic, request.topics.size());

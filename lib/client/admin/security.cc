@@ -72,7 +72,7 @@ Results<absl::Status> AlterScramUsers(ClusterClient& cluster, const std::vector<
     }
     if (password->empty()) return MakeKafkaError(wire::kUnacceptableCredential, "Password must not be empty");
     const std::string salt = RandomSecret();
-    // The server refuses the others, and a huge number of iterations would take hours.
+    // Derive no key from invalid parameters: the server refuses them, and a huge iteration count would take hours.
     const bool is_valid = IsKnown(mechanism) && iterations >= kScramIterationsMin && iterations <= kScramIterationsMax;
     request.upsertions.push_back(
         {name, static_cast<int8_t>(mechanism), iterations, salt,

@@ -34,7 +34,7 @@ Results<TopicResult> InOrderOf(const std::vector<std::string>& names, const std:
   for (const std::string& name : names) {
     const auto result = found.find(name);
     if (result == found.end()) return MismatchedResponse();
-    // Apache Kafka can report an inactive controller only for each topic.
+    // Apache Kafka reports NOT_CONTROLLER per topic, although it concerns the whole request.
     if (KafkaErrorOf(result->second.status) == wire::kNotController) return result->second.status;
     results.push_back(result->second);
   }
@@ -49,7 +49,7 @@ absl::StatusOr<bool> IsQuorate(ClusterClient& cluster, const Deadline& deadline)
                            [](const Server& server) { return server.is_quorate; });
 }
 
-// Its callers give each page the whole timeout, because a list may have millions of topics.
+// Callers give each page the whole timeout, because a list may have millions of topics.
 absl::StatusOr<std::string> FetchPage(ClusterClient& cluster, const char* method, const std::string& request,
                                       const Deadline& deadline) {
   return cluster.Run<std::string>(Route::AnyNode().OrRpc(), Effect::kNone, deadline, [&](const Server& server) {
