@@ -40,7 +40,8 @@ void PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<
   for (const PropertyProblem& problem : parsed.problems) AddProblem(problem.line, problem.message);
   bool in_pem = false;
   for (Property& property : parsed.properties) {
-    // PEM whose lines lack their backslashes turns into keys, which no warning may name. Base64 has no dots.
+    // If PEM text lacks its continuation backslashes, its lines are parsed as keys. They are secret, so no warning may
+    // name them. Base64 has no dots, unlike real keys.
     const bool was_in_pem = in_pem;
     const bool is_pem_line = (in_pem && !absl::StrContains(property.key, '.')) || property.key == "-----BEGIN";
     in_pem = is_pem_line ? property.key != "-----END" : HasOpenPemBlock(property.value);
@@ -67,7 +68,7 @@ void PropertiesReader::ResolveProviders() {
       unresolved_[key] = std::exchange(property.value, *std::move(resolved));
     } else if (FindKey(Resource::kBroker, key) != nullptr || key == "super.users" || absl::StartsWith(key, "ssl.") ||
                absl::StartsWith(key, "listener.name.")) {
-      // A plugin's key has no effect, so it may refer to a provider that only Java has.
+      // Only these keys fail. A plugin's key has no effect, so it may refer to a provider that only Java has.
       Refuse(property, resolved.status().message());
     }
   }
@@ -179,7 +180,7 @@ void PropertiesReader::JudgeTheRest() {
   if (!foreign.empty()) WarnOfForeign(foreign);
 }
 
-// Warns of all of them in one line, because some files have dozens.
+// Names all foreign keys in one warning, because some files have dozens.
 void PropertiesReader::WarnOfForeign(const std::vector<const Property*>& foreign) {
   constexpr size_t kNamedMax = 30;
   if (foreign.size() == 1) {

@@ -32,11 +32,11 @@ class PropertiesReader {
   PropertiesReader(std::string file_name, std::vector<std::string>* warnings)
       : file_name_(std::move(file_name)), warnings_(warnings) {}
 
-  // It replaces the references to config providers, too.
+  // Also resolves the references to config providers.
   void Load(absl::string_view text, const std::vector<std::pair<std::string, std::string>>& overrides);
 
   [[nodiscard]] bool Has(const std::string& key) const { return properties_.count(key) > 0; }
-  // Null: it isn't there.
+  // Returns null if the key isn't set.
   const Property* Find(const std::string& key);
   // The same for a key that may be outside the table, such as one with a listener's prefix. JudgeTheRest skips it.
   const Property* Use(const std::string& key);
@@ -48,7 +48,7 @@ class PropertiesReader {
   // A whole number within the bounds of the table.
   void Integer(const std::string& key, absl::FunctionRef<void(int64_t)> set);
   void Text(const std::string& key, std::string* out);
-  // Of any type.
+  // Reads a field of any type.
   void Into(const Field& field);
   // The comma-separated items, without blanks around them. An empty value is an empty list.
   void List(const std::string& key, absl::FunctionRef<void(const Property&, absl::string_view)> each);

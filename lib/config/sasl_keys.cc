@@ -109,7 +109,7 @@ class SaslReader {
       ReadLifetime(listener, mechanism, &sasl);
     }
     const char* const needed = OutgoingMechanismKey(options_, listener);
-    // While a cluster moves to another controller listener, nodes that have moved already are called there.
+    // While a cluster moves to another controller listener, this node may dial any of them, so each gets a login.
     const char* const key =
         needed == nullptr && options_.IsControllerListener(listener) ? kControllerMechanism : needed;
     const Property* const property = key == nullptr ? nullptr : Find({ListenerPrefix(listener), ""}, key);
@@ -206,7 +206,7 @@ absl::Status BadClientKey(absl::string_view key, absl::string_view why) {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat(key, ": ", why));
 }
 
-// It takes librdkafka's keys as well as Java's.
+// Accepts librdkafka's keys as well as Java's.
 absl::StatusOr<SaslOptions> ReadClientLogin(std::map<std::string, std::string> properties) {
   for (const char* const key : kSaslClassKeys) {
     if (!properties[key].empty()) return BadClientKey(key, "names a Java class, which can't be loaded");

@@ -16,7 +16,7 @@ namespace {
 
 struct Restriction {
   absl::string_view key;
-  absl::string_view harmless;  // Kafka's default, which restricts nothing; an empty value doesn't either
+  absl::string_view harmless;  // Kafka's default, which restricts nothing, like an empty value
   absl::string_view effect;
 };
 
@@ -29,7 +29,7 @@ constexpr Restriction kUnenforced[] = {
     {"max.connections.per.ip.overrides", "", "max.connections.per.ip would apply to every address"},
 };
 
-// Restrictions that work. A misspelt one leaves its default in effect.
+// The restrictions that quorate enforces. A misspelt key would leave the restriction at its default.
 constexpr absl::string_view kEnforced =
     "authorizer.class.name max.connection.creation.rate "
     "listeners listener.security.protocol.map security.inter.broker.protocol max.connections max.connections.per.ip "

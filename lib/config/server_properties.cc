@@ -174,7 +174,7 @@ absl::Status RefuseZooKeeperFile(PropertiesReader& reader, const std::string& fi
                             : absl::StrCat("\n  listener.security.protocol.map=", protocols, ",CONTROLLER:PLAINTEXT"),
           "\n  controller.quorum.voters=", id, "@localhost:", port, "\nFor several nodes, list each as ID@HOST:", port,
           " in the last line. Then format an empty log.dirs with quorate storage format."));
-  status.SetPayload("quorate.dev/problem-list", absl::Cord());  // as in ProblemList: its lines are to be shown as lines
+  status.SetPayload("quorate.dev/problem-list", absl::Cord());  // as in ProblemList, so that line breaks are shown
   return status;
 }
 

@@ -56,7 +56,7 @@ constexpr absl::string_view kTlsSettings[] = {"ssl.keystore.type",
                                               "ssl.trustmanager.algorithm",
                                               "ssl.keymanager.algorithm",
                                               "ssl.protocol"};
-// They choose among implementations, or concern only listeners.
+// These keys have no effect on a client: they choose among implementations, or concern only listeners.
 constexpr absl::string_view kIdleClientKeys[] = {"ssl.provider",  "ssl.secure.random.implementation",
                                                  "ssl.providers", "ssl.ca.certificate.stores",
                                                  kClientAuthKey,  kMappingRulesKey};
@@ -103,7 +103,7 @@ absl::string_view SetTlsKey(absl::string_view key, absl::string_view value, TlsO
   return "";
 }
 
-// `gives_principal`: the listener's protocol is SSL. On any other, only its own key asks for client certificates.
+// `gives_principal`: the listener's protocol is SSL. With another protocol, only the prefixed ssl.client.auth counts.
 TlsOptions ReadListenerTls(PropertiesReader& reader, const std::string& listener, bool gives_principal) {
   TlsOptions options;
   const auto read = [&](absl::string_view key, bool inherits) {

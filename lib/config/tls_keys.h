@@ -39,7 +39,7 @@ struct ListenerKeyParts {
 // Nullopt unless `name` has a listener's prefix, in lower case.
 std::optional<ListenerKeyParts> SplitListenerKey(absl::string_view name);
 
-// The row of a listener's store location, which alone of the ssl.* keys is kept in the metadata; null for other names.
+// The table's row for a listener's store location, the only kind of ssl.* key in the metadata; null for other names.
 const Key* FindStoreLocationKey(absl::string_view name);
 // The field of an ssl.* key whose value is one text; null for other keys.
 std::string* TlsTextField(TlsOptions* options, absl::string_view key);
