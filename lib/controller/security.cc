@@ -45,7 +45,7 @@ std::string TooLong(absl::string_view what, absl::string_view text) {
   return absl::StrCat(what, " has ", text.size(), " bytes; at most ", limits::kSecurityNameBytesMax, " are allowed.");
 }
 
-// 32 or 128; 0 if it is no IP address.
+// The size of an IP address, 32 or 128 bits; 0 if the text is no address.
 int AddressBits(const std::string& text) {
   in6_addr address;
   if (absl::StrContains(text, '\0')) return 0;
@@ -141,7 +141,7 @@ absl::Status CheckQuotaValue(const ClientQuotaEntity& entity, const std::string&
   return absl::OkStatus();
 }
 
-// `entities` counts those with quotas. A removal in the same request frees no room, which errs on the safe side.
+// `entities` counts the entities with quotas. A removal in the same request doesn't lower it, to be on the safe side.
 absl::Status ChangeQuotas(const ClientQuotaChange& change, size_t entities_max, size_t& entities, Draft& draft) {
   if (absl::Status bad = CheckQuotaEntity(change.entity); !bad.ok()) return bad;
   const ClientQuotaValues* const present = draft.image().state().quotas().table()->Find(change.entity);

@@ -23,7 +23,7 @@ absl::StatusOr<AlterScramUsersResponse> AlterScramUsers(const AlterScramUsersReq
 absl::StatusOr<AlterClientQuotasResponse> AlterClientQuotas(const AlterClientQuotasRequest& request,
                                                             const ControllerConfig& config, Draft& draft);
 
-// The checks that need no state, for those who describe ACLs or format a directory. No message quotes a secret.
+// The checks that need no state, for callers that describe ACLs or format a directory. No message quotes a secret.
 absl::Status CheckAclFilter(const AclFilter& filter);
 absl::Status CheckScramChange(const metadata::ScramCredentialRecord& change);
 
