@@ -104,7 +104,7 @@ void CheckDisks(const std::vector<DiskFacts>& disks, Problems* problems) {
   }
 }
 
-// A short-lived certificate is reported only in the last fifth of its life, after its automatic renewal was due.
+// A short-lived certificate is reported only in the last fifth of its validity, after its automatic renewal was due.
 void CheckCertificates(const ClusterFacts& facts, std::vector<HealthProblem>* problems) {
   constexpr absl::Duration kNoticeMax = absl::Hours(24 * 14);
   for (const CertificateFacts& certificate : facts.certificates) {

@@ -127,7 +127,7 @@ void Listener::Run() {
 void Listener::Accept() {
   const int fd = ::accept4(socket_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
   if (fd < 0) {
-    // Without descriptors the port stays readable, and the loop would spin.
+    // If accept fails for lack of descriptors, the port stays readable. Back off, or the loop would spin.
     if (!MayRetry()) accept_again_ = net::MonotonicNow() + kAcceptBackoff;
     return;
   }

@@ -29,7 +29,7 @@ struct Snapshot {
   NodeId self = kNoNode;
   std::string cluster = {};  // its id, as users write it
   absl::Time time = {};
-  absl::Status ready = {};  // why this node isn't
+  absl::Status ready = {};  // OK, or why this node isn't ready
   MetadataImagePtr image = MetadataImage::Empty();
   int32_t fallback_min_isr = 1;
   QuorumDescription own_quorum = {};  // as this node sees it
