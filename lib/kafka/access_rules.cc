@@ -31,7 +31,7 @@ using enum AclOperation;
 using security::Access;
 using security::Resource;
 
-// A handler fills a requested AuthorizedOperations field with all operations of the resource's type.
+// The handler reports all operations of the resource's type as authorized. Narrow keeps those that the client has.
 void Narrow(const Access& access, Resource resource, int32_t* operations) {
   if (*operations != INT32_MIN) *operations &= static_cast<int32_t>(access.OperationsOn(resource) & INT32_MAX);
 }
@@ -55,7 +55,7 @@ void Produce(QUORATE_RULING(Produce) & r) {
   r.EachTopic(kWrite, &wire::ProduceRequest::topic_data, &wire::ProduceResponse::responses);
 }
 
-// A session remembers partitions that the request doesn't name, so it applies the filter before each read.
+// A fetch session remembers partitions that the request doesn't name, so the session applies the filter at each read.
 void Fetch(QUORATE_RULING(Fetch) & r) {
   if (!IsFromFollower(r.request)) {
     r.call.context.topic_filter = r.access.FilterFor(kRead);
@@ -64,7 +64,7 @@ void Fetch(QUORATE_RULING(Fetch) & r) {
   }
 }
 
-// A replica's id reveals the log's end, and counts as a sign of life of that broker.
+// A request with a replica id reveals the log end and counts as that broker's heartbeat, so it needs CLUSTER_ACTION.
 void ListOffsets(QUORATE_RULING(ListOffsets) & r) {
   if (r.request.replica_id >= 0 && r.HasOnCluster(kClusterAction)) return;
   r.request.replica_id = std::min(r.request.replica_id, -1);
@@ -115,7 +115,7 @@ void DescribeCluster(QUORATE_RULING(DescribeCluster) & r) {
   r.Amend([access = r.access](auto& response) { NarrowForCluster(access, &response.cluster_authorized_operations); });
 }
 
-// The request's row decides on the creation. The response shows the new topic's configuration, too.
+// The rule in requests/access_rules.cc authorizes the creation. This one guards the configuration in the response.
 void CreateTopics(QUORATE_RULING(CreateTopics) & r) {
   r.Amend([access = r.access](wire::CreateTopicsResponse& response) {
     for (wire::CreateTopicsResponse::CreatableTopicResult& topic : response.topics) {
@@ -138,7 +138,7 @@ void DescribeConfigs(QUORATE_RULING(DescribeConfigs) & r) {
          [&](const auto& item) { return r.Judge(kDescribeConfigs, ResourceOfConfig(item)); });
 }
 
-// Topics and brokers are left to the request's row. The handler sends no other type there.
+// requests/access_rules.cc authorizes topics and brokers. This rule covers the other types, which never get there.
 template <typename Request, typename Response>
 void AlterConfigs(Ruling<Request, Response>& r) {
   r.Each(&Request::resources, &Response::responses, [&](const auto& item) {
@@ -314,7 +314,7 @@ template <typename Typed, typename Steps>
 constexpr Rule MakeRule(Steps /*steps*/) {
   return {Typed::Request::kKey,
           [](const GuardParts& parts, const Access& access, const std::shared_ptr<Exchange>& exchange, void* request) {
-            // Every client retries after a closed connection, and many APIs have no retriable error.
+            // Close the connection, because every client retries after that, and many APIs have no retriable error.
             if (const absl::Status early = access.readiness(); !early.ok()) {
               exchange->Close(early.message());
               return false;

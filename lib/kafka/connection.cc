@@ -79,7 +79,7 @@ void Connection::Start(std::shared_ptr<net::FrameStream> stream, Events events) 
     stream_ = stream;
   }
   if (login_ != nullptr) {
-    // On the I/O thread, which cancels the timer, and before the stream delivers its first frame.
+    // Start the timer on the I/O thread, which also cancels it, and before the stream delivers its first frame.
     thread_->Post([self = shared_from_this()] {
       self->login_timer_ = self->thread_->PostAt(net::MonotonicNow() + self->state_->options.login_timeout,
                                                  [self] { self->OnLoginTimeout(); });
@@ -323,7 +323,7 @@ void Connection::OnLoginTimeout() {
 
 bool Connection::Complete(Request* request, End how, std::vector<BufferSlice> frame, absl::string_view reason) {
   const MutexLock lock(mutex_);
-  // Each request completes once: the client would take a second response for that of its next request.
+  // Each request completes once, because the client would mistake a second response for the next request's.
   if (!QUORATE_INVARIANT(request->end == End::kNone, "ended=", static_cast<int>(request->end),
                          " again=", static_cast<int>(how))) {
     return false;

@@ -51,7 +51,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
     std::string listener;
     Listeners kind;
     std::string peer;       // "127.0.0.1:54321"
-    std::string principal;  // of its certificate; a SASL login takes its place
+    std::string principal;  // from the client's certificate; a SASL login replaces it
   };
   Connection(std::shared_ptr<ServerState> state, Where where, net::IoThread* thread);
 

@@ -1,7 +1,8 @@
 // File: kafka/fill_error.h
 //
-// Each FillError makes an empty response refuse its whole request. The code stands where a broker would put it, because
-// clients look nowhere else: for Produce, for example, in each partition. groups::Refuse does the same for groups.
+// Each FillError makes an empty response refuse its whole request. The error code goes where a broker would put it,
+// because clients look nowhere else: for Produce, for example, in each partition. groups::Refuse does the same for
+// groups.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_KAFKA_FILL_ERROR_H_

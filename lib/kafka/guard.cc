@@ -16,7 +16,7 @@ namespace {
 
 using security::QuotaKind;
 
-// A node's followers, coordinators and in-process clients all use its id.
+// A node's followers, coordinators and in-process clients all put its node id into their client ids.
 bool HasClientIdOfNode(const Call& call) {
   absl::string_view id = call.context.client_id;
   absl::ConsumePrefix(&id, "consumer-in-");
@@ -71,10 +71,10 @@ void Guard::LimitFetch(Exchange* exchange, wire::FetchRequest* request) const {
     const security::Quotas::FetchVerdict verdict = quotas->RecordFetch(exchange->call.context, RecordBytesOf(response));
     exchange->Throttle(verdict.wait);
     if (verdict.may_send) return;
-    // A session sends the same records again, as after a lost response.
+    // Drop the records. A fetch session sends them again, as after a lost response.
     response.responses.clear();
     if (!is_full || response.session_id == 0) return;
-    // Clients take no session from an empty full response, so it would stay in the cache unused.
+    // Clients ignore the session id of an empty full response. Close the session, or it would stay cached unused.
     wire::FetchRequest close;
     close.session_id = std::exchange(response.session_id, 0);
     replicas->Fetch(exchange->call.context, exchange->call.version(), std::move(close),
@@ -82,7 +82,7 @@ void Guard::LimitFetch(Exchange* exchange, wire::FetchRequest* request) const {
   });
 }
 
-// Throttling a broker would take it out of ISRs, or have it fenced.
+// Brokers are exempt, because throttling one would drop it from ISRs or get it fenced.
 bool Guard::IsExempt(const Call& call, bool claims) const {
   if (!claims && (call.context.listener != parts_.inter_broker_listener || !HasClientIdOfNode(call))) return false;
   return security::AccessOf(parts_.authorizer.get(), call.context, "")

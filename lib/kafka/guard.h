@@ -1,7 +1,7 @@
 // File: kafka/guard.h
 //
-// Stands between a decoded request and its handler: it applies the client's quotas, then the API's access rule. Without
-// an authorizer and without quotas it costs a few loads.
+// Runs before a decoded request reaches its handler, and applies the client's quotas, then the API's access rule.
+// Without an authorizer and without quotas it costs a few loads.
 //
 // Thread-safe.
 #ifndef QUORATE_KAFKA_GUARD_H_
@@ -37,7 +37,7 @@ class Exchange;
 // Pointers outlive the table.
 struct GuardParts {
   std::shared_ptr<security::Authorizer> authorizer = {};  // null: everything is allowed
-  std::shared_ptr<security::Quotas> quotas = {};          // null: nobody is throttled
+  std::shared_ptr<security::Quotas> quotas = {};          // null: no client is throttled
   std::function<MetadataImagePtr()> image = {};
   Clock* clock = nullptr;
   broker::Replicas* replicas = nullptr;  // null: this node serves no Fetch
@@ -45,7 +45,8 @@ struct GuardParts {
   std::string inter_broker_listener = {};
 };
 
-// Takes what the client may not do out of `request`, and amends the response to report it. False: it has responded.
+// Removes the unauthorized items from `request`, and amends the response to report them. Returns false if the rule has
+// already responded.
 using AccessRule = bool (*)(const GuardParts& parts, const security::Access& access,
                             const std::shared_ptr<Exchange>& exchange, void* request);
 // Null if access_rules.cc has none.
@@ -63,7 +64,7 @@ class Guard {
   // `request` has the type of the call's API. False: the exchange is complete, and no handler may run.
   bool Admit(AccessRule rule, const std::shared_ptr<Exchange>& exchange, void* request) const;
 
-  // Counts its lifetime against the client's request_percentage.
+  // Counts the time until its destruction against the client's request_percentage.
   class Stopwatch {
    public:
     Stopwatch(const Guard& guard, const Call& call);

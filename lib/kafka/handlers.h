@@ -70,7 +70,7 @@ class Exchange {
   // Makes the connection begin no request for this long.
   virtual void Mute(absl::Duration /*time*/) {}
 
-  // Mutes the connection, and tells the client in ThrottleTimeMs. Before the response is encoded.
+  // Mutes the connection, and reports the time in ThrottleTimeMs. Call it before the response is encoded.
   void Throttle(absl::Duration time) {
     if (time <= throttle) return;
     throttle = time;
@@ -79,7 +79,7 @@ class Exchange {
 
   Call call;  // doesn't change once the handler runs
   absl::Duration throttle = absl::ZeroDuration();
-  // The guard's changes to the handler's response, such as the items that it refused. They get a Response*.
+  // The guard's changes to the handler's response, such as the items that it refused. Each takes a Response*.
   std::vector<absl::AnyInvocable<void(void*)>> amendments;
 };
 

@@ -50,7 +50,7 @@ Login::Step Login::OnUnexpected(const Call& call) const {
     step.why = "SaslAuthenticate came without a SaslHandshake";
     step.response = wire::EncodeResponseFrame(call.header, UnexpectedAuthenticate(step.why));
   } else if (call.context.client_id == wire::kAdminClientId && call.header.api->key != wire::ApiKey::kApiVersions) {
-    // quorate's admin client reads the status in the header, and so needn't wait for its timeout.
+    // quorate's admin client reads the status in the header, and so fails at once instead of timing out.
     wire::Writer out;
     wire::BeginResponseFrame(call.header, &out,
                              EncodeStatus(MakeKafkaError(kafka_errors::kIllegalSaslState, step.why)));

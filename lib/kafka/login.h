@@ -54,7 +54,7 @@ class Login {
   Step OnHandshake(const Call& call);
   Step OnAuthenticate(const Call& call, Instant now);
   Step OnUnexpected(const Call& call) const;
-  // Feeds a token to the exchange, and sets all of the step but its response.
+  // Feeds a token to the exchange, and fills in `step` except for its response.
   absl::StatusOr<std::string> Advance(absl::string_view token, Instant now, Step* step);
   [[nodiscard]] absl::Duration SessionLifetime() const;
 

@@ -141,7 +141,7 @@ class ClientImpl final : public ReplicaClient {
   template <typename Request, typename Response>
   void Send(Key key, std::shared_ptr<const Request> request, int16_t oldest, absl::Duration timeout,
             Done<Response> done);
-  // Takes a connection of its own, among the kParkedMax lanes that begin `first` after kFirstRead.
+  // Sends on a connection of its own, one of the kParkedMax lanes from kFirstRead + `first` on.
   template <typename Request, typename Response>
   void SendParked(NodeId broker, int first, std::shared_ptr<const Request> request, int16_t oldest,
                   absl::Duration timeout, Done<Response> done);

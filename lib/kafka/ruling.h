@@ -36,8 +36,8 @@ class AnyRuling {
   [[nodiscard]] wire::ErrorCode Judge(AclOperation operation, security::Resource resource) const {
     return wire::ErrorCode{KafkaErrorOf(access.Check(operation, resource))};
   }
-  // The same for a request's item that names a topic. An unknown id is refused here, because the handler's newer image
-  // may know it.
+  // The same for an item that names a topic. An unknown id is refused here, because the handler's newer image may know
+  // it.
   template <typename Topic>
   [[nodiscard]] wire::ErrorCode JudgeTopic(AclOperation operation, const Topic& topic) {
     if constexpr (requires { topic.topic_id; }) {
@@ -52,7 +52,7 @@ class AnyRuling {
       return Judge(operation, security::Resource::Topic(topic.topic));
     }
   }
-  // Quiet, for rights that only spare the client other checks.
+  // Logs no refusal, because a client without this right may still pass the other checks.
   [[nodiscard]] bool HasOnCluster(AclOperation operation) const {
     return access.Allows(operation, security::Resource::Cluster());
   }
@@ -133,7 +133,7 @@ class Ruling : public AnyRuling {
     return Each(names, results, [&](const std::string& name) { return Judge(operation, {type, name}); });
   }
 
-  // `change` gets the handler's response, on any thread, after the changes before it. It outlives the ruling.
+  // `change` gets the handler's response, on any thread, after the earlier amendments. It outlives the ruling.
   template <typename Change>
   Ruling& Amend(Change change) {
     if (has_responded_) return *this;

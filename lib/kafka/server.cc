@@ -187,7 +187,7 @@ absl::Status ServerImpl::ListenWhenReady(std::function<absl::Status()> listen) {
 }
 
 absl::Status ServerImpl::Listen() {
-  // The lock is kept, so that no caller returns before the ports listen.
+  // Hold the lock throughout, so that no caller returns before the ports listen.
   const MutexLock lock(mutex_);
   listening_ = true;
   absl::Status status;

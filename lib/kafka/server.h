@@ -51,7 +51,7 @@ struct ServerOptions {
   std::shared_ptr<ResponseBudget> response_budget;
   absl::Duration stall_timeout = absl::Seconds(2);  // as in FrameStreamOptions
   // max.connections; never more than half of the descriptors that this process may have. Other brokers, and connections
-  // to controller listeners, have a reserve beside it.
+  // to controller listeners, have a separate reserve.
   int connections_max = std::numeric_limits<int>::max();
   // max.connections.per.ip; 0: half of connections_max, so that one address can't shut out all others.
   int connections_per_address_max = 0;
@@ -65,8 +65,8 @@ struct ServerOptions {
   absl::Duration login_timeout = absl::Seconds(10);
   absl::Duration failed_login_delay = absl::Milliseconds(100);
   size_t login_frame_bytes_max = 512u << 10;
-  // Whether a connection's listener and principal may be another node's. Only then does a broker's client id, or a
-  // controller listener, earn it pipelined fetches and a place beyond the clients' limits. Null: always.
+  // Whether a connection's listener and principal may belong to another node. Only then does a broker's client id, or a
+  // controller listener, allow pipelined fetches and exceeding the clients' limits. Null: always true.
   std::function<bool(const CallContext&)> may_be_node = {};
   // Applies the limits on the rate of connections. Returns the delay of the first request; nullopt refuses.
   std::function<std::optional<absl::Duration>(const std::string& listener, const std::string& peer)> admit = {};

@@ -23,7 +23,7 @@ void RespondWithAcls(const absl::StatusOr<requests::FreshImage>& fresh, const Ac
   wire::DescribeAclsResponse response;
   PutError(fresh.status(), &response);
   if (!fresh.ok()) return std::move(reply)(std::move(response), fresh.status());
-  // The bindings of one pattern come in a row.
+  // The bindings of one pattern are visited consecutively.
   fresh->image->ForEachAcl(filter, [&resources = response.resources](const AclBinding& acl) {
     const auto type = static_cast<int8_t>(acl.resource_type);
     const auto pattern = static_cast<int8_t>(acl.pattern_type);

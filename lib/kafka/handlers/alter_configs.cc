@@ -62,7 +62,7 @@ void Alter(const Backend& backend, const Call& call, const Request& request, boo
   requested.replace = replace;
   requested.validate_only = request.validate_only;
   Response response;
-  std::vector<size_t> places;  // of the forwarded resources, in the response
+  std::vector<size_t> places;  // the response index of each forwarded resource
   for (const auto& resource : request.resources) {
     auto& result = response.responses.emplace_back();
     result.resource_type = resource.resource_type;

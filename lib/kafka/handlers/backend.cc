@@ -14,7 +14,7 @@ namespace {
 // Clients retry when a topic doesn't exist yet. Most topics are created within milliseconds, so a short wait pays off.
 constexpr int32_t kCreationWaitMaxMs = 500;
 
-// KIP-599.
+// Whether the request's version is older than THROTTLING_QUOTA_EXCEEDED (KIP-599).
 bool PredatesQuotaError(const Call& call) {
   switch (call.header.api->key) {
     case wire::ApiKey::kCreateTopics:
@@ -41,7 +41,7 @@ CallContext WithTimeout(const Backend& backend, const Call& call, int32_t timeou
 void CreateTopicsAndThen(const Backend& backend, const Call& call, controller::CreateTopicsRequest creation,
                          absl::AnyInvocable<void(const MetadataImage& image) &&> then) {
   CallContext context = WithTimeout(backend, call, kCreationWaitMaxMs);
-  // An internal topic is the broker's own, whichever client needs it first (Q34).
+  // The broker creates an internal topic with its own rights, whichever client needs it first (Q34).
   context.as_node = creation.topics.size() == 1 && IsInternalTopic(creation.topics.front().name);
   requests::Requests* const requests = backend.requests;
   requests->Call(std::move(creation), context,

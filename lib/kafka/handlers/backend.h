@@ -48,7 +48,7 @@ struct LogDir {
   std::vector<Partition> partitions = {};
 };
 
-// The part of a node's configuration that only the node itself can judge or tell: its certificates.
+// The part of a node's configuration that only the node itself can check or describe: its certificates.
 struct OwnConfigs {
   // Stands in for Requests::Call. Null: requests go to the controller as they are.
   std::function<void(controller::AlterConfigsRequest, const CallContext&,

@@ -75,7 +75,7 @@ void AlterQuotas(requests::Requests* requests, const Call& call, const wire::Alt
                  Reply<wire::AlterClientQuotasResponse> reply) {
   controller::AlterClientQuotasRequest to{.validate_only = request.validate_only};
   wire::AlterClientQuotasResponse response;
-  std::vector<size_t> places;  // of the forwarded entries, in the response
+  std::vector<size_t> places;  // the response index of each forwarded entry
   for (const auto& entry : request.entries) {
     auto& result = response.entries.emplace_back();
     for (const auto& part : entry.entity) result.entity.push_back({part.entity_type, part.entity_name});

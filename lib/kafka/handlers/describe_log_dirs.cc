@@ -33,7 +33,7 @@ DescribeLogDirsResponse::DescribeLogDirsResult Show(const LogDir& directory, con
   shown.log_dir = directory.path;
   shown.total_bytes = directory.total_bytes;
   shown.usable_bytes = directory.usable_bytes;
-  std::map<std::string, size_t> places;  // of topics, in the response
+  std::map<std::string, size_t> places;  // each topic's index in the response
   for (const LogDir::Partition& partition : directory.partitions) {
     if (wanted.has_value() && !wanted->contains({partition.topic, partition.index})) continue;
     const auto [place, added] = places.emplace(partition.topic, shown.topics.size());

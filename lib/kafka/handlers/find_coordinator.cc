@@ -88,7 +88,7 @@ FindCoordinatorResponse MakeResponse(const MetadataImage& image, const Call& cal
   return response;
 }
 
-// `prefix`: of the broker's keys for this topic.
+// `prefix` begins the broker's configuration keys for this topic.
 controller::CreateTopicsRequest InternalTopic(absl::string_view name, absl::string_view prefix,
                                               absl::string_view compression, const config::Values& properties,
                                               const MetadataImage& image) {

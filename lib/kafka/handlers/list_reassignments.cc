@@ -67,7 +67,7 @@ void ServeListReassignments(const Backend& backend, ApiTable* table) {
       {.listeners = kAllListeners},
       [requests = backend.requests](const Call& call, const ListPartitionReassignmentsRequest& request,
                                     Reply<ListPartitionReassignmentsResponse> reply) {
-        // A client takes a reassignment that it has just started, and that isn't listed, for complete.
+        // The image must be fresh, because a client assumes that a reassignment is complete if it isn't listed.
         requests->FreshImage(call.context, [requests, request, reply = std::move(reply)](
                                                const absl::StatusOr<requests::FreshImage>& fresh) mutable {
           const MetadataImagePtr image = fresh.ok() ? fresh->image : requests->Image();

@@ -66,7 +66,7 @@ controller::AlterScramUsersRequest ToScramChanges(const wire::AlterUserScramCred
   }
   for (const auto& upsertion : request.upsertions) {
     const auto mechanism = static_cast<ScramMechanism>(upsertion.mechanism);
-    // Without keys, the controller refuses it.
+    // An invalid upsertion gets no keys, so the controller refuses it.
     ScramCredential credential{.salt = upsertion.salt, .iterations = upsertion.iterations};
     if (IsKnown(mechanism) && upsertion.salted_password.size() == ScramKeyBytes(mechanism) &&
         request.upsertions.size() <= limits::kRecordsPerOperationMax) {
