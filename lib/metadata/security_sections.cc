@@ -40,7 +40,7 @@ bool AclTable::ForEachCovering(AclResourceType type, absl::string_view name, Vis
   if (name != kAclWildcard && !ForEachOfPattern(type, AclPatternType::kLiteral, kAclWildcard, principal, visit)) {
     return false;
   }
-  // The first pattern at or after one prefix of the name shows which longer prefixes can't be stored.
+  // Seek to each prefix of the name. The pattern found there shows which longer prefixes can be skipped.
   for (size_t length = 1; length <= name.size();) {
     const absl::string_view prefix = name.substr(0, length);
     const AclBinding* next = nullptr;

@@ -50,7 +50,7 @@ class AclTable : public RefCounted {
   // `principal`, only those for exactly that one, at O(log n) for each pattern however many principals it has.
   bool ForEachCovering(AclResourceType type, absl::string_view name, Visitor visit,
                        std::optional<absl::string_view> principal = std::nullopt) const;
-  // A filter that names a resource costs what that resource has; others scan the bindings of their types.
+  // A filter that names a resource visits only that resource's bindings; others scan all bindings of their types.
   bool ForEachMatching(const AclFilter& filter, Visitor visit) const;
 
  private:
